@@ -1,5 +1,9 @@
-/** Young objects of the agent seldom live: a small nursery costs little time and spares tens of MiB on every node. */
-export const leanFlags = ['--max-semi-space-size=2']
+export const leanFlags = [
+  // Young objects of the agent seldom live: a small nursery costs little time and spares tens of MiB on every node.
+  '--max-semi-space-size=2',
+  // Where a host has much memory V8 lets the heap grow to four times what lives, in sudden steps, and keeps it.
+  '--heap-growing-percent=40',
+]
 /** glibc keeps freed memory in an arena for each thread; Node's threads leave it there. */
 export const leanEnvironment = { MALLOC_ARENA_MAX: '1' }
 

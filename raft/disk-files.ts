@@ -51,22 +51,26 @@ export async function readWhole(disk: Disk, name: string): Promise<Buffer> {
   return Buffer.concat(all)
 }
 
+/**
+ * Each is valid until the next is asked for. Pieces that waited for each other would grow old, and old buffers are freed
+ * late: a large snapshot would leave tens of MiB of them behind.
+ */
 async function* pieces(
   data: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void> {
-  let waiting: Uint8Array[] = []
+  const joined = Buffer.allocUnsafe(PIECE)
   let bytes = 0
   for await (const piece of data) {
-    if (bytes === 0 && piece.length >= PIECE) {
+    if (bytes > 0 && bytes + piece.length > PIECE) {
+      yield joined.subarray(0, bytes)
+      bytes = 0
+    }
+    if (piece.length >= PIECE) {
       yield piece
       continue
     }
-    waiting.push(piece)
+    joined.set(piece, bytes)
     bytes += piece.length
-    if (bytes < PIECE) continue
-    yield Buffer.concat(waiting)
-    waiting = []
-    bytes = 0
   }
-  if (bytes > 0) yield Buffer.concat(waiting)
+  if (bytes > 0) yield joined.subarray(0, bytes)
 }

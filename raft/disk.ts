@@ -15,6 +15,7 @@ export interface KeyValue {
 
 /** A file being written, from its end on. Nothing of it is durable before `sync`, nor is its name; then both are. */
 export interface FileWriter {
+  /** The caller may change `data` once this is resolved. */
   write(data: Uint8Array): Promise<void>
   sync(): Promise<void>
   close(): Promise<void>

@@ -9,8 +9,8 @@ export type ImageLine = { readonly table: string; readonly key: string; readonly
 export const isHistory = (line: object): line is History =>
   'event' in line || 'audit' in line || 'archived' in line
 
-/** Large enough that the steps between pieces cost nothing, small enough that none of them takes long. */
-const pieceLength = 64 << 10
+/** Large enough that the steps between pieces cost nothing, small enough that each is collected while it is young. */
+const pieceLength = 16 << 10
 
 /** The whole state as lines of JSON: all rows, then what happened, oldest first. In pieces that hold many lines. */
 export async function* imageLines(

@@ -52,6 +52,11 @@ const appliedKey = 'm!applied'
 const nothing = Buffer.alloc(0)
 /** Sums stay exact, however many rows there are. */
 const modulus = 2 ** 48
+/**
+ * LevelDB maps each open table into memory, and a snapshot reads all history: with its usual 990 tables of 2 MiB the
+ * process would grow with the years. This is the least it allows, 64 tables of 1 MiB.
+ */
+const fewTablesOpen = { maxOpenFiles: 74, maxFileSize: 1 << 20 }
 const after = (prefix: string) => ({ gt: prefix, lt: prefix + '\uffff' })
 
 /**
@@ -81,7 +86,7 @@ export class StateDb {
   static async open(dir: string): Promise<StateDb> {
     const damage = (await hasData(dir)) ? await findLevelDamage(dir, { tables: false }) : undefined
     if (damage) throw new StateDamaged(damage)
-    const db = new Level<string, Buffer>(dir, { valueEncoding: 'buffer' })
+    const db = new Level<string, Buffer>(dir, { valueEncoding: 'buffer', ...fewTablesOpen })
     try {
       await db.open()
     } catch (cause) {
