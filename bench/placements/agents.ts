@@ -1,4 +1,5 @@
 // A process with one agent or several: all of each but its engine is real.
+import { readFileSync } from 'node:fs'
 import { createLog } from '../../agent/http/log.ts'
 import { RecentLog } from '../../agent/http/recent-log.ts'
 import { foundCluster } from '../../agent/cluster/entry/found.ts'
@@ -25,6 +26,9 @@ export interface AgentsConfig {
   readonly cpu: number
   readonly taskMs: number
 }
+
+/** All that is resident, or that without pages of files, which the kernel takes back as it likes (proc_pid_status(5)). */
+export type MemoryKind = 'VmRSS' | 'RssAnon'
 
 // As agents that are started by themselves.
 smallPools()
@@ -55,6 +59,8 @@ async function start({ name, data, address, http, join }: AgentPlace): Promise<s
 
 answer({
   start,
-  memory: () => process.memoryUsage().rss / 1024 ** 2,
+  memory: (kind: MemoryKind) =>
+    Number(new RegExp(`^${kind}:\\s+(\\d+)`, 'm').exec(readFileSync('/proc/self/status', 'utf8'))?.[1]) /
+    1024,
   stop: () => Promise.all(running.splice(0).map((agent) => agent.stop())),
 })

@@ -6,7 +6,7 @@ import { type Client, createClient } from '../../contract/index.ts'
 import { freePorts } from '../../test/cluster/lab.ts'
 import { Child } from '../child.ts'
 import { scratchFolder } from '../scratch.ts'
-import type { AgentPlace, AgentsConfig } from './agents.ts'
+import type { AgentPlace, AgentsConfig, MemoryKind } from './agents.ts'
 
 export interface ClusterOptions {
   readonly agents: number
@@ -21,7 +21,7 @@ export interface PretendingCluster {
   /** How often it had to. */
   readonly repeated: () => number
   /** MiB of each process, the leader's first. */
-  readonly memory: () => Promise<number[]>
+  readonly memory: (kind?: MemoryKind) => Promise<number[]>
   /** Entries in the first agent's log. */
   readonly logEntries: () => Promise<number>
 }
@@ -56,7 +56,7 @@ export async function withCluster<T>(
       client,
       logEntries: async () => Number(/^submarine_raft_log_entries (\d+)/m.exec(await read('/metrics'))?.[1]),
       repeated: () => repeated,
-      memory: () => Promise.all(children.map((child) => child.ask<number>('memory'))),
+      memory: (kind = 'VmRSS') => Promise.all(children.map((child) => child.ask<number>('memory', kind))),
     })
   } finally {
     await Promise.all(children.map((child) => child.kill()))

@@ -1,6 +1,7 @@
 import { loadavg } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Client } from '../../contract/index.ts'
+import { median } from '../load/meter.ts'
 import { MAX_LOG_ENTRIES, slope } from '../soak.ts'
 import { withCluster } from './cluster.ts'
 
@@ -35,20 +36,23 @@ export async function soakCluster({ agents, minutes, rate, fill }: ClusterSoakOp
       const tasks = submitter(client)
       await tasks.submit(3 * rate, () => tasks.submitted >= fill)
       const since = Date.now()
-      const samples: Sample[] = []
+      const samples: (Sample & { own: number; load: number })[] = []
+      const mean = (all: readonly number[]) => all.reduce((sum, one) => sum + one, 0) / agents
       for (let minute = 1; minute <= minutes; minute++) {
         await tasks.submit(rate, () => Date.now() >= since + minute * 60_000)
-        const each = (await memory()).reduce((sum, one) => sum + one, 0) / agents
-        const entries = await logEntries()
-        samples.push({ hour: minute / 60, each, entries })
-        const load = loadavg()[0] ?? 0
-        console.log(`minute ${minute}: ${tasks.submitted} submitted, ${repeated()} repeated, ${each.toFixed(1)} MiB an agent, ${entries} entries of log, load ${load.toFixed(1)}`) // prettier-ignore
+        const [each, own] = [mean(await memory()), mean(await memory('RssAnon'))]
+        const [entries, load] = [await logEntries(), loadavg()[0] ?? 0]
+        samples.push({ hour: minute / 60, each, own, entries, load })
+        console.log(`minute ${minute}: ${tasks.submitted} submitted, ${repeated()} repeated, ${each.toFixed(1)} MiB an agent (${own.toFixed(1)} without files), ${entries} entries of log, load ${load.toFixed(1)}`) // prettier-ignore
       }
       const growth = growthOf(samples)
+      // Pages of files that the kernel takes back meanwhile would hide a leak.
+      const ownGrowth = growthOf(samples.map((sample) => ({ ...sample, each: sample.own })))
+      const usualLoad = median(samples.map(({ load }) => load))
       const longest = Math.max(...samples.map(({ entries }) => entries))
       const found = await alarmsSince(client, since)
-      console.log(`memory grows by ${growth.toFixed(1)} MiB an hour and agent; the log had ${longest} entries at most; ${found.length} false alarms${found.map((text) => `\n  ${text}`).join('')}`) // prettier-ignore
-      return growth <= mostGrowth && longest <= MAX_LOG_ENTRIES && found.length === 0
+      console.log(`memory grows by ${growth.toFixed(1)} MiB an hour and agent (${ownGrowth.toFixed(1)} without files); the log had ${longest} entries at most; ${found.length} false alarms at load ${usualLoad.toFixed(1)}${found.map((text) => `\n  ${text}`).join('')}`) // prettier-ignore
+      return Math.max(growth, ownGrowth) <= mostGrowth && longest <= MAX_LOG_ENTRIES && found.length === 0
     },
   )
 }
