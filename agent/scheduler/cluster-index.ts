@@ -115,15 +115,28 @@ export class ClusterIndex {
     const gangs = waitingGangs(workload, tasks, this.shapes)
     const first = gangs[0]?.tasks[0]
     if (!first) return undefined
+    const createdAt = Date.parse(workload.created_at)
     return {
       workload,
       gangs,
-      createdAt: Date.parse(workload.created_at),
+      createdAt,
+      waitingSince: Math.max(createdAt, lastServed(tasks)),
       span: endOf(workload, 0),
       running: tasks.filter((task) => holdsResources(task.state)).length,
       told: first.state === 'Queued' ? first.reason : null,
     }
   }
+}
+
+/** When a task last started, or an attempt that ran ended, ms; 0: never; Infinity: one is about to start. */
+function lastServed(tasks: readonly TaskRow[]): number {
+  let last = ''
+  for (const { state, started_at, past } of tasks) {
+    if (started_at === null && holdsResources(state)) return Infinity
+    const served = started_at ?? past?.findLast((attempt) => attempt.started_at)?.finished_at
+    if (served && served > last) last = served
+  }
+  return last ? Date.parse(last) : 0
 }
 
 function isSame(

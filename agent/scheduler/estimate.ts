@@ -1,4 +1,4 @@
-import type { Explanation } from '../../contract/index.ts'
+import type { Explanation, Reason } from '../../contract/index.ts'
 import type { State } from '../cluster/state.ts'
 import type { Take } from './board.ts'
 import type { ClusterIndex } from './cluster-index.ts'
@@ -15,8 +15,11 @@ interface Asked {
   readonly surroundings: Surroundings
   readonly entry: Entry
   readonly before: readonly Entry[]
+  readonly rules: readonly Reason[]
 }
 
+/** Only room is played out, which may well be there now. */
+const ofQuotas = new Set(['over_quota', 'quota_kept', 'budget_used'])
 /** Of longer queues nobody can tell. */
 const mostBefore = 500
 const mostTries = 3_000
@@ -25,16 +28,16 @@ const mostAsked = 16
 
 /**
  * When it will begin: from when room is kept for it, or when everything before it was placed in turn as what runs
- * reaches its limit. null when something before it has no limit.
+ * reaches its limit. null when something before it has no limit, or a quota is in its way.
  */
 export function* estimate(
   index: ClusterIndex,
-  { state, plan, surroundings, entry, before }: Asked,
+  { state, plan, surroundings, entry, before, rules }: Asked,
 ): Generator<void, Explanation['expected_start'], void> {
   const { id } = entry.workload
   const hold = plan.holds.find(({ owner, kind }) => owner.id === id && kind === 'ahead')
   if (hold) return hold.certain ? { at: new Date(hold.at).toISOString(), confidence: 'high' } : null
-  if (before.length > mostBefore) return null
+  if (before.length > mostBefore || rules.some(({ code }) => ofQuotas.has(code))) return null
   const calendar = new Calendar(state, index.board, index.calendar, surroundings.now)
   const at = yield* playOut(index, surroundings, calendar, [...before, entry])
   return at === null ? null : { at: new Date(at).toISOString(), confidence: 'low' }

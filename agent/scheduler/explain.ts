@@ -7,13 +7,14 @@ import { estimate } from './estimate.ts'
 import type { Gang } from './gang.ts'
 import { helpFor, imagesToPull } from './help.ts'
 import { QuotaCheck } from './limits.ts'
-import { type Entry, Turns } from './lanes.ts'
+import type { Entry } from './lanes.ts'
 import { Pass, placementsOf, type Trace } from './pass.ts'
 import type { Plan } from './plan.ts'
 import type { Shape } from './shape.ts'
 import { shareTable } from './shares.ts'
 import type { Site } from './site.ts'
 import type { Surroundings } from './surroundings.ts'
+import { Turns } from './turns.ts'
 import { reasonsOn, type Why, why } from './words.ts'
 
 /** So many of those ahead, and of those who hold what is asked for, are named. */
@@ -53,9 +54,10 @@ export function* explainSteps(
       const awaited = index.lanes.entry(owner.id)
       if (kind === 'nominated' && !isFor(workload) && awaited) first.add(awaited)
     }
+  const quotaAgainst = (gang: Gang) => pass.quotaAgainst(gang, entry.running === 0)
   const expected_start = placeable
     ? { at: new Date(surroundings.now).toISOString(), confidence: 'high' as const }
-    : yield* estimate(index, { state, plan, surroundings, entry, before })
+    : yield* estimate(index, { state, plan, surroundings, entry, before, rules: seen.rules })
   return {
     workload: id,
     placeable,
@@ -65,7 +67,10 @@ export function* explainSteps(
       workload: other.workload.id,
       name: other.workload.name,
       owner: other.workload.owner,
-      why: (seen.verdicts.get(other.workload.id)?.reason().message ?? 'is placed first').slice(0, 500),
+      why: (seen.verdicts.get(other.workload.id)?.reason(workload).message ?? 'is placed first').slice(
+        0,
+        500,
+      ),
     })),
     rules: placeable ? [] : seen.rules,
     nodes: seen.nodes,
@@ -73,7 +78,9 @@ export function* explainSteps(
     victims: victimsOf(plan, state, id),
     expected_start,
     help: [
-      ...(placeable ? [] : helpFor(index, surroundings, { state, entry, plan, rules: seen.rules })),
+      ...(placeable
+        ? []
+        : helpFor(index, surroundings, { state, entry, plan, rules: seen.rules, quotaAgainst })),
       ...imagesToPull(index, state, surroundings, entry),
     ],
   }
@@ -165,7 +172,7 @@ class Witness implements Trace {
   }
 
   #look(gang: Gang, verdict: Why): void {
-    const first = verdict.reason()
+    const first = verdict.reason(gang.workload)
     this.rules = [first, ...this.#others(gang).filter(({ code }) => code !== first.code)]
     const { board } = this.#index
     const part =
@@ -199,11 +206,12 @@ class Witness implements Trace {
   #others(gang: Gang): Reason[] {
     const { board } = this.#index
     const rules: Reason[] = []
-    if (gang.notBefore > this.#surroundings.now) rules.push(why.notBefore(gang.notBefore).reason())
+    if (gang.notBefore > this.#surroundings.now)
+      rules.push(why.notBefore(gang.notBefore).reason(gang.workload))
     const quota = new QuotaCheck(this.#state, this.#surroundings.now).over(gang, this.#target.running === 0)
     if (quota) rules.push(quota)
     const isShort = gang.parts.some(({ shape, tasks }) => board.capacity(shape).total < tasks.length)
-    if (isShort) rules.push(why.noRoom(board, gang).reason())
+    if (isShort) rules.push(why.noRoom(board, gang).reason(gang.workload))
     return rules
   }
 

@@ -13,39 +13,45 @@ import { Leaving } from './leaving.ts'
 import { hasRoom, placeGang } from './place.ts'
 import type { Plan } from './plan.ts'
 import type { Surroundings } from './surroundings.ts'
-import { listed } from './words.ts'
+import { listed, type Why } from './words.ts'
 
 interface Asked {
   readonly state: State
   readonly entry: Entry
   readonly plan: Plan
   readonly rules: readonly Reason[]
+  readonly quotaAgainst: (gang: Gang) => Why | undefined
 }
 
 /** What would let it start sooner, each tried out on what is free now. */
 export function helpFor(
   index: ClusterIndex,
   surroundings: Surroundings,
-  { state, entry, plan, rules }: Asked,
+  { state, entry, plan, rules, quotaAgainst }: Asked,
 ): string[] {
   const gang = entry.gangs[0]
   if (!gang) return []
   const leaving = new Leaving(state)
   for (const { tasks } of plan.evict) leaving.add(tasks)
-  const fits = (other: Gang) => fitsNow(index, surroundings, { holds: plan.holds, leaving }, other)
+  const fits = (other: Gang) =>
+    !quotaAgainst(other) && fitsNow(index, surroundings, { holds: plan.holds, leaving }, other)
+  const { now } = surroundings
+  const others = plan.holds.filter(({ at, owner }) => at > now && owner.id !== gang.workload.id)
+  const keptIn = Math.min(quotaAgainst(gang)?.from ?? Infinity, ...others.map(({ at }) => at - now))
   return [
-    ...shorter(index, gang, plan, surroundings.now, fits),
+    ...shorter(index, gang, keptIn, fits),
     ...fewerGpus(index, gang, fits),
     ...fewerTasks(index, gang, fits),
     ...without(index, gang, fits),
     ...ofNodes(index, gang),
-    ...ofTheSpared(index, state, gang, surroundings.now),
+    ...ofTheSpared(index, state, gang, now),
     ...rules.flatMap(({ code }) => ofQuotas[code] ?? []),
   ]
 }
 
 const ofQuotas: Readonly<Record<string, string>> = {
   over_quota: 'an admin could raise the quota, or other work that counts to it could end',
+  quota_kept: 'an admin could raise the quota: `submarine quota set`',
   budget_used: 'an admin could raise what may be used in a month: `submarine quota set`',
 }
 
@@ -80,18 +86,11 @@ function fitsNow(
   return takes !== undefined
 }
 
-function shorter(
-  index: ClusterIndex,
-  gang: Gang,
-  { holds }: Plan,
-  now: number,
-  fits: (gang: Gang) => boolean,
-): string[] {
-  const others = holds.filter((hold) => hold.at > now && hold.owner.id !== gang.workload.id)
-  const first = Math.min(...others.map(({ at }) => at))
-  const seconds = Math.floor((first - now) / 1000) - gang.workload.grace_seconds
+/** `keptIn`: in so many ms the first of what is kept for others is needed; Infinity: nothing is. */
+function shorter(index: ClusterIndex, gang: Gang, keptIn: number, fits: (gang: Gang) => boolean): string[] {
+  const seconds = Math.floor(keptIn / 1000) - gang.workload.grace_seconds
   const { limit_seconds } = gang.workload
-  if (!others.length || seconds < 60 || (limit_seconds !== null && limit_seconds <= seconds)) return []
+  if (seconds < 60 || (limit_seconds ?? Infinity) <= seconds) return []
   const brief = gangOf({ ...gang.workload, limit_seconds: seconds }, gang.tasks, index.shapes)
   if (!fits(brief)) return []
   return [

@@ -51,7 +51,7 @@ export class KeptRoom {
     const holds = applyingTo(this.holds, workload, end)
     const against = this.#calendar.against(workload)
     const begins = [...holds.map(({ at }) => at), ...against.map((row) => Date.parse(row.starts_at))]
-    return why.kept(holds, against, workload, Math.max(...begins) - now)
+    return why.kept(holds, against, Math.max(...begins) - now)
   }
 
   /** What was kept ahead since the first `from` holds is only told, not kept, from work without GPUs. */

@@ -1,16 +1,16 @@
 import type { Command, Placement } from '../cluster/commands.ts'
 import type { State } from '../cluster/state.ts'
 import { unlimitedMs } from '../cluster/rules/reserved.ts'
-import { wholeGpusAsked } from '../cluster/rules/prices.ts'
-import { billOf, weightOf } from '../cluster/rules/shares.ts'
 import { keepFor, type Placed } from './backfill.ts'
 import type { Board, Take } from './board.ts'
 import type { ClusterIndex } from './cluster-index.ts'
+import { waitedLong } from './elders.ts'
 import { runtimeFor } from './fit.ts'
 import { endOf, type Gang, liesAnywhere } from './gang.ts'
 import { applyingTo, boundOn, boundsFor, type Hold, within } from './holds.ts'
+import { KeptQuota } from './kept-quota.ts'
 import { KeptRoom } from './kept-room.ts'
-import { type Entry, type Lane, type Pool, type Shares, type Turn, Turns } from './lanes.ts'
+import type { Entry, Lane, Pool, Turn } from './lanes.ts'
 import { QuotaCheck } from './limits.ts'
 import { Leavers } from './leavers.ts'
 import { Leaving } from './leaving.ts'
@@ -20,11 +20,12 @@ import type { Plan, Preemption } from './plan.ts'
 import { findVictims } from './preemption.ts'
 import { overruns } from './overruns.ts'
 import { Calendar } from './reservations.ts'
-import { shareTable } from './shares.ts'
+import { chargeFor, shareTable } from './shares.ts'
 import type { Site } from './site.ts'
 import type { Surroundings } from './surroundings.ts'
 import { type Tell, Telling } from './telling.ts'
-import { type Why, why } from './words.ts'
+import { type Shares, Turns } from './turns.ts'
+import { type Blocked, lacksRoom, type Why, why } from './words.ts'
 
 /** Told of everything that was looked at, in order. */
 export interface Trace {
@@ -44,14 +45,6 @@ const mostTried = 6
 /** Turns between two steps: most of them find nothing new, in some microseconds. The first count what all nodes take. */
 const turnsAtOnce = 8
 const firstTurns = 24
-/** What is placed is charged as if it ran so long, seconds: whoever is behind does not get all that is free. */
-const chargedSeconds = 3600
-
-/** The first that finds no room. */
-interface Blocked {
-  readonly gang: Gang
-  readonly verdict: Why
-}
 
 /** One pass over everything that waits. Everything tried on the index is given back by `undo`. */
 export class Pass {
@@ -67,6 +60,7 @@ export class Pass {
   readonly #place = new Map<string, Placement[]>()
   readonly #preempt: Preemption[] = []
   readonly #kept: KeptRoom
+  readonly #keptQuota: KeptQuota
   readonly #calendar: Calendar
   readonly #quotas: QuotaCheck
   readonly #telling: Telling
@@ -95,8 +89,9 @@ export class Pass {
     this.#leavers = new Leavers(index, surroundings.now)
     this.#leaving = new Leaving(state)
     this.#kept = new KeptRoom(this.#calendar, this.#leaving)
+    this.#keptQuota = new KeptQuota(index, state, this.#quotas.useOf, surroundings.now)
     this.#trace = trace
-    this.#telling = new Telling(tell)
+    this.#telling = new Telling(tell, surroundings.now)
   }
 
   *run(): Generator<void, Plan, void> {
@@ -113,9 +108,16 @@ export class Pass {
     const shares = shareTable(this.#state, this.#index.lanes.byKey.values(), this.#surroundings.now)
     yield* this.#runPool('gpu', shares)
     yield* this.#runPool('cpu', shares)
+    for (const awaited of this.#keptQuota.awaited) this.#commands.push(...this.#telling.lineUp(awaited))
     const place = [...this.#place].map(([workload, placements]) => ({ workload, placements }))
     const [commands, preempt, { holds }] = [this.#commands, this.#preempt, this.#kept]
     return { commands, place, wait: this.#telling.wait, preempt, evict, holds }
+  }
+
+  /** A quota that it would break, or one that is kept for another; `first`: nothing of its workload runs yet. */
+  quotaAgainst(gang: Gang, first: boolean): Why | undefined {
+    const over = this.#quotas.over(gang, first)
+    return over ? why.quota(over) : this.#keptQuota.why(gang)
   }
 
   undo(): void {
@@ -131,7 +133,7 @@ export class Pass {
     for (let turn = turns.next(); turn; turn = turns.next()) {
       if (served < firstTurns) yield* this.#prepare(turn.head)
       const blocked = this.#serve(turns, turn)
-      if (blocked) this.#refuse(turns, turn, blocked.gang, yield* this.#head(turn.head, blocked))
+      if (blocked) this.#refuse(turns, turn, blocked.gang, yield* this.#head(turns, turn, blocked))
       if (++served < firstTurns || served % turnsAtOnce === 0) yield
     }
     // Room kept for work with GPUs does not make work without any wait.
@@ -152,40 +154,37 @@ export class Pass {
     const { array_limit } = head.workload
     const most = array_limit === null ? Infinity : array_limit - head.running
     let placed = 0
+    // A workload is told one thing: of two, each pass would write the other, and wake the next.
+    let rest: [Gang, Why] | undefined
     for (const gang of head.gangs) {
       if (placed >= most) {
-        this.#block(head, gang, why.arrayLimit(head.workload))
+        rest = [gang, why.arrayLimit(head.workload)]
         break
       }
       if (gang.notBefore > this.#surroundings.now) {
-        this.#block(head, gang, why.notBefore(gang.notBefore))
+        rest ??= [gang, why.notBefore(gang.notBefore)]
         continue
       }
       const verdict = this.#try(gang, head.running + placed === 0)
       if (verdict) {
-        if (verdict.first && this.#mayBeHead(gang)) return { gang, verdict }
+        if (verdict.first && this.#mayBeHead(gang)) return { entry: head, gang, verdict }
         this.#refuse(turns, turn, gang, verdict)
         return undefined
       }
       placed++
-      const bill =
-        gang.tasks.reduce(
-          (sum, task) => sum + billOf({ ...task, whole_gpus: wholeGpusAsked(this.#state, task) }),
-          0,
-        ) * chargedSeconds
-      const { team, user } = lane
-      turns.charge(
-        lane,
-        bill / weightOf(this.#state, `team:${team}`),
-        bill / weightOf(this.#state, `user:${user}`),
-      )
+      turns.charge(lane, chargeFor(this.#state, lane, gang))
     }
+    if (rest) this.#block(head, ...rest)
+    if (!placed) turns.waive(turn)
     turns.skip(turn)
     return undefined
   }
 
   #refuse(turns: Turns, turn: Turn, gang: Gang, verdict: Why): void {
     this.#block(turn.head, gang, verdict)
+    if (verdict.forAll && !lacksRoom(verdict)) turns.waive(turn)
+    if (verdict.code === 'over_quota' && this.#starves(turn.head))
+      this.#keptQuota.keepFor({ entry: turn.head, gang, verdict })
     if (verdict.forAll) this.#blockLane(turns, turn, verdict)
     else if (verdict.from === undefined) turns.skip(turn)
     else this.#passOver(turns, turn, verdict, verdict.from)
@@ -232,8 +231,8 @@ export class Pass {
   #try(gang: Gang, first: boolean): Why | null {
     const { workload } = gang
     const { now } = this.#surroundings
-    const quota = this.#quotas.over(gang, first)
-    if (quota) return why.quota(quota)
+    const quota = this.quotaAgainst(gang, first)
+    if (quota) return quota
     if (!hasRoom(this.#board, gang)) return this.#noRoomFor(gang)
     const end = endOf(workload, now)
     const bounds = this.#kept.boundsFor(workload, end)
@@ -284,9 +283,9 @@ export class Pass {
   }
 
   /** No room: the first of them have others leave for them, or room kept from when there will be some. */
-  *#head(entry: Entry, { gang, verdict }: Blocked): Generator<void, Why, void> {
+  *#head(turns: Turns, turn: Turn, { entry, gang, verdict }: Blocked): Generator<void, Why, void> {
     const { now } = this.#surroundings
-    const isIts = ({ kind, owner }: Hold) => kind === 'nominated' && owner.id === entry.workload.id
+    const isIts = ({ kind, owner }: Hold) => kind === 'nominated' && owner.id === gang.workload.id
     const kept = this.#kept.holds
     if (kept.some(isIts)) return why.nominated()
     this.#tried++
@@ -309,11 +308,22 @@ export class Pass {
       return why.preempts(victims.names)
     }
     const hold = yield* keepFor(context, index, gang, { bounds: beyond, calendar, placed: this.#placed }, now)
-    if (!hold) return verdict
-    this.#heads++
-    this.#headOf.add(poolOf(gang))
-    this.#kept.add(hold)
+    if (hold) this.#keep({ entry, gang, verdict }, hold)
+    else turns.waive(turn)
     return verdict
+  }
+
+  #keep(blocked: Blocked, hold: Hold): void {
+    this.#heads++
+    this.#headOf.add(poolOf(blocked.gang))
+    this.#kept.add(hold)
+    if (!this.#starves(blocked.entry)) return
+    this.#keptQuota.keepFrom(blocked, hold.at)
+    this.#commands.push(...this.#telling.lineUp(blocked))
+  }
+
+  #starves(entry: Entry): boolean {
+    return waitedLong(entry, this.#surroundings.now) && !this.#place.has(entry.workload.id)
   }
 
   /** The same for all of a family. */

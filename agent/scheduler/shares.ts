@@ -1,6 +1,9 @@
-import { sharesOf } from '../cluster/rules/shares.ts'
+import { wholeGpusAsked } from '../cluster/rules/prices.ts'
+import { billOf, sharesOf, weightOf } from '../cluster/rules/shares.ts'
 import type { State } from '../cluster/state.ts'
-import type { Lane, Shares } from './lanes.ts'
+import type { Gang } from './gang.ts'
+import type { Lane } from './lanes.ts'
+import type { Charge, Shares } from './turns.ts'
 
 /** What everybody who waits has had so far, by weight. */
 export function shareTable(state: State, lanes: Iterable<Lane>, now: number): Shares {
@@ -11,29 +14,32 @@ export function shareTable(state: State, lanes: Iterable<Lane>, now: number): Sh
     known.set(subject, before)
     return before
   }
-  const [teamNames, userNames] = [new Set<string>(), new Set<string>()]
-  for (const { team, user } of lanes) {
-    teamNames.add(team)
-    userNames.add(user)
-  }
-  const teams = new Set([...teamNames].map((team) => `team:${team}`))
-  const users = new Set([...userNames].map((user) => `user:${user}`))
-  const over = new Map<string, boolean>()
-  const isOver = (all: ReadonlySet<string>, subject: string) => {
-    const before = over.get(subject) ?? hasMore(all, subject, share)
-    over.set(subject, before)
-    return before
-  }
+  const usersOf = new Map<string, Set<string>>()
+  for (const { team, user } of lanes) usersOf.set(team, (usersOf.get(team) ?? new Set<string>()).add(user))
+  const ofTeam = (team: string) => share(`team:${team}`)
+  const ofUser = (user: string) => share(`user:${user}`)
+  const teamsDue = mostDue([...usersOf.keys()].map(ofTeam))
+  // Beside their own team only: all people of a team with a larger weight have more than others, and rightly.
+  const usersDue = new Map([...usersOf].map(([team, users]) => [team, mostDue([...users].map(ofUser))]))
   return {
-    team: (team) => share(`team:${team}`),
-    user: (user) => share(`user:${user}`),
-    overserved: (team, user) => isOver(teams, `team:${team}`) || isOver(users, `user:${user}`),
+    team: ofTeam,
+    user: ofUser,
+    overserved: (team, user) => ofTeam(team) > teamsDue || ofUser(user) > (usersDue.get(team) ?? Infinity),
   }
 }
 
 /** Shares are by weight, so all of them are equal when everybody has had what is due. */
-function hasMore(all: ReadonlySet<string>, subject: string, share: (subject: string) => number): boolean {
-  if (all.size < 2) return false
-  const total = [...all].reduce((sum, each) => sum + share(each), 0)
-  return share(subject) > (1.02 * total) / all.size
+const mostDue = (shares: readonly number[]): number =>
+  (1.02 * shares.reduce((sum, share) => sum + share, 0)) / shares.length
+
+/** What is placed is charged as if it ran so long, seconds: whoever is behind does not get all that is free. */
+const chargedSeconds = 3600
+
+export function chargeFor(state: State, { team, user }: Lane, { tasks }: Gang): Charge {
+  const bills = tasks.map((task) => billOf({ ...task, whole_gpus: wholeGpusAsked(state, task) }))
+  const bill = bills.reduce((sum, one) => sum + one, 0) * chargedSeconds
+  return {
+    teamShare: bill / weightOf(state, `team:${team}`),
+    userShare: bill / weightOf(state, `user:${user}`),
+  }
 }

@@ -1,6 +1,8 @@
 import type { Reason } from '../../contract/index.ts'
+import type { Command } from '../cluster/commands.ts'
+import { isNextInLine } from './elders.ts'
 import type { Entry, Lane } from './lanes.ts'
-import type { Why } from './words.ts'
+import { type Blocked, lacksRoom, type Why, why } from './words.ts'
 
 /**
  * Why things wait: of `all` whose sentence is not as it stood, of those whose `cause` changed, or of nothing. Sentences
@@ -15,17 +17,34 @@ const mostTold = 150
 export class Telling {
   readonly wait: { workload: string; reason: Reason }[] = []
   readonly #what: Tell
+  readonly #now: number
+  /** Who became next in line in this pass. */
+  readonly #lined = new Set<Entry>()
 
-  constructor(what: Tell) {
+  constructor(what: Tell, now: number) {
     this.#what = what
+    this.#now = now
   }
 
-  tell(entry: Entry, verdict: Why): void {
-    if (this.#what === 'nothing') return
+  /** It is next in line from now on. Later passes count on that being told, so it is a command of the plan. */
+  lineUp({ entry, verdict }: Blocked): Command[] {
+    if (this.#lined.has(entry) || isNextInLine(entry, this.#now)) return []
+    const { workload } = entry
+    this.#lined.add(entry)
+    const told = this.wait.findIndex((one) => one.workload === workload.id)
+    if (told >= 0) this.wait.splice(told, 1)
+    return [{ type: 'workload.wait', id: workload.id, reason: why.nextInLine(verdict).reason(workload) }]
+  }
+
+  tell(entry: Entry, cause: Why): void {
+    if (this.#what === 'nothing' || this.#isEnough) return
+    const stays = isNextInLine(entry, this.#now) && (lacksRoom(cause) || cause.code === 'over_quota')
+    const verdict = stays ? why.nextInLine(cause) : cause
     const isNew = entry.told?.code !== verdict.code
-    if (!isNew && (this.#what === 'cause' || entry.told?.message === verdict.reason().message)) return
-    if (this.#isEnough) return
-    this.wait.push({ workload: entry.workload.id, reason: verdict.reason() })
+    if ((!isNew && this.#what === 'cause') || this.#lined.has(entry)) return
+    const reason = verdict.reason(entry.workload)
+    if (isNew || entry.told?.message !== reason.message)
+      this.wait.push({ workload: entry.workload.id, reason })
   }
 
   /** Nothing is to be said of any of this lane, in this pass at least. */

@@ -7,12 +7,14 @@ import {
 } from '../../contract/index.ts'
 import { calledFor } from '../cluster/called.ts'
 import { meets } from '../cluster/rules/constraints.ts'
+import { whose } from '../cluster/rules/quota.ts'
 import type { ReservationRow } from '../cluster/state.ts'
 import type { Workload } from '../cluster/workloads.ts'
 import type { Board } from './board.ts'
 import { amount, runtimeFor, whyNoRuntime } from './fit.ts'
 import { type Gang, gpusOf } from './gang.ts'
 import type { Hold } from './holds.ts'
+import { type Entry, nextInLine } from './lanes.ts'
 import type { Shape } from './shape.ts'
 import type { Site } from './site.ts'
 
@@ -25,9 +27,19 @@ export interface Why {
   readonly from?: number
   /** The first that it keeps waiting has others leave for it, or room kept. */
   readonly first: boolean
-  /** Made when somebody wants to read it. */
-  readonly reason: () => Reason
+  /** Made when somebody wants to read it, for the workload that it is shown with. */
+  readonly reason: (reader: Workload) => Reason
 }
+
+/** A gang that cannot start, of which workload, and why. */
+export interface Blocked {
+  readonly entry: Entry
+  readonly gang: Gang
+  readonly verdict: Why
+}
+
+/** There is none, or what there is is kept for others. */
+export const lacksRoom = ({ first, from }: Why): boolean => first || from !== undefined
 
 /** Of more nodes than this only the number is told. */
 const mostNodes = 6
@@ -37,11 +49,33 @@ function lazily(code: string, forAll: boolean, message: () => string): Why {
   return { code, forAll, first: false, reason: () => (made ??= { code, message: message() }) }
 }
 
+/** One verdict serves many workloads, and not everybody may know the names in it: each kind of reader has its sentence. */
+function byReader(code: string, message: (reader: Workload) => string): Why {
+  let made: Map<string, Reason> | undefined
+  const reason = (reader: Workload) => {
+    const { owner, team, visibility, shared, limit_seconds } = reader
+    const kind = `${owner} ${team ?? ''} ${visibility} ${!shared} ${limit_seconds === null}`
+    let known = (made ??= new Map<string, Reason>()).get(kind)
+    if (!known) made.set(kind, (known = { code, message: message(reader) }))
+    return known
+  }
+  return { code, forAll: false, first: false, reason }
+}
+
 export const why = {
   noRoom(board: Board, gang: Gang): Why {
     return { ...lazily('no_room', true, () => noRoomText(board, gang)), first: true }
   },
+  nextInLine: (cause: Why): Why =>
+    byReader(
+      nextInLine,
+      (reader) => `it has waited long and is next in line; ${cause.reason(reader).message}`,
+    ),
   quota: (reason: Reason): Why => ({ code: reason.code, forAll: true, first: false, reason: () => reason }),
+  quotaKept: (subject: string, owner: Workload, from: number): Why => ({
+    ...byReader('quota_kept', (reader) => quotaKeptText(subject, owner, reader)),
+    from,
+  }),
   notBefore: (time: number): Why => lazily('not_before', false, () => `it is tried again at ${clock(time)}`),
   arrayLimit: ({ array_limit }: Workload): Why =>
     lazily('array_limit', false, () => `${array_limit} of its tasks run at once, and so many do`),
@@ -52,10 +86,9 @@ export const why = {
   kept: (
     holds: readonly Hold[],
     reservations: readonly ReservationRow[],
-    workload: Workload,
     from: number,
   ): Why & { readonly from: number } => ({
-    ...lazily(holds.length ? 'behind' : 'reserved', false, () => keptText(holds, reservations, workload)),
+    ...byReader(holds.length ? 'behind' : 'reserved', (reader) => keptText(holds, reservations, reader)),
     from,
   }),
 }
@@ -71,9 +104,14 @@ function keptText(
     return certain ? `${name}, which is ahead and starts by ${clock(at)}` : `${name}, which is ahead`
   })
   parts.push(...reservations.map(({ name }) => `the reservation ${name}`))
-  const hint = workload.limit_seconds === null ? '; with a time limit it could run until then' : ''
-  return `the free room is kept for ${listed(parts)}${hint}`
+  return `the free room is kept for ${listed(parts)}${limitHint(workload)}`
 }
+
+const quotaKeptText = (subject: string, owner: Workload, workload: Workload): string =>
+  `what is free of the quota of ${whose(subject)} is kept for ${calledFor(workload, owner)}, which has waited long${limitHint(workload)}`
+
+const limitHint = ({ limit_seconds }: Workload): string =>
+  limit_seconds === null ? '; with a time limit it could run until then' : ''
 
 export const clock = (time: string | number): string =>
   `${new Date(time).toISOString().slice(0, 19).replace('T', ' ')} UTC`

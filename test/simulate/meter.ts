@@ -145,6 +145,21 @@ export class Meter {
     }
   }
 
+  /**
+   * The longest that a job was the oldest of its owner's that waited, seconds. Where more is asked for than there is,
+   * waits grow without end; this does only where something starves.
+   */
+  longestAtFront(): number {
+    const frontSince = new Map<string, number>()
+    let longest = 0
+    for (const { job, submitted, started } of this.#records.values()) {
+      const [from, to] = [Math.max(submitted, frontSince.get(job.owner) ?? 0), started ?? this.#last]
+      longest = Math.max(longest, to - from)
+      frontSince.set(job.owner, Math.max(from, to))
+    }
+    return longest / 1000
+  }
+
   #wait({ submitted, started }: Record): number {
     return ((started ?? this.#last) - submitted) / 1000
   }

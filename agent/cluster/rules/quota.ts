@@ -60,13 +60,24 @@ export function overLimits(
   useOf: (subject: string) => Use,
 ): Reason | null {
   for (const subject of subjectsOf(workload)) {
-    const limits = quotaOf(state, subject)?.limits
-    if (!limits) continue
-    const use = useOf(subject)
-    const over = kinds.find((kind) => ask[kind] > 0 && use[kind] + ask[kind] > limitOf(limits, kind))
-    if (over) return refusal(subject, over, limitOf(limits, over), use[over], ask[over])
+    const over = overLimitsOf(state, subject, ask, useOf)
+    if (over) return over
   }
   return null
+}
+
+/** The same for one subject. */
+export function overLimitsOf(
+  state: Pick<State, 'quotas'>,
+  subject: string,
+  ask: Use,
+  useOf: (subject: string) => Use,
+): Reason | null {
+  const limits = quotaOf(state, subject)?.limits
+  if (!limits) return null
+  const use = useOf(subject)
+  const over = kinds.find((kind) => ask[kind] > 0 && use[kind] + ask[kind] > limitOf(limits, kind))
+  return over ? refusal(subject, over, limitOf(limits, over), use[over], ask[over]) : null
 }
 
 function limitOf(limits: QuotaRow['limits'], kind: Kind): number {

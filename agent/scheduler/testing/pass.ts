@@ -25,3 +25,11 @@ export const begin = (replica: Replica, id: string): void =>
 export function leave(replica: Replica, id: string): void {
   replica.report(`${id}-worker-0`, 'Stopped', { finished_at: replica.at })
 }
+
+/** A pass as the leader makes it: it also tells why things wait. Answers what was placed. */
+export function passAndTell(replica: Replica): string[] {
+  const { commands, place, wait } = plan(replica.state, calm(replica.now))
+  for (const command of commands) replica.do(command)
+  for (const { workload: id, reason } of wait) replica.do({ type: 'workload.wait', id, reason })
+  return place.map(({ workload }) => workload)
+}

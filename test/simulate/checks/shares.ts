@@ -5,6 +5,8 @@ import type { Check } from './check.ts'
 
 const weights = { bio: 1, nlp: 1, robots: 2, vision: 4 }
 const gpus = 16
+/** A person of the smallest team is due half a GPU, so that the largest job alone is 64 hours of their part. */
+const mostHoursAtFront = 7 * 24
 
 /** Each team has more to do than all GPUs could; jobs are short beside the days. */
 function jobsFor(seed: number, days: number): Job[] {
@@ -28,8 +30,11 @@ function run(seed: number, days: number): number {
   const { fairnessError, jain } = meter.figures(weights)
   if (fairnessError > 0.03 || jain < 0.98)
     throw new Error(`a team has ${(fairnessError * 100).toFixed(1)} points more or less than its part, Jain ${jain.toFixed(3)}`) // prettier-ignore
+  const hours = meter.longestAtFront() / 3600
+  if (hours > mostHoursAtFront)
+    throw new Error(`somebody's oldest job was passed over for ${hours.toFixed(0)} hours`)
   return days
 }
 
-/** Four teams get what they are due by weight while each wants more than there is. */
+/** Four teams get what they are due by weight while each wants more than there is, and no job starves. */
 export const shares: Check = { name: 'shares', cases: 'days that four teams share', many: 14, few: 0.5, run }
