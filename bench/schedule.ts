@@ -1,5 +1,5 @@
 import { PerformanceObserver } from 'node:perf_hooks'
-import { setTimeout as pause } from 'node:timers/promises'
+import { setImmediate, setTimeout as pause } from 'node:timers/promises'
 import { ClusterIndex, finish } from '../agent/scheduler/cluster-index.ts'
 import { type Plan, planSteps } from '../agent/scheduler/plan.ts'
 import { sliceMs } from '../agent/scheduler/slices.ts'
@@ -39,12 +39,11 @@ export const scheduleGoals: Goals = {
 export async function schedule(options: ScheduleOptions): Promise<Row[]> {
   const lab = filled(options)
   const slices = new Slices()
-  const anew = Array.from({ length: options.passes }, () => slices.anew(lab))
-  const passes = Array.from({ length: options.passes }, () => timed(() => slices.plan(lab, 'all')))
-  const first = slices.plan(lab, 'all')
-  place(lab, first)
-  const { begun, decisions } = incremental(lab, options.events, slices)
-  const small = incremental(filled({ ...options, ...largestLab }), options.events, slices)
+  const anew = await timed(options.passes, () => slices.anew(lab))
+  const passes = await timed(options.passes, () => slices.plan(lab, 'all'))
+  place(lab, await slices.plan(lab, 'all'))
+  const { begun, decisions } = await incremental(lab, options.events, slices)
+  const small = await incremental(filled({ ...options, ...largestLab }), options.events, slices)
   return [
     row('planner full pass', 'ms', passes, [], true),
     row("a new leader's first pass", 'ms', anew, [], true),
@@ -54,6 +53,7 @@ export async function schedule(options: ScheduleOptions): Promise<Row[]> {
     row('planner incremental decision', 'ms', decisions, [], true),
     row('longest slice', 'ms', [slices.longest], [], true),
     row("the same without the language's garbage collector", 'ms', [await slices.longestOfOurs()], [], true),
+    row('longest garbage collection, in a slice or between', 'ms', [slices.longestCollection], [], true),
   ]
 }
 
@@ -106,10 +106,15 @@ const worked = (): number => performance.now()
 const p99 = (times: readonly number[]): number =>
   times.toSorted((a, b) => a - b)[Math.floor(times.length * 0.99)] ?? 0
 
-function timed(work: () => unknown): number {
-  const begin = worked()
-  work()
-  return worked() - begin
+async function timed(count: number, work: () => Promise<unknown>): Promise<number[]> {
+  const times: number[] = []
+  while (times.length < count) {
+    await setImmediate()
+    const begin = worked()
+    await work()
+    times.push(worked() - begin)
+  }
+  return times
 }
 
 /** Tasks that were asked to leave, and whose time to do so is over. */
@@ -124,7 +129,11 @@ const leavers = ({ index, now }: Lab): string[] =>
 const beginning = 100
 
 /** Something ends or is submitted; then how long until all that follows from it is known. */
-function incremental(lab: Lab, events: number, slices: Slices): { begun: number[]; decisions: number[] } {
+async function incremental(
+  lab: Lab,
+  events: number,
+  slices: Slices,
+): Promise<{ begun: number[]; decisions: number[] }> {
   const rng = new Rng(7)
   const more = generate({ seed: 2, days: 1, gpus: 512, ...usualMix }).map((job) => ({
     ...job,
@@ -133,6 +142,8 @@ function incremental(lab: Lab, events: number, slices: Slices): { begun: number[
   const running = lab.state.tasks.valueSeq().filter((task) => holdsResources(task.state)).map(({ id }) => id).toArray() // prettier-ignore
   const times: number[] = []
   for (let at = 0; at < beginning + events; at++) {
+    // Each comes in a turn of the loop of its own, as in an agent.
+    await setImmediate()
     lab.now += 1000
     const before = lab.state
     const isEnd = at % 2 === 0
@@ -147,7 +158,7 @@ function incremental(lab: Lab, events: number, slices: Slices): { begun: number[
     if (lab.state === before) continue
     const begin = worked()
     for (const one of changed) lab.follow(one)
-    const found = slices.plan(lab, 'cause')
+    const found = await slices.plan(lab, 'cause')
     times.push(worked() - begin)
     place(lab, found)
   }
@@ -174,11 +185,15 @@ class Slices {
   }
 
   /** As a new leader plans: the index is made first, and follows every change from then on. */
-  anew({ state, now }: Lab): number {
-    return timed(() => this.#through(planSteps(this.#through(ClusterIndex.build(state)), state, calm(now))))
+  async anew({ state, now }: Lab): Promise<Plan> {
+    return this.#through(planSteps(await this.#through(ClusterIndex.build(state)), state, calm(now)))
   }
 
-  plan(lab: Lab, tell: 'all' | 'cause'): Plan {
+  get longestCollection(): number {
+    return this.#collections.reduce((most, { from, to }) => Math.max(most, to - from), 0)
+  }
+
+  plan(lab: Lab, tell: 'all' | 'cause'): Promise<Plan> {
     return this.#through(planSteps(lab.index, lab.state, calm(lab.now), { tell }))
   }
 
@@ -194,7 +209,7 @@ class Slices {
     return Math.max(0, ...this.#long.map((slice) => slice.to - slice.from - collecting(slice)))
   }
 
-  #through<T>(steps: Generator<void, T, void>): T {
+  async #through<T>(steps: Generator<void, T, void>): Promise<T> {
     let from = worked()
     for (;;) {
       const step = steps.next()
@@ -202,7 +217,9 @@ class Slices {
       this.longest = Math.max(this.longest, to - from)
       if (to - from >= 2) this.#long.push({ from, to })
       if (step.done) return step.value
-      if (to - from >= sliceMs) from = to
+      if (to - from < sliceMs) continue
+      await setImmediate()
+      from = worked()
     }
   }
 }
