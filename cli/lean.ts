@@ -1,8 +1,12 @@
+import { availableParallelism } from 'node:os'
+
 export const leanFlags = [
   // Young objects of the agent seldom live: a small nursery costs little time and spares tens of MiB on every node.
   '--max-semi-space-size=2',
   // Where a host has much memory V8 lets the heap grow to four times what lives, in sudden steps, and keeps it.
   '--heap-growing-percent=40',
+  // On a small host Node's four threads that compile and collect would take the core of the agent's loop.
+  `--v8-pool-size=${Math.min(4, Math.max(1, availableParallelism() - 1))}`,
 ]
 /** glibc keeps freed memory in an arena for each thread; Node's threads leave it there. */
 export const leanEnvironment = { MALLOC_ARENA_MAX: '1' }

@@ -31,20 +31,17 @@ export interface Shape {
 /** Hands out one shape for equal needs. */
 export class Shapes {
   readonly #byKey = new Map<string, Shape>()
-  readonly #byWorkload = new WeakMap<Workload, Map<string, Shape>>()
+  /** Tasks of one role are asked for one after the other. */
+  #last: { readonly workload: Workload; readonly role: string; readonly shape: Shape } | undefined
 
   get size(): number {
     return this.#byKey.size
   }
 
   of(workload: Workload, task: Pick<TaskRow, 'role' | 'resources' | 'gpu'>): Shape {
-    let roles = this.#byWorkload.get(workload)
-    if (!roles) this.#byWorkload.set(workload, (roles = new Map<string, Shape>()))
-    const known = roles.get(task.role)
-    if (known) return known
-    const made = this.#intern(workload, task)
-    roles.set(task.role, made)
-    return made
+    if (this.#last?.workload !== workload || this.#last.role !== task.role)
+      this.#last = { workload, role: task.role, shape: this.#intern(workload, task) }
+    return this.#last.shape
   }
 
   #intern(
