@@ -1,3 +1,4 @@
+import { priorityClasses } from '../../contract/index.ts'
 import { before, type Entry, nextInLine, type Turn } from './lanes.ts'
 
 /** Who has waited so long may go before those whose turn it is by shares. */
@@ -17,11 +18,11 @@ export const isNextInLine = (entry: Entry, now: number): boolean =>
   entry.told?.code === nextInLine && waitedLong(entry, now)
 
 /**
- * Who goes first in a class, whatever its owner has had: those that are next in line, or else the one that has waited
+ * Who goes first in a class, whatever its owner has had: those that are next in line, then the one that has waited
  * longest, if that is clearly longer than usual. One at a time, so that what is due to others is hardly touched.
  */
 export class Elders {
-  readonly #byRank: Turn[][] = []
+  readonly #byRank: Turn[][] = Array.from({ length: priorityClasses.length + 1 }, () => [])
   readonly #now: number
 
   constructor(turns: readonly Turn[], now: number) {
@@ -34,24 +35,25 @@ export class Elders {
     const elders = long
       .filter((turn) => isNext(turn) || waited(turn) >= timesUsual * usual)
       .sort((a, b) => isNext(b) - isNext(a) || waited(b) - waited(a) || (before(a.head, b.head) ? -1 : 1))
-    for (const turn of elders)
-      (this.#byRank[turn.lane.rank + Number(waited(turn) >= liftAfterMs)] ??= []).push(turn)
+    for (const turn of elders) this.#byRank[turn.lane.rank + Number(waited(turn) >= liftAfterMs)]?.push(turn)
   }
 
   first(rank: number): Turn | undefined {
     return this.#byRank[rank]?.[0]
   }
 
-  /** Where it was the first, the others wait for their turn by shares. */
+  /**
+   * After the eldest, the others wait for their turn by shares. Not after one that was next in line: when that starts,
+   * another would become so before the eldest was asked, and so on for days.
+   */
   hadTurn(turn: Turn): void {
-    this.#byRank.forEach((elders, rank) => {
-      if (elders[0] === turn) this.#byRank[rank] = elders.filter(({ head }) => isNextInLine(head, this.#now))
-    })
-    this.remove(turn)
+    const elders = this.#byRank.find((all) => all[0] === turn)
+    if (elders && !isNextInLine(turn.head, this.#now)) elders.length = 0
+    else this.remove(turn)
   }
 
   /** The one after it takes its place. */
   remove(turn: Turn): void {
-    this.#byRank.forEach((elders) => elders.includes(turn) && elders.splice(elders.indexOf(turn), 1))
+    for (const elders of this.#byRank) if (elders.includes(turn)) elders.splice(elders.indexOf(turn), 1)
   }
 }
