@@ -108,6 +108,7 @@ test(
         'planner incremental decision',
         'longest slice',
         "the same without the language's garbage collector",
+        'longest garbage collection, in a slice or between',
         'placements committed',
         'tasks placed, run and ended, 20 at once on a node',
         'a task ends: next one placed',
