@@ -58,8 +58,6 @@ export const askPassword = (terminal: Terminal, question: string): Promise<strin
 
 /** Questions go to stderr: stdout belongs to data. What is typed in secret is not echoed. */
 async function ask(terminal: Terminal, question: string, secret: boolean): Promise<string> {
-  // readline redraws the line it asks on; where nothing is echoed, the question must stand before it.
-  if (secret) terminal.err(question)
   const echo = new Writable({
     write: (chunk: Buffer, _encoding, done) => {
       if (!secret) terminal.err(chunk.toString())
@@ -67,6 +65,8 @@ async function ask(terminal: Terminal, question: string, secret: boolean): Promi
     },
   })
   const lines = createInterface({ input: terminal.stdin, output: echo, terminal: true })
+  // Only now the terminal echoes nothing: who answers at once is not shown. Nor does readline write the question.
+  if (secret) terminal.err(question)
   try {
     const interrupted = new Promise<never>((_, reject) =>
       lines.once('SIGINT', () => reject(new Exit(exitCode.interrupted))),
