@@ -11,6 +11,7 @@ import {
   issuerOf,
   keyFingerprint,
 } from './identity/ca.ts'
+import { timeLimited } from '../time-limit.ts'
 import { nodeIdOf } from './rules/members.ts'
 import { placeOf, trustedBy } from './renewal-door.ts'
 import type { ClusterSigner } from './signer.ts'
@@ -257,7 +258,7 @@ export class Certificates {
 
   async #ask(member: number): Promise<{ cert: string; ca?: string | undefined }> {
     const { self, addresses } = this.#options
-    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(timeoutMs)])
+    const signal = timeLimited(this.#closing.signal, timeoutMs)
     const target = { member, protocol: alpn.renew, timeoutMs, signal }
     const credentials = () => this.#credentials
     const socket = await dial(

@@ -5,6 +5,7 @@ import { archivedTask } from '../cluster/archive.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { blobsOf, hexOf } from '../cluster/images.ts'
 import type { ImageRow } from '../cluster/state.ts'
+import { timeLimited } from '../time-limit.ts'
 import type { HeldBlob } from './blobs.ts'
 import { ClockJumps } from './clock-jumps.ts'
 import type { Incoming } from './incoming.ts'
@@ -297,6 +298,6 @@ export class Keeper {
   #patience(bytes: number): AbortSignal {
     const { patienceMs = 60_000 } = this.#options
     const ms = Math.ceil(patienceMs + bytes / slowestBytesPerMs)
-    return AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(ms)])
+    return timeLimited(this.#stopped.signal, ms)
   }
 }

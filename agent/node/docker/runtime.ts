@@ -7,6 +7,7 @@ import type { LogRecord } from '../../store/store.ts'
 import { within } from '../deadline.ts'
 import { absent } from '../files.ts'
 import { type ExecRequest, type Execution, type Exit, type Found, type Launch, type LogResume, type Runtime, StartFailure, type TaskCounters } from '../runtime.ts' // prettier-ignore
+import { timeLimited } from '../../time-limit.ts'
 import { countersOf } from './counters.ts'
 import { deviceGroups, type HostDevices, mismatch } from './devices.ts'
 import { type DockerEngine, type EngineFacts, gone, messageOf, statusOf } from './engine.ts'
@@ -135,7 +136,7 @@ export class DockerRuntime implements Runtime {
   async written(found: Found, signal: AbortSignal): Promise<number> {
     const docker = await this.#options.engine.client()
     // It looks through all files that the container changed.
-    const asked = { size: true, abortSignal: AbortSignal.any([signal, AbortSignal.timeout(600_000)]) }
+    const asked = { size: true, abortSignal: timeLimited(signal, 600_000) }
     const facts: Docker.ContainerInspectInfo & { SizeRw?: number } = await docker
       .getContainer(found.handle)
       .inspect(asked)

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline'
 import { ArtifactPath } from '../../../contract/index.ts'
 import type { Kept } from '../../cluster/state.ts'
 import type { Blobs, ManifestLine } from '../../store/store.ts'
+import { timeLimited } from '../../time-limit.ts'
 import { type OutputFile, outputFiles, type Walked } from './output-files.ts'
 
 export interface CollectOptions {
@@ -74,10 +75,8 @@ class Copies {
 
   async make(blob: { readonly sha256: string; readonly bytes: number }): Promise<void> {
     const { blobs, node, patienceMs, signal } = this.#options
-    const patience = AbortSignal.timeout(Math.ceil(patienceMs + (blob.bytes / slowestBytesPerSecond) * 1000))
-    const holders = this.#gaveUp
-      ? [node]
-      : await blobs.replicate(blob.sha256, AbortSignal.any([signal, patience])).catch(() => [node])
+    const patience = timeLimited(signal, Math.ceil(patienceMs + (blob.bytes / slowestBytesPerSecond) * 1000))
+    const holders = this.#gaveUp ? [node] : await blobs.replicate(blob.sha256, patience).catch(() => [node])
     signal.throwIfAborted()
     // When no second node could be had for one, the others need not wait as long again.
     if (patience.aborted) this.#gaveUp = true

@@ -8,6 +8,7 @@ import type { Blobs, Streams } from '../../store/store.ts'
 import { attemptKey } from '../key.ts'
 import { rfc3339 } from '../log/time.ts'
 import { absent } from '../files.ts'
+import { timeLimited } from '../../time-limit.ts'
 import { collect } from './collect.ts'
 import type { AttemptFolders } from './folders.ts'
 import { lastMetrics } from './last-metrics.ts'
@@ -121,7 +122,7 @@ async function seal(
 ): Promise<Kept | null> {
   if ((await streams.size(key)) === undefined) return null
   try {
-    const patience = AbortSignal.any([signal, AbortSignal.timeout(copyMs)])
+    const patience = timeLimited(signal, copyMs)
     const { sha256, bytes, holders } = await streams.seal(key, patience)
     return { files: 1, bytes, sha256, holders }
   } catch (error) {

@@ -1,0 +1,21 @@
+import { once } from 'node:events'
+import { queryObjects } from 'node:v8'
+import { expect, test } from 'vitest'
+import { timeLimited } from './time-limit.ts'
+
+test('it ends with its signal, or when its time is over', async () => {
+  const stop = new AbortController()
+  const [long, brief] = [timeLimited(stop.signal, 60_000), timeLimited(stop.signal, 1)]
+  await once(brief, 'abort')
+  expect([long.aborted, brief.reason]).toMatchObject([false, { name: 'TimeoutError' }])
+  stop.abort('enough')
+  expect(long.reason).toBe('enough')
+})
+
+test('nothing stays of those that were joined with another', async () => {
+  const { signal } = new AbortController()
+  const alive = () => queryObjects(AbortSignal, { format: 'count' })
+  const before = alive()
+  for (let made = 0; made < 1000; made++) AbortSignal.any([signal, timeLimited(signal, 1)])
+  await expect.poll(alive, { timeout: 5_000 }).toBeLessThan(before + 100)
+})
