@@ -1,12 +1,15 @@
 import type { Probe } from './check.ts'
 import { factsOf } from './facts.ts'
 
+/** Characters. The agent is known by its whole command line: Node's options stand before its own words. */
+const shownOfCommand = 120
+
 /** 7460 in hexadecimal is 1D24, as the kernel lists it; who listens is found by the socket's number. */
 export const port: Probe = {
   script: `inode=$(cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk '$4 == "0A" && index($2, ":1D24") { print $10; exit }')
     if [ -n "$inode" ]; then
       pid=$(find /proc/[0-9]*/fd -lname "socket:\\[$inode\\]" 2>/dev/null | head -n 1 | cut -d / -f 3)
-      echo "holder=\${pid:-?} $(tr '\\0' ' ' <"/proc/$pid/cmdline" 2>/dev/null | cut -c 1-120)"
+      echo "holder=\${pid:-?} $(tr '\\0\\n' '  ' <"/proc/$pid/cmdline" 2>/dev/null)"
     fi`,
   judge: (said) => {
     const [pid = '', ...words] = factsOf(said)('holder').split(' ')
@@ -15,7 +18,7 @@ export const port: Probe = {
     if (/ agent (start|init|join) /.test(`${line} `)) return { state: 'ok', what: 'held by the agent' }
     return {
       state: 'failed',
-      what: `taken by ${line || 'another program'} (process ${pid})`,
+      what: `taken by ${line.slice(0, shownOfCommand) || 'another program'} (process ${pid})`,
       why: 'The agent listens there for people, and for the other hosts.',
       command: pid === '?' ? `ss -ltnp 'sport = :7460'` : `kill ${pid}`,
     }
