@@ -1,20 +1,35 @@
 import { own } from './bytes.ts'
-import { assertInvariant, entryBytes, limitBytes, type Entry, type Index, type Term } from './types.ts'
+import { assertInvariant, entryBytes, type Entry, type EntryKind, type Index, type Term } from './types.ts'
+
+/** Small entries share blocks: a buffer for each would take twice what it holds, and leave holes in malloc's heap. */
+const BLOCK = 16 << 10
+const SMALL = BLOCK / 8
+
+interface Kept {
+  readonly term: Term
+  readonly kind: EntryKind
+  /** Its data is `block[from, to)`, which is never written again: what was handed out outlives a truncation. */
+  readonly block: Uint8Array
+  readonly from: number
+  readonly to: number
+  /** Bytes of all entries before it, the compacted ones too. */
+  readonly before: number
+}
 
 /** The retained log in memory: compaction bounds it, so answering from memory is affordable and keeps the core synchronous. */
 export class LogTail {
   /** The entry before the first one: its term is still known. */
   #baseIndex: Index
   #baseTerm: Term
-  #entries: Entry[]
-  /** sizes[i]: bytes of all entries ever appended before entries[i]. */
-  #sizes: number[] = []
+  #entries: Kept[] = []
   #total = 0
+  /** Where the next small entry goes. */
+  #block = Buffer.alloc(0)
+  #used = 0
 
   constructor(baseIndex: Index, baseTerm: Term, entries: readonly Entry[] = []) {
     this.#baseIndex = baseIndex
     this.#baseTerm = baseTerm
-    this.#entries = []
     this.append(entries)
   }
 
@@ -33,12 +48,20 @@ export class LogTail {
     return this.#entries[index - this.firstIndex]?.term
   }
 
+  /** Those of [lo, hi) that fit into `maxBytes`, and the first in any case. */
   slice(lo: Index, hi: Index, maxBytes: number): readonly Entry[] {
     assertInvariant(
       lo >= this.firstIndex && lo <= hi && hi <= this.lastIndex + 1,
       () => `[${lo}, ${hi}) is outside of the stored log [${this.firstIndex}, ${this.lastIndex}]`,
     )
-    return limitBytes(this.#entries.slice(lo - this.firstIndex, hi - this.firstIndex), maxBytes)
+    const entries: Entry[] = []
+    for (let index = lo, bytes = 0; index < hi; index++) {
+      const { term, kind, block, from, to } = this.#entries[index - this.firstIndex] as Kept
+      const entry = { term, index, kind, data: block.subarray(from, to) }
+      if ((bytes += entryBytes(entry)) > maxBytes && index > lo) break
+      entries.push(entry)
+    }
+    return entries
   }
 
   append(entries: readonly Entry[]): void {
@@ -50,16 +73,27 @@ export class LogTail {
       () => `entry ${first.index} leaves a gap in the log`,
     )
     if (keep < this.#entries.length) {
-      this.#total = this.#sizes[keep] as number
+      this.#total = (this.#entries[keep] as Kept).before
       this.#entries.length = keep
-      this.#sizes.length = keep
     }
     for (const e of entries) {
       assertInvariant(e.index === this.lastIndex + 1 && e.term >= this.lastTerm, 'entries out of order')
-      this.#entries.push({ ...e, data: own(e.data) })
-      this.#sizes.push(this.#total)
+      this.#entries.push(this.#keep(e))
       this.#total += entryBytes(e)
     }
+  }
+
+  #keep({ term, kind, data }: Entry): Kept {
+    const before = this.#total
+    if (data.length > SMALL) return { term, kind, block: own(data), from: 0, to: data.length, before }
+    if (this.#used + data.length > this.#block.length) {
+      this.#block = Buffer.alloc(BLOCK)
+      this.#used = 0
+    }
+    const from = this.#used
+    this.#block.set(data, from)
+    this.#used += data.length
+    return { term, kind, block: this.#block, from, to: this.#used, before }
   }
 
   compact(to: Index): void {
@@ -67,13 +101,12 @@ export class LogTail {
     assertInvariant(term !== undefined, () => `cannot compact to ${to}`)
     const drop = to - this.#baseIndex
     this.#entries = this.#entries.slice(drop)
-    this.#sizes = this.#sizes.slice(drop)
     this.#baseIndex = to
     this.#baseTerm = term
   }
 
   bytesAfter(index: Index): number {
     if (index >= this.lastIndex) return 0
-    return this.#total - (this.#sizes[Math.max(0, index - this.#baseIndex)] as number)
+    return this.#total - (this.#entries[Math.max(0, index - this.#baseIndex)]?.before ?? this.#total)
   }
 }
