@@ -62,13 +62,11 @@ export class EventTable {
   async forget(oldest: string, most: number, after = ''): Promise<string | undefined> {
     const rows = await this.#db.iterator({ gt: records + after, lt: records + oldest, limit: most }).all()
     if (!rows.length) return undefined
-    const batch = this.#db.batch()
-    for (const [key, value] of rows) {
-      batch.del(key)
+    const keys = rows.flatMap(([key, value]) => {
       const stored = decode(key, value) as StoredEvent
-      for (const prefix of indexesOf(stored)) batch.del(prefix + stored.event.id)
-    }
-    await batch.write()
+      return [key, ...indexesOf(stored).map((prefix) => prefix + stored.event.id)]
+    })
+    await this.#db.batch(keys.map((key) => ({ type: 'del', key })))
     return rows.at(-1)?.[0].slice(records.length)
   }
 }

@@ -48,6 +48,12 @@ interface Mark {
   readonly digest: number
 }
 
+/** Without a value the key is deleted. */
+type Change = readonly [key: string, value: Buffer | undefined]
+
+const operationOf = ([key, value]: Change) =>
+  value ? ({ type: 'put', key, value } as const) : ({ type: 'del', key } as const)
+
 const appliedKey = 'm!applied'
 const nothing = Buffer.alloc(0)
 /** Sums stay exact, however many rows there are. */
@@ -138,29 +144,23 @@ export class StateDb {
   }
 
   async write({ applied, staged, events, audit = [], archived = [], sessions, sync }: Flush): Promise<void> {
-    const batch = this.#db.batch()
-    for (const [key, value] of staged.rows)
-      if (value) batch.put(key, value)
-      else batch.del(key)
-    for (const stored of events) for (const [key, value] of this.events.rowsOf(stored)) batch.put(key, value)
+    const changes: Change[] = [...staged.rows]
+    for (const stored of events) changes.push(...this.events.rowsOf(stored))
     for (const record of audit) {
-      batch.put(auditKey(record.seq), encode(record))
-      for (const key of auditIndexKeys(record)) batch.put(key, nothing)
+      changes.push([auditKey(record.seq), encode(record)])
+      for (const key of auditIndexKeys(record)) changes.push([key, nothing])
     }
-    for (const change of archived)
-      for (const [key, value] of this.archive.rowsOf(change))
-        if (value) batch.put(key, value)
-        else batch.del(key)
+    for (const change of archived) changes.push(...this.archive.rowsOf(change))
     for (const session of sessions) {
       const key = `s!${session.key}`
       const value = session.value && encodeBytes(session.value)
-      if (value) batch.put(key, value)
-      else batch.del(key)
+      changes.push([key, value])
       this.#countSession(key, value)
     }
     const digest = (staged.digest + this.#sessionSum) % modulus
-    batch.put(appliedKey, encode({ applied, digest } satisfies Mark))
-    await batch.write({ sync })
+    changes.push([appliedKey, encode({ applied, digest } satisfies Mark)])
+    // Not a chained batch: its copy of all rows is freed only by a full garbage collection, which does not know of it.
+    await this.#db.batch(changes.map(operationOf), { sync })
   }
 
   /** Records of the audit log before one, newest first, as far as an index can tell which are meant. */
