@@ -2,12 +2,11 @@ import type { Level } from 'level'
 import type { Archived, ExperimentRow } from '../cluster/state.ts'
 import type { ArchiveChange } from '../cluster/transaction.ts'
 import { safe } from './audit-table.ts'
-import { decode, encode } from './checked.ts'
+import { decode, encode, keyOnly } from './checked.ts'
 
 export type { ArchiveChange }
 
 const records = 'h!'
-const nothing = Buffer.alloc(0)
 
 /** Lists are in this order, the newest last: by when it was made, then by id. */
 export const archiveOrder = ({ created_at, id }: Pick<ExperimentRow, 'created_at' | 'id'>): string =>
@@ -32,7 +31,7 @@ export class ArchiveTable {
     yield [records + order, kept ? encode(record) : undefined]
     const upload = spec.code?.upload
     const finders = [found('id', id), found('name', name), ...(upload ? [found('code', upload)] : [])]
-    for (const finder of finders) yield [finder + order, kept ? nothing : undefined]
+    for (const finder of finders) yield [finder + order, kept ? keyOnly : undefined]
   }
 
   /** The newest first, at most so many. */

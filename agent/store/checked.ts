@@ -6,6 +6,12 @@ export class StateDamaged extends Error {
     'Move this folder away and start the agent again: the state is rebuilt from the snapshot and the log.'
 }
 
+/**
+ * The value of a row of an index, which nobody reads. Not empty: classic-level 3.0.0 never frees its copy of an empty
+ * value (`DisposeSliceBuffer`), which is 32 bytes for each row until the process ends.
+ */
+export const keyOnly = Buffer.alloc(1)
+
 /** Value = CRC-32 (4 bytes, big-endian) of the bytes after it. */
 export function encodeBytes(bytes: Uint8Array): Buffer {
   const out = Buffer.allocUnsafe(bytes.length + 4)

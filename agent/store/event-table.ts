@@ -1,6 +1,6 @@
 import type { Level } from 'level'
 import type { Event } from '../../contract/index.ts'
-import { decode, encode } from './checked.ts'
+import { decode, encode, keyOnly } from './checked.ts'
 
 /** An event with the experiment it is shown under, if any. */
 export interface StoredEvent {
@@ -16,7 +16,6 @@ export interface EventRead {
 }
 
 const records = 'e!'
-const nothing = Buffer.alloc(0)
 const found = (subject: string) => `x!${subject}!`
 
 /** Where the events of an entry begin: ids are in this order. */
@@ -33,7 +32,7 @@ export class EventTable {
   *rowsOf(stored: StoredEvent): Generator<[key: string, value: Buffer]> {
     const { id } = stored.event
     yield [records + id, encode(stored)]
-    for (const prefix of indexesOf(stored)) yield [prefix + id, nothing]
+    for (const prefix of indexesOf(stored)) yield [prefix + id, keyOnly]
   }
 
   /** Events after the cursor, oldest or newest first, of one subject or all; none that are older than `oldest`. */

@@ -8,7 +8,7 @@ import type { AuditRead } from '../cluster/audit/read.ts'
 import type { Archived, State } from '../cluster/state.ts'
 import { type ArchiveChange, ArchiveTable } from './archive-table.ts'
 import { auditIndexKeys, auditIndexOf, auditKey, numbered, seqOf } from './audit-table.ts'
-import { decode, decodeBytes, encode, encodeBytes, StateDamaged } from './checked.ts'
+import { decode, decodeBytes, encode, encodeBytes, keyOnly, StateDamaged } from './checked.ts'
 import { EventTable, type StoredEvent } from './event-table.ts'
 
 export { StateDamaged, type StoredEvent }
@@ -55,7 +55,6 @@ const operationOf = ([key, value]: Change) =>
   value ? ({ type: 'put', key, value } as const) : ({ type: 'del', key } as const)
 
 const appliedKey = 'm!applied'
-const nothing = Buffer.alloc(0)
 /** Sums stay exact, however many rows there are. */
 const modulus = 2 ** 48
 /**
@@ -148,7 +147,7 @@ export class StateDb {
     for (const stored of events) changes.push(...this.events.rowsOf(stored))
     for (const record of audit) {
       changes.push([auditKey(record.seq), encode(record)])
-      for (const key of auditIndexKeys(record)) changes.push([key, nothing])
+      for (const key of auditIndexKeys(record)) changes.push([key, keyOnly])
     }
     for (const change of archived) changes.push(...this.archive.rowsOf(change))
     for (const session of sessions) {
