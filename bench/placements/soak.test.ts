@@ -14,6 +14,11 @@ test('what the log takes until it is cut is no growth, and hides none', () => {
   expect(growthOf(hour((minute) => 100 + minute / 2))).toBeCloseTo(30)
 })
 
+test('one sample that is off makes no growth, and hides none', () => {
+  expect(growthOf(hour((minute) => (minute === 20 ? 70 : 100)))).toBeCloseTo(0)
+  expect(growthOf(hour((minute) => (minute === 50 ? 100 : 100 + minute / 2)))).toBeCloseTo(30)
+})
+
 test('where the log is not cut, the last third is looked at', () => {
   const samples = Array.from({ length: 9 }, (_, at) => ({
     hour: at / 60,

@@ -58,20 +58,21 @@ export async function soakCluster({ agents, minutes, rate, fill }: ClusterSoakOp
 }
 
 /**
- * MiB an hour. An agent's memory grows with the log until a snapshot cuts it, so the least after each cut is compared,
- * once what is kept of the past is full; where the log was not cut twice by then, the last third of all samples is.
+ * MiB an hour, after the first quarter. An agent's memory grows with the log until a snapshot cuts it, so each sample is
+ * compared with those at which the log was as long again: the median of their slopes (the seasonal Kendall slope; Hirsch,
+ * Slack and Smith 1982). Where it never was, the last third of all samples is looked at.
  */
 export function growthOf(samples: readonly Sample[]): number {
   const settled = samples.slice(Math.floor(samples.length / 4))
-  const cuts: Sample[][] = []
-  for (const [at, sample] of settled.entries()) {
-    const before = settled[at - 1]
-    if (before && sample.entries < before.entries) cuts.push([])
-    cuts.at(-1)?.push(sample)
-  }
-  const least = cuts.map((cycle) => cycle.reduce((low, sample) => (sample.each < low.each ? sample : low)))
-  const compared = least.length > 1 ? least : samples.slice(Math.floor((samples.length * 2) / 3))
-  return slope(compared.map(({ hour, each }) => [hour, each]))
+  const step = median(settled.slice(1).map(({ entries }, at) => entries - (settled[at]?.entries ?? 0)))
+  const slopes = settled.flatMap((early, at) =>
+    settled
+      .slice(at + 2)
+      .filter((late) => Math.abs(late.entries - early.entries) <= step / 2)
+      .map((late) => (late.each - early.each) / (late.hour - early.hour)),
+  )
+  if (slopes.length) return median(slopes)
+  return slope(samples.slice(Math.floor((samples.length * 2) / 3)).map(({ hour, each }) => [hour, each]))
 }
 
 function submitter(client: Client) {
