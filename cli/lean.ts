@@ -4,7 +4,7 @@ export const leanFlags = [
   // Young objects of the agent seldom live: a small nursery costs little time and spares tens of MiB on every node.
   '--max-semi-space-size=2',
   // Where a host has much memory V8 lets the heap grow to four times what lives, in sudden steps, and keeps it.
-  '--heap-growing-percent=40',
+  '--heap-growing-percent=25',
   // On a small host Node's four threads that compile and collect would take the core of the agent's loop.
   `--v8-pool-size=${Math.min(4, Math.max(1, availableParallelism() - 1))}`,
 ]
