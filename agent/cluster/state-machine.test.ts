@@ -224,6 +224,26 @@ describe('the archive', () => {
     expect(ids(await Array.fromAsync(asItIs))).toEqual(['d', 'c', 'b', 'a'])
   })
 
+  it('writes no empty value, which the binding would never free; nor do events and the audit log', async () => {
+    const one = await machine()
+    run(one, found, submit('e1'), stop('e1'), archive('e1'))
+    const audited = {
+      v: 1,
+      at: '2026-01-01T00:00:00.000Z',
+      actor,
+      command: submit('e2'),
+      origin: {},
+    } as const
+    one.apply({ index: one.applied + 1, term: 1, data: encodeEntry(audited) })
+    await one.flush(one.applied, [], false)
+    await close(one)
+    const db = new Level(join(folder, 'a'))
+    const rows = await db.iterator().all()
+    await db.close()
+    expect(rows.map(([key]) => key.slice(0, 2))).toEqual(expect.arrayContaining(['i!', 'x!', 'b!']))
+    expect(rows.filter(([, value]) => !value)).toEqual([])
+  })
+
   it('gives nothing back that was read before somebody else took it out', async () => {
     const one = await machine()
     run(one, found, submit('e1'), stop('e1'), archive('e1'))
