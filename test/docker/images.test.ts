@@ -109,8 +109,9 @@ describe('images without a registry', needs.engine, () => {
       ids.add(running.tasks[0]?.image_id)
     }
     expect([...ids]).toEqual([expect.stringMatching(/^sha256:/)])
+    // That a pull is over is told by the next heartbeat only.
     await eventually('every engine is said to have it', async () =>
-      (await get('lab/base:v1')).nodes.every(({ engine }) => engine),
+      (await get('lab/base:v1')).nodes.every(({ engine, pull }) => engine && !pull),
     )
     expect((await get('lab/base:v1')).last_used_at).not.toBeNull()
     const [head, line] = (await cli('image', 'list')).split('\n')
