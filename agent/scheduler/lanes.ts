@@ -30,7 +30,7 @@ export interface Lane {
   readonly members: Entry[]
   /** Of its members, how long at most the one runs that is over first, ms; of those that left it perhaps. */
   shortest: number
-  /** The code that all of its members were told; null when some may not have been. */
+  /** The cause that all of its members were told; null when some may not have been. */
   told: string | null
 }
 
@@ -43,6 +43,12 @@ export interface Turn {
 
 /** The code of the reason by which a workload's row remembers, also for the next leader, that something was kept for it. */
 export const nextInLine = 'next_in_line'
+
+/** A reason's code, but one for all ways to lack room: there is none, or what there is is kept for others. */
+export function causeOf(reason: Pick<Reason, 'code'> | null): string | null {
+  const code = reason?.code ?? null
+  return code === 'behind' || code === 'reserved' ? 'no_room' : code
+}
 
 /** Work without GPUs never waits behind work with some. */
 export type Pool = 'gpu' | 'cpu'
@@ -77,7 +83,7 @@ export class Lanes {
     const lane = this.#laneFor(entry, first)
     lane.members.splice(placeOf(lane.members, entry), 0, entry)
     lane.shortest = Math.min(lane.shortest, entry.span)
-    if (entry.told?.code !== lane.told) lane.told = null
+    if (causeOf(entry.told) !== lane.told) lane.told = null
     this.#laneOf.set(id, { lane, entry })
   }
 

@@ -10,7 +10,7 @@ import { endOf, type Gang, liesAnywhere } from './gang.ts'
 import { applyingTo, boundOn, boundsFor, type Hold, within } from './holds.ts'
 import { KeptQuota } from './kept-quota.ts'
 import { KeptRoom } from './kept-room.ts'
-import type { Entry, Lane, Pool, Turn } from './lanes.ts'
+import { causeOf, type Entry, type Lane, type Pool, type Turn } from './lanes.ts'
 import { QuotaCheck } from './limits.ts'
 import { Leavers } from './leavers.ts'
 import { Leaving } from './leaving.ts'
@@ -91,7 +91,7 @@ export class Pass {
     this.#kept = new KeptRoom(this.#calendar, this.#leaving)
     this.#keptQuota = new KeptQuota(index, state, this.#quotas.useOf, surroundings.now)
     this.#trace = trace
-    this.#telling = new Telling(tell, surroundings.now)
+    this.#telling = new Telling(tell, surroundings.now, index.lanes.size)
   }
 
   *run(): Generator<void, Plan, void> {
@@ -194,15 +194,16 @@ export class Pass {
   #passOver(turns: Turns, turn: Turn, verdict: Why, from: number): void {
     const { lane } = turn
     if (isPast(lane.shortest, from) && this.#allKnow(lane, verdict)) return turns.end(turn)
-    let told = turn.at === 0 && turn.head.told?.code === verdict.code
+    const cause = causeOf(verdict)
+    let told = turn.at === 0 && causeOf(turn.head.told) === cause
     turns.skip(turn, (entry) => {
       const [gang] = entry.gangs
       if (!gang || !isPast(entry.span, from)) return (told = false)
-      told &&= entry.told?.code === verdict.code
+      told &&= causeOf(entry.told) === cause
       this.#block(entry, gang, verdict)
       return true
     })
-    if (told) lane.told = verdict.code
+    if (told) lane.told = cause
   }
 
   #allKnow(lane: Lane, verdict: Why): boolean {
@@ -224,7 +225,8 @@ export class Pass {
       const gang = entry?.gangs[0]
       if (entry && gang) this.#block(entry, gang, verdict)
     }
-    if (lane.members.every(({ told }) => told?.code === verdict.code)) lane.told = verdict.code
+    const cause = causeOf(verdict)
+    if (lane.members.every(({ told }) => causeOf(told) === cause)) lane.told = cause
   }
 
   /** Placed: null. Otherwise the first rule in its way. */

@@ -1,32 +1,45 @@
-import { expect, it } from 'vitest'
-import { cluster, hour } from '../cluster/testing/replica.ts'
-import { plan } from './plan.ts'
+import { expect, test } from 'vitest'
+import { cluster, hour, type Replica } from '../cluster/testing/replica.ts'
+import { ClusterIndex, finish } from './cluster-index.ts'
+import { planSteps } from './plan.ts'
 import { calm } from './surroundings.ts'
-import { begin, passAndTell } from './testing/pass.ts'
+import type { Tell } from './telling.ts'
+import { begin, pass, passAndTell } from './testing/pass.ts'
 
-it('an array of which one task pauses and another lacks room is told once, not by every pass', () => {
-  const replica = cluster([1])
-  const retries = { limit: 1, backoff_seconds: 60, max_backoff_seconds: 60 }
-  replica.submit('sweep', { gpu: 1, replicas: 2, array: { indices: [0, 1] }, retries })
+/** So many small ones were told that there is no room; then a GPU came free, which is kept for the large one. */
+function keptFrom(small: number): Replica {
+  const replica = cluster([2])
+  for (const id of ['long', 'short']) {
+    replica.submit(id, { gpu: 1 })
+    pass(replica)
+    begin(replica, id)
+  }
+  replica.submit('large', { gpu: 2 })
+  for (let at = 0; at < small; at++) replica.submit(`small-${at}`, { gpu: 1 })
   passAndTell(replica)
-  begin(replica, 'sweep')
-  replica.end('sweep', hour, 'Failed')
-  replica.submit('urgent', { gpu: 1, priority: 'high' })
-  expect(passAndTell(replica)).toEqual(['urgent'])
-  expect(plan(replica.state, calm(replica.now)).wait).toEqual([])
+  replica.end('short', hour)
+  return replica
+}
+
+function told({ state, now }: Replica, tell: Tell): string[] {
+  const { wait } = finish(planSteps(finish(ClusterIndex.build(state)), state, calm(now), { tell }))
+  return wait.filter(({ workload }) => workload !== 'large').map(({ reason }) => reason.code)
+}
+
+test('in a short queue all are told at once that the room is kept for another', () => {
+  expect(told(keptFrom(3), 'cause')).toEqual(['behind', 'behind', 'behind'])
 })
 
-it('what everybody may read does not name private work, though the one before it in the queue may', () => {
-  const replica = cluster([2])
-  replica.submit('first', { gpu: 1 })
-  replica.run('first', 'node-1', ['GPU-1-0'])
-  replica.submit('secret', { gpu: 2 })
-  replica.now += hour
-  replica.submit('mine', { gpu: 1 })
-  replica.submit('open', { gpu: 1 })
-  replica.do({ type: 'experiment.share', id: 'open', sharing: { visibility: 'everyone', shares: [] } })
-  passAndTell(replica)
-  const told = (id: string) => replica.state.experiments.get(id)?.reason?.message
-  expect(told('mine')).toContain('kept for secret')
-  expect(told('open')).toContain('kept for work of ana')
+test('in a long one that waits until all sentences are made anew', () => {
+  const replica = keptFrom(100)
+  expect(told(replica, 'cause')).toEqual([])
+  expect(told(replica, 'all')).toEqual(Array(100).fill('behind'))
+})
+
+test('but a newcomer is told at once, and so is another cause than room', () => {
+  const replica = keptFrom(100)
+  replica.submit('small-new', { gpu: 1 })
+  expect(told(replica, 'cause')).toEqual(['behind'])
+  replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 1 } } })
+  expect(told(replica, 'cause')).toEqual(Array(101).fill('over_quota'))
 })

@@ -1,7 +1,7 @@
 import type { Reason } from '../../contract/index.ts'
 import type { Command } from '../cluster/commands.ts'
 import { isNextInLine } from './elders.ts'
-import type { Entry, Lane } from './lanes.ts'
+import { causeOf, type Entry, type Lane } from './lanes.ts'
 import { type Blocked, lacksRoom, type Why, why } from './words.ts'
 
 /**
@@ -12,18 +12,25 @@ export type Tell = 'all' | 'cause' | 'nothing'
 
 /** Where a cause changes for thousands, so many are told at once: the next pass tells of others. */
 const mostTold = 150
+/**
+ * Each GPU that comes free and is kept for the first turns `no_room` into `behind` for all others, and its start turns it
+ * back, an entry of the log each. Where more wait than this, that is told only with `all`.
+ */
+const longQueue = 50
 
 /** What a pass says of those who go on waiting. */
 export class Telling {
   readonly wait: { workload: string; reason: Reason }[] = []
   readonly #what: Tell
   readonly #now: number
+  readonly #isLong: boolean
   /** Who became next in line in this pass. */
   readonly #lined = new Set<Entry>()
 
-  constructor(what: Tell, now: number) {
+  constructor(what: Tell, now: number, waiting: number) {
     this.#what = what
     this.#now = now
+    this.#isLong = waiting > longQueue
   }
 
   /** It is next in line from now on. Later passes count on that being told, so it is a command of the plan. */
@@ -41,16 +48,17 @@ export class Telling {
     const stays = isNextInLine(entry, this.#now) && (lacksRoom(cause) || cause.code === 'over_quota')
     const verdict = stays ? why.nextInLine(cause) : cause
     const isNew = entry.told?.code !== verdict.code
-    if ((!isNew && this.#what === 'cause') || this.#lined.has(entry)) return
+    const isUrgent = this.#isLong ? causeOf(entry.told) !== causeOf(verdict) : isNew
+    if ((!isUrgent && this.#what === 'cause') || this.#lined.has(entry)) return
     const reason = verdict.reason(entry.workload)
     if (isNew || entry.told?.message !== reason.message)
       this.wait.push({ workload: entry.workload.id, reason })
   }
 
   /** Nothing is to be said of any of this lane, in this pass at least. */
-  allKnow({ told }: Lane, { code }: Why): boolean {
+  allKnow({ told }: Lane, verdict: Why): boolean {
     if (this.#what === 'all') return false
-    return this.#what === 'nothing' || told === code || this.#isEnough
+    return this.#what === 'nothing' || (this.#isLong && told === causeOf(verdict)) || this.#isEnough
   }
 
   get #isEnough(): boolean {
