@@ -1,5 +1,6 @@
 import { PerformanceObserver } from 'node:perf_hooks'
 import { setImmediate, setTimeout as pause } from 'node:timers/promises'
+import { holdingsOf } from '../agent/cluster/rules/holdings.ts'
 import { ClusterIndex, finish } from '../agent/scheduler/cluster-index.ts'
 import { type Plan, planSteps } from '../agent/scheduler/plan.ts'
 import { sliceMs } from '../agent/scheduler/slices.ts'
@@ -118,12 +119,10 @@ async function timed(count: number, work: () => Promise<unknown>): Promise<numbe
 }
 
 /** Tasks that were asked to leave, and whose time to do so is over. */
-const leavers = ({ index, now }: Lab): string[] =>
-  [...index.live.values()].flatMap(({ tasks }) =>
-    tasks
-      .filter(({ evict }) => evict && Date.parse(evict.at) + evict.grace_seconds * 1000 <= now)
-      .map(({ id }) => id),
-  )
+const leavers = ({ state, now }: Lab): string[] =>
+  [...holdingsOf(state).leaving.values()]
+    .filter(({ evict }) => evict && Date.parse(evict.at) + evict.grace_seconds * 1000 <= now)
+    .map(({ id }) => id)
 
 /** So many decisions a new leader's program is still being compiled while it makes them. */
 const beginning = 100
