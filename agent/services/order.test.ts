@@ -51,6 +51,15 @@ describe('queues, quotas, prices and reservations', () => {
     expect(await problem(order.deleteQueue(admin, 'a-night'))).toContain('not_found')
   })
 
+  it("keep the guarantee and the weight of all others in a first quota of one's own", async () => {
+    await order.putQuota(admin, 'user:*', { limits: { gpu: 4 }, guaranteed_gpu: 2, weight: 3 })
+    const first = await order.putQuota(admin, 'user:admin', { limits: { cpu: 2 } })
+    expect(first).toMatchObject({ limits: { gpu: 4, cpu: 2 }, guaranteed_gpu: 2, weight: 3 })
+    await order.deleteQuota(admin, 'user:admin')
+    await order.putQuota(admin, 'user:admin', { limits: { gpu: 1 }, weight: 5 })
+    expect(await order.putQuota(admin, 'user:admin', {})).toMatchObject({ guaranteed_gpu: 1, weight: 5 })
+  })
+
   it('say what is used of a quota', async () => {
     const made = await order.putQuota(admin, 'user:admin', {
       limits: { gpu: 4, memory: 64 * GiB },

@@ -4,6 +4,7 @@ import { type Actor, isFinal, levelOf, Name, type Prices, type PricesInput, Prob
 import type { z } from 'zod'
 import { free, thePrices } from '../cluster/rules/prices.ts'
 import { monthUseOf, usageOf } from '../cluster/rules/quota.ts'
+import { quotaOf } from '../cluster/rules/shares.ts'
 import type { QueueRow, QuotaRow, State } from '../cluster/state.ts'
 import { defaultQueue, queueOf } from '../cluster/workloads.ts'
 import { demand } from './access.ts'
@@ -140,7 +141,10 @@ function queuesAndQuotas({ cluster }: ServiceDeps, now: () => number, pageBy: Pa
       const subject = checked(Subject, given, 'subject')
       await cluster.barrier()
       demandKnown(cluster.state(), subject, '/path/subject')
-      const change = present({ ...rest, limits: present(limits) })
+      const change = {
+        ...inherited(cluster.state(), subject, limits.gpu),
+        ...present({ ...rest, limits: present(limits) }),
+      }
       await cluster.propose({ type: 'quota.put', subject, change, ...versioned(ifVersion) }, actor)
       const row = cluster.state().quotas.get(subject)
       if (!row) throw new ProblemError('not_found', `the quota of ${subject} was set, and taken away since`)
@@ -209,4 +213,11 @@ function quotaView(state: State, subject: string, row: QuotaRow, now: number): Q
 function pricesView(state: State): Prices {
   const { currency, gpu, gpu_models, cpu, memory_gib } = state.prices.get(thePrices) ?? free
   return { currency, gpu, gpu_models, cpu, memory_gib }
+}
+
+/** A first quota of one's own keeps the guarantee and the weight that all others have, as `apply` keeps their limits. */
+function inherited(state: State, subject: string, gpuLimit: number | null | undefined) {
+  const shared = state.quotas.has(subject) ? undefined : quotaOf(state, subject)
+  if (!shared) return {}
+  return { weight: shared.weight, guaranteed_gpu: Math.min(shared.guaranteed_gpu, gpuLimit ?? Infinity) }
 }
