@@ -26,8 +26,10 @@
     slim = false,
     bare = false,
   }: Props = $props()
+  /** Of a quota that was lowered, more than all may be used. */
+  const percent = $derived(Math.min(1, value ?? 0) * 100)
   /** Moved, not resized: a dozen bars that change each second must not lay the page out at every frame. */
-  const place = $derived(value ? `calc(max(2px, ${value * 100}%) - 100%)` : '-100%')
+  const place = $derived(value ? `calc(max(2px, ${percent}%) - 100%)` : '-100%')
   const tone = $derived(!scarce || value === null ? '' : value >= 0.97 ? 'bad' : value >= 0.9 ? 'warn' : '')
 </script>
 
@@ -42,7 +44,7 @@
     aria-label={label}
     aria-valuemin={0}
     aria-valuemax={100}
-    aria-valuenow={value === null ? 0 : Math.round(value * 100)}
+    aria-valuenow={Math.round(percent)}
     aria-valuetext={value === null ? t.notMeasured : text}
     {title}
   >
