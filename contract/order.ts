@@ -106,9 +106,7 @@ export const PricesInput = z.strictObject(Prices.partial().shape).meta({ id: 'Pr
 export type PricesInput = z.input<typeof PricesInput>
 
 export const usageGroups = ['user', 'team', 'workload', 'day', 'detail'] as const
-const Day = z
-  .string()
-  .regex(/^\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])$/, 'expected a day such as 2026-01-31')
+const Day = z.iso.date('expected a day such as 2026-01-31')
 export const UsageQuery = z.object({
   by: z.enum(usageGroups).default('user').describe('detail: by day, user, team and workload.'),
   from: Day.optional().describe('First day (UTC). Absent: the first of this month.'),

@@ -302,8 +302,13 @@ const timeOption = (text: string): string => {
   // A day begins at midnight here, as hours without a zone are hours here.
   const isDay = /^\d{4}-\d\d-\d\d$/.test(text)
   const at = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(isDay ? `${text}T00:00` : text) : NaN
-  if (!Number.isNaN(at)) return new Date(at).toISOString()
-  throw new InvalidArgumentError('expected a time such as 2026-01-31T12:00:00Z, or +2h from now.')
+  if (Number.isNaN(at))
+    throw new InvalidArgumentError('expected a time such as 2026-01-31T12:00:00Z, or +2h from now.')
+  // Date makes the 2nd of March of the 30th of February.
+  const day = text.slice(0, 10)
+  if (new Date(day).getUTCDate() !== Number(day.slice(8)))
+    throw new InvalidArgumentError(`there is no day ${day}.`)
+  return new Date(at).toISOString()
 }
 
 export function reservationVerbs(program: Command, tool: Tool): void {

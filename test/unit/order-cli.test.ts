@@ -77,6 +77,7 @@ describe('the command line sets the order of work', () => {
   it('by reservations', async () => {
     const make = (...more: string[]) => cli('reservation', 'create', 'course', '--for', 'team:vision', '--node', 'host-2', ...more) // prettier-ignore
     expect((await make()).stderr).toContain('expected either --to or --duration')
+    expect((await make('--from', '2030-02-30', '--duration', '4h')).stderr).toContain('no day 2030-02-30')
     const made = await make('--from', '2030-01-31T08:00:00Z', '--duration', '4h')
     expect(made).toMatchObject({
       code: 0,
