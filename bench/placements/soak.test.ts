@@ -14,9 +14,14 @@ test('what the log takes until it is cut is no growth, and hides none', () => {
   expect(growthOf(hour((minute) => 100 + minute / 2))).toBeCloseTo(30)
 })
 
-test('one sample that is off makes no growth, and hides none', () => {
-  expect(growthOf(hour((minute) => (minute === 20 ? 70 : 100)))).toBeCloseTo(0)
-  expect(growthOf(hour((minute) => (minute === 50 ? 100 : 100 + minute / 2)))).toBeCloseTo(30)
+test('one sample that is off decides nothing', () => {
+  expect(growthOf(hour((minute) => (minute === 20 ? 70 : 100)))).toBeLessThan(5)
+  expect(growthOf(hour((minute) => (minute === 50 ? 100 : 100 + minute / 2)))).toBeGreaterThan(25)
+})
+
+test('growth that begins late counts', () => {
+  expect(growthOf(hour((minute) => (minute < 50 ? 100 : 140)))).toBeGreaterThan(10)
+  expect(growthOf(hour((minute) => 100 + Math.max(0, minute - 45)))).toBeGreaterThan(10)
 })
 
 test('where the log is not cut, the last third is looked at', () => {

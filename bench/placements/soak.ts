@@ -19,6 +19,8 @@ const mostGrowth = 10
 /** What the cluster tells of itself when somebody was thought gone, or the leader changed. */
 const alarms = ['node.unreachable', 'cluster.leader_changed']
 
+const mean = (all: readonly number[]) => all.reduce((sum, one) => sum + one, 0) / all.length
+
 export interface Sample {
   readonly hour: number
   /** MiB of an agent, the mean of all. */
@@ -37,7 +39,6 @@ export async function soakCluster({ agents, minutes, rate, fill }: ClusterSoakOp
       await tasks.submit(3 * rate, () => tasks.submitted >= fill)
       const since = Date.now()
       const samples: (Sample & { own: number; load: number })[] = []
-      const mean = (all: readonly number[]) => all.reduce((sum, one) => sum + one, 0) / agents
       for (let minute = 1; minute <= minutes; minute++) {
         await tasks.submit(rate, () => Date.now() >= since + minute * 60_000)
         const [each, own] = [mean(await memory()), mean(await memory('RssAnon'))]
@@ -59,8 +60,8 @@ export async function soakCluster({ agents, minutes, rate, fill }: ClusterSoakOp
 
 /**
  * MiB an hour, after the first quarter. An agent's memory grows with the log until a snapshot cuts it, so each sample is
- * compared with those at which the log was as long again: the median of their slopes (the seasonal Kendall slope; Hirsch,
- * Slack and Smith 1982). Where it never was, the last third of all samples is looked at.
+ * compared with those at which the log was as long again: the mean of their slopes, since a median would miss growth that
+ * begins late. Where it never was, the last third of all samples is looked at.
  */
 export function growthOf(samples: readonly Sample[]): number {
   const settled = samples.slice(Math.floor(samples.length / 4))
@@ -71,7 +72,7 @@ export function growthOf(samples: readonly Sample[]): number {
       .filter((late) => Math.abs(late.entries - early.entries) <= step / 2)
       .map((late) => (late.each - early.each) / (late.hour - early.hour)),
   )
-  if (slopes.length) return median(slopes)
+  if (slopes.length) return mean(slopes)
   return slope(samples.slice(Math.floor((samples.length * 2) / 3)).map(({ hour, each }) => [hour, each]))
 }
 
