@@ -190,7 +190,9 @@ export const Explanation = z
     expected_start: z
       .object({ at: Time, confidence: z.enum(['high', 'low']) })
       .nullable()
-      .describe('From the time limits of what runs; null when what it waits for has no known end.'),
+      .describe(
+        'From the time limits of what runs; null behind a quota, a very long queue, or what has no known end.',
+      ),
     help: z.array(line(500)).describe('What would let it start sooner.'),
   })
   .meta({ id: 'Explanation' })

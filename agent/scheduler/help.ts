@@ -152,12 +152,10 @@ function ofNodes({ board }: ClusterIndex, gang: Gang): string[] {
   const foreign = gang.gpus ? able.filter(({ devices }) => devices.some(({ blocked }) => blocked?.code === 'gpu_in_use')).map(({ row }) => row.name) : [] // prettier-ignore
   return [
     ...(cordoned.length
-      ? [`${listed(cordoned)} could take work again: \`submarine node uncordon ${cordoned[0]}\``]
+      ? [`an admin could let ${listed(cordoned)} take work again: \`submarine node uncordon ${cordoned[0]}\``]
       : []),
     ...(silent.length
-      ? [
-          `${listed(silent)} ${silent.length > 1 ? 'do' : 'does'} not answer; see to ${silent.length > 1 ? 'them' : 'it'}`,
-        ]
+      ? [`no answer comes from ${listed(silent)}; see to ${silent.length > 1 ? 'them' : 'it'}`]
       : []),
     ...(foreign.length
       ? [`processes outside the cluster use GPUs of ${listed(foreign)}; see \`submarine node get\``]

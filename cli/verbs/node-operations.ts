@@ -113,7 +113,7 @@ function drainVerbs(node: Command, tool: Tool): void {
 const emptied = ({ name, tasks, cordon }: Node) =>
   tasks === 0
     ? `${plain(name)} is empty`
-    : `${plain(name)} is emptied until ${cordon?.drain?.deadline ?? 'now'}; tasks there: ${tasks}. The event node.drained tells when it is empty.`
+    : `${plain(name)} takes nothing new; tasks there: ${tasks}. What still runs ${cordon?.drain ? `at ${localTime(cordon.drain.deadline)}` : 'now'} is stopped. The event node.drained tells when it is empty.`
 
 function nameVerbs(node: Command, tool: Tool): void {
   verb(node, 'rename <name> <new-name>', 'give it another name; its id stays').action(

@@ -16,7 +16,10 @@ export const t = texts({
   place: ['Place', '位次'],
   expectedStart: ['Expected start', '预计启动'],
   startGuessed: ['A guess, from the time limits of what runs', '根据运行中任务的时限估计'],
-  startNotKnown: ['Not known: what it waits for has no known end', '未知：它所等待的事项没有确定的结束时间'],
+  startNotKnown: [
+    'Not known: it waits for a quota, in a very long queue, or for what has no known end',
+    '未知：它在等待配额、队列过长，或所等待的事项没有确定的结束时间',
+  ],
   heldBy: [(holders: string) => `Held by ${holders}.`, (holders) => `占用者：${holders}。`],
   andMore: [(more: number) => ` and ${more} more`, (more) => `等，另有 ${more} 个`],
   gpusFree: [

@@ -73,7 +73,10 @@
       {#if start}<li>
           {(start.confidence === 'low' ? t.guessed : t.expected)(localTime(start.at, clock.now))}
         </li>{/if}
-      {#each why.help as text, at (at)}<li class="help">{sentence(text)}</li>{/each}
+      {#each why.help as text, at (at)}<li class="help">
+          {#each sentence(text).split('`') as part, nth (nth)}{#if nth % 2}<code>{part}</code
+              >{:else}{part}{/if}{/each}
+        </li>{/each}
     </ul>
     {#if why.nodes.length}
       <Table label={t.whyNotThere} rows={why.nodes} {columns} key={(one) => one.node} />
@@ -91,6 +94,6 @@
     overflow-wrap: anywhere;
   }
   .help {
-    color: var(--accent);
+    font-weight: 600;
   }
 </style>
