@@ -1,10 +1,37 @@
-import { expect, test } from 'vitest'
+import { expect, it } from 'vitest'
 import { cluster, hour, type Replica } from '../cluster/testing/replica.ts'
 import { ClusterIndex, finish } from './cluster-index.ts'
-import { planSteps } from './plan.ts'
+import { plan, planSteps } from './plan.ts'
 import { calm } from './surroundings.ts'
 import type { Tell } from './telling.ts'
 import { begin, pass, passAndTell } from './testing/pass.ts'
+
+it('an array of which one task pauses and another lacks room is told once, not by every pass', () => {
+  const replica = cluster([1])
+  const retries = { limit: 1, backoff_seconds: 60, max_backoff_seconds: 60 }
+  replica.submit('sweep', { gpu: 1, replicas: 2, array: { indices: [0, 1] }, retries })
+  passAndTell(replica)
+  begin(replica, 'sweep')
+  replica.end('sweep', hour, 'Failed')
+  replica.submit('urgent', { gpu: 1, priority: 'high' })
+  expect(passAndTell(replica)).toEqual(['urgent'])
+  expect(plan(replica.state, calm(replica.now)).wait).toEqual([])
+})
+
+it('what everybody may read does not name private work, though the one before it in the queue may', () => {
+  const replica = cluster([2])
+  replica.submit('first', { gpu: 1 })
+  replica.run('first', 'node-1', ['GPU-1-0'])
+  replica.submit('secret', { gpu: 2 })
+  replica.now += hour
+  replica.submit('mine', { gpu: 1 })
+  replica.submit('open', { gpu: 1 })
+  replica.do({ type: 'experiment.share', id: 'open', sharing: { visibility: 'everyone', shares: [] } })
+  passAndTell(replica)
+  const told = (id: string) => replica.state.experiments.get(id)?.reason?.message
+  expect(told('mine')).toContain('kept for secret')
+  expect(told('open')).toContain('kept for work of ana')
+})
 
 /** So many small ones were told that there is no room; then a GPU came free, which is kept for the large one. */
 function keptFrom(small: number): Replica {
@@ -26,17 +53,17 @@ function told({ state, now }: Replica, tell: Tell): string[] {
   return wait.filter(({ workload }) => workload !== 'large').map(({ reason }) => reason.code)
 }
 
-test('in a short queue all are told at once that the room is kept for another', () => {
+it('in a short queue all are told at once that the room is kept for another', () => {
   expect(told(keptFrom(3), 'cause')).toEqual(['behind', 'behind', 'behind'])
 })
 
-test('in a long one that waits until all sentences are made anew', () => {
+it('in a long one that waits until all sentences are made anew', () => {
   const replica = keptFrom(100)
   expect(told(replica, 'cause')).toEqual([])
   expect(told(replica, 'all')).toEqual(Array(100).fill('behind'))
 })
 
-test('but a newcomer is told at once, and so is another cause than room', () => {
+it('but a newcomer is told at once, and so is another cause than room', () => {
   const replica = keptFrom(100)
   replica.submit('small-new', { gpu: 1 })
   expect(told(replica, 'cause')).toEqual(['behind'])
