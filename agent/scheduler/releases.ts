@@ -36,21 +36,26 @@ export class Releases {
     if (!this.#starting.delete(task)) this.#sorted.splice(this.#placeOf(release), 1)
   }
 
+  /** Those that should be over already. */
+  overdue(now: number): Release[] {
+    const first = this.#sorted.findIndex(({ end }) => end >= now)
+    return this.#sorted.slice(0, first < 0 ? undefined : first)
+  }
+
   /** In order; `certain` is false from the first on that has no limit. */
   *from(now: number): Generator<{ task: TaskRow; at: number; certain: boolean }> {
-    const starting = [...this.#starting.values()]
-      .map(({ task, workload }) => ({ task, end: endOf(workload, now) }))
-      .toSorted((a, b) => a.end - b.end || (a.task.id < b.task.id ? -1 : 1))
+    const overdue = this.overdue(now)
+    const fromNow = [
+      ...overdue.map(({ task }) => ({ task, end: now + overdueMs })),
+      ...[...this.#starting.values()].map(({ task, workload }) => ({ task, end: endOf(workload, now) })),
+    ].sort((a, b) => a.end - b.end || (a.task.id < b.task.id ? -1 : 1))
     let next = 0
-    for (const release of this.#sorted) {
-      for (let early = starting[next]; early && early.end < release.end; early = starting[++next])
+    for (let at = overdue.length, release; (release = this.#sorted[at]); at++) {
+      for (let early = fromNow[next]; early && early.end < release.end; early = fromNow[++next])
         yield timed(early, now)
       yield timed(release, now)
     }
-    for (; next < starting.length; next++) {
-      const left = starting[next]
-      if (left) yield timed(left, now)
-    }
+    for (const left of fromNow.slice(next)) yield timed(left, now)
   }
 
   #placeOf(release: Release): number {
@@ -69,7 +74,7 @@ export class Releases {
 
 function timed({ task, end }: { task: TaskRow; end: number }, now: number) {
   const certain = end !== Infinity
-  return { task, at: certain ? Math.max(end, now + (end < now ? overdueMs : 0)) : now + unlimitedMs, certain }
+  return { task, at: certain ? end : now + unlimitedMs, certain }
 }
 
 function naturalEnd(task: TaskRow, workload: Workload): number {
