@@ -44,10 +44,19 @@ export interface Turn {
 /** The code of the reason by which a workload's row remembers, also for the next leader, that something was kept for it. */
 export const nextInLine = 'next_in_line'
 
-/** A reason's code, but one for all ways to lack room: there is none, or what there is is kept for others. */
+/** Room or quota is lacking, or what there is of it is kept for others: any start or end may turn one into another. */
+const shortages: ReadonlySet<string | null> = new Set([
+  'no_room',
+  'behind',
+  'reserved',
+  'over_quota',
+  'quota_kept',
+])
+
+/** A reason's code, but one for all shortages. */
 export function causeOf(reason: Pick<Reason, 'code'> | null): string | null {
   const code = reason?.code ?? null
-  return code === 'behind' || code === 'reserved' ? 'no_room' : code
+  return shortages.has(code) ? 'shortage' : code
 }
 
 /** Work without GPUs never waits behind work with some. */

@@ -63,10 +63,17 @@ it('in a long one that waits until all sentences are made anew', () => {
   expect(told(replica, 'all')).toEqual(Array(100).fill('behind'))
 })
 
-it('but a newcomer is told at once, and so is another cause than room', () => {
+it('so it does when a quota is reached, as happens with every start to whoever is at their limit', () => {
+  const replica = keptFrom(100)
+  replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 1 } } })
+  expect(told(replica, 'cause')).toEqual([])
+  expect(told(replica, 'all')).toEqual(Array(100).fill('over_quota'))
+})
+
+it('but a newcomer is told at once, and so is a cause that lasts', () => {
   const replica = keptFrom(100)
   replica.submit('small-new', { gpu: 1 })
   expect(told(replica, 'cause')).toEqual(['behind'])
-  replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 1 } } })
-  expect(told(replica, 'cause')).toEqual(Array(101).fill('over_quota'))
+  replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu_hours_month: 1 } } })
+  expect(told(replica, 'cause')).toEqual(Array(101).fill('budget_used'))
 })

@@ -14,7 +14,8 @@ export type Tell = 'all' | 'cause' | 'nothing'
 const mostTold = 150
 /**
  * Each GPU that comes free and is kept for the first turns `no_room` into `behind` for all others, and its start turns it
- * back, an entry of the log each. Where more wait than this, that is told only with `all`.
+ * back, an entry of the log each; so with `over_quota` for a team at its limit. Where more wait than this, that is told
+ * only with `all`.
  */
 const longQueue = 50
 
