@@ -1,6 +1,6 @@
 import type { Reason } from '../../contract/index.ts'
 import {
-  askOf, overBudget, overLimits, plus, roomOf, subjectsOf, type Use, usageOf,
+  askOf, overBudget, overLimitsOf, plus, roomOf, subjectsOf, type Use, usageOf,
 } from '../cluster/rules/quota.ts' // prettier-ignore
 import type { State } from '../cluster/state.ts'
 import { ByOwner } from './by-owner.ts'
@@ -15,6 +15,9 @@ export class QuotaCheck {
   readonly #room = new ByOwner((workload) => roomOf(this.#state, workload, this.useOf))
   /** Of a month: it takes a walk over all that runs. */
   readonly #budget = new ByOwner((workload) => overBudget(this.#state, workload, this.#now))
+  readonly #subjects = new ByOwner(subjectsOf)
+  /** By subject and family, for work of which nothing runs yet: all people of a team at its limit get the same. */
+  readonly #verdicts = new Map<string, Map<string, Reason | null>>()
 
   constructor(state: State, now: number) {
     this.#state = state
@@ -28,18 +31,33 @@ export class QuotaCheck {
   }
 
   /** Which quota the gang would break; `first`: nothing of its workload runs yet. */
-  over({ workload, tasks, parts }: Gang, first: boolean): Reason | null {
+  over(gang: Gang, first: boolean): Reason | null {
     if (!this.#state.quotas.size) return null
-    const over = isWithin(this.#room.of(workload), parts, first)
-      ? null
-      : overLimits(this.#state, workload, askOf(this.#state, tasks, first), this.useOf)
-    return over ?? this.#budget.of(workload)
+    const { workload, parts } = gang
+    if (!isWithin(this.#room.of(workload), parts, first))
+      for (const subject of this.#subjects.of(workload)) {
+        const over = this.#overOf(subject, gang, first)
+        if (over) return over
+      }
+    return this.#budget.of(workload)
+  }
+
+  #overOf(subject: string, { family, tasks }: Gang, first: boolean): Reason | null {
+    const judge = () => overLimitsOf(this.#state, subject, askOf(this.#state, tasks, first), this.useOf)
+    if (!first) return judge()
+    let known = this.#verdicts.get(subject)
+    if (!known) this.#verdicts.set(subject, (known = new Map<string, Reason | null>()))
+    if (!known.has(family)) known.set(family, judge())
+    return known.get(family) ?? null
   }
 
   /** The gang was placed in this pass. */
   charge({ workload, tasks }: Gang, first: boolean): void {
     const ask = askOf(this.#state, tasks, first)
-    for (const subject of subjectsOf(workload)) this.#used.set(subject, plus(this.useOf(subject), ask))
+    for (const subject of this.#subjects.of(workload)) {
+      this.#used.set(subject, plus(this.useOf(subject), ask))
+      this.#verdicts.delete(subject)
+    }
     this.#room.forget()
   }
 }

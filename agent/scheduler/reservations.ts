@@ -88,11 +88,10 @@ export class Calendar {
 
   /** Asks the rule of some nodes at a time what `boundsFor` will need: a new leader knows of none yet. */
   *prepare(workload: Workload): Generator<void, void, void> {
-    const against = this.against(workload)
-    if (!against.length || this.#memory.kept.has(this.key(workload))) return
+    if (this.#memory.kept.has(this.key(workload))) return
     const known = this.#knownTo(workload)
     let asked = 0
-    for (const node of nodesOf(against)) {
+    for (const node of nodesOf(this.against(workload))) {
       const site = this.#board.site(node)
       if (site) this.#keptOn(site, workload, known)
       if (++asked % askedAtOnce === 0) yield
@@ -104,7 +103,12 @@ export class Calendar {
     const against = this.against(workload)
     if (!against.length) return noBounds
     const bounds = new Map<number, Bound>()
-    for (const [site, kept] of this.#keptFrom(workload, against)) bounds.set(site.index, beside(site, kept))
+    const known = this.#knownTo(workload)
+    for (const { nodes } of against)
+      for (const node of nodes) {
+        const site = this.#board.site(node)
+        if (site) bounds.set(site.index, beside(site, this.#keptOn(site, workload, known)))
+      }
     return bounds
   }
 
@@ -153,16 +157,6 @@ export class Calendar {
       bounds.set(site.index, beside(site, this.#ask(workload, site, at, staying)))
     }
     return bounds
-  }
-
-  #keptFrom(workload: Workload, against: readonly ReservationRow[]): ReadonlyMap<Site, Kept> {
-    const known = this.#knownTo(workload)
-    const kept = new Map<Site, Kept>()
-    for (const node of nodesOf(against)) {
-      const site = this.#board.site(node)
-      if (site) kept.set(site, this.#keptOn(site, workload, known))
-    }
-    return kept
   }
 
   #knownTo(workload: Workload): KeptBySite {
