@@ -18,10 +18,10 @@ export interface ScheduleOptions {
   readonly events: number
 }
 
-export const usualSchedule: ScheduleOptions = { nodes: 1000, pending: 10_000, passes: 11, events: 400 }
+export const usualSchedule: ScheduleOptions = { nodes: 1000, pending: 10_000, passes: 11, events: 4000 }
 
 /** As large as what this is made for. */
-const largestLab = { nodes: 20, pending: 500 }
+const largestLab = { nodes: 20, pending: 500, events: 400 }
 
 /** On two cores; the last two are of whole agents (bench/placements). */
 export const scheduleGoals: Goals = {
@@ -44,7 +44,11 @@ export async function schedule(options: ScheduleOptions): Promise<Row[]> {
   const passes = await timed(options.passes, () => slices.plan(lab, 'all'))
   place(lab, await slices.plan(lab, 'all'))
   const { begun, decisions } = await incremental(lab, options.events, slices)
-  const small = await incremental(filled({ ...options, ...largestLab }), options.events, slices)
+  const small = await incremental(
+    filled({ ...options, ...largestLab }),
+    Math.min(options.events, largestLab.events),
+    slices,
+  )
   return [
     row('planner full pass', 'ms', passes, [], true),
     row("a new leader's first pass", 'ms', anew, [], true),
@@ -127,14 +131,14 @@ const leavers = ({ state, now }: Lab): string[] =>
 /** So many decisions a new leader's program is still being compiled while it makes them. */
 const beginning = 100
 
-/** Something ends or is submitted; then how long until all that follows from it is known. */
+/** Something ends, at its time limit at the latest, or is submitted; then how long until all that follows from it is known. */
 async function incremental(
   lab: Lab,
   events: number,
   slices: Slices,
 ): Promise<{ begun: number[]; decisions: number[] }> {
   const rng = new Rng(7)
-  const more = generate({ seed: 2, days: 1, gpus: 512, ...usualMix }).map((job) => ({
+  const more = generate({ seed: 2, days: 10, gpus: 512, ...usualMix }).map((job) => ({
     ...job,
     id: `new-${job.id}`,
   }))
@@ -143,20 +147,21 @@ async function incremental(
   for (let at = 0; at < beginning + events; at++) {
     // Each comes in a turn of the loop of its own, as in an agent.
     await setImmediate()
-    lab.now += 1000
+    const [overdue] = lab.index.releases.overdue(lab.now)
+    if (!overdue) lab.now += 1000
     const before = lab.state
     const isEnd = at % 2 === 0
     const job = more[at]
     const changed = lab.quietly(() => {
       for (const task of leavers(lab)) lab.end(task, 'Stopped')
       if (isEnd) {
-        const [task = ''] = running.splice(rng.int(running.length), 1)
-        if (holdsResources(lab.state.tasks.get(task)?.state ?? 'Stopped')) lab.end(task)
+        for (const task of overdue?.workload.tasks ?? running.splice(rng.int(running.length), 1))
+          if (holdsResources(lab.state.tasks.get(task)?.state ?? 'Stopped')) lab.end(task)
       } else if (job) lab.submit(job.id, specOf(job), job.owner)
     })
     if (lab.state === before) continue
     const begin = worked()
-    for (const one of changed) lab.follow(one)
+    lab.index.update(lab.state, changed)
     const found = await slices.plan(lab, 'cause')
     times.push(worked() - begin)
     place(lab, found)

@@ -62,7 +62,7 @@ export class Lab {
     }
     this.state = state
     if (this.#hold) this.#hold.push({ changed })
-    else this.follow({ changed })
+    else this.index.update(this.state, [{ changed }])
     return undefined
   }
 
@@ -78,10 +78,6 @@ export class Lab {
     act()
     this.#hold = undefined
     return changes
-  }
-
-  follow(applied: Pick<Applied, 'changed'>): void {
-    this.index.update(this.state, [applied])
   }
 
   submit(id: string, spec: ExperimentSpec, owner: string): void {
