@@ -5,6 +5,8 @@ export const leanFlags = [
   '--max-semi-space-size=2',
   // Where a host has much memory V8 lets the heap grow to four times what lives, in sudden steps, and keeps it.
   '--heap-growing-percent=25',
+  // Where lasting objects were made once, V8 takes all later ones for old: three times as many full collections.
+  '--no-allocation-site-pretenuring',
   // On a small host Node's four threads that compile and collect would take the core of the agent's loop.
   `--v8-pool-size=${Math.min(4, Math.max(1, availableParallelism() - 1))}`,
 ]
