@@ -31,7 +31,9 @@ export interface MembershipOptions {
 export class Membership {
   readonly #options: MembershipOptions
   readonly #silence: Silence
-  readonly #stopTimer: () => void
+  readonly #unsubscribe: () => void
+  /** Only while this agent leads: the others would wake up for nothing. */
+  #stopTimer: (() => void) | undefined
   #busy = false
   /** Settled when what keeps it busy has ended. */
   #step: Promise<void> = Promise.resolve()
@@ -41,11 +43,23 @@ export class Membership {
     this.#options = options
     const { replaceAfterMs = 10 * 60_000, clock = () => performance.now() } = options
     this.#silence = new Silence(clock, { lostMs: replaceAfterMs, lookEveryMs })
-    this.#stopTimer = every(lookEveryMs, () => void this.#look())
+    this.#unsubscribe = options.cluster.onStatus(({ isLeader }) => this.#lookWhile(isLeader))
+    this.#lookWhile(options.cluster.status().isLeader)
   }
 
   stop(): void {
-    this.#stopTimer()
+    this.#unsubscribe()
+    this.#lookWhile(false)
+  }
+
+  #lookWhile(leads: boolean): void {
+    if (leads) {
+      this.#stopTimer ??= every(lookEveryMs, () => void this.#look())
+      return
+    }
+    this.#stopTimer?.()
+    this.#stopTimer = undefined
+    this.#silence.forget()
   }
 
   /** While no voter is made or leaves. */
@@ -66,7 +80,7 @@ export class Membership {
 
   async #look(): Promise<void> {
     const status = this.#options.raft.status()
-    if (status.role !== 'leader') return this.#silence.forget()
+    if (status.role !== 'leader') return
     this.#silence.look(status.progress)
     if (!this.#busy) await this.alone(() => this.#stepOn(status))
   }

@@ -76,9 +76,8 @@ export async function openHost(
     ...(share ? { share } : {}),
   })
   const usage = new UsageReader({
-    dataDir,
     gpus,
-    diskLow: () => space.low(),
+    space,
     pulls: () => images?.pulls.list() ?? [],
     tasks: () => {
       const { nodes, tasks } = cluster.state()
@@ -93,7 +92,7 @@ export async function openHost(
   let measured: Usage | null = null
   const load = new LoadHistory()
   const measure = async () => {
-    measured = await usage.read()
+    measured = usage.read()
     load.note(measured)
     return measured
   }

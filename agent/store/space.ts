@@ -26,6 +26,7 @@ export class DiskSpace implements Space {
   readonly #reserveFile: string
   readonly #stopTimer: () => void
   #free: number
+  #total: number
   #measuredAt: number
 
   private constructor(folder: string, options: DiskSpaceOptions) {
@@ -34,6 +35,7 @@ export class DiskSpace implements Space {
     this.#reserveFile = path.join(folder, 'reserve')
     const { free, total } = this.#measure()
     this.#free = free
+    this.#total = total
     this.#measuredAt = performance.now()
     this.floor = options.floor ?? Math.min(10 * gibi, Math.max(gibi, total * 0.05))
     this.#stopTimer = every(1000, () => this.#sample())
@@ -67,6 +69,11 @@ export class DiskSpace implements Space {
     return this.#free
   }
 
+  /** Bytes of the whole file system, as last measured. */
+  total(): number {
+    return this.#total
+  }
+
   /** Give the reserve back to the disk, so that what must be written before stopping can be. */
   async releaseReserve(): Promise<void> {
     await rm(this.#reserveFile, { force: true })
@@ -80,7 +87,9 @@ export class DiskSpace implements Space {
   /** A disk that cannot be asked (unmounted, a stale mount) takes no new work; what runs is not ended for it. */
   #sample(): void {
     try {
-      this.#free = this.#measure().free
+      const { free, total } = this.#measure()
+      this.#free = free
+      this.#total = total
     } catch {
       this.#free = 0
     }

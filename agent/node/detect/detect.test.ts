@@ -156,19 +156,21 @@ describe('live figures', () => {
         return answer.promise.then((next) => (this.state = next))
       },
     }
-    const reader = new UsageReader({ dataDir: folder, gpus, diskLow: () => true })
-    const first = await reader.read()
+    const reader = new UsageReader({ gpus, space: { free: () => 1, total: () => 9, low: () => true } })
+    const first = reader.read()
     expect(Usage.parse(first)).toEqual(first)
     expect(first).toMatchObject({
       disk_low: true,
+      disk_free: 1,
+      disk_total: 9,
       gpus: [{ utilization_percent: 5 }],
       warnings: [expect.stringContaining('hangs')],
     })
-    await reader.read()
+    reader.read()
     expect(gpus.asked).toBe(1)
     answer.resolve(stateOf(80))
     await reader.settled()
-    expect((await reader.read()).gpus).toMatchObject([{ utilization_percent: 80 }])
+    expect(reader.read().gpus).toMatchObject([{ utilization_percent: 80 }])
     await reader.settled()
   })
 })

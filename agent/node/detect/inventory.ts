@@ -68,7 +68,7 @@ async function kerberosVersion(): Promise<string | undefined> {
   return /^Kerberos 5 version (\S+)/m.exec(said ?? '')?.[1]
 }
 
-export async function diskOf(folder: string): Promise<{ total: number; free: number }> {
+async function diskOf(folder: string): Promise<{ total: number; free: number }> {
   const { bsize, blocks, bavail } = await statfs(folder)
   return { total: bsize * blocks, free: bsize * bavail }
 }

@@ -2,12 +2,11 @@ import { readFileSync } from 'node:fs'
 import os from 'node:os'
 import type { Usage } from '../../../contract/index.ts'
 import type { GpuWatch } from './gpu-watch.ts'
-import { diskOf } from './inventory.ts'
 
 export interface UsageOptions {
-  readonly dataDir: string
   readonly gpus: Pick<GpuWatch, 'state' | 'read'>
-  readonly diskLow: () => boolean
+  /** Of the data folder's disk, in bytes. */
+  readonly space: { free(): number; total(): number; low(): boolean }
   /** Between two readings of the GPUs, ms. */
   readonly gpuIntervalMs?: number
   readonly pulls?: () => NonNullable<Usage['pulls']>
@@ -28,11 +27,11 @@ export class UsageReader {
     this.#options = options
   }
 
-  async read(): Promise<Usage> {
+  read(): Usage {
     const { gpus, usage, warnings } = this.#options.gpus.state
     // A host without any, or whose driver does not answer at all, is looked at again at the next detection.
     if (gpus.length) this.#refreshGpus()
-    const disk = await diskOf(this.#options.dataDir)
+    const { space } = this.#options
     const memory = parseMeminfo(read('/proc/meminfo'))
     const before = this.#cpu
     this.#cpu = readCpu()
@@ -41,11 +40,11 @@ export class UsageReader {
       cpu_percent: cpuPercent(before, this.#cpu),
       memory_used: memory.total - memory.available,
       memory_total: memory.total,
-      disk_free: disk.free,
-      disk_total: disk.total,
+      disk_free: space.free(),
+      disk_total: space.total(),
       load1: os.loadavg()[0] ?? 0,
       gpus: gpus.flatMap(({ uuid }) => usage.get(uuid) ?? []),
-      disk_low: this.#options.diskLow(),
+      disk_low: space.low(),
       ...(this.#options.pulls ? { pulls: this.#options.pulls() } : {}),
       ...(this.#options.tasks ? { tasks: this.#options.tasks() } : {}),
       ...(warnings.length ? { warnings: [...warnings] } : {}),
