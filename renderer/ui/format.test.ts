@@ -1,5 +1,17 @@
 import { describe, expect, test } from 'vitest'
-import { ago, bytes, cores, count, duration, figure, percent, share, unknown, utc } from './format.ts'
+import {
+  ago,
+  bytes,
+  cores,
+  count,
+  duration,
+  figure,
+  localTime,
+  percent,
+  share,
+  unknown,
+  utc,
+} from './format.ts'
 import { type Column, nextSort, sorted } from './table.ts'
 
 const start = '2026-01-31T12:00:00.000Z'
@@ -11,6 +23,11 @@ describe('figures', () => {
       expect(text).toBe(unknown)
     expect([bytes(0), percent(0), figure(0)]).toEqual(['0 B', '0%', '0'])
     expect([share(1, 0), share(null, 4), share(6, 4)]).toEqual([null, null, 1])
+  })
+
+  test('a time names its year only when that is not this one', () => {
+    expect(localTime('2026-06-15T12:00:00Z', at(0))).not.toContain('2026')
+    expect(localTime('2027-06-15T12:00:00Z', at(0))).toContain('2027')
   })
 
   test('durations run on until they end, and a clock behind shows no negative one', () => {

@@ -68,14 +68,14 @@ function formatOf(name: string, options: Intl.DateTimeFormatOptions): Intl.DateT
   return format
 }
 
-/** Local time; with the day when it is not today. */
+/** Local time; with the day when it is not today, and the year when it is another. */
 export function localTime(time: string, now: number): string {
-  const date = new Date(time)
-  const today = date.toDateString() === new Date(now).toDateString()
-  const format = today
-    ? formatOf('today', { ...clock, second: '2-digit' })
-    : formatOf('before', { ...clock, month: 'short', day: 'numeric' })
-  return format.format(date)
+  const [date, today] = [new Date(time), new Date(now)]
+  if (date.toDateString() === today.toDateString())
+    return formatOf('today', { ...clock, second: '2-digit' }).format(date)
+  const day = { ...clock, month: 'short', day: 'numeric' } as const
+  if (date.getFullYear() === today.getFullYear()) return formatOf('this year', day).format(date)
+  return formatOf('another year', { ...day, year: 'numeric' }).format(date)
 }
 
 /** As an axis has room for: `14:05`, `21 Dec`. */
