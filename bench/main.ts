@@ -81,7 +81,7 @@ async function main(): Promise<number> {
       pending: number(values.pending, '--pending'),
     }
     const agents = number(values.agents, '--agents')
-    const rows = await schedule({ ...usualSchedule, ...size })
+    const rows = await schedule({ ...usualSchedule, ...size, ...(values.quick && { events: 400 }) })
     const few = values.quick ? { experiments: 200, taskMs: 200 } : {}
     const whole = await placements({ ...usualPlacements, agents, ...few })
     await report([...rows, ...whole], values.json, 'peer', scheduleGoals)

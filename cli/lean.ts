@@ -1,8 +1,10 @@
 import { availableParallelism } from 'node:os'
 
+/** Young objects of the agent seldom live: a small nursery costs little time and spares tens of MiB on every node. */
+export const nurseryMiB = 2
+
 export const leanFlags = [
-  // Young objects of the agent seldom live: a small nursery costs little time and spares tens of MiB on every node.
-  '--max-semi-space-size=2',
+  `--max-semi-space-size=${nurseryMiB}`,
   // Where a host has much memory V8 lets the heap grow to four times what lives, in sudden steps, and keeps it.
   '--heap-growing-percent=25',
   // Where lasting objects were made once, V8 takes all later ones for old: three times as many full collections.

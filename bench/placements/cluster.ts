@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { leanEnvironment, leanFlags } from '../../cli/lean.ts'
+import { leanEnvironment, leanFlags, nurseryMiB } from '../../cli/lean.ts'
 import { type Client, createClient } from '../../contract/index.ts'
 import { freePorts } from '../../test/cluster/lab.ts'
 import { Child } from '../child.ts'
@@ -30,15 +30,15 @@ export interface PretendingCluster {
 export const nodeCores = 1
 const password = 'placements of the bench'
 
-/** As agents run. */
-const lean = {
-  node: leanFlags,
+/** As agents run, each with its part of the nursery: where six share one's, the garbage of each makes the others' objects old. */
+const lean = (agents: number) => ({
+  node: [...leanFlags, `--max-semi-space-size=${nurseryMiB * agents}`],
   inside: (line: string[]) => [
     'env',
     ...Object.entries(leanEnvironment).map(([name, value]) => `${name}=${value}`),
     ...line,
   ],
-}
+})
 
 /** Whole agents with engines that only pretend, for as long as they are used. */
 export async function withCluster<T>(
@@ -48,7 +48,11 @@ export async function withCluster<T>(
   const scratch = await scratchFolder()
   const config: AgentsConfig = { password, cpu: nodeCores, taskMs }
   const file = fileURLToPath(new URL('agents.ts', import.meta.url))
-  const children = Array.from({ length: processes }, () => new Child(file, config, lean))
+  const together = Math.max(1, Math.floor((agents - 1) / (processes - 1)))
+  const children = Array.from(
+    { length: processes },
+    (_, at) => new Child(file, config, lean(at ? together : 1)),
+  )
   try {
     let repeated = 0
     const { client, read } = await grow(scratch.dir, agents, children, () => repeated++)
