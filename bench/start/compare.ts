@@ -44,9 +44,11 @@ export async function compareStarts({ quick, only }: Options): Promise<Row[]> {
     const swarm = await formSwarm(site)
     const after = await idleOf(daemons(), idleMs)
     agents = await startAgents(site)
-    const ours = await idleOf(agents.pids(), idleMs)
+    // An agent's program is still being compiled in its first minute, and some of its work comes only once a minute.
+    const begun = await idleOf(agents.pids(), idleMs)
+    const ours = quick ? begun : await idleOf(agents.pids(), 60_000)
     const both: Both = { site, agents, swarm, quick }
-    const rows: Row[] = idleRows(ours, before, after)
+    const rows: Row[] = idleRows({ begun, ours, before, after })
     console.error(table(rows, 'swarm', startGoals))
     for (const { name, measure } of measures)
       if (only === undefined || name.includes(only)) {
@@ -87,12 +89,31 @@ async function idleOf(pids: readonly number[], ms: number): Promise<Idle[]> {
 }
 
 /** Of the Swarm, which lives in dockerd: what dockerd takes more than before. */
-function idleRows(ours: readonly Idle[], before: readonly Idle[], after: readonly Idle[]): Row[] {
+function idleRows({
+  begun,
+  ours,
+  before,
+  after,
+}: Record<'begun' | 'ours' | 'before' | 'after', Idle[]>): Row[] {
   const more = (of: keyof Idle) => after.map((idle, at) => Math.max(0, idle[of] - (before[at]?.[of] ?? 0)))
   const mine = (of: keyof Idle) => ours.map((idle) => idle[of])
   return [
     row('idle memory per node', 'MiB', mine('mib'), more('mib'), true),
     row('idle cpu per node', '% of a core', mine('percent'), more('percent'), true),
+    row(
+      'the same of the busiest node',
+      '% of a core',
+      [Math.max(...mine('percent'))],
+      [Math.max(...more('percent'))],
+      true,
+    ),
+    row(
+      'the same in the first minute',
+      '% of a core',
+      begun.map(({ percent }) => percent),
+      [],
+      true,
+    ),
   ]
 }
 
