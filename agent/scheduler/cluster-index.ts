@@ -20,6 +20,8 @@ export interface Live {
 }
 
 const never: readonly string[] = []
+/** Between two steps; see `inSlices`. */
+const rowsAtOnce = 4
 
 /**
  * The state as the planner asks it, kept up to date change by change. An index that followed every change and one
@@ -43,11 +45,11 @@ export class ClusterIndex {
     let done = 0
     for (const row of [...state.nodes.values()].toSorted((a, b) => a.member - b.member)) {
       index.board.setNode(row.id, row)
-      if (++done % 50 === 0) yield
+      if (++done % rowsAtOnce === 0) yield
     }
     for (const id of state.experiments.keys()) {
       index.#setWorkload(state, id)
-      if (++done % 50 === 0) yield
+      if (++done % rowsAtOnce === 0) yield
     }
     return index
   }

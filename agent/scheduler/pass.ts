@@ -132,12 +132,18 @@ export class Pass {
     let served = 0
     for (let turn = turns.next(); turn; turn = turns.next()) {
       if (served < firstTurns) yield* this.#prepare(turn.head)
+      const before = this.#made
       const blocked = this.#serve(turns, turn)
       if (blocked) this.#refuse(turns, turn, blocked.gang, yield* this.#head(turns, turn, blocked))
-      if (++served < firstTurns || served % turnsAtOnce === 0) yield
+      if (++served < firstTurns || served % turnsAtOnce === 0 || this.#made > before) yield
     }
     // Room kept for work with GPUs does not make work without any wait.
     if (pool === 'gpu') this.#kept.openToOthers(held)
+  }
+
+  /** Grows with each turn that was more than a look. */
+  get #made(): number {
+    return this.#takes.length + this.#telling.sentences
   }
 
   /** What is counted of all nodes before the first can be tried, step by step: a new leader has counted nothing yet. */

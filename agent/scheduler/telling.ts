@@ -22,6 +22,8 @@ const longQueue = 50
 /** What a pass says of those who go on waiting. */
 export class Telling {
   readonly wait: { workload: string; reason: Reason }[] = []
+  /** How many were made, told or not. */
+  sentences = 0
   readonly #what: Tell
   readonly #now: number
   readonly #isLong: boolean
@@ -51,6 +53,7 @@ export class Telling {
     const isNew = entry.told?.code !== verdict.code
     const isUrgent = this.#isLong ? causeOf(entry.told) !== causeOf(verdict) : isNew
     if ((!isUrgent && this.#what === 'cause') || this.#lined.has(entry)) return
+    this.sentences++
     const reason = verdict.reason(entry.workload)
     if (isNew || entry.told?.message !== reason.message)
       this.wait.push({ workload: entry.workload.id, reason })
