@@ -74,8 +74,8 @@ export function localTime(time: string, now: number): string {
   if (date.toDateString() === today.toDateString())
     return formatOf('today', { ...clock, second: '2-digit' }).format(date)
   const day = { ...clock, month: 'short', day: 'numeric' } as const
-  if (date.getFullYear() === today.getFullYear()) return formatOf('this year', day).format(date)
-  return formatOf('another year', { ...day, year: 'numeric' }).format(date)
+  if (date.getFullYear() === today.getFullYear()) return formatOf('dated', day).format(date)
+  return formatOf('full', { ...day, year: 'numeric' }).format(date)
 }
 
 /** As an axis has room for: `14:05`, `21 Dec`. */
