@@ -91,7 +91,7 @@ export async function openHost(
   })
   let measured: Usage | null = null
   const load = new LoadHistory()
-  const measure = async () => {
+  const measure = () => {
     measured = usage.read()
     load.note(measured)
     return measured

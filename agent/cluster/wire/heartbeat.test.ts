@@ -67,7 +67,7 @@ class World {
   readonly #handlers = new Map<string, PeerHandler>()
   readonly beats: Record<string, Heartbeat>
 
-  constructor(usage: (node: string) => Promise<Usage> = async () => usageOf(1)) {
+  constructor(usage: (node: string) => Usage = () => usageOf(1)) {
     const nodes = ['a', 'b', 'c']
     this.beats = Object.fromEntries(
       nodes.map((self) => [
@@ -125,7 +125,7 @@ class World {
 const all = (liveness: string) => ({ a: liveness, b: liveness, c: liveness })
 
 test('every node sees the table of the leader, with the figures of all', async () => {
-  const world = new World(async (node) => usageOf(node.charCodeAt(0)))
+  const world = new World((node) => usageOf(node.charCodeAt(0)))
   await world.seconds(3)
   for (const node of ['a', 'b', 'c']) expect(world.seenBy(node)).toEqual(all('ready'))
   expect(world.tables.get('c')?.get('b')?.usage?.load1).toBe('b'.charCodeAt(0))
@@ -205,10 +205,10 @@ test('a leader that stood still does not take its own sleep for the silence of o
   expect(world.seenBy('a')).toEqual(all('ready'))
 })
 
-test('a usage that cannot be measured, or takes for ever, does not stop the heartbeat', async () => {
-  const world = new World((node) =>
-    node === 'b' ? Promise.reject(new Error('no tool')) : new Promise(() => undefined),
-  )
+test('a usage that cannot be measured does not stop the heartbeat', async () => {
+  const world = new World(() => {
+    throw new Error('no tool')
+  })
   await world.seconds(3)
   expect(world.seenBy('c')).toEqual(all('ready'))
   expect(world.tables.get('c')?.get('b')?.usage).toBeNull()

@@ -18,7 +18,7 @@ export interface HeartbeatOptions {
   readonly leader: () => string | null
   /** Ids of all nodes, this one included. */
   readonly nodes: () => readonly string[]
-  readonly usage: () => Promise<Usage>
+  readonly usage: () => Usage
   /** Where members are reached, passed on so that two that lost each other meet again through a third. */
   readonly addresses: Pick<AddressBook, 'learned' | 'hint'>
   /** Milliseconds on a clock that never jumps. */
@@ -80,7 +80,6 @@ export class Heartbeat {
   #tableAt: number
   #lastBeat: number
   #usage: Usage | null = null
-  #measuring = false
   #calling = false
   /** Who answered when all were last asked, without a leader. */
   #answers: ReadonlyMap<string, boolean> = new Map()
@@ -277,16 +276,12 @@ export class Heartbeat {
     }
   }
 
-  /** Measuring may be slow or fail; the heartbeat goes on with the last figures. */
+  /** Where measuring fails, the heartbeat goes on with the last figures. */
   #measure(): void {
-    if (this.#measuring) return
-    this.#measuring = true
-    this.#options
-      .usage()
-      .then(
-        (usage) => (this.#usage = usage),
-        (error: unknown) => this.#options.log.warn({ error: String(error) }, 'usage could not be measured'),
-      )
-      .finally(() => (this.#measuring = false))
+    try {
+      this.#usage = this.#options.usage()
+    } catch (error) {
+      this.#options.log.warn({ error: String(error) }, 'usage could not be measured')
+    }
   }
 }
