@@ -24,6 +24,9 @@ export interface Placed {
   readonly end: number
 }
 
+/** So many are tried, or taken back, in one step. */
+const endingsAtOnce = 32
+
 /**
  * The earliest time at which the gang finds room if everything ends at its limit and nothing else begins, and the room
  * it finds: kept for it from then on. undefined when it never does.
@@ -39,12 +42,13 @@ export function* keepFor(
   const mark = board.mark()
   const ended: Ending[] = []
   const found = yield* firstRoom(context, index, gang, kept, now, ended)
+  yield
   const hold = found && holdOf(gang, found)
   for (const take of found?.takes.toReversed() ?? []) board.giveBack(take)
   for (const [at, { task, take }] of ended.toReversed().entries()) {
     if (task) board.pretend(task, -1)
     if (take) board.takeAgain(take)
-    if (at % 128 === 127) yield
+    if (at % endingsAtOnce === 0) yield
   }
   board.rewind(mark)
   return hold
@@ -135,7 +139,7 @@ function* firstRoom(
     }
     last = ending
     certain &&= ending.certain
-    if (++looked % 128 === 0) yield
+    if (looked++ % endingsAtOnce === 0) yield
   }
   const takes = last && attempt(last.at)
   return takes && last && { takes, at: last.at, certain }

@@ -43,7 +43,7 @@ const mostHeads = 3
 /** Heads for which nothing can be kept are passed over, but not without end. */
 const mostTried = 6
 /** Turns between two steps: most of them find nothing new, in some microseconds. The first count what all nodes take. */
-const turnsAtOnce = 8
+const turnsAtOnce = 4
 const firstTurns = 24
 
 /** One pass over everything that waits. Everything tried on the index is given back by `undo`. */
@@ -315,6 +315,7 @@ export class Pass {
       this.#leaving.add(victims.tasks)
       return why.preempts(victims.names)
     }
+    yield
     const hold = yield* keepFor(context, index, gang, { bounds: beyond, calendar, placed: this.#placed }, now)
     if (hold) this.#keep({ entry, gang, verdict }, hold)
     else turns.waive(turn)

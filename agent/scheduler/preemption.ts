@@ -50,8 +50,10 @@ export function* findVictims(asked: Wanting): Generator<void, Victims | undefine
   const bounds = new Map(asked.bounds)
   const wanting = { ...asked, bounds }
   const candidates = yield* candidatesFor(wanting)
+  yield
   const { board } = wanting.index
   const useful = usefulSites(wanting, candidates)
+  yield
   if (!useful.size) return undefined
   const mark = board.mark()
   const gone = new Set<Candidate>()

@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises'
 
 /** After so long a slice of planning lets go of the agent's loop, ms: heartbeats and requests wait meanwhile. */
-export const sliceMs = 3
+export const sliceMs = 2
 
 /**
  * Runs steps to their end, letting everything else run in between. A step should allocate little: while V8 marks the heap,
- * whoever allocates is made to help again and again, up to 5 ms each time.
+ * whoever allocates is made to help after each 64 KiB or so, up to 5 ms each time.
  */
 export async function inSlices<T>(
   steps: Generator<void, T, void>,
