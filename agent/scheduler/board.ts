@@ -253,7 +253,11 @@ export class Board {
   }
 
   #room(shape: Shape, site: Site, bound?: Bound): number {
-    if (site.closed) return 0
+    return site.closed ? 0 : this.roomIfOpen(shape, site, bound)
+  }
+
+  /** For how many tasks of the shape the site has enough free, whether or not it takes work now. */
+  roomIfOpen(shape: Shape, site: Site, bound?: Bound): number {
     const cpu = bound ? Math.min(bound.cpu, site.cpu) : site.cpu
     const memory = bound ? Math.min(bound.memory, site.memory) : site.memory
     let room = Math.min(mostOfOne, Math.floor(cpu / shape.cpu), Math.floor(memory / shape.memory))

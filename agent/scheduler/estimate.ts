@@ -87,7 +87,7 @@ function* playOut(
     const end = endOf(gang.workload, at)
     const free = () => {
       for (const take of takes) board.giveBack(take)
-      undo.push(() => takes.forEach((take) => board.take(take.shape, take.site)))
+      undo.push(() => takes.forEach((take) => board.takeAgain(take)))
     }
     insert(endings, { at: end, certain: end !== Infinity, free })
   }

@@ -6,6 +6,7 @@ import { ClusterIndex } from './cluster-index.ts'
 import { estimate } from './estimate.ts'
 import type { Gang } from './gang.ts'
 import { helpFor, imagesToPull } from './help.ts'
+import type { KeptRoom } from './kept-room.ts'
 import { QuotaCheck } from './limits.ts'
 import type { Entry } from './lanes.ts'
 import { Pass, placementsOf, type Trace } from './pass.ts'
@@ -151,7 +152,7 @@ class Witness implements Trace {
     this.#target = target
   }
 
-  visited(entry: Entry, gang: Gang, verdict: Why | null, takes: readonly Take[]): void {
+  visited(entry: Entry, gang: Gang, verdict: Why | null, takes: readonly Take[], kept: KeptRoom): void {
     if (verdict && !this.verdicts.has(entry.workload.id)) this.verdicts.set(entry.workload.id, verdict)
     if (entry !== this.#target) {
       for (const [at, { site, gpus }] of takes.entries()) {
@@ -161,7 +162,7 @@ class Witness implements Trace {
       return
     }
     if (!verdict) this.#placed(gang, takes)
-    else if (!this.rules.length) this.#look(gang, verdict)
+    else if (!this.rules.length) this.#look(gang, verdict, kept)
   }
 
   #placed(gang: Gang, takes: readonly Take[]): void {
@@ -171,7 +172,7 @@ class Witness implements Trace {
       this.nodes.push({ node: row.id, name: row.name, fits: true, reasons: [], holders: [] })
   }
 
-  #look(gang: Gang, verdict: Why): void {
+  #look(gang: Gang, verdict: Why, kept: KeptRoom): void {
     const first = verdict.reason(gang.workload)
     this.rules = [first, ...this.#others(gang).filter(({ code }) => code !== first.code)]
     const { board } = this.#index
@@ -192,6 +193,8 @@ class Witness implements Trace {
               .filter((task) => !lacksGpus || task.gpus.length)
               .toSorted((a, b) => b.gpus.length - a.gpus.length)
           : []
+      if (!reasons.length)
+        reasons.push(...kept.reasonsOn(gang.workload, part.shape, site, this.#surroundings.now))
       return {
         node: site.row.id,
         name: site.row.name,

@@ -1,17 +1,18 @@
 import { formatConstraint, formatDuration, normalImage, type Reason } from '../../contract/index.ts'
 import { imageFor } from '../cluster/images.ts'
-import { mayTakeFrom } from '../cluster/rules/quota.ts'
+import { teamsOf } from '../cluster/people-ids.ts'
+import { askOf, mayTakeFrom, nothingUsed, overLimits } from '../cluster/rules/quota.ts'
 import type { State, TaskRow } from '../cluster/state.ts'
 import type { Workload } from '../cluster/workloads.ts'
 import type { ClusterIndex } from './cluster-index.ts'
-import { type Gang, gangOf } from './gang.ts'
-import { boundsFor } from './holds.ts'
-import { endOf } from './gang.ts'
+import { endOf, type Gang, gangOf } from './gang.ts'
+import { beginsOf, boundsFor, within } from './holds.ts'
 import { type Entry, rankOf } from './lanes.ts'
 import { firstToLeave } from './leavers.ts'
 import { Leaving } from './leaving.ts'
-import { hasRoom, placeGang } from './place.ts'
+import { type Bounds, hasRoom, placeGang } from './place.ts'
 import type { Plan } from './plan.ts'
+import { Calendar } from './reservations.ts'
 import type { Surroundings } from './surroundings.ts'
 import { listed, type Why } from './words.ts'
 
@@ -33,23 +34,36 @@ export function helpFor(
   if (!gang) return []
   const leaving = new Leaving(state)
   for (const { tasks } of plan.evict) leaving.add(tasks)
-  const fits = (other: Gang) =>
-    !quotaAgainst(other) && fitsNow(index, surroundings, { holds: plan.holds, leaving }, other)
   const { now } = surroundings
-  const others = plan.holds.filter(({ at, owner }) => at > now && owner.id !== gang.workload.id)
-  const keptIn = Math.min(quotaAgainst(gang)?.from ?? Infinity, ...others.map(({ at }) => at - now))
+  const calendar = new Calendar(state, index.board, index.calendar, now)
+  const boundsOf = ({ workload }: Gang) =>
+    within(boundsFor(plan.holds, workload, endOf(workload, now), leaving), calendar.boundsFor(workload))
+  // In the pause before another try, or with as many of an array running as may, no other shape starts either.
+  const isPaused = rules.some(({ code }) => code === 'not_before' || code === 'array_limit')
+  const fits = (other: Gang) =>
+    !isPaused && !quotaAgainst(other) && fitsNow(index, surroundings, other, boundsOf(other))
+  const holds = plan.holds.filter(({ owner }) => owner.id !== gang.workload.id)
+  const keptIn = beginsOf({ holds, reservations: calendar.against(gang.workload) }).map((at) => at - now)
   return [
-    ...shorter(index, gang, keptIn, fits),
+    ...inTeam(index, state, gang, fits),
+    ...shorter(index, gang, [...keptIn, quotaAgainst(gang)?.from ?? Infinity], fits),
     ...fewerGpus(index, gang, fits),
     ...fewerTasks(index, gang, fits),
     ...without(index, gang, fits),
     ...ofNodes(index, gang),
     ...ofTheSpared(index, state, gang, now),
-    ...rules.flatMap(({ code }) => ofQuotas[code] ?? []),
+    ...ofQuotas(state, gang, rules),
   ]
 }
 
-const ofQuotas: Readonly<Record<string, string>> = {
+function ofQuotas(state: State, { workload, tasks }: Gang, rules: readonly Reason[]): string[] {
+  // A quota may have been lowered since it was submitted.
+  if (overLimits(state, workload, askOf(state, tasks, true), () => nothingUsed))
+    return ['it alone is over the quota: submit it with less, or have an admin raise the quota']
+  return rules.flatMap(({ code }) => quotaHelp[code] ?? [])
+}
+
+const quotaHelp: Readonly<Record<string, string>> = {
   over_quota: 'an admin could raise the quota, or other work that counts to it could end',
   quota_kept: 'an admin could raise the quota: `submarine quota set`',
   budget_used: 'an admin could raise what may be used in a month: `submarine quota set`',
@@ -70,14 +84,7 @@ export function imagesToPull(
     .map((image) => `no node has ${image}: it is pulled first, or \`submarine image import\` brings it`)
 }
 
-function fitsNow(
-  index: ClusterIndex,
-  surroundings: Surroundings,
-  { holds, leaving }: Pick<Plan, 'holds'> & { leaving: Leaving },
-  gang: Gang,
-): boolean {
-  const { board } = index
-  const bounds = boundsFor(holds, gang.workload, endOf(gang.workload, surroundings.now), leaving)
+function fitsNow({ board }: ClusterIndex, surroundings: Surroundings, gang: Gang, bounds: Bounds): boolean {
   if (!hasRoom(board, gang, bounds)) return false
   const mark = board.mark()
   const takes = placeGang({ ...surroundings, board }, gang, bounds)
@@ -86,13 +93,31 @@ function fitsNow(
   return takes !== undefined
 }
 
-/** `keptIn`: in so many ms the first of what is kept for others is needed; Infinity: nothing is. */
-function shorter(index: ClusterIndex, gang: Gang, keptIn: number, fits: (gang: Gang) => boolean): string[] {
-  const seconds = Math.floor(keptIn / 1000) - gang.workload.grace_seconds
-  const { limit_seconds } = gang.workload
-  if (seconds < 60 || (limit_seconds ?? Infinity) <= seconds) return []
-  const brief = gangOf({ ...gang.workload, limit_seconds: seconds }, gang.tasks, index.shapes)
-  if (!fits(brief)) return []
+/** What is reserved for a team is for work that names it, not for all that its people submit. */
+function inTeam(index: ClusterIndex, state: State, gang: Gang, fits: (gang: Gang) => boolean): string[] {
+  const { workload, tasks } = gang
+  return teamsOf(state, workload.owner)
+    .filter(
+      (team) =>
+        team !== workload.team && state.reservations.some(({ holders }) => holders.includes(`team:${team}`)),
+    )
+    .filter((team) => fits(gangOf({ ...workload, team }, tasks, index.shapes)))
+    .map((team) => `as work of the team ${team} it would start now: \`--team ${team}\``)
+}
+
+/** The longest time limit with which it starts now. `keptIn`: in so many ms something that is kept for others is needed. */
+function shorter(
+  index: ClusterIndex,
+  { workload, tasks }: Gang,
+  keptIn: readonly number[],
+  fits: (gang: Gang) => boolean,
+): string[] {
+  const seconds = keptIn
+    .map((ms) => Math.floor(ms / 1000) - workload.grace_seconds)
+    .filter((limit) => limit >= 60 && limit < (workload.limit_seconds ?? Infinity))
+    .toSorted((a, b) => b - a)
+    .find((limit_seconds) => fits(gangOf({ ...workload, limit_seconds }, tasks, index.shapes)))
+  if (seconds === undefined) return []
   return [
     `a time limit of at most ${formatDuration(seconds)} would let it use what is kept for others until then`,
   ]
@@ -147,7 +172,9 @@ function without(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean)
 /** Nodes that could take it, were they not kept from work. */
 function ofNodes({ board }: ClusterIndex, gang: Gang): string[] {
   const able = board.sites.filter((site) => gang.parts.some(({ shape }) => board.able(shape, site)))
-  const cordoned = able.filter(({ row }) => row.cordon).map(({ row }) => row.name)
+  const cordoned = able
+    .filter((site) => site.row.cordon && gang.parts.some(({ shape }) => board.roomIfOpen(shape, site) > 0))
+    .map(({ row }) => row.name)
   const silent = able.filter(({ closed }) => closed?.code === 'node_silent').map(({ row }) => row.name)
   const foreign = gang.gpus ? able.filter(({ devices }) => devices.some(({ blocked }) => blocked?.code === 'gpu_in_use')).map(({ row }) => row.name) : [] // prettier-ignore
   return [

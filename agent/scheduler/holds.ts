@@ -1,5 +1,6 @@
 import type { Take } from './board.ts'
 import { type Bounds, less, noBounds } from './place.ts'
+import type { ReservationRow } from '../cluster/state.ts'
 import type { Workload } from '../cluster/workloads.ts'
 import type { Leaving } from './leaving.ts'
 import { besideNominated, type Promised } from './nominations.ts'
@@ -20,6 +21,18 @@ export interface Hold {
   /** Instead, where others leave for it. */
   readonly promised?: Promised
 }
+
+/** All that keeps room from somebody. */
+export interface Keepers {
+  readonly holds: readonly Hold[]
+  readonly reservations: readonly ReservationRow[]
+}
+
+/** From when each of them needs its room, ms. */
+export const beginsOf = ({ holds, reservations }: Keepers): number[] => [
+  ...holds.map(({ at }) => at),
+  ...reservations.map(({ starts_at }) => Date.parse(starts_at)),
+]
 
 export const applyingTo = (holds: readonly Hold[], workload: Workload, end: number): Hold[] =>
   holds.filter((hold) => end > hold.at && !hold.isFor(workload))

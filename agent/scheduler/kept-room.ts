@@ -1,20 +1,25 @@
+import type { Reason } from '../../contract/index.ts'
 import type { Workload } from '../cluster/workloads.ts'
-import type { Take } from './board.ts'
-import { type Gang, hasGpus } from './gang.ts'
-import { applyingTo, boundsFor, charge, type Hold, within } from './holds.ts'
+import type { Board, Take } from './board.ts'
+import { endOf, type Gang, hasGpus } from './gang.ts'
+import { applyingTo, beginsOf, boundsFor, charge, type Hold, type Keepers, within } from './holds.ts'
 import type { Leaving } from './leaving.ts'
 import type { Bounds } from './place.ts'
 import type { Calendar } from './reservations.ts'
-import { type Why, why } from './words.ts'
+import type { Shape } from './shape.ts'
+import type { Site } from './site.ts'
+import { keptReasons, type Why, why } from './words.ts'
 
 /** Room that one pass keeps: for those who are ahead, for whom others leave, and for reservations. */
 export class KeptRoom {
   readonly holds: Hold[] = []
+  readonly #board: Board
   readonly #calendar: Calendar
   readonly #leaving: Leaving
   readonly #bounds = new Map<string, Bounds>()
 
-  constructor(calendar: Calendar, leaving: Leaving) {
+  constructor(board: Board, calendar: Calendar, leaving: Leaving) {
+    this.#board = board
     this.#calendar = calendar
     this.#leaving = leaving
   }
@@ -46,12 +51,44 @@ export class KeptRoom {
     charge(this.holds, workload, end, takes)
   }
 
-  /** Why a workload that ends at `end` finds no room beside it; `from`: in so many ms begins the last of what is kept. */
-  why(workload: Workload, now: number, end: number): Why & { readonly from: number } {
-    const holds = applyingTo(this.holds, workload, end)
-    const against = this.#calendar.against(workload)
-    const begins = [...holds.map(({ at }) => at), ...against.map((row) => Date.parse(row.starts_at))]
-    return why.kept(holds, against, Math.max(...begins) - now)
+  /** Why a gang finds no room beside it; `from`: in so many ms begins the last of what is kept. */
+  why({ workload, parts }: Gang, now: number): Why & { readonly from: number } {
+    const holds = applyingTo(this.holds, workload, endOf(workload, now))
+    const all = { holds, reservations: this.#calendar.against(workload) }
+    const rooms = parts.map(({ shape }) => this.#board.capacity(shape).of)
+    // What is kept of nodes that are full anyway is not in its way.
+    const inWay = this.#where(all, (index) => rooms.some((of) => of[index]))
+    const named = inWay.holds.length || inWay.reservations.length ? inWay : all
+    return { ...why.kept(named, now), from: Math.max(...beginsOf(all)) - now }
+  }
+
+  /** What keeps a task of the workload off a site that has room for it; nothing where enough is left beside. */
+  reasonsOn(workload: Workload, shape: Shape, site: Site, now: number): Reason[] {
+    const end = endOf(workload, now)
+    const bound = this.boundsFor(workload, end).get(site.index)
+    if (!bound || this.#board.capacityWithin(shape, site, bound) > 0) return []
+    const all = {
+      holds: applyingTo(this.holds, workload, end),
+      reservations: this.#calendar.against(workload),
+    }
+    return keptReasons(
+      this.#where(all, (index) => index === site.index),
+      workload,
+      now,
+    )
+  }
+
+  /** Those that keep something of certain sites. */
+  #where({ holds, reservations }: Keepers, isMeant: (site: number) => boolean): Keepers {
+    return {
+      holds: holds.filter(
+        ({ kept, promised }) =>
+          promised?.keys().some(({ index }) => isMeant(index)) ?? kept.keys().some(isMeant),
+      ),
+      reservations: reservations.filter(({ nodes }) =>
+        nodes.some((node) => isMeant(this.#board.site(node)?.index ?? -1)),
+      ),
+    }
   }
 
   /** What was kept ahead since the first `from` holds is only told, not kept, from work without GPUs. */

@@ -30,7 +30,7 @@ import { type Blocked, lacksRoom, type Why, why } from './words.ts'
 /** Told of everything that was looked at, in order. */
 export interface Trace {
   /** `verdict` is null when the gang was placed. */
-  visited(entry: Entry, gang: Gang, verdict: Why | null, takes: readonly Take[]): void
+  visited(entry: Entry, gang: Gang, verdict: Why | null, takes: readonly Take[], kept: KeptRoom): void
 }
 
 export interface PassOptions {
@@ -88,7 +88,7 @@ export class Pass {
     this.#calendar = new Calendar(state, index.board, index.calendar, surroundings.now)
     this.#leavers = new Leavers(index, surroundings.now)
     this.#leaving = new Leaving(state)
-    this.#kept = new KeptRoom(this.#calendar, this.#leaving)
+    this.#kept = new KeptRoom(index.board, this.#calendar, this.#leaving)
     this.#keptQuota = new KeptQuota(index, state, this.#quotas.useOf, surroundings.now)
     this.#trace = trace
     this.#telling = new Telling(tell, surroundings.now, index.lanes.size)
@@ -217,7 +217,7 @@ export class Pass {
   }
 
   #block(entry: Entry, gang: Gang, verdict: Why): void {
-    this.#trace?.visited(entry, gang, verdict, [])
+    this.#trace?.visited(entry, gang, verdict, [], this.#kept)
     this.#telling.tell(entry, verdict)
   }
 
@@ -252,7 +252,7 @@ export class Pass {
     // What is kept for others lies behind them in the queue; what is reserved does not: it is waited for like any end.
     const behind = this.#fits(gang, this.#calendar.boundsFor(workload))
     if (!behind && !this.#fits(gang, noBounds)) return this.#noRoomFor(gang)
-    const kept = this.#kept.why(workload, now, end)
+    const kept = this.#kept.why(gang, now)
     // Whoever runs into all of it finds no more room.
     this.#keptOut.set(family, { from: kept.from, why: kept })
     return behind ? kept : { ...kept, first: true }
@@ -282,7 +282,7 @@ export class Pass {
     }
     placements.push(...placementsOf(gang, takes))
     const entry = this.#index.lanes.entry(workload.id)
-    if (entry) this.#trace?.visited(entry, gang, null, takes)
+    if (entry) this.#trace?.visited(entry, gang, null, takes, this.#kept)
     return null
   }
 

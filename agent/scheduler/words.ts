@@ -8,12 +8,11 @@ import {
 import { calledFor } from '../cluster/called.ts'
 import { meets } from '../cluster/rules/constraints.ts'
 import { whose } from '../cluster/rules/quota.ts'
-import type { ReservationRow } from '../cluster/state.ts'
 import type { Workload } from '../cluster/workloads.ts'
 import type { Board } from './board.ts'
 import { amount, runtimeFor, whyNoRuntime } from './fit.ts'
 import { type Gang, gpusOf } from './gang.ts'
-import type { Hold } from './holds.ts'
+import { beginsOf, type Hold, type Keepers } from './holds.ts'
 import { type Entry, nextInLine } from './lanes.ts'
 import type { Shape } from './shape.ts'
 import type { Site } from './site.ts'
@@ -83,29 +82,31 @@ export const why = {
     lazily('preempting', false, () => 'others were asked to make room for it, and have not left yet'),
   preempts: (names: readonly string[]): Why =>
     lazily('preempting', false, () => `${listed(names)} ${names.length > 1 ? 'make' : 'makes'} room for it`),
-  kept: (
-    holds: readonly Hold[],
-    reservations: readonly ReservationRow[],
-    from: number,
-  ): Why & { readonly from: number } => ({
-    ...byReader(holds.length ? 'behind' : 'reserved', (reader) => keptText(holds, reservations, reader)),
-    from,
-  }),
+  kept: (keepers: Keepers, now: number): Why =>
+    byReader(keepers.holds.length ? 'behind' : 'reserved', (reader) => keptText(keepers, reader, now)),
 }
 
-function keptText(
-  holds: readonly Hold[],
-  reservations: readonly ReservationRow[],
-  workload: Workload,
-): string {
-  const parts = holds.map(({ kind, owner, at, certain }) => {
-    const name = calledFor(workload, owner)
-    if (kind === 'nominated') return `${name}, for which others made it`
-    return certain ? `${name}, which is ahead and starts by ${clock(at)}` : `${name}, which is ahead`
-  })
-  parts.push(...reservations.map(({ name }) => `the reservation ${name}`))
-  return `the free room is kept for ${listed(parts)}${limitHint(workload)}`
+function keptText(keepers: Keepers, reader: Workload, now: number): string {
+  const parts = keepers.holds.map((hold) => keptFor(hold, reader))
+  parts.push(...keepers.reservations.map(({ name }) => `the reservation ${name}`))
+  const isLater = beginsOf(keepers).some((at) => at > now)
+  return `the free room is kept for ${listed(parts)}${isLater ? limitHint(reader) : ''}`
 }
+
+function keptFor({ kind, owner, at, certain }: Hold, reader: Workload): string {
+  const name = calledFor(reader, owner)
+  if (kind === 'nominated') return `${name}, for which others made it`
+  return certain ? `${name}, which is ahead and starts by ${clock(at)}` : `${name}, which is ahead`
+}
+
+/** The same of one node, a sentence each. */
+export const keptReasons = ({ holds, reservations }: Keepers, reader: Workload, now: number): Reason[] => [
+  ...holds.map((hold) => ({ code: 'behind', message: `the free room is kept for ${keptFor(hold, reader)}` })),
+  ...reservations.map(({ name, starts_at, ends_at }) => ({
+    code: 'reserved',
+    message: `reserved (${name}) ${Date.parse(starts_at) > now ? `from ${clock(starts_at)}` : `until ${clock(ends_at)}`}`,
+  })),
+]
 
 const quotaKeptText = (subject: string, owner: Workload, workload: Workload): string =>
   `what is free of the quota of ${whose(subject)} is kept for ${calledFor(workload, owner)}, which has waited long${limitHint(workload)}`

@@ -16,6 +16,7 @@ import { type Job, specOf } from '../jobs.ts'
 import { Lab } from '../lab.ts'
 import { planner } from '../policies.ts'
 import { Simulation } from '../simulation.ts'
+import { checkAdvice } from './advice.ts'
 import type { Check } from './check.ts'
 import { crowdOf } from './few-hosts.ts'
 
@@ -156,6 +157,8 @@ function run(seed: number): number {
             if (!why.placeable && !why.rules.length)
               throw new Error(`nothing is said of why ${workload.id} waits`)
             checkNamed(state, now, why)
+            // Advice is about what is free now, of which this pass must take nothing.
+            if (!placed.size) checkAdvice(state, now, why)
             asked++
           }
         checkSubmission(lab, rng)
