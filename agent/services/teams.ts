@@ -4,6 +4,7 @@ import { demand } from './access.ts'
 import { type Consistency, type ServiceDeps, settled } from './context.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
 import { present } from './present.ts'
+import { deleteSubject } from './subjects.ts'
 
 type Reading = { consistency: Consistency }
 
@@ -16,7 +17,7 @@ export interface TeamService {
   removeMember(actor: Actor, team: string, user: string): Promise<void>
 }
 
-export function createTeams({ cluster }: ServiceDeps): TeamService {
+export function createTeams({ cluster, now = Date.now }: ServiceDeps): TeamService {
   const need = (name: string): TeamRow => {
     const row = cluster.state().teams.get(name)
     if (!row)
@@ -49,7 +50,7 @@ export function createTeams({ cluster }: ServiceDeps): TeamService {
     },
     async delete(actor, name) {
       demand(actor, 'team:admin', { team: name })
-      await cluster.propose({ type: 'team.delete', name }, actor)
+      await deleteSubject(cluster, actor, 'team', name, now())
     },
     async setMember(actor, team, user, { rank }) {
       demand(actor, 'team:edit', { team })

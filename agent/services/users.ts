@@ -7,6 +7,7 @@ import { teamsOf } from './actors.ts'
 import { type Consistency, type ServiceDeps, settled } from './context.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
 import { present } from './present.ts'
+import { deleteSubject } from './subjects.ts'
 
 type Reading = { consistency: Consistency }
 
@@ -20,7 +21,7 @@ export interface UserService {
   resetPassword(actor: Actor, name: string): Promise<{ one_time_password: string }>
 }
 
-export function createUsers({ cluster, hashPassword }: ServiceDeps): UserService {
+export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDeps): UserService {
   const need = (name: string): UserRow => {
     const row = cluster.state().users.get(name)
     if (!row)
@@ -69,7 +70,7 @@ export function createUsers({ cluster, hashPassword }: ServiceDeps): UserService
     },
     async delete(actor, name) {
       demand(actor, 'user:admin')
-      await cluster.propose({ type: 'user.delete', name }, actor)
+      await deleteSubject(cluster, actor, 'user', name, now())
     },
     async resetPassword(actor, name) {
       demand(actor, 'user:admin')
