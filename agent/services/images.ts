@@ -156,12 +156,16 @@ export function createImages(deps: ServiceDeps): ImageService {
 
 function need(state: State, name: string) {
   const row = imageFor(state, name)
-  if (!row) throw unknownImage(name)
+  if (!row)
+    throw unknownImage(
+      name,
+      'See `submarine image list --imported`; one that only engines have is removed with `--engines`.',
+    )
   return row
 }
 
-const unknownImage = (name: string) =>
-  new ProblemError('not_found', `the cluster keeps no image ${name}`, { hint: 'See `submarine image list`.' })
+const unknownImage = (name: string, hint = 'See `submarine image list`.') =>
+  new ProblemError('not_found', `the cluster keeps no image ${name}`, { hint })
 
 async function read(
   blobs: Provisional,

@@ -4,10 +4,12 @@ import type { Cluster, Event, Experiment, Task } from '../../contract/objects.ts
 import type { Node } from '../../contract/nodes.ts'
 import { formatBytes } from '../../contract/bytes.ts'
 import type { Resources } from '../../contract/resources.ts'
+import type { Reservation } from '../../contract/scheduling.ts'
 import { isFinal, type State } from '../../contract/states.ts'
 import type { Style, Terminal } from '../terminal.ts'
 import { nodeGpus } from './gpus.ts'
 import { type Column, counted, plain, properties, table } from './table.ts'
+import { localTime } from './time.ts'
 
 const stateStyle: Record<State, Style> = {
   Accepted: 'dim',
@@ -188,7 +190,15 @@ const gpuSummary = ({ inventory, allocatable }: Node): string => {
   )
 }
 
-export function nodeDetails(terminal: Terminal, n: Node): string {
+function reservationText({ name, gpus, holders, starts_at, ends_at }: Reservation): string {
+  const what = gpus === null ? 'the whole node' : counted(gpus, 'GPU')
+  return plain(
+    `${what} for ${holders.join(', ')} from ${localTime(starts_at)} to ${localTime(ends_at)} (${name})`,
+  )
+}
+
+/** `reservations`: those of this node that are not over. */
+export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly Reservation[]): string {
   const i = n.inventory
   const disk = n.usage && `${formatBytes(n.usage.disk_free)} free of ${formatBytes(n.usage.disk_total)}`
   const head = properties([
@@ -205,6 +215,7 @@ export function nodeDetails(terminal: Terminal, n: Node): string {
           : ` (heard ${n.silent_ms < 1000 ? `${n.silent_ms} ms` : formatDuration(n.silent_ms / 1000)} ago)`),
     ],
     ['new work', n.cordon ? plain(cordonText(n.cordon)) : 'taken'],
+    ...reservations.map((one): [string, string] => ['reservation', reservationText(one)]),
     [
       'labels',
       plain(

@@ -80,7 +80,12 @@ export function nodeVerbs(program: Command, tool: Tool): void {
   readVerb(node, 'get <name>', 'one node, by name or id').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const found = await client.call('nodes.get', { params: { node: name }, query: consistencyOf(options) })
-      print(tool.terminal, options.output, found, () => nodeDetails(tool.terminal, found))
+      // A token may be for nodes alone.
+      const all = await collect((query) => client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } })).catch(() => undefined) // prettier-ignore
+      const its = all?.items.filter(
+        ({ nodes, ends_at }) => nodes.includes(found.id) && Date.parse(ends_at) > Date.now(),
+      )
+      print(tool.terminal, options.output, found, () => nodeDetails(tool.terminal, found, its ?? []))
     }),
   )
   loadVerb(node, tool)

@@ -58,7 +58,7 @@ const notAFile =
   'Give an image archive: what `docker save IMAGE -o FILE` writes, or an OCI layout packed with `tar -cf FILE -C FOLDER .`'
 
 const importedLine = ({ names, id, bytes, layers, copies }: Image): string =>
-  `${plain(names.join(', '))}  ${id.slice(0, 19)}  ${formatBytes(bytes)} in ${layers ?? 0} layers on ${copies} ${copies === 1 ? 'node' : 'nodes'}\n`
+  `${plain(names.join(', '))}  ${id.slice(0, 19)}  ${formatBytes(bytes)} in ${layers ?? 0} ${layers === 1 ? 'layer' : 'layers'} on ${copies} ${copies === 1 ? 'node' : 'nodes'}\n`
 
 /** How far something is, in one line of a terminal that is written over; quiet elsewhere. */
 class Meter {
@@ -124,7 +124,7 @@ function pullVerb(image: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const asked = await client.call('images.pull', { body: jobOf(name, options) })
         if (options.wait) await waitForPull(terminal, client, name, asked.nodes)
-        print(terminal, options.output, asked, () => `${plain(asked.image)}: ${options.wait ? 'ready on' : 'asked'} ${plain(asked.nodes.join(', '))}\n`) // prettier-ignore
+        print(terminal, options.output, asked, () => `${plain(asked.image)}: ${options.wait ? 'ready on' : 'asked'} ${plain(asked.nodes.join(', '))}${options.wait ? '' : '; with --wait you see whether they get it'}\n`) // prettier-ignore
       }),
     )
 }

@@ -3,7 +3,7 @@ import type { Client } from '../../contract/client.ts'
 import { formatConstraint, parseConstraint } from '../../contract/constraint.ts'
 import { parseDuration, formatDuration } from '../../contract/duration.ts'
 import type { QueueInput, QuotaInput, QuotaUse } from '../../contract/order.ts'
-import { formatBytes, parseBytes } from '../../contract/bytes.ts'
+import { formatBytes, parseSize } from '../../contract/bytes.ts'
 import {
   priorityClasses,
   type PriorityClass,
@@ -30,7 +30,7 @@ const boundOr =
     return value
   }
 const runtimeOption = boundOr(parseDuration)
-const sizeOption = boundOr(parseBytes)
+const sizeOption = boundOr((text) => (text === '0' ? 0 : parseSize(text)))
 const numberOption = (text: string): number => {
   const value = Number(text)
   if (/^\d+(\.\d+)?$/.test(text) && value <= 1e9) return value

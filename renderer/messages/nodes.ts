@@ -190,6 +190,12 @@ export const t = texts({
     (by, since, why, deadline) =>
       `自 ${since} 起由 ${by} 准备重启${why && `：${why}`}。${deadline} 前未完成的任务将被停止，并等待其他节点。`,
   ],
+  reservedFor: [
+    (name: string, gpus: number | null, who: string, from: string, to: string) =>
+      `Reservation ${name}: ${gpus === null ? 'the whole node' : count(gpus, 'GPU')} for ${who}, from ${from} to ${to}.`,
+    (name, gpus, who, from, to) =>
+      `预留 ${name}：${gpus === null ? '整个节点' : `${gpus} 个 GPU`}，供 ${who} 使用，${from} 至 ${to}。`,
+  ],
   cordonedBy: [
     (by: string, since: string, why: string) =>
       `Takes nothing new since ${since}, cordoned by ${by}${why && `: ${why}`}.`,

@@ -74,6 +74,14 @@ describe('the command line sets the order of work', () => {
     expect(await cli('quota', 'get', 'team:vision')).toMatchObject({ code: 3 })
   })
 
+  it('by quotas that have a unit, and go with their team', async () => {
+    await cli('team', 'put', 'guests')
+    expect((await cli('quota', 'set', 'team:guests', '--memory', '64')).stderr).toContain('such as 64Gi')
+    expect(await cli('quota', 'set', 'team:guests', '--memory', '0')).toMatchObject({ code: 0 })
+    expect(await cli('team', 'delete', 'guests', '--yes')).toMatchObject({ code: 0 })
+    expect((await cli('quota', 'list')).stdout).not.toContain('guests')
+  })
+
   it('by reservations', async () => {
     const make = (...more: string[]) => cli('reservation', 'create', 'course', '--for', 'team:vision', '--node', 'host-2', ...more) // prettier-ignore
     expect((await make()).stderr).toContain('expected either --to or --duration')
@@ -86,6 +94,9 @@ describe('the command line sets the order of work', () => {
     expect((await cli('reservation', 'list')).stdout).toMatch(
       /course +res-\S+ +team:vision +host-2 +the whole node +2030-01-31 \d\d:00:00 \S+ +2030-01-31 \d\d:00:00 /,
     )
+    expect((await cli('node', 'get', 'host-2')).stdout).toMatch(
+      /the whole node for team:vision from .*\(course\)/,
+    )
     const twice = await make('--from', '2030-01-31T11:00:00Z', '--duration', '4h')
     expect(twice).toMatchObject({
       code: 5,
@@ -93,6 +104,9 @@ describe('the command line sets the order of work', () => {
         /host-2 is reserved already \(course\).*\nhint: Choose another time/,
       ) as string,
     })
+    expect((await cli('team', 'delete', 'vision', '--yes')).stderr).toContain(
+      'the reservation course is for team vision alone',
+    )
     expect(await cli('reservation', 'delete', 'course')).toMatchObject({ code: 0 })
   })
 

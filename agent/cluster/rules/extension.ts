@@ -64,5 +64,8 @@ function checkReservations(
   const { whole, gpus, reason } = reservedFor(tx.state, longer, node, now, others)
   const needed = new Set(own.flatMap((task) => task.gpus)).size
   const refusal = whole ?? (needed > 0 && needed > gpus ? reason : null)
-  if (refusal) throw new ProblemError('conflict', `${refusal.message}: it must have ended by then`)
+  if (refusal)
+    throw new ProblemError('conflict', `${refusal.message}: it must have ended by then`, {
+      hint: 'Ask for a time that ends before the reservation begins; see `submarine reservation list`.',
+    })
 }

@@ -66,7 +66,7 @@ function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunn
   if (row.gpus === null ? staying.length === 0 : gpus + sum <= all) return
   const stays = workloadOf(tx.state, staying.map(({ workload }) => workload).toSorted()[0] ?? '')
   throw new ProblemError('conflict', `${stays?.name} of ${stays?.owner} may still run on ${node.name} when the reservation begins`, {
-    hint: 'Let it begin later, drain the node, or reserve it over what runs: that runs on to its time limit, or makes room when it begins if it has none.',
+    hint: 'Let it begin later, drain the node, or reserve it over what runs (`--over-running`): that runs on to its time limit, or makes room when it begins if it has none.',
   }) // prettier-ignore
 }
 

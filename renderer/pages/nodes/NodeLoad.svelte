@@ -23,13 +23,13 @@
   <div class="loads">
     <div>
       <Meter label={words.cpu} {...cpuLevel(node)} />
+      <p>{t.loadAverage} {node.usage?.load1.toFixed(2) ?? unknown}</p>
     </div>
     <div>
       <Meter label={words.memory} {...memoryLevel(node)} />
     </div>
     <div>
       <Meter label={words.disk} {...diskLevel(node)} />
-      <p>{t.loadAverage} {node.usage?.load1.toFixed(2) ?? unknown}</p>
     </div>
   </div>
 </Card>

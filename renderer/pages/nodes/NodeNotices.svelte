@@ -1,15 +1,23 @@
 <script lang="ts">
   import Info from '@lucide/svelte/icons/info'
   import type { Node } from '../../../contract/nodes.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { Reading } from '../../ui/read.svelte.ts'
   import { localTime } from '../../ui/format.ts'
   import { clock } from '../../state/clock.svelte.ts'
-  import { nodeNotices } from './nodes.ts'
+  import { nodeNotices, reservationNotices } from './nodes.ts'
 
   const { node }: { node: Node } = $props()
-  const notices = $derived(nodeNotices(node, (time) => localTime(time, clock.now)))
+  const { api } = getConsole()
+  const reservations = new Reading(async () => (await api.call('reservations.list', {})).items)
+  void reservations.refresh()
+  const notices = $derived([
+    ...nodeNotices(node, (time) => localTime(time, clock.now)),
+    ...reservationNotices(node, reservations.value ?? [], clock.now),
+  ])
 </script>
 
-{#each notices as { text, bad } (text)}
+{#each notices as { text, bad }, at (at)}
   <p class={{ bad }}><Info size={15} /><span>{text}</span></p>
 {/each}
 

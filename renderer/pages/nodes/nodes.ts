@@ -1,8 +1,10 @@
 import type { AgentLogLine } from '../../../contract/agent-log.ts'
 import type { Gpu, GpuProcess, Node } from '../../../contract/nodes.ts'
+import type { Reservation } from '../../../contract/scheduling.ts'
 import { t } from '../../messages/nodes.ts'
 import { spoken } from '../../messages/spoken.ts'
-import { bytes, cores, percent, share, unknown } from '../../ui/format.ts'
+import { bytes, cores, percent, share, unknown, localTime } from '../../ui/format.ts'
+import { named } from '../sharing/sharing.ts'
 
 /** How full something is. Use and reservation are shares of the same whole: all that the host has. */
 export interface Level {
@@ -150,6 +152,23 @@ export function nodeNotices(node: Node, at: (time: string) => string): NodeNotic
   // A node repeats what the cluster found out from its report.
   const faults = new Set([...(node.faults ?? []), ...(node.usage?.warnings ?? [])])
   return [...cordonNotice(node, at), ...Array.from(faults, (text) => ({ text: spoken(text), bad: true }))]
+}
+
+/** The next three of its reservations, of all in their order; `now` in ms. */
+export function reservationNotices({ id }: Node, all: readonly Reservation[], now: number): NodeNotice[] {
+  return all
+    .filter(({ nodes, ends_at }) => nodes.includes(id) && Date.parse(ends_at) > now)
+    .slice(0, 3)
+    .map(({ name, gpus, holders, starts_at, ends_at }) => ({
+      text: t.reservedFor(
+        name,
+        gpus,
+        holders.map(named).join(', '),
+        localTime(starts_at, now),
+        localTime(ends_at, now),
+      ),
+      bad: false,
+    }))
 }
 
 function cordonNotice({ cordon }: Node, at: (time: string) => string): NodeNotice[] {

@@ -2,7 +2,14 @@ import { expect, test } from 'vitest'
 import type { Node } from '../../../contract/nodes.ts'
 import type { Cluster } from '../../../contract/objects.ts'
 import { experiment, node, usage } from '../../testing/objects.ts'
-import { cpuLevel, gpuProcesses, gpuViews, memoryLevel, nodeNotices } from '../nodes/nodes.ts'
+import {
+  cpuLevel,
+  gpuProcesses,
+  gpuViews,
+  memoryLevel,
+  nodeNotices,
+  reservationNotices,
+} from '../nodes/nodes.ts'
 import { troubles } from './problems.ts'
 import { totals } from './totals.ts'
 
@@ -130,4 +137,18 @@ test('a GPU that is cut into slices is not free, and a process on its slices is 
   const rows = gpuProcesses(cut)
   expect(rows.map((row) => row.gpu.uuid)).toEqual(['S1', 'S2'])
   expect(new Set(rows.map(({ key }) => key)).size).toBe(2)
+})
+
+test('a node tells of its own reservations, until they are over', () => {
+  const own = node({})
+  const course = {
+    id: 'r', name: 'course', holders: ['user:ana'], nodes: [own.id], gpus: 1, created_by: 'user:admin', resource_version: 1,
+    starts_at: '2030-01-31T08:00:00Z', ends_at: '2030-01-31T12:00:00Z',
+  } // prettier-ignore
+  const told = (time: string) =>
+    reservationNotices(own, [course, { ...course, nodes: ['other'] }], Date.parse(time)).map(
+      ({ text }) => text,
+    )
+  expect(told(course.starts_at)).toEqual([expect.stringContaining('Reservation course: 1 GPU for ana')])
+  expect(told(course.ends_at)).toEqual([])
 })

@@ -24,7 +24,9 @@ export function waitingOf(
 }
 
 /** Whose work holds what it waits for: `unet of ana`, or `ana` where the name is not for everybody. */
-export function heldBy({ nodes }: Explanation): string[] {
+export function heldBy({ nodes, reason }: Explanation): string[] {
+  // Who is on the nodes says nothing of who uses up a quota.
+  if (['over_quota', 'quota_kept', 'budget_used'].includes(reason?.code ?? '')) return []
   const holders = nodes.flatMap(({ holders: found }) => found)
   return [
     ...new Set(holders.map(({ workload, name, owner }) => (workload ? tasks.ofOwner(name, owner) : owner))),
