@@ -92,7 +92,7 @@ describe('images without a registry', needs.engine, () => {
     const file = path.join(root, 'base.tar')
     await buildBaseImage({ out: file })
     expect(await cli('image', 'import', file, '--name', 'lab/base:v1')).toMatch(
-      /^lab\/base:v1 .* in 1 layers on 2 nodes\n/,
+      /^lab\/base:v1 .* in 1 layer on 2 nodes\n/,
     )
     const made = await get('lab/base:v1')
     expect(made).toMatchObject({ names: ['lab/base:v1'], imported: true, copies: 2, layers: 1 })
