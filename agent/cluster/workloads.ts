@@ -11,6 +11,7 @@ import type {
   State as RunState,
   Visibility,
 } from '../../contract/index.ts'
+import { derived } from './derived.ts'
 import { sharingOf } from './visibility.ts'
 import type { ExperimentRow, QueueRow, State, TaskRow } from './state.ts'
 
@@ -87,7 +88,7 @@ export function workloadOf(state: State, id: string): Workload | undefined {
   return row && ofExperiment(state, row)
 }
 
-const known = new WeakMap<ExperimentRow, { queues: State['queues']; made: Workload }>()
+const known = derived<ExperimentRow, { queues: State['queues']; made: Workload }>()
 function ofExperiment(state: State, row: ExperimentRow): Workload {
   const before = known.get(row)
   if (before?.queues === state.queues) return before.made

@@ -1,5 +1,6 @@
 import { Map as ImmutableMap, Set as ImmutableSet } from 'immutable'
 import { holdsResources } from '../../../contract/index.ts'
+import { derived } from '../derived.ts'
 import type { State, TaskRow } from '../state.ts'
 import { billOf, gpusOf, subjectsOf } from './shares.ts'
 
@@ -46,7 +47,7 @@ const nobody: Holdings = {
   leaving: ImmutableMap(),
 }
 
-const known = new WeakMap<State['tasks'], Holdings>()
+const known = derived<State['tasks'], Holdings>()
 
 export function holdingsOf(state: Tables): Holdings {
   let made = known.get(state.tasks)
@@ -158,7 +159,7 @@ function counted(
 
 // --- nominations --------------------------------------------------------------------------------------------
 
-const nominees = new WeakMap<State['experiments'], ImmutableSet<string>>()
+const nominees = derived<State['experiments'], ImmutableSet<string>>()
 
 /** Workloads for which others were made to leave, in no order. */
 export function nominatedIn({ experiments }: Pick<State, 'experiments'>): ImmutableSet<string> {
