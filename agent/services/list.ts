@@ -64,7 +64,9 @@ const sorted = new WeakMap<State['experiments'], ExperimentRow[]>()
 function newestFirst({ experiments }: State): ExperimentRow[] {
   const known = sorted.get(experiments)
   if (known) return known
-  const rows = [...experiments.values()].toSorted((a, b) => (archiveOrder(a) > archiveOrder(b) ? -1 : 1))
+  const rows = Array.from(experiments.values(), (row) => ({ row, order: archiveOrder(row) }))
+    .sort((a, b) => (a.order > b.order ? -1 : 1))
+    .map(({ row }) => row)
   sorted.set(experiments, rows)
   return rows
 }

@@ -13,8 +13,8 @@ export const gpusOf = ({ resources, whole_gpus }: Pick<TaskRow, 'resources' | 'w
   whole_gpus ?? resources.gpu
 
 /** GPU-seconds that a task is billed a second. */
-export const billOf = ({ resources, ...task }: Pick<TaskRow, 'resources' | 'whole_gpus'>): number =>
-  Math.max(gpusOf({ resources, ...task }), resources.cpu / cpuPerGpu, resources.memory / memoryPerGpu)
+export const billOf = (task: Pick<TaskRow, 'resources' | 'whole_gpus'>): number =>
+  Math.max(gpusOf(task), task.resources.cpu / cpuPerGpu, task.resources.memory / memoryPerGpu)
 
 /** Whom a workload's use counts to, beside the cluster. */
 export const sharersOf = ({ owner, team }: Pick<Workload, 'owner' | 'team'>): string[] =>

@@ -28,9 +28,11 @@ export function isAlive(id: ProcessId): boolean {
   return identify(id.pid)?.start === id.start
 }
 
-/** Changes with every boot of the host. */
+let thisBoot: string | undefined
+
+/** Changes with every boot of the host, so never while a process lives. */
 export function bootId(): string {
-  return readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim()
+  return (thisBoot ??= readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim())
 }
 
 /** Signal a whole process group; false when nothing is left of it. */
