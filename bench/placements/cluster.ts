@@ -28,6 +28,8 @@ export interface PretendingCluster {
 
 /** What each node offers. All agents think that they have this host for themselves, so that tasks have to be small. */
 export const nodeCores = 1
+/** All others are learners. */
+const voters = 3
 const password = 'placements of the bench'
 
 /** As agents run, each with its part of the nursery: where six share one's, the garbage of each makes the others' objects old. */
@@ -89,7 +91,9 @@ async function grow(
     const child = children[at === 0 ? 0 : 1 + ((at - 1) % (children.length - 1))]
     const more = signedIn ? { join: (await signedIn.client.call('joinTokens.create', {})).token } : {}
     await child?.ask('start', { ...place, ...more } satisfies AgentPlace)
-    signedIn ??= await signIn(`http://127.0.0.1:${http}`, onRepeat)
+    if (signedIn) continue
+    signedIn = await signIn(`http://127.0.0.1:${http}`, onRepeat)
+    await signedIn.client.call('cluster.set_voters', { body: { most: voters } })
   }
   if (!signedIn) throw new Error('a cluster without agents')
   for (;;) {
