@@ -21,8 +21,8 @@ const usage = `Usage: npm run bench -- NAME [options]
   people [--quick] [--json FILE]                         how long a sign-in takes, and what a permission check costs
   console [--quick] [--json FILE]                        the built console in Chromium: script, first paint, a large cluster, a busy log
   soak [--minutes 60] [--rate 2000] [--json FILE]        steady writes for a long time: memory, log, elections
-  soak cluster [--minutes 60] [--rate 5] [--agents 20] [--fill 12000]
-                                                         whole agents whose engines pretend, and steady tasks: memory, false alarms;
+  soak cluster [--minutes 60] [--rate 5] [--agents 20] [--fill 12000] [--load 10]
+                                                         whole agents whose engines pretend, and steady tasks on a busy machine: memory, false alarms;
                                                          before that so many tasks, faster, since memory grows until there is a past`
 
 async function main(): Promise<number> {
@@ -38,6 +38,7 @@ async function main(): Promise<number> {
     nodes: { type: 'string' },
     agents: { type: 'string', default: String(usualPlacements.agents) },
     fill: { type: 'string', default: '12000' },
+    load: { type: 'string', default: '10' },
     'sample-seconds': { type: 'string', default: '60' },
   })
   const json = values.json === undefined ? {} : { json: values.json }
@@ -91,7 +92,8 @@ async function main(): Promise<number> {
     const minutes = number(values.minutes, '--minutes')
     const rate = number(values.rate ?? '5', '--rate')
     const [agents, fill] = [number(values.agents, '--agents'), number(values.fill, '--fill')]
-    return (await soakCluster({ minutes, rate, agents, fill })) ? 0 : 1
+    const load = number(values.load, '--load')
+    return (await soakCluster({ minutes, rate, agents, fill, load })) ? 0 : 1
   }
   if (positionals[0] === 'soak') {
     const { ok } = await soak({

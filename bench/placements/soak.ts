@@ -1,6 +1,7 @@
 import { loadavg } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Client } from '../../contract/index.ts'
+import { keepLoad } from '../load/busy.ts'
 import { median } from '../load/meter.ts'
 import { MAX_LOG_ENTRIES, slope } from '../soak.ts'
 import { withCluster } from './cluster.ts'
@@ -12,6 +13,8 @@ export interface ClusterSoakOptions {
   readonly rate: number
   /** So many before that, three times as fast: until what an agent keeps of the past is full, its memory grows. */
   readonly fill: number
+  /** The load average that the machine is kept at meanwhile, at least. */
+  readonly load: number
 }
 
 /** MiB an hour that one agent may grow by once what it keeps of the past is full; less is the heap's breathing. */
@@ -30,13 +33,15 @@ export interface Sample {
 }
 
 /** Whole agents, and a steady stream of tasks, for a long time: memory, the log's length, and alarms although nobody went away. */
-export async function soakCluster({ agents, minutes, rate, fill }: ClusterSoakOptions): Promise<boolean> {
+export async function soakCluster(options: ClusterSoakOptions): Promise<boolean> {
+  const { agents, minutes, rate, fill } = options
   return withCluster(
     // Each in a process of its own, as they run: what is collected of several at once comes late.
     { agents, processes: agents, taskMs: 1000 },
     async ({ client, memory, repeated, logEntries }) => {
       const tasks = submitter(client)
       await tasks.submit(3 * rate, () => tasks.submitted >= fill)
+      using _busy = keepLoad(options.load)
       const since = Date.now()
       const samples: (Sample & { own: number; load: number })[] = []
       for (let minute = 1; minute <= minutes; minute++) {
