@@ -1,0 +1,20 @@
+import { Map as ImmutableMap } from 'immutable'
+import { expect, it } from 'vitest'
+import { derived } from './derived.ts'
+
+it('is known of the table that it was set for, not of the next one, and not to another kind', () => {
+  const [sizes, sums] = [derived<object, number>(), derived<object, number>()]
+  const table = ImmutableMap({ a: 5 })
+  sizes.set(table, 0)
+  sizes.set(table, 1)
+  expect([sizes.get(table), sizes.get(table.set('a', 6)), sums.get(table)]).toEqual([1, undefined, undefined])
+})
+
+it('is neither written nor copied with a row, frozen or not', () => {
+  const known = derived<object, string>()
+  const row = Object.freeze({ id: 'a' })
+  known.set(row, 'made')
+  expect(known.get(row)).toBe('made')
+  expect(JSON.stringify(row)).toBe('{"id":"a"}')
+  expect(known.get({ ...row })).toBeUndefined()
+})
