@@ -108,7 +108,8 @@ export class Membership {
     const { progress, commit } = raft.status()
     return [...cluster.state().nodes.values()].map(({ member, cordon }) => {
       const peer = progress.get(member)
-      const ready = !!peer?.recentActive && peer.match + nearlyAll >= commit
+      // A new member counts as active before it has answered, and in a young cluster nothing is nearly all.
+      const ready = !!peer?.recentActive && peer.match > 0 && peer.match + nearlyAll >= commit
       return { member, ready, lost: this.#silence.isLost(member), leaving: cordon?.drain?.power_off ?? false }
     })
   }

@@ -39,6 +39,10 @@ describe('three agents', () => {
     }
   })
 
+  it('made nobody a voter before it answered', async () => {
+    for (const agent of lab.agents) expect(await agent.log()).not.toContain('membership change was not made')
+  })
+
   it('read what was just written, whichever is asked', async () => {
     const [one, two, three] = lab.agents
     const { id } = await lab.client(one).call('experiments.create', { body: script('true') })
