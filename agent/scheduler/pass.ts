@@ -1,27 +1,24 @@
 import type { Command, Placement } from '../cluster/commands.ts'
 import type { State } from '../cluster/state.ts'
 import { unlimitedMs } from '../cluster/rules/reserved.ts'
-import { keepFor, type Placed } from './backfill.ts'
+import type { Placed } from './backfill.ts'
 import type { Board, Take } from './board.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { waitedLong } from './elders.ts'
 import { runtimeFor } from './fit.ts'
 import { endOf, type Gang, liesAnywhere } from './gang.ts'
-import { applyingTo, boundOn, boundsFor, type Hold, within } from './holds.ts'
+import { Heads } from './heads.ts'
 import { KeptQuota } from './kept-quota.ts'
 import { KeptRoom } from './kept-room.ts'
 import { causeOf, type Entry, type Lane, type Pool, type Turn } from './lanes.ts'
 import { QuotaCheck } from './limits.ts'
-import { Leavers } from './leavers.ts'
 import { Leaving } from './leaving.ts'
 import { type Bounds, hasRoom, noBounds, type PlaceContext, placeGang } from './place.ts'
 import { nominationHolds } from './nominations.ts'
-import type { Plan, Preemption } from './plan.ts'
-import { findVictims } from './preemption.ts'
+import type { Plan } from './plan.ts'
 import { overruns } from './overruns.ts'
 import { Calendar } from './reservations.ts'
 import { chargeFor, shareTable } from './shares.ts'
-import type { Site } from './site.ts'
 import type { Surroundings } from './surroundings.ts'
 import { type Tell, Telling } from './telling.ts'
 import { type Shares, Turns } from './turns.ts'
@@ -38,10 +35,6 @@ export interface PassOptions {
   readonly tell?: Tell
 }
 
-/** So many blocked heads have room kept for them; the first of each pool is always among them. */
-const mostHeads = 3
-/** Heads for which nothing can be kept are passed over, but not without end. */
-const mostTried = 6
 /** Turns between two steps: most of them find nothing new, in some microseconds. The first count what all nodes take. */
 const turnsAtOnce = 4
 const firstTurns = 24
@@ -58,18 +51,14 @@ export class Pass {
   readonly #placed: Placed[] = []
   readonly #commands: Command[] = []
   readonly #place = new Map<string, Placement[]>()
-  readonly #preempt: Preemption[] = []
   readonly #kept: KeptRoom
   readonly #keptQuota: KeptQuota
   readonly #calendar: Calendar
   readonly #quotas: QuotaCheck
   readonly #telling: Telling
   readonly #noRoom = new Map<string, Why>()
-  readonly #leavers: Leavers
   readonly #leaving: Leaving
-  #heads = 0
-  #tried = 0
-  readonly #headOf = new Set<string>()
+  readonly #heads: Heads
   /** Where a family found no room beside what is kept from so many ms on; whoever runs longer finds none either. */
   readonly #keptOut = new Map<string, { from: number; why: Why }>()
 
@@ -86,12 +75,15 @@ export class Pass {
     this.#context = { ...surroundings, board: index.board }
     this.#quotas = new QuotaCheck(state, surroundings.now)
     this.#calendar = new Calendar(state, index.board, index.calendar, surroundings.now)
-    this.#leavers = new Leavers(index, surroundings.now)
     this.#leaving = new Leaving(state)
     this.#kept = new KeptRoom(index.board, this.#calendar, this.#leaving)
     this.#keptQuota = new KeptQuota(index, state, this.#quotas.useOf, surroundings.now)
     this.#trace = trace
     this.#telling = new Telling(tell, surroundings.now, index.lanes.size)
+    this.#heads = new Heads({
+      index, state, now: surroundings.now, context: this.#context, calendar: this.#calendar, quotas: this.#quotas,
+      placed: this.#placed, kept: this.#kept, leaving: this.#leaving, commands: this.#commands,
+    }) // prettier-ignore
   }
 
   *run(): Generator<void, Plan, void> {
@@ -110,7 +102,7 @@ export class Pass {
     yield* this.#runPool('cpu', shares)
     for (const awaited of this.#keptQuota.awaited) this.#commands.push(...this.#telling.lineUp(awaited))
     const place = [...this.#place].map(([workload, placements]) => ({ workload, placements }))
-    const [commands, preempt, { holds }] = [this.#commands, this.#preempt, this.#kept]
+    const [commands, { preempt }, { holds }] = [this.#commands, this.#heads, this.#kept]
     return { commands, place, wait: this.#telling.wait, preempt, evict, holds }
   }
 
@@ -173,7 +165,7 @@ export class Pass {
       }
       const verdict = this.#try(gang, head.running + placed === 0)
       if (verdict) {
-        if (verdict.first && this.#mayBeHead(gang)) return { entry: head, gang, verdict }
+        if (verdict.first && this.#heads.mayBe(gang)) return { entry: head, gang, verdict }
         this.#refuse(turns, turn, gang, verdict)
         return undefined
       }
@@ -286,49 +278,16 @@ export class Pass {
     return null
   }
 
-  #mayBeHead(gang: Gang): boolean {
-    return this.#heads < mostHeads && this.#tried < mostTried && !this.#headOf.has(poolOf(gang))
-  }
-
-  /** No room: the first of them have others leave for them, or room kept from when there will be some. */
-  *#head(turns: Turns, turn: Turn, { entry, gang, verdict }: Blocked): Generator<void, Why, void> {
-    const { now } = this.#surroundings
-    const isIts = ({ kind, owner }: Hold) => kind === 'nominated' && owner.id === gang.workload.id
-    const kept = this.#kept.holds
-    if (kept.some(isIts)) return why.nominated()
-    this.#tried++
-    const [context, index, state, leaving, calendar] = [this.#context, this.#index, this.#state, this.#leaving, this.#calendar] // prettier-ignore
-    yield* calendar.prepare(gang.workload)
-    const beyond = boundsFor(kept, gang.workload, Infinity, leaving)
-    const reserved = calendar.boundsFor(gang.workload)
-    const bounds = within(beyond, reserved)
-    const holds = applyingTo(kept, gang.workload, Infinity)
-    const boundNow = (site: Site) => boundOn(site, holds, leaving, reserved)
-    yield
-    const { useOf } = this.#quotas
-    const leavers = this.#leavers
-    const victims = yield* findVictims({ context, index, state, gang, bounds, boundNow, leaving, leavers, useOf, now }) // prettier-ignore
-    if (victims) {
-      this.#preempt.push(victims.preemption)
-      this.#commands.push({ type: 'workload.preempt', ...victims.preemption })
-      this.#kept.add(victims.hold)
-      this.#leaving.add(victims.tasks)
-      return why.preempts(victims.names)
+  /** What it is told. One that has waited long and has room kept is next in line from now on. */
+  *#head(turns: Turns, turn: Turn, blocked: Blocked): Generator<void, Why, void> {
+    const { leave, hold } = yield* this.#heads.makeWay(blocked.gang)
+    if (leave) return leave
+    if (!hold) turns.waive(turn)
+    else if (this.#starves(blocked.entry)) {
+      this.#keptQuota.keepFrom(blocked, hold.at)
+      this.#commands.push(...this.#telling.lineUp(blocked))
     }
-    yield
-    const hold = yield* keepFor(context, index, gang, { bounds: beyond, calendar, placed: this.#placed }, now)
-    if (hold) this.#keep({ entry, gang, verdict }, hold)
-    else turns.waive(turn)
-    return verdict
-  }
-
-  #keep(blocked: Blocked, hold: Hold): void {
-    this.#heads++
-    this.#headOf.add(poolOf(blocked.gang))
-    this.#kept.add(hold)
-    if (!this.#starves(blocked.entry)) return
-    this.#keptQuota.keepFrom(blocked, hold.at)
-    this.#commands.push(...this.#telling.lineUp(blocked))
+    return blocked.verdict
   }
 
   #starves(entry: Entry): boolean {
@@ -341,12 +300,6 @@ export class Pass {
     if (!known) this.#noRoom.set(gang.family, (known = why.noRoom(this.#board, gang)))
     return known
   }
-}
-
-/** Gangs of one pool compete for the same devices. */
-const poolOf = ({ gpus, parts }: Gang): string => {
-  const need = parts[0]?.shape.need
-  return gpus === 0 ? 'cpu' : `gpu ${need?.model ?? ''} ${need?.mig ?? ''} ${need?.share ? 'shared' : ''}`
 }
 
 export function placementsOf(gang: Gang, takes: readonly Take[]): Placement[] {

@@ -1,0 +1,96 @@
+import type { Command } from '../cluster/commands.ts'
+import type { State } from '../cluster/state.ts'
+import { keepFor, type Placed } from './backfill.ts'
+import type { ClusterIndex } from './cluster-index.ts'
+import type { Gang } from './gang.ts'
+import { applyingTo, boundOn, boundsFor, type Hold, within } from './holds.ts'
+import type { KeptRoom } from './kept-room.ts'
+import { Leavers } from './leavers.ts'
+import type { Leaving } from './leaving.ts'
+import type { QuotaCheck } from './limits.ts'
+import type { PlaceContext } from './place.ts'
+import type { Preemption } from './plan.ts'
+import { findVictims } from './preemption.ts'
+import type { Calendar } from './reservations.ts'
+import type { Site } from './site.ts'
+import { type Why, why } from './words.ts'
+
+/** So many blocked heads have room kept for them; the first of each pool is always among them. */
+const mostHeads = 3
+/** Heads for which nothing can be kept are passed over, but not without end. */
+const mostTried = 6
+
+/** What the pass has decided so far; heads add to `kept`, `leaving` and `commands`. */
+export interface HeadParts {
+  readonly index: ClusterIndex
+  readonly state: State
+  readonly context: PlaceContext
+  readonly now: number
+  readonly calendar: Calendar
+  readonly quotas: QuotaCheck
+  readonly placed: readonly Placed[]
+  readonly kept: KeptRoom
+  readonly leaving: Leaving
+  readonly commands: Command[]
+}
+
+/** Others leave for it, or room is kept for it (`hold`); neither where it would never find any. */
+export interface Headway {
+  readonly leave?: Why
+  readonly hold?: Hold
+}
+
+/** The first gangs of a pass that find no room: others leave for them, or room is kept from when there will be some (EASY backfill). */
+export class Heads {
+  readonly preempt: Preemption[] = []
+  readonly #parts: HeadParts
+  readonly #leavers: Leavers
+  /** Of the heads for which room is kept, one each. */
+  readonly #pools = new Set<string>()
+  #tried = 0
+
+  constructor(parts: HeadParts) {
+    this.#parts = parts
+    this.#leavers = new Leavers(parts.index, parts.now)
+  }
+
+  mayBe(gang: Gang): boolean {
+    return this.#pools.size < mostHeads && this.#tried < mostTried && !this.#pools.has(poolOf(gang))
+  }
+
+  *makeWay(gang: Gang): Generator<void, Headway, void> {
+    const { context, index, state, now, calendar, quotas, placed, kept, leaving, commands } = this.#parts
+    const { workload } = gang
+    if (kept.holds.some(({ kind, owner }) => kind === 'nominated' && owner.id === workload.id))
+      return { leave: why.nominated() }
+    this.#tried++
+    yield* calendar.prepare(workload)
+    const beyond = boundsFor(kept.holds, workload, Infinity, leaving)
+    const reserved = calendar.boundsFor(workload)
+    const bounds = within(beyond, reserved)
+    const holds = applyingTo(kept.holds, workload, Infinity)
+    const boundNow = (site: Site) => boundOn(site, holds, leaving, reserved)
+    yield
+    const asked = { context, index, state, gang, bounds, boundNow, leaving, now }
+    const victims = yield* findVictims({ ...asked, leavers: this.#leavers, useOf: quotas.useOf })
+    if (victims) {
+      this.preempt.push(victims.preemption)
+      commands.push({ type: 'workload.preempt', ...victims.preemption })
+      kept.add(victims.hold)
+      leaving.add(victims.tasks)
+      return { leave: why.preempts(victims.names) }
+    }
+    yield
+    const hold = yield* keepFor(context, index, gang, { bounds: beyond, calendar, placed }, now)
+    if (!hold) return {}
+    this.#pools.add(poolOf(gang))
+    kept.add(hold)
+    return { hold }
+  }
+}
+
+/** Gangs of one pool compete for the same devices. */
+const poolOf = ({ gpus, parts }: Gang): string => {
+  const need = parts[0]?.shape.need
+  return gpus === 0 ? 'cpu' : `gpu ${need?.model ?? ''} ${need?.mig ?? ''} ${need?.share ? 'shared' : ''}`
+}
