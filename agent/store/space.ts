@@ -117,7 +117,8 @@ export class DiskSpace implements Space {
   }
 }
 
-function measureDisk(folder: string) {
+/** Bytes of the file system that a folder is on; `free`: for others than root. */
+export function measureDisk(folder: string): { free: number; total: number } {
   const disk = statfsSync(folder)
   return { free: disk.bavail * disk.bsize, total: disk.blocks * disk.bsize }
 }

@@ -1,7 +1,7 @@
-import { statfs } from 'node:fs/promises'
 import os from 'node:os'
 import si from 'systeminformation'
 import type { Gpu, Inventory, RuntimeName } from '../../../contract/index.ts'
+import { measureDisk } from '../../store/space.ts'
 import type { DockerEngine } from '../docker/engine.ts'
 import { ask } from './tool.ts'
 
@@ -33,10 +33,9 @@ export type DockerFacts = NonNullable<Inventory['docker']>
 
 /** What this host is and has. What cannot be found out now (no engine answers, no driver) is left out, not an error. */
 export async function detectInventory(options: DetectOptions): Promise<Inventory> {
-  const [{ distro, release }, cpu, disk, gpus, docker, kerberos] = await Promise.all([
+  const [{ distro, release }, cpu, gpus, docker, kerberos] = await Promise.all([
     system(),
     chip(),
-    diskOf(options.dataDir),
     options.gpus(),
     options.engine ? detectDocker(options.engine).catch(() => null) : null,
     kerberosVersion(),
@@ -49,7 +48,7 @@ export async function detectInventory(options: DetectOptions): Promise<Inventory
     // Cores that this agent may use: a cpuset or a virtual machine's limit counts, not the chip's label.
     cpu: { model: [cpu.manufacturer, cpu.brand].filter(Boolean).join(' '), cores: os.availableParallelism() },
     memory: os.totalmem(),
-    disk: { path: options.dataDir, ...disk },
+    disk: { path: options.dataDir, ...measureDisk(options.dataDir) },
     gpus: [...gpus],
     docker,
     runtimes: runtimesOf(docker !== null, options.processRuntime),
@@ -66,11 +65,6 @@ export async function detectInventory(options: DetectOptions): Promise<Inventory
 async function kerberosVersion(): Promise<string | undefined> {
   const said = await ask('klist', ['-V']).catch(() => undefined)
   return /^Kerberos 5 version (\S+)/m.exec(said ?? '')?.[1]
-}
-
-async function diskOf(folder: string): Promise<{ total: number; free: number }> {
-  const { bsize, blocks, bavail } = await statfs(folder)
-  return { total: bsize * blocks, free: bsize * bavail }
 }
 
 async function detectDocker(engine: DockerEngine): Promise<DockerFacts> {
