@@ -48,3 +48,7 @@ export function formatDuration(seconds: number): string {
   if (h) return `${h}h ${m}m`
   return m ? `${m}m ${s}s` : `${s}s`
 }
+
+/** A time (RFC 3339, or ms since 1970) for readers whose zone is not known: `2026-01-31 12:00:00 UTC`. */
+export const formatUtc = (time: string | number): string =>
+  `${new Date(time).toISOString().slice(0, 19).replace('T', ' ')} UTC`

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { formatDuration, parseDuration } from './duration.ts'
+import { formatDuration, formatUtc, parseDuration } from './duration.ts'
 import { formatBytes, parseBytes } from './bytes.ts'
 import { defaultResources, parseCpu, parseGpu, parseResourceObject, parseResourceString } from './resources.ts' // prettier-ignore
 
@@ -151,4 +151,9 @@ describe('durations', () => {
       }),
     )
   })
+})
+
+it('times are shown in UTC, to the second, whichever zone they were given in', () => {
+  expect(formatUtc('2026-01-31T13:00:00.900+01:00')).toBe('2026-01-31 12:00:00 UTC')
+  expect(formatUtc(0)).toBe('1970-01-01 00:00:00 UTC')
 })

@@ -1,10 +1,10 @@
+import { formatUtc } from '../../contract/index.ts'
 import type { Command } from '../cluster/commands.ts'
 import { isHolder } from '../cluster/rules/reserved.ts'
 import { billOf } from '../cluster/rules/shares.ts'
 import type { ReservationRow, State, TaskRow } from '../cluster/state.ts'
 import { type Workload, workloadOf } from '../cluster/workloads.ts'
 import type { ClusterIndex } from './cluster-index.ts'
-import { clock } from './words.ts'
 
 export type Eviction = Omit<Extract<Command, { type: 'workload.evict' }>, 'type'>
 
@@ -72,6 +72,6 @@ function tooMany(
 }
 
 function eviction(id: string, tasks: readonly string[], { name, ends_at }: ReservationRow): Eviction {
-  const message = `its place is reserved (${name}) until ${clock(ends_at)}, and it has no time limit`
+  const message = `its place is reserved (${name}) until ${formatUtc(ends_at)}, and it has no time limit`
   return { id, tasks, eviction: { cause: 'reserved', reason: { code: 'reserved', message }, then: 'queue' } }
 }

@@ -2,6 +2,7 @@ import {
   type Constraint,
   formatBytes,
   formatConstraint,
+  formatUtc,
   type Reason,
   type Resources,
 } from '../../contract/index.ts'
@@ -75,7 +76,8 @@ export const why = {
     ...byReader('quota_kept', (reader) => quotaKeptText(subject, owner, reader)),
     from,
   }),
-  notBefore: (time: number): Why => lazily('not_before', false, () => `it is tried again at ${clock(time)}`),
+  notBefore: (time: number): Why =>
+    lazily('not_before', false, () => `it is tried again at ${formatUtc(time)}`),
   arrayLimit: ({ array_limit }: Workload): Why =>
     lazily('array_limit', false, () => `${array_limit} of its tasks run at once, and so many do`),
   nominated: (): Why =>
@@ -96,7 +98,7 @@ function keptText(keepers: Keepers, reader: Workload, now: number): string {
 function keptFor({ kind, owner, at, certain }: Hold, reader: Workload): string {
   const name = calledFor(reader, owner)
   if (kind === 'nominated') return `${name}, for which others made it`
-  return certain ? `${name}, which is ahead and starts by ${clock(at)}` : `${name}, which is ahead`
+  return certain ? `${name}, which is ahead and starts by ${formatUtc(at)}` : `${name}, which is ahead`
 }
 
 /** The same of one node, a sentence each. */
@@ -104,7 +106,7 @@ export const keptReasons = ({ holds, reservations }: Keepers, reader: Workload, 
   ...holds.map((hold) => ({ code: 'behind', message: `the free room is kept for ${keptFor(hold, reader)}` })),
   ...reservations.map(({ name, starts_at, ends_at }) => ({
     code: 'reserved',
-    message: `reserved (${name}) ${Date.parse(starts_at) > now ? `from ${clock(starts_at)}` : `until ${clock(ends_at)}`}`,
+    message: `reserved (${name}) ${Date.parse(starts_at) > now ? `from ${formatUtc(starts_at)}` : `until ${formatUtc(ends_at)}`}`,
   })),
 ]
 
@@ -113,9 +115,6 @@ const quotaKeptText = (subject: string, owner: Workload, workload: Workload): st
 
 const limitHint = ({ limit_seconds }: Workload): string =>
   limit_seconds === null ? '; with a time limit it could run until then' : ''
-
-export const clock = (time: string | number): string =>
-  `${new Date(time).toISOString().slice(0, 19).replace('T', ' ')} UTC`
 
 export function listed(names: readonly string[]): string {
   const shown = names.length > 5 ? [...names.slice(0, 4), `${names.length - 4} more`] : names

@@ -2,7 +2,8 @@
   import './log-colors.css'
   import { t } from '../messages/ui.ts'
   import { marked, pieces } from './ansi.ts'
-  import { clockTime, utc } from './format.ts'
+  import { formatUtc } from '../../contract/duration.ts'
+  import { clockTime } from './format.ts'
   import type { KeptLine } from './log-buffer.ts'
 
   interface Props {
@@ -20,7 +21,7 @@
 
 {#if row.begins}<p>{task && `${task} · `}{t.attempt(row.begins)}</p>{/if}
 <div class={['line', row.line.stream, { wrap, current }]}>
-  {#if times}<time class="quiet" datetime={row.line.time} title={utc(row.line.time)}
+  {#if times}<time class="quiet" datetime={row.line.time} title={formatUtc(row.line.time)}
       >{clockTime(row.line.time)}</time
     >{/if}
   {#if task}<span class="quiet task">{task}</span>{/if}

@@ -1,6 +1,7 @@
 <script lang="ts">
   import { clock } from '../state/clock.svelte.ts'
-  import { ago, localTime, unknown, utc } from './format.ts'
+  import { formatUtc } from '../../contract/duration.ts'
+  import { ago, localTime, unknown } from './format.ts'
 
   interface Props {
     at: string | null
@@ -19,7 +20,7 @@
   <time
     class="number"
     datetime={at}
-    title={relative && pointedAt ? `${localTime(at, clock.now)} · ${utc(at)}` : utc(at)}
+    title={relative && pointedAt ? `${localTime(at, clock.now)} · ${formatUtc(at)}` : formatUtc(at)}
     onpointerenter={() => (pointedAt = true)}
   >
     {relative ? ago(at, clock.now) : localTime(at, clock.now)}

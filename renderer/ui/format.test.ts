@@ -1,17 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import {
-  ago,
-  bytes,
-  cores,
-  count,
-  duration,
-  figure,
-  localTime,
-  percent,
-  share,
-  unknown,
-  utc,
-} from './format.ts'
+import { ago, bytes, cores, count, duration, figure, localTime, percent, share, unknown } from './format.ts'
 import { type Column, nextSort, sorted } from './table.ts'
 
 const start = '2026-01-31T12:00:00.000Z'
@@ -44,7 +32,6 @@ describe('figures', () => {
       '2h ago',
       '2d ago',
     ])
-    expect(utc(start)).toBe('2026-01-31 12:00:00 UTC')
   })
 
   test('metrics with four digits, very small and very large ones with a power', () => {

@@ -82,9 +82,6 @@ export function localTime(time: string, now: number): string {
 export const hourOf = (ms: number): string => formatOf('hour', clock).format(ms)
 export const dayOf = (ms: number): string => formatOf('day', { month: 'short', day: 'numeric' }).format(ms)
 
-/** What hovering a time shows. */
-export const utc = (time: string): string => `${time.slice(0, 19).replace('T', ' ')} UTC`
-
 /** `14:03:07.250`, by the browser's clock. */
 export function clockTime(time: string): string {
   const at = new Date(time)

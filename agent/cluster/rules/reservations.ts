@@ -1,4 +1,4 @@
-import { ProblemError } from '../../../contract/index.ts'
+import { formatUtc, ProblemError } from '../../../contract/index.ts'
 import type { OrderCommand } from '../commands/order.ts'
 import type { NodeRow, ReservationRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -30,16 +30,19 @@ export function create(
   for (const node of nodes) checkNode(tx, tx.need('nodes', node, 'node'), row, over_running)
   tx.put('reservations', id, row)
   const names = nodes.map((node) => tx.get('nodes', node)?.name ?? node).join(', ')
-  const what =
-    row.gpus === null ? names : `${row.gpus} ${row.gpus === 1 ? 'GPU' : 'GPUs'} on each of ${names}`
-  tx.event('reservation.created', { kind: 'reservation', id }, `${tx.who} reserved ${what} for ${holders.join(', ')} from ${starts_at} to ${ends_at} (${name})`) // prettier-ignore
+  const what = row.gpus === null ? names : `${gpusIn(row.gpus)} on each of ${names}`
+  tx.event('reservation.created', { kind: 'reservation', id }, `${tx.who} reserved ${what} for ${holders.join(', ')} ${during(row)} (${name})`) // prettier-ignore
 }
+
+const gpusIn = (count: number) => `${count} ${count === 1 ? 'GPU' : 'GPUs'}`
+const during = ({ starts_at, ends_at }: ReservationRow) =>
+  `from ${formatUtc(starts_at)} to ${formatUtc(ends_at)}`
 
 /** No two reservations want the same, and nobody else is still there when it begins. */
 function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunning: boolean): void {
   const all = node.gpus.length
   if (row.gpus !== null && row.gpus > all)
-    throw new ProblemError('conflict', `${node.name} has ${all} GPUs, not ${row.gpus}`, {
+    throw new ProblemError('conflict', `${node.name} has ${gpusIn(all)}, not ${row.gpus}`, {
       hint: 'Reserve fewer of each node, or leave the number out for whole nodes.',
     })
   const same = reservationsOf(tx.state).filter(
@@ -49,13 +52,9 @@ function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunn
   const sum = same.reduce((gpus, other) => gpus + (other.gpus ?? all), row.gpus ?? all)
   const first = whole ?? same[0]
   if (first && (whole || sum > all))
-    throw new ProblemError(
-      'conflict',
-      `${node.name} is reserved already (${first.name}) from ${first.starts_at} to ${first.ends_at}`,
-      {
-        hint: 'Choose another time or other nodes, or delete that one first; see `submarine reservation list`.',
-      },
-    )
+    throw new ProblemError('conflict', `${node.name} is reserved already (${first.name}) ${during(first)}`, {
+      hint: 'Choose another time or other nodes, or delete that one first; see `submarine reservation list`.',
+    })
   if (overRunning) return
   const at = Math.max(Date.parse(row.starts_at), Date.parse(tx.at))
   const staying = holdersOf(tx.state, node.id).filter((task) => {
