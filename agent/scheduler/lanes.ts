@@ -1,5 +1,5 @@
-import { priorityClasses } from '../../contract/index.ts'
-import type { Reason } from '../../contract/index.ts'
+import { priorityClasses, type Reason } from '../../contract/index.ts'
+import { sharersOf } from '../cluster/rules/shares.ts'
 import type { Workload } from '../cluster/workloads.ts'
 import type { Gang } from './gang.ts'
 
@@ -24,7 +24,9 @@ export interface Lane {
   readonly key: string
   readonly pool: Pool
   readonly rank: number
+  /** `team:NAME`. Work outside any team has its user here: a team of one, with all that they have had anywhere. */
   readonly team: string
+  /** `user:NAME`. */
   readonly user: string
   readonly family: string
   readonly members: Entry[]
@@ -108,17 +110,17 @@ export class Lanes {
 
   #laneFor({ workload, told }: Entry, gang: Gang): Lane {
     const pool: Pool = gang.gpus > 0 ? 'gpu' : 'cpu'
-    const { owner: user, team } = workload
+    const [user = '', team = user] = sharersOf(workload)
     // Only the first of a lane can go first.
     const alone = told?.code === nextInLine ? workload.id : ''
-    const key = [pool, workload.priority, team ?? '', user, gang.family, alone].join('\n')
+    const key = [pool, workload.priority, team, user, gang.family, alone].join('\n')
     let lane = this.byKey.get(key)
     if (!lane) {
       lane = {
         key,
         pool,
         rank: rankOf(workload),
-        team: team ?? '',
+        team,
         user,
         family: gang.family,
         members: [],

@@ -18,7 +18,7 @@ import { nominationHolds } from './nominations.ts'
 import type { Plan } from './plan.ts'
 import { overruns } from './overruns.ts'
 import { Calendar } from './reservations.ts'
-import { chargeFor, shareTable } from './shares.ts'
+import { chargesFor, shareTable } from './shares.ts'
 import type { Surroundings } from './surroundings.ts'
 import { type Tell, Telling } from './telling.ts'
 import { type Shares, Turns } from './turns.ts'
@@ -148,7 +148,7 @@ export class Pass {
 
   /** Answers what could have others leave for it, or room kept: that takes time. */
   #serve(turns: Turns, turn: Turn): Blocked | undefined {
-    const { lane, head } = turn
+    const { head } = turn
     const { array_limit } = head.workload
     const most = array_limit === null ? Infinity : array_limit - head.running
     let placed = 0
@@ -170,7 +170,7 @@ export class Pass {
         return undefined
       }
       placed++
-      turns.charge(lane, chargeFor(this.#state, lane, gang))
+      for (const charge of chargesFor(this.#state, gang)) turns.charge(charge)
     }
     if (rest) this.#block(head, ...rest)
     if (!placed) turns.waive(turn)

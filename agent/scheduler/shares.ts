@@ -1,5 +1,5 @@
 import { wholeGpusAsked } from '../cluster/rules/prices.ts'
-import { billOf, sharesOf, weightOf } from '../cluster/rules/shares.ts'
+import { billOf, sharersOf, sharesOf, weightOf } from '../cluster/rules/shares.ts'
 import type { State } from '../cluster/state.ts'
 import type { Gang } from './gang.ts'
 import type { Lane } from './lanes.ts'
@@ -9,22 +9,19 @@ import type { Charge, Shares } from './turns.ts'
 export function shareTable(state: State, lanes: Iterable<Lane>, now: number): Shares {
   const shares = sharesOf(state, now)
   const known = new Map<string, number>()
-  const share = (subject: string) => {
+  const of = (subject: string) => {
     const before = known.get(subject) ?? shares(subject)
     known.set(subject, before)
     return before
   }
   const usersOf = new Map<string, Set<string>>()
   for (const { team, user } of lanes) usersOf.set(team, (usersOf.get(team) ?? new Set<string>()).add(user))
-  const ofTeam = (team: string) => share(`team:${team}`)
-  const ofUser = (user: string) => share(`user:${user}`)
-  const teamsDue = mostDue([...usersOf.keys()].map(ofTeam))
+  const teamsDue = mostDue([...usersOf.keys()].map(of))
   // Beside their own team only: all people of a team with a larger weight have more than others, and rightly.
-  const usersDue = new Map([...usersOf].map(([team, users]) => [team, mostDue([...users].map(ofUser))]))
+  const usersDue = new Map([...usersOf].map(([team, users]) => [team, mostDue([...users].map(of))]))
   return {
-    team: ofTeam,
-    user: ofUser,
-    overserved: (team, user) => ofTeam(team) > teamsDue || ofUser(user) > (usersDue.get(team) ?? Infinity),
+    of,
+    overserved: (team, user) => of(team) > teamsDue || of(user) > (usersDue.get(team) ?? Infinity),
   }
 }
 
@@ -35,11 +32,8 @@ const mostDue = (shares: readonly number[]): number =>
 /** What is placed is charged as if it ran so long, seconds: whoever is behind does not get all that is free. */
 const chargedSeconds = 3600
 
-export function chargeFor(state: State, { team, user }: Lane, { tasks }: Gang): Charge {
+export function chargesFor(state: State, { workload, tasks }: Gang): Charge[] {
   const bills = tasks.map((task) => billOf({ ...task, whole_gpus: wholeGpusAsked(state, task) }))
   const bill = bills.reduce((sum, one) => sum + one, 0) * chargedSeconds
-  return {
-    teamShare: bill / weightOf(state, `team:${team}`),
-    userShare: bill / weightOf(state, `user:${user}`),
-  }
+  return sharersOf(workload).map((subject) => ({ subject, share: bill / weightOf(state, subject) }))
 }

@@ -2,18 +2,17 @@ import { priorityClasses } from '../../contract/index.ts'
 import { Elders, liftAfterMs } from './elders.ts'
 import { before, type Entry, type Lane, type Turn } from './lanes.ts'
 
-/** Of somebody, by weight: what was used so far. */
+/** What was used so far, by weight. Subjects are `team:NAME` and `user:NAME`. */
 export interface Shares {
-  readonly team: (team: string) => number
-  readonly user: (user: string) => number
+  readonly of: (subject: string) => number
   /** Has it had more than its part of what all had? Then age lifts nothing: it waits because it was served. */
   readonly overserved: (team: string, user: string) => boolean
 }
 
-/** By how much something raises them. */
+/** By how much something raises a subject's. */
 export interface Charge {
-  readonly teamShare: number
-  readonly userShare: number
+  readonly subject: string
+  readonly share: number
 }
 
 interface Served {
@@ -32,7 +31,7 @@ export class Turns {
   readonly #shares: Shares
   readonly #now: number
   readonly #elders: Elders
-  /** What was placed in this pass, by `team:` and `user:`. */
+  /** What was placed in this pass, by subject. */
   readonly #charged = new Map<string, number>()
 
   constructor(lanes: Iterable<Lane>, shares: Shares, now: number) {
@@ -96,21 +95,18 @@ export class Turns {
   }
 
   /** What was placed counts at once, or whoever is behind would get everything that is free. */
-  charge({ team, user }: Lane, { teamShare, userShare }: Charge): void {
-    this.#charged.set(`team:${team}`, this.#chargedTo('team', team) + teamShare)
-    this.#charged.set(`user:${user}`, this.#chargedTo('user', user) + userShare)
-    for (const teams of this.#classes) {
-      const served = teams?.get(team)
-      if (served) served.share += teamShare
-      for (const other of teams?.values() ?? []) {
-        const same = other.users.get(user)
-        if (same) same.share += userShare
+  charge({ subject, share }: Charge): void {
+    this.#charged.set(subject, (this.#charged.get(subject) ?? 0) + share)
+    for (const teams of this.#classes)
+      for (const team of teams?.values() ?? []) {
+        if (team.name === subject) team.share += share
+        const user = team.users.get(subject)
+        if (user) user.share += share
       }
-    }
   }
 
-  #chargedTo(kind: 'team' | 'user', name: string): number {
-    return this.#charged.size ? (this.#charged.get(`${kind}:${name}`) ?? 0) : 0
+  #shareOf(subject: string): number {
+    return this.#shares.of(subject) + (this.#charged.get(subject) ?? 0)
   }
 
   #rankOf({ waitingSince }: Entry, { team, user, rank }: Lane): number {
@@ -122,21 +118,9 @@ export class Turns {
     const { team, user } = turn.lane
     const teams = (this.#classes[this.#rankOf(turn.head, turn.lane)] ??= new Map<string, TeamTurns>())
     let inTeam = teams.get(team)
-    if (!inTeam)
-      teams.set(
-        team,
-        (inTeam = {
-          name: team,
-          share: this.#shares.team(team) + this.#chargedTo('team', team),
-          users: new Map(),
-        }),
-      )
+    if (!inTeam) teams.set(team, (inTeam = { name: team, share: this.#shareOf(team), users: new Map() }))
     let ofUser = inTeam.users.get(user)
-    if (!ofUser)
-      inTeam.users.set(
-        user,
-        (ofUser = { name: user, share: this.#shares.user(user) + this.#chargedTo('user', user), turns: [] }),
-      )
+    if (!ofUser) inTeam.users.set(user, (ofUser = { name: user, share: this.#shareOf(user), turns: [] }))
     ofUser.turns.push(turn)
   }
 }
