@@ -157,3 +157,15 @@ export function apply(state: State, index: number, entry: Entry): Audited {
     })
   }
 }
+
+/** The state as it would be after a command, at a time (ms). Throws the problem that it would be refused with. */
+export function tried(state: State, command: Command, now: number): State {
+  const applied = apply(state, 1, {
+    v: 1,
+    at: new Date(now).toISOString(),
+    actor: { kind: 'system' },
+    command,
+  })
+  if ('problem' in applied.outcome) throw applied.outcome.problem
+  return applied.state
+}

@@ -15,7 +15,6 @@ import { checkQueue } from '../cluster/rules/order.ts'
 import { checkSecrets, placedSecrets } from '../cluster/secret-access.ts'
 import { checkContainer } from '../cluster/rules/policy.ts'
 import { experimentVersion } from '../cluster/rules/settle.ts'
-import { limitOf } from '../cluster/workloads.ts'
 import {
   demand,
   demandOfOwn,
@@ -28,6 +27,7 @@ import {
 import { stateWith } from './archive.ts'
 import { type Consistency, type ServiceDeps, settled } from './context.ts'
 import { explainSpec } from './explanations.ts'
+import { extend } from './extension.ts'
 import { listExperiments } from './list.ts'
 import type { Page, PageQuery } from './paging.ts'
 import { experimentView } from './views.ts'
@@ -87,8 +87,7 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
       // An old copy would name a time that it has already, which changes nothing.
       await cluster.barrier()
       const row = await experimentFor(cluster, actor, 'experiment:edit', ref)
-      const timeout_seconds = (limitOf(cluster.state(), row) ?? 0) + seconds
-      await cluster.propose({ type: 'experiment.extend', id: row.id, timeout_seconds }, actor)
+      await extend(deps, actor, row, seconds)
       return viewOf(cluster.state(), row.id)
     },
     async stop(actor, ref) {
