@@ -3,7 +3,9 @@ import type { State } from '../cluster/state.ts'
 import type { Take } from './board.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { endOf, type Gang } from './gang.ts'
+import { boundsFor, type Hold, within } from './holds.ts'
 import type { Entry } from './lanes.ts'
+import { Leaving } from './leaving.ts'
 import { hasRoom, placeGang } from './place.ts'
 import type { Plan } from './plan.ts'
 import { Calendar } from './reservations.ts'
@@ -39,7 +41,12 @@ export function* estimate(
   if (hold) return hold.certain ? { at: new Date(hold.at).toISOString(), confidence: 'high' } : null
   if (before.length > mostBefore || rules.some(({ code }) => ofQuotas.has(code))) return null
   const calendar = new Calendar(state, index.board, index.calendar, surroundings.now)
-  const at = yield* playOut(index, surroundings, calendar, [...before, entry])
+  const at = yield* playOut(
+    index,
+    surroundings,
+    { calendar, holds: plan.holds, leaving: new Leaving(state) },
+    [...before, entry],
+  )
   return at === null ? null : { at: new Date(at).toISOString(), confidence: 'low' }
 }
 
@@ -49,11 +56,18 @@ interface Ending {
   readonly free: () => void
 }
 
+/** Room that is not for everybody. */
+interface Kept {
+  readonly calendar: Calendar
+  readonly holds: readonly Hold[]
+  readonly leaving: Leaving
+}
+
 /** Time runs on the board until the last of those waiting is on it; then the board is put back. */
 function* playOut(
   index: ClusterIndex,
   surroundings: Surroundings,
-  calendar: Calendar,
+  { calendar, holds, leaving }: Kept,
   waiting: readonly Entry[],
 ): Generator<void, number | null, void> {
   const { board, releases } = index
@@ -78,9 +92,11 @@ function* playOut(
   let asked = 0
   const place = (gang: Gang, at: number) => {
     const away = calendar.awayFrom(gang.workload, at)
-    const takes = placeGang(context, gang, away)
+    const ahead = holds.filter((hold) => hold.kind === 'ahead' && hold.at > at)
+    const beside = boundsFor(ahead, gang.workload, endOf(gang.workload, at), leaving)
+    const takes = placeGang(context, gang, within(beside, away))
     if (takes || !away.size || gang !== last || asked++ >= mostAsked) return takes
-    return placeGang(context, gang, calendar.boundsAt(gang.workload, at, ended))
+    return placeGang(context, gang, within(beside, calendar.boundsAt(gang.workload, at, ended)))
   }
   const put = (gang: Gang, takes: readonly Take[], at: number) => {
     for (const take of takes) undo.push(() => board.giveBack(take))

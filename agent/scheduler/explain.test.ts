@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { cluster, hour, type Replica } from '../cluster/testing/replica.ts'
+import { cluster, hour, type Replica, submission } from '../cluster/testing/replica.ts'
 import { finish } from './cluster-index.ts'
 import { explainSteps } from './explain.ts'
+import { checkFeasible } from './feasible.ts'
 import { calm } from './surroundings.ts'
 
 const why = ({ state, now }: Replica, id: string) => finish(explainSteps(state, calm(now), id))
@@ -77,4 +78,87 @@ it('what a lowered quota never admits is not told to wait for others', () => {
   replica.submit('large', { cpu: 4 })
   replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { cpu: 2 } } })
   expect(why(replica, 'large').help).toEqual([expect.stringContaining('it alone is over the quota')])
+})
+
+describe('that work will give way', () => {
+  /** `low` has just begun on the only GPU of host-1; that of host-2 is taken for good. */
+  function besideLow(): Replica {
+    const replica = cluster([1, 1])
+    replica.submit('low', { gpu: 1, priority: 'low', owner: 'bob' })
+    replica.run('low', 'node-1', ['GPU-1-0'])
+    replica.submit('other', { gpu: 1, owner: 'bob' })
+    replica.run('other', 'node-2', ['GPU-2-0'])
+    replica.now += 60_000
+    return replica
+  }
+  const on = (host: string) => [{ attribute: 'node', operator: '=' as const, values: [host] }]
+  const said = (replica: Replica, id: string) => why(replica, id).help.filter((one) => /gives way/.test(one))
+
+  it('is told only to whom its place is of use', () => {
+    const replica = besideLow()
+    replica.submit('here', { gpu: 1, constraints: on('host-1') })
+    replica.submit('there', { gpu: 1, constraints: on('host-2') })
+    expect(said(replica, 'here')).toEqual([expect.stringMatching(/lower class .* in 9m 0s at the latest/)])
+    expect(said(replica, 'there')).toEqual([])
+  })
+
+  it('is not told to who waits for a quota', () => {
+    const replica = besideLow()
+    replica.submit('second', { gpu: 1, owner: 'bob' })
+    replica.do({ type: 'quota.put', subject: 'user:bob', change: { limits: { gpu: 2 } } })
+    expect(said(replica, 'second')).toEqual([])
+  })
+
+  it('is told of borrowed GPUs too', () => {
+    const replica = besideLow()
+    replica.do({ type: 'quota.put', subject: 'user:ana', change: { guaranteed_gpu: 1 } })
+    replica.submit('there', { gpu: 1, constraints: on('host-2') })
+    expect(said(replica, 'there')).toEqual([expect.stringContaining('work on borrowed GPUs')])
+  })
+})
+
+it('what waits for a node that was renamed is told that waiting does not help', () => {
+  const replica = cluster([1])
+  replica.submit('pinned', { constraints: [{ attribute: 'node', operator: '=', values: ['host-1'] }] })
+  replica.do({ type: 'node.rename', node: 'node-1', name: 'gpu-1' })
+  expect(why(replica, 'pinned').reason?.message).toBe(
+    'no node could run it as the nodes are now (gpu-1: does not meet node = host-1)',
+  )
+})
+
+it('what stands behind a gang is not expected to start in the room that is kept for it', () => {
+  const replica = cluster([2])
+  replica.submit('first', { gpu: 1, timeout_seconds: 3600 })
+  replica.run('first', 'node-1', ['GPU-1-0'])
+  replica.submit('whole', { gpu: 2, timeout_seconds: 3600 })
+  replica.now += 1000
+  replica.submit('small', { gpu: 1 })
+  const { expected_start } = why(replica, 'small')
+  expect(Date.parse(expected_start?.at ?? '') - replica.now).toBeGreaterThan(1.9 * hour)
+})
+
+describe('GPUs that are out of the pool', () => {
+  function withFault(code: string): Replica {
+    const replica = cluster([2])
+    const { address, inventory, allocatable } = replica.state.nodes.get('node-1') ?? {}
+    if (!address || !inventory || !allocatable) throw new Error('expected a node that has reported')
+    const gpus = inventory.gpus.map((gpu) => ({ ...gpu, fault: { code, message: 'it is not well' } }))
+    replica.do({ type: 'node.report', node: 'node-1', address, inventory: { ...inventory, gpus }, allocatable, gpus: [] }) // prettier-ignore
+    return replica
+  }
+  function submit(replica: Replica): void {
+    const command = submission('a', { gpu: 2 })
+    if (command.type === 'experiment.create') checkFeasible(replica.state, command.spec, 'ana')
+    replica.do(command)
+  }
+
+  it('are waited for while only their driver is silent', () => {
+    const replica = withFault('driver_silent')
+    submit(replica)
+    expect(why(replica, 'a').reason?.message).toContain('0 GPUs there (2 out of the pool: it is not well)')
+  })
+
+  it('are named in the refusal when they are lost', () => {
+    expect(() => submit(withFault('gpu_lost'))).toThrow(/could ever run .*2 out of the pool: it is not well/)
+  })
 })

@@ -1,17 +1,18 @@
 import { Map as ImmutableMap } from 'immutable'
 import {
+  type Constraint,
   type ExperimentSpec,
   formatBytes,
   formatConstraint,
   ProblemError,
   type Resources,
 } from '../../contract/index.ts'
-import { apply } from '../cluster/apply.ts'
+import { tried } from '../cluster/apply.ts'
 import { add, lacking, nothing } from '../cluster/rules/capacity.ts'
 import { meets } from '../cluster/rules/constraints.ts'
 import { askOf, nothingUsed, overLimits } from '../cluster/rules/quota.ts'
-import type { State } from '../cluster/state.ts'
-import { workloadOf } from '../cluster/workloads.ts'
+import type { NodeRow, State } from '../cluster/state.ts'
+import { queueOf, workloadOf } from '../cluster/workloads.ts'
 import { ClusterIndex } from './cluster-index.ts'
 import { amount, runtimeFor, whyNoRuntime } from './fit.ts'
 import { type Gang, gangOf, gpusOf, type Part, waitingGangs } from './gang.ts'
@@ -29,11 +30,7 @@ export function withSubmission(
   owner: string,
   now: number,
 ): State {
-  const actor = { kind: 'system' } as const
-  const command = { type: 'experiment.create', id, spec, owner } as const
-  const applied = apply(state, 1, { v: 1, at: new Date(now).toISOString(), actor, command })
-  if ('problem' in applied.outcome) throw applied.outcome.problem
-  return applied.state
+  return tried(state, { type: 'experiment.create', id, spec, owner }, now)
 }
 
 /**
@@ -52,7 +49,8 @@ export function checkFeasible(state: State, spec: ExperimentSpec, owner: string)
     throw new ProblemError('never_fits', `it could never run: ${quota.message}`, {
       hint: 'Ask for less at once, or have an admin raise the quota; see `submarine quota list`.',
     })
-  for (const part of gang.parts) checkPart(index, gang, part, spec)
+  const { constraints } = queueOf(state, gang.workload.queue)
+  for (const part of gang.parts) checkPart(index, gang, part, spec, constraints)
   if (!fits(index, gang)) throw tooMany(index, gang)
 }
 
@@ -72,11 +70,19 @@ function emptyNodes(state: State): ClusterIndex | undefined {
   // One that joined and went before it said what it has does not count for ever.
   const there = state.nodes.filter((row) => row.inventory || !row.unreachable_since)
   if (!there.size || there.some((row) => !row.inventory || !row.allocatable)) return undefined
-  const nodes = there.map((row) => (row.cordon ? { ...row, cordon: null } : row))
+  const nodes = there.map(atItsBest)
   const index = ClusterIndex.of({ ...state, ...nothingRuns, nodes })
   index.board.refresh(calm(0))
   known.set(state.nodes, index)
   return index
+}
+
+/** What passes is waited for: a cordon, a driver that does not answer. */
+function atItsBest(row: NodeRow): NodeRow {
+  const silent = row.inventory?.gpus?.filter((gpu) => gpu.fault?.code === 'driver_silent' && !gpu.mig_mode)
+  const gpus = [...new Set([...row.gpus, ...(silent?.map(({ uuid }) => uuid) ?? [])])]
+  const allocatable = row.allocatable && { ...row.allocatable, gpu: gpus.length }
+  return { ...row, cordon: null, gpus, allocatable }
 }
 
 const fits = ({ board }: ClusterIndex, gang: Gang): boolean => {
@@ -86,7 +92,13 @@ const fits = ({ board }: ClusterIndex, gang: Gang): boolean => {
 }
 
 /** Is there a node for one task of it? */
-function checkPart(index: ClusterIndex, gang: Gang, part: Part, spec: ExperimentSpec): void {
+function checkPart(
+  index: ClusterIndex,
+  gang: Gang,
+  part: Part,
+  spec: ExperimentSpec,
+  ofItsQueue: readonly Constraint[],
+): void {
   const { shape, tasks } = part
   const { sites } = index.board
   if (index.board.capacity(shape).total > 0) return
@@ -109,11 +121,12 @@ function checkPart(index: ClusterIndex, gang: Gang, part: Part, spec: Experiment
       `no node could ever run a task of ${role}: none has kinit to get its Kerberos ticket with`,
       { hint: 'Have an admin install the package krb5-user on a node that reaches the realm.' },
     )
+  const isOfQueue = (one: Constraint) => ofItsQueue.map(formatConstraint).includes(formatConstraint(one))
   if (unmet)
     throw new ProblemError(
       'never_fits',
       `no node could ever run a task of ${role}: none meets ${formatConstraint(unmet)}`,
-      { hint: ofConstraints },
+      { hint: isOfQueue(unmet) ? ofQueue(gang.workload.queue) : ofConstraints },
     )
   const nearest = nearestSite(index, shape, able)
   const reasons = nearest ? reasonsOn(index.board, shape, nearest, 'there') : []
@@ -121,7 +134,7 @@ function checkPart(index: ClusterIndex, gang: Gang, part: Part, spec: Experiment
   const lacks = (code: string) => reasons.some((reason) => reason.code === code)
   const hint = lacks('constraint')
     ? ofConstraints
-    : (fewerGpus(index, gang, part) ?? (lacks('no_gpu') ? gpusThere(index) : nearest && allOf(index, shape, nearest))) // prettier-ignore
+    : (fewerGpus(index, gang, part) ?? (lacks('no_gpu') ? gpusThere(index, shape) : nearest && allOf(index, shape, nearest))) // prettier-ignore
   throw new ProblemError(
     'never_fits',
     `no node could ever run a task of ${role}: ${why}`,
@@ -131,6 +144,9 @@ function checkPart(index: ClusterIndex, gang: Gang, part: Part, spec: Experiment
 
 const ofConstraints =
   'Change the constraint, or have an admin give a node what it asks for; `submarine node get NAME` shows labels.'
+
+const ofQueue = (queue: string) =>
+  `The queue ${queue} asks for that: choose another, or have an admin change it; see \`submarine queue list\`.`
 
 function whyNoImage(sites: readonly Site[], shape: Shape, role: string): [string, { hint: string }] {
   const other = sites.find(({ row }) => runtimeFor(row, { image: shape.image }))
@@ -193,7 +209,9 @@ function fewerGpus(index: ClusterIndex, { workload }: Gang, { shape, tasks }: Pa
 }
 
 /** Where no number of them would do: what there is, by model. */
-function gpusThere({ board }: ClusterIndex): string {
+function gpusThere({ board }: ClusterIndex, { need }: Shape): string {
+  if (need?.share && !board.sites.some(({ devices }) => devices.some(({ gpu }) => gpu?.shared)))
+    return 'No GPU is shared: ask for a whole one, or have an admin start an agent with `--share-gpu`.'
   const models = new Map<string, number>()
   for (const { row } of board.sites)
     for (const { uuid, model, memory } of row.inventory?.gpus ?? []) {

@@ -1,18 +1,18 @@
 import { formatConstraint, formatDuration, normalImage, type Reason } from '../../contract/index.ts'
 import { imageFor } from '../cluster/images.ts'
 import { teamsOf } from '../cluster/people-ids.ts'
-import { askOf, mayTakeFrom, nothingUsed, overLimits } from '../cluster/rules/quota.ts'
+import { askOf, nothingUsed, overLimits } from '../cluster/rules/quota.ts'
 import type { State, TaskRow } from '../cluster/state.ts'
 import type { Workload } from '../cluster/workloads.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { endOf, type Gang, gangOf } from './gang.ts'
 import { beginsOf, boundsFor, within } from './holds.ts'
-import { type Entry, rankOf } from './lanes.ts'
-import { firstToLeave } from './leavers.ts'
+import type { Entry } from './lanes.ts'
 import { Leaving } from './leaving.ts'
 import { type Bounds, hasRoom, placeGang } from './place.ts'
 import type { Plan } from './plan.ts'
 import { Calendar } from './reservations.ts'
+import { ofTheSpared } from './spared.ts'
 import type { Surroundings } from './surroundings.ts'
 import { listed, type Why } from './words.ts'
 
@@ -44,6 +44,7 @@ export function helpFor(
     !isPaused && !quotaAgainst(other) && fitsNow(index, surroundings, other, boundsOf(other))
   const holds = plan.holds.filter(({ owner }) => owner.id !== gang.workload.id)
   const keptIn = beginsOf({ holds, reservations: calendar.against(gang.workload) }).map((at) => at - now)
+  const spared = { state, gang, holds: plan.holds, leaving, calendar }
   return [
     ...inTeam(index, state, gang, fits),
     ...shorter(index, gang, [...keptIn, quotaAgainst(gang)?.from ?? Infinity], fits),
@@ -51,7 +52,7 @@ export function helpFor(
     ...fewerTasks(index, gang, fits),
     ...without(index, gang, fits),
     ...ofNodes(index, gang),
-    ...ofTheSpared(index, state, gang, now),
+    ...(isPaused || quotaAgainst(gang) ? [] : ofTheSpared(index, surroundings, spared)),
     ...ofQuotas(state, gang, rules),
   ]
 }
@@ -188,16 +189,6 @@ function ofNodes({ board }: ClusterIndex, gang: Gang): string[] {
       ? [`processes outside the cluster use GPUs of ${listed(foreign)}; see \`submarine node get\``]
       : []),
   ]
-}
-
-/** Work that will give way, and only runs for too short a time yet. */
-function ofTheSpared(index: ClusterIndex, state: State, { workload }: Gang, now: number): string[] {
-  const first = firstToLeave(index, rankOf(workload), now, (victim, tasks) =>
-    mayTakeFrom(state, workload, victim, tasks),
-  )
-  if (first === undefined) return []
-  const rest = formatDuration(Math.ceil((first - now) / 1000))
-  return [`work of a lower class gives way once it has run for 10 minutes, the first in ${rest}`]
 }
 
 function raise(): never {

@@ -62,24 +62,6 @@ const countedSince = (now: number) => new Date(now - preemptionBounds.withinMs).
 const wasOften = ({ preempted }: Leaver, since: string): boolean =>
   preempted.length > 0 && preempted.filter((at) => at > since).length >= preemptionBounds.most
 
-/** When the first that is spared only because it began too short a time ago could leave for this rank, ms. */
-export function firstToLeave(
-  index: ClusterIndex,
-  rank: number,
-  now: number,
-  mayLeave: (workload: Workload, tasks: readonly TaskRow[]) => boolean,
-): number | undefined {
-  const since = countedSince(now)
-  const begun = [...index.preemptible.values()]
-    .filter(({ workload, tasks }) => rankOf(workload) < rank && mayLeave(workload, tasks))
-    .flatMap(({ leavers }) => leavers)
-    .filter((one) => !wasOften(one, since))
-    .flatMap(({ youngest }) =>
-      youngest !== Infinity && now - youngest <= preemptionBounds.youngestMs ? youngest : [],
-    )
-  return begun.length ? Math.min(...begun) + preemptionBounds.youngestMs : undefined
-}
-
 /** Who could leave for whom, for one pass: those who lose least first, classes from below. */
 export class Leavers {
   readonly #index: ClusterIndex

@@ -78,7 +78,7 @@ describe('plan', () => {
   it('says what each node lacks', () => {
     const result = plan(state([node(1, 2), node(2, 1)], [experiment('a', [{ cpu: 4, gpu: 1 }])]), ready)
     expect(result.wait[0]?.reason.message).toBe(
-      'no node has room (host-1: 4 cores asked, 2 cores free; 1 GPU asked, 0 GPUs free; host-2: 4 cores asked, 1 core free; 1 GPU asked, 0 GPUs free)',
+      'no node could run it as the nodes are now (host-1: 4 cores asked, 2 cores free; 1 GPU asked, 0 GPUs free; host-2: 4 cores asked, 1 core free; 1 GPU asked, 0 GPUs free)',
     )
   })
 
@@ -181,7 +181,7 @@ it('what will give way, once it has run long enough, is told to who waits for it
     return finish(explainSteps(now, ready, 'a')).help
   }
   expect(helpAfter(4)).toContain(
-    'work of a lower class gives way once it has run for 10 minutes, the first in 6m 0s',
+    'work of a lower class gives way once it has run for 10 minutes, in 6m 0s at the latest',
   )
   expect(helpAfter(11)).toEqual([])
 })

@@ -133,6 +133,9 @@ function noRoomText(board: Board, gang: Gang): string {
     .map((site) => `${site.row.name}: ${whyNotOn(board, part.shape, site)}`)
   if (lacking.length > mostNodes) texts.push(`${lacking.length - mostNodes} more nodes alike`)
   const nodes = texts.length ? ` (${texts.join('; ')})` : ''
+  // It was taken at submit, so a node was renamed, removed or lost a device since: waiting alone does not help.
+  if (board.sites.every((site) => site.row.inventory && !board.canEver(part.shape, site)))
+    return `no node could run it as the nodes are now${nodes}`
   if (gang.tasks.length === 1) return `no node has room${nodes}`
   const role = gang.parts.length > 1 ? ` of ${part.tasks[0]?.role}` : ''
   const room =
@@ -173,8 +176,11 @@ function gpuReason(board: Board, shape: Shape, site: Site, word: string): Reason
   const { free, held, blocked } = board.devicesFor(shape, site)
   if (free.length >= asked && (shape.need?.share !== undefined || site.gpu >= asked)) return undefined
   const there = free.length + held.length + blocked.length
-  if (there < asked && there < site.devices.length)
-    return { code: 'no_gpu', message: `${gpuWords(asked, shape)} asked, ${gpuWords(there, shape)} there` }
+  const faults = there < asked ? faultsOn(site) : ''
+  if (there < asked && (there < site.devices.length || faults)) {
+    const message = `${gpuWords(asked, shape)} asked, ${gpuWords(there, shape)} there${faults}`
+    return { code: 'no_gpu', message }
+  }
   const why = blocked.map(({ blocked: reason }) => reason?.message).find(Boolean)
   const more = why ? ` (${blocked.length} not given out: ${why})` : ''
   const left = shape.need?.share === undefined ? Math.min(free.length, Math.max(0, site.gpu)) : free.length
@@ -182,6 +188,11 @@ function gpuReason(board: Board, shape: Shape, site: Site, word: string): Reason
     code: 'no_gpu',
     message: `${gpuWords(asked, shape)} asked, ${gpuWords(left, shape)} ${word}${more}`,
   }
+}
+
+function faultsOn({ row }: Site): string {
+  const faults = row.inventory?.gpus?.flatMap(({ fault }) => fault?.message ?? []) ?? []
+  return faults.length ? ` (${faults.length} out of the pool: ${faults[0]})` : ''
 }
 
 /** `2 GPUs`, `1 A100 GPU of at least 40 GiB`, `3 slices 1g.10gb`. */

@@ -76,7 +76,9 @@ describe('why something waits', () => {
     const ahead = [{ workload: 'theirs', name: 'theirs', owner: 'ana', why: 'the room is kept for hidden' }]
     const seen = (actor: Actor) => explanationFor(actor, world.cluster.state(), { ...made, ahead }).ahead
     expect(seen(ana)).toEqual(ahead)
-    expect(seen(otto)).toEqual([{ workload: '', name: 'work of ana', owner: 'ana', why: 'is placed first' }])
+    expect(seen(otto)).toEqual([
+      { workload: '', name: 'work of ana', owner: 'ana', why: 'has its turn first' },
+    ])
   })
 })
 

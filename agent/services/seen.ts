@@ -70,7 +70,7 @@ export function explanationFor(actor: Actor, state: State, made: Explanation): E
     // Why that one waits was written for those who read of it.
     ahead: made.ahead.map((one) => {
       const known = named(one)
-      return known === one ? one : { ...known, why: 'is placed first' }
+      return known === one ? one : { ...known, why: 'has its turn first' }
     }),
     victims: made.victims.map(named),
     nodes: made.nodes.map((node) => ({ ...node, holders: node.holders.map(named) })),
