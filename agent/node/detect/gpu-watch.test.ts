@@ -88,6 +88,7 @@ describe('what is known of the devices', () => {
       'The GPUs of this host cannot be read: nvidia-smi did not answer within 20 s.',
     ])
     expect(offered(silent.gpus)).toEqual([])
+    expect([...silent.usage.values()].map(({ processes }) => processes)).toEqual([undefined])
     expect(faults(await gpus.read())).toEqual(['driver_silent'])
     expect(gpus.state.answered.size).toBe(0)
   })

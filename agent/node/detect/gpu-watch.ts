@@ -75,11 +75,14 @@ export class GpuWatch {
     const vendors = Object.entries(this.#options.vendors) as [Gpu['vendor'], Vendor][]
     const told = await Promise.all(vendors.map(([vendor, ask]) => this.#ask(vendor, ask)))
     const readings = told.flatMap((one) => one.readings)
-    const processes = await this.#options.owners(readings.map((one) => one.processes))
+    const processes = await this.#options.owners(readings.map((one) => one.processes ?? []))
     const state: GpuState = {
       gpus: readings.map(({ gpu }) => gpu),
       usage: new Map(
-        readings.map(({ usage }, at) => [usage.uuid, { ...usage, processes: processes[at] ?? [] }]),
+        readings.map(({ usage, processes: seen }, at) => [
+          usage.uuid,
+          { ...usage, ...(seen && { processes: processes[at] ?? [] }) },
+        ]),
       ),
       minors: new Map(readings.flatMap(({ gpu, minor }) => (minor === undefined ? [] : [[gpu.uuid, minor]]))),
       answered: new Set(told.flatMap(({ vendor, answered }) => (answered ? [vendor] : []))),
@@ -152,7 +155,6 @@ function unread(gpu: Gpu, fault: Reason, minor: number | undefined): GpuReading 
   return {
     gpu: { ...gpu, fault },
     usage: { uuid, utilization_percent: null, memory_used: null, temperature_c: null, power_w: null, fault },
-    processes: [],
     ...(minor === undefined ? {} : { minor }),
   }
 }

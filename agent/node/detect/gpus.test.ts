@@ -103,7 +103,7 @@ describe('nvidia-smi', () => {
       },
       { uuid: 'MIG-8e25b3a9-1c7f-5d40-92e1-7ac04f6d5382' },
     ])
-    expect(readings.map(({ processes }) => processes.map(({ pid }) => pid))).toEqual([[30144], [], [30144]])
+    expect(readings.map(({ processes }) => processes?.map(({ pid }) => pid))).toEqual([[30144], [], [30144]])
     for (const { gpu } of readings) expect(Gpu.parse(gpu)).toEqual(gpu)
   })
 

@@ -6,7 +6,8 @@ export type GpuUsage = Usage['gpus'][number]
 export interface GpuReading {
   readonly gpu: Gpu
   readonly usage: GpuUsage
-  readonly processes: readonly RawProcess[]
+  /** Absent where the device could not be read. */
+  readonly processes?: readonly RawProcess[]
   /** The N of its device file `/dev/nvidiaN`. */
   readonly minor?: number
 }
