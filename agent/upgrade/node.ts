@@ -65,7 +65,9 @@ export class NodeUpgrade {
         await this.#step()
       } catch (err) {
         // Without a leader nothing can be told: tried until there is one.
-        log.warn({ err }, 'the upgrade of this agent cannot go on just now')
+        // At an agent's start there is none as a rule, and no upgrade either.
+        if (this.#confirmed || !(err instanceof ProblemError))
+          log.warn({ err }, 'the upgrade of this agent cannot go on just now')
         await pause(retryMs, undefined, { signal: this.#stopped.signal }).catch(() => undefined)
         this.#again = true
       }
