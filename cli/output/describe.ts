@@ -144,9 +144,10 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
 const percent = (value: number | undefined) => (value === undefined ? '-' : `${Math.round(value)}%`)
 
 /** Beside how it lives: whether it takes new work. */
-function useOf({ cordon }: Node): string {
+function useOf({ cordon, tasks }: Node): string {
   if (!cordon) return ''
-  return cordon.drain ? ', draining' : ', cordoned'
+  if (!cordon.drain) return ', cordoned'
+  return tasks ? ', draining' : ', drained'
 }
 
 export function nodeTable(terminal: Terminal, nodes: readonly Node[]): string {
@@ -186,7 +187,7 @@ const gpuSummary = ({ inventory, allocatable }: Node): string => {
   const driver = gpus.find((gpu) => gpu.driver)
   const cuda = driver?.cuda ? `, CUDA ${driver.cuda}` : ''
   return plain(
-    `${gpus.length}, ${allocatable?.gpu ?? 0} of them handed out to tasks${driver?.driver ? `; driver ${driver.driver}${cuda}` : ''}`,
+    `${gpus.length}, ${allocatable?.gpu ?? 0} of them in the pool for tasks${driver?.driver ? `; driver ${driver.driver}${cuda}` : ''}`,
   )
 }
 
@@ -210,7 +211,8 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
       'state',
       n.liveness +
         (n.unreachable_since === null ? '' : ` since ${n.unreachable_since}`) +
-        (n.silent_ms === null
+        // A new leader counts silence from its election.
+        (n.silent_ms === null || n.unreachable_since !== null
           ? ''
           : ` (heard ${n.silent_ms < 1000 ? `${n.silent_ms} ms` : formatDuration(n.silent_ms / 1000)} ago)`),
     ],

@@ -54,7 +54,10 @@ function cordonVerbs(node: Command, tool: Tool): void {
     .action((name: string, { reason = '', ...options }: CommonOptions & { reason?: string }) =>
       connected(tool, options, async ({ client }) => {
         const done = await client.call('nodes.cordon', { params: { node: name }, body: { reason } })
-        print(tool.terminal, options.output, done, () => `${plain(done.name)} takes nothing new\n`)
+        const drain = done.cordon?.drain
+          ? '; its drain goes on, until `submarine node uncordon` calls it off'
+          : ''
+        print(tool.terminal, options.output, done, () => `${plain(done.name)} takes nothing new${drain}\n`)
       }),
     )
   verb(node, 'uncordon <name>', 'it takes new work again').action((name: string, options: CommonOptions) =>
@@ -112,7 +115,7 @@ function drainVerbs(node: Command, tool: Tool): void {
 
 const emptied = ({ name, tasks, cordon }: Node) =>
   tasks === 0
-    ? `${plain(name)} is empty`
+    ? `${plain(name)} is empty${cordon?.drain?.reboot ? ': restart it now, and it takes work again when it is back' : ''}`
     : `${plain(name)} takes nothing new; tasks there: ${tasks}. What still runs ${cordon?.drain ? `at ${localTime(cordon.drain.deadline)}` : 'now'} is stopped. The event node.drained tells when it is empty.`
 
 function nameVerbs(node: Command, tool: Tool): void {
@@ -121,7 +124,8 @@ function nameVerbs(node: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const body = { name: newName(to) }
         const done = await client.call('nodes.edit', { params: { node: name }, body })
-        print(tool.terminal, options.output, done, () => `${done.id} is named ${plain(done.name)}\n`)
+        const note = 'Constraints of queues and of waiting work that have its old name no longer mean it.'
+        print(tool.terminal, options.output, done, () => `${done.id} is named ${plain(done.name)}\n${note}\n`)
       }),
   )
   verb(node, 'label <name> <labels...>', 'KEY=VALUE sets a label, KEY= takes it away').action(

@@ -38,6 +38,7 @@ export const t = texts({
     '此处没有容器引擎：任务以普通进程运行',
   ],
   draining: ['draining', '排空中'],
+  drained: ['drained', '已排空'],
   cordoned: ['cordoned', '已停止调度'],
   diskLow: ['disk low', '磁盘不足'],
 

@@ -480,13 +480,19 @@ describe('the console', needs.chromium, () => {
     await dialog.getByRole('button', { name: 'Drain' }).click()
     await page.getByText(/Drained by admin since .*new fans/).waitFor()
     await new NodesPage(page).go('Nodes')
-    await page.getByRole('main').getByText('draining').waitFor()
+    await page
+      .getByRole('main')
+      .getByText(/^drain(ing|ed)$/)
+      .waitFor()
     expect((await lab.client().call('nodes.get', { params: { node: 'host-3' } })).cordon).toMatchObject({
       by: 'admin',
       reason: 'new fans',
     })
     await lab.client().call('nodes.uncordon', { params: { node: 'host-3' } })
-    await page.getByRole('main').getByText('draining').waitFor({ state: 'detached' })
+    await page
+      .getByRole('main')
+      .getByText(/^drain(ing|ed)$/)
+      .waitFor({ state: 'detached' })
 
     await page.getByRole('link', { name: 'host-3' }).click()
     await page.getByRole('link', { name: 'What happened here' }).click()

@@ -166,6 +166,22 @@ describe('the command line asks, and says what it waits for', () => {
     expect(await cli('node', 'uncordon', 'host-2')).toMatchObject({ code: 0 })
   })
 
+  it('lets a drain go on when the node is cordoned, and says so', async () => {
+    await cli('node', 'drain', 'host-2', '--deadline', '2h')
+    expect((await cli('node', 'cordon', 'host-2')).stdout).toContain('its drain goes on')
+    expect((await cli('node', 'list')).stdout).toMatch(/host-2 .*, drained/)
+    await cli('node', 'uncordon', 'host-2')
+  })
+
+  it('names the queue whose constraint no node meets, and the option that shares a GPU', async () => {
+    await cli('queue', 'set', 'far', '--constraint', 'label.pool = a')
+    const far = await cli('run', '--no-upload', '--queue', 'far', '--dry-run', '--', 'true')
+    expect(far.stderr).toContain('hint: The queue far asks for that')
+    await cli('queue', 'delete', 'far')
+    const share = await cli('run', '--no-upload', '--gpu-share', '4Gi', '--dry-run', '--', 'true')
+    expect(share.stderr).toContain('`--share-gpu`')
+  })
+
   it('tells of an array how many tasks are placed, and how many follow', async () => {
     const plan = await cli('run', '--no-upload', '--cpu', '8', '--array', '0-4', '--dry-run', '--', 'true')
     expect(plan.code).toBe(0)

@@ -72,7 +72,7 @@ describe('the watch over GPUs that do nothing', () => {
     expect(await after(0, { 'GPU-a': 0, 'GPU-b': 2 })).toEqual([])
     expect(await after(9.9, { 'GPU-a': 1, 'GPU-b': 0 })).toEqual([])
     expect(await after(0.1, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual([
-      'e-worker-0: its GPUs do nothing since 10m 0s',
+      'e-worker-0: its GPUs have done nothing for 10m 0s',
     ])
     expect(await after(60, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual([])
     expect(Date.parse(task()?.idle_since ?? '')).toBeLessThan(Date.now())
@@ -91,7 +91,7 @@ describe('the watch over GPUs that do nothing', () => {
     for (const used of unknown) expect(await after(20, used)).toEqual([])
     expect(await after(4, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual([])
     expect(await after(1, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual([
-      'e-worker-0: its GPUs do nothing since 10m 0s',
+      'e-worker-0: its GPUs have done nothing for 10m 0s',
     ])
     // One that works is enough, whatever is known of the other.
     expect(await after(1, { 'GPU-a': 50, 'GPU-b': null })).toEqual([])
@@ -103,7 +103,7 @@ describe('the watch over GPUs that do nothing', () => {
     await after(0, { 'GPU-a': 0 })
     expect(await after(1.9, { 'GPU-a': 0 })).toEqual([])
     expect(task()?.evict).toBeFalsy()
-    expect(await after(0.1, { 'GPU-a': 0 })).toEqual(['e-worker-0: its GPUs do nothing since 2m 0s'])
+    expect(await after(0.1, { 'GPU-a': 0 })).toEqual(['e-worker-0: its GPUs have done nothing for 2m 0s'])
     expect(task()?.evict).toMatchObject({ cause: 'idle', then: 'stop' })
     expect(await after(60, { 'GPU-a': 0 })).toEqual([])
   })
@@ -165,7 +165,7 @@ describe('the watch over GPUs that do nothing', () => {
     expect(await after(60, { 'GPU-a': null }, use(1))).toEqual([])
     await after(0, { 'GPU-a': null }, use(0.001))
     expect(await after(10, { 'GPU-a': null }, use(0.001))).toEqual([
-      'e-worker-0: its GPUs do nothing since 10m 0s',
+      'e-worker-0: its GPUs have done nothing for 10m 0s',
     ])
   })
 
@@ -191,7 +191,7 @@ describe('the watch over GPUs that do nothing', () => {
     await after(0, {}, use(0.4))
     expect(await after(60, {}, use(0.4))).toEqual([])
     await after(1, {}, use(0.002))
-    expect(await after(10, {}, use(0.002))).toEqual(['notebook-worker-0: it does nothing since 10m 0s'])
+    expect(await after(10, {}, use(0.002))).toEqual(['notebook-worker-0: it has done nothing for 10m 0s'])
     expect(await after(60, {}, use(0.002))).toEqual([])
   })
 

@@ -18,8 +18,8 @@ export function idle(
     tx.put('tasks', id, { ...task, idle_seconds: idledUntil(task, tx.at), idle_since: null })
     return
   }
-  const what = task.gpus.length ? 'its GPUs do nothing' : 'it does nothing'
-  const reason = { code: 'idle', message: `${what} since ${formatDuration(idle_seconds)}` }
+  const what = task.gpus.length ? 'its GPUs have' : 'it has'
+  const reason = { code: 'idle', message: `${what} done nothing for ${formatDuration(idle_seconds)}` }
   tx.event('task.idle', { kind: 'task', id }, `${id}: ${reason.message}`, reason)
   const since = new Date(Date.parse(tx.at) - idle_seconds * 1000).toISOString()
   // A new leader counts anew: what was known before is the longer time.

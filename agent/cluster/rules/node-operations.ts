@@ -9,9 +9,10 @@ type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
 const because = (reason: string) => (reason ? `: ${reason}` : '')
 
+/** A drain is a cordon already, and goes on: only `uncordon` calls it off. */
 export function cordon(tx: Transaction, { node: id, reason }: Of<'node.cordon'>): void {
   const node = tx.need('nodes', id, 'node')
-  if (node.cordon && !node.cordon.drain && node.cordon.reason === reason) return
+  if (node.cordon?.drain || node.cordon?.reason === reason) return
   putCordon(tx, node, { reason, drain: null })
   tellOf(tx, node, 'node.cordoned', `takes nothing new, says ${tx.who}${because(reason)}`)
 }
@@ -79,7 +80,11 @@ export function rename(tx: Transaction, { node: id, name }: Of<'node.rename'>): 
   const node = tx.need('nodes', id, 'node')
   if (node.name === name) return
   const taken = tx.state.nodes.find((other) => other.id !== id && (other.name === name || other.id === name))
-  if (taken) throw new ProblemError('already_exists', `a node is named ${name} already: ${taken.id}`)
+  if (taken)
+    throw new ProblemError(
+      'already_exists',
+      taken.name === name ? `a node is named ${name} already` : `${name} is the id of the node ${taken.name}`,
+    )
   tx.put('nodes', id, { ...node, name })
   tellOf(tx, node, 'node.renamed', `is now named ${name}, says ${tx.who}`)
 }

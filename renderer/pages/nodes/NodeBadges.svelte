@@ -22,7 +22,7 @@
     <Badge tone="warn" icon={ShieldOff} title={t.noIsolationWhy}>{t.noIsolation}</Badge>
   {/if}
   {#if node.cordon}<Badge tone="warn" title={node.cordon.reason}
-      >{node.cordon.drain ? t.draining : t.cordoned}</Badge
+      >{!node.cordon.drain ? t.cordoned : node.tasks ? t.draining : t.drained}</Badge
     >{/if}
   {#if node.usage?.disk_low}<Badge tone="bad">{t.diskLow}</Badge>{/if}
 </span>

@@ -2,6 +2,7 @@
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/nodes.ts'
+  import { clock } from '../../state/clock.svelte.ts'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
   import EmptyState from '../../ui/EmptyState.svelte'
@@ -40,7 +41,9 @@
   const parent = { title: t.nodes, href: href('nodes') }
   const silence = $derived.by(() => {
     if (!node || node.liveness === 'ready' || node.silent_ms === null) return undefined
-    return t.silentFor(timeSpan(node.silent_ms / 1000))
+    // A new leader counts silence from its election.
+    const lost = node.unreachable_since ? clock.now - Date.parse(node.unreachable_since) : 0
+    return t.silentFor(timeSpan(Math.max(node.silent_ms, lost) / 1000))
   })
 </script>
 
