@@ -12,7 +12,7 @@ const root = path.join(import.meta.dirname, '../..')
  * From here on whatever applies an entry otherwise than it did waits for a higher `stateLevel` (agent/version.ts). With
  * a release, its commit takes this one's place.
  */
-export const earlier = '4734938a74bd8c639e4b09a9913e947ede03238d'
+export const earlier = 'ce98df30a93d1f18d0a910651d74a1d8ee6aa7fb'
 
 /** A clone without its history lacks it. */
 export const hasEarlier = (): boolean =>
