@@ -5,7 +5,6 @@ export interface Derived<K extends object, V> {
 }
 
 /** Whatever extends this adds its fields to the object that it is given. */
-// eslint-disable-next-line @typescript-eslint/no-extraneous-class
 class Given {
   constructor(object: object) {
     return object
