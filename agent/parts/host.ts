@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { Usage } from '../../contract/index.ts'
 import { isLoopback } from '../address.ts'
+import { nodeIdOf } from '../cluster/rules/members.ts'
 import { Heartbeat } from '../cluster/wire/heartbeat.ts'
 import { Renewals } from '../cluster/wire/renewals.ts'
 import { GpuWatch } from '../node/detect/gpu-watch.ts'
@@ -126,6 +127,7 @@ export async function openHost(
     self: cluster.self.node,
     leader: () => cluster.status().leader,
     nodes: () => [...nodes().keys()],
+    voters: () => [...cluster.status().voters, ...cluster.status().leaving].map(nodeIdOf),
     usage: measure,
     clock: () => performance.now(),
     lease: {

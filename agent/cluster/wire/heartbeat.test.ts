@@ -81,6 +81,7 @@ class World {
           self,
           leader: () => this.leader,
           nodes: () => nodes,
+          voters: () => nodes,
           usage: () => usage(self),
           addresses: {
             learned: () => this.learned.get(self) ?? new Map<number, string>(),

@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { Liveness, ProblemError, Usage } from '../../../contract/index.ts'
 import type { NodeLiveness, Peers } from '../cluster.ts'
 import type { AddressBook } from './address-book.ts'
+import { CallAround } from './call-around.ts'
 import { readWhole } from './exchange.ts'
 import { judgement, Ledger } from './judge.ts'
 import type { Log } from './tls.ts'
@@ -18,6 +19,8 @@ export interface HeartbeatOptions {
   readonly leader: () => string | null
   /** Ids of all nodes, this one included. */
   readonly nodes: () => readonly string[]
+  /** Ids of those that vote. */
+  readonly voters: () => readonly string[]
   readonly usage: () => Usage
   /** Where members are reached, passed on so that two that lost each other meet again through a third. */
   readonly addresses: Pick<AddressBook, 'learned' | 'hint'>
@@ -80,9 +83,7 @@ export class Heartbeat {
   #tableAt: number
   #lastBeat: number
   #usage: Usage | null = null
-  #calling = false
-  /** Who answered when all were last asked, without a leader. */
-  #answers: ReadonlyMap<string, boolean> = new Map()
+  readonly #around: CallAround
   #beating: Promise<void> | undefined
   /** Ends what waits for a leader that is none any more. */
   #asking = new AbortController()
@@ -93,6 +94,7 @@ export class Heartbeat {
     this.#options = options
     this.#intervalMs = options.intervalMs ?? 1_000
     this.#tableAt = this.#lastBeat = options.clock()
+    this.#around = new CallAround({ ...options, isThere: (node) => this.#isThere(node) })
     options.peers.serve('/heartbeat', (from, request, response) => this.#answer(from, request, response))
   }
 
@@ -129,7 +131,7 @@ export class Heartbeat {
     if (this.#ledger) return this.#publishOwn(this.#ledger)
     if (leader === null || leader === this.#options.self || !(await this.#report(leader))) {
       this.#doubt(leader === null)
-      this.#callAround()
+      this.#around.ask()
       this.#options.lease?.unheard?.()
     }
   }
@@ -234,6 +236,7 @@ export class Heartbeat {
   #publish(table: ReadonlyMap<string, NodeLiveness>): void {
     this.#tableAt = this.#options.clock()
     this.#table = table
+    this.#around.forget()
     this.#options.peers.setLiveness(table)
   }
 
@@ -242,28 +245,12 @@ export class Heartbeat {
     if (!atOnce && this.#options.clock() - this.#tableAt < judgement.suspectMs) return
     const { self, nodes } = this.#options
     const row = (node: string): NodeLiveness => {
-      const answers = node === self || this.#answers.get(node)
+      const answers = node === self || this.#around.answered(node)
       const usage = this.#table.get(node)?.usage ?? null
       return { liveness: 'unknown', silent_ms: null, usage, ...(answers === undefined ? {} : { answers }) }
     }
     this.#table = new Map(nodes().map((node) => [node, row(node)]))
     this.#options.peers.setLiveness(this.#table)
-  }
-
-  /**
-   * Without a leader's answer, this host may have moved and nobody finds it any more: every request carries its
-   * address, so asking the others lets them find it again.
-   */
-  #callAround(): void {
-    if (this.#calling) return
-    this.#calling = true
-    const { nodes, self, leader } = this.#options
-    const others = nodes().filter((node) => node !== self && node !== leader())
-    const asked = others.map(async (node) => [node, await this.#isThere(node)] as const)
-    void Promise.all(asked).then((answers) => {
-      this.#answers = new Map(answers)
-      this.#calling = false
-    })
   }
 
   /** Who says that it does not lead is there. */
