@@ -53,6 +53,30 @@ test('a ledger begins with everybody ready, and counts a joiner from its first s
   expect(ledger.table(['b'], 9_000, none).get('b')?.silent_ms).toBe(8_000)
 })
 
+/** How many of twenty nodes are unreachable, second by second, while `isHeard` says who is. */
+function lostOfTwenty(seconds: number, isHeard: (node: number, second: number) => boolean): number[] {
+  const nodes = Array.from({ length: 20 }, (_, at) => String(at))
+  const ledger = new Ledger(new Map())
+  return Array.from({ length: seconds + 1 }, (_, second) => {
+    for (const node of nodes) if (isHeard(Number(node), second)) ledger.heard(node, second * 1000, null)
+    const table = ledger.table(nodes, second * 1000, new Map())
+    return [...table.values()].filter(({ liveness }) => liveness === 'unreachable').length
+  })
+}
+
+test('most nodes that fall silent together and come back one by one are never lost', () => {
+  expect(Math.max(...lostOfTwenty(40, (node, second) => node < 5 || second > 5 + node))).toBe(0)
+})
+
+test('those that stay away are lost after 30 s, and the next one alone after 8 s again', () => {
+  const lost = lostOfTwenty(50, (node, second) => node < 4 || (node === 4 && second <= 40))
+  expect([lost[29], lost[30], lost[47], lost[48]]).toEqual([0, 15, 15, 16])
+})
+
+test('half of the nodes are lost after 8 s like one', () => {
+  expect(lostOfTwenty(8, (node) => node < 10).slice(7)).toEqual([0, 10])
+})
+
 /** Agents whose requests go straight to each other's handlers, on one clock that the test moves. */
 class World {
   now = 0
