@@ -482,7 +482,7 @@ describe('the console', needs.chromium, () => {
     await new NodesPage(page).go('Nodes')
     await page
       .getByRole('main')
-      .getByText(/^drain(ing|ed)$/)
+      .getByText(/drain(ing|ed)/)
       .waitFor()
     expect((await lab.client().call('nodes.get', { params: { node: 'host-3' } })).cordon).toMatchObject({
       by: 'admin',
@@ -491,7 +491,7 @@ describe('the console', needs.chromium, () => {
     await lab.client().call('nodes.uncordon', { params: { node: 'host-3' } })
     await page
       .getByRole('main')
-      .getByText(/^drain(ing|ed)$/)
+      .getByText(/drain(ing|ed)/)
       .waitFor({ state: 'detached' })
 
     await page.getByRole('link', { name: 'host-3' }).click()
