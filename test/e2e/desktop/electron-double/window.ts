@@ -90,6 +90,8 @@ export class BrowserWindow extends EventEmitter {
       this.webContents.emit('will-prevent-unload', { preventDefault: () => (leaves = true) })
     await (leaves ? dialog.accept() : dialog.dismiss())
     if (leaves) return
+    // Until the page has told Chromium that it stays, another wish to close it is dropped.
+    await this.#page?.evaluate('new Promise((done) => setTimeout(done))')
     this.emit('double-stays')
     tell('stays')
   }
