@@ -178,6 +178,19 @@ export class Raft {
     }
   }
 
+  /** How many of the next ticks surely neither send anything nor change the role; no more than a heartbeat's. */
+  get quietTicks(): number {
+    const { heartbeatTicks, electionTicks } = this.config
+    const leads = this.role === 'leader'
+    if (!leads && !this.promotable) return heartbeatTicks
+    if (leads && this.leading.transferee !== NONE) return 0
+    const toTimeout = (leads ? electionTicks : this.electionTimeout) * this.patience - this.electionElapsed
+    const toHeartbeat = leads ? heartbeatTicks - this.heartbeatElapsed : heartbeatTicks + 1
+    // Halving the patience may bring the timeout at once.
+    const toCalm = this.patience > 1 ? CALM * electionTicks - this.#calm : Infinity
+    return Math.max(0, Math.min(toTimeout, toHeartbeat, toCalm) - 1)
+  }
+
   /** In that term something was given up too soon. */
   waitLonger(term: Term): void {
     if (term <= this.#hastyTerm) return

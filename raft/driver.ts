@@ -59,18 +59,11 @@ export class RaftDriver {
       schedule: () => this.#schedule(),
     })
     this.#sender = new Sender(m, this.#snapshots)
-    this.#input = new Input(m, this.#proposals, this.#snapshots, this.#sender)
     const waiting = { proposals: this.#proposals, reads: this.#reads, confWaiters: this.#confWaiters }
     this.#applier = new Applier(m, waiting, this.#snapshots, at)
     this.#persister = new Persister(m, (ready, hard) => this.#applier.install(ready, hard))
-    this.#clock = new Clock(m, () => {
-      this.#proposals.tick()
-      this.#reads.tick()
-      this.#confWaiters.retry()
-      this.#applier.flush()
-      // At once: most ticks lead to nothing, and another turn of the loop for that is most of what an idle member does.
-      this.#pump()
-    })
+    this.#clock = new Clock(m, { timePassed: () => this.#timePassed(), pump: () => this.#pump() })
+    this.#input = new Input(m, this.#clock, this.#proposals, this.#snapshots, this.#sender)
   }
 
   static async open(o: OpenOptions): Promise<RaftDriver> {
@@ -233,6 +226,13 @@ export class RaftDriver {
     if (this.#scheduled || this.#stopped) return
     this.#scheduled = true
     this.#member.env.defer(() => this.#pump())
+  }
+
+  #timePassed(): void {
+    this.#proposals.tick()
+    this.#reads.tick()
+    this.#confWaiters.retry()
+    this.#applier.flush()
   }
 
   #pump(): void {

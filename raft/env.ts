@@ -6,8 +6,7 @@ export interface Env {
   now(): number
   /** In [0, 1). */
   random(): number
-  /** Both return a function that cancels. */
-  every(ms: number, f: () => void): () => void
+  /** Returns a function that cancels. */
   after(ms: number, f: () => void): () => void
   /** Runs f soon, after the input that is already waiting: what it brings is handled as one batch. */
   defer(f: () => void): void
@@ -17,10 +16,6 @@ export interface Env {
 export const systemEnv: Env = {
   now: () => performance.now(),
   random: () => randomBytes(6).readUIntBE(0, 6) / 2 ** 48,
-  every(ms, f) {
-    const timer = setInterval(f, ms)
-    return () => clearInterval(timer)
-  },
   after(ms, f) {
     const timer = setTimeout(f, ms)
     return () => clearTimeout(timer)

@@ -1,3 +1,4 @@
+import type { Clock } from './clock.ts'
 import { Arrivals, Outbox } from './forwards.ts'
 import type { Member } from './member.ts'
 import type { Proposals } from './proposals.ts'
@@ -9,6 +10,7 @@ import { NONE, RaftError, type Message, type ProposeMessage, type SnapshotMessag
 /** What comes in from other members, and the commands that leave for the leader. */
 export class Input {
   readonly #m: Member
+  readonly #clock: Clock
   readonly #proposals: Proposals
   readonly #snapshots: Snapshots
   readonly #sender: Sender
@@ -17,8 +19,9 @@ export class Input {
   /** Random: whoever restarts must not be taken for who it was. */
   readonly #origin: number
 
-  constructor(m: Member, proposals: Proposals, snapshots: Snapshots, sender: Sender) {
+  constructor(m: Member, clock: Clock, proposals: Proposals, snapshots: Snapshots, sender: Sender) {
     this.#m = m
+    this.#clock = clock
     this.#proposals = proposals
     this.#snapshots = snapshots
     this.#sender = sender
@@ -33,7 +36,7 @@ export class Input {
       if (m.type === 'propose') this.#onForwarded(m)
       else if (m.type === 'proposeRefused') this.#proposals.onRefused(m)
       // A snapshot message without its data is nothing to act on.
-      else if (m.type !== 'snapshot') this.#m.node.step(m)
+      else if (m.type !== 'snapshot') this.#clock.step(m)
     })
     this.#m.schedule()
   }
@@ -41,7 +44,7 @@ export class Input {
   async onSnapshot(m: SnapshotMessage, data: SnapshotBytes): Promise<void> {
     if (this.#m.stopped) throw new RaftError('stopped', 'the member does not run any more')
     await this.#snapshots.receive(m, data)
-    this.#m.guard(() => this.#m.node.step(m))
+    this.#m.guard(() => this.#clock.step(m))
     this.#m.schedule()
   }
 

@@ -133,6 +133,10 @@ export class RaftNode {
   get electionElapsed(): number {
     return this.#raft.electionElapsed
   }
+  /** How many of the next ticks lead to nothing: a driver may sleep through them, and count them before the next input. */
+  get quietTicks(): number {
+    return this.#raft.quietTicks
+  }
   /** For tests: ticks until the next campaign. Drawn anew, in [electionTicks, 2·electionTicks), with each change of role. */
   get electionTimeout(): number {
     return this.#raft.electionTimeout

@@ -26,7 +26,6 @@ beforeEach(async () => {
   const env = {
     now: () => now,
     random: () => 0.5,
-    every: () => () => {},
     after: () => () => {},
     defer: () => {},
   }

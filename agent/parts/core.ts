@@ -21,11 +21,8 @@ import type { Basis } from './basis.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './wire.ts'
 
-/**
- * An idle agent does little but wake up for these. The clocks of hosts tick out of step, which keeps their elections apart
- * as well as a finer grain would.
- */
-const pace = { tickMs: 200, heartbeatMs: 200, electionMs: 800 }
+/** An idle agent does little but wake up for heartbeats, each of which costs it a millisecond with cold caches. */
+const pace = { tickMs: 100, heartbeatMs: 300, electionMs: 800 }
 
 /**
  * Raft keeps its log in memory, up to four times this for a large state. A task makes five entries of 350 bytes, each of

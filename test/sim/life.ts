@@ -80,22 +80,14 @@ export class Life {
 
   env(): Env {
     const { rng } = this.#world
-    const timer = (ms: number, f: () => void, repeat: boolean) => {
-      let on = true
-      const arm = () =>
-        this.schedule(ms / this.#rate, () => {
-          if (!on) return
-          if (repeat) arm()
-          f()
-        })
-      arm()
-      return () => void (on = false)
-    }
     return {
       now: () => this.#world.now * this.#rate + this.#offset,
       random: () => rng.core.float(),
-      every: (ms, f) => timer(ms, f, true),
-      after: (ms, f) => timer(ms, f, false),
+      after: (ms, f) => {
+        let on = true
+        this.schedule(ms / this.#rate, () => on && f())
+        return () => void (on = false)
+      },
       defer: (f) => this.schedule(rng.core.float() * 0.2, f),
     }
   }
