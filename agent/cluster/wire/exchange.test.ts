@@ -1,11 +1,11 @@
 import { once } from 'node:events'
 import { Agent, createServer } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
-import { Readable } from 'node:stream'
+import { PassThrough, Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { afterEach, expect, test } from 'vitest'
 import type { PeerRequest } from '../cluster.ts'
-import { exchange } from './exchange.ts'
+import { exchange, readWhole } from './exchange.ts'
 import { cleanUp, later } from './testing/agent.ts'
 
 afterEach(cleanUp)
@@ -53,4 +53,21 @@ test.each([
   await ask(request())
   await expect(ask(request())).rejects.toMatchObject({ code: 'node_unreachable' })
   expect(requests).toHaveLength(2)
+})
+
+test('a text is read whole, cut at its limit, or as far as it came before it broke or its time was over', async () => {
+  const begun = (...parts: string[]) => {
+    const body = new PassThrough()
+    for (const part of parts) body.write(part)
+    return body
+  }
+  expect(await readWhole(begun('one ', 'two').end(), 100)).toBe('one two')
+  expect(await readWhole(begun('too long'), 3)).toBe('too long')
+  expect(await readWhole(begun('half'), 100, 5)).toBe('half')
+  const broken = begun('half')
+  const read = readWhole(broken, 100)
+  await once(broken, 'data')
+  broken.destroy(new Error('reset'))
+  expect(await read).toBe('half')
+  expect(await readWhole(broken, 100)).toBe('')
 })

@@ -88,17 +88,24 @@ const isRepeatable = ({ method, body }: PeerRequest) => method !== 'POST' && !(b
 const isReset = (error: unknown) =>
   error instanceof Error && 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE')
 
-/** At most so many bytes of a text that should be short; what is longer is cut. */
-export async function readWhole(body: Readable, maxBytes: number): Promise<string> {
-  const chunks: Buffer[] = []
-  let bytes = 0
-  try {
-    for await (const chunk of body as AsyncIterable<Buffer>) {
-      chunks.push(chunk)
-      if ((bytes += chunk.length) > maxBytes) break
+/**
+ * At most so many bytes of a text that should be short; what is longer is cut, and so is what has not come after
+ * `withinMs`. Half an answer is judged as what it is. By events: every heartbeat is read here, and iterating costs more.
+ */
+export function readWhole(body: Readable, maxBytes: number, withinMs?: number): Promise<string> {
+  if (body.destroyed) return Promise.resolve('')
+  return new Promise((resolve) => {
+    const chunks: Buffer[] = []
+    let bytes = 0
+    const timer = withinMs === undefined ? undefined : setTimeout(() => body.destroy(), withinMs)
+    const done = () => {
+      clearTimeout(timer)
+      resolve(Buffer.concat(chunks).toString('utf8'))
     }
-  } catch {
-    // Half an answer is judged as what it is.
-  }
-  return Buffer.concat(chunks).toString('utf8')
+    body.on('data', (chunk: Buffer) => {
+      chunks.push(chunk)
+      if ((bytes += chunk.length) > maxBytes) body.destroy()
+    })
+    body.on('error', done).on('close', done)
+  })
 }

@@ -189,17 +189,17 @@ export class Heartbeat {
   }
 
   async #tell(node: string, restarting: boolean, until?: AbortSignal): Promise<string> {
-    const limit = AbortSignal.timeout(4 * this.#intervalMs)
+    const timeoutMs = 2 * this.#intervalMs
     const { body } = await this.#options.peers.request(node, {
       method: 'POST',
       path: '/heartbeat',
       body: JSON.stringify({ usage: this.#usage, restarting, addresses: this.#learned() } satisfies z.input<
         typeof Beat
       >),
-      timeoutMs: 2 * this.#intervalMs,
-      signal: until ? AbortSignal.any([limit, until]) : limit,
+      timeoutMs,
+      ...(until ? { signal: until } : {}),
     })
-    return readWhole(body, maxBytes)
+    return readWhole(body, maxBytes, timeoutMs)
   }
 
   async #answer(from: string, request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -67,8 +67,11 @@ export class UsageReader {
   }
 }
 
-/** The kernel makes these files as they are read: that never waits for a disk, and a thread would cost more than it. */
-const read = (file: string) => readFileSync(file, 'latin1')
+/**
+ * The kernel makes these files as they are read: that never waits for a disk, and a thread would cost more than it.
+ * Only for UTF-8 does Node read a file in one native call.
+ */
+const read = (file: string) => readFileSync(file, 'utf8')
 
 /** Of all cores together since boot, in the kernel's ticks. */
 export interface CpuTimes {
@@ -97,9 +100,9 @@ export function cpuPercent(before: CpuTimes, after: CpuTimes): number {
 
 /** `available` is what programs could still take: free memory and what caches would give back. */
 export function parseMeminfo(text: string): { total: number; available: number } {
-  const read = (name: string) =>
-    Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(text)?.[1] ?? NaN) * 1024
-  const [total, available] = [read('MemTotal'), read('MemAvailable')]
+  const bytes = (line: RegExp) => Number(line.exec(text)?.[1] ?? NaN) * 1024
+  const total = bytes(/^MemTotal:\s+(\d+) kB/m)
+  const available = bytes(/^MemAvailable:\s+(\d+) kB/m)
   if (!Number.isFinite(total) || !Number.isFinite(available)) throw new Error('/proc/meminfo reads otherwise')
   return { total, available }
 }
