@@ -12,8 +12,13 @@ export const leanFlags = [
   // On a small host Node's four threads that compile and collect would take the core of the agent's loop.
   `--v8-pool-size=${Math.min(4, Math.max(1, availableParallelism() - 1))}`,
 ]
-/** glibc keeps freed memory in an arena for each thread; Node's threads leave it there. */
-export const leanEnvironment = { MALLOC_ARENA_MAX: '1' }
+export const leanEnvironment = {
+  // glibc keeps freed memory in an arena for each thread; Node's threads leave it there.
+  MALLOC_ARENA_MAX: '1',
+  // Left alone, both follow the largest block ever freed: the 19 MiB of a password's hash would then stay for good.
+  MALLOC_MMAP_THRESHOLD_: `${2 << 20}`,
+  MALLOC_TRIM_THRESHOLD_: `${4 << 20}`,
+}
 
 /**
  * Go on as a process that takes less memory: the same pid, terminal and arguments, on the same Node with other settings.

@@ -99,6 +99,7 @@ function idleRows({
   const mine = (of: keyof Idle) => ours.map((idle) => idle[of])
   return [
     row('idle memory per node', 'MiB', mine('mib'), more('mib'), true),
+    row('the same of the largest node', 'MiB', [Math.max(...mine('mib'))], [Math.max(...more('mib'))], true),
     row('idle cpu per node', '% of a core', mine('percent'), more('percent'), true),
     row(
       'the same of the busiest node',
