@@ -39,7 +39,8 @@ async function placedIn(client: Client, count: number, cores: number): Promise<n
   for (const node of nodes) await client.call('nodes.cordon', { params: { node }, body: {} })
   await submit(client, count, cores)
   const began = Date.now()
-  for (const node of nodes) await client.call('nodes.uncordon', { params: { node } })
+  // Together: one after the other, each waits behind the work of those before, and the planner for this client.
+  await Promise.all(nodes.map((node) => client.call('nodes.uncordon', { params: { node } })))
   const times = await placedAll(client, count, began)
   const [first = 0, last = first] = [times[0], times.at(-1)]
   return ((times.length - 1) * 1000) / Math.max(1, last - first)
