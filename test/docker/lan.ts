@@ -109,6 +109,8 @@ async function addHost(bridge: Bridge, number: number) {
   process.once('exit', giveUp)
   const inside = (...args: string[]) => ip('-n', name, ...args)
 
+  // The bridge's name is ours, so a cable of this name is of a killed run, kept by a process that outlived it.
+  if (existsSync(`/sys/class/net/${cable}`)) await ip('link', 'del', cable).catch(() => undefined)
   await ip('link', 'add', cable, 'master', bridge.name, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name)
   await ip('link', 'set', cable, 'up')
   await inside('link', 'set', 'lo', 'up')
