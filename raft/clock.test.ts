@@ -52,7 +52,7 @@ function byHand(role: 'follower' | 'leader') {
     },
     /** From member 2. */
     hear(type: 'heartbeat' | 'heartbeatReply') {
-      clock.step({ type, from: 2, to: 1, term: one.node.term, commit: 0, read: 0 } as Message)
+      clock.step({ type, from: 2, to: 1, term: one.node.term, commit: 0, read: 0 })
       pump()
     },
   }
