@@ -3,7 +3,7 @@ import type { State } from '../cluster/state.ts'
 import { keepFor, type Placed } from './backfill.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import type { Gang } from './gang.ts'
-import { applyingTo, boundOn, boundsFor, type Hold, within } from './holds.ts'
+import { type Hold, lastingBounds } from './holds.ts'
 import type { KeptRoom } from './kept-room.ts'
 import { Leavers } from './leavers.ts'
 import type { Leaving } from './leaving.ts'
@@ -12,7 +12,6 @@ import type { PlaceContext } from './place.ts'
 import type { Preemption } from './plan.ts'
 import { findVictims } from './preemption.ts'
 import type { Calendar } from './reservations.ts'
-import type { Site } from './site.ts'
 import { type Why, why } from './words.ts'
 
 /** So many blocked heads have room kept for them; the first of each pool is always among them. */
@@ -65,11 +64,8 @@ export class Heads {
       return { leave: why.nominated() }
     this.#tried++
     yield* calendar.prepare(workload)
-    const beyond = boundsFor(kept.holds, workload, Infinity, leaving)
     const reserved = calendar.boundsFor(workload)
-    const bounds = within(beyond, reserved)
-    const holds = applyingTo(kept.holds, workload, Infinity)
-    const boundNow = (site: Site) => boundOn(site, holds, leaving, reserved)
+    const { beyond, bounds, boundNow } = lastingBounds(kept.holds, workload, leaving, reserved)
     yield
     const asked = { context, index, state, gang, bounds, boundNow, leaving, now }
     const victims = yield* findVictims({ ...asked, leavers: this.#leavers, useOf: quotas.useOf })

@@ -49,12 +49,7 @@ export function boundsFor(holds: readonly Hold[], workload: Workload, end: numbe
 }
 
 /** The same for one site, as it stands while somebody is tried without others on it. `besides`: what else limits it. */
-export function boundOn(
-  site: Site,
-  holds: readonly Hold[],
-  leaving: Leaving,
-  besides: Bounds,
-): Bound | undefined {
+function boundOn(site: Site, holds: readonly Hold[], leaving: Leaving, besides: Bounds): Bound | undefined {
   const promised = holds.flatMap((hold) => {
     const here = hold.promised?.get(site)
     return here ? { promised: new Map([[site, here]]) } : []
@@ -65,6 +60,22 @@ export function boundOn(
     if (bound) narrow(bounds, new Map([[site.index, bound]]))
   }
   return bounds.get(site.index)
+}
+
+/**
+ * What a workload without an end may have beside `holds`: `beyond`, and `bounds` within what is `reserved` too.
+ * `boundNow` is the latter for one site, as it stands while others are tried without.
+ */
+export function lastingBounds(
+  holds: readonly Hold[],
+  workload: Workload,
+  leaving: Leaving,
+  reserved: Bounds,
+) {
+  const beyond = boundsFor(holds, workload, Infinity, leaving)
+  const applying = applyingTo(holds, workload, Infinity)
+  const boundNow = (site: Site) => boundOn(site, applying, leaving, reserved)
+  return { beyond, bounds: within(beyond, reserved), boundNow }
 }
 
 /** What both allow. */

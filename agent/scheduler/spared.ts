@@ -3,13 +3,12 @@ import { preemptionBounds } from '../cluster/rules/preemption.ts'
 import type { State } from '../cluster/state.ts'
 import { type ClusterIndex, finish } from './cluster-index.ts'
 import type { Gang } from './gang.ts'
-import { applyingTo, boundOn, boundsFor, type Hold, within } from './holds.ts'
+import { type Hold, lastingBounds } from './holds.ts'
 import { Leavers } from './leavers.ts'
 import type { Leaving } from './leaving.ts'
 import { QuotaCheck } from './limits.ts'
 import { findVictims } from './preemption.ts'
 import type { Calendar } from './reservations.ts'
-import type { Site } from './site.ts'
 import type { Surroundings } from './surroundings.ts'
 
 interface Asked {
@@ -28,13 +27,10 @@ export function ofTheSpared(
 ): string[] {
   const { now } = surroundings
   const { youngestMs } = preemptionBounds
-  const reserved = calendar.boundsFor(gang.workload)
-  const applying = applyingTo(holds, gang.workload, Infinity)
+  const { bounds, boundNow } = lastingBounds(holds, gang.workload, leaving, calendar.boundsFor(gang.workload))
   const victims = finish(
     findVictims({
-      context: { ...surroundings, board: index.board }, index, state, gang, leaving, now,
-      bounds: within(boundsFor(holds, gang.workload, Infinity, leaving), reserved),
-      boundNow: (site: Site) => boundOn(site, applying, leaving, reserved),
+      context: { ...surroundings, board: index.board }, index, state, gang, leaving, now, bounds, boundNow,
       leavers: new Leavers(index, now + youngestMs + 1),
       useOf: new QuotaCheck(state, now).useOf,
     }), // prettier-ignore
