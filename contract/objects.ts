@@ -200,6 +200,7 @@ export const Task = z
         z.object({
           attempt: z.int(),
           node: z.string().nullable(),
+          node_name: z.string().nullable().optional().describe('The id again where that node was removed.'),
           gpus: z.array(z.string()),
           reason: Reason.nullable(),
           exit_code: z.int().nullable(),

@@ -20,6 +20,7 @@ import { tasksOf } from './access.ts'
 /** Rows as the contract shows them. What is secret or internal (digests of tokens, hashes, holders) stays here. */
 export function taskView(state: State, row: TaskRow): Task {
   const node = row.node === null ? undefined : state.nodes.get(row.node)
+  const nameOf = (id: string | null) => id && (state.nodes.get(id)?.name ?? id)
   return {
     id: row.id,
     workload: row.workload,
@@ -29,7 +30,7 @@ export function taskView(state: State, row: TaskRow): Task {
     reason: row.reason,
     attempt: row.attempt,
     node: row.node,
-    node_name: node?.name ?? row.node,
+    node_name: nameOf(row.node),
     node_unreachable_since: (holdsResources(row.state) && node?.unreachable_since) || null,
     runtime: row.runtime,
     isolation: row.runtime && isolationOf(row.runtime),
@@ -48,7 +49,7 @@ export function taskView(state: State, row: TaskRow): Task {
     not_before: row.not_before ?? null,
     idle_since: row.idle_since ?? null,
     past: (row.past ?? []).map(({ attempt, node: at, gpus, reason, exit_code, started_at, finished_at }) => ({
-      attempt, node: at, gpus: [...gpus], reason, exit_code, started_at, finished_at,
+      attempt, node: at, node_name: nameOf(at), gpus: [...gpus], reason, exit_code, started_at, finished_at,
     })), // prettier-ignore
     resource_version: row.resource_version,
   }

@@ -1,6 +1,7 @@
+import { counted } from '../../contract/counted.ts'
 import { type Check, type Host, preflight, repair, type Wanted } from '../../onboarding/index.ts'
 import { Exit, exitCode } from '../failure.ts'
-import { counted, plain } from '../output/table.ts'
+import { plain } from '../output/table.ts'
 import { confirm } from '../prompt.ts'
 import type { Style, Terminal } from '../terminal.ts'
 

@@ -1,3 +1,4 @@
+import { counted } from '../../contract/counted.ts'
 import { formatDuration } from '../../contract/duration.ts'
 import { tagsOf } from '../../contract/experiment-search.ts'
 import type { Cluster, Event, Experiment, Task } from '../../contract/objects.ts'
@@ -8,7 +9,7 @@ import type { Reservation } from '../../contract/scheduling.ts'
 import { isFinal, type State } from '../../contract/states.ts'
 import type { Style, Terminal } from '../terminal.ts'
 import { nodeGpus } from './gpus.ts'
-import { type Column, counted, plain, properties, table } from './table.ts'
+import { type Column, plain, properties, table } from './table.ts'
 import { localTime } from './time.ts'
 
 const stateStyle: Record<State, Style> = {
@@ -138,7 +139,31 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     { title: 'EXIT', cell: (t) => String(t.exit_code ?? '-') },
     { title: 'REASON', cell: reasonOf },
   ]
-  return `${head}\n${table(columns, e.tasks)}${silenceLines(terminal, e)}`
+  return `${head}\n${table(columns, e.tasks)}${earlierAttempts(e)}${silenceLines(terminal, e)}`
+}
+
+/** So many earlier attempts are shown of an experiment: an array may have thousands. */
+const mostEarlier = 20
+
+/** Why it was started again, the newest last. */
+function earlierAttempts({ tasks }: Experiment): string {
+  const all = tasks
+    .flatMap((task) => (task.past ?? []).map((past) => ({ ...past, task: taskName(task) })))
+    .toSorted((a, b) => Date.parse(a.finished_at) - Date.parse(b.finished_at))
+  if (!all.length) return ''
+  const shown = table<(typeof all)[number]>(
+    [
+      { title: 'TASK', cell: (one) => one.task },
+      { title: 'ATTEMPT', cell: (one) => String(one.attempt) },
+      { title: 'NODE', cell: (one) => one.node_name ?? one.node ?? '-' },
+      { title: 'ENDED', cell: (one) => one.finished_at },
+      { title: 'EXIT', cell: (one) => String(one.exit_code ?? '-') },
+      { title: 'REASON', cell: reasonOf },
+    ],
+    all.slice(-mostEarlier),
+  )
+  const part = all.length > mostEarlier ? `, the last ${mostEarlier} of ${all.length} (-o json has all)` : ''
+  return `\nEarlier attempts${part}:\n${shown}`
 }
 
 const percent = (value: number | undefined) => (value === undefined ? '-' : `${Math.round(value)}%`)

@@ -1,7 +1,8 @@
+import { counted } from '../../contract/counted.ts'
 import type { Explanation } from '../../contract/scheduling.ts'
 import type { Terminal } from '../terminal.ts'
 import { localTime } from './time.ts'
-import { type Column, counted, plain, table } from './table.ts'
+import { type Column, plain, table } from './table.ts'
 
 /** Of more nodes or names, only the number. */
 const mostShown = 12

@@ -29,7 +29,4 @@ export function properties(pairs: readonly (readonly [string, string])[]): strin
 export const plain = (text: string): string =>
   harmless(stripVTControlCharacters(text)).replaceAll(/[\t\n\r]/g, ' ')
 
-/** `1 file`, `2 files`. */
-export const counted = (n: number, what: string): string => `${n} ${what}${n === 1 ? '' : 's'}`
-
 const width = (cell: string) => [...stripVTControlCharacters(cell)].length

@@ -1,7 +1,7 @@
+import { counted } from '../../contract/counted.ts'
 import { formatBytes } from '../../contract/bytes.ts'
 import type { ExperimentInput } from '../../contract/spec.ts'
 import type { Connection } from '../connection/open.ts'
-import { counted } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 import { type Listing, packFolder } from './folder.ts'
 import { readGitState } from './git.ts'

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { counted } from '../../contract/counted.ts'
 import type { Authority } from '../../contract/objects.ts'
 import { eventSearch } from '../../contract/word-search.ts'
 import { UsageError } from '../failure.ts'
@@ -6,7 +7,7 @@ import { followMembers } from '../connection/follow-members.ts'
 import { formatFingerprint } from '../connection/trust.ts'
 import { clusterDetails, eventLine, nodeDetails, nodeTable } from '../output/describe.ts'
 import { print, printItem } from '../output/print.ts'
-import { counted, plain, properties } from '../output/table.ts'
+import { plain, properties } from '../output/table.ts'
 import { agree, confirm } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { watchEvents } from '../connection/watch.ts'
@@ -102,10 +103,12 @@ export function nodeVerbs(program: Command, tool: Tool): void {
         const question = () =>
           confirm(tool.terminal, `This removes ${plain(found.name)} (${found.id}) for good${ends}. Go on?`)
         await agree(tool.terminal, 'node remove', { yes: options.yes, question })
+        const left = (await client.call('cluster.get', {})).members.length - 1
         const query = { force: options.force ? ('1' as const) : ('0' as const) }
         await client.call('nodes.remove', { params: { node: found.name }, query })
         const removed = { id: found.id, name: found.name, removed: true }
         print(tool.terminal, options.output, removed, () => `${plain(found.name)} (${found.id}) removed\n`)
+        if (left === 2) tool.terminal.err(twoLeft)
         if (found.role === 'voter') tool.terminal.err(keysOf(found.name))
       }),
     )
@@ -132,6 +135,9 @@ function authorityText({ ca_sha256, former_sha256, waiting }: Authority): string
   const names = plain(waiting.join(', '))
   return `${known}The old one counts until all nodes have new certificates, in a moment where agents run: ${names}.\n`
 }
+
+const twoLeft =
+  'Two hosts are left. Only one of them votes, and it may not fail: `submarine cluster status` tells which. With a third, any one may.\n'
 
 /** A voter's disk holds what opens every secret, and what signs certificates in anybody's name. */
 const keysOf = (name: string) =>

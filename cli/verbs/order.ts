@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { Client } from '../../contract/client.ts'
 import { formatConstraint, parseConstraint } from '../../contract/constraint.ts'
+import { counted } from '../../contract/counted.ts'
 import { parseDuration, formatDuration } from '../../contract/duration.ts'
 import type { QueueInput, QuotaInput, QuotaUse } from '../../contract/order.ts'
 import { formatBytes, parseSize } from '../../contract/bytes.ts'
@@ -219,6 +220,7 @@ export function quotaVerbs(program: Command, tool: Tool): void {
         if (!Object.keys(body).length) throw nothingToChange()
         const done = await client.call('quotas.put', { params: { subject }, body })
         print(terminal, options.output, done, () => quotaTable([done]))
+        if (options.guaranteedGpu) terminal.err(await overpromised(client))
       }),
     )
   verb(quota, 'delete <subject>', 'take a quota away').action((subject: string, options: CommonOptions) =>
@@ -232,6 +234,17 @@ export function quotaVerbs(program: Command, tool: Tool): void {
       )
     }),
   )
+}
+
+/** Not refused, for hosts may be on their way. A GPU counts for a person and for a team, so each kind is summed alone. */
+async function overpromised(client: Client): Promise<string> {
+  const [quotas, nodes] = await Promise.all([client.call('quotas.list', {}), client.call('nodes.list', {})])
+  const gpus = nodes.items.reduce((sum, { allocatable }) => sum + (allocatable?.gpu ?? 0), 0)
+  const promised = (kind: string) =>
+    quotas.items.reduce((sum, one) => sum + (one.subject.startsWith(kind) ? one.guaranteed_gpu : 0), 0)
+  const most = Math.max(promised('team:'), promised('user:'))
+  if (most <= gpus) return ''
+  return `warning: guarantees add up to ${counted(most, 'GPU')}, and the cluster has ${gpus}: not all of them can be kept at once\n`
 }
 
 function quotaChange(options: QuotaOptions): QuotaInput {

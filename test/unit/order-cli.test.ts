@@ -50,7 +50,11 @@ describe('the command line sets the order of work', () => {
   })
 
   it('by quotas', async () => {
-    const set = await json('quota', 'set', 'team:vision', '--gpu', '8', '--memory', '512Gi', '--guaranteed-gpu', '4', '--gpu-hours-month', '100.5') // prettier-ignore
+    expect(await cli('quota', 'set', 'team:vision', '--guaranteed-gpu', '4')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('guarantees add up to 4 GPUs, and the cluster has 0') as string,
+    })
+    const set = await json('quota', 'set', 'team:vision', '--gpu', '8', '--memory', '512Gi', '--gpu-hours-month', '100.5') // prettier-ignore
     expect(set).toMatchObject({
       limits: { gpu: 8, memory: 512 * 1024 ** 3, gpu_hours_month: 100.5 },
       guaranteed_gpu: 4,
@@ -143,6 +147,7 @@ describe('the command line asks, and says what it waits for', () => {
     expect(await cli('node', 'remove', 'host-3', '--yes')).toMatchObject({
       code: 0,
       stdout: 'host-3 (node-3) removed\n',
+      stderr: expect.stringContaining('Two hosts are left') as string,
     })
   })
 

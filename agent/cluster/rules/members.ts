@@ -1,4 +1,4 @@
-import { formatBytes, ProblemError } from '../../../contract/index.ts'
+import { counted, formatBytes, ProblemError } from '../../../contract/index.ts'
 import type { Command, Results } from '../commands.ts'
 import { type NodeRow, theCluster } from '../state.ts'
 import { ownedOf, tellOfDevices } from './devices.ts'
@@ -76,8 +76,6 @@ function newBoot(tx: Transaction, row: NodeRow, boot: string): NodeRow {
   if (row.boot_id === boot) return row
   return row.boot_id == null ? { ...row, boot_id: boot } : rebooted(tx, row, boot)
 }
-
-const counted = (count: number, one: string) => `${count} ${one}${count === 1 ? '' : 's'}`
 
 export function reportNode(
   tx: Transaction,

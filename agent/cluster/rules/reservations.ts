@@ -1,4 +1,4 @@
-import { formatUtc, ProblemError } from '../../../contract/index.ts'
+import { counted, formatUtc, ProblemError } from '../../../contract/index.ts'
 import type { OrderCommand } from '../commands/order.ts'
 import type { NodeRow, ReservationRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -30,11 +30,10 @@ export function create(
   for (const node of nodes) checkNode(tx, tx.need('nodes', node, 'node'), row, over_running)
   tx.put('reservations', id, row)
   const names = nodes.map((node) => tx.get('nodes', node)?.name ?? node).join(', ')
-  const what = row.gpus === null ? names : `${gpusIn(row.gpus)} on each of ${names}`
+  const what = row.gpus === null ? names : `${counted(row.gpus, 'GPU')} on each of ${names}`
   tx.event('reservation.created', { kind: 'reservation', id }, `${tx.who} reserved ${what} for ${holders.join(', ')} ${during(row)} (${name})`) // prettier-ignore
 }
 
-const gpusIn = (count: number) => `${count} ${count === 1 ? 'GPU' : 'GPUs'}`
 const during = ({ starts_at, ends_at }: ReservationRow) =>
   `from ${formatUtc(starts_at)} to ${formatUtc(ends_at)}`
 
@@ -42,7 +41,7 @@ const during = ({ starts_at, ends_at }: ReservationRow) =>
 function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunning: boolean): void {
   const all = node.gpus.length
   if (row.gpus !== null && row.gpus > all)
-    throw new ProblemError('conflict', `${node.name} has ${gpusIn(all)}, not ${row.gpus}`, {
+    throw new ProblemError('conflict', `${node.name} has ${counted(all, 'GPU')}, not ${row.gpus}`, {
       hint: 'Reserve fewer of each node, or leave the number out for whole nodes.',
     })
   const same = reservationsOf(tx.state).filter(

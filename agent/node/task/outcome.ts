@@ -1,5 +1,5 @@
 import os from 'node:os'
-import { formatBytes, type Reason, type Resources } from '../../../contract/index.ts'
+import { counted, formatBytes, type Reason, type Resources } from '../../../contract/index.ts'
 import type { TaskReport } from '../../cluster/commands.ts'
 import type { Exit } from '../runtime.ts'
 import type { StopCause } from './records.ts'
@@ -73,7 +73,7 @@ export function durationText(seconds: number): string {
   const parts = units.flatMap(([name, size]) => {
     const count = Math.floor(rest / size)
     rest -= count * size
-    return count ? [`${count} ${name}${count === 1 ? '' : 's'}`] : []
+    return count ? [counted(count, name)] : []
   })
   return parts.join(' ') || '0 seconds'
 }

@@ -1,0 +1,71 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { serve, type Served } from '../../agent/http/testing/served.ts'
+import { runCli } from '../../cli/testing/run-cli.ts'
+import type { Experiment } from '../../contract/index.ts'
+
+let served: Served
+let env: Record<string, string>
+beforeEach(async () => {
+  served = await serve()
+  env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.signIn() }
+})
+afterEach(() => served.close())
+const cli = (...args: string[]) => runCli(args, { env })
+
+/** Submitted, and running on the first node. */
+async function running(...options: string[]): Promise<{ id: string; tasks: readonly string[] }> {
+  const made = await cli(
+    'run',
+    '--no-upload',
+    '-d',
+    '--cpu',
+    '1',
+    '--memory',
+    '1Gi',
+    ...options,
+    '--',
+    'true',
+  )
+  const id = made.stdout.trim()
+  served.world.run(id)
+  return { id, tasks: served.world.log.state.experiments.get(id)?.tasks ?? [] }
+}
+
+function fail(task = ''): void {
+  const reason = { code: 'exit_code', message: 'it ended with exit code 3' } as const
+  served.world.log.propose(
+    { type: 'task.report', task, attempt: 1, node: 'node-1', state: 'Failed', exit_code: 3, reason, finished_at: '2026-03-01T09:30:00.000Z' },
+    { kind: 'node', node: 'node-1' },
+  ) // prettier-ignore
+}
+
+test('`experiment get` tells where and why an earlier attempt ended', async () => {
+  const { id, tasks } = await running('--retries', '1')
+  expect((await cli('experiment', 'get', id)).stdout).not.toContain('Earlier')
+  fail(tasks[0])
+  expect((await cli('experiment', 'get', id)).stdout).toMatch(
+    /Earlier attempts:\nTASK .*\nworker-0 +1 +host-1 +2026-03-01T\S+ +3 +it ended with exit code 3/,
+  )
+})
+
+test('`rerun --failed` submits the failed indexes of an array, not those that succeeded or still run', async () => {
+  const { id, tasks } = await running('--array', '5-8')
+  expect(await cli('experiment', 'rerun', id, '--failed')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(`no task of ${id} has failed`) as string,
+  })
+  fail(tasks[0])
+  served.world.finish(tasks[1] ?? '')
+  fail(tasks[2])
+  const again = await cli('experiment', 'rerun', id, '--failed', '-o', 'json')
+  expect((JSON.parse(again.stdout) as Experiment).tasks.map((task) => task.array_index)).toEqual([5, 7])
+})
+
+test('`rerun --failed` of what is no array is refused', async () => {
+  const { id, tasks } = await running()
+  fail(tasks[0])
+  expect(await cli('experiment', 'rerun', id, '--failed')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('--failed is for arrays') as string,
+  })
+})
