@@ -349,8 +349,8 @@ async function revivePlace({ agents, site, swarm }: Both, at: number, withAgent:
   await engine?.revive()
   await site.starts.follow(at)
   if (withAgent) await agents.revive(at)
-  await agents.ready()
   await swarm.ready()
+  await agents.ready()
 }
 
 /** When the engine of another place has started it. */

@@ -8,6 +8,7 @@ export interface Swarm {
   submit(at: number, name: string, command: string, options?: { completions?: number; timeoutMs?: number }): Promise<void>
   remove(at: number, name: string): Promise<void>
   leader(): Promise<number>
+  /** Resolves when all three are managers in good health; may restart engines for that. */
   ready(): Promise<void>
 } // prettier-ignore
 
@@ -16,19 +17,15 @@ interface SwarmNode {
   readonly Status: { readonly State: string }
 }
 
-export async function formSwarm({ places, image }: Site): Promise<Swarm> {
+export async function formSwarm(site: Site): Promise<Swarm> {
+  const { places, image } = site
   const docker = (at: number) => places[at]?.engine.docker as Docker
   const address = (at: number) => `${places[at]?.host.address}:2377`
   await docker(0).swarmInit({ ListenAddr: address(0), AdvertiseAddr: address(0) })
   const { JoinTokens } = (await docker(0).swarmInspect()) as { JoinTokens: { Manager: string } }
   for (const at of [1, 2])
     await docker(at).swarmJoin({ ListenAddr: address(at), AdvertiseAddr: address(at), RemoteAddrs: [address(0)], JoinToken: JoinTokens.Manager }) // prettier-ignore
-  const nodes = async (at: number) => (await docker(at).listNodes()) as unknown as SwarmNode[]
-  const isReady = async () => {
-    const all = await nodes(0).catch(() => nodes(1)).catch(() => []) // prettier-ignore
-    return all.filter((node) => node.Status.State === 'ready' && node.ManagerStatus?.Reachability === 'reachable').length === 3 // prettier-ignore
-  }
-  const ready = async () => void (await eventually('the Swarm is whole', isReady))
+  const ready = () => makeWhole(site)
   await ready()
   return {
     submit: async (at, name, command, { completions, timeoutMs = 30_000 } = {}) => {
@@ -42,11 +39,44 @@ export async function formSwarm({ places, image }: Site): Promise<Swarm> {
     remove: async (at, name) => void (await docker(at).getService(name).remove()),
     ready,
     leader: async () => {
-      const all = await nodes(0).catch(() => nodes(1))
-      const leader = all.find((node) => node.ManagerStatus?.Leader)?.ManagerStatus?.Addr
+      const leader = (await nodesOf(site)).find((node) => node.ManagerStatus?.Leader)?.ManagerStatus?.Addr
       return places.findIndex((_, at) => address(at) === leader)
     },
   }
+}
+
+/** As the first manager that answers sees them; none when none does. */
+async function nodesOf({ places }: Site): Promise<SwarmNode[]> {
+  for (const { engine } of places) {
+    const nodes = await engine.docker.listNodes().catch(() => undefined)
+    if (nodes) return nodes as unknown as SwarmNode[]
+  }
+  return []
+}
+
+/** The places that the Swarm does not count on. */
+async function ailing(site: Site): Promise<number[]> {
+  const well = (await nodesOf(site))
+    .filter(
+      ({ Status, ManagerStatus }) => Status.State === 'ready' && ManagerStatus?.Reachability === 'reachable',
+    )
+    .map(({ ManagerStatus }) => ManagerStatus?.Addr)
+  return site.places.flatMap(({ host }, at) => (well.includes(`${host.address}:2377`) ? [] : at))
+}
+
+/** Now and then a manager that was killed does not come back by itself. Its engine is restarted then, outside any measure. */
+async function makeWhole(site: Site): Promise<void> {
+  const whole = (seconds: number) =>
+    eventually('the Swarm is whole', async () => (await ailing(site)).length === 0, seconds)
+  for (let tries = 0; tries < 2; tries++) {
+    if (await whole(45).catch(() => false)) return
+    for (const at of await ailing(site)) {
+      console.error(`  the Swarm does not count on host ${at + 1}: its engine is restarted`)
+      await site.places[at]?.engine.restart()
+      await site.starts.follow(at)
+    }
+  }
+  await whole(120)
 }
 
 /** As our tasks are: the same limits, the default bridge, one container; a job when it is to end. */
