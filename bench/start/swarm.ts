@@ -64,7 +64,7 @@ async function ailing(site: Site): Promise<number[]> {
   return site.places.flatMap(({ host }, at) => (well.includes(`${host.address}:2377`) ? [] : at))
 }
 
-/** Now and then a manager that was killed does not come back by itself. Its engine is restarted then, outside any measure. */
+/** A Swarm has stayed incomplete for minutes after a host came back. The engines that it lacks are restarted then, outside any measure. */
 async function makeWhole(site: Site): Promise<void> {
   const whole = (seconds: number) =>
     eventually('the Swarm is whole', async () => (await ailing(site)).length === 0, seconds)
