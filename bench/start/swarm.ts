@@ -49,7 +49,7 @@ export async function formSwarm(site: Site): Promise<Swarm> {
 async function nodesOf({ places }: Site): Promise<SwarmNode[]> {
   for (const { engine } of places) {
     const nodes = await engine.docker.listNodes().catch(() => undefined)
-    if (nodes) return nodes
+    if (nodes) return nodes as SwarmNode[]
   }
   return []
 }
