@@ -1,5 +1,6 @@
 // A process with one agent or several: all of each but its engine is real.
 import { readFileSync } from 'node:fs'
+import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { createLog } from '../../agent/http/log.ts'
 import { RecentLog } from '../../agent/http/recent-log.ts'
 import { foundCluster } from '../../agent/cluster/entry/found.ts'
@@ -36,6 +37,8 @@ goFirst()
 const { password, cpu, taskMs } = config<AgentsConfig>()
 const log = createLog('warn')
 const running: RunningAgent[] = []
+const delay = monitorEventLoopDelay({ resolution: 50 })
+delay.enable()
 
 async function start({ name, data, address, http, join }: AgentPlace): Promise<string> {
   if (join === undefined) await foundCluster({ data, name, address, clusterName: 'bench', password })
@@ -62,5 +65,10 @@ answer({
   memory: (kind: MemoryKind) =>
     Number(new RegExp(`^${kind}:\\s+(\\d+)`, 'm').exec(readFileSync('/proc/self/status', 'utf8'))?.[1]) /
     1024,
+  stall: () => {
+    const longest = delay.max / 1e6
+    delay.reset()
+    return longest
+  },
   stop: () => Promise.all(running.splice(0).map((agent) => agent.stop())),
 })

@@ -22,6 +22,8 @@ export interface PretendingCluster {
   readonly repeated: () => number
   /** MiB of each process, the leader's first. */
   readonly memory: (kind?: MemoryKind) => Promise<number[]>
+  /** For how long each process stood still at most since this was last asked: ms, up to 50 too many. */
+  readonly stalls: () => Promise<number[]>
   /** Entries in the first agent's log. */
   readonly logEntries: () => Promise<number>
 }
@@ -62,6 +64,7 @@ export async function withCluster<T>(
       client,
       logEntries: async () => Number(/^submarine_raft_log_entries (\d+)/m.exec(await read('/metrics'))?.[1]),
       repeated: () => repeated,
+      stalls: () => Promise.all(children.map((child) => child.ask<number>('stall'))),
       memory: (kind = 'VmRSS') => Promise.all(children.map((child) => child.ask<number>('memory', kind))),
     })
   } finally {

@@ -38,18 +38,21 @@ export async function soakCluster(options: ClusterSoakOptions): Promise<boolean>
   return withCluster(
     // Each in a process of its own, as they run: what is collected of several at once comes late.
     { agents, processes: agents, taskMs: 1000 },
-    async ({ client, memory, repeated, logEntries }) => {
+    async ({ client, memory, repeated, stalls, logEntries }) => {
       const tasks = submitter(client)
       await tasks.submit(3 * rate, () => tasks.submitted >= fill)
       using _busy = keepLoad(options.load)
+      await stalls()
       const since = Date.now()
       const samples: (Sample & { own: number; load: number })[] = []
       for (let minute = 1; minute <= minutes; minute++) {
         await tasks.submit(rate, () => Date.now() >= since + minute * 60_000)
         const [each, own] = [mean(await memory()), mean(await memory('RssAnon'))]
         const [entries, load] = [await logEntries(), loadavg()[0] ?? 0]
+        // A leader that stands still for an election's timeout is rightly replaced: this tells a false alarm's cause.
+        const [first = 0, ...others] = await stalls()
         samples.push({ hour: minute / 60, each, own, entries, load })
-        console.log(`minute ${minute}: ${tasks.submitted} submitted, ${repeated()} repeated, ${each.toFixed(1)} MiB an agent (${own.toFixed(1)} without files), ${entries} entries of log, load ${load.toFixed(1)}`) // prettier-ignore
+        console.log(`minute ${minute}: ${tasks.submitted} submitted, ${repeated()} repeated, ${each.toFixed(1)} MiB an agent (${own.toFixed(1)} without files), ${entries} entries of log, load ${load.toFixed(1)}, longest stall ${first.toFixed(0)} ms of the first leader, ${Math.max(...others).toFixed(0)} of others`) // prettier-ignore
       }
       const growth = growthOf(samples)
       // Pages of files that the kernel takes back meanwhile would hide a leak.
