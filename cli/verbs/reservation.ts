@@ -1,0 +1,115 @@
+import { type Command, InvalidArgumentError } from 'commander'
+import type { Client } from '../../contract/client.ts'
+import { parseDuration } from '../../contract/duration.ts'
+import type { Reservation } from '../../contract/scheduling.ts'
+import { UsageError } from '../failure.ts'
+import { print } from '../output/print.ts'
+import { plain, table } from '../output/table.ts'
+import { localTime } from '../output/time.ts'
+import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { durationOption, repeated, wholeOption } from './options.ts'
+import { collect } from './pages.ts'
+
+interface ReserveOptions extends CommonOptions {
+  for: string[]
+  node: string[]
+  gpus?: number
+  from?: string
+  to?: string
+  duration?: number
+  overRunning?: boolean
+}
+
+const timeOption = (text: string): string => {
+  const span = /^\+/.test(text) ? parseDuration(text.slice(1)) : undefined
+  if (typeof span === 'object') throw new InvalidArgumentError(span.error + '.')
+  if (span !== undefined) return new Date(Date.now() + span * 1000).toISOString()
+  // A day begins at midnight here, as hours without a zone are hours here.
+  const isDay = /^\d{4}-\d\d-\d\d$/.test(text)
+  const at = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(isDay ? `${text}T00:00` : text) : NaN
+  if (Number.isNaN(at))
+    throw new InvalidArgumentError('expected a time such as 2026-01-31T12:00:00Z, or +2h from now.')
+  // Date makes the 2nd of March of the 30th of February.
+  const day = text.slice(0, 10)
+  if (new Date(day).getUTCDate() !== Number(day.slice(8)))
+    throw new InvalidArgumentError(`there is no day ${day}.`)
+  return new Date(at).toISOString()
+}
+
+export function reservationVerbs(program: Command, tool: Tool): void {
+  const { terminal } = tool
+  const reservation = program
+    .command('reservation')
+    .description('nodes and GPUs kept for somebody for a time')
+  readVerb(reservation, 'list', 'reservations, the earliest first').action((options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      const page = await collect((query) => client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } })) // prettier-ignore
+      const names = await namesOfNodes(client, options)
+      print(terminal, options.output, page, () => reservationTable(page.items, names))
+    }),
+  )
+  verb(reservation, 'create <name>', 'keep nodes, or GPUs of them, for users or teams')
+    .requiredOption('--for <holder>', 'user:NAME or team:NAME (repeatable)', repeated)
+    .requiredOption('--node <name>', 'a node, by name or id (repeatable)', repeated)
+    .option('--gpus <n>', 'so many GPUs of each node, instead of the whole node', wholeOption(1, 64))
+    .option('--from <time>', 'when it begins, such as 2026-01-31T08:00:00Z or +2h (default: now)', timeOption)
+    .option('--to <time>', 'when it ends', timeOption)
+    .option('--duration <duration>', 'how long it lasts, instead of --to', durationOption)
+    .option(
+      '--over-running',
+      'although work of others may still run there when it begins; what has no time limit makes room then',
+    )
+    .action((name: string, options: ReserveOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const done = await client.call('reservations.create', {
+          body: reservationOf(name, options),
+        })
+        const names = await namesOfNodes(client, options)
+        print(terminal, options.output, done, () => reservationTable([done], names))
+      }),
+    )
+  verb(reservation, 'delete <id>', 'take a reservation back, by id or name').action(
+    (id: string, options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        await client.call('reservations.delete', { params: { reservation: id } })
+        print(terminal, options.output, { id, deleted: true }, () => `reservation ${plain(id)} deleted\n`)
+      }),
+  )
+}
+
+async function namesOfNodes(client: Client, options: CommonOptions): Promise<ReadonlyMap<string, string>> {
+  const nodes = await collect((query) => client.call('nodes.list', { query: { ...query, ...consistencyOf(options) } })) // prettier-ignore
+  return new Map(nodes.items.map(({ id, name }) => [id, name]))
+}
+
+function reservationOf(name: string, options: ReserveOptions) {
+  const { from, to, duration, gpus, node: nodes, for: holders, overRunning = false } = options
+  if ((to === undefined) === (duration === undefined))
+    throw new UsageError('expected either --to or --duration', 'Say when the reservation ends.')
+  const begin = from === undefined ? Date.now() : Date.parse(from)
+  const ends_at = to ?? new Date(begin + (duration ?? 0) * 1000).toISOString()
+  if (Date.parse(ends_at) <= Date.now())
+    throw new UsageError(
+      `it would be over already: it would end at ${localTime(ends_at)}`,
+      'Give a later end, or a longer --duration.',
+    )
+  return {
+    ...{ name, holders, nodes, ends_at, over_running: overRunning },
+    ...(from === undefined ? {} : { starts_at: from }),
+    ...(gpus === undefined ? {} : { gpus }),
+  }
+}
+
+const reservationTable = (rows: readonly Reservation[], names: ReadonlyMap<string, string>) =>
+  table<Reservation>(
+    [
+      { title: 'NAME', cell: (r) => r.name },
+      { title: 'ID', cell: (r) => r.id },
+      { title: 'FOR', cell: (r) => plain(r.holders.join(', ')) },
+      { title: 'NODES', cell: (r) => plain(r.nodes.map((node) => names.get(node) ?? node).join(', ')) },
+      { title: 'GPUS', cell: (r) => (r.gpus === null ? 'the whole node' : `${r.gpus} each`) },
+      { title: 'FROM', cell: (r) => localTime(r.starts_at) },
+      { title: 'TO', cell: (r) => localTime(r.ends_at) },
+    ],
+    rows,
+  )
