@@ -1,6 +1,8 @@
-import {
-  askOf, gpusOf, isGuaranteed, nothingUsed, overBudget, overLimitsOf, plus, sharersOf, subjectsOf, type Use,
-} from '../cluster/rules/quota.ts' // prettier-ignore
+import { overBudget } from '../cluster/rules/budget.ts'
+import { isGuaranteed } from '../cluster/rules/guarantees.ts'
+import { nothingUsed, type Use } from '../cluster/rules/holdings.ts'
+import { askOf, overLimitsOf, plus } from '../cluster/rules/quota.ts'
+import { gpusOf, sharersOf, subjectsOf } from '../cluster/rules/shares.ts'
 import type { State, TaskRow } from '../cluster/state.ts'
 import type { Board } from './board.ts'
 import type { ClusterIndex } from './cluster-index.ts'

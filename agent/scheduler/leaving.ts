@@ -1,5 +1,5 @@
 import { holdingsOf } from '../cluster/rules/holdings.ts'
-import { gpusOf, subjectsOf } from '../cluster/rules/quota.ts'
+import { gpusOf, subjectsOf } from '../cluster/rules/shares.ts'
 import type { State, TaskRow } from '../cluster/state.ts'
 import { type Workload, workloadOf } from '../cluster/workloads.ts'
 import { ByOwner } from './by-owner.ts'

@@ -1,7 +1,8 @@
 import type { Reason } from '../../contract/index.ts'
-import {
-  askOf, overBudget, overLimitsOf, plus, roomOf, subjectsOf, type Use, usageOf,
-} from '../cluster/rules/quota.ts' // prettier-ignore
+import { overBudget } from '../cluster/rules/budget.ts'
+import { usageOf, type Use } from '../cluster/rules/holdings.ts'
+import { askOf, overLimitsOf, plus, roomOf } from '../cluster/rules/quota.ts'
+import { subjectsOf } from '../cluster/rules/shares.ts'
 import type { State } from '../cluster/state.ts'
 import { ByOwner } from './by-owner.ts'
 import type { Gang } from './gang.ts'

@@ -8,7 +8,7 @@ import {
 } from '../../contract/index.ts'
 import { calledFor } from '../cluster/called.ts'
 import { meets } from '../cluster/rules/constraints.ts'
-import { whose } from '../cluster/rules/quota.ts'
+import { whose } from '../cluster/rules/shares.ts'
 import type { Workload } from '../cluster/workloads.ts'
 import type { Board } from './board.ts'
 import { amount, runtimeFor, whyNoRuntime } from './fit.ts'

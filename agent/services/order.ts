@@ -3,7 +3,8 @@ import type { QueueInput, QuotaInput, ReservationInput } from '../../contract/in
 import { type Actor, isFinal, levelOf, Name, type Prices, type PricesInput, ProblemError, type Queue, type QuotaUse, type Reservation, Subject } from '../../contract/index.ts' // prettier-ignore
 import type { z } from 'zod'
 import { free, thePrices } from '../cluster/rules/prices.ts'
-import { monthUseOf, usageOf } from '../cluster/rules/quota.ts'
+import { monthUseOf } from '../cluster/rules/budget.ts'
+import { usageOf } from '../cluster/rules/holdings.ts'
 import { quotaOf } from '../cluster/rules/shares.ts'
 import type { QueueRow, QuotaRow, State } from '../cluster/state.ts'
 import { defaultQueue, queueOf } from '../cluster/workloads.ts'

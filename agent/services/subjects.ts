@@ -1,6 +1,6 @@
 import { type Actor, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { whose } from '../cluster/rules/quota.ts'
+import { whose } from '../cluster/rules/shares.ts'
 import type { State } from '../cluster/state.ts'
 
 /**

@@ -4,7 +4,7 @@ import type { Transaction } from '../transaction.ts'
 import { type Workload, workloadOf } from '../workloads.ts'
 import { add, type Free, freeOf, nothing } from './capacity.ts'
 import { nominatedIn } from './holdings.ts'
-import { isSameTeam } from './quota.ts'
+import { isSameTeam } from './guarantees.ts'
 
 export const rankOf = (priority: PriorityClass): number => priorityClasses.indexOf(priority)
 

@@ -4,8 +4,11 @@ import { cluster, day, GiB, hour, placement, type Replica, submission } from '..
 import type { LedgerRow } from '../state.ts'
 import { workloadOf } from '../workloads.ts'
 import { manyRows, usedBy } from './accounting.ts'
-import { isBorrowed, monthUseOf, overQuota, sharesOf, usageOf } from './quota.ts'
-import { decayed } from './shares.ts'
+import { monthUseOf } from './budget.ts'
+import { isBorrowed } from './guarantees.ts'
+import { usageOf } from './holdings.ts'
+import { overQuota } from './quota.ts'
+import { decayed, sharesOf } from './shares.ts'
 
 const used = {
   attempts: 1, cpu_seconds: 0, gpu_seconds: 3600, memory_gib_seconds: 0, wasted_gpu_seconds: 0, idle_gpu_seconds: 0,

@@ -8,7 +8,7 @@ import { gangsOf, type Workload, workloadOf } from '../workloads.ts'
 import { evictGang } from './eviction.ts'
 import { tasksFor, waits } from './gangs.ts'
 import { rankOf } from './nominations.ts'
-import { isWithinGuarantee, mayReclaim, mayTakeFrom } from './quota.ts'
+import { isWithinGuarantee, mayReclaim, mayTakeFrom } from './guarantees.ts'
 import { settle } from './settle.ts'
 
 /** Nothing is taken from what began only now, nor from the same workload again and again. */

@@ -4,7 +4,7 @@ import type { QueueRow, QuotaRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { defaultQueue, queueOf } from '../workloads.ts'
 import { free, thePrices } from './prices.ts'
-import { whose } from './quota.ts'
+import { whose } from './shares.ts'
 import { checkVersion } from './versions.ts'
 
 type Of<T extends OrderCommand['type']> = Extract<OrderCommand, { type: T }>

@@ -1,6 +1,6 @@
 import { holdsResources, ProblemError } from '../../../contract/index.ts'
 import type { Command } from '../../../agent/cluster/commands.ts'
-import { monthUseOf } from '../../../agent/cluster/rules/quota.ts'
+import { monthUseOf } from '../../../agent/cluster/rules/budget.ts'
 import type { TaskRow } from '../../../agent/cluster/state.ts'
 import {
   cluster,

@@ -4,7 +4,7 @@ import { explainSteps } from '../../../agent/scheduler/explain.ts'
 import { checkFeasible, withSubmission } from '../../../agent/scheduler/feasible.ts'
 import { plan } from '../../../agent/scheduler/plan.ts'
 import { calm } from '../../../agent/scheduler/surroundings.ts'
-import { whose } from '../../../agent/cluster/rules/quota.ts'
+import { whose } from '../../../agent/cluster/rules/shares.ts'
 import {
   type Constraint,
   type ExperimentSpec,
