@@ -1,11 +1,15 @@
 import { type Command, Option } from 'commander'
+import type { Client } from '../../contract/client.ts'
 import { type LoadPoint, LoadSpan, type Node } from '../../contract/nodes.ts'
+import type { Constraint } from '../../contract/scheduling.ts'
+import { isFinal, states } from '../../contract/states.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { durationOption, graceOption, nameOption } from './options.ts'
+import { collect } from './pages.ts'
 
 /** How busy a host was. */
 export function loadVerb(node: Command, tool: Tool): void {
@@ -118,14 +122,34 @@ const emptied = ({ name, tasks, cordon }: Node) =>
     ? `${plain(name)} is empty${cordon?.drain?.reboot ? ': restart it now, and it takes work again when it is back' : ''}`
     : `${plain(name)} takes nothing new; tasks there: ${tasks}. What still runs ${cordon?.drain ? `at ${localTime(cordon.drain.deadline)}` : 'now'} is stopped. The event node.drained tells when it is empty.`
 
+/** Queues and unfinished experiments that name a node in a constraint. */
+async function constrainedBy(client: Client, node: string): Promise<string[]> {
+  const names = (constraints: readonly Constraint[] = []) =>
+    constraints.some(({ attribute, values }) => attribute === 'node' && values.includes(node))
+  const queues = await collect((query) => client.call('queues.list', { query }))
+  const found = queues.items
+    .filter(({ constraints }) => names(constraints))
+    .map(({ name }) => `queue ${name}`)
+  for (const state of states.filter((one) => !isFinal(one))) {
+    const { items } = await collect((query) =>
+      client.call('experiments.list', { query: { ...query, state } }),
+    )
+    found.push(...items.filter(({ spec }) => names(spec.constraints)).map(({ id }) => id))
+  }
+  return found
+}
+
 function nameVerbs(node: Command, tool: Tool): void {
   verb(node, 'rename <name> <new-name>', 'give it another name; its id stays').action(
     (name: string, to: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const body = { name: newName(to) }
-        const done = await client.call('nodes.edit', { params: { node: name }, body })
-        const note = 'Constraints of queues and of waiting work that have its old name no longer mean it.'
-        print(tool.terminal, options.output, done, () => `${done.id} is named ${plain(done.name)}\n${note}\n`)
+        const before = await client.call('nodes.get', { params: { node: name } })
+        const done = await client.call('nodes.edit', { params: { node: before.id }, body })
+        print(tool.terminal, options.output, done, () => `${done.id} is named ${plain(done.name)}\n`)
+        const left = done.name === before.name ? [] : await constrainedBy(client, before.name)
+        if (left.length)
+          tool.terminal.err(`warning: these have ${plain(before.name)} in a constraint, which no longer means this node: ${plain(left.join(', '))}\n`) // prettier-ignore
       }),
   )
   verb(node, 'label <name> <labels...>', 'KEY=VALUE sets a label, KEY= takes it away').action(

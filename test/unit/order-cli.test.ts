@@ -206,3 +206,18 @@ describe('the command line asks, and says what it waits for', () => {
     expect(done).toMatchObject({ code: 2, stderr: expect.stringContaining('/tmp is no file') as string })
   })
 })
+
+it('names what a node’s new name leaves behind', async () => {
+  const { name } = (await json('node', 'get', 'node-1')) as { name: string }
+  await json('queue', 'set', 'pinned', '--constraint', `node = ${name}`)
+  const submit = async (...options: string[]) =>
+    (
+      await cli('run', '--no-upload', '-d', '--cpu', '1', '--memory', '1Gi', ...options, '--', 'true')
+    ).stdout.trim()
+  const pinned = await submit('--constraint', `node in (${name}, elsewhere)`)
+  await submit()
+  expect((await cli('node', 'rename', 'node-1', 'first')).stderr).toBe(
+    `warning: these have ${name} in a constraint, which no longer means this node: queue pinned, ${pinned}\n`,
+  )
+  expect(await cli('node', 'rename', 'first', name)).toMatchObject({ code: 0, stderr: '' })
+})
