@@ -7,6 +7,7 @@ import { formatBytes } from '../../contract/bytes.ts'
 import type { Resources } from '../../contract/resources.ts'
 import type { Reservation } from '../../contract/scheduling.ts'
 import { isFinal, type State } from '../../contract/states.ts'
+import { type EarlierAttempt, earlierAttempts, mostEarlier, taskName } from '../../contract/tasks.ts'
 import type { Style, Terminal } from '../terminal.ts'
 import { nodeGpus } from './gpus.ts'
 import { type Column, plain, properties, table } from './table.ts'
@@ -27,8 +28,6 @@ const ago = (time: string | null): string =>
 
 const reasonOf = (object: { reason: { code: string; message: string } | null }): string =>
   object.reason ? plain(`${object.reason.message} (${object.reason.code})`) : '-'
-
-export const taskName = (task: Pick<Task, 'role' | 'index'>): string => `${task.role}-${task.index}`
 
 /** The runtime, with what it lacks: a task without isolation is never shown as if it had some. */
 export function runtimeOf(task: Task): string {
@@ -139,21 +138,16 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     { title: 'EXIT', cell: (t) => String(t.exit_code ?? '-') },
     { title: 'REASON', cell: reasonOf },
   ]
-  return `${head}\n${table(columns, e.tasks)}${earlierAttempts(e)}${silenceLines(terminal, e)}`
+  return `${head}\n${table(columns, e.tasks)}${earlierTable(e)}${silenceLines(terminal, e)}`
 }
 
-/** So many earlier attempts are shown of an experiment: an array may have thousands. */
-const mostEarlier = 20
-
 /** Why it was started again, the newest last. */
-function earlierAttempts({ tasks }: Experiment): string {
-  const all = tasks
-    .flatMap((task) => (task.past ?? []).map((past) => ({ ...past, task: taskName(task) })))
-    .toSorted((a, b) => Date.parse(a.finished_at) - Date.parse(b.finished_at))
+function earlierTable({ tasks }: Experiment): string {
+  const all = earlierAttempts(tasks)
   if (!all.length) return ''
-  const shown = table<(typeof all)[number]>(
+  const shown = table<EarlierAttempt>(
     [
-      { title: 'TASK', cell: (one) => one.task },
+      { title: 'TASK', cell: (one) => taskName(one.task) },
       { title: 'ATTEMPT', cell: (one) => String(one.attempt) },
       { title: 'NODE', cell: (one) => one.node_name ?? one.node ?? '-' },
       { title: 'ENDED', cell: (one) => one.finished_at },

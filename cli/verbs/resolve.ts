@@ -1,8 +1,8 @@
 import type { Client } from '../../contract/client.ts'
 import type { Experiment, Task } from '../../contract/objects.ts'
 import { ProblemError } from '../../contract/problem.ts'
+import { taskName } from '../../contract/tasks.ts'
 import { UsageError } from '../failure.ts'
-import { taskName } from '../output/describe.ts'
 
 /** An experiment by id or name: the newest that is called so. */
 export async function findExperiment(

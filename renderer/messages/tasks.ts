@@ -18,6 +18,15 @@ export const t = texts({
     '普通进程：与其他任务和主机之间没有隔离',
   ],
 
+  earlierAttempts: ['Earlier attempts', '之前的尝试'],
+  lastAttempts: [
+    (shown: number, all: number) => `The last ${shown} of ${all} earlier attempts`,
+    (shown, all) => `之前 ${all} 次尝试中的最后 ${shown} 次`,
+  ],
+  logOf: [(attempt: number) => `${attempt} (log)`, (attempt) => `${attempt}（日志）`],
+  whyEnded: ['Why it ended', '结束原因'],
+  ended: ['Ended', '结束时间'],
+
   whyWaits: ['Why it waits', '等待原因'],
   whyNotThere: ['Why not there', '无法在此运行的原因'],
   heldBy: ['Held by', '占用者'],

@@ -239,6 +239,17 @@ describe('the console', needs.chromium, () => {
     expect((await lab.get(id)).state).toBe('Stopped')
   })
 
+  it('tells why earlier attempts ended, and leads to their logs', async () => {
+    const command = 'echo "try $SUBMARINE_ATTEMPT"; [ $SUBMARINE_ATTEMPT = 2 ] || exit 3'
+    const { id } = await lab.submit({ ...long('twice'), command, retries: { limit: 1, backoff: '1s' } })
+    const { page } = await at(`/experiments/${id}`, 'twice')
+    await expect.poll(() => new ExperimentPage(page).state(), later).toBe('Succeeded')
+    const earlier = page.getByRole('table', { name: 'Earlier attempts' })
+    expect(await earlier.innerText()).toMatch(/exit code 3/)
+    await earlier.getByRole('link', { name: '1 (log)' }).click()
+    await page.getByRole('tabpanel', { name: 'Log' }).getByText('try 1').waitFor()
+  })
+
   it('describes and tags an experiment, and deletes several from the list', async () => {
     const ids: string[] = []
     for (const name of ['note-1', 'note-2']) {

@@ -2,12 +2,12 @@
   import { untrack } from 'svelte'
   import { ProblemError } from '../../../contract/problem.ts'
   import type { Experiment } from '../../../contract/objects.ts'
+  import { taskName } from '../../../contract/tasks.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
   import Card from '../../ui/Card.svelte'
   import LogRow from '../../ui/LogRow.svelte'
-  import { taskName } from './experiments.ts'
   import { LogFeed } from './log-feed.svelte.ts'
 
   const { experiment }: { experiment: Experiment } = $props()

@@ -3,10 +3,10 @@
   import ChevronRight from '@lucide/svelte/icons/chevron-right'
   import Columns from '@lucide/svelte/icons/columns-3'
   import type { Experiment } from '../../../contract/objects.ts'
+  import { taskName } from '../../../contract/tasks.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
   import Button from '../../ui/Button.svelte'
-  import { taskName } from './experiments.ts'
   import TaskLog from './TaskLog.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()

@@ -2,6 +2,7 @@
   import type { Experiment } from '../../../contract/objects.ts'
   import { isFinal } from '../../../contract/states.ts'
   import { isUse } from '../../../contract/task-use.ts'
+  import { taskName } from '../../../contract/tasks.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
   import Card from '../../ui/Card.svelte'
@@ -9,9 +10,10 @@
   import Loading from '../../ui/Loading.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import { sentence } from '../../ui/sentence.ts'
-  import { isWaiting, taskName } from './experiments.ts'
+  import { isWaiting } from './experiments.ts'
   import { chartsOf } from './metrics.ts'
   import { MetricsFeed } from './metrics-feed.svelte.ts'
+  import EarlierAttempts from './EarlierAttempts.svelte'
   import LatestLog from './LatestLog.svelte'
   import TaskTable from './TaskTable.svelte'
   import Use from './Use.svelte'
@@ -53,6 +55,7 @@
   {#if experiment.state !== 'Failed'}<LatestLog {experiment} />{/if}
   <Use {experiment} series={feed.series ?? []} />
   <Card title={t.tasks} flush><TaskTable tasks={experiment.tasks} /></Card>
+  <EarlierAttempts {experiment} />
 </div>
 
 <style>

@@ -2,6 +2,7 @@
   import ShieldOff from '@lucide/svelte/icons/shield-off'
   import Unplug from '@lucide/svelte/icons/unplug'
   import type { Task } from '../../../contract/objects.ts'
+  import { taskName } from '../../../contract/tasks.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/tasks.ts'
@@ -15,7 +16,7 @@
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
   import { explainExit } from './explain.ts'
-  import { cardsOf, taskName } from './experiments.ts'
+  import { cardsOf } from './experiments.ts'
 
   interface Props {
     tasks: readonly Task[]

@@ -93,6 +93,3 @@ export function cardsOf({ gpus }: Task, node: Node | undefined) {
   }
   return Array.from(byModel, ([model, indices]) => ({ model, indices }))
 }
-
-/** `worker-0`; the whole id when it is not made that way. */
-export const taskName = (task: Task): string => `${task.role}-${task.index}`

@@ -1,9 +1,9 @@
 import type { Experiment, Task } from '../../../contract/objects.ts'
 import type { Reason } from '../../../contract/reason.ts'
 import { isFinal } from '../../../contract/states.ts'
+import { taskName } from '../../../contract/tasks.ts'
 import { exitAdvice, t } from '../../messages/tasks.ts'
 import { sentence } from '../../ui/sentence.ts'
-import { taskName } from './experiments.ts'
 
 /** An exit code in words. */
 export function explainExit(code: number): string {

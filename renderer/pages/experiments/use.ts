@@ -2,10 +2,10 @@ import type { Experiment, MetricSeries } from '../../../contract/objects.ts'
 import { formatBytes } from '../../../contract/bytes.ts'
 import { isFinal } from '../../../contract/states.ts'
 import { isUse, summariesOf, useKeys } from '../../../contract/task-use.ts'
+import { taskName } from '../../../contract/tasks.ts'
 import { t } from '../../messages/use.ts'
 import type { Curve } from '../../ui/chart-data.ts'
 import { cores, percent } from '../../ui/format.ts'
-import { taskName } from './experiments.ts'
 import type { MetricChart } from './metrics.ts'
 
 const MiB = 1024 ** 2

@@ -6,13 +6,13 @@
 <script lang="ts">
   import SquareTerminal from '@lucide/svelte/icons/square-terminal'
   import type { Experiment } from '../../../contract/objects.ts'
+  import { taskName } from '../../../contract/tasks.ts'
   import { problemFrom } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/terminal.ts'
   import EmptyState from '../../ui/EmptyState.svelte'
   import Loading from '../../ui/Loading.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
-  import { taskName } from '../experiments/experiments.ts'
 
   const { experiment }: { experiment: Experiment } = $props()
   const { session } = getConsole()
