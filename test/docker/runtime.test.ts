@@ -15,6 +15,7 @@ import { detectInventory } from '../../agent/node/detect/inventory.ts'
 import { DoubleBlobs, DoubleSpace, DoubleStreams } from '../../agent/node/testing/store.ts'
 import { DoubleCluster } from '../../agent/node/testing/cluster.ts'
 import { experimentRow, taskRow } from '../../agent/node/testing/rows.ts'
+import { saver } from '../../agent/node/testing/saver.ts'
 import { sinceBoot, writeDeadlines } from '../../agent/node/lease/deadlines.ts'
 import { ensureKeeper, keeperOf } from '../../agent/node/lease/keeper-process.ts'
 import { wasStopped } from '../../agent/node/lease/stopped.ts'
@@ -316,6 +317,15 @@ describe('containers on a real engine', needs.engine, () => {
     expect(lines(await whole(runtime, found))).toEqual(['up', 'bye'])
     // It has ended; asking again is no error.
     await runtime.stop(found, 60)
+  })
+
+  test.each(saver.scripts)('the program of %j has its grace, and nothing begins after it', async (script) => {
+    const runtime = newRuntime()
+    const found = await runtime.start(launch(script, { env: saver.env }))
+    await untilLine(runtime, found, 'up')
+    await runtime.stop(found, 60)
+    await runtime.wait(found, never)
+    expect(lines(await whole(runtime, found))).toEqual(['up', 'saved'])
   })
 
   test('a PID 1 that ignores SIGTERM is killed after its grace', async () => {

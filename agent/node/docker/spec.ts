@@ -2,6 +2,7 @@ import type { ContainerCreateOptions, HostConfig } from 'dockerode'
 import type { Gpu } from '../../../contract/index.ts'
 import type { Launch } from '../runtime.ts'
 import { homeOf, personEnvironment, personFiles } from './person.ts'
+import { stoppable } from '../task/stoppable.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
 
@@ -99,7 +100,10 @@ export function containerSpec(
   owner: Owner,
   host: Host,
 ): ContainerCreateOptions & { name: string } {
-  const [program, ...words] = launch.command
+  const { command, toAll } = stoppable(launch.command)
+  const [program, ...words] = command
+  // The engine's init is tini.
+  const env = { ...environment(launch, host), ...(toAll && { TINI_KILL_PROCESS_GROUP: '1' }) }
   return {
     name: containerName(launch.task, launch.attempt),
     Image: image,
@@ -109,7 +113,7 @@ export function containerSpec(
     WorkingDir: codeMount,
     // Never the image's own choice, which is root in most.
     User: launch.asks.user === 'root' ? '0:0' : `${launch.person.uid}:${launch.person.uid}`,
-    Env: Object.entries(environment(launch, host)).map(([key, value]) => `${key}=${value}`),
+    Env: Object.entries(env).map(([key, value]) => `${key}=${value}`),
     Labels: {
       [labels.cluster]: owner.cluster,
       [labels.node]: owner.node,

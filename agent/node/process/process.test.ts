@@ -13,6 +13,7 @@ import { LogCursor } from '../log/cursor.ts'
 import type { Found, Launch } from '../runtime.ts'
 import { filesIn } from './folder.ts'
 import { bootId, identify, isAlive, parseStat } from './proc.ts'
+import { saver } from '../testing/saver.ts'
 import { ProcessRuntime } from './runtime.ts'
 
 describe('a process', () => {
@@ -216,6 +217,14 @@ test('stopping asks first: a task that listens may end in order', async () => {
   await runtime.stop(found, 60)
   expect((await runtime.wait(found, never)).exitCode).toBe(0)
   expect((await logOf(runtime, found)).map(({ l }) => l)).toEqual(['up', 'bye'])
+})
+
+test.each(saver.scripts)('the program of %j has its grace, and nothing begins after it', async (script) => {
+  const { runtime, found } = await start(script, { env: saver.env })
+  await untilLine(runtime, found, 'up')
+  await runtime.stop(found, 60)
+  await runtime.wait(found, never)
+  expect((await logOf(runtime, found)).map(({ l }) => l)).toEqual(['up', 'saved'])
 })
 
 test('a task that does not listen is killed after its grace, with all it started', async () => {

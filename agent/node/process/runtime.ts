@@ -11,6 +11,7 @@ import { attemptKey } from '../key.ts'
 import { skipKept } from '../log/cursor.ts'
 import { type Exit, type Found, type Launch, type LogResume, type Runtime, StartFailure, type TaskCounters } from '../runtime.ts' // prettier-ignore
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
+import { stoppable } from '../task/stoppable.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { type Vendor, visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
 import { groupCounters } from './counters.ts'
@@ -149,7 +150,7 @@ function processLaunch(launch: Launch, vendor: Vendor): ProcessLaunch {
   return {
     task,
     attempt,
-    command,
+    command: stoppable(command).command,
     cwd: codeFolder,
     env: {
       PATH: searchPath(),

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest'
+import { stoppable } from './stoppable.ts'
+
+const sh = (script: string) => ['/bin/sh', '-c', script]
+
+test.each(['python train.py --part $SUBMARINE_INDEX', './run > log 2>&1', 'python train.py \\\n  --lr 0.1'])(
+  'the shell makes way for %j',
+  (script) => expect(stoppable(sh(script))).toEqual({ command: sh(`exec ${script}`), toAll: false }),
+)
+
+test.each([
+  'cd a && python b',
+  'a\nb',
+  'a | tee b',
+  'a &',
+  'A=1 python b',
+  'exit 3',
+  '. ./run',
+  'exec 2>&1; a',
+])('the shell waits for %j', (script) => expect(stoppable(sh(script))).toMatchObject({ toAll: true }))
+
+test.each([
+  [['python', '-c', 'print(1)']],
+  [['sh', 'run.sh']],
+  [sh('trap "save" TERM; python a & wait')],
+  [sh('cd a && exec python b')],
+])('%j is run as it is', (command) => expect(stoppable(command)).toEqual({ command, toAll: false }))

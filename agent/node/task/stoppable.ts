@@ -1,0 +1,60 @@
+export interface Stoppable {
+  readonly command: readonly string[]
+  /** SIGTERM is for all that it started: a shell hands no signal on. */
+  readonly toAll: boolean
+}
+
+const shell = /^(\/usr)?(\/bin\/)?(ba|da)?sh$/
+/** It has its own plan for SIGTERM, or makes way for a program itself. */
+const takesCare = /\btrap\b.*\b(SIG)?TERM\b|(^|[\s;&])exec\s+[a-z./$"']/i
+/** A program with its arguments and redirections, over one line or continued ones. */
+const oneProgram = /^([\w./-]+)(?: (?:\\\n|[<>]&|[^;&|()`\n])*)?$/
+/** What only a shell knows, so that `exec` would not find it (POSIX XCU 2.4, 2.15, 1.7; and bash's most used). */
+const ofShells = new Set([
+  ...[
+    '.',
+    'alias',
+    'break',
+    'cd',
+    'command',
+    'continue',
+    'declare',
+    'echo',
+    'eval',
+    'exec',
+    'exit',
+    'export',
+  ],
+  ...[
+    'false',
+    'getopts',
+    'hash',
+    'help',
+    'jobs',
+    'kill',
+    'let',
+    'printf',
+    'pwd',
+    'read',
+    'readonly',
+    'return',
+  ],
+  ...['set', 'shift', 'shopt', 'source', 'test', 'time', 'times', 'trap', 'true', 'type', 'ulimit', 'umask'],
+  ...['unalias', 'unset', 'wait'],
+])
+
+/**
+ * The command so that it gets its grace. A shell that runs a script dies of SIGTERM at once, and the task with it, while
+ * its program still writes a checkpoint, or never heard of it. So the shell makes way for a single program, which then
+ * is asked alone, as data loaders want it; with more to do, it waits for what runs and begins nothing after.
+ */
+export function stoppable(command: readonly string[]): Stoppable {
+  const [program = '', option, script, ...words] = command
+  if (!shell.test(program) || option !== '-c' || script === undefined || takesCare.test(script))
+    return { command, toAll: false }
+  const only = oneProgram.exec(script)?.[1]
+  const toAll = only === undefined || ofShells.has(only)
+  // On the script's first line, so that errors name the lines as they were written.
+  const before = toAll ? "trap 'wait; exit 143' TERM; " : 'exec '
+  return { command: [program, option, before + script, ...words], toAll }
+}
