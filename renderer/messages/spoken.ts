@@ -194,6 +194,7 @@ const forms: Forms = [
   [/^with (\d+) instead of (\d+) tasks it would start now$/, '如果用 $1 个任务而不是 $2 个，它现在就能启动'],
   [/^no node has (.+): it is pulled first, or (`.+`) brings it$/, '没有节点有镜像 $1：将先从仓库拉取，也可用 $2 导入'],
   [/^work of a lower class gives way once it has run for 10 minutes, in (.+) at the latest$/, '优先级较低的任务运行满 10 分钟后会让出资源，最迟在 {1}后'],
+  [/^smaller guarantees for others: .+$/, '降低他人的保障额度：本可让出资源的任务被保留，因为没有它，其所有者或团队的 GPU 将少于保障额度'],
   [/^work on borrowed GPUs gives way once it has run for 10 minutes, in (.+) at the latest$/, '借用 GPU 的任务运行满 10 分钟后会让出资源，最迟在 {1}后'],
   [/^an admin could raise the quota, or other work that counts to it could end$/, '管理员可以提高配额，或等待占用该配额的其他任务结束'],
   [/^an admin could raise what may be used in a month: (`.+`)$/, '管理员可以提高每月限额：$1'],
@@ -216,6 +217,7 @@ const forms: Forms = [
   [/^(.+) may run tasks as plain processes, without isolation from the host and from each other\.$/, '{1} 可能以普通进程运行任务，任务与主机之间、任务彼此之间没有隔离。'],
   [/^(\S+) could not start the last (\d+) experiments that went there: (.+)$/, '$1 未能启动最近分配给它的 $2 个实验：{3}'],
   [/^(\S+): (The GPUs of this host .+)$/, '$1：{2}'],
+  [/^--share-gpu (\S+) names no GPU of this host\.$/, '--share-gpu $1 不对应此主机上的任何 GPU。'],
   [/^The GPUs of this host cannot be read: (.+)$/, '无法读取此主机的 GPU：$1'],
 
   [/^([^;]+ asked, [^;]+); (.+)$/, '{1}；{2}'],

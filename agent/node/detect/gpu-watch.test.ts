@@ -112,6 +112,18 @@ describe('what is known of the devices', () => {
     expect(all.filter((gpu) => gpu.shared).map(({ uuid }) => uuid)).toEqual(expected)
   })
 
+  test('a card that is shared by its index stays so when it moves up; an index that names none is told', async () => {
+    const answers = [
+      found(reading('a', 0), reading('b', 1), reading('c', 2)),
+      found(reading('b', 0), reading('c', 1)),
+    ]
+    const gpus = watch(answers, { shared: ['1', '7'] })
+    await gpus.read()
+    const { gpus: all, warnings } = await gpus.read()
+    expect(all.filter((gpu) => gpu.shared).map(({ uuid }) => uuid)).toEqual(['b'])
+    expect(warnings).toEqual(['--share-gpu 7 names no GPU of this host.'])
+  })
+
   test('the kernel tells of a failure that the driver does not', async () => {
     const log = path.join(folder, 'kmsg')
     const line = (text: string) => `6,1234,5678,-;NVRM: ${text}\n`

@@ -48,11 +48,14 @@ interface Told {
  */
 export class GpuWatch {
   readonly #options: GpuWatchOptions
+  /** An index is its card's UUID from when it is first seen: the others move up when one falls off the bus. */
+  #shared: readonly string[]
   #state: GpuState | undefined
   #reading: Promise<GpuState> | undefined
 
   constructor(options: GpuWatchOptions) {
     this.#options = options
+    this.#shared = options.shared ?? []
   }
 
   /** As last read; nothing before the first reading. */
@@ -86,7 +89,7 @@ export class GpuWatch {
       ),
       minors: new Map(readings.flatMap(({ gpu, minor }) => (minor === undefined ? [] : [[gpu.uuid, minor]]))),
       answered: new Set(told.flatMap(({ vendor, answered }) => (answered ? [vendor] : []))),
-      warnings: told.flatMap(({ warning }) => warning ?? []),
+      warnings: [...told.flatMap(({ warning }) => warning ?? []), ...this.#unknownShares(readings)],
     }
     this.#state = state
     if (before && !isDeepStrictEqual(before.gpus, state.gpus)) this.#options.onChange?.()
@@ -113,6 +116,7 @@ export class GpuWatch {
 
   #judged({ readings, lost }: Found, known: readonly Gpu[]): GpuReading[] {
     const faults = this.#options.kernelFaults?.() ?? new Map<string, Reason>()
+    this.#shared = this.#shared.map((given) => uuidAt(given, readings) ?? given)
     const present = readings.map((reading) => this.#withFault(this.#withShare(reading), faults))
     const here = new Set(present.map(({ gpu }) => gpu.uuid))
     // A slice that is gone was taken away by an admin, or with the GPU it was cut from.
@@ -127,10 +131,15 @@ export class GpuWatch {
   }
 
   #withShare(reading: GpuReading): GpuReading {
-    const { shared = [] } = this.#options
     const { gpu } = reading
-    if (gpu.mig_mode || !shared.some((given) => given === 'all' || isGpu(given, gpu))) return reading
+    if (gpu.mig_mode || !this.#shared.some((given) => given === 'all' || isGpu(given, gpu))) return reading
     return { ...reading, gpu: { ...gpu, shared: true } }
+  }
+
+  #unknownShares(readings: readonly GpuReading[]): string[] {
+    return this.#shared
+      .filter((given) => given !== 'all' && readings.length && !readings.some(({ gpu }) => isGpu(given, gpu)))
+      .map((given) => `--share-gpu ${given} names no GPU of this host.`)
   }
 
   #minor({ uuid }: Gpu): number | undefined {
@@ -142,6 +151,11 @@ export class GpuWatch {
 export function isGpu(given: string, gpu: Gpu): boolean {
   if (given === gpu.uuid || (given.length >= 8 && gpu.uuid.startsWith(given))) return true
   return given === String(gpu.index) || given === gpu.mig?.parent
+}
+
+function uuidAt(index: string, readings: readonly GpuReading[]): string | undefined {
+  const gpu = readings.find((one) => String(one.gpu.index) === index)?.gpu
+  return gpu?.mig?.parent ?? gpu?.uuid
 }
 
 function lossOf(gpu: Gpu, lost: ReadonlyMap<string, string>): Reason {
