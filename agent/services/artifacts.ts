@@ -8,6 +8,7 @@ import {
   ProblemError,
   Sha256,
 } from '../../contract/index.ts'
+import { withFiles } from '../cluster/rules/attempts.ts'
 import type { Kept, TaskRow } from '../cluster/state.ts'
 import { experimentFor, taskOf, tasksOf } from './access.ts'
 import type { ServiceDeps } from './context.ts'
@@ -54,7 +55,7 @@ export function createArtifacts(deps: ServiceDeps): ArtifactService {
           errors: fieldErrors(checked.error, ['path', 'path']),
         })
       const row = await experimentFor(cluster, actor, 'artifact:read', ref)
-      const kept = taskOf(cluster.state(), row, task).artifacts
+      const kept = withFiles(taskOf(cluster.state(), row, task)).artifacts
       const line = kept && (await lineFor(deps, kept, path))
       if (!line) throw new ProblemError('not_found', `${row.name} has kept no file ${path} of ${task}`)
       const open: ArtifactFile['open'] = async (range) =>
@@ -72,8 +73,9 @@ async function page(deps: ServiceDeps, tasks: readonly TaskRow[], query: PageQue
   let reached: Position | undefined
   for (let at = begin?.task ?? 0; at < tasks.length; at++) {
     const task = tasks[at]
-    const kept = task?.artifacts
-    if (!task || !kept?.files) continue
+    if (!task) continue
+    const { attempt, artifacts: kept } = withFiles(task)
+    if (!kept?.files) continue
     const from = at === begin?.task ? begin : undefined
     if (from && from.manifest !== kept.sha256)
       throw new ProblemError('invalid_request', 'the files were replaced by those of a newer attempt', {
@@ -83,7 +85,7 @@ async function page(deps: ServiceDeps, tasks: readonly TaskRow[], query: PageQue
       // One more than the page: only then is there a next one.
       if (items.length === query.page_size)
         return { items, next_page_token: writeToken(reached ?? {}), resource_version: version }
-      items.push({ task: task.id, attempt: task.attempt, ...line, copies: kept.holders.length })
+      items.push({ task: task.id, attempt, ...line, copies: kept.holders.length })
       reached = { version, task: at, manifest: kept.sha256, offset: next }
     }
   }

@@ -31,10 +31,10 @@ async function running(...options: string[]): Promise<{ id: string; tasks: reado
   return { id, tasks: served.world.log.state.experiments.get(id)?.tasks ?? [] }
 }
 
-function fail(task = ''): void {
+function fail(task = '', more = {}): void {
   const reason = { code: 'exit_code', message: 'it ended with exit code 3' } as const
   served.world.log.propose(
-    { type: 'task.report', task, attempt: 1, node: 'node-1', state: 'Failed', exit_code: 3, reason, finished_at: '2026-03-01T09:30:00.000Z' },
+    { type: 'task.report', task, attempt: 1, node: 'node-1', state: 'Failed', exit_code: 3, reason, finished_at: '2026-03-01T09:30:00.000Z', ...more },
     { kind: 'node', node: 'node-1' },
   ) // prettier-ignore
 }
@@ -46,6 +46,16 @@ test('`experiment get` tells where and why an earlier attempt ended', async () =
   expect((await cli('experiment', 'get', id)).stdout).toMatch(
     /Earlier attempts:\nTASK .*\nworker-0 +1 +host-1 +2026-03-01T\S+ +3 +it ended with exit code 3/,
   )
+})
+
+test('what is stopped between two attempts has the files of the one before', async () => {
+  const { id, tasks } = await running('--retries', '1')
+  fail(tasks[0], { artifacts: served.world.keep({ 'model.pt': 'weights' }) })
+  await cli('experiment', 'stop', id)
+  expect((await cli('experiment', 'artifacts', id)).stdout).toContain('model.pt')
+  const headers = { authorization: `Bearer ${env['SUBMARINE_TOKEN']}` }
+  const file = await served.fetch(`/api/v2/experiments/${id}/artifacts/${tasks[0]}/model.pt`, { headers })
+  expect(await file.text()).toBe('weights')
 })
 
 test('`rerun --failed` submits the failed indexes of an array, not those that succeeded or still run', async () => {

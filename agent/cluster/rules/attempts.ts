@@ -54,6 +54,10 @@ export function requeue(tx: Transaction, task: TaskRow, reason: Reason, failure?
 export const continuedFrom = (past: readonly PastAttempt[] = []): PastAttempt | undefined =>
   past.findLast(({ started_at, artifacts }) => started_at !== null && artifacts)
 
+/** The attempt whose files are the task's: its own, or until that has left any, the one that it goes on from. */
+export const withFiles = (task: TaskRow): Pick<PastAttempt, 'attempt' | 'artifacts'> =>
+  task.artifacts ? task : (continuedFrom(task.past) ?? task)
+
 /** However many came to nothing since: its files are there only as long as it is remembered. */
 function remembered(past: readonly PastAttempt[]): PastAttempt[] {
   const [kept, newest] = [continuedFrom(past), past.slice(-mostPast)]
