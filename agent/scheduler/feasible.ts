@@ -176,9 +176,12 @@ function nearestSite(index: ClusterIndex, shape: Shape, sites: readonly Site[]):
     const unmet = shape.constraints.filter((one) => !meets(site.row, one)).length
     return lacking(asked, most).reduce((sum, kind) => sum + 1 - most[kind] / asked[kind], 100 * unmet)
   }
+  const gpusOn = (site: Site) => (asked.gpu ? site.devices.length : 0)
   return sites
     .map((site) => ({ site, lack: lack(site) }))
-    .toSorted((a, b) => a.lack - b.lack || b.site.memory - a.site.memory)[0]?.site
+    .toSorted(
+      (a, b) => a.lack - b.lack || gpusOn(b.site) - gpusOn(a.site) || b.site.memory - a.site.memory,
+    )[0]?.site
 }
 
 function allOf(index: ClusterIndex, shape: Shape, site: Site): string {

@@ -1,5 +1,8 @@
 import { expect, it } from 'vitest'
 import { cluster, hour, type Replica } from '../cluster/testing/replica.ts'
+import { finish } from './cluster-index.ts'
+import { explainSteps } from './explain.ts'
+import { calm } from './surroundings.ts'
 import { begin, leave, pass } from './testing/pass.ts'
 
 /** Two GPUs, guaranteed to one team and borrowed by the other for work of a higher class. */
@@ -23,6 +26,18 @@ it('what was borrowed goes to whom it is guaranteed, not back to the higher clas
   begin(replica, 'ours')
   replica.now += hour
   expect(pass(replica)).toEqual({ placed: [], left: [] })
+})
+
+it('work that holds guaranteed GPUs beside borrowed ones stays, and who waits for them is told so', () => {
+  const replica = borrowed()
+  const help = () => finish(explainSteps(replica.state, calm(replica.now), 'ours')).help.join()
+  replica.do({ type: 'quota.put', subject: 'team:speech', change: { guaranteed_gpu: 1 } })
+  replica.submit('ours', { gpu: 1, team: 'vision' })
+  expect(pass(replica).left).toEqual([])
+  expect(help()).toContain('smaller guarantees for others')
+  replica.do({ type: 'quota.put', subject: 'team:speech', change: { guaranteed_gpu: 0 } })
+  expect(help()).not.toContain('guarantees')
+  expect(pass(replica).left).toEqual(['theirs'])
 })
 
 it('a higher class of the same team may have it', () => {

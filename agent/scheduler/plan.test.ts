@@ -75,10 +75,18 @@ describe('plan', () => {
     ])
   })
 
+  it('tells first of the nodes that could have it', () => {
+    const nodes = [node(1, 8), node(2, 8, ['GPU-a'])]
+    const { wait } = plan(state(nodes, [experiment('a', [{ gpu: 1 }]), experiment('b', [{ gpu: 1 }])]), ready)
+    expect(wait[0]?.reason.message).toBe(
+      'no node has room (host-2: 1 GPU asked, 0 GPUs free; host-1: 1 GPU asked, 0 GPUs there)',
+    )
+  })
+
   it('says what each node lacks', () => {
     const result = plan(state([node(1, 2), node(2, 1)], [experiment('a', [{ cpu: 4, gpu: 1 }])]), ready)
     expect(result.wait[0]?.reason.message).toBe(
-      'no node could run it as the nodes are now (host-1: 4 cores asked, 2 cores free; 1 GPU asked, 0 GPUs free; host-2: 4 cores asked, 1 core free; 1 GPU asked, 0 GPUs free)',
+      'no node could run it as the nodes are now (host-1: 4 cores asked, 2 cores free; 1 GPU asked, 0 GPUs there; host-2: 4 cores asked, 1 core free; 1 GPU asked, 0 GPUs there)',
     )
   })
 

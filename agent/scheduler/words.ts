@@ -7,7 +7,7 @@ import {
   type Resources,
 } from '../../contract/index.ts'
 import { calledFor } from '../cluster/called.ts'
-import { meets } from '../cluster/rules/constraints.ts'
+import { meets, usableGpu } from '../cluster/rules/constraints.ts'
 import { whose } from '../cluster/rules/shares.ts'
 import type { Workload } from '../cluster/workloads.ts'
 import type { Board } from './board.ts'
@@ -128,9 +128,9 @@ function noRoomText(board: Board, gang: Gang): string {
   if (!part) return 'no node has room'
   const { total, of } = board.capacity(part.shape)
   const lacking = board.sites.filter((site) => of[site.index] === 0)
-  const texts = lacking
-    .slice(0, mostNodes)
-    .map((site) => `${site.row.name}: ${whyNotOn(board, part.shape, site)}`)
+  const texts = likeliest(board, part.shape, lacking).map(
+    (site) => `${site.row.name}: ${whyNotOn(board, part.shape, site)}`,
+  )
   if (lacking.length > mostNodes) texts.push(`${lacking.length - mostNodes} more nodes alike`)
   const nodes = texts.length ? ` (${texts.join('; ')})` : ''
   // It was taken at submit, so a node was renamed, removed or lost a device since: waiting alone does not help.
@@ -141,6 +141,16 @@ function noRoomText(board: Board, gang: Gang): string {
   const room =
     total < part.tasks.length ? `there is room for ${total}${role}` : 'they do not fit beside each other'
   return `its ${gang.tasks.length} tasks start together, and ${room}${nodes}`
+}
+
+/** As many as are told; first those that could have it when others have left. */
+function likeliest(board: Board, shape: Shape, sites: readonly Site[]): Site[] {
+  const [could, others]: [Site[], Site[]] = [[], []]
+  for (const site of sites) {
+    if (could.length === mostNodes) break
+    ;(board.canEver(shape, site) ? could : others).push(site)
+  }
+  return [...could, ...others].slice(0, mostNodes)
 }
 
 export const whyNotOn = (board: Board, shape: Shape, site: Site): string =>
@@ -176,8 +186,8 @@ function gpuReason(board: Board, shape: Shape, site: Site, word: string): Reason
   const { free, held, blocked } = board.devicesFor(shape, site)
   if (free.length >= asked && (shape.need?.share !== undefined || site.gpu >= asked)) return undefined
   const there = free.length + held.length + blocked.length
-  const faults = there < asked ? faultsOn(site) : ''
-  if (there < asked && (there < site.devices.length || faults)) {
+  const faults = there < asked ? faultsOn(site, shape) : ''
+  if (there < asked && (there === 0 || there < site.devices.length || faults)) {
     const message = `${gpuWords(asked, shape)} asked, ${gpuWords(there, shape)} there${faults}`
     return { code: 'no_gpu', message }
   }
@@ -186,12 +196,14 @@ function gpuReason(board: Board, shape: Shape, site: Site, word: string): Reason
   const left = shape.need?.share === undefined ? Math.min(free.length, Math.max(0, site.gpu)) : free.length
   return {
     code: 'no_gpu',
-    message: `${gpuWords(asked, shape)} asked, ${gpuWords(left, shape)} ${word}${more}`,
+    message: `${gpuWords(asked, shape)} asked, ${gpuWords(left, shape)} ${word}${more}${faultsOn(site, shape)}`,
   }
 }
 
-function faultsOn({ row }: Site): string {
-  const faults = row.inventory?.gpus?.flatMap(({ fault }) => fault?.message ?? []) ?? []
+/** Of those that it could have used. */
+function faultsOn({ row }: Site, { need, constraints }: Shape): string {
+  const its = row.inventory?.gpus?.filter((gpu) => usableGpu(gpu, need, constraints)) ?? []
+  const faults = its.flatMap(({ fault }) => fault?.message ?? [])
   return faults.length ? ` (${faults.length} out of the pool: ${faults[0]})` : ''
 }
 
