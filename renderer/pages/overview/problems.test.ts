@@ -46,6 +46,18 @@ test('what a demo is meant to do is a quiet note', () => {
   expect(troubles([node()], [], info, now, true)).toMatchObject([{ tone: 'info', text }])
 })
 
+test.each([
+  { voters: 5, may_fail: 1, told: 0 },
+  { voters: 3, may_fail: 0, told: 1 },
+])(
+  'with one of $voters voters silent, $told warnings say that no further one may fail',
+  ({ told, ...group }) => {
+    const members = [{ role: 'voter', reachable: false }]
+    const info = { ...group, warnings: [], leader: 'node-1', members } as unknown as Cluster
+    expect(troubles([node()], [], info, now)).toHaveLength(told)
+  },
+)
+
 test('what is wrong on a node is said once, and leads there', () => {
   const text = 'The GPUs of this host cannot be read.'
   const sick = node({ faults: [text], usage: usage({ warnings: [text] }) })

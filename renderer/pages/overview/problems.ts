@@ -47,10 +47,8 @@ export function troubles(
     const [verb, at] = aboutMembers.test(text) ? [t.members, href('settings')] : [t.nodes, href('nodes')]
     add(meant ? 'info' : 'warn', text, spoken(text), verb, at)
   }
-  if (info?.leader && info.voters >= 3 && info.may_fail > 0) {
-    const away = info.members.filter((member) => member.role === 'voter' && member.reachable === false).length
-    if (away >= info.may_fail) add('warn', 'voters', t.noFurtherVoter, t.members, href('settings'))
-  }
+  if (info?.leader && info.voters >= 3 && info.may_fail === 0)
+    add('warn', 'voters', t.noFurtherVoter, t.members, href('settings'))
   const failed = experiments.filter(
     ({ state, finished_at }) => state === 'Failed' && finished_at && now - Date.parse(finished_at) < recentMs,
   )
