@@ -212,6 +212,10 @@ export const Node = z
       .array(z.string())
       .optional()
       .describe('What is wrong with the host or its devices, a sentence each.'),
+    gpus_pooled: z
+      .array(z.string())
+      .optional()
+      .describe('UUIDs of the devices that tasks may be given here.'),
     gpus_held: z.array(z.object({ uuid: z.string(), task: z.string() })),
     tasks: z.int().describe('Tasks holding resources here.'),
     state_differs: z

@@ -8,6 +8,7 @@ import {
   type Usage,
 } from '../../contract/index.ts'
 import type { Cluster, NodeLiveness } from '../cluster/cluster.ts'
+import { withFiles } from '../cluster/rules/attempts.ts'
 import { deviceFaults } from '../cluster/rules/devices.ts'
 import { add, nothing } from '../cluster/rules/capacity.ts'
 import { holdersOf } from '../cluster/rules/holdings.ts'
@@ -21,6 +22,7 @@ import { tasksOf } from './access.ts'
 export function taskView(state: State, row: TaskRow): Task {
   const node = row.node === null ? undefined : state.nodes.get(row.node)
   const nameOf = (id: string | null) => id && (state.nodes.get(id)?.name ?? id)
+  const { artifacts = null } = withFiles(row)
   return {
     id: row.id,
     workload: row.workload,
@@ -40,7 +42,7 @@ export function taskView(state: State, row: TaskRow): Task {
     exit_code: row.exit_code,
     started_at: row.started_at,
     finished_at: row.finished_at,
-    artifacts: row.artifacts && { files: row.artifacts.files, ...keptView(row.artifacts) },
+    artifacts: artifacts && { files: artifacts.files, ...keptView(artifacts) },
     log: row.log && keptView(row.log),
     ...(row.metrics?.last ? { results: { ...row.metrics.last } } : {}),
     ...(row.array_index === undefined ? {} : { array_index: row.array_index }),
@@ -99,6 +101,7 @@ export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
     allocatable: row.allocatable,
     allocated: allocatedBy(holders),
     faults: [...deviceFaults(state, row), ...(live.usage?.warnings ?? [])],
+    gpus_pooled: [...row.gpus],
     gpus_held: holders.flatMap((task) => task.gpus.map((uuid) => ({ uuid, task: task.id }))),
     tasks: holders.length,
     state_differs: row.state_differs ?? null,

@@ -39,6 +39,9 @@ export function runtimeOf(task: Task): string {
 const nodeOf = (task: Task): string | null =>
   task.node_unreachable_since === null ? task.node_name : `${task.node_name} (unreachable)`
 
+export const ifDown = (node: string): string =>
+  `What is on hold there waits until it answers; if you know that the host is off: submarine node confirm-down ${plain(node)}`
+
 /** A line for each node that holds tasks and does not answer. */
 function silenceLines(terminal: Terminal, { tasks }: Experiment): string {
   const since = new Map(tasks.map((t) => [t.node_name, t.node_unreachable_since]))
@@ -46,7 +49,7 @@ function silenceLines(terminal: Terminal, { tasks }: Experiment): string {
     .filter(([, from]) => from !== null)
     .map(
       ([name, from]) =>
-        `${terminal.paint('yellow', 'warning:')} node ${plain(name ?? '-')} unreachable since ${from}\n`,
+        `${terminal.paint('yellow', 'warning:')} node ${plain(name ?? '-')} unreachable since ${from}\n${ifDown(name ?? 'NAME')}\n`,
     )
     .join('')
 }
@@ -109,6 +112,11 @@ function arrayText({ indices, limit }: NonNullable<Experiment['spec']['array']>)
 const lossText = (policy: NonNullable<Experiment['spec']['loss_policy']>): string =>
   policy.kind === 'lease' ? `lease of ${formatDuration(policy.seconds)}` : policy.kind
 
+function shareOf({ spec }: Experiment, { role }: Task): string {
+  const share = spec.roles[role]?.gpu?.share
+  return share === undefined ? '' : ` (a share of ${formatBytes(share)})`
+}
+
 export function experimentDetails(terminal: Terminal, e: Experiment): string {
   const head = properties([
     ['id', e.id],
@@ -134,7 +142,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     { title: 'ATTEMPT', cell: (t) => String(t.attempt) },
     { title: 'NODE', cell: (t) => nodeOf(t) ?? '-' },
     { title: 'RUNTIME', cell: runtimeOf },
-    { title: 'RESOURCES', cell: (t) => resourcesText(t.resources) },
+    { title: 'RESOURCES', cell: (t) => resourcesText(t.resources) + shareOf(e, t) },
     { title: 'EXIT', cell: (t) => String(t.exit_code ?? '-') },
     { title: 'REASON', cell: reasonOf },
   ]

@@ -42,6 +42,18 @@ test('a node shows each device, who uses it, and what is wrong', () => {
   expect(text).toContain('warning: GPU 2 (NVIDIA A100, GPU-c): gone.')
 })
 
+test('a device that is not the node’s to give is not free, and a sick one still shows who holds it', () => {
+  const gpus = [gpu('GPU-a', 0), gpu('GPU-b', 1, { fault: { code: 'driver_silent', message: 'silent' } })]
+  const node = {
+    inventory: { gpus },
+    gpus_pooled: [],
+    gpus_held: [{ uuid: 'GPU-b', task: 'exp-1-worker-0' }],
+  }
+  const text = nodeGpus(terminal, node as unknown as Node)
+  expect(text).toMatch(/NOT USED: not given to this node +GPU-a/)
+  expect(text).toMatch(/exp-1-worker-0 \(driver_silent\) +GPU-b/)
+})
+
 test('a node without GPUs shows nothing of them', () => {
   expect(nodeGpus(terminal, { inventory: null, usage: null, gpus_held: [] } as unknown as Node)).toBe('')
 })

@@ -7,6 +7,7 @@ interface Device {
   readonly gpu: Gpu
   readonly usage: NonNullable<Node['usage']>['gpus'][number] | undefined
   readonly held: readonly string[]
+  readonly pooled: boolean
 }
 
 /** A line for each device of a node, then for each process on them, then what is wrong. */
@@ -15,6 +16,7 @@ export function nodeGpus(terminal: Terminal, n: Node): string {
     gpu,
     usage: n.usage?.gpus.find(({ uuid }) => uuid === gpu.uuid),
     held: n.gpus_held.filter(({ uuid }) => uuid === gpu.uuid).map(({ task }) => task),
+    pooled: n.gpus_pooled?.includes(gpu.uuid) ?? true,
   }))
   const processes = devices.flatMap(({ gpu, usage }) =>
     // A whole device's processes are those of its slices.
@@ -68,11 +70,12 @@ function linksOf({ gpu }: Device): string {
   return [...counts].map(([link, count]) => `${link}×${count}`).join(' ') || '-'
 }
 
-function useOf({ gpu, usage, held }: Device): string {
+function useOf({ gpu, usage, held, pooled }: Device): string {
   const fault = gpu.fault ?? usage?.fault
-  if (fault) return plain(`NOT USED: ${fault.code}`)
+  if (fault) return plain(held.length ? `${held.join(', ')} (${fault.code})` : `NOT USED: ${fault.code}`)
   if (gpu.mig_mode) return 'cut into slices'
   const shared = gpu.shared ? ' (shared, no isolation)' : ''
   if (held.length) return plain(held.join(', ')) + shared
+  if (!pooled) return 'NOT USED: not given to this node'
   return (usage?.processes?.some((process) => process.blocking) ? 'used from outside' : 'free') + shared
 }

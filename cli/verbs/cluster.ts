@@ -1,6 +1,8 @@
 import type { Command } from 'commander'
+import type { Client } from '../../contract/client.ts'
 import { counted } from '../../contract/counted.ts'
 import type { Authority } from '../../contract/objects.ts'
+import type { Reservation } from '../../contract/scheduling.ts'
 import { eventSearch } from '../../contract/word-search.ts'
 import { UsageError } from '../failure.ts'
 import { followMembers } from '../connection/follow-members.ts'
@@ -81,19 +83,18 @@ export function nodeVerbs(program: Command, tool: Tool): void {
   readVerb(node, 'get <name>', 'one node, by name or id').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const found = await client.call('nodes.get', { params: { node: name }, query: consistencyOf(options) })
-      // A token may be for nodes alone.
-      const all = await collect((query) => client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } })).catch(() => undefined) // prettier-ignore
-      const its = all?.items.filter(
-        ({ nodes, ends_at }) => nodes.includes(found.id) && Date.parse(ends_at) > Date.now(),
-      )
-      print(tool.terminal, options.output, found, () => nodeDetails(tool.terminal, found, its ?? []))
+      const its = await reservationsOn(client, found.id, options)
+      print(tool.terminal, options.output, found, () => nodeDetails(tool.terminal, found, its))
     }),
   )
   loadVerb(node, tool)
   nodeLogVerb(node, tool)
   nodeOperationVerbs(node, tool)
   verb(node, 'remove <name>', 'remove a node for good, by name or id; its agent stops and cannot come back')
-    .option('--force', 'although it runs tasks (they count as failed) or holds the only copy of something')
+    .option(
+      '--force',
+      'although it runs tasks (they count as failed) or holds the only copy of something, or is reserved',
+    )
     .option('--yes', 'do not ask')
     .action((name: string, options: CommonOptions & { force?: boolean; yes?: boolean }) =>
       connected(tool, options, async ({ client }) => {
@@ -104,14 +105,27 @@ export function nodeVerbs(program: Command, tool: Tool): void {
           confirm(tool.terminal, `This removes ${plain(found.name)} (${found.id}) for good${ends}. Go on?`)
         await agree(tool.terminal, 'node remove', { yes: options.yes, question })
         const left = (await client.call('cluster.get', {})).members.length - 1
+        const reserved = options.force ? await reservationsOn(client, found.id, options) : []
         const query = { force: options.force ? ('1' as const) : ('0' as const) }
         await client.call('nodes.remove', { params: { node: found.name }, query })
         const removed = { id: found.id, name: found.name, removed: true }
         print(tool.terminal, options.output, removed, () => `${plain(found.name)} (${found.id}) removed\n`)
+        for (const { name: of, nodes } of reserved)
+          tool.terminal.err(
+            `The reservation ${plain(of)} ${nodes.length > 1 ? 'goes on without it' : 'ends with it'}.\n`,
+          )
         if (left === 2) tool.terminal.err(twoLeft)
         if (found.role === 'voter') tool.terminal.err(keysOf(found.name))
       }),
     )
+}
+
+/** Those that are not over; none for a token that is for nodes alone. */
+async function reservationsOn(client: Client, node: string, options: CommonOptions): Promise<Reservation[]> {
+  const all = await collect((query) => client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } })).catch(() => undefined) // prettier-ignore
+  return (
+    all?.items.filter(({ nodes, ends_at }) => nodes.includes(node) && Date.parse(ends_at) > Date.now()) ?? []
+  )
 }
 
 function authorityVerb(cluster: Command, tool: Tool): void {

@@ -1,9 +1,11 @@
 import { type Command, Option } from 'commander'
 import type { Client } from '../../contract/client.ts'
+import { counted } from '../../contract/counted.ts'
 import { type LoadPoint, LoadSpan, type Node } from '../../contract/nodes.ts'
 import type { Constraint } from '../../contract/scheduling.ts'
 import { isFinal, states } from '../../contract/states.ts'
 import { UsageError } from '../failure.ts'
+import { ifDown } from '../output/describe.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
@@ -101,6 +103,9 @@ function drainVerbs(node: Command, tool: Tool): void {
         const request = { ...body(options), power_off: options.powerOff ?? false }
         const done = await client.call('nodes.drain', { params: { node: name }, body: request })
         print(tool.terminal, options.output, done, () => `${emptied(done)}\n`)
+        if (done.tasks && done.liveness === 'unreachable')
+          tool.terminal.err(`warning: it is unreachable. ${ifDown(done.name)}\n`)
+        if (request.power_off && done.role === 'voter') tool.terminal.err(await keepsItsVote(client))
       }),
     )
   drainOptions(
@@ -115,6 +120,15 @@ function drainVerbs(node: Command, tool: Tool): void {
       print(tool.terminal, options.output, done, () => `${emptied(done)}\n`)
     }),
   )
+}
+
+async function keepsItsVote(client: Client): Promise<string> {
+  const { members, may_fail } = await client.call('cluster.get', {})
+  if (members.some(({ role, reachable }) => role === 'learner' && reachable !== false)) return ''
+  const then = may_fail
+    ? `while it is off, ${counted(may_fail - 1, 'further voter')} may fail`
+    : 'while it is off, the cluster takes no changes'
+  return `warning: no host is there to take its vote: ${then}\n`
 }
 
 const emptied = ({ name, tasks, cordon }: Node) =>

@@ -48,7 +48,7 @@ const columnsBy: Record<Group, readonly ('day' | 'user' | 'team' | 'workload')[]
 }
 
 function usageTable({ rows, total, currency, from, to }: UsageReport, by: Group): string {
-  const hours = (value: number) => value.toFixed(1)
+  const hours = (value: number) => value.toFixed(2)
   const [first = 'user'] = columnsBy[by]
   const columns = [
     ...columnsBy[by].map((key) => ({
@@ -86,7 +86,11 @@ const modelOption = (text: string, before: [string, number][] | undefined): [str
 
 function priceVerbs(usage: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(usage, 'prices', 'what an hour of each thing costs; with options, set it')
+  verb(
+    usage,
+    'prices',
+    'what an hour of each thing costs; with options, set it, for all of what runs now too',
+  )
     .option('--currency <name>', 'such as EUR, or points')
     .option('--gpu <price>', 'an hour of a GPU whose model has no price of its own', priceOption)
     .option(

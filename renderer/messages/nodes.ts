@@ -4,6 +4,7 @@ import { texts } from './language.ts'
 const tasks = (number: number) => count(number, 'task')
 
 export const t = texts({
+  notGiven: ['not given to this node', '未分配给此节点'],
   nodes: ['Nodes', '节点'],
   allNodes: ['All nodes', '全部节点'],
   noNodes: ['No nodes yet', '还没有节点'],

@@ -124,7 +124,9 @@ describe('the command line sets the order of work', () => {
     world.finish(task)
     const usage = await cli('usage')
     expect(usage).toMatchObject({ code: 0, stderr: '' })
-    expect(usage.stdout).toMatch(/USER +ATTEMPTS.*CHF\nadmin +1 +0.0 +0.0 +0.0 +1.0 +1.0 +0.50\nin all +1 /)
+    expect(usage.stdout).toMatch(
+      /USER +ATTEMPTS.*CHF\nadmin +1 +0.00 +0.00 +0.00 +1.00 +1.00 +0.50\nin all +1 /,
+    )
     const csv = await cli('usage', '--by', 'detail', '--csv')
     expect(csv.stdout).toBe('day,user,team,workload,attempts,gpu_hours,cpu_hours,memory_gib_hours,wasted_gpu_hours,idle_gpu_hours,money\r\n2026-03-01,admin,,train,1,0,1,1,0,0,0.5\r\n') // prettier-ignore
     expect(await cli('usage', '--csv', '-o', 'json')).toMatchObject({ code: 2, stdout: '' })
@@ -138,16 +140,34 @@ describe('the command line asks, and says what it waits for', () => {
       served.world.log.liveness.set(node, { liveness: 'ready', silent_ms: 0, usage: null })
   })
 
+  it('when a voter is to be switched off and nobody can take its vote', async () => {
+    expect((await cli('node', 'drain', 'host-2', '--power-off')).stderr).toContain(
+      'no host is there to take its vote',
+    )
+    await cli('node', 'uncordon', 'host-2')
+  })
+
   it('before a node is removed: without a terminal only --yes does', async () => {
     expect(await cli('node', 'remove', 'host-3')).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('Give --yes if it is meant') as string,
     })
     expect(await json('node', 'get', 'host-3')).toMatchObject({ name: 'host-3' })
-    expect(await cli('node', 'remove', 'host-3', '--yes')).toMatchObject({
+    await json(
+      'reservation',
+      'create',
+      'last',
+      '--for',
+      'team:vision',
+      '--node',
+      'host-3',
+      '--duration',
+      '1h',
+    )
+    expect(await cli('node', 'remove', 'host-3', '--yes', '--force')).toMatchObject({
       code: 0,
       stdout: 'host-3 (node-3) removed\n',
-      stderr: expect.stringContaining('Two hosts are left') as string,
+      stderr: expect.stringMatching(/The reservation last ends with it.\nTwo hosts are left/) as string,
     })
   })
 

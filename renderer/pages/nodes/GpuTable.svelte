@@ -79,6 +79,8 @@
     }
   }
   .fault {
+    max-width: 24rem;
+    white-space: normal;
     color: var(--bad);
     font-size: var(--size-s);
   }

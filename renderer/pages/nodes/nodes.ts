@@ -86,7 +86,8 @@ export function gpuViews(node: Node): GpuView[] {
     const utilization = now?.utilization_percent ?? null
     const memory = share(now?.memory_used, gpu.memory)
     const said = gpu.fault?.message ?? now?.fault?.message
-    const fault = said === undefined ? null : spoken(said)
+    const isOurs = gpu.mig_mode === true || tasks.length > 0 || (node.gpus_pooled?.includes(gpu.uuid) ?? true)
+    const fault = said === undefined ? (isOurs ? null : t.notGiven) : spoken(said)
     return {
       gpu,
       state: stateOf(node, {

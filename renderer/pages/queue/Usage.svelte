@@ -81,7 +81,7 @@
   {:else if part === columns[0]?.key}{t.all}{/if}
 {/snippet}
 {#snippet value(row: UsageRow, key: string)}
-  {hours(row[key as Figure])}{key === 'money' ? ` ${reading.value?.currency}` : ''}
+  {key === 'money' ? `${row.money.toFixed(2)} ${reading.value?.currency}` : hours(row[key as Figure])}
 {/snippet}
 
 <IdleWork />
