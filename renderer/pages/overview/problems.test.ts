@@ -112,6 +112,8 @@ test('a card busy without a task of ours is told apart', () => {
     }),
   )
   expect(views.map(({ state }) => state)).toEqual(['held', 'foreign', 'free'])
+  const [, , refused] = gpuViews(node({ inventory, gpus_pooled: ['G0', 'G1'] }))
+  expect(refused).toMatchObject({ state: 'faulty', fault: 'not given to this node' })
 })
 
 test('a GPU that is cut into slices is not free, and a process on its slices is told once for each', () => {
