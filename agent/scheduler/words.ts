@@ -186,7 +186,7 @@ function gpuReason(board: Board, shape: Shape, site: Site, word: string): Reason
   const { free, held, blocked } = board.devicesFor(shape, site)
   if (free.length >= asked && (shape.need?.share !== undefined || site.gpu >= asked)) return undefined
   const there = free.length + held.length + blocked.length
-  const faults = there < asked ? faultsOn(site, shape) : ''
+  const faults = faultsOn(site, shape)
   if (there < asked && (there === 0 || there < site.devices.length || faults)) {
     const message = `${gpuWords(asked, shape)} asked, ${gpuWords(there, shape)} there${faults}`
     return { code: 'no_gpu', message }
@@ -196,15 +196,14 @@ function gpuReason(board: Board, shape: Shape, site: Site, word: string): Reason
   const left = shape.need?.share === undefined ? Math.min(free.length, Math.max(0, site.gpu)) : free.length
   return {
     code: 'no_gpu',
-    message: `${gpuWords(asked, shape)} asked, ${gpuWords(left, shape)} ${word}${more}${faultsOn(site, shape)}`,
+    message: `${gpuWords(asked, shape)} asked, ${gpuWords(left, shape)} ${word}${more}${faults}`,
   }
 }
 
 /** Of those that it could have used. */
 function faultsOn({ row }: Site, { need, constraints }: Shape): string {
-  const its = row.inventory?.gpus?.filter((gpu) => usableGpu(gpu, need, constraints)) ?? []
-  const faults = its.flatMap(({ fault }) => fault?.message ?? [])
-  return faults.length ? ` (${faults.length} out of the pool: ${faults[0]})` : ''
+  const sick = row.inventory?.gpus?.filter((gpu) => gpu.fault && usableGpu(gpu, need, constraints)) ?? []
+  return sick.length ? ` (${sick.length} out of the pool: ${sick[0]?.fault?.message})` : ''
 }
 
 /** `2 GPUs`, `1 A100 GPU of at least 40 GiB`, `3 slices 1g.10gb`. */

@@ -4,6 +4,7 @@ import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain, properties, table } from '../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
+import { given } from './change.ts'
 
 type Group = (typeof usageGroups)[number]
 interface UsageOptions extends CommonOptions {
@@ -105,8 +106,7 @@ function priceVerbs(usage: Command, tool: Tool): void {
         const { currency, gpu, gpuModel, cpu, memoryGib } = options
         const known = await client.call('prices.get', {})
         const models = gpuModel && { ...known.gpu_models, ...Object.fromEntries(gpuModel) }
-        const fields = { currency, gpu, gpu_models: models, cpu, memory_gib: memoryGib }
-        const body = Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined))
+        const body = given({ currency, gpu, gpu_models: models, cpu, memory_gib: memoryGib })
         if (currency === '') throw new UsageError('expected a currency such as EUR')
         const prices = Object.keys(body).length ? await client.call('prices.put', { body }) : known
         print(terminal, options.output, prices, () =>
