@@ -10,8 +10,8 @@ import type { AgentPlace, AgentsConfig, MemoryKind } from './agents.ts'
 
 export interface ClusterOptions {
   readonly agents: number
-  /** Processes that they run in; the leader has one of its own. */
-  readonly processes: number
+  /** So many share a process. A voter has its own: behind the work of others its answers come too late for the leader. */
+  readonly learnersTogether: number
   readonly taskMs: number
 }
 
@@ -46,20 +46,20 @@ const lean = (agents: number) => ({
 
 /** Whole agents with engines that only pretend, for as long as they are used. */
 export async function withCluster<T>(
-  { agents, processes, taskMs }: ClusterOptions,
+  { agents, learnersTogether, taskMs }: ClusterOptions,
   use: (cluster: PretendingCluster) => Promise<T>,
 ): Promise<T> {
   const scratch = await scratchFolder()
   const config: AgentsConfig = { password, cpu: nodeCores, taskMs }
   const file = fileURLToPath(new URL('agents.ts', import.meta.url))
-  const together = Math.max(1, Math.floor((agents - 1) / (processes - 1)))
-  const children = Array.from(
-    { length: processes },
-    (_, at) => new Child(file, config, lean(at ? together : 1)),
-  )
+  const sizes = Array.from({ length: Math.min(agents, voters) }, () => 1)
+  for (let left = agents - voters; left > 0; left -= learnersTogether)
+    sizes.push(Math.min(left, learnersTogether))
+  const children = sizes.map((size) => new Child(file, config, lean(size)))
+  const homes = children.flatMap((child, at) => Array.from({ length: sizes[at] ?? 0 }, () => child))
   try {
     let repeated = 0
-    const { client, read } = await grow(scratch.dir, agents, children, () => repeated++)
+    const { client, read } = await grow(scratch.dir, homes, () => repeated++)
     return await use({
       client,
       logEntries: async () => Number(/^submarine_raft_log_entries (\d+)/m.exec(await read('/metrics'))?.[1]),
@@ -79,21 +79,16 @@ interface SignedIn {
   readonly read: (path: string) => Promise<string>
 }
 
-/** A cluster of agents, all ready, and somebody who is signed in at the first. */
-async function grow(
-  dir: string,
-  agents: number,
-  children: readonly Child[],
-  onRepeat: () => void,
-): Promise<SignedIn> {
+/** A cluster of agents, each in the process named for it, all ready, and somebody who is signed in at the first. */
+async function grow(dir: string, homes: readonly Child[], onRepeat: () => void): Promise<SignedIn> {
+  const agents = homes.length
   const ports = await freePorts(agents * 2)
   let signedIn: SignedIn | undefined
-  for (let at = 0; at < agents; at++) {
+  for (const [at, child] of homes.entries()) {
     const [port = 0, http = 0] = ports.slice(at * 2)
     const place = { name: `host-${at + 1}`, data: join(dir, `host-${at + 1}`), address: `127.0.0.1:${port}`, http } // prettier-ignore
-    const child = children[at === 0 ? 0 : 1 + ((at - 1) % (children.length - 1))]
     const more = signedIn ? { join: (await signedIn.client.call('joinTokens.create', {})).token } : {}
-    await child?.ask('start', { ...place, ...more } satisfies AgentPlace)
+    await child.ask('start', { ...place, ...more } satisfies AgentPlace)
     if (signedIn) continue
     signedIn = await signIn(`http://127.0.0.1:${http}`, onRepeat)
     await signedIn.client.call('cluster.set_voters', { body: { most: voters } })

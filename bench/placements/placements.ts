@@ -9,7 +9,7 @@ export interface PlacementsOptions extends ClusterOptions {
 
 export const usualPlacements: PlacementsOptions = {
   agents: 20,
-  processes: 4,
+  learnersTogether: 6,
   experiments: 2000,
   taskMs: 1000,
 }

@@ -37,7 +37,7 @@ export async function soakCluster(options: ClusterSoakOptions): Promise<boolean>
   const { agents, minutes, rate, fill } = options
   return withCluster(
     // Each in a process of its own, as they run: what is collected of several at once comes late.
-    { agents, processes: agents, taskMs: 1000 },
+    { agents, learnersTogether: 1, taskMs: 1000 },
     async ({ client, memory, repeated, stalls, logEntries }) => {
       const tasks = submitter(client)
       await tasks.submit(3 * rate, () => tasks.submitted >= fill)
