@@ -22,7 +22,8 @@ export const isNextInLine = (entry: Entry, now: number): boolean =>
  * longest, if that is clearly longer than usual. One at a time, so that what is due to others is hardly touched.
  */
 export class Elders {
-  readonly #byRank: Turn[][] = Array.from({ length: priorityClasses.length + 1 }, () => [])
+  /** Empty while nobody has waited long: every turn asks. */
+  readonly #byRank: Turn[][] = []
   readonly #now: number
 
   constructor(turns: readonly Turn[], now: number) {
@@ -35,6 +36,7 @@ export class Elders {
     const elders = long
       .filter((turn) => isNext(turn) || waited(turn) >= timesUsual * usual)
       .sort((a, b) => isNext(b) - isNext(a) || waited(b) - waited(a) || (before(a.head, b.head) ? -1 : 1))
+    for (let rank = 0; rank <= priorityClasses.length; rank++) this.#byRank.push([])
     for (const turn of elders) this.#byRank[turn.lane.rank + Number(waited(turn) >= liftAfterMs)]?.push(turn)
   }
 
@@ -47,6 +49,7 @@ export class Elders {
    * another would become so before the eldest was asked, and so on for days.
    */
   hadTurn(turn: Turn): void {
+    if (!this.#byRank.length) return
     const elders = this.#byRank.find((all) => all[0] === turn)
     if (elders && !isNextInLine(turn.head, this.#now)) elders.length = 0
     else this.remove(turn)
@@ -54,6 +57,7 @@ export class Elders {
 
   /** The one after it takes its place. */
   remove(turn: Turn): void {
+    if (!this.#byRank.length) return
     for (const elders of this.#byRank) if (elders.includes(turn)) elders.splice(elders.indexOf(turn), 1)
   }
 }

@@ -9,7 +9,8 @@ import { helpFor, imagesToPull } from './help.ts'
 import type { KeptRoom } from './kept-room.ts'
 import { QuotaCheck } from './limits.ts'
 import type { Entry } from './lanes.ts'
-import { Pass, placementsOf, type Trace } from './pass.ts'
+import { Pass, type Trace } from './pass.ts'
+import { placementsOf } from './placements.ts'
 import type { Plan } from './plan.ts'
 import type { Shape } from './shape.ts'
 import { shareTable } from './shares.ts'
@@ -114,7 +115,7 @@ function* standing(
 ): Generator<void, { position: number; before: Entry[] }, void> {
   const own = (entry.gangs[0]?.gpus ?? 0) > 0 ? 'gpu' : 'cpu'
   const same = [...lanes.byKey.values()].filter(({ pool }) => pool === own)
-  const turns = new Turns(same, shareTable(state, lanes.byKey.values(), now), now)
+  const turns = new Turns(same, shareTable(state, lanes, now), now)
   const before: Entry[] = []
   for (let turn = turns.next(); turn && turn.head !== entry; turn = turns.next()) {
     before.push(turn.head)

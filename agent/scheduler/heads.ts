@@ -64,7 +64,7 @@ export class Heads {
       return { leave: why.nominated() }
     this.#tried++
     yield* calendar.prepare(workload)
-    const reserved = calendar.boundsFor(workload)
+    const reserved = kept.reserved(workload)
     const { beyond, bounds, boundNow } = lastingBounds(kept.holds, workload, leaving, reserved)
     yield
     const asked = { context, index, state, gang, bounds, boundNow, leaving, now }

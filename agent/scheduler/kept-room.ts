@@ -17,6 +17,7 @@ export class KeptRoom {
   readonly #calendar: Calendar
   readonly #leaving: Leaving
   readonly #bounds = new Map<string, Bounds>()
+  readonly #reserved = new Map<string, Bounds>()
 
   constructor(board: Board, calendar: Calendar, leaving: Leaving) {
     this.#board = board
@@ -35,8 +36,16 @@ export class KeptRoom {
     let known = this.#bounds.get(key)
     if (!known) {
       const beside = boundsFor(this.holds, workload, end, this.#leaving)
-      this.#bounds.set(key, (known = within(beside, this.#calendar.boundsFor(workload))))
+      this.#bounds.set(key, (known = within(beside, this.reserved(workload))))
     }
+    return known
+  }
+
+  /** What it may use beside reservations alone. Stands until something is placed. */
+  reserved(workload: Workload): Bounds {
+    const key = this.#calendar.key(workload)
+    let known = this.#reserved.get(key)
+    if (!known) this.#reserved.set(key, (known = this.#calendar.boundsFor(workload)))
     return known
   }
 
@@ -46,8 +55,9 @@ export class KeptRoom {
   }
 
   placed(workload: Workload, end: number, takes: readonly Take[]): void {
-    for (const [key, bounds] of this.#bounds)
-      if (takes.some(({ site }) => bounds.has(site.index))) this.#bounds.delete(key)
+    for (const known of [this.#bounds, this.#reserved])
+      for (const [key, bounds] of known)
+        if (takes.some(({ site }) => bounds.has(site.index))) known.delete(key)
     charge(this.holds, workload, end, takes)
   }
 

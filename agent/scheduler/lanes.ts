@@ -30,10 +30,12 @@ export interface Lane {
   readonly user: string
   readonly family: string
   readonly members: Entry[]
+  /** The cause that each of its members was told: who is to be told another is found without reading them. */
+  readonly causes: (string | null)[]
+  /** How many of these are other than a shortage. */
+  others: number
   /** Of its members, how long at most the one runs that is over first, ms; of those that left it perhaps. */
   shortest: number
-  /** The cause that all of its members were told; null when some may not have been. */
-  told: string | null
 }
 
 /** How far a pass has come in a lane. */
@@ -55,10 +57,12 @@ const shortages: ReadonlySet<string | null> = new Set([
   'quota_kept',
 ])
 
+export const shortage = 'shortage'
+
 /** A reason's code, but one for all shortages. */
 export function causeOf(reason: Pick<Reason, 'code'> | null): string | null {
   const code = reason?.code ?? null
-  return shortages.has(code) ? 'shortage' : code
+  return shortages.has(code) ? shortage : code
 }
 
 /** Work without GPUs never waits behind work with some. */
@@ -92,9 +96,12 @@ export class Lanes {
     const first = entry?.gangs[0]
     if (!entry || !first) return
     const lane = this.#laneFor(entry, first)
-    lane.members.splice(placeOf(lane.members, entry), 0, entry)
+    const at = placeOf(lane.members, entry)
+    lane.members.splice(at, 0, entry)
+    const cause = causeOf(entry.told)
+    lane.causes.splice(at, 0, cause)
+    if (cause !== shortage) lane.others++
     lane.shortest = Math.min(lane.shortest, entry.span)
-    if (causeOf(entry.told) !== lane.told) lane.told = null
     this.#laneOf.set(id, { lane, entry })
   }
 
@@ -103,8 +110,10 @@ export class Lanes {
     if (!known) return
     const { lane, entry } = known
     this.#laneOf.delete(id)
-    const at = placeOf(lane.members, entry)
-    lane.members.splice(lane.members[at] === entry ? at : lane.members.indexOf(entry), 1)
+    const place = placeOf(lane.members, entry)
+    const at = lane.members[place] === entry ? place : lane.members.indexOf(entry)
+    lane.members.splice(at, 1)
+    if (lane.causes.splice(at, 1)[0] !== shortage) lane.others--
     if (!lane.members.length) this.byKey.delete(lane.key)
   }
 
@@ -124,8 +133,9 @@ export class Lanes {
         user,
         family: gang.family,
         members: [],
+        causes: [],
+        others: 0,
         shortest: Infinity,
-        told: null,
       }
       this.byKey.set(key, lane)
     }

@@ -1,5 +1,5 @@
 import type { Reason } from '../../contract/index.ts'
-import { overBudget } from '../cluster/rules/budget.ts'
+import { hasBudget, overBudget } from '../cluster/rules/budget.ts'
 import { usageOf, type Use } from '../cluster/rules/holdings.ts'
 import { askOf, overLimitsOf, plus, roomOf } from '../cluster/rules/quota.ts'
 import { subjectsOf } from '../cluster/rules/shares.ts'
@@ -16,6 +16,7 @@ export class QuotaCheck {
   readonly #room = new ByOwner((workload) => roomOf(this.#state, workload, this.useOf))
   /** Of a month: it takes a walk over all that runs. */
   readonly #budget = new ByOwner((workload) => overBudget(this.#state, workload, this.#now))
+  readonly #hasBudgets: boolean
   readonly #subjects = new ByOwner(subjectsOf)
   /** By subject and family, for work of which nothing runs yet: all people of a team at its limit get the same. */
   readonly #verdicts = new Map<string, Map<string, Reason | null>>()
@@ -23,6 +24,7 @@ export class QuotaCheck {
   constructor(state: State, now: number) {
     this.#state = state
     this.#now = now
+    this.#hasBudgets = state.quotas.some(({ limits }) => hasBudget(limits))
   }
 
   readonly useOf = (subject: string): Use => {
@@ -40,7 +42,12 @@ export class QuotaCheck {
         const over = this.#overOf(subject, gang, first)
         if (over) return over
       }
-    return this.#budget.of(workload)
+    return this.spent(gang)
+  }
+
+  /** Which budget of the month is used up. */
+  spent(gang: Gang): Reason | null {
+    return this.#hasBudgets ? this.#budget.of(gang.workload) : null
   }
 
   #overOf(subject: string, { family, tasks }: Gang, first: boolean): Reason | null {

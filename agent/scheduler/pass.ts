@@ -5,16 +5,16 @@ import type { Placed } from './backfill.ts'
 import type { Board, Take } from './board.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { waitedLong } from './elders.ts'
-import { runtimeFor } from './fit.ts'
 import { endOf, type Gang, liesAnywhere } from './gang.ts'
 import { Heads } from './heads.ts'
 import { KeptQuota } from './kept-quota.ts'
 import { KeptRoom } from './kept-room.ts'
-import { causeOf, type Entry, type Lane, type Pool, type Turn } from './lanes.ts'
+import type { Entry, Lane, Pool, Turn } from './lanes.ts'
 import { QuotaCheck } from './limits.ts'
 import { Leaving } from './leaving.ts'
 import { type Bounds, hasRoom, noBounds, type PlaceContext, placeGang } from './place.ts'
 import { nominationHolds } from './nominations.ts'
+import { placementsOf } from './placements.ts'
 import type { Plan } from './plan.ts'
 import { overruns } from './overruns.ts'
 import { Calendar } from './reservations.ts'
@@ -97,7 +97,7 @@ export class Pass {
       this.#leaving.add(eviction.tasks)
     }
     yield
-    const shares = shareTable(this.#state, this.#index.lanes.byKey.values(), this.#surroundings.now)
+    const shares = shareTable(this.#state, this.#index.lanes, this.#surroundings.now)
     yield* this.#runPool('gpu', shares)
     yield* this.#runPool('cpu', shares)
     for (const awaited of this.#keptQuota.awaited) this.#commands.push(...this.#telling.lineUp(awaited))
@@ -126,11 +126,30 @@ export class Pass {
       if (served < firstTurns) yield* this.#prepare(turn.head)
       const before = this.#made
       const blocked = this.#serve(turns, turn)
-      if (blocked) this.#refuse(turns, turn, blocked.gang, yield* this.#head(turns, turn, blocked))
+      if (blocked) {
+        this.#refuse(turns, turn, blocked.gang, yield* this.#head(turns, turn, blocked))
+        if (!this.#heads.mayBe(blocked.gang)) this.#endHopeless(turns)
+      }
       if (++served < firstTurns || served % turnsAtOnce === 0 || this.#made > before) yield
     }
     // Room kept for work with GPUs does not make work without any wait.
     if (pool === 'gpu') this.#kept.openToOthers(held)
+  }
+
+  /**
+   * Behind the heads, most lanes of a long queue find no room and know it: their turns are spared. Who keeps a quota
+   * from none but these becomes next in line by the next pass that tells `all`.
+   */
+  #endHopeless(turns: Turns): void {
+    const hopeless = new Map<string, boolean>()
+    turns.endAll(({ lane, head }) => {
+      const gang = head.gangs[0]
+      if (!gang || !this.#telling.isQuiet(lane) || waitedLong(head, this.#surroundings.now)) return false
+      let known = hopeless.get(lane.family)
+      if (known === undefined)
+        hopeless.set(lane.family, (known = !hasRoom(this.#board, gang) && !this.#heads.mayBe(gang)))
+      return known && !this.#quotas.spent(gang)
+    })
   }
 
   /** Grows with each turn that was more than a look. */
@@ -191,40 +210,34 @@ export class Pass {
   /** Where the first finds no room beside what is kept for others, those of its lane that run as long find none either. */
   #passOver(turns: Turns, turn: Turn, verdict: Why, from: number): void {
     const { lane } = turn
-    if (isPast(lane.shortest, from) && this.#allKnow(lane, verdict)) return turns.end(turn)
-    const cause = causeOf(verdict)
-    let told = turn.at === 0 && causeOf(turn.head.told) === cause
+    if (isPast(lane.shortest, from) && this.#nextToBlock(lane, turn.at + 1, verdict) >= lane.members.length)
+      return turns.end(turn)
     turns.skip(turn, (entry) => {
-      const [gang] = entry.gangs
-      if (!gang || !isPast(entry.span, from)) return (told = false)
-      told &&= causeOf(entry.told) === cause
+      const gang = entry.gangs[0]
+      if (!gang || !isPast(entry.span, from)) return false
       this.#block(entry, gang, verdict)
       return true
     })
-    if (told) lane.told = cause
-  }
-
-  #allKnow(lane: Lane, verdict: Why): boolean {
-    return !this.#trace && this.#telling.allKnow(lane, verdict)
-  }
-
-  #block(entry: Entry, gang: Gang, verdict: Why): void {
-    this.#trace?.visited(entry, gang, verdict, [], this.#kept)
-    this.#telling.tell(entry, verdict)
   }
 
   /** Where the first finds no room, nor do the others of its lane. */
   #blockLane(turns: Turns, turn: Turn, verdict: Why): void {
     turns.end(turn)
     const { lane } = turn
-    if (this.#allKnow(lane, verdict)) return
-    for (let at = turn.at + 1; at < lane.members.length; at++) {
+    for (let at = turn.at; (at = this.#nextToBlock(lane, at + 1, verdict)) < lane.members.length;) {
       const entry = lane.members[at]
       const gang = entry?.gangs[0]
       if (entry && gang) this.#block(entry, gang, verdict)
     }
-    const cause = causeOf(verdict)
-    if (lane.members.every(({ told }) => causeOf(told) === cause)) lane.told = cause
+  }
+
+  #nextToBlock(lane: Lane, from: number, verdict: Why): number {
+    return this.#trace ? from : this.#telling.nextToTell(lane, from, verdict)
+  }
+
+  #block(entry: Entry, gang: Gang, verdict: Why): void {
+    this.#trace?.visited(entry, gang, verdict, [], this.#kept)
+    this.#telling.tell(entry, verdict)
   }
 
   /** Placed: null. Otherwise the first rule in its way. */
@@ -235,18 +248,16 @@ export class Pass {
     if (quota) return quota
     if (!hasRoom(this.#board, gang)) return this.#noRoomFor(gang)
     const end = endOf(workload, now)
-    const bounds = this.#kept.boundsFor(workload, end)
-    const family = bounds.size ? this.#kept.signature(gang) : ''
-    const out = this.#keptOut.get(family)
+    const out = this.#keptOut.size ? this.#keptOut.get(this.#kept.signature(gang)) : undefined
     if (out && isPast(end - now, out.from)) return out.why
-    const takes = placeGang(this.#context, gang, bounds)
+    const takes = placeGang(this.#context, gang, this.#kept.boundsFor(workload, end))
     if (takes) return this.#take(gang, takes, end, first)
     // What is kept for others lies behind them in the queue; what is reserved does not: it is waited for like any end.
-    const behind = this.#fits(gang, this.#calendar.boundsFor(workload))
+    const behind = this.#fits(gang, this.#kept.reserved(workload))
     if (!behind && !this.#fits(gang, noBounds)) return this.#noRoomFor(gang)
     const kept = this.#kept.why(gang, now)
     // Whoever runs into all of it finds no more room.
-    this.#keptOut.set(family, { from: kept.from, why: kept })
+    this.#keptOut.set(this.#kept.signature(gang), { from: kept.from, why: kept })
     return behind ? kept : { ...kept, first: true }
   }
 
@@ -266,6 +277,8 @@ export class Pass {
     this.#takes.push(...takes)
     this.#placed.push({ takes, end })
     this.#kept.placed(workload, end, takes)
+    // What was promised to it is kept from nobody any more.
+    if (this.#index.nominated.has(workload.id)) this.#keptOut.clear()
     this.#quotas.charge(gang, first)
     let placements = this.#place.get(workload.id)
     if (!placements) {
@@ -300,16 +313,6 @@ export class Pass {
     if (!known) this.#noRoom.set(gang.family, (known = why.noRoom(this.#board, gang)))
     return known
   }
-}
-
-export function placementsOf(gang: Gang, takes: readonly Take[]): Placement[] {
-  return gang.tasks.map((task, at) => {
-    const take = takes[at]
-    if (!take) throw new Error(`no place for ${task.id}`)
-    const { row } = take.site
-    const runtime = runtimeFor(row, take.shape) ?? 'docker'
-    return { task: task.id, attempt: task.attempt + 1, node: row.id, runtime, gpus: take.gpus }
-  })
 }
 
 /** Does what runs so long, ms, reach what begins in `from`? To reservations what has no limit runs for a day. */

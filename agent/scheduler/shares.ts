@@ -2,11 +2,11 @@ import { wholeGpusAsked } from '../cluster/rules/prices.ts'
 import { billOf, sharersOf, sharesOf, weightOf } from '../cluster/rules/shares.ts'
 import type { State } from '../cluster/state.ts'
 import type { Gang } from './gang.ts'
-import type { Lane } from './lanes.ts'
+import type { Lanes } from './lanes.ts'
 import type { Charge, Shares } from './turns.ts'
 
 /** What everybody who waits has had so far, by weight. */
-export function shareTable(state: State, lanes: Iterable<Lane>, now: number): Shares {
+export function shareTable(state: State, lanes: Lanes, now: number): Shares {
   const shares = sharesOf(state, now)
   const known = new Map<string, number>()
   const of = (subject: string) => {
@@ -14,15 +14,19 @@ export function shareTable(state: State, lanes: Iterable<Lane>, now: number): Sh
     known.set(subject, before)
     return before
   }
+  // Asked only of who has waited for days.
+  let overserved: Shares['overserved'] | undefined
+  return { of, overserved: (team, user) => (overserved ??= overservedAmong(lanes, of))(team, user) }
+}
+
+function overservedAmong(lanes: Lanes, of: Shares['of']): Shares['overserved'] {
   const usersOf = new Map<string, Set<string>>()
-  for (const { team, user } of lanes) usersOf.set(team, (usersOf.get(team) ?? new Set<string>()).add(user))
+  for (const { team, user } of lanes.byKey.values())
+    usersOf.set(team, (usersOf.get(team) ?? new Set<string>()).add(user))
   const teamsDue = mostDue([...usersOf.keys()].map(of))
   // Beside their own team only: all people of a team with a larger weight have more than others, and rightly.
   const usersDue = new Map([...usersOf].map(([team, users]) => [team, mostDue([...users].map(of))]))
-  return {
-    of,
-    overserved: (team, user) => of(team) > teamsDue || of(user) > (usersDue.get(team) ?? Infinity),
-  }
+  return (team, user) => of(team) > teamsDue || of(user) > (usersDue.get(team) ?? Infinity)
 }
 
 /** Shares are by weight, so all of them are equal when everybody has had what is due. */

@@ -19,6 +19,9 @@ export interface Device {
 /** A node as the planner sees it: what is left of it. Thousandths of a core, bytes. */
 export interface Site {
   readonly index: number
+  /** Its row's id, and why its row alone closes it: every pass asks this of all nodes, and reads no row for it. */
+  readonly node: string
+  closedByRow: Reason | null
   row: NodeRow
   cpu: number
   memory: number
@@ -52,7 +55,7 @@ export interface Bound {
 export function newSite(index: number, row: NodeRow, kindOf: (gpu: Gpu | undefined) => number): Site {
   const site: Site = {
     index, row, cpu: 0, memory: 0, disk: 0, gpu: 0, whole: 0, devices: [], closed: null, holders: new Map(), version: 0, blocked: false,
-    left: null,
+    left: null, node: row.id, closedByRow: null,
   } // prettier-ignore
   setRow(site, row, kindOf)
   return site
@@ -61,6 +64,7 @@ export function newSite(index: number, row: NodeRow, kindOf: (gpu: Gpu | undefin
 export function setRow(site: Site, row: NodeRow, kindOf: (gpu: Gpu | undefined) => number): void {
   const { cpu = 0, memory = 0, disk = 0 } = row.allocatable ?? {}
   site.version++
+  site.closedByRow = closedByRow(row)
   Object.assign(site, { row, cpu: Math.round(cpu * 1000), memory, disk, gpu: row.gpus.length })
   const known = new Map(row.inventory?.gpus?.map((found) => [found.uuid, found]))
   const blocked = new Map(site.devices.map((device) => [device.uuid, device.blocked]))
@@ -94,10 +98,10 @@ export function occupy(
 
 /** Answers whether anything about it changed. */
 export function refresh(site: Site, surroundings: Surroundings): boolean {
-  const closed = closedWhy(site.row, surroundings)
+  const closed = closedWhy(site, surroundings)
   let changed = closed?.message !== site.closed?.message
   site.closed = closed
-  const blocked = surroundings.blockedGpus(site.row.id)
+  const blocked = surroundings.blockedGpus(site.node)
   if (!blocked.size && !site.blocked) return changed
   site.blocked = blocked.size > 0
   for (const device of site.devices) {
@@ -108,17 +112,20 @@ export function refresh(site: Site, surroundings: Surroundings): boolean {
   return changed
 }
 
-function closedWhy(row: NodeRow, { liveness, diskLow }: Surroundings): Reason | null {
-  const life = liveness(row.id)
+function closedWhy({ node, closedByRow }: Site, { liveness, diskLow }: Surroundings): Reason | null {
+  const life = liveness(node)
   if (life !== 'ready')
     return { code: 'node_silent', message: life === 'unknown' ? 'not heard of yet' : `is ${life}` }
+  return closedByRow ?? (diskLow(node) ? { code: 'disk_low', message: 'disk low' } : null)
+}
+
+function closedByRow(row: NodeRow): Reason | null {
   if (row.cordon) {
     const { by, reason, drain } = row.cordon
     const message = `${drain ? 'is drained' : 'takes nothing new'} (${by}${reason ? `: ${reason}` : ''})`
     return { code: 'node_cordoned', message }
   }
-  if (!row.inventory) return { code: 'node_unknown', message: 'has not reported yet' }
-  return diskLow(row.id) ? { code: 'disk_low', message: 'disk low' } : null
+  return row.inventory ? null : { code: 'node_unknown', message: 'has not reported yet' }
 }
 
 /** Bytes a shared device still has to promise; none while somebody has it alone. */

@@ -77,3 +77,35 @@ it('but a newcomer is told at once, and so is a cause that lasts', () => {
   replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu_hours_month: 1 } } })
   expect(told(replica, 'cause')).toEqual(Array(101).fill('budget_used'))
 })
+
+/** All four GPUs are held; behind a large one wait many of two sizes, and all were told. */
+function full(): Replica {
+  const replica = cluster([4])
+  for (const id of ['a', 'b', 'c', 'd']) {
+    replica.submit(id, { gpu: 1, timeout_seconds: 36_000 })
+    pass(replica)
+    begin(replica, id)
+  }
+  replica.submit('large', { gpu: 4, priority: 'high' })
+  for (let at = 0; at < 60; at++) replica.submit(`pair-${at}`, { gpu: 2 })
+  replica.submit('brief', { gpu: 1, timeout_seconds: 60 })
+  passAndTell(replica)
+  return replica
+}
+
+it('in a long queue of which most find no room, the one that does still fills a gap', () => {
+  const replica = full()
+  replica.end('a', 1000)
+  const { state, now } = replica
+  const { place } = finish(planSteps(ClusterIndex.of(state), state, calm(now), { tell: 'cause' }))
+  expect(place.map(({ workload }) => workload)).toEqual(['brief'])
+})
+
+it('and those who find none are told at once that their budget is used up', () => {
+  const replica = full()
+  replica.submit('other', { gpu: 4, priority: 'high', owner: 'ben' })
+  passAndTell(replica)
+  replica.now += hour
+  replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu_hours_month: 1 } } })
+  expect(told(replica, 'cause')).toEqual(Array(61).fill('budget_used'))
+})

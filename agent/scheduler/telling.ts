@@ -1,7 +1,7 @@
 import type { Reason } from '../../contract/index.ts'
 import type { Command } from '../cluster/commands.ts'
 import { isNextInLine } from './elders.ts'
-import { causeOf, type Entry, type Lane } from './lanes.ts'
+import { causeOf, type Entry, type Lane, shortage } from './lanes.ts'
 import { type Blocked, lacksRoom, type Why, why } from './words.ts'
 
 /**
@@ -59,10 +59,19 @@ export class Telling {
       this.wait.push({ workload: entry.workload.id, reason })
   }
 
-  /** Nothing is to be said of any of this lane, in this pass at least. */
-  allKnow({ told }: Lane, verdict: Why): boolean {
-    if (this.#what === 'all') return false
-    return this.#what === 'nothing' || (this.#isLong && told === causeOf(verdict)) || this.#isEnough
+  /** From a place in a lane on, the first who may have to be told this; past its end where there is none. */
+  nextToTell({ causes, others }: Lane, from: number, verdict: Why): number {
+    if (this.#what === 'nothing' || this.#isEnough) return causes.length
+    if (this.#what === 'all' || !this.#isLong) return from
+    const cause = causeOf(verdict)
+    let at = cause === shortage && !others ? causes.length : from
+    while (at < causes.length && causes[at] === cause) at++
+    return at
+  }
+
+  /** Whichever shortage keeps them waiting, none of the lane is told of it in this pass. */
+  isQuiet({ others }: Lane): boolean {
+    return this.#what === 'cause' && this.#isLong && !others
   }
 
   get #isEnough(): boolean {

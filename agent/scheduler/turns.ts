@@ -19,7 +19,7 @@ interface Served {
   readonly name: string
   share: number
 }
-type UserTurns = Served & { readonly turns: Turn[] }
+type UserTurns = Served & { turns: Turn[] }
 type TeamTurns = Served & { readonly users: Map<string, UserTurns> }
 
 /**
@@ -92,6 +92,18 @@ export class Turns {
     if (last && last !== turn) user.turns[user.turns.indexOf(turn)] = last
     if (!user.turns.length) team.users.delete(user.name)
     if (!team.users.size) teams.delete(team.name)
+  }
+
+  /** Nothing more of these lanes, none of which has waited long. */
+  endAll(isOver: (turn: Turn) => boolean): void {
+    for (const teams of this.#classes)
+      teams?.forEach((team) => {
+        team.users.forEach((user) => {
+          user.turns = user.turns.filter((turn) => !isOver(turn))
+          if (!user.turns.length) team.users.delete(user.name)
+        })
+        if (!team.users.size) teams.delete(team.name)
+      })
   }
 
   /** What was placed counts at once, or whoever is behind would get everything that is free. */

@@ -1,5 +1,5 @@
 import type { Reason } from '../../../contract/index.ts'
-import type { State, TaskRow } from '../state.ts'
+import type { QuotaRow, State, TaskRow } from '../state.ts'
 import type { Workload } from '../workloads.ts'
 import { holdingsOf } from './holdings.ts'
 import { moneyPerSecond, thePrices } from './prices.ts'
@@ -74,6 +74,9 @@ function begunBy(state: State, subject: string): TaskRow[] {
   return found.sort((a, b) => (a.id < b.id ? -1 : 1))
 }
 
+export const hasBudget = ({ gpu_hours_month, money_month }: QuotaRow['limits']): boolean =>
+  gpu_hours_month !== null || money_month !== null
+
 /** Nothing new begins once the month's GPU-hours or money are used up; what runs then goes on. */
 export function overBudget(
   state: State,
@@ -82,7 +85,7 @@ export function overBudget(
 ): Reason | null {
   for (const subject of subjectsOf(workload)) {
     const limits = quotaOf(state, subject)?.limits
-    if (!limits || (limits.gpu_hours_month === null && limits.money_month === null)) continue
+    if (!limits || !hasBudget(limits)) continue
     const use = monthUseOf(state, subject, now)
     const next = `it begins anew on ${nextMonth(now)}`
     if (limits.gpu_hours_month !== null && use.gpu_hours >= limits.gpu_hours_month)
