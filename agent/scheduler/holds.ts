@@ -87,10 +87,10 @@ export function within(a: Bounds, b: Bounds): Bounds {
 }
 
 function narrow(bounds: Map<number, Bound>, by: Bounds): void {
-  for (const [index, bound] of by) {
+  by.forEach((bound, index) => {
     const other = bounds.get(index)
     bounds.set(index, other ? both(other, bound) : bound)
-  }
+  })
 }
 
 const both = (a: Bound, b: Bound): Bound => ({

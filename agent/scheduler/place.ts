@@ -41,11 +41,12 @@ export function hasRoom(board: Board, gang: Gang, bounds: Bounds = noBounds): bo
     if (total < tasks.length) return false
     if (!bounds.size) continue
     let left = total
-    for (const [index, bound] of bounds) {
-      const site = board.sites[index]
+    bounds.forEach((bound, index) => {
+      // Most of what is kept is full anyway.
+      const site = of[index] ? board.sites[index] : undefined
       if (site) left -= (of[index] ?? 0) - board.capacityWithin(shape, site, bound)
-      if (left < tasks.length) return false
-    }
+    })
+    if (left < tasks.length) return false
   }
   return true
 }

@@ -17,10 +17,12 @@ export class RoomWatch {
     this.#gang = gang
     this.#bounds = bounds
     this.#sums = gang.parts.map(() => 0)
-    for (const index of bounds.keys()) {
-      const site = board.sites[index]
+    const rooms = gang.parts.map(({ shape }) => board.capacity(shape).of)
+    bounds.forEach((_, index) => {
+      // A full one takes none less.
+      const site = rooms.some((of) => of[index]) ? board.sites[index] : undefined
       if (site) this.changed(site)
-    }
+    })
   }
 
   changed(site: Site): void {
