@@ -57,7 +57,8 @@ export async function schedule(options: ScheduleOptions): Promise<Row[]> {
     row(`the same of a new leader's first ${begun.length}`, 'ms', [p99(begun)], [], true),
     row('planner incremental decision', 'ms', decisions, [], true),
     row('longest slice', 'ms', [slices.longest], [], true),
-    row("the same without the language's garbage collector", 'ms', [await slices.longestOfOurs()], [], true),
+    row('of that slice on a core, to a tick of the system', 'ms', [slices.longestOnCore], [], true),
+    row("longest without the language's garbage collector", 'ms', [await slices.longestOfOurs()], [], true),
     row('longest garbage collection, in a slice or between', 'ms', [slices.longestCollection], [], true),
   ]
 }
@@ -107,6 +108,11 @@ function place(lab: Lab, { commands, wait }: Plan): number {
 
 /** Milliseconds: of the clock, since what the system tells of a thread's own time goes in ticks of several. */
 const worked = (): number => performance.now()
+
+function onCore(): number {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1000
+}
 
 const p99 = (times: readonly number[]): number =>
   times.toSorted((a, b) => a - b)[Math.floor(times.length * 0.99)] ?? 0
@@ -177,6 +183,8 @@ interface Span {
 /** Steps as the planner's loop makes them, and the longest that was not let go of. */
 class Slices {
   longest = 0
+  /** Tells a slice that worked long from one that was made to wait, by the kernel or by the host of a virtual machine. */
+  longestOnCore = 0
   readonly #long: Span[] = []
   readonly #collections: Span[] = []
   readonly #observer = new PerformanceObserver((list) => {
@@ -214,15 +222,16 @@ class Slices {
   }
 
   async #through<T>(steps: Generator<void, T, void>): Promise<T> {
-    let from = worked()
+    let [fromOnCore, from] = [onCore(), worked()]
     for (;;) {
       const step = steps.next()
       const to = worked()
-      this.longest = Math.max(this.longest, to - from)
+      if (to - from > this.longest) [this.longest, this.longestOnCore] = [to - from, onCore() - fromOnCore]
       if (to - from >= 2) this.#long.push({ from, to })
       if (step.done) return step.value
       if (to - from < sliceMs) continue
       await setImmediate()
+      fromOnCore = onCore()
       from = worked()
     }
   }

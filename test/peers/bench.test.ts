@@ -98,7 +98,9 @@ test(
       '3',
       '--quick',
     )
-    expect((json as Row[]).map(({ name, ours }) => [name, ours > 0])).toEqual(
+    // A slice may be shorter than a tick.
+    const isMeasured = ({ name, ours }: Row) => ours > 0 || (ours === 0 && name.includes('tick'))
+    expect((json as Row[]).map((one) => [one.name, isMeasured(one)])).toEqual(
       [
         'planner full pass',
         "a new leader's first pass",
@@ -107,7 +109,8 @@ test(
         "the same of a new leader's first 100",
         'planner incremental decision',
         'longest slice',
-        "the same without the language's garbage collector",
+        'of that slice on a core, to a tick of the system',
+        "longest without the language's garbage collector",
         'longest garbage collection, in a slice or between',
         'placements committed',
         'tasks placed, run and ended, 20 at once on a node',
