@@ -90,8 +90,6 @@ export const schedulingFields = {
   idle_stop_seconds: z.int().min(60).optional().describe('Stopped when its GPUs idle for so long.'),
 }
 
-// --- queues, quotas, reservations ---------------------------------------------------------------------------
-
 export const Queue = z
   .object({
     name: Name,
@@ -154,8 +152,6 @@ export const Reservation = z
   .meta({ id: 'Reservation' })
 export type Reservation = z.infer<typeof Reservation>
 
-// --- why it waits -------------------------------------------------------------------------------------------
-
 /** The same planner that places says why it does not: one sentence per blocking rule and node. */
 export const Explanation = z
   .object({
@@ -179,6 +175,7 @@ export const Explanation = z
               name: z.string(),
               owner: z.string(),
               resources: Resources,
+              whole_gpus: z.number().optional().describe('Of shares or slices: what part of a GPU they are.'),
             }),
           )
           .describe('Who holds what is asked for.'),

@@ -152,8 +152,8 @@ describe('GPUs that are out of the pool', () => {
     replica.do(command)
   }
 
-  it('are waited for while only their driver is silent', () => {
-    const replica = withFault('driver_silent')
+  it.each(['driver_silent', 'gpu_needs_reset', 'gpu_failed'])('are waited for while it is %s', (code) => {
+    const replica = withFault(code)
     submit(replica)
     expect(why(replica, 'a').reason?.message).toContain('0 GPUs there (2 out of the pool: it is not well)')
   })
@@ -161,4 +161,14 @@ describe('GPUs that are out of the pool', () => {
   it('are named in the refusal when they are lost', () => {
     expect(() => submit(withFault('gpu_lost'))).toThrow(/could ever run .*2 out of the pool: it is not well/)
   })
+})
+
+it('who holds a share of a GPU is said to hold that part of it', () => {
+  const replica = cluster([1], { shared: true })
+  const resources = { cpu: 1, memory: 1024 ** 3, gpu: 1, disk: 0 }
+  const gpu = { share: 10 * 1024 ** 3 }
+  replica.submit('part', { roles: { worker: { replicas: 1, resources, gpu, command: ['true'], env: {} } } })
+  replica.run('part', 'node-1', ['GPU-1-0'])
+  replica.submit('whole', { gpu: 1 })
+  expect(why(replica, 'whole').nodes[0]?.holders).toMatchObject([{ workload: 'part', whole_gpus: 0.25 }])
 })

@@ -1,4 +1,5 @@
 import { type Explanation, holdsResources, isFinal, type Reason } from '../../contract/index.ts'
+import { wholeGpusAsked } from '../cluster/rules/prices.ts'
 import type { State, TaskRow } from '../cluster/state.ts'
 import { type Workload, workloadOf } from '../cluster/workloads.ts'
 import type { Take } from './board.ts'
@@ -221,6 +222,7 @@ class Witness implements Trace {
 
   #holder(task: TaskRow): Explanation['nodes'][number]['holders'][number] {
     const { name = '', owner = '' } = workloadOf(this.#state, task.workload) ?? {}
-    return { task: task.id, workload: task.workload, name, owner, resources: task.resources }
+    const { id, workload, resources, whole_gpus = wholeGpusAsked(this.#state, task) } = task
+    return { task: id, workload, name, owner, resources, ...(whole_gpus !== resources.gpu && { whole_gpus }) }
   }
 }

@@ -78,10 +78,19 @@ function emptyNodes(state: State): ClusterIndex | undefined {
   return index
 }
 
-/** What passes is waited for: a cordon, a driver that does not answer. */
+/** Faults that end by themselves, or with a reset of the GPU. */
+const passing: ReadonlySet<string | undefined> = new Set([
+  'driver_silent',
+  'gpu_needs_reset',
+  'gpu_repair_pending',
+  'gpu_memory_errors',
+  'gpu_failed',
+])
+
+/** What passes is waited for: a cordon, most faults. */
 function atItsBest(row: NodeRow): NodeRow {
-  const silent = row.inventory?.gpus?.filter((gpu) => gpu.fault?.code === 'driver_silent' && !gpu.mig_mode)
-  const gpus = [...new Set([...row.gpus, ...(silent?.map(({ uuid }) => uuid) ?? [])])]
+  const sick = row.inventory?.gpus?.filter((gpu) => passing.has(gpu.fault?.code) && !gpu.mig_mode)
+  const gpus = [...new Set([...row.gpus, ...(sick?.map(({ uuid }) => uuid) ?? [])])]
   const allocatable = row.allocatable && { ...row.allocatable, gpu: gpus.length }
   return { ...row, cordon: null, gpus, allocatable }
 }

@@ -43,7 +43,7 @@ export const ifDown = (node: string): string =>
   `What is on hold there waits until it answers; if you know that the host is off: submarine node confirm-down ${plain(node)}`
 
 /** A line for each node that holds tasks and does not answer. */
-function silenceLines(terminal: Terminal, { tasks }: Experiment): string {
+export function silenceLines(terminal: Terminal, { tasks }: Experiment): string {
   const since = new Map(tasks.map((t) => [t.node_name, t.node_unreachable_since]))
   return [...since]
     .filter(([, from]) => from !== null)

@@ -11,7 +11,12 @@ it('counts the private work of others by its owner', () => {
     const name = workload ? 'unet' : `work of ${owner}`
     return { task: '', workload, name, owner, resources }
   }
-  const holders = [holder('', 'ana'), holder('', 'bob'), holder('', 'bob'), holder('exp-1', 'bob')]
+  const holders = [
+    holder('', 'ana'),
+    holder('', 'bob'),
+    holder('', 'bob'),
+    { ...holder('exp-1', 'bob'), whole_gpus: 1 / 7 },
+  ]
   const why: Explanation = {
     workload: 'exp-2', placeable: false, reason: null, position: 2, rules: [], placements: [], expected_start: null, help: [],
     nodes: [{ node: 'node-1', name: 'host-1', fits: false, reasons: [], holders }],
@@ -19,7 +24,7 @@ it('counts the private work of others by its owner', () => {
     victims: [{ workload: 'exp-1', name: 'unet', owner: 'bob' }],
   } // prettier-ignore
   const text = explanationText(terminal, why, 1)
-  expect(text).toContain('work of ana (1 GPU), work of bob (2 GPU), unet of bob (1 GPU)')
+  expect(text).toContain('work of ana (1 GPU), work of bob (2 GPUs), unet of bob (0.14 GPUs)')
   expect(text).toContain('ahead: work of bob: is placed first')
   expect(text).toContain('makes room for it: unet of bob (exp-1)')
 })

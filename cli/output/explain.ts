@@ -67,8 +67,8 @@ function holders(node: Explanation['nodes'][number]): string {
     workload ? `${name} of ${owner}` : name,
   )
   const texts = [...byWork].map(([work, tasks]) => {
-    const gpus = tasks.reduce((sum, { resources }) => sum + resources.gpu, 0)
-    return `${work}${gpus ? ` (${gpus} GPU)` : ''}`
+    const gpus = tasks.reduce((sum, { resources, whole_gpus }) => sum + (whole_gpus ?? resources.gpu), 0)
+    return `${work}${gpus ? ` (${counted(Number(gpus.toFixed(2)), 'GPU')})` : ''}`
   })
   return plain(texts.join(', ')) || '-'
 }

@@ -9,7 +9,7 @@ import { isFinal, type State, states } from '../../contract/states.ts'
 import { type Connection, learnMembers } from '../connection/open.ts'
 import { Exit, UsageError } from '../failure.ts'
 import { explanationText } from '../output/explain.ts'
-import { eventLine, experimentDetails, experimentTable } from '../output/describe.ts'
+import { eventLine, experimentDetails, experimentTable, silenceLines } from '../output/describe.ts'
 import { looseImagesNote } from '../output/loose-images.ts'
 import { print } from '../output/print.ts'
 import { plain } from '../output/table.ts'
@@ -273,7 +273,12 @@ function stopVerbs(experiment: Command, tool: Tool): void {
         const found = await findExperiment(client, id, query)
         const why = await client.call('experiments.explanation', { params: { experiment: found.id }, query })
         const going = found.tasks.filter(({ state }) => !isFinal(state)).length
-        print(terminal, options.output, why, () => explanationText(terminal, why, going))
+        print(
+          terminal,
+          options.output,
+          why,
+          () => explanationText(terminal, why, going) + silenceLines(terminal, found),
+        )
       }),
   )
   readVerb(experiment, 'events <id>', 'what happened to it and its tasks, oldest first').action(

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { isAlive } from '../../agent/node/process/proc.ts'
+import { runCli } from '../../cli/testing/run-cli.ts'
 import type { Experiment, ExperimentInput } from '../../contract/index.ts'
 import { type Agent, eventually, Lab } from './lab.ts'
 
@@ -51,6 +52,9 @@ describe('a task whose node falls silent', () => {
     const left = await away.processes()
     await unreachable(here, away)
     expect((await here.get(once)).state).toBe('Running')
+    const env = { SUBMARINE_ADDRESS: (await here.leader()).url, SUBMARINE_TOKEN: here.token }
+    const { stdout } = await runCli(['experiment', 'why', once], { env })
+    expect(stdout).toContain(`submarine node confirm-down ${away.name}`)
     await here.client().call('nodes.confirm_down', { params })
     expect(await here.get(once)).toMatchObject({ state: 'Failed', reason: { code: 'node_down' } })
     const moved = await here.until(again, (now) => running(now) && now.tasks[0]?.attempt === 2)
