@@ -41,6 +41,7 @@ export async function openWire({ folder, log, started, address }: Basis, { nodes
   }
   // A member that has just joined knows the others by their ids alone.
   const memberOf = (node: string) => nodes().get(node)?.member ?? memberIn(node)
+  const nameOf = (node: string) => nodes().get(node)?.name
   // Asked from the first connection on, and that is after the cluster is open.
   const gate = {
     admits: (_member: number): boolean => false,
@@ -49,7 +50,7 @@ export async function openWire({ folder, log, started, address }: Basis, { nodes
   }
   const admits = (member: number) => gate.admits(member)
   const peers = started.add(
-    new PeerWire({ self, addresses, nodeOf: nodeIdOf, memberOf, admits, log }),
+    new PeerWire({ self, addresses, nodeOf: nodeIdOf, memberOf, nameOf, admits, log }),
     (it) => it.close(),
   )
   const transport = new RaftTransport({ self, addresses, random: () => systemEnv.random(), log })

@@ -2,12 +2,14 @@ import { expect, it } from 'vitest'
 import type { Experiment } from '../../contract/objects.ts'
 import { stateLine } from './follow.ts'
 
-const task = (index: number, state: string) => ({ role: 'worker', index, state, node: null })
+const reason = { code: 'exit_code', message: 'It ended with exit code 1.' }
+const task = (index: number, state: string) => ({ role: 'worker', index, state, node: null, reason })
 const failed = (...states: string[]) =>
   ({
     id: 'exp-1',
     state: 'Failed',
-    reason: { code: 'exit_code', message: 'It ended with exit code 1.' },
+    reason:
+      states.length > 1 ? { ...reason, message: `some of its tasks failed; ${reason.message}` } : reason,
     tasks: states.map((state, index) => task(index, state)),
   }) as unknown as Experiment
 

@@ -65,15 +65,17 @@ export async function followToEnd(
 export function stateLine(e: Experiment): string {
   const where = e.tasks.flatMap((t) => (t.node ? [`${t.node_name}, ${runtimeOf(t)}`] : []))
   const place = where.length ? ` on ${[...new Set(where)].join('; ')}` : ''
-  return plain(`${e.id}: ${e.state}${place}${e.reason ? `: ${whoFailed(e)}${e.reason.message}` : ''}`)
+  return plain(`${e.id}: ${e.state}${place}${e.reason ? `: ${whoFailed(e) ?? e.reason.message}` : ''}`)
 }
 
-/** Of several tasks, those whose logs to read. */
-function whoFailed({ tasks }: Experiment): string {
-  const failed = tasks.filter(({ state }) => state === 'Failed').map(taskName)
-  if (tasks.length < 2 || failed.length === 0) return ''
+/** Of several tasks, those whose logs to read, and how the first of them ended. */
+function whoFailed({ tasks, state, reason }: Experiment): string | undefined {
+  const failed = tasks.filter((task) => task.state === 'Failed')
+  if (tasks.length < 2 || failed.length === 0) return undefined
+  // The experiment's own reason would count them again.
+  const why = (state === 'Failed' ? failed[0]?.reason : null) ?? reason
   const more = failed.length > 3 ? ` and ${failed.length - 3} more` : ''
-  return `${failed.slice(0, 3).join(', ')}${more} failed. `
+  return `${failed.slice(0, 3).map(taskName).join(', ')}${more} failed. ${why?.message ?? ''}`
 }
 
 /** Beyond this Node's timers fire at once. */

@@ -58,7 +58,7 @@ const forms: readonly (readonly [RegExp, string])[] = [
   [/^expected at most the highest class of the queue, (\S+)$/, '应不高于该队列的最高优先级 $1'],
   [/^expected at most the longest timeout of the queue, (.+) seconds$/, '应不超过该队列的最长时限 $1 秒'],
   [/^expected a timeout: the queue (\S+) takes at most (.+) seconds$/, '需要设置时限：队列 $1 最多接受 $2 秒'],
-  [/^expected at most the limit of (.+) GPUs$/, '应不超过上限 $1 个 GPU'],
+  [/^expected at most the limit of (.+) GPUs?$/, '应不超过上限 $1 个 GPU'],
   [/^expected at most (\S+) characters$/, '应不超过 $1 个字符'],
   [/^expected at most (\S+)(?: .+)?$/, '应不超过 $1'],
   [/^expected at least (\d\S*)(?: .+)?$/, '应不小于 $1'],

@@ -31,6 +31,18 @@ it('a reserved node is removed by force alone, and its reservation goes on witho
   expect(replica.events).toContain('reservation.shrunk')
 })
 
+it('who removes a node is not told to stop what is being stopped', () => {
+  const replica = cluster([1, 1])
+  replica.submit('a', { gpu: 1 })
+  replica.run('a', 'node-2', ['GPU-2-0'])
+  const remove = () => replica.do({ type: 'node.remove', node: 'node-2', force: false })
+  const withHint = (hint: RegExp) =>
+    expect.objectContaining({ hint: expect.stringMatching(hint) as string }) as Error
+  expect(remove).toThrow(withHint(/^Stop them first/))
+  replica.do({ type: 'experiment.stop', id: 'a' })
+  expect(remove).toThrow(withHint(/^They were asked to stop/))
+})
+
 it('what ran on a removed node is billed as its GPUs cost', () => {
   const replica = cluster([1, 1])
   replica.do({ type: 'prices.put', change: { gpu: 1, gpu_models: { a100: 3 } } })

@@ -1,3 +1,4 @@
+import { counted } from '../../../contract/counted.ts'
 import { formatDuration, isFinal, priorityClasses, ProblemError } from '../../../contract/index.ts'
 import type { OrderCommand } from '../commands/order.ts'
 import type { QueueRow, QuotaRow } from '../state.ts'
@@ -71,7 +72,7 @@ export function putQuota(tx: Transaction, { subject, change, if_version }: Of<'q
   const guaranteed_gpu = change.guaranteed_gpu ?? before?.guaranteed_gpu ?? 0
   const weight = change.weight ?? before?.weight ?? 1
   if (limits.gpu !== null && guaranteed_gpu > limits.gpu)
-    throw invalid('/guaranteed_gpu', `expected at most the limit of ${limits.gpu} GPUs`)
+    throw invalid('/guaranteed_gpu', `expected at most the limit of ${counted(limits.gpu, 'GPU')}`)
   if (subject === 'cluster' && (guaranteed_gpu > 0 || weight !== 1))
     throw invalid(
       guaranteed_gpu > 0 ? '/guaranteed_gpu' : '/weight',

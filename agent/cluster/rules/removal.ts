@@ -4,6 +4,7 @@ import type { NodeRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { archiveOf } from './archive.ts'
 import { retireIfDone } from './authority.ts'
+import { workloadFor } from './gangs.ts'
 import { forgetNode } from './images.ts'
 import { loseAllOn } from './loss.ts'
 import { reservationsOf } from './reserved.ts'
@@ -50,9 +51,13 @@ function leaveReservations(tx: Transaction, { id, name }: NodeRow): void {
 
 /** Nothing runs there, nobody counts on it, and nothing is kept there alone. */
 function checkDispensable(tx: Transaction, { id, name }: NodeRow, running: readonly TaskRow[]): void {
+  const isStopping = (task: TaskRow) => task.evict || workloadFor(tx, task).stop_requested
+  const first = running.every(isStopping)
+    ? 'They were asked to stop: wait until they have'
+    : 'Stop them first'
   if (running.length)
     throw new ProblemError('conflict', `${name} runs ${tasks(running)}`, {
-      hint: 'Stop them first. If the host is gone for good, --force counts them as failed.',
+      hint: `${first}. If the host is gone for good, --force counts them as failed.`,
     })
   const reserved = reservationsOf(tx.state).find((row) => row.nodes.includes(id) && row.ends_at > tx.at)
   if (reserved)

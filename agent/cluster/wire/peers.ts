@@ -11,6 +11,8 @@ export interface PeerWireOptions {
   readonly addresses: AddressBook
   readonly nodeOf: (member: number) => string
   readonly memberOf: (node: string) => number | undefined
+  /** What people call it, where that is known: errors name it so. */
+  readonly nameOf?: (node: string) => string | undefined
   /** Is it (still) a member? One that was removed hears so, and nothing else. */
   readonly admits?: (member: number) => boolean
   readonly log: Log
@@ -61,7 +63,8 @@ export class PeerWire implements Peers {
     if (member === undefined || this.#options.admits?.(member) === false)
       throw new ProblemError('node_unreachable', `${node} is no node of this cluster`)
     const headers = { ...request.headers, [addressHeader]: this.#options.self.advertised() }
-    const response = await exchange(this.#agentOf(member), `member-${member}`, node, { ...request, headers })
+    const name = this.#options.nameOf?.(node) ?? node
+    const response = await exchange(this.#agentOf(member), `member-${member}`, name, { ...request, headers })
     if (response.status < 400) return response
     const problem = await problemIn(response)
     if (problem.code === 'removed') this.#onRemoved()
