@@ -12,8 +12,6 @@ import { ArtifactPath, line, Name, ResourceVersion, Sha256, text, Time } from '.
 
 const State = z.enum(states).meta({ id: 'State' })
 
-// --- people -------------------------------------------------------------------------------------------------
-
 export const SignIn = z
   .strictObject({ user: line(63), password: z.string().max(1024) })
   .meta({ id: 'SignIn' })
@@ -30,8 +28,6 @@ export const SignedIn = z
   })
   .meta({ id: 'SignedIn' })
 export type SignedIn = z.infer<typeof SignedIn>
-
-// --- cluster ------------------------------------------------------------------------------------------------
 
 export const Version = z
   .object({
@@ -140,8 +136,6 @@ export const BackupRequest = z
   })
   .meta({ id: 'BackupRequest' }) // prettier-ignore
 export type BackupRequest = z.infer<typeof BackupRequest>
-
-// --- experiments, tasks, events -----------------------------------------------------------------------------
 
 export const Task = z
   .object({
@@ -294,8 +288,6 @@ export const Event = z
   .meta({ id: 'Event' })
 export type Event = z.infer<typeof Event>
 
-// --- logs, metrics, artifacts -------------------------------------------------------------------------------
-
 export const LogLine = z
   .object({
     task: z.string(),
@@ -353,8 +345,6 @@ export type Artifact = z.infer<typeof Artifact>
 
 export const Blob = z.object({ sha256: Sha256, bytes: z.int(), copies: z.int() }).meta({ id: 'Blob' })
 export type Blob = z.infer<typeof Blob>
-
-// --- watching -----------------------------------------------------------------------------------------------
 
 /** One change on the event stream `/api/v2/watch`; the SSE `id` is the resource version after it. */
 export const WatchEvent = z

@@ -181,8 +181,6 @@ export class RaftDriver {
     }
   }
 
-  // ---- parts
-
   #makeMember(o: OpenOptions, options: DriverOptions, applied: Index): Member {
     const env = o.env ?? systemEnv
     const stopped = () => this.#stopped !== undefined
@@ -219,8 +217,6 @@ export class RaftDriver {
       forward: (command) => this.#input.forward(command),
     }
   }
-
-  // ---- work
 
   #schedule(): void {
     if (this.#scheduled || this.#stopped) return
@@ -259,8 +255,6 @@ export class RaftDriver {
     for (const { id, index } of ready.reads) this.#reads.onRead(id, index, node.appliedIndex)
     if (ready.soft) this.#onSoftState()
   }
-
-  // ---- changes, failure
 
   /** A leader that removed itself may be gone in a moment, and the others must not have to guess that it was committed. */
   #onMembersChanged(): void {

@@ -92,8 +92,6 @@ export function leaderStep(r: Raft, m: Message): void {
   }
 }
 
-// ---- proposals
-
 export function propose(r: Raft, data: Uint8Array): Proposed | 'dropped' | 'busy' {
   const { maxUncommittedBytes } = r.config
   if (!canPropose(r)) return 'dropped'
@@ -162,9 +160,10 @@ export function leaderConfChanged(r: Raft): void {
   if (r.leading.transferee !== NONE && !isVoter(r.conf, r.leading.transferee)) r.leading.transferee = NONE
 }
 
-// ---- leadership transfer (thesis 3.10)
-
-/** To itself, it takes an earlier wish back. Ignored by others than the leader: who asks can find it by `leader`. */
+/**
+ * Thesis 3.10. To itself, it takes an earlier wish back. Ignored by others than the leader: who asks can find it by
+ * `leader`.
+ */
 export function transferLeadership(r: Raft, to: NodeId): void {
   const pr = r.progress.get(to)
   if (r.role !== 'leader' || !pr || !isVoter(r.conf, to) || r.leading.transferee === to) return

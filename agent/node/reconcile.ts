@@ -155,8 +155,6 @@ export class NodeReconciler {
     return path.join(this.#options.dataDir, 'node', 'scratch')
   }
 
-  // --- what is wanted ---
-
   #onApplied(applied: Applied): void {
     const { cluster } = this.#options
     const { tasks, experiments } = cluster.state()
@@ -193,8 +191,6 @@ export class NodeReconciler {
     }
     return desired
   }
-
-  // --- making it so ---
 
   /** Run a pass, or another one after the one under way. */
   #wake(): Promise<void> {

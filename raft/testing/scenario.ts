@@ -109,8 +109,6 @@ export class Scenario {
     return ids.length > 0 ? ids.map((id) => this.#get(id)) : [...this.#members.values()]
   }
 
-  // ---- members
-
   #limits(args: string[]): void {
     for (const arg of args) {
       const [name = '', value] = arg.split('=')
@@ -155,8 +153,6 @@ export class Scenario {
     this.#start(m.id, m.store.crashed())
   }
 
-  // ---- input
-
   #propose(m: Member, data: string): void {
     const result = m.node.propose(Buffer.from(data))
     this.#out.push(
@@ -185,8 +181,6 @@ export class Scenario {
     m.store.createNow({ index, term: m.store.term(index) ?? 0, conf: m.node.conf }, image)
     m.store.compactNow(compact)
   }
-
-  // ---- work
 
   /** All that is ready, written and applied at once. */
   #ready(m: Member): boolean {
@@ -251,8 +245,6 @@ export class Scenario {
     }
   }
 
-  // ---- network
-
   #deliver(m: Message): void {
     if (this.#cut.has(m.from) || this.#cut.has(m.to)) return
     this.#out.push(describeMessage(m))
@@ -274,8 +266,6 @@ export class Scenario {
     this.#network = this.#network.filter((m) => !taken.has(m))
     return [...taken]
   }
-
-  // ---- looking
 
   #state({ id, node }: Member): void {
     const { role, leader, term, commit, applied, lastIndex, conf } = node.status()

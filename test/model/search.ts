@@ -276,8 +276,6 @@ export class Search {
     }
   }
 
-  // ---- numbering
-
   #number(member: Member): number {
     return this.#members.of(textOf(member), () => ({
       member,
@@ -312,8 +310,6 @@ export class Search {
     if (!ignoredWhenOld.has(type)) return false
     return term < this.#members.at(this.#next[to - 1] as number).view.durableTerm
   }
-
-  // ---- budgets and history
 
   #may(what: (typeof spendable)[number], most: number): boolean {
     return (((this.#row[SPENT] as number) >> shift(what)) & 15) < most

@@ -103,8 +103,6 @@ export class SimDisk {
     f.unsynced = []
   }
 
-  // ---- destruction; the process must be down
-
   flipRecord(name: string): boolean {
     const db = this.databases.get(name)
     const values = [...(db?.durable.values() ?? [])].filter((v) => v.length > 0)

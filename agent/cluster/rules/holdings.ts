@@ -157,8 +157,6 @@ function counted(
   }, held)
 }
 
-// --- nominations --------------------------------------------------------------------------------------------
-
 const nominees = derived<State['experiments'], ImmutableSet<string>>()
 
 /** Workloads for which others were made to leave, in no order. */

@@ -103,8 +103,7 @@ function parse(text: string): unknown {
   }
 }
 
-// --- OCI layouts, and what engines since 25 save -------------------------------------------------------------
-
+/** An OCI layout, as engines since 25 save it too. */
 async function ofLayout(archive: Archive): Promise<Contained[]> {
   const { manifests } = await archive.json('index.json', Index)
   const saved = archive.files.has('manifest.json') ? await archive.json('manifest.json', Saved) : []
@@ -174,8 +173,7 @@ function namesIn(annotations: Record<string, string> = {}): string[] {
 const named = (names: readonly string[]) =>
   names.filter((name) => parseImage(name)?.tag !== undefined).map(normalImage)
 
-// --- what older engines save ---------------------------------------------------------------------------------
-
+/** What older engines save. */
 async function ofSaved(archive: Archive): Promise<Contained[]> {
   if (!archive.files.has('manifest.json'))
     throw notAnArchive('it has neither a manifest.json nor an index.json')
