@@ -46,7 +46,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'system',
-          include: ['test/{cluster,docker,e2e,chaos,conformance,onboarding}/**/*.test.ts'],
+          include: ['test/{cluster,docker,e2e,chaos,isolation,conformance,onboarding}/**/*.test.ts'],
           // Whole clusters on a machine that others share. What passed only the second time is named at the end.
           retry: 1,
           testTimeout: 180_000,

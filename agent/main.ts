@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { addressesOf, defaultName } from './address.ts'
 import { foundCluster } from './cluster/entry/found.ts'
@@ -13,7 +14,10 @@ import { StateDamaged, StateDb } from './store/state-db.ts'
 import { compose, type RunningAgent } from './compose.ts'
 import { createLog } from './http/log.ts'
 import { RecentLog } from './http/recent-log.ts'
+import { within } from './node/deadline.ts'
 import type { AgentOptions } from './options.ts'
+import { awaitWritableDisk } from './parts/disk-recovery.ts'
+import { isDiskFull } from './store/space.ts'
 import { checkPort, portTaken } from './port.ts'
 
 export type { AgentOptions } from './options.ts'
@@ -40,23 +44,42 @@ export async function startAgent(given: AgentOptions): Promise<{ stop(): Promise
       password: options.create.adminPassword,
     })
   if (options.join) await joinCluster({ data: options.data, token: options.join, name, address: advertise })
-  let agent = await run(options, log, recent)
-  announce(agent, given)
-  let stopping = false
-  const renew = async (old: RunningAgent): Promise<void> => {
-    await old.outdated
-    if (stopping) return
-    log.warn('the agent starts again, to make its state anew; tasks keep running')
-    await old.stop()
-    agent = await run(options, log, recent)
-    return renew(agent)
+  const stopping = new AbortController()
+  const start = () => runOnceWritable(options, log, recent, stopping.signal)
+  let current = await start()
+  announce(current.agent, given)
+  const renew = async (): Promise<void> => {
+    for (;;) {
+      const why = await current.restartWanted
+      if (stopping.signal.aborted) return
+      log.warn(`restarting the agent ${why}; tasks keep running`)
+      // If a part stays open, the next start fails on its lock and the process exits.
+      await within(60_000, current.agent.stop(), 'stopping the agent').catch((err: unknown) =>
+        log.warn({ err }, 'the agent did not stop cleanly'),
+      )
+      current = await start()
+    }
   }
-  renew(agent).catch((error: unknown) => fail(log, error))
+  renew().catch((error: unknown) => stopping.signal.aborted || fail(log, error))
   return {
     stop: () => {
-      stopping = true
-      return agent.stop()
+      stopping.abort()
+      return current.agent.stop()
     },
+  }
+}
+
+/** Starts the agent, and tries again if the disk fills up meanwhile. */
+async function runOnceWritable(options: AgentOptions, log: Logger, recent: RecentLog, signal: AbortSignal) {
+  for (;;) {
+    await awaitWritableDisk(options, log, signal)
+    try {
+      return await run(options, log, recent)
+    } catch (error) {
+      if (!isDiskFull(error)) throw error
+      log.warn({ err: error }, 'the agent could not start on a full disk; trying again')
+      await delay(1000, undefined, { signal })
+    }
   }
 }
 
@@ -67,21 +90,29 @@ function fail(log: Logger, error: unknown): void {
   log.flush(() => process.exit(70))
 }
 
-async function run(options: AgentOptions, root: Logger, recent: RecentLog): Promise<RunningAgent> {
+/** `restartWanted` resolves, with the reason, when the agent must be stopped and run again in this process. */
+async function run(options: AgentOptions, root: Logger, recent: RecentLog) {
   const folder = await openFolder(options.data)
   const log = root.child({ agent: folder.identity.node })
-  const agent = await compose(folder, options, { log, recent }, (error) => fail(log, error)).catch(
-    (error: unknown) => {
-      throw refusal(error, options.data, folder.identity.name)
-    },
-  )
+  const restart = Promise.withResolvers<string>()
+  let wasFull = false
+  const onFatal = (error: Error) => {
+    // After one failed write, other parts fail too, with errors that do not name the disk.
+    wasFull ||= isDiskFull(error)
+    if (wasFull) restart.resolve('because its disk is full')
+    else fail(log, error)
+  }
+  const agent = await compose(folder, options, { log, recent }, onFatal).catch((error: unknown) => {
+    throw refusal(error, options.data, folder.identity.name)
+  })
+  void agent.outdated.then(() => restart.resolve('to rebuild its state'))
   void agent.removed.then(() => leave(agent, options.data, log))
   void agent.replaced.then(() => giveWay(agent, log))
   log.info(
     { name: folder.identity.name, node: folder.identity.node, address: agent.advertise },
     'agent is up',
   )
-  return agent
+  return { agent, restartWanted: restart.promise }
 }
 
 /** Why the agent's storage cannot be used, and the way out. A member that may have forgotten what it promised must not vote. */

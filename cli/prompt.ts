@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
 import { Exit, exitCode, UsageError } from './failure.ts'
+import { harmless } from './output/harmless.ts'
 import type { Terminal } from './terminal.ts'
 
 /** The first line of stdin. */
@@ -58,22 +59,24 @@ export const askPassword = (terminal: Terminal, question: string): Promise<strin
 
 /** Questions go to stderr: stdout belongs to data. What is typed in secret is not echoed. */
 async function ask(terminal: Terminal, question: string, secret: boolean): Promise<string> {
-  const echo = new Writable({
-    write: (chunk: Buffer, _encoding, done) => {
-      if (!secret) terminal.err(chunk.toString())
-      done()
-    },
-  })
-  const lines = createInterface({ input: terminal.stdin, output: echo, terminal: true })
+  const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() })
+  const output = secret ? nowhere : (terminal.screen ?? nowhere)
+  const lines = createInterface({ input: terminal.stdin, output, terminal: true })
   // Only now the terminal echoes nothing: who answers at once is not shown. Nor does readline write the question.
-  if (secret) terminal.err(question)
+  if (output === nowhere) terminal.err(question)
   try {
-    const interrupted = new Promise<never>((_, reject) =>
-      lines.once('SIGINT', () => reject(new Exit(exitCode.interrupted))),
-    )
-    return await Promise.race([lines.question(secret ? '' : question), interrupted])
+    // Ctrl-C, or Ctrl-D, which closes the input.
+    const interrupted = new Promise<never>((_, reject) => {
+      const leave = () => {
+        if (!secret) terminal.err('\n')
+        reject(new Exit(exitCode.interrupted))
+      }
+      lines.once('SIGINT', leave).once('close', leave)
+    })
+    return await Promise.race([lines.question(harmless(question)), interrupted])
   } finally {
-    lines.close()
+    lines.removeAllListeners('close').close()
+    terminal.stdin.pause()
     if (secret) terminal.err('\n')
   }
 }

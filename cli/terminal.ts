@@ -10,6 +10,8 @@ export interface Terminal {
   readonly interactive: boolean
   readonly out: (text: string) => void
   readonly err: (text: string) => void
+  /** The terminal behind `err`, unfiltered. Only for line editing, which moves the cursor. */
+  readonly screen?: NodeJS.WriteStream
   readonly paint: (style: Style, text: string) => string
 }
 
@@ -25,6 +27,7 @@ export function processTerminal(): Terminal {
     interactive: Boolean(stdin.isTTY && stderr.isTTY),
     out: writerTo(stdout),
     err: writerTo(stderr),
+    screen: stderr,
     paint: (style, text) => (colour ? styleText(style, text, { validateStream: false }) : text),
   }
 }

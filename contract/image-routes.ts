@@ -1,22 +1,18 @@
 import { z } from 'zod'
 import { Image, ImageJob, ImageName, ImagePolicy, Registry, RegistryInput } from './images.ts'
-import { consistency, page, pageOf, type Route } from './route.ts'
+import { consistency, flag, page, pageOf, type Route } from './route.ts'
 import { Sha256 } from './text.ts'
 
-const flag = z
-  .enum(['0', '1', 'false', 'true'])
-  .default('0')
-  .transform((v) => v === '1' || v === 'true')
 const Started = z.object({ image: z.string(), nodes: z.array(z.string()) })
 
 export const imageRoutes = {
   'images.import': {
     method: 'POST', path: '/images', summary: 'Import an image archive (docker save or OCI layout, plain or gzip); acknowledged when its layers are durable on two nodes', access: 'image:create', upload: 'bytes',
     query: z.object({
-      name: ImageName.optional().describe('Instead of the names in the archive.'),
+      name: ImageName.optional().describe('Replaces the names in the archive. Members must use their own or their team’s prefix, such as ana/tool:v1.'),
       sha256: Sha256.optional().describe('Of the archive: refused if another arrives.'),
     }),
-    status: 201, reply: z.object({ items: z.array(Image) }), problems: ['too_large', 'disk_low', 'busy', 'node_unreachable', 'outcome_unknown'],
+    status: 201, reply: z.object({ items: z.array(Image) }), problems: ['too_large', 'conflict', 'disk_low', 'busy', 'node_unreachable', 'outcome_unknown'],
   },
   'images.list': {
     method: 'GET', path: '/images', summary: 'Images, and which node has which', access: 'image:read',

@@ -228,16 +228,18 @@ export const Extension = z
   .strictObject({ by: seconds(1, 366 * 86_400).describe('So much longer, such as 2h.') })
   .meta({ id: 'Extension' })
 
-export const Experiment = z
+/** An experiment as lists and watch streams carry it. Its size does not depend on its spec or its number of tasks. */
+export const ExperimentSummary = z
   .object({
     id: z.string(),
     name: Name,
     owner: z.string(),
-    description: z.string().describe('What people wrote about it; first as in its spec.'),
     tags: z
       .record(z.string(), z.string())
-      .describe('What people noted about it since, beside the tags in its spec.'),
-    spec: ExperimentSpec,
+      .describe('Tags that were set after submission. See also spec.tags.'),
+    spec: z.object(
+      ExperimentSpec.pick({ type: true, tags: true, team: true, queue: true, priority: true }).shape,
+    ),
     state: State,
     reason: Reason.nullable(),
     stop_requested: z.boolean(),
@@ -248,13 +250,33 @@ export const Experiment = z
       .int()
       .nullable()
       .optional()
-      .describe('Each task is stopped after so long, by the spec or its queue; null: none is.'),
-    tasks: z.array(Task),
+      .describe('Time limit of each task, from the spec or the queue. Null means no limit.'),
+    task_counts: z.partialRecord(z.enum(states), z.int()).describe('Number of tasks in each state.'),
+    pending: Resources.describe('Total request of the tasks that are not placed yet.'),
+    idle: z
+      .object({ gpus: z.int(), since: Time })
+      .nullable()
+      .describe('GPUs that its running tasks hold without using them.'),
+    gpus: z.number().describe('GPUs requested by all tasks together.'),
+    nodes: z
+      .array(z.object({ id: z.string(), name: z.string(), unreachable: z.boolean() }))
+      .describe('Nodes that run or ran its tasks.'),
+    runtimes: z.array(RuntimeName),
+    results: z
+      .record(z.string(), z.number())
+      .describe('Last metric values of the first task that ended with any.'),
     sharing: Sharing.optional(),
-    plan: Explanation.optional().describe('Of a dry run: where it would go now, or why it would wait.'),
     resource_version: ResourceVersion,
   })
-  .meta({ id: 'Experiment' })
+  .meta({ id: 'ExperimentSummary' })
+export type ExperimentSummary = z.infer<typeof ExperimentSummary>
+
+export const Experiment = ExperimentSummary.extend({
+  description: z.string().describe('Starts as the description in the spec, and can be edited.'),
+  spec: ExperimentSpec,
+  tasks: z.array(Task),
+  plan: Explanation.optional().describe('Of a dry run: where it would go now, or why it would wait.'),
+}).meta({ id: 'Experiment' })
 export type Experiment = z.infer<typeof Experiment>
 
 export const Event = z
@@ -352,7 +374,7 @@ export const WatchEvent = z
     z.object({
       kind: z.literal('experiment'),
       type: z.enum(['ADDED', 'MODIFIED', 'DELETED']),
-      object: Experiment,
+      object: ExperimentSummary,
     }),
     z.object({ kind: z.literal('node'), type: z.enum(['ADDED', 'MODIFIED', 'DELETED']), object: Node }),
     z.object({ kind: z.literal('event'), type: z.literal('ADDED'), object: Event }),

@@ -12,6 +12,7 @@ const common: readonly ProblemCode[] = [
   'forbidden',
   'internal',
   'no_leader',
+  'limit_exceeded',
 ]
 
 /** The OpenAPI 3.1 document, made from the schemas that validate the requests. */

@@ -33,8 +33,11 @@ export function fieldErrors(
   prefix: readonly PropertyKey[] = [],
   schema?: z.ZodType,
 ): FieldError[] {
-  return faultsOf(error, [], { prefix, schema })
+  return faultsOf(error, [], { prefix, schema }).slice(0, mostErrors)
 }
+
+/** Each error costs a search for the field that was meant, and a small request can hold thousands. */
+const mostErrors = 50
 
 interface Parsed {
   readonly prefix: readonly PropertyKey[]
@@ -42,12 +45,12 @@ interface Parsed {
 }
 
 function faultsOf(error: z.ZodError, base: readonly PropertyKey[], parsed: Parsed): FieldError[] {
-  return error.issues.flatMap((issue) => {
+  return error.issues.slice(0, mostErrors).flatMap((issue) => {
     const path = [...base, ...issue.path]
     const at = [...parsed.prefix, ...path]
     if (issue.code === 'unrecognized_keys') {
       const known = fieldsAt(parsed.schema, path)
-      return issue.keys.map((key) => ({
+      return issue.keys.slice(0, mostErrors).map((key) => ({
         pointer: clip(pointer([...at, key])),
         message: unknownField(key, known),
       }))
@@ -65,7 +68,7 @@ function faultsOf(error: z.ZodError, base: readonly PropertyKey[], parsed: Parse
 }
 
 function unknownField(key: string, known: readonly string[]): string {
-  const meant = nearest(key, known)
+  const meant = key.length > 100 ? undefined : nearest(key, known)
   return meant === undefined ? 'unknown field' : `unknown field; did you mean "${meant}"?`
 }
 

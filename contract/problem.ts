@@ -49,6 +49,11 @@ export const problems = {
     'Ask for what a node can give: `submarine node list` shows what each one has.',
   ],
   rate_limited: [429, 'Too many requests', 'Wait a little and retry.'],
+  limit_exceeded: [
+    429,
+    'A per-user limit was reached',
+    'Wait for earlier work to finish, or remove what you no longer need.',
+  ],
   provider_failed: [
     502,
     'The identity provider answers, but not as it should',

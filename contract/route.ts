@@ -20,7 +20,7 @@ export interface Route {
   readonly reply?: z.ZodType
   /** Instead of one JSON reply: server-sent events of `reply`, or a file. */
   readonly stream?: 'events' | 'bytes'
-  /** Problems besides those every route may answer (`invalid_request`, `unauthenticated`, `forbidden`, `internal`, `no_leader`). */
+  /** Problems besides those every route may answer (`invalid_request`, `unauthenticated`, `forbidden`, `internal`, `no_leader`, `limit_exceeded`). */
   readonly problems: readonly ProblemCode[]
   /** POSTs that may be repeated safely with an Idempotency-Key header. */
   readonly idempotent?: boolean
@@ -33,6 +33,11 @@ export const page = {
 }
 /** strong: as new as every acknowledged write. local: this agent's own copy, which may be old, and says so. */
 export const consistency = { consistency: z.enum(['strong', 'local']).default('strong') }
+/** A query parameter that is off unless it is 1 or true. */
+export const flag = z
+  .enum(['0', '1', 'false', 'true'])
+  .default('0')
+  .transform((v) => v === '1' || v === 'true')
 /** A page of a list. */
 export const pageOf = <T extends z.ZodType>(item: T) =>
   z.object({ items: z.array(item), next_page_token: z.string().nullable(), resource_version: z.int() })

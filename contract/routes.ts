@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { Artifact, Authority, BackupRequest, Blob, Cluster, Event, Experiment, ExperimentPatch, Extension, JoinReply, JoinRequest, JoinToken, LogLine, MetricBatch, MetricSeries, SignedIn, SignIn, Version, VoterLimit, WatchEvent } from './objects.ts' // prettier-ignore
+import { Artifact, Authority, BackupRequest, Blob, Cluster, Event, Experiment, ExperimentPatch, ExperimentSummary, Extension, JoinReply, JoinRequest, JoinToken, LogLine, MetricBatch, MetricSeries, SignedIn, SignIn, Version, VoterLimit, WatchEvent } from './objects.ts' // prettier-ignore
 import { auditRoutes } from './audit-routes.ts'
 import { identityRoutes } from './identity-routes.ts'
 import { imageRoutes } from './image-routes.ts'
@@ -14,7 +14,7 @@ import { secretRoutes } from './secret-routes.ts'
 import { queueRoutes } from './queue-routes.ts'
 import { shellRoutes } from './shell-routes.ts'
 import { monitoringRoutes } from './monitoring-routes.ts'
-import { consistency, page, pageOf, type Route } from './route.ts'
+import { consistency, flag, page, pageOf, type Route } from './route.ts'
 import { ExperimentInput } from './spec.ts'
 import { states } from './states.ts'
 import { metricSources } from './task-use.ts'
@@ -45,7 +45,7 @@ export const routes = {
   'nodes.get': { method: 'GET', path: '/nodes/{node}', summary: 'One node, by id or name', access: 'node:read', query: z.object(consistency), status: 200, reply: Node, problems: ['not_found'] },
   'nodes.remove': {
     method: 'DELETE', path: '/nodes/{node}', summary: 'Remove a node for good: its member id is never used again', access: 'node:admin',
-    query: z.object({ force: z.enum(['0', '1', 'false', 'true']).default('0').transform((v) => v === '1' || v === 'true').describe('Although it runs tasks, which then count as failed, or holds the only copy of something.') }),
+    query: z.object({ force: flag.describe('Although it runs tasks, which then count as failed, or holds the only copy of something.') }),
     status: 204, problems: ['not_found', 'conflict', 'outcome_unknown'],
   },
 
@@ -54,23 +54,23 @@ export const routes = {
 
   'experiments.create': {
     method: 'POST', path: '/experiments', summary: 'Submit an experiment', access: 'experiment:create', idempotent: true,
-    query: z.object({ dry_run: z.enum(['0', '1', 'false', 'true']).default('0').transform((v) => v === '1' || v === 'true') }),
+    query: z.object({ dry_run: flag }),
     body: ExperimentInput, status: 201, reply: Experiment,
-    problems: ['invalid_spec', 'never_fits', 'idempotency_mismatch', 'disk_low', 'busy', 'outcome_unknown'],
+    problems: ['invalid_spec', 'never_fits', 'rate_limited', 'too_large', 'idempotency_mismatch', 'disk_low', 'busy', 'outcome_unknown'],
   },
   'demo.run': {
     method: 'POST', path: '/demo', summary: 'Submit a first experiment that needs no network: its image is made of this host’s own files', access: 'experiment:create', idempotent: true,
     status: 201, reply: Experiment, problems: ['never_fits', 'disk_low', 'busy', 'node_unreachable', 'outcome_unknown'],
   },
   'experiments.list': {
-    method: 'GET', path: '/experiments', summary: 'Experiments, newest first', access: 'experiment:read',
+    method: 'GET', path: '/experiments', summary: 'List experiment summaries, newest first. A page may be short; continue with its token', access: 'experiment:read',
     query: z.object({ ...page, ...consistency, state: z.enum(states).optional(), owner: z.string().max(63).optional(), name: z.string().max(63).optional(), search: z.string().max(200).optional().describe('Only those in whose name, id, owner or tags every word of it stands.') }),
-    status: 200, reply: pageOf(Experiment), problems: [],
+    status: 200, reply: pageOf(ExperimentSummary), problems: [],
   },
   'experiments.get': { method: 'GET', path: '/experiments/{experiment}', summary: 'One experiment with its tasks', access: 'experiment:read', query: z.object(consistency), status: 200, reply: Experiment, problems: ['not_found'] },
   'experiments.edit': { method: 'PATCH', path: '/experiments/{experiment}', summary: 'Change its description and tags (RFC 7396); with If-Match only as the caller saw it', access: 'experiment:edit', body: ExperimentPatch, status: 200, reply: Experiment, problems: ['not_found', 'conflict', 'precondition_failed', 'busy', 'outcome_unknown'] },
   'experiments.extend': { method: 'POST', path: '/experiments/{experiment}/extend', summary: 'Raise its time limit while it waits or runs, as far as its queue allows', access: 'experiment:edit', body: Extension, status: 200, reply: Experiment, problems: ['not_found', 'conflict', 'busy', 'outcome_unknown'] },
-  'experiments.stop': { method: 'POST', path: '/experiments/{experiment}/stop', summary: 'Stop it: SIGTERM, grace, SIGKILL', access: 'experiment:stop', status: 200, reply: Experiment, problems: ['not_found', 'conflict', 'outcome_unknown'], idempotent: true },
+  'experiments.stop': { method: 'POST', path: '/experiments/{experiment}/stop', summary: 'Stop it: SIGTERM, grace, SIGKILL', access: 'experiment:stop', query: z.object({ force: flag.describe('Send SIGKILL at once, without the grace period.') }), status: 200, reply: Experiment, problems: ['not_found', 'conflict', 'outcome_unknown'], idempotent: true },
   'experiments.delete': { method: 'DELETE', path: '/experiments/{experiment}', summary: 'Delete a finished experiment with its logs, metrics and artifacts', access: 'experiment:delete', status: 204, problems: ['not_found', 'conflict', 'precondition_failed', 'outcome_unknown'] },
   'experiments.events': { method: 'GET', path: '/experiments/{experiment}/events', summary: 'What happened to it and its tasks, oldest first', access: 'event:read', query: z.object({ ...page, ...consistency }), status: 200, reply: pageOf(Event), problems: ['not_found'] },
   'events.list': { method: 'GET', path: '/events', summary: 'What happened in the cluster, newest first', access: 'event:read', query: z.object({ ...page, ...consistency, search: z.string().max(200).optional().describe('Only those in whose message, code, subject or actor every word of it stands. A page may be short; go on with its token.') }), status: 200, reply: pageOf(Event), problems: [] },
@@ -85,14 +85,14 @@ export const routes = {
       search: z.string().max(200).optional().describe('Only lines containing this text, case ignored.'),
       offset: z.coerce.number().int().min(0).optional().describe('Resume one task’s log at this byte offset.'),
       before: z.coerce.number().int().min(1).optional().describe('Only what stands before the line with this offset, of one task’s log; with tail, the last N lines of that.'),
-      follow: z.enum(['0', '1', 'false', 'true']).default('0').transform((v) => v === '1' || v === 'true'),
+      follow: flag,
     }),
     status: 200, reply: LogLine, stream: 'events', problems: ['not_found', 'node_unreachable'],
   },
   'experiments.metrics': {
     method: 'GET', path: '/experiments/{experiment}/metrics', summary: 'Metric series', access: 'metric:read',
     query: z.object({ key: z.string().max(250).optional(), source: z.enum(metricSources).default('command').describe('`command`: what the tasks log; `node`: what they use of cores, memory, GPUs, network and disk, under `system/…`, steps in seconds.'), max_points: z.coerce.number().int().min(2).max(10_000).default(1000).describe('Longer series are thinned to this many points; the first and the last stay. Of each task the first 1,000 series are told; any by its `key`.') }),
-    status: 200, reply: z.object({ series: z.array(MetricSeries) }), problems: ['not_found', 'node_unreachable'],
+    status: 200, reply: z.object({ series: z.array(MetricSeries) }), problems: ['too_large', 'not_found', 'node_unreachable'],
   },
   'experiments.log_metrics': { method: 'POST', path: '/experiments/{experiment}/metrics', summary: 'Log metric points; acknowledged when durable on two nodes', access: 'metric:write', body: MetricBatch, status: 200, reply: z.object({ accepted: z.int(), copies: z.int() }), problems: ['not_found', 'conflict', 'stale_attempt', 'node_unreachable', 'disk_low'] },
   'experiments.artifacts': { method: 'GET', path: '/experiments/{experiment}/artifacts', summary: 'Files the tasks left in /output', access: 'artifact:read', query: z.object({ ...page, task: z.string().max(200).optional() }), status: 200, reply: pageOf(Artifact), problems: ['not_found', 'node_unreachable'] },

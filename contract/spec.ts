@@ -1,10 +1,12 @@
 import { z } from 'zod'
+import { formatBytes } from './bytes.ts'
 import { parseDuration } from './duration.ts'
 import { faultsOfSecrets, secretsFields, secretsInput, secretUses } from './secrets.ts'
 import { containerAsks, containerFields, containerInput } from './policy.ts'
 import { type Need, needError, parseNeed } from './need.ts'
 import { ofHost } from './hosts.ts'
 import { isReachable } from './images.ts'
+import { limits } from './limits.ts'
 import { fieldErrors, type FieldError } from './problem-schema.ts'
 import { pointer } from './problem.ts'
 import { Architecture } from './nodes.ts'
@@ -140,6 +142,7 @@ const SpecInput = z.strictObject({
   roles: z
     .record(z.string().regex(/^[a-z][a-z0-9]{0,19}$/, 'expected a role such as worker or ps'), RoleInput)
     .refine((roles) => Object.keys(roles).length > 0, 'expected at least one role')
+    .refine((roles) => Object.keys(roles).length <= limits.roles, `expected at most ${limits.roles} roles`)
     .refine(
       (roles) => Object.values(roles).reduce((sum, role) => sum + role.replicas, 0) <= 1024,
       'expected at most 1024 tasks in all',
@@ -211,7 +214,31 @@ export function parseSpec(input: unknown): ParsedSpec {
         pointer: original(e.pointer, moved),
       })),
     }
-  return canonical(parsed.data, moved)
+  const bytes = expandedBytes(parsed.data)
+  if (bytes <= limits.specBytes) return canonical(parsed.data, moved)
+  const message = `the spec is ${formatBytes(bytes)} with the command and variables of every role; the limit is ${formatBytes(limits.specBytes)}. Put large values in a file and upload it with the code`
+  return { errors: [{ pointer: original('', moved), message }] }
+}
+
+/** Size of a value as JSON, in bytes of UTF-8. */
+export const jsonBytes = (value: unknown): number => new TextEncoder().encode(JSON.stringify(value)).length
+
+/** An upper bound for the size of the canonical spec, computed without building it. */
+function expandedBytes({
+  command,
+  env,
+  resources,
+  environment,
+  roles,
+  ...rest
+}: z.output<typeof SpecInput>): number {
+  const all: Partial<z.output<typeof RoleInput>>[] = Object.values(roles ?? { worker: {} })
+  const inheritors = all.filter((role) => !role.command).length
+  return (
+    jsonBytes([rest, roles]) +
+    all.length * jsonBytes([env, resources, environment]) +
+    inheritors * jsonBytes(command)
+  )
 }
 
 function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string, string>): ParsedSpec {

@@ -4,6 +4,7 @@ import { recall } from './recall.ts'
 import { archiveOf, holdersIn } from './rules/archive.ts'
 import { unusedUploads } from './rules/blobs.ts'
 import { isNextDay } from './rules/event-days.ts'
+import { bytesOfRow, keptFinished } from './rules/limits.ts'
 import type { Archived, ExperimentRow, State } from './state.ts'
 
 const system: Actor = { kind: 'system' }
@@ -44,7 +45,13 @@ export class Archivist {
   #uploadsLooked = -Infinity
 
   constructor(options: ArchivistOptions) {
-    this.#options = { keep: 5000, everyMs: 10_000, uploadsEveryMs: 3600_000, now: Date.now, ...options }
+    this.#options = {
+      keep: keptFinished.tasks,
+      everyMs: 10_000,
+      uploadsEveryMs: 3600_000,
+      now: Date.now,
+      ...options,
+    }
     this.#timer = setInterval(() => void this.look(), this.#options.everyMs).unref()
   }
 
@@ -59,9 +66,8 @@ export class Archivist {
     this.#busy = true
     try {
       if (isNextDay(cluster.state(), now())) await cluster.propose({ type: 'events.day' }, system)
-      const ids = surplus(cluster.state(), keep)
-      for (let at = 0; at < ids.length; at += atOnce)
-        await cluster.propose({ type: 'experiments.archive', ids: ids.slice(at, at + atOnce) }, system)
+      for (const ids of inBatches(cluster.state(), surplus(cluster.state(), keep)))
+        await cluster.propose({ type: 'experiments.archive', ids }, system)
       const state = cluster.state()
       if (state.tasks.size < 1.2 * keep && lacksCopies(state)) await this.#takeBack()
       await this.#forgetUploads()
@@ -107,19 +113,33 @@ export class Archivist {
 
 /** What is to go, so that few more than `keep` tasks that are over remain: first what nobody touched for the longest. */
 export function surplus(state: State, keep: number): string[] {
-  if (state.tasks.size <= keep) return []
   const over = [...state.experiments.values()].filter((row) => isFinal(row.state))
   let many = over.reduce((sum, { tasks }) => sum + tasks.length, 0)
   // A few at once: each command is an entry of the log.
-  if (many <= keep + atOnce) return []
+  let bytes = over.reduce((sum, row) => sum + bytesOfRow(row), 0)
+  if (many <= keep + atOnce && bytes <= keptFinished.bytes) return []
   const ids: string[] = []
   for (const row of over.toSorted((a, b) => touched(a) - touched(b))) {
-    if (many <= keep) break
+    if (many <= keep && bytes <= keptFinished.bytes) break
     if (!mayGo(state, row)) continue
     ids.push(row.id)
     many -= row.tasks.length
+    bytes -= bytesOfRow(row)
   }
   return ids
+}
+
+/** Splits ids into commands that are quick to apply, also when the experiments are large arrays. */
+function* inBatches({ experiments }: State, ids: readonly string[]): Generator<string[]> {
+  let batch: string[] = []
+  let tasks = 0
+  for (const id of ids) {
+    tasks += experiments.get(id)?.tasks.length ?? 0
+    if (batch.push(id) < atOnce && tasks < mostTasks) continue
+    yield batch
+    ;[batch, tasks] = [[], 0]
+  }
+  if (batch.length) yield batch
 }
 
 const touched = ({ resource_version, recalled = 0 }: ExperimentRow) => Math.max(resource_version, recalled)

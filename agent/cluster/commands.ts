@@ -74,7 +74,7 @@ export type Command =
   | { type: 'experiment.edit'; id: string; patch: ExperimentPatch; if_version?: number }
   /** So long in all. */
   | { type: 'experiment.extend'; id: string; timeout_seconds: number }
-  | { type: 'experiment.stop'; id: string }
+  | { type: 'experiment.stop'; id: string; force?: boolean }
   | { type: 'experiment.delete'; id: string; if_version?: number }
   /** They ended long ago, and go where they need no memory. */
   | { type: 'experiments.archive'; ids: readonly string[] }

@@ -39,6 +39,25 @@ export function imageFor({ images }: Images, name: string): ImageRow | undefined
   return images.find(({ names }) => names.includes(normal))
 }
 
+/**
+ * The imported image that a reference runs. The digest of one manifest selects that manifest alone, even when it was
+ * imported inside an index: whoever made the index chose the other manifests in it.
+ */
+export function imageToRun(state: Images, reference: string): ImageRow | undefined {
+  const row = imageFor(state, reference)
+  const digest = reference.startsWith('sha256:') ? reference : parseImage(reference)?.digest
+  if (!row || digest === undefined || digest === row.digest) return row
+  const manifest = row.manifests.find((one) => one.digest === digest || one.config.digest === digest)
+  if (!manifest || manifest.digest === row.digest) return row
+  return {
+    ...row,
+    digest: manifest.digest,
+    media_type: manifest.media_type,
+    manifests: [manifest],
+    names: [],
+  }
+}
+
 const processors: Readonly<Record<string, Architecture>> = { amd64: 'x64', arm64: 'arm64' }
 
 /** The processors of nodes that it is for; nothing where its manifests do not tell. */

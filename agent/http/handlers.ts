@@ -11,6 +11,7 @@ import type {
   upgradeRoutes,
 } from '../../contract/index.ts'
 import type { Services } from '../services/index.ts'
+import { UserSlots } from '../services/user-slots.ts'
 import type { EventReply } from './events.ts'
 import type { FileReply } from './files.ts'
 import { auditHandlers } from './audit.ts'
@@ -59,13 +60,15 @@ export function createHandlers(services: Services): Handlers {
   const { people, cluster, nodes, experiments, events, logs, metrics, artifacts, blobs, watch, monitoring } =
     services
   const { images, registries } = services
+  // Password checks share a few slots, and no single address may take them all.
+  const passwordChecks = new UserSlots(4, 'logins in progress from one address', 64)
   return {
     'version.get': () => cluster.version(),
     'openapi.get': () => cluster.openApi(),
     'ca.get': () => pemFile(cluster.ca()),
 
     'session.create': async ({ body, request, reply, encrypted }) => {
-      const session = await people.signIn(body, originOf(request))
+      const session = await passwordChecks.run(request.ip, () => people.signIn(body, originOf(request)))
       reply.header('set-cookie', sessionCookie(session.token, session.expires_at, encrypted))
       return session
     },
@@ -119,7 +122,7 @@ export function createHandlers(services: Services): Handlers {
     'experiments.edit': ({ actor, params, body, request }) =>
       experiments.edit(actor, params.experiment, body, ifMatch(request)),
     'experiments.extend': ({ actor, params, body }) => experiments.extend(actor, params.experiment, body.by),
-    'experiments.stop': ({ actor, params }) => experiments.stop(actor, params.experiment),
+    'experiments.stop': ({ actor, params, query }) => experiments.stop(actor, params.experiment, query),
     'experiments.delete': ({ actor, params, request }) =>
       experiments.delete(actor, params.experiment, ifMatch(request)),
     'experiments.events': ({ actor, params, query }) => events.ofExperiment(actor, params.experiment, query),
@@ -187,7 +190,7 @@ export function createHandlers(services: Services): Handlers {
     ...orderHandlers(services),
     ...upgradeHandlers(services),
     ...auditHandlers(services),
-    ...peopleHandlers(services),
+    ...peopleHandlers(services, passwordChecks),
     ...identityHandlers(services),
 
     watch: ({ actor, query, request, signal }) => {

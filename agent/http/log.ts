@@ -53,7 +53,12 @@ export function createLog(
     },
   }
   if (destination) return pino(options, destination)
-  if (!process.stdout.isTTY) return pino(options)
+  // The log may be a file on the disk that a task has just filled. Lines wait in memory, up to a limit.
+  if (!process.stdout.isTTY)
+    return pino(
+      options,
+      pino.destination({ maxLength: 1024 ** 2 }).on('error', () => undefined),
+    )
   const colours = !process.env['NO_COLOR']
   return pino(options, { write: (line: string) => void process.stdout.write(readable(line, colours)) })
 }

@@ -1,8 +1,9 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { type Actor, fieldErrors, line, ProblemError, type Route, type RouteId, routes } from '../../contract/index.ts' // prettier-ignore
+import { type Actor, fieldErrors, limits, line, ProblemError, type Route, type RouteId, routes } from '../../contract/index.ts' // prettier-ignore
 import { withOrigin } from '../cluster/audit/origin.ts'
 import type { Services } from '../services/index.ts'
+import { UserSlots } from '../services/user-slots.ts'
 import { type EventReply, sendEvents } from './events.ts'
 import { type FileReply, sendFile } from './files.ts'
 import { type Call, createHandlers } from './handlers.ts'
@@ -29,6 +30,7 @@ export interface MountOptions {
 /** One Fastify route for every entry of the contract's table; nothing is mounted by hand. */
 export async function mount(app: FastifyInstance, services: Services, options: MountOptions): Promise<void> {
   const entries = Object.entries<Route>(routes)
+  app.addHook('onRequest', admit(services))
   mountAll(app, entries.filter(([, route]) => !route.upload), services, options) // prettier-ignore
   await app.register(async (uploads) => {
     // A file is a stream of whatever type; nobody parses it.
@@ -52,6 +54,7 @@ function mountAll(
       method: route.method,
       url: route.path.replaceAll(/\{(\w+)\}/g, ':$1').replace(/\{\w+\*\}$/, '*'),
       config: { isStream: route.stream === 'events', route },
+      bodyLimit: isOpen(route) ? limits.anonymousBodyBytes : limits.bodyBytes,
       exposeHeadRoute: route.method === 'GET' && route.stream !== 'events',
       handler: async (request, reply) => {
         // Read before anything is awaited: a closed HTTP/2 session has no socket to ask.
@@ -76,16 +79,44 @@ function mountAll(
   }
 }
 
+/**
+ * Authenticates a request before its body is read, and holds it to its user's limits until the response has closed.
+ * A response that is never read therefore blocks only its own user.
+ */
+function admit(services: Services) {
+  const requests = new UserSlots(
+    limits.requestsPerUser,
+    'requests in progress on one agent',
+    limits.waitingRequestsPerUser,
+  )
+  const streams = new UserSlots(limits.streamsPerUser, 'streams and downloads open on one agent')
+  return async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
+    const { route } = request.routeOptions.config
+    if (!route || isOpen(route)) return
+    const closed = new AbortController()
+    reply.raw.once('close', () =>
+      closed.abort(new ProblemError('too_slow', 'The client closed the connection.')),
+    )
+    const { actor } = await whoAsks(services, route, request)
+    // Uploads have limits of their own.
+    if (route.upload) return
+    const release = await (route.stream ? streams : requests).wait(actor, closed.signal)
+    if (closed.signal.aborted || reply.raw.destroyed) release()
+    else closed.signal.addEventListener('abort', release, { once: true })
+  }
+}
+
+const isOpen = ({ access }: Route) => access === 'public' || access === 'join token'
+
 /** Doors before sign-in look at no credential, so a stale cookie does not close them. */
 async function whoAsks(
   { people }: Services,
-  { access }: Route,
+  route: Route,
   request: FastifyRequest,
 ): Promise<{ actor: Actor; credential: Credential | undefined }> {
-  const isOpen = access === 'public' || access === 'join token'
-  const credential = isOpen ? undefined : credentialOf(request)
+  const credential = isOpen(route) ? undefined : credentialOf(request)
   if (credential) return { actor: await people.actorOf(credential.token), credential }
-  if (!isOpen) throw new ProblemError('unauthenticated')
+  if (!isOpen(route)) throw new ProblemError('unauthenticated')
   return { actor: { kind: 'anonymous' }, credential: undefined }
 }
 

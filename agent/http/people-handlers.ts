@@ -2,19 +2,17 @@ import type { FastifyRequest } from 'fastify'
 import type { peopleRoutes } from '../../contract/index.ts'
 import type { Services } from '../services/index.ts'
 import type { Origin } from '../services/sign-in.ts'
+import type { UserSlots } from '../services/user-slots.ts'
 import type { Handlers } from './handlers.ts'
 import { ifMatch } from './headers.ts'
 
 type PeopleRoute = keyof typeof peopleRoutes
 
 /** Routes of people, teams, tokens and sharing. */
-export function peopleHandlers({
-  people,
-  users,
-  teams,
-  tokens,
-  sharing,
-}: Services): Pick<Handlers, PeopleRoute> {
+export function peopleHandlers(
+  { people, users, teams, tokens, sharing }: Services,
+  passwordChecks: UserSlots,
+): Pick<Handlers, PeopleRoute> {
   return {
     'users.list': ({ actor, query }) => users.list(actor, query),
     'users.create': ({ actor, body }) => users.create(actor, body),
@@ -24,7 +22,9 @@ export function peopleHandlers({
     'users.delete': ({ actor, params }) => users.delete(actor, params.user),
     'users.reset_password': ({ actor, params }) => users.resetPassword(actor, params.user),
     'me.set_password': ({ actor, body, credential, request }) =>
-      people.changePassword(actor, body, credential?.token ?? '', originOf(request)),
+      passwordChecks.run(request.ip, () =>
+        people.changePassword(actor, body, credential?.token ?? '', originOf(request)),
+      ),
 
     'teams.list': ({ actor, query }) => teams.list(actor, query),
     'teams.get': ({ actor, params, query }) => teams.get(actor, params.team, query),

@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { ProblemError } from '../../contract/index.ts'
+import { formatBytes, limits, ProblemError } from '../../contract/index.ts'
 import { RateLimited } from '../services/back-off.ts'
 import { securityHeaders } from '../../contract/csp.ts'
 
@@ -13,7 +13,11 @@ export function toProblem(error: unknown): ProblemError {
   } = error as Partial<Record<'code' | 'message', string>> & {
     statusCode?: number
   }
-  if (statusCode === 413) return new ProblemError('too_large', 'a JSON body may have at most 4 MiB')
+  if (statusCode === 413)
+    return new ProblemError(
+      'too_large',
+      `A JSON body can be at most ${formatBytes(limits.bodyBytes)}, or ${formatBytes(limits.anonymousBodyBytes)} before login.`,
+    )
   if (code === 'FST_ERR_CTP_INVALID_MEDIA_TYPE')
     return new ProblemError('invalid_request', 'expected the content type application/json')
   if (statusCode >= 400 && statusCode < 500) return new ProblemError('invalid_request', message.slice(0, 300))

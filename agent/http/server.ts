@@ -13,6 +13,7 @@ import type { Logger } from 'pino'
 import type { Answered } from '../monitoring/monitor.ts'
 import type { Services } from '../services/index.ts'
 import { securityHeaders } from '../../contract/csp.ts'
+import { limits, ProblemError } from '../../contract/index.ts'
 import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
 import { meterRequests, serveMetrics } from './metrics.ts'
@@ -50,8 +51,6 @@ export interface Http {
   close(): Promise<void>
 }
 
-const mostJson = 4 * 1024 * 1024
-
 /** The API and the console behind one request handler: TLS and plain loopback listeners are somebody else's. */
 export async function createHttp(deps: HttpDeps): Promise<Http> {
   let handler: HttpHandler | undefined
@@ -64,7 +63,7 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
     },
     loggerInstance: log,
     logController: new LogController({ disableRequestLogging: true }),
-    bodyLimit: mostJson,
+    bodyLimit: limits.anonymousBodyBytes,
     genReqId: () => randomBytes(8).toString('hex'),
     routerOptions: { maxParamLength: 5000 },
     exposeHeadRoutes: false,
@@ -155,6 +154,10 @@ function readBodies(app: FastifyInstance): void {
     (request, body, done) => {
       // Many clients name a content type on requests without a body.
       if (body === '') return done(null, undefined)
+      if (hasTooManyValues(body as string))
+        return done(
+          new ProblemError('too_large', `A JSON body can hold at most ${limits.bodyValues} values.`),
+        )
       void parse(request, body as string, (error, parsed) => {
         const told = error ? numbersTold(body as string) : body
         if (told === body) done(error, parsed)
@@ -163,6 +166,11 @@ function readBodies(app: FastifyInstance): void {
     },
   )
 }
+
+/** Validation reports every wrong value, which takes seconds for a megabyte of them. */
+const hasTooManyValues = (json: string) =>
+  json.length > limits.bodyValues &&
+  json.replace(/"(?:[^"\\]|\\.)*(?:"|$)|[^",[{]+/gs, '').length > limits.bodyValues
 
 /** Python's json module writes NaN and the infinities bare, which JSON has not: as the texts that a MetricValue may be. */
 const numbersTold = (json: string) =>

@@ -46,6 +46,10 @@ async function agent(): Promise<NodeReconciler> {
     blobs,
     streams,
     space,
+    diskLevels: () => {
+      const level = { free: space.full ? 0 : Infinity, floor: 1024 ** 3 }
+      return { files: level, layers: level, inodes: { ...level, free: Infinity } }
+    },
     runtimes: [runtime],
     dataDir,
     api: { url: (name) => `http://agent.example/${name}` },
@@ -290,7 +294,7 @@ test('a task that holds more disk than it asked for is stopped, and says so', as
   await isOver()
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'disk_exceeded' } })
   expect(cluster.task()?.reason?.message).toMatch(
-    /^It held [12](\.\d)? MiB of disk, more than the 1 MiB that it asked for/,
+    /^Stopped because the task used [12](\.\d)? MiB of disk, more than the 1 MiB that it requested/,
   )
 })
 
@@ -298,13 +302,12 @@ test('a task that asked for no disk is stopped when it fills the host, and says 
   await agent()
   await isRunning()
   space.full = true
-  // What it holds when the disk becomes low is known before the next look but one.
-  const { looks } = space
-  await until(() => space.looks > looks + 1)
   await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'core'), Buffer.alloc(65 * 1024 ** 2, 1))
   await isOver()
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'disk_exceeded' } })
-  expect(cluster.task()?.reason?.message).toMatch(/^The disk of its node was nearly full, .*--disk 50Gi/)
+  expect(cluster.task()?.reason?.message).toMatch(
+    /^Stopped because the node's disk was nearly full .*--disk 50Gi/,
+  )
 })
 
 test('with no leader nothing is started, and what runs goes on', async () => {

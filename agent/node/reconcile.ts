@@ -10,6 +10,9 @@ import type { ExperimentRow, TaskRow } from '../cluster/state.ts'
 import { limitOf } from '../cluster/workloads.ts'
 import type { Blobs, Space, Streams } from '../store/store.ts'
 import { within } from './deadline.ts'
+import { DiskGuard } from './disk/guard.ts'
+import { layersFolder } from './disk/recovery.ts'
+import { type Levels, readLevels } from './disk/usage.ts'
 import { attemptKey } from './key.ts'
 import { missingRuntime } from './missing-runtime.ts'
 import { isOccupied, maybeOccupied } from './occupied.ts'
@@ -18,7 +21,6 @@ import type { Found, Runtime } from './runtime.ts'
 import { Sweeper } from './sweep.ts'
 import { TaskRunner } from './task-runner.ts'
 import type { Taken } from './task/attempt.ts'
-import { DiskGuard } from './task/disk-guard.ts'
 import { defaultTiming, type Leases, type RunnerTiming } from './task/context.ts'
 import { graceOf, type StopOrder } from './task/stopper.ts'
 import type { RunnerContext } from './task/context.ts'
@@ -31,6 +33,10 @@ export interface ReconcilerOptions {
   readonly blobs: Blobs
   readonly streams: Streams
   readonly space: Space
+  /** Overrides the free bytes below which a disk takes no new work. */
+  readonly diskFloor?: number | undefined
+  /** Reads the free disk space; a test may pretend. */
+  readonly diskLevels?: () => Levels
   readonly runtimes: readonly Runtime[]
   readonly dataDir: string
   /** How the tasks of a runtime reach this agent (docs/decisions/0003), and the CA to trust when that is HTTPS. */
@@ -80,6 +86,8 @@ export class NodeReconciler {
   #unsubscribe: () => void = () => undefined
   #timer: NodeJS.Timeout | undefined
   #passing: Promise<void> | undefined
+  /** The directory of the containers' writable layers, once the engine has named it. */
+  #layers: string | undefined
   #woken = false
   #sweepDue = true
   #stopped = false
@@ -91,7 +99,8 @@ export class NodeReconciler {
     this.#records = new AttemptRecords(path.join(dataDir, 'node'))
     this.#folders = new AttemptFolders(dataDir)
     this.#reports = new Reports(cluster, log)
-    this.#diskGuard = new DiskGuard(options.space, this.#timing.room)
+    const levels = () => readLevels(this.#folders.root, this.#layers, options.diskFloor)
+    this.#diskGuard = new DiskGuard(options.diskLevels ?? levels, this.#timing.room)
     const [records, folders] = [this.#records, this.#folders]
     const onEnded = () => void this.#wake()
     this.#sweeper = new Sweeper({ runtimes: options.runtimes, records, folders, onEnded, log })
@@ -122,6 +131,7 @@ export class NodeReconciler {
     await this.#passing
     for (const { runner } of this.#runners.values()) runner.leave()
     await Promise.all([...this.#runners.values()].map(({ done }) => done))
+    await this.#diskGuard.idle()
     await this.#sweeper.settled()
   }
 
@@ -219,6 +229,7 @@ export class NodeReconciler {
       const order = wanted && this.#stopOrder(wanted)
       if (order) runner.stop(order)
       else if (!wanted && !runner.ending) runner.leave()
+      if (wanted?.experiment.kill_requested) runner.kill()
     }
     const missing = [...desired].filter(([key]) => !this.#runners.has(key))
     if (missing.length === 0 && !this.#sweepDue) return
@@ -308,6 +319,7 @@ export class NodeReconciler {
 
   #run(key: string, runtime: Runtime, taken: Taken): void {
     const { api, nodeId } = this.#options
+    if (!this.#layers) void layersFolder([runtime]).then((folder) => (this.#layers ??= folder))
     const runner = new TaskRunner(
       {
         ...this.#options,
@@ -350,7 +362,7 @@ export class NodeReconciler {
 
   /** Why the cluster wants it to end, if it does: one that is stopped for good does not come back. */
   #stopOrder({ task, experiment }: Desired): StopOrder | undefined {
-    const graceSeconds = graceOf(experiment, this.#timing)
+    const graceSeconds = experiment.kill_requested ? 0 : graceOf(experiment, this.#timing)
     if (!experiment.stop_requested)
       return task.evict ? { cause: 'evicted', graceSeconds: task.evict.grace_seconds } : undefined
     const { tasks } = this.#options.cluster.state()

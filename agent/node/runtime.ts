@@ -17,9 +17,9 @@ export interface Runtime {
   wrongDevices?(found: Found, gpus: readonly string[]): Promise<Reason | undefined>
   /** What a running attempt has used since it began, and takes now; undefined when it has just ended. */
   counters?(found: Found): Promise<TaskCounters | undefined>
-  /** Bytes that a running attempt wrote outside its folders; absent where it writes nowhere else. */
-  written?(found: Found, signal: AbortSignal): Promise<number>
-  /** The folder of this host where that lies, if it can be told. */
+  /** Where an attempt can hold disk space outside its own directory. */
+  footprint?(found: Found, signal: AbortSignal): Promise<Footprint>
+  /** The host directory that holds the containers' writable layers, if it is known. */
   layers?(): Promise<string | undefined>
   /** SIGTERM, then SIGKILL after the grace; resolves when it has ended. */
   stop(found: Found, graceSeconds: number): Promise<void>
@@ -29,6 +29,17 @@ export interface Runtime {
   log(found: Found, resume: LogResume | null, signal: AbortSignal): AsyncIterable<LogRecord>
   /** Run one more command in a running attempt, as its user and within its limits; absent where nothing contains it. */
   exec?(found: Found, asked: ExecRequest): Promise<Execution>
+}
+
+export interface Footprint {
+  /** Host directories that belong to the attempt: its container's writable layer and its image's volumes. */
+  readonly folders: readonly string[]
+  /** Size of the writable layer in bytes, if its directory cannot be read. */
+  readonly bytes: number
+  /** Host paths that are mounted writable. */
+  readonly mounts: readonly string[]
+  /** Its processes, which may hold deleted files open. */
+  readonly pids: readonly number[]
 }
 
 export interface ExecRequest {

@@ -4,7 +4,7 @@ import { type Found, StartFailure } from './runtime.ts'
 import { Attempt, notRun, type Taken } from './task/attempt.ts'
 import type { RunnerContext } from './task/context.ts'
 import { endOnWrongDevices } from './task/devices.ts'
-import { endOnOverfullDisk } from './task/disk.ts'
+import { watchDisk } from './task/disk.ts'
 import { finish } from './task/finish.ts'
 import { renewTickets } from './task/ticket.ts'
 import { launched, Unwanted } from './task/launch.ts'
@@ -42,6 +42,12 @@ export class TaskRunner {
   /** It is to end here. What was ordered first stays. */
   stop(order: StopOrder): void {
     this.#stop.abort(order)
+  }
+
+  /** Ends the grace period of a task that is being stopped. The reconciler repeats the call if it fails. */
+  kill(): void {
+    const { found } = this.#attempt
+    if (found && !this.ending) this.#context.runtime.stop(found, 0).catch(() => undefined)
   }
 
   /** Let go of it as it is: `run` returns, the task goes on. */
@@ -97,11 +103,10 @@ export class TaskRunner {
     const watching = AbortSignal.any([signal, over.signal])
     this.#context.leases?.holds(attempt.task)
     this.#following ??= this.#followLog(found, signal)
-    const side: Promise<unknown>[] = []
+    const side: Promise<unknown>[] = [watchDisk(attempt, found, this.#context, watching)]
     if (!found.exit) {
       side.push(stopWhenDue(attempt, found, this.#context, this.#stop.signal, watching))
       side.push(endOnWrongDevices(attempt, found, this.#context, watching))
-      side.push(endOnOverfullDisk(attempt, found, this.#context, watching))
       side.push(renewTickets(attempt, this.#context, watching))
       side.push(keepUse(attempt, found, this.#context, watching))
       // Sent along the way: a final report does not wait for it.
@@ -113,6 +118,8 @@ export class TaskRunner {
       // Also of one that has ended already: only the runtime tells whether it did so by itself.
       const exit = await runtime.wait(found, watching)
       this.#exited.resolve()
+      // A task can fill the disk and exit between two readings.
+      await this.#context.diskGuard.check()
       const { id, attempt: number } = attempt.task
       if (!attempt.record.stopped && this.#context.leases?.endedByKeeper(id, number))
         await attempt.save({ stopped: 'lease' })
@@ -132,7 +139,9 @@ export class TaskRunner {
     const options = {
       ...this.#context,
       copyMs: timing.copyPatience,
-      patienceMs: timing.keepPatience,
+      // Trying again would fill the disk again, with copies of what was too much already.
+      patienceMs:
+        attempt.record.violation?.code === 'disk_exceeded' ? timing.keepPatience / 30 : timing.keepPatience,
       retryMs: timing.retry,
     }
     const ignored = deviceVariables(attempt.experiment.spec.roles[attempt.task.role]?.env ?? {})

@@ -14,7 +14,15 @@ export class Started {
     return part
   }
   async stop(): Promise<void> {
-    for (const end of this.#ends.splice(0).reverse()) await end()
+    // A part that fails to stop, as on a full disk, must not keep the others open.
+    const errors: unknown[] = []
+    for (const end of this.#ends.splice(0).reverse())
+      try {
+        await end()
+      } catch (error) {
+        errors.push(error)
+      }
+    if (errors.length) throw errors[0]
   }
 }
 

@@ -68,6 +68,7 @@ export async function begin(
     cluster,
     ...kept,
     space,
+    diskFloor: options.diskFloor,
     runtimes,
     dataDir: folder.path,
     api: { url: (runtime) => apiFor(runtime, address, loopback), caFile: join(folder.path, 'tls', 'ca.pem') },

@@ -1,4 +1,4 @@
-import { type Action, type Actor, actorName, type Asked, type askedKinds, isFinal, permits, ProblemError, type UserActor } from '../../contract/index.ts' // prettier-ignore
+import { type Action, type Actor, actorName, type Asked, type askedKinds, isFinal, levelOf, permits, ProblemError, type UserActor } from '../../contract/index.ts' // prettier-ignore
 import type { Cluster } from '../cluster/cluster.ts'
 import { recall } from '../cluster/recall.ts'
 import type { ExperimentRow, State, TaskRow } from '../cluster/state.ts'
@@ -57,8 +57,8 @@ export const mayRead = (actor: Actor, row: ExperimentRow): boolean =>
   permits(actor, 'experiment:read', askedOf(row))
 
 /**
- * May they run something from these bytes, which they name by their digest alone? Whoever sent them may, and whoever reads
- * an experiment that runs from them.
+ * Whether the actor may run code that they name by its digest alone. Its uploaders may, and so may users with at least the
+ * level `run` on an experiment that uses it. The level `read` is not enough: a command of one's own can print the files.
  */
 export async function mayUseUpload(cluster: Cluster, actor: Actor, sha256: string): Promise<boolean> {
   const state = cluster.state()
@@ -66,9 +66,11 @@ export async function mayUseUpload(cluster: Cluster, actor: Actor, sha256: strin
   if (!row) return false
   if (row.uploaders?.includes(actorName(actor)) || (actor.kind === 'user' && actor.rank === 'admin'))
     return true
-  if (state.experiments.some((each) => each.spec.code?.upload === sha256 && mayRead(actor, each))) return true
-  const old = await cluster.archive().find('code', sha256, 1000)
-  return old.some(({ experiment }) => mayRead(actor, experiment))
+  const mayRun = (each: ExperimentRow) =>
+    actor.kind === 'user' && mayRead(actor, each) && levelOf(actor, askedOf(each)) !== 'read'
+  if (state.experiments.some((each) => each.spec.code?.upload === sha256 && mayRun(each))) return true
+  const old = await cluster.archive().find('code', sha256, 50)
+  return old.some(({ experiment }) => mayRun(experiment))
 }
 
 /** May they know of it at all? Then what their token does not allow is forbidden, not hidden. */

@@ -1,7 +1,9 @@
 import { type Readable, Transform } from 'node:stream'
-import { type Actor, actorName, type Blob, formatBytes, ProblemError } from '../../contract/index.ts'
+import { type Actor, actorName, type Blob, formatBytes, limits, ProblemError } from '../../contract/index.ts'
+import { waitForSpace } from '../store/space.ts'
 import { demand } from './access.ts'
-import type { ServiceDeps } from './context.ts'
+import { type ServiceDeps, spacePatienceMs } from './context.ts'
+import { UserSlots } from './user-slots.ts'
 
 export interface Upload {
   readonly sha256?: string | undefined
@@ -14,13 +16,14 @@ export interface BlobService {
   create(actor: Actor, body: Readable, upload: Upload): Promise<Blob>
 }
 
-export const mostUploads = 16
+/** An upload that sends nothing for this long is ended, so that a lost connection frees its slot. */
+const idleMs = 5 * 60_000
 /** Time for the second copy: a minute, and more for large files, at 4 MB/s. */
 const copyMs = (bytes: number) => 60_000 + Math.ceil(bytes / 4000)
 
 export function createBlobs(deps: ServiceDeps): BlobService {
   const { cluster, blobs, space, maxUpload = 64 * 1024 ** 3 } = deps
-  let running = 0
+  const slots = new UserSlots(limits.uploadsPerUser, 'uploads in progress on one agent')
 
   async function store(actor: Actor, body: Readable, { sha256: promised }: Upload): Promise<Blob> {
     const { sha256, bytes } = await blobs.put(
@@ -36,16 +39,27 @@ export function createBlobs(deps: ServiceDeps): BlobService {
     async create(actor, body, upload) {
       demand(actor, 'blob:create')
       if ((upload.bytes ?? 0) > maxUpload) throw tooLarge(maxUpload)
-      if (running >= mostUploads) throw new ProblemError('busy', `${running} uploads run already`)
-      space.check()
-      running++
-      try {
-        return await store(actor, body, upload)
-      } finally {
-        running--
-      }
+      checkDailyUploads(deps, actor)
+      return slots.run(actor, async () => {
+        await waitForSpace(space, spacePatienceMs)
+        return store(actor, body, upload)
+      })
     },
   }
+}
+
+/** Every upload is a row in each agent's memory, however small it is. */
+function checkDailyUploads({ cluster, now = Date.now }: ServiceDeps, actor: Actor): void {
+  const [since, name] = [new Date(now() - 24 * 3600_000).toISOString(), actorName(actor)]
+  const recent = cluster.state().blobs.count((row) => row.created_at > since && row.uploaders?.[0] === name)
+  if (recent >= limits.uploadsPerDay)
+    throw new ProblemError(
+      'limit_exceeded',
+      `A user can upload code at most ${limits.uploadsPerDay} times in 24 hours.`,
+      {
+        hint: 'Submit many runs of the same code as one array (--array), or try again later.',
+      },
+    )
 }
 
 /** The nodes that have it once a second one does; throws when none can be had. */
@@ -93,16 +107,21 @@ export function limited(body: Readable, most: number): Readable {
   let size = 0
   const counter = new Transform({
     transform(chunk: Buffer, _encoding, done) {
+      idle.refresh()
       size += chunk.length
       if (size > most) done(tooLarge(most))
       else done(null, chunk)
     },
   })
+  const idle = setTimeout(() => counter.destroy(new ProblemError('too_slow')), idleMs).unref()
+  counter.once('close', () => clearTimeout(idle))
   body.once('error', (error) => counter.destroy(error))
   // A client that leaves half-way must not leave half a file that looks whole.
-  body.once('close', () => {
-    if (!body.readableEnded) counter.destroy(new Error('the upload was cut off'))
-  })
+  const closed = () => body.readableEnded || counter.destroy(new Error('the upload was cut off'))
+  // The error is thrown to whoever reads the stream, also if that begins later.
+  counter.on('error', () => undefined)
+  if (body.destroyed) closed()
+  else body.once('close', closed)
   return body.pipe(counter)
 }
 

@@ -10,6 +10,7 @@ import { type ClusterRow, type State, theCluster } from '../cluster/state.ts'
 import { demand } from './access.ts'
 import { type Consistency, type ServiceDeps, settled } from './context.ts'
 import { livenessOf, roleOf } from './views.ts'
+import { permits } from '../../contract/index.ts'
 import { warningsOf } from './warnings.ts'
 
 const joinTokenMs = 24 * 3600 * 1000
@@ -60,7 +61,7 @@ export function createClusterService(deps: ServiceDeps): ClusterService {
     async get(actor, { consistency }) {
       demand(actor, 'cluster:read')
       await settled(cluster, consistency)
-      return clusterView(deps, own())
+      return clusterView(deps, own(), actor)
     },
     async createJoinToken(actor) {
       demand(actor, 'cluster:admin')
@@ -149,7 +150,11 @@ function versionOf({ cluster, version, demo }: ServiceDeps, { id, name, ca }: Cl
   }
 }
 
-function clusterView({ cluster }: ServiceDeps, { id, name, created_at }: ClusterRow): ClusterView {
+function clusterView(
+  { cluster }: ServiceDeps,
+  { id, name, created_at }: ClusterRow,
+  actor: Actor,
+): ClusterView {
   const { leader, term, commit, applied, voters } = cluster.status()
   const reachable = { ready: true, suspect: true, unreachable: false, unknown: null }
   const members = [...cluster.state().nodes.values()].map((row) => ({
@@ -180,7 +185,7 @@ function clusterView({ cluster }: ServiceDeps, { id, name, created_at }: Cluster
     // Beyond those that have failed already.
     may_fail: Math.max(0, Math.floor((voters.length - 1) / 2) - silent),
     members: members.toSorted((a, b) => a.member - b.member),
-    warnings: warningsOf(cluster),
+    warnings: warningsOf(cluster, permits(actor, 'node:admin')),
     copy_age: copyAge(cluster),
   }
 }

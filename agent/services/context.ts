@@ -71,3 +71,6 @@ export type Consistency = 'strong' | 'local'
 export async function settled(cluster: Cluster, consistency: Consistency): Promise<void> {
   if (consistency === 'strong') await cluster.barrier()
 }
+
+/** How long a request waits for a nearly full disk to recover before it is refused, in ms. */
+export const spacePatienceMs = 5000

@@ -34,21 +34,21 @@ export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Pa
   /** Two who ask at once wait for the same image. */
   let making: Promise<Language> | undefined
 
-  async function makeImage(actor: Actor): Promise<Language> {
+  async function makeImage(): Promise<Language> {
     const folder = await mkdtemp(path.join(tmpdir(), 'submarine-image-'))
     try {
       const { language, archive } = await openBaseImage(folder)
-      await images.import(actor, archive, { name: imageOf(language) })
+      await images.import({ kind: 'system' }, archive, { name: imageOf(language) })
       return language
     } finally {
       await rm(folder, { recursive: true, force: true })
     }
   }
 
-  async function findImage(actor: Actor): Promise<Language> {
+  async function findImage(): Promise<Language> {
     const present = (['python', 'node'] as const).find((one) => imageFor(cluster.state(), imageOf(one)))
     if (present) return present
-    making ??= makeImage(actor).finally(() => (making = undefined))
+    making ??= makeImage().finally(() => (making = undefined))
     return making
   }
 
@@ -58,7 +58,7 @@ export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Pa
         demand(actor, action)
       await cluster.barrier()
       const inContainers = [...cluster.state().nodes.values()].some(({ inventory }) => inventory?.runtimes.includes('docker')) // prettier-ignore
-      const language = inContainers ? await findImage(actor) : 'node'
+      const language = inContainers ? await findImage() : 'node'
       const script = scripts[language]
       const { sha256 } = await blobs.create(actor, pack(script), {})
       const program = { python: 'python3', node: inContainers ? 'node' : process.execPath }[language]

@@ -3,9 +3,9 @@ import type { Actor, Event } from '../../contract/index.ts'
 import { eventSearch } from '../../contract/word-search.ts'
 import { ownersOf } from '../cluster/archive.ts'
 import type { EventQuery } from '../cluster/cluster.ts'
-import type { State } from '../cluster/state.ts'
+import type { Archived, State } from '../cluster/state.ts'
 import { demandOfOwn, experimentFor } from './access.ts'
-import { stateWith } from './archive.ts'
+import { withArchived } from './archive.ts'
 import { type Consistency, type ServiceDeps, settled } from './context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from './paging.ts'
 import { mayReadEvent } from './seen.ts'
@@ -42,13 +42,23 @@ export function createEvents({ cluster }: ServiceDeps): EventService {
     return { ...(found ?? (await page(query, { order: 'newest' }))), items }
   }
   /** With the experiments that the events are about, or whose tasks these are. */
-  function stateOf(events: readonly Event[]): Promise<State> {
-    const { tasks } = cluster.state()
+  async function stateOf(events: readonly Event[]): Promise<State> {
+    const state = cluster.state()
+    const { tasks } = state
     const ids = events.flatMap(({ subject: { kind, id } }) => {
       if (kind === 'experiment') return [id]
       return kind === 'task' && !tasks.has(id) ? ownersOf(id) : []
     })
-    return stateWith(cluster, ids)
+    const subjects = new Set(events.map(({ subject }) => subject.id))
+    const records: Archived[] = []
+    // One at a time, and only what decides access: a whole record can be megabytes.
+    for (const id of new Set(ids.filter((one) => !state.experiments.has(one))))
+      for (const { experiment, tasks: all } of await cluster.archive().find('id', id))
+        records.push({
+          experiment: { ...experiment, spec: { ...experiment.spec, roles: {} }, tags: {}, tasks: [] },
+          tasks: all.filter((task) => subjects.has(task.id)),
+        })
+    return withArchived(state, records)
   }
   async function page(query: Query, of: Pick<EventQuery, 'subject' | 'order'>): Promise<Page<Event>> {
     const position = readToken(Position, query.page_token)

@@ -1,20 +1,30 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { experimentSearch, parseSpec, permits, ProblemError } from '../../contract/index.ts'
+import {
+  experimentSearch,
+  isFinal,
+  parseSpec,
+  permits,
+  ProblemError,
+  summarizeTasks,
+} from '../../contract/index.ts'
 import type {
   Actor,
   Experiment,
   ExperimentPatch,
   ExperimentSpec,
+  ExperimentSummary,
   State as RunState,
 } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { archOf, imageFor, isMadeOnHost } from '../cluster/images.ts'
+import { archOf, imageToRun, isMadeOnHost } from '../cluster/images.ts'
 import { tasksOfSpec } from '../cluster/spec-tasks.ts'
 import type { ExperimentRow, State } from '../cluster/state.ts'
+import { checkActive, sizeOfSpec } from '../cluster/rules/limits.ts'
 import { checkQueue } from '../cluster/rules/order.ts'
 import { checkSecrets, placedSecrets } from '../cluster/secret-access.ts'
 import { checkContainer } from '../cluster/rules/policy.ts'
 import { experimentVersion } from '../cluster/rules/settle.ts'
+import { waitForSpace } from '../store/space.ts'
 import {
   demand,
   demandOfOwn,
@@ -25,7 +35,7 @@ import {
   tasksOf,
 } from './access.ts'
 import { stateWith } from './archive.ts'
-import { type Consistency, type ServiceDeps, settled } from './context.ts'
+import { type Consistency, type ServiceDeps, settled, spacePatienceMs } from './context.ts'
 import { explainSpec } from './explanations.ts'
 import { extend } from './extension.ts'
 import { listExperiments } from './list.ts'
@@ -49,12 +59,12 @@ export interface ExperimentService {
   list(
     actor: Actor,
     query: PageQuery & ExperimentFilter & { consistency: Consistency },
-  ): Promise<Page<Experiment>>
+  ): Promise<Page<ExperimentSummary>>
   get(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<Experiment>
   edit(actor: Actor, ref: string, patch: ExperimentPatch, ifVersion?: number): Promise<Experiment>
   /** By so many seconds more. */
   extend(actor: Actor, ref: string, seconds: number): Promise<Experiment>
-  stop(actor: Actor, ref: string): Promise<Experiment>
+  stop(actor: Actor, ref: string, options?: { force: boolean }): Promise<Experiment>
   delete(actor: Actor, ref: string, ifVersion?: number): Promise<void>
 }
 
@@ -90,10 +100,10 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
       await extend(deps, actor, row, seconds)
       return viewOf(cluster.state(), row.id)
     },
-    async stop(actor, ref) {
-      const { id, stop_requested } = await experimentFor(cluster, actor, 'experiment:stop', ref)
+    async stop(actor, ref, { force } = { force: false }) {
+      const { id, state, stop_requested } = await experimentFor(cluster, actor, 'experiment:stop', ref)
       // A repeat of a stop that was acknowledged to nobody, perhaps: it is stopping, or has.
-      if (!stop_requested) await submitter.stop(id, actor)
+      if (!stop_requested || (force && !isFinal(state))) await submitter.stop(id, actor, force)
       return viewOf(cluster.state(), id)
     },
     async delete(actor, ref, ifVersion) {
@@ -125,6 +135,7 @@ async function create(
     // Without a leader nobody knows how the nodes are: that no node answers would be no answer.
     await cluster.barrier()
     checkQueue(cluster.state(), spec)
+    checkActive(cluster.state(), owner, sizeOfSpec(spec))
     checkContainer(cluster.state(), spec, owner)
     submitter.validate(spec, owner)
     return {
@@ -141,7 +152,7 @@ async function create(
     if (earlier.request_sha256 !== idempotency.request_sha256) throw new ProblemError('idempotency_mismatch')
     return viewOf(await stateWith(cluster, [earlier.made]), earlier.made)
   }
-  space.check()
+  await waitForSpace(space, spacePatienceMs)
   submitter.validate(spec, owner)
   const id = newId((deps.now ?? Date.now)())
   const exact = await pinnedTogether(deps, spec)
@@ -161,7 +172,8 @@ async function readSpec(cluster: Cluster, actor: Actor, input: unknown): Promise
   if (!(await known())) await cluster.barrier()
   if (!(await known()))
     throw new ProblemError('invalid_spec', undefined, {
-      errors: [{ pointer: '/code/upload', message: 'no file with this SHA-256 was uploaded' }],
+      errors: [{ pointer: '/code/upload', message: 'this upload does not exist, or you may not use it' }],
+      hint: 'Upload your own code. To run the code of another user’s experiment, ask them to share it with the level "run".',
     })
   return parsed.spec
 }
@@ -171,6 +183,8 @@ async function withSecrets(cluster: Cluster, actor: Actor, spec: ExperimentSpec)
   if (!spec.secrets) return spec
   await cluster.barrier()
   const owner = actor.kind === 'user' ? actor.name : actor.kind
+  // Access comes first, because placing a secret reveals its kind.
+  checkSecrets(cluster.state(), spec.secrets, owner, actor)
   const secrets = placedSecrets(cluster.state(), spec.secrets, owner)
   checkSecrets(cluster.state(), secrets, owner, actor)
   return { ...spec, secrets }
@@ -201,7 +215,7 @@ async function pinned(cluster: Cluster, spec: ExperimentSpec): Promise<Experimen
   await cluster.barrier()
   const state = cluster.state()
   const roles = Object.entries(spec.roles).map(([name, role]) => {
-    const found = role.image === undefined ? undefined : imageFor(state, role.image)
+    const found = role.image === undefined ? undefined : imageToRun(state, role.image)
     return [name, found ? { ...role, image_digest: found.digest, ...archOf(found) } : role] as const
   })
   return { ...spec, roles: Object.fromEntries(roles) }
@@ -244,7 +258,7 @@ function preview(spec: ExperimentSpec, owner: string, { now = Date.now }: Servic
   })) // prettier-ignore
   return {
     id, name: spec.name, owner, description: spec.description ?? '', tags: {}, spec, state: 'Accepted', reason: null, stop_requested: false,
-    created_at: new Date(now()).toISOString(), started_at: null, finished_at: null, tasks, resource_version: 0,
+    created_at: new Date(now()).toISOString(), started_at: null, finished_at: null, ...summarizeTasks(tasks), tasks, resource_version: 0,
   } // prettier-ignore
 }
 

@@ -83,14 +83,15 @@ describe('importing', () => {
   })
 
   it('lets nobody but its owner or an admin give a name to another image', async () => {
-    const ana = { kind: 'user', name: 'ana', rank: 'member' } as const
+    const ana = { kind: 'user', name: 'ana', rank: 'member', teams: { shared: 'member' } } as const
     const by = (archive: Buffer, name: string) => images.import(ana, Readable.from([archive]), { name })
+    world.addUser('ana')
+    world.addTeam('shared', { ana: 'member' })
     const [mine] = await send(savedArchive([{ layers: [base] }]), 'shared/tool:1')
     await expect(by(savedArchive([{ layers: [tool] }]), 'shared/tool:1')).rejects.toMatchObject({
       code: 'forbidden',
-      message: 'shared/tool:1 is another image, which admin imported',
+      message: 'shared/tool:1 is already the name of an image that admin imported.',
     })
-    await expect(by(savedArchive([{ layers: [base] }]), 'ana/tool:1')).rejects.toMatchObject({ code: 'forbidden' }) // prettier-ignore
     // The same again changes nothing, not even whose it is.
     expect((await by(savedArchive([{ layers: [base] }]), 'shared/tool:1')).items).toEqual([mine])
     await by(savedArchive([{ layers: [tool] }]), 'ana/tool:1')
@@ -99,7 +100,8 @@ describe('importing', () => {
   })
 
   it('gives no name away that somebody else has got while it was copied', async () => {
-    const ana = { kind: 'user', name: 'ana', rank: 'member' } as const
+    world.addTeam('lab')
+    const ana = { kind: 'user', name: 'ana', rank: 'member', teams: { lab: 'member' } } as const
     const replicate = world.blobs.replicate.bind(world.blobs)
     world.blobs.replicate = async (...args) => {
       world.blobs.replicate = replicate
@@ -162,15 +164,16 @@ describe('what nodes have', () => {
 
   it('shows what engines alone call an image that the cluster keeps', async () => {
     const [made] = await send(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
-    engineHas('node-3', configOf(made?.id ?? ''), ['tool:v1', 'base:latest'], null)
+    engineHas('node-3', configOf(made?.id ?? ''), ['tool:v1', 'ana/base:latest'], null)
     expect((await list()).map(({ names, imported }) => [names, imported])).toEqual([
       [['tool:v1'], true],
-      [['base:latest'], false],
+      [['ana/base:latest'], false],
     ])
     const ana = { kind: 'user', name: 'ana', rank: 'member' } as const
+    world.addUser('ana')
     const other = Readable.from([savedArchive([{ layers: [tool] }])])
-    await expect(images.import(ana, other, { name: 'base' })).rejects.toThrow(
-      'which nodes have in their engines',
+    await expect(images.import(ana, other, { name: 'ana/base' })).rejects.toThrow(
+      "a different image on the cluster's nodes",
     )
   })
 
@@ -229,9 +232,9 @@ describe('what nodes have', () => {
       (name) => ({ kind: 'user', name, rank: 'member' }) as const,
     )
     if (!ana || !otto) throw new Error('expected two people')
-    await images.import(ana, Readable.from([savedArchive([{ layers: [tool], names: ['hers:v1'] }])]), {})
-    await expect(images.remove(otto, 'hers:v1')).rejects.toMatchObject({ code: 'forbidden' })
-    await images.remove(ana, 'hers:v1')
+    await images.import(ana, Readable.from([savedArchive([{ layers: [tool], names: ['ana/hers:v1'] }])]), {})
+    await expect(images.remove(otto, 'ana/hers:v1')).rejects.toMatchObject({ code: 'forbidden' })
+    await images.remove(ana, 'ana/hers:v1')
     expect(world.cluster.state().images.size).toBe(0)
   })
 

@@ -4,6 +4,7 @@ import {
   type Image,
   type ImageJob,
   type ImagePolicy,
+  limits,
   normalImage,
   ProblemError,
 } from '../../contract/index.ts'
@@ -11,14 +12,16 @@ import { blobsOf, bytesOf, garbage, hexOf, imageFor, policyOf } from '../cluster
 import type { NodeRow, State } from '../cluster/state.ts'
 import { Provisional } from '../store/provisional.ts'
 import { demand, demandOfOwn } from './access.ts'
-import { copiedTogether, limited, mostUploads, tooLarge, type Upload } from './blobs.ts'
+import { copiedTogether, limited, tooLarge, type Upload } from './blobs.ts'
 import { type Consistency, type ServiceDeps, settled } from './context.ts'
 import { notAnArchive, storeArchive } from './images/archive.ts'
-import { contents, type Contained, withNames } from './images/contents.ts'
-import { mayName, namesakesOf, neededBy, ownerOf } from './images/names.ts'
+import { checkManifests, contents, type Contained, withNames } from './images/contents.ts'
+import { controlsName, mayName, namesakesOf, neededBy, ownerOf, ownsImage } from './images/names.ts'
+import { checkPrefix } from './images/prefixes.ts'
 import { imageViews, importedView, keyOf } from './images/views.ts'
 import { nodeFor } from './nodes.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
+import { UserSlots } from './user-slots.ts'
 
 type Reading = { consistency: Consistency }
 
@@ -53,7 +56,7 @@ interface Collected {
 
 export function createImages(deps: ServiceDeps): ImageService {
   const { cluster, space, maxUpload = 64 * 1024 ** 3, now = Date.now } = deps
-  let running = 0
+  const slots = new UserSlots(limits.uploadsPerUser, 'image imports in progress on one agent')
   const view = (digest: string): Image => {
     const state = cluster.state()
     return importedView(cluster, state, need(state, digest))
@@ -62,10 +65,10 @@ export function createImages(deps: ServiceDeps): ImageService {
   return {
     async import(actor, body, { name, sha256, bytes = 0 }) {
       demand(actor, 'image:create')
+      if (name !== undefined) checkPrefix(cluster.state(), actor, name)
       if (bytes > maxUpload) throw tooLarge(maxUpload)
-      if (running >= mostUploads) throw new ProblemError('busy', `${running} imports run already`)
       space.check()
-      running++
+      const release = slots.take(actor)
       try {
         const files = new Provisional(deps.blobs)
         const { found, wanted } = await read(files, limited(body, maxUpload), {
@@ -73,10 +76,11 @@ export function createImages(deps: ServiceDeps): ImageService {
           sha256,
           most: maxUpload,
         })
-          .then((found) => ({
-            found,
-            wanted: found.filter((image) => mayName(cluster.state(), actor, image)),
-          }))
+          .then((found) => {
+            const wanted = found.filter((image) => mayName(cluster.state(), actor, image))
+            wanted.forEach(checkManifests)
+            return { found, wanted }
+          })
           .catch((error: unknown) => {
             files.undo()
             throw error
@@ -84,7 +88,7 @@ export function createImages(deps: ServiceDeps): ImageService {
         for (const image of wanted) await take(deps, actor, image)
         return { items: found.map(({ digest }) => view(digest)) }
       } finally {
-        running--
+        release()
       }
     },
     async list(actor, query) {
@@ -112,10 +116,13 @@ export function createImages(deps: ServiceDeps): ImageService {
       const state = cluster.state()
       const row = need(state, name)
       const { digest, names } = row
-      demand(actor, 'image:delete', { owner: ownerOf(row) })
       const normal = normalImage(name)
       const one = names.includes(normal) ? { name: normal } : {}
-      const who = neededBy(state, { ...row, names: one.name ? [one.name] : names })
+      const removed = one.name ? [one.name] : names
+      // Several users can have a name for the same image, and each removes only their own.
+      if (!removed.length || !removed.every((each) => controlsName(state, actor, row, each)))
+        demand(actor, 'image:delete', removed.length ? {} : { owner: ownerOf(row) })
+      const who = neededBy(state, actor, { ...row, names: removed })
       if (who !== undefined) throw inUse(name, who)
       await cluster.propose({ type: 'image.remove', digest, ...one }, actor)
     },
@@ -189,7 +196,9 @@ async function take(deps: ServiceDeps, actor: Actor, image: Contained): Promise<
   if (!mayName(cluster.state(), actor, image)) return
   const replaces = namesakesOf(cluster.state(), image).map((row) => row.digest)
   const command = { type: 'image.import', digest, media_type, manifests, names, created_at } as const
-  await cluster.propose({ ...command, holders, replaces }, actor)
+  const same = cluster.state().images.get(digest)
+  const scope = same && !ownsImage(actor, same) ? { names_only: true } : {}
+  await cluster.propose({ ...command, holders, replaces, ...scope }, actor)
 }
 
 const inUse = (name: string, who: string) =>

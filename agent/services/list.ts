@@ -1,15 +1,15 @@
 import { setImmediate as othersFirst } from 'node:timers/promises'
-import type { Experiment } from '../../contract/index.ts'
+import { type ExperimentSummary, jsonBytes, limits, summaryOf } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Archived, ExperimentRow, State } from '../cluster/state.ts'
+import type { ExperimentRow, State } from '../cluster/state.ts'
 import { archiveOrder } from '../store/archive-table.ts'
 import { withArchived } from './archive.ts'
 import { type Page, type PageQuery, Position, readToken, writeToken } from './paging.ts'
 import { experimentView } from './views.ts'
 
-/** So many archived experiments are looked at for one page: where few are meant, it is short, and is gone on with. */
+/** So many archived tasks are looked at for one page: where few are meant, it is short, and is gone on with. */
 const mostLooks = 20_000
-/** Between pauses, so that nothing else waits for a list. */
+/** Tasks between pauses, so that nothing else waits for a list. */
 const atOnce = 100
 
 /** A page of the experiments that are `meant`, the newest first, from the live tables and the archive as if they were one. */
@@ -17,47 +17,53 @@ export async function listExperiments(
   cluster: Cluster,
   query: PageQuery,
   meant: (row: ExperimentRow) => boolean,
-): Promise<Page<Experiment>> {
+): Promise<Page<ExperimentSummary>> {
   const position = readToken(Position, query.page_token)
-  const version = position?.version ?? cluster.status().applied
-  const state = cluster.state()
-  const old = cluster.archive().newestFirst(position?.after)
-  const live = newestFirst(state)
-    .filter((row) => (position === undefined || archiveOrder(row) < position.after) && meant(row))
-    .slice(0, query.page_size + 1)
-  const { records, reached } = await matching(old, meant, query.page_size + 1, live[query.page_size])
-  const whole = withArchived(state, records)
-  const rows = [...live, ...records.map(({ experiment }) => experiment)]
-    .filter((row) => reached === undefined || archiveOrder(row) >= reached)
-    .toSorted((a, b) => (archiveOrder(a) > archiveOrder(b) ? -1 : 1))
-  const items = rows.slice(0, query.page_size)
-  const last = items.at(-1)
-  const next = rows.length > items.length && last ? archiveOrder(last) : reached
-  return {
-    items: items.map((row) => experimentView(whole, row)),
-    next_page_token: next === undefined ? null : writeToken({ version, after: next }),
-    resource_version: version,
+  const resource_version = position?.version ?? cluster.status().applied
+  const items: ExperimentSummary[] = []
+  const pageUntil = (after?: string) => ({
+    items,
+    next_page_token: after === undefined ? null : writeToken({ version: resource_version, after }),
+    resource_version,
+  })
+  let [bytes, looks, sincePause, lastSeen] = [0, 0, 0, '']
+  for await (const { row, state, isArchived } of allRows(cluster, position?.after)) {
+    // The token holds a time alone, because the row that the search stopped at may be private.
+    if (looks >= mostLooks && row.created_at !== lastSeen) return pageUntil(lastSeen)
+    lastSeen = row.created_at
+    const isMeant = meant(row)
+    if (isMeant) {
+      const last = items.at(-1)
+      if (last && (items.length >= query.page_size || bytes >= limits.pageBytes))
+        return pageUntil(archiveOrder(last))
+      const summary = summaryOf(experimentView(state(), row))
+      items.push(summary)
+      bytes += jsonBytes(summary)
+    }
+    if (isArchived) looks += row.tasks.length
+    if ((isMeant || isArchived) && (sincePause += row.tasks.length) >= atOnce) {
+      sincePause = 0
+      await othersFirst()
+    }
   }
+  return pageUntil()
 }
 
-/** Enough for a page. `reached`: where the look ended although there are more. */
-async function matching(
-  archive: ReturnType<ReturnType<Cluster['archive']>['newestFirst']>,
-  meant: (row: ExperimentRow) => boolean,
-  enough: number,
-  /** What is older than this row is not on the page anyway. */
-  end: ExperimentRow | undefined,
-): Promise<{ records: Archived[]; reached?: string }> {
-  const records: Archived[] = []
-  let looks = 0
-  for await (const record of archive) {
-    const { experiment } = record
-    if (end && archiveOrder(experiment) < archiveOrder(end)) break
-    if (meant(experiment) && records.push(record) >= enough) break
-    if (++looks >= mostLooks) return { records, reached: archiveOrder(experiment) }
-    if (looks % atOnce === 0) await othersFirst()
+/** Live and archived rows, the newest first. Archived ones are read one at a time, because each can be megabytes. */
+async function* allRows(cluster: Cluster, after: string | undefined) {
+  const state = cluster.state()
+  const old = cluster.archive().newestFirst(after)
+  const live = newestFirst(state)
+    .filter((row) => after === undefined || archiveOrder(row) < after)
+    .values()
+  const ofLive = (row: ExperimentRow) => ({ row, state: () => state, isArchived: false })
+  let next = live.next().value
+  for await (const record of old) {
+    const row = record.experiment
+    for (; next && archiveOrder(next) > archiveOrder(row); next = live.next().value) yield ofLive(next)
+    yield { row, state: () => withArchived(state, [record]), isArchived: true }
   }
-  return { records }
+  for (; next; next = live.next().value) yield ofLive(next)
 }
 
 const sorted = new WeakMap<State['experiments'], ExperimentRow[]>()

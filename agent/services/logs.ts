@@ -1,11 +1,12 @@
 import { z } from 'zod'
-import { type Actor, type LogLine, permits, ProblemError } from '../../contract/index.ts'
+import { type Actor, limits, type LogLine, permits, ProblemError } from '../../contract/index.ts'
 import type { TaskRow } from '../cluster/state.ts'
 import { askedOf, experimentFor, taskOf, tasksOf } from './access.ts'
 import { asOfNow } from './actors.ts'
 import type { ServiceDeps } from './context.ts'
 import { type Start, TaskLog } from './task-log.ts'
 import { interleave, mergeInOrder } from './merge.ts'
+import { UserSlots } from './user-slots.ts'
 
 export interface LogQuery {
   readonly task?: string | undefined
@@ -36,12 +37,17 @@ const together = 64
 const mostResumable = 16
 
 export function createLogs({ cluster, streams }: ServiceDeps): LogService {
+  const readers = new UserSlots(limits.taskLogsPerUser, 'task logs open on one agent')
   return {
     async open(actor, ref, query, signal) {
       const row = await experimentFor(cluster, actor, 'log:read', ref)
       const state = cluster.state()
       const tasks = query.task === undefined ? tasksOf(state, row) : [taskOf(state, row, query.task)]
       const starts = startsOf(tasks, query)
+      // Each open log has a read buffer. The request's signal aborts when its response closes.
+      const release = readers.take(actor, query.follow ? tasks.length : Math.min(tasks.length, together))
+      if (signal.aborted) release()
+      else signal.addEventListener('abort', release, { once: true })
       const sources = tasks.map((task, at) =>
         new TaskLog(cluster, streams, task.id, signal).read(starts[at] ?? {}, query.follow),
       )

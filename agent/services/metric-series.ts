@@ -1,5 +1,6 @@
-import { isUse, type MetricSeries, type MetricSource, ProblemError } from '../../contract/index.ts'
+import { isUse, limits, type MetricSeries, type MetricSource, ProblemError } from '../../contract/index.ts'
 import type { MetricRecord, StreamKey, Streams } from '../store/store.ts'
+import { fewAtOnce } from '../store/few-at-once.ts'
 import { Thinner } from './thin.ts'
 
 export interface SeriesQuery {
@@ -12,6 +13,15 @@ export interface SeriesQuery {
 export const mostSeries = 1000
 /** Of all that is remembered together: some tens of MB. */
 const mostRemembered = 500_000
+/** A reading takes memory even when it has no points. */
+const leastWeight = 100
+/** Series per task that a response of many tasks leaves space for. */
+const usualSeries = 10
+
+const tooManyPoints = () =>
+  new ProblemError('too_large', `The response would have more than ${limits.metricPoints} metric points.`, {
+    hint: 'Ask for one metric with `key`, or for fewer points with `max_points`.',
+  })
 
 /** What was read of one stream so far, thinned. */
 class Reading {
@@ -39,7 +49,34 @@ export class SeriesReader {
     this.#streams = streams
   }
 
-  async read(stream: StreamKey, query: SeriesQuery, nodes: readonly string[]): Promise<MetricSeries[]> {
+  /** The series of several streams, downsampled further when there are many. Throws ProblemError `too_large`. */
+  async readAll(
+    streams: readonly { stream: StreamKey; nodes: readonly string[] }[],
+    query: SeriesQuery,
+  ): Promise<MetricSeries[]> {
+    const share = Math.floor(
+      limits.metricPoints / streams.length / (query.key === undefined ? usualSeries : 1),
+    )
+    const thinned = { ...query, max_points: Math.min(query.max_points, share) }
+    const found = new Map<StreamKey, MetricSeries[]>()
+    let points = 0
+    try {
+      const inTurn = fewAtOnce(4)
+      const readOne = async ({ stream, nodes }: (typeof streams)[number]) => {
+        if (points > limits.metricPoints) return
+        const series = await this.#read(stream, thinned, nodes)
+        points += series.reduce((sum, one) => sum + one.points.length, 0)
+        found.set(stream, series)
+      }
+      await Promise.all(streams.map((one) => inTurn(() => readOne(one))))
+    } finally {
+      this.#forget()
+    }
+    if (points > limits.metricPoints) throw tooManyPoints()
+    return streams.flatMap(({ stream }) => found.get(stream) ?? [])
+  }
+
+  async #read(stream: StreamKey, query: SeriesQuery, nodes: readonly string[]): Promise<MetricSeries[]> {
     const { key, source = 'command', max_points } = query
     const name = JSON.stringify([stream.task, stream.attempt, key ?? null, source, max_points])
     const reading = this.#readings.get(name) ?? new Reading()
@@ -48,7 +85,6 @@ export class SeriesReader {
     const done = reading.last.then(() => this.#goOn(reading, stream, query, nodes))
     reading.last = done.catch(() => undefined)
     await done
-    this.#forget()
     return [...reading.series].map(([each, thinner]) => ({ key: each, task: stream.task, points: thinner.points() })) // prettier-ignore
   }
 
@@ -79,6 +115,7 @@ export class SeriesReader {
     nodes: readonly string[],
   ): Promise<void> {
     const { series } = reading
+    let added = 0
     for await (const { next, value } of this.#streams.read(stream, {
       from: reading.next,
       follow: false,
@@ -91,12 +128,13 @@ export class SeriesReader {
       if (!thinner && series.size >= mostSeries) continue
       if (!thinner) series.set(k, (thinner = new Thinner(max_points)))
       thinner.add([n, v, t])
+      if (++added % 10_000 === 0 && reading.points > mostRemembered) throw tooManyPoints()
     }
   }
 
   #forget(): void {
     let points = 0
     for (const [name, reading] of [...this.#readings].toReversed())
-      if ((points += reading.points) > mostRemembered) this.#readings.delete(name)
+      if ((points += Math.max(leastWeight, reading.points)) > mostRemembered) this.#readings.delete(name)
   }
 }

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Readable } from 'node:stream'
 import { z } from 'zod'
-import { isFinal, MetricValue, ProblemError, Time } from '../../contract/index.ts'
+import { isFinal, limits, MetricValue, ProblemError, Time } from '../../contract/index.ts'
 import type { Actor, MetricBatch, MetricSeries } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { ExperimentRow, TaskRow } from '../cluster/state.ts'
@@ -10,6 +10,7 @@ import { experimentFor, nodesToAsk, taskOf, tasksOf } from './access.ts'
 import type { ServiceDeps } from './context.ts'
 import { type SeriesQuery, SeriesReader } from './metric-series.ts'
 import { parseJson } from './paging.ts'
+import { UserSlots } from './user-slots.ts'
 
 export interface MetricService {
   log(actor: Actor, ref: string, batch: MetricBatch): Promise<{ accepted: number; copies: number }>
@@ -35,6 +36,7 @@ const mostBytes = 4 * 1024 * 1024
 export function createMetrics(deps: ServiceDeps): MetricService {
   const { cluster, now = Date.now } = deps
   const reader = new SeriesReader(deps.streams)
+  const reading = new UserSlots(2, 'metric queries in progress on one agent', limits.requestsPerUser)
   cluster.peers.serve(path, (_from, request, response) => answerPeer(deps, request, response))
   return {
     async log(actor, ref, { task: asked, points }) {
@@ -54,11 +56,11 @@ export function createMetrics(deps: ServiceDeps): MetricService {
       const row = await experimentFor(cluster, actor, 'metric:read', ref)
       const state = cluster.state()
       const begun = tasksOf(state, row).filter(({ attempt }) => attempt > 0)
-      const found = begun.map(({ id: task, attempt, ...kept }) => {
-        const nodes = nodesToAsk(state, kept, kept.metrics?.holders ?? [])
-        return reader.read({ task, attempt, kind: 'metrics' }, query, nodes)
-      })
-      return { series: (await Promise.all(found)).flat() }
+      const streams = begun.map(({ id: task, attempt, ...kept }) => ({
+        stream: { task, attempt, kind: 'metrics' } as const,
+        nodes: nodesToAsk(state, kept, kept.metrics?.holders ?? []),
+      }))
+      return { series: await reading.run(actor, () => reader.readAll(streams, query)) }
     },
   }
 }

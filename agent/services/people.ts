@@ -1,4 +1,4 @@
-import { type Action, type Actor, permits, ProblemError, type SignedIn, type User } from '../../contract/index.ts' // prettier-ignore
+import { type Action, type Actor, levelOf, permits, ProblemError, type SignedIn, type User } from '../../contract/index.ts' // prettier-ignore
 import type { Cluster } from '../cluster/cluster.ts'
 import { sha256Of } from '../cluster/identity/seal.ts'
 import type { State, UserRow } from '../cluster/state.ts'
@@ -82,7 +82,13 @@ export function createPeople(deps: ServiceDeps, use: TokenUse, directories: Dire
       demand(actor, 'self:read')
       if (object) {
         const asked = askedFor(await stateWith(cluster, [object.id]), object, actor)
-        return { allowed: asked !== undefined && permits(actor, action, asked) }
+        // An action that ignores its object must not reveal that a private one exists.
+        const isHidden =
+          asked &&
+          object.kind !== 'team' &&
+          !permits(actor, `${object.kind}:read`, asked) &&
+          (actor.kind !== 'user' || levelOf(actor, asked) === null)
+        return { allowed: asked !== undefined && !isHidden && permits(actor, action, asked) }
       }
       const own = actor.kind === 'task' ? { workload: actor.workload } : {}
       return { allowed: permits(actor, action, own) }

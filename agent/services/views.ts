@@ -4,6 +4,7 @@ import {
   isolationOf,
   type Liveness,
   type Node,
+  summarizeTasks,
   type Task,
   type Usage,
 } from '../../contract/index.ts'
@@ -61,6 +62,7 @@ const keptView = ({ bytes, holders }: Kept) => ({ bytes, copies: holders.length 
 
 export function experimentView(state: State, row: ExperimentRow): Experiment {
   const tasks = tasksOf(state, row)
+  const views = tasks.map((task) => taskView(state, task))
   return {
     id: row.id,
     name: row.name,
@@ -76,7 +78,8 @@ export function experimentView(state: State, row: ExperimentRow): Experiment {
     finished_at: row.finished_at,
     limit_seconds: limitOf(state, row),
     sharing: sharingOf(row),
-    tasks: tasks.map((task) => taskView(state, task)),
+    ...summarizeTasks(views),
+    tasks: views,
     resource_version: experimentVersion(row, tasks),
   }
 }

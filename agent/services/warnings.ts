@@ -4,13 +4,13 @@ import { type NodeRow, type State, theCluster } from '../cluster/state.ts'
 import { deviceFaults } from '../cluster/rules/devices.ts'
 import { livenessOf } from './views.ts'
 
-/** What an admin should know about the cluster's health, in words, gravest first. */
-export function warningsOf(cluster: Cluster): string[] {
+/** What an admin should know about the cluster's health, in words, gravest first. Only admins get the errors of others' tasks. */
+export function warningsOf(cluster: Cluster, isAdmin: boolean): string[] {
   const nodes = [...cluster.state().nodes.values()].toSorted((a, b) => a.member - b.member)
   return [
     ...aboutLeader(cluster, nodes),
     ...aboutSize(cluster, nodes),
-    ...aboutNodes(cluster, nodes),
+    ...aboutNodes(cluster, nodes, isAdmin),
     ...aboutAuthority(cluster),
   ]
 }
@@ -62,7 +62,7 @@ function aboutSize(cluster: Cluster, nodes: readonly NodeRow[]): string[] {
 }
 
 /** One sentence for each cause, however many nodes it is about. */
-function aboutNodes(cluster: Cluster, nodes: readonly NodeRow[]): string[] {
+function aboutNodes(cluster: Cluster, nodes: readonly NodeRow[], isAdmin: boolean): string[] {
   const low = nodes.filter(({ id }) => livenessOf(cluster, id).usage?.disk_low)
   const different = nodes.filter((node) => node.state_differs)
   const gpus = nodes.flatMap((node) => {
@@ -85,7 +85,7 @@ function aboutNodes(cluster: Cluster, nodes: readonly NodeRow[]): string[] {
     ...gpus,
     ...nodes.flatMap(({ id, name }) => {
       const why = startFaults(cluster.state()).get(id)
-      return why === undefined ? [] : [`${name} could not start the last ${mostFailed} experiments that went there: ${why}`] // prettier-ignore
+      return why === undefined ? [] : [`${name} could not start the last ${mostFailed} experiments that went there${isAdmin ? `: ${why}` : '.'}`] // prettier-ignore
     }),
     ...(open.length
       ? [

@@ -1,7 +1,15 @@
-import { type Actor, type Experiment, permits, ProblemError, type WatchEvent } from '../../contract/index.ts'
+import {
+  type Actor,
+  type ExperimentSummary,
+  permits,
+  ProblemError,
+  summaryOf,
+  type WatchEvent,
+} from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Applied } from '../cluster/commands.ts'
-import type { State } from '../cluster/state.ts'
+import { bytesOfRow } from '../cluster/rules/limits.ts'
+import type { ExperimentRow, State } from '../cluster/state.ts'
 import type { ServiceDeps } from './context.ts'
 import { type Change, type ChangeKind, changesOf, keyOf } from './changes.ts'
 import { experimentView, livenessOf, nodeView } from './views.ts'
@@ -33,7 +41,10 @@ export interface WatchService {
 
 /** Changes kept to resume after, about. Each keeps the state that it led to: 10,000 would take 25 MiB of every agent. */
 const mostKept = 2_000
+const bytesPerChange = 32 * 1024
 const mostWaiting = 2000
+/** A reader that takes nothing for this long has stopped reading. */
+const stalledMs = 1000
 const bookmarkMs = 5000
 const usageMs = 1000
 
@@ -77,7 +88,7 @@ export class Watch implements WatchService {
         const after = cluster.state()
         if (applied.restored) this.#startOver(applied.index)
         else {
-          this.#keep({ applied, before: this.#before, after, count: countOf(applied) })
+          this.#keep({ applied, before: this.#before, after, count: countOf(applied, this.#before) })
           this.#moved(moved(this.#before, after), applied.index)
         }
         this.#before = after
@@ -115,11 +126,12 @@ export class Watch implements WatchService {
       name,
       actor,
     })
+    subscription.catchUp(missed)
     this.#subscriptions.add(subscription)
     const end = () => this.#drop(subscription)
     signal.addEventListener('abort', end, { once: true })
     if (signal.aborted) end()
-    return this.#run(subscription, missed)
+    return this.#run(subscription)
   }
 
   close(): void {
@@ -128,9 +140,9 @@ export class Watch implements WatchService {
     for (const each of this.#subscriptions) each.end()
   }
 
-  async *#run(subscription: Subscription, missed: readonly Change[]): AsyncGenerator<WatchItem> {
+  async *#run(subscription: Subscription): AsyncGenerator<WatchItem> {
     try {
-      yield* subscription.read(missed)
+      yield* subscription.read()
     } finally {
       this.#drop(subscription)
     }
@@ -157,6 +169,8 @@ export class Watch implements WatchService {
       this.#from = first.applied.index
     }
     this.#ring = this.#ring.slice(cut)
+    // Every waiting change keeps a whole state alive, so no reader may fall behind the ring.
+    for (const each of this.#subscriptions) if (each.oldest <= this.#from && each.isStalled) each.end()
   }
 
   /** The state was replaced as a whole: nobody can say what changed, so everyone lists again. */
@@ -186,10 +200,14 @@ export class Watch implements WatchService {
   }
 }
 
-function countOf({ changed, events }: Applied): number {
-  const size = (table: 'experiments' | 'nodes') => changed.get(table)?.size ?? 0
+/** Weighs an entry by its changes, and by the replaced rows that the ring would keep alive. */
+function countOf({ changed, events }: Applied, before: State): number {
+  const size = (table: 'experiments' | 'nodes' | 'tasks') => changed.get(table)?.size ?? 0
+  const replaced = [...(changed.get('experiments') ?? [])].flatMap((id) => before.experiments.get(id) ?? [])
+  const bytes = replaced.reduce((sum, row) => sum + bytesOfRow(row), 0) + 1024 * size('tasks')
   // Nearly every change of a task is one of its experiment's row too.
-  return events.length + size('nodes') + Math.max(size('experiments'), changed.has('tasks') ? 1 : 0)
+  const changes = events.length + size('nodes') + Math.max(size('experiments'), changed.has('tasks') ? 1 : 0)
+  return changes + Math.floor(bytes / bytesPerChange)
 }
 
 interface Watcher {
@@ -212,6 +230,9 @@ class Subscription {
   readonly #wantsUsage: boolean
   readonly #most: number
   readonly #waiting = new Map<string, Change>()
+  #missed: Change[] = []
+  /** Since when the reader has not asked for the next item; undefined while it waits for one. */
+  #busySince: number | undefined
   #reached: number
   #usageDue = true
   #bookmarkDue = true
@@ -226,6 +247,20 @@ class Subscription {
     this.#most = most
     this.#reached = after
     this.name = name
+  }
+
+  /** The version of the oldest change that waits. */
+  get oldest(): number {
+    return (this.#missed.at(-1) ?? this.#waiting.values().next().value)?.index ?? Infinity
+  }
+
+  get isStalled(): boolean {
+    return this.#busySince !== undefined && performance.now() - this.#busySince > stalledMs
+  }
+
+  /** Changes from before it subscribed, the oldest first. */
+  catchUp(missed: readonly Change[]): void {
+    this.#missed = missed.toReversed()
   }
 
   push(made: Change): void {
@@ -253,19 +288,17 @@ class Subscription {
 
   end(): void {
     this.#ended = true
+    this.#missed = []
     this.#waiting.clear()
     this.#wake()
   }
 
-  async *read(missed: readonly Change[]): AsyncGenerator<WatchItem> {
+  async *read(): AsyncGenerator<WatchItem> {
     const timer = setInterval(() => this.bookmark(), bookmarkMs).unref()
     try {
-      for (const [at, change] of missed.entries()) {
-        if (this.#ended) return
-        yield this.#item(change, missed[at + 1])
-      }
       while (!this.#ended) {
         const item = this.#next()
+        this.#busySince = item && performance.now()
         if (item) yield item
         else await new Promise<void>((resolve) => (this.#wake = resolve))
       }
@@ -275,6 +308,8 @@ class Subscription {
   }
 
   #next(): WatchItem | undefined {
+    const missed = this.#missed.pop()
+    if (missed) return this.#item(missed, this.#missed.at(-1))
     const [first, second] = this.#waiting
     if (first) {
       this.#waiting.delete(first[0])
@@ -335,14 +370,23 @@ function eventOf(cluster: Cluster, actor: Actor, change: Change): WatchEvent {
   if (change.kind === 'event') return { kind: 'event', type: 'ADDED', object: change.event }
   const { type, state, index } = change
   if (change.kind === 'experiment')
-    return { kind: 'experiment', type, object: withVersion(experimentView(state, change.row), type, index) }
+    return { kind: 'experiment', type, object: withVersion(sharedSummary(state, change.row), type, index) }
   // A node shows what its tasks hold, so it changes with them, though its row does not.
   const node = nodeSeenBy(actor, state, nodeView(cluster, state, change.row))
   return { kind: 'node', type, object: { ...node, resource_version: index } }
 }
 
+/** Summarising reads every task, so all readers of one change share the result. */
+const summaries = new WeakMap<State, Map<ExperimentRow, ExperimentSummary>>()
+function sharedSummary(state: State, row: ExperimentRow): ExperimentSummary {
+  const known = summaries.get(state) ?? new Map<ExperimentRow, ExperimentSummary>()
+  const summary = known.get(row) ?? summaryOf(experimentView(state, row))
+  summaries.set(state, known.set(row, summary))
+  return summary
+}
+
 /** What is gone is shown as it last was; that it went is newer than that. */
-function withVersion(object: Experiment, type: Change['type'], index: number): Experiment {
+function withVersion(object: ExperimentSummary, type: Change['type'], index: number): ExperimentSummary {
   return type === 'DELETED' ? { ...object, resource_version: index } : object
 }
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { needs } from '../../test/setup/needs.ts'
-import { DiskSpace } from './space.ts'
+import { DiskSpace, isDiskFull, isWritable, releaseReserve } from './space.ts'
 import { smallDisk } from './testing/small-disk.ts'
 
 const [mebi, gibi] = [1024 ** 2, 1024 ** 3]
@@ -68,13 +68,16 @@ describe('the reserve', () => {
     const before = (await stat(path.join(folder, 'reserve'))).mtimeMs
     space = await DiskSpace.open(folder, { floor: 0, reserve: 3 * mebi + 5 })
     expect((await stat(path.join(folder, 'reserve'))).mtimeMs).toBe(before)
-    await space.releaseReserve()
+    expect([await releaseReserve(folder), await releaseReserve(folder)]).toEqual([true, false])
     expect(await reserved()).toBe(0)
   })
 
-  test('is not taken from a disk that is low already', async () => {
-    space = await DiskSpace.open(folder, { ...disk(gibi), floor: gibi })
+  test('is taken as soon as the disk has space for it', async () => {
+    const { state, measure } = disk(2 * mebi)
+    space = await DiskSpace.open(folder, { measure, reserve: mebi })
     expect(await reserved()).toBe(0)
+    state.free = gibi
+    await vi.waitFor(async () => expect(await reserved()).toBe(mebi), 10_000)
   })
 })
 
@@ -85,11 +88,20 @@ describe('a real small disk', needs.namespaces, () => {
       const measured = await DiskSpace.open(small.folder, { floor: 600 * 1024, reserve: 300 * 1024 })
       measured.check()
       expect(measured.free()).toBeLessThanOrEqual(724 * 1024)
-      await measured.releaseReserve()
-      expect(measured.free()).toBeGreaterThan(724 * 1024)
+      await releaseReserve(small.folder)
+      await vi.waitFor(() => expect(measured.free()).toBeGreaterThan(724 * 1024), 10_000)
+      expect([await isWritable(small.folder), await isWritable(folder)]).toEqual([false, true])
       measured.close()
     } finally {
       await small.remove()
     }
   })
+})
+
+test('a full disk is recognised behind other errors', () => {
+  const cause = new Error('IO error: /data/log/000005.log: No space left on device')
+  expect([new Error('write failed', { cause }), new Error('EIO: i/o error')].map(isDiskFull)).toEqual([
+    true,
+    false,
+  ])
 })

@@ -1,7 +1,8 @@
 import { randomFillSync } from 'node:crypto'
-import { statfsSync } from 'node:fs'
+import { existsSync, statfsSync } from 'node:fs'
 import { mkdir, open, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { ProblemError } from '../../contract/index.ts'
 import { writeAll } from './disk.ts'
 import type { Space } from './store.ts'
@@ -9,11 +10,13 @@ import { every } from '../every.ts'
 
 const mebi = 1024 ** 2
 const gibi = 1024 ** 3
+const reserveBytes = 64 * mebi
+const reserveFile = (folder: string) => path.join(folder, 'reserve')
 
 export interface DiskSpaceOptions {
   /** Free bytes below which no new work is taken; default: 5 % of the disk, at least 1 GiB, at most 10 GiB. */
   readonly floor?: number
-  /** Bytes put aside for an orderly end on a full disk. */
+  /** Bytes set aside so that the agent can start on a full disk. */
   readonly reserve?: number
   /** Free and total bytes of the file system; a test may measure something else. */
   readonly measure?: (folder: string) => { free: number; total: number }
@@ -24,32 +27,33 @@ export class DiskSpace implements Space {
   readonly floor: number
   readonly #measure: () => { free: number; total: number }
   readonly #reserveFile: string
+  readonly #reserveBytes: number
   readonly #stopTimer: () => void
+  #hasReserve = false
   #free: number
   #total: number
   #measuredAt: number
 
   private constructor(folder: string, options: DiskSpaceOptions) {
-    const measure = options.measure ?? measureDisk
+    const measure = options.measure ?? measureDataDisks
     this.#measure = () => measure(folder)
-    this.#reserveFile = path.join(folder, 'reserve')
+    this.#reserveFile = reserveFile(folder)
+    this.#reserveBytes = options.reserve ?? reserveBytes
     const { free, total } = this.#measure()
     this.#free = free
     this.#total = total
     this.#measuredAt = performance.now()
-    this.floor = options.floor ?? Math.min(10 * gibi, Math.max(gibi, total * 0.05))
-    this.#stopTimer = every(1000, () => this.#sample())
+    this.floor = options.floor ?? floorOf(total)
+    this.#stopTimer = every(1000, () => {
+      this.#sample()
+      void this.#setAside()
+    })
   }
 
   static async open(folder: string, options: DiskSpaceOptions = {}): Promise<DiskSpace> {
     await mkdir(folder, { recursive: true })
     const space = new DiskSpace(folder, options)
-    try {
-      await space.#setAside(options.reserve ?? 64 * mebi)
-    } catch (error) {
-      space.close()
-      throw error
-    }
+    await space.#setAside()
     return space
   }
 
@@ -74,12 +78,6 @@ export class DiskSpace implements Space {
     return this.#total
   }
 
-  /** Give the reserve back to the disk, so that what must be written before stopping can be. */
-  async releaseReserve(): Promise<void> {
-    await rm(this.#reserveFile, { force: true })
-    this.#sample()
-  }
-
   close(): void {
     this.#stopTimer()
   }
@@ -96,25 +94,84 @@ export class DiskSpace implements Space {
     this.#measuredAt = performance.now()
   }
 
-  /** Random bytes, because a compressing file system would keep nothing for zeros. Not on a disk that is low already. */
-  async #setAside(bytes: number): Promise<void> {
-    const held = await stat(this.#reserveFile).then(
-      (found) => found.size,
-      () => 0,
-    )
-    if (held === bytes || this.#free < this.floor + bytes) return
-    const handle = await open(this.#reserveFile, 'w', 0o600)
-    try {
-      const block = Buffer.allocUnsafe(Math.min(bytes, mebi))
-      for (let left = bytes; left > 0; left -= block.length) {
-        await writeAll(handle, randomFillSync(block).subarray(0, left), null)
-      }
-      await handle.sync()
-    } finally {
-      await handle.close()
-    }
+  /** Creates the reserve as soon as the disk has space for it, also after it was released. Never throws. */
+  async #setAside(): Promise<void> {
+    if (this.#hasReserve || this.#free < 3 * this.#reserveBytes) return
+    this.#hasReserve = true
+    const found = await stat(this.#reserveFile).catch(() => undefined)
+    if (found?.size === this.#reserveBytes) return
+    await writeRandom(this.#reserveFile, this.#reserveBytes).catch(() => (this.#hasReserve = false))
     this.#sample()
   }
+}
+
+/** Free bytes below which a disk of this size takes no new work: 5 %, at least 1 GiB and at most 10 GiB. */
+export const floorOf = (total: number): number => Math.min(10 * gibi, Math.max(gibi, total * 0.05))
+
+/** Deletes the reserve in a data directory, and returns whether there was one. */
+export const releaseReserve = (folder: string): Promise<boolean> =>
+  rm(reserveFile(folder)).then(
+    () => true,
+    () => false,
+  )
+
+/** Whether an agent could write to this directory. Only a real write shows it: root may use blocks that others may not. */
+export async function isWritable(folder: string): Promise<boolean> {
+  const probe = path.join(folder, 'write-probe')
+  try {
+    const { bavail, bsize, files, ffree } = statfsSync(folder)
+    if (bavail * bsize < reserveBytes || (files > 0 && ffree === 0)) await writeRandom(probe, 8 * mebi)
+    return true
+  } catch (error) {
+    return !isDiskFull(error)
+  } finally {
+    await rm(probe, { force: true }).catch(() => undefined)
+  }
+}
+
+/** Whether the error, or one of its causes, reports a full disk. LevelDB gives only the system's message. */
+export function isDiskFull(error: unknown): boolean {
+  if (!(error instanceof Error)) return false
+  return (
+    /ENOSPC|EDQUOT|no space left on device|disk quota exceeded/i.test(error.message) ||
+    isDiskFull(error.cause)
+  )
+}
+
+/**
+ * Like `space.check()`, but waits up to `ms` for space. A task that fills the disk is stopped within moments, and
+ * other users' work should not fail meanwhile.
+ */
+export async function waitForSpace(
+  space: Pick<Space, 'check'>,
+  ms: number,
+  signal?: AbortSignal,
+): Promise<void> {
+  for (const deadline = performance.now() + ms; ; await delay(Math.min(ms, 100), undefined, { signal }))
+    try {
+      return space.check()
+    } catch (error) {
+      if (performance.now() >= deadline) throw error
+    }
+}
+
+/** Random bytes, because a compressing file system would store nothing for zeros. */
+async function writeRandom(file: string, bytes: number): Promise<void> {
+  const handle = await open(file, 'w', 0o600)
+  try {
+    const block = Buffer.allocUnsafe(Math.min(bytes, mebi))
+    for (let left = bytes; left > 0; left -= block.length)
+      await writeAll(handle, randomFillSync(block).subarray(0, left), null)
+    await handle.sync()
+  } finally {
+    await handle.close()
+  }
+}
+
+/** The tasks' directories may be on a file system of their own. New work needs space on both. */
+function measureDataDisks(folder: string): { free: number; total: number } {
+  const [state, tasks] = [measureDisk(folder), path.join(folder, 'tasks')]
+  return { ...state, free: Math.min(state.free, existsSync(tasks) ? measureDisk(tasks).free : Infinity) }
 }
 
 /** Bytes of the file system that a folder is on; `free`: for others than root. */

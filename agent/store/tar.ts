@@ -1,6 +1,9 @@
 import type { Readable } from 'node:stream'
 import { Parser, type ReadEntry } from 'tar'
 
+/** The first byte of a zstd frame (RFC 8878). */
+const zstdMagic = 0x28
+
 /**
  * Reads a tar file (plain, gzip or zstd) as it streams by, one entry after the other: the parser waits for `take`, which
  * reads its entry, or resumes it. Throws what went wrong first; nothing of it is under way any more then, and the source
@@ -15,6 +18,8 @@ export async function readTar(
   source.on('error', () => undefined)
   const is = { drained: true, ended: false }
   let broken: Error | undefined
+  /** Bytes that the parser gets at a time. */
+  let step: number | undefined
   let wake: () => void = () => undefined
   const entries = new Entries(take, () => wake())
   const parser = new Parser({ strict: true, onReadEntry: (entry) => entries.add(entry) })
@@ -33,9 +38,13 @@ export async function readTar(
   try {
     for await (const chunk of source.iterator({ destroyOnReturn: false })) {
       seen(chunk as Buffer)
-      is.drained = false
-      if (parser.write(chunk as Buffer)) is.drained = true
-      await until('drained')
+      // The parser inflates all that it is given before it checks the ratio, and zstd can inflate 32,000-fold.
+      step ??= (chunk as Buffer)[0] === zstdMagic ? 1024 : 64 * 1024
+      for (let at = 0; at < (chunk as Buffer).length; at += step) {
+        is.drained = false
+        if (parser.write((chunk as Buffer).subarray(at, at + step))) is.drained = true
+        await until('drained')
+      }
     }
     parser.end()
     await until('ended')

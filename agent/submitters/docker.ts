@@ -8,8 +8,8 @@ export function createDockerSubmitter(cluster: Cluster): Submitter {
     name: 'docker',
     validate: (spec, owner) => checkFeasible(cluster.state(), spec, owner),
     submit: (submission, actor) => cluster.propose({ type: 'experiment.create', ...submission }, actor),
-    async stop(id, actor) {
-      await cluster.propose({ type: 'experiment.stop', id }, actor)
+    async stop(id, actor, force) {
+      await cluster.propose({ type: 'experiment.stop', id, ...(force ? { force } : {}) }, actor)
     },
   }
 }

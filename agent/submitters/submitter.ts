@@ -9,7 +9,8 @@ export interface Submitter {
   /** Throws ProblemError `never_fits` or `unsupported` when it could never run here, for this owner. */
   validate(spec: ExperimentSpec, owner: string): void
   submit(request: Submission, actor: Actor): Promise<{ id: string; made: boolean }>
-  stop(experiment: string, actor: Actor): Promise<void>
+  /** `force` skips the grace period. */
+  stop(experiment: string, actor: Actor, force?: boolean): Promise<void>
 }
 
 export interface Submission {

@@ -1,8 +1,8 @@
 import { counted } from '../../contract/counted.ts'
 import { formatDuration } from '../../contract/duration.ts'
 import { tagsOf } from '../../contract/experiment-search.ts'
-import type { Cluster, Event, Experiment, Task } from '../../contract/objects.ts'
-import type { Node } from '../../contract/nodes.ts'
+import type { Cluster, Event, Experiment, ExperimentSummary, Task } from '../../contract/objects.ts'
+import { isolationOf, type Node } from '../../contract/nodes.ts'
 import { formatBytes } from '../../contract/bytes.ts'
 import type { Resources } from '../../contract/resources.ts'
 import type { Reservation } from '../../contract/scheduling.ts'
@@ -30,7 +30,7 @@ const reasonOf = (object: { reason: { code: string; message: string } | null }):
   object.reason ? plain(`${object.reason.message} (${object.reason.code})`) : '-'
 
 /** The runtime, with what it lacks: a task without isolation is never shown as if it had some. */
-export function runtimeOf(task: Task): string {
+export function runtimeOf(task: Pick<Task, 'runtime' | 'isolation'>): string {
   if (task.runtime === null) return '-'
   return task.isolation === 'none' ? `${task.runtime} (no isolation)` : task.runtime
 }
@@ -60,15 +60,20 @@ export const resourcesText = (r: Resources): string =>
 const unique = (values: readonly (string | null)[]) =>
   [...new Set(values.filter((v) => v !== null))].join(',') || '-'
 
-export function experimentTable(terminal: Terminal, experiments: readonly Experiment[]): string {
-  const columns: Column<Experiment>[] = [
+export function experimentTable(terminal: Terminal, experiments: readonly ExperimentSummary[]): string {
+  const columns: Column<ExperimentSummary>[] = [
     { title: 'ID', cell: (e) => e.id },
     { title: 'NAME', cell: (e) => e.name },
     { title: 'STATE', cell: (e) => terminal.paint(stateStyle[e.state], e.state) },
-    { title: 'NODE', cell: (e) => unique(e.tasks.map(nodeOf)) },
+    {
+      title: 'NODE',
+      cell: (e) =>
+        unique(e.nodes.map(({ name, unreachable }) => (unreachable ? `${name} (unreachable)` : name))),
+    },
     {
       title: 'RUNTIME',
-      cell: (e) => unique(e.tasks.map((t) => (t.runtime === null ? null : runtimeOf(t)))),
+      cell: (e) =>
+        unique(e.runtimes.map((runtime) => runtimeOf({ runtime, isolation: isolationOf(runtime) }))),
     },
     { title: 'OWNER', cell: (e) => plain(e.owner) },
     { title: 'AGE', cell: (e) => ago(e.created_at) },

@@ -3,8 +3,9 @@ import os from 'node:os'
 import path from 'node:path'
 import { list } from 'tar'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { listFolder, packFolder } from './folder.ts'
-import { readIgnores } from './ignore.ts'
+import { UploadRules } from '../../contract/upload-rules.ts'
+import { packFolder } from './folder.ts'
+import { listFolder } from './listing.ts'
 
 let root: string
 beforeEach(async () => {
@@ -18,6 +19,9 @@ async function files(...names: string[]) {
     await writeFile(path.join(root, name), name)
   }
 }
+
+const readIgnores = (text: string) => (at: string, isFolder: boolean) =>
+  new UploadRules('', text).exclusion(at, isFolder) !== undefined
 
 describe('ignore rules', () => {
   it.each([
@@ -56,7 +60,7 @@ describe('packing a folder', () => {
     await symlink('/etc/passwd', path.join(root, 'absolute'))
     await symlink('../../outside', path.join(root, 'lib/outside'))
     await symlink('../train.py', path.join(root, 'lib/inside'))
-    const listing = await listFolder(root)
+    const listing = await listFolder(root, {})
     expect(listing.skipped.map((s) => s.split(' ')[0])).toEqual(['absolute', 'lib/outside'])
     const packed = await packFolder(root, listing)
     const names: string[] = []
@@ -71,7 +75,7 @@ describe('packing a folder', () => {
     await files('a', 'b/c')
     const digests = []
     for (let i = 0; i < 2; i++) {
-      const packed = await packFolder(root, await listFolder(root))
+      const packed = await packFolder(root, await listFolder(root, {}))
       digests.push(packed.sha256)
       await packed.remove()
     }
@@ -81,7 +85,7 @@ describe('packing a folder', () => {
   it('refuses more than 1 GiB with a way out', async () => {
     await files('huge')
     await truncate(path.join(root, 'huge'), 1024 ** 3 + 1)
-    await expect(listFolder(root)).rejects.toMatchObject({
+    await expect(listFolder(root, {})).rejects.toMatchObject({
       hint: expect.stringContaining('.submarineignore') as string,
     })
   })

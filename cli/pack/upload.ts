@@ -3,8 +3,9 @@ import { formatBytes } from '../../contract/bytes.ts'
 import type { ExperimentInput } from '../../contract/spec.ts'
 import type { Connection } from '../connection/open.ts'
 import type { Terminal } from '../terminal.ts'
-import { type Listing, packFolder } from './folder.ts'
+import { packFolder } from './folder.ts'
 import { readGitState } from './git.ts'
+import type { Listing } from './listing.ts'
 
 /** Upload a folder; its digest lets the cluster refuse a damaged copy. */
 export async function uploadFolder(
@@ -13,11 +14,10 @@ export async function uploadFolder(
   folder: string,
   listing: Listing,
 ): Promise<NonNullable<ExperimentInput['code']>> {
-  for (const skipped of listing.skipped) terminal.err(`left out: ${skipped}\n`)
   const packed = await packFolder(folder, listing)
   try {
     terminal.err(
-      `uploading ${counted(listing.files, 'file')}, ${formatBytes(listing.bytes)} (${formatBytes(packed.bytes)} packed) …\n`,
+      `uploading ${counted(listing.sizes.size, 'file')}, ${formatBytes(listing.bytes)} (${formatBytes(packed.bytes)} packed) …\n`,
     )
     await client.raw('blobs.create', { query: { sha256: packed.sha256 } }, packed.blob)
     const git = await readGitState(folder)

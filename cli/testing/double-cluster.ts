@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events'
 import type { Artifact, Experiment, LogLine } from '../../contract/objects.ts'
 import { ProblemError } from '../../contract/problem.ts'
 import { parseSpec } from '../../contract/spec.ts'
+import { summarizeTasks } from '../../contract/tasks.ts'
 import type { State } from '../../contract/states.ts'
 import type { TestAuthority } from './certificates.ts'
 import type { DoubleAgent } from './double-agent.ts'
@@ -34,7 +35,7 @@ export class DoubleCluster {
         runtime: 'process' as const, isolation: 'none' as const, resources, gpus: [], exit_code: null, artifacts: null, log: null,
       }))) // prettier-ignore
     const { name } = parsed.spec
-    const made: Experiment = { ...times, id, name, owner: 'admin', description: '', tags: {}, spec: parsed.spec, state, stop_requested: false, created_at: now, tasks } // prettier-ignore
+    const made: Experiment = { ...times, id, name, owner: 'admin', description: '', tags: {}, spec: parsed.spec, state, stop_requested: false, created_at: now, ...summarizeTasks(tasks), tasks } // prettier-ignore
     this.experiments.set(id, made)
     return made
   }

@@ -13,7 +13,8 @@ import { eventLine, experimentDetails, experimentTable, silenceLines } from '../
 import { looseImagesNote } from '../output/loose-images.ts'
 import { print } from '../output/print.ts'
 import { plain } from '../output/table.ts'
-import { listFolder } from '../pack/folder.ts'
+import { listFolder } from '../pack/listing.ts'
+import { showListing } from '../pack/notices.ts'
 import { uploadFolder, withCode } from '../pack/upload.ts'
 import { readSpecFile } from '../spec/read.ts'
 import { sure } from '../prompt.ts'
@@ -46,6 +47,7 @@ export function experimentVerbs(program: Command, tool: Tool): void {
 interface SubmitOptions extends CommonOptions {
   file: string
   code?: string
+  forceUpload?: boolean
   wait?: boolean
   waitTimeout?: number
   dryRun?: boolean
@@ -55,6 +57,7 @@ function submitVerb(experiment: Command, tool: Tool): void {
   verb(experiment, 'submit', 'submit an experiment from a spec file')
     .requiredOption('-f, --file <file>', 'YAML or JSON file; - reads stdin')
     .option('--code <folder>', 'send the files of this folder along: . is the one you stand in')
+    .option('--force-upload', 'Upload the --code directory even if it is your home directory or /')
     .option('--wait', 'follow it to its end and exit with its code')
     .option('--wait-timeout <duration>', 'wait no longer than this; then exit with 124', durationOption)
     .option('--dry-run', 'check it against the cluster without running it')
@@ -65,7 +68,9 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
   const { terminal } = tool
   const spec = await readSpecFile(terminal, options.file)
   const folder = options.code === undefined ? undefined : path.resolve(terminal.cwd, options.code)
-  const listing = folder === undefined ? undefined : await listFolder(folder)
+  const listing =
+    folder === undefined ? undefined : await listFolder(folder, terminal.env, options.forceUpload)
+  if (listing) showListing(terminal, listing, options)
   await connected(tool, options, async (connection) => {
     const create = (body: ExperimentInput, query: { dry_run?: '1' } = {}) =>
       connection.client.call('experiments.create', { query, body }).catch((error: unknown) => {
@@ -237,16 +242,20 @@ function extendVerb(experiment: Command, tool: Tool): void {
 
 function stopVerbs(experiment: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(experiment, 'stop <ids...>', 'stop them: SIGTERM, grace, SIGKILL').action(
-    (ids: string[], options: CommonOptions) =>
+  verb(experiment, 'stop <ids...>', 'stop them: SIGTERM, grace, SIGKILL')
+    .option('--force', 'Kill the tasks at once, without the grace period')
+    .action((ids: string[], options: CommonOptions & { force?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         for (const id of ids) {
-          const stopped = await client.call('experiments.stop', { params: { experiment: id } })
+          const stopped = await client.call('experiments.stop', {
+            params: { experiment: id },
+            query: options.force ? { force: '1' } : {},
+          })
           const line = `${stopped.id} ${stopped.state}${isFinal(stopped.state) ? '' : ', stop requested'}\n`
           print(terminal, options.output, stopped, () => line)
         }
       }),
-  )
+    )
   verb(experiment, 'delete <ids...>', 'delete finished experiments with their logs, metrics and artifacts')
     .option('--yes', 'without asking')
     .action((ids: string[], options: CommonOptions & { yes?: boolean }) =>

@@ -34,7 +34,10 @@ function importVerb(image: Command, tool: Tool): void {
     'import <file>',
     'give the cluster an image: what `docker save` writes, or an OCI layout; .tar or .tar.gz',
   )
-    .option('--name <name>', 'call it this instead of by the names in the file')
+    .option(
+      '--name <name>',
+      'Name of the image; members must use USER/NAME or TEAM/NAME (default: the names in the file)',
+    )
     .action(async (given: string, options: CommonOptions & { name?: string }) => {
       const file = path.resolve(terminal.cwd, given)
       const found = await stat(file).catch(() => undefined)

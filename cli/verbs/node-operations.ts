@@ -148,7 +148,13 @@ async function constrainedBy(client: Client, node: string): Promise<string[]> {
     const { items } = await collect((query) =>
       client.call('experiments.list', { query: { ...query, state } }),
     )
-    found.push(...items.filter(({ spec }) => names(spec.constraints)).map(({ id }) => id))
+    for (const { id } of items) {
+      // It may have been deleted since it was listed.
+      const whole = await client
+        .call('experiments.get', { params: { experiment: id } })
+        .catch(() => undefined)
+      if (names(whole?.spec.constraints)) found.push(id)
+    }
   }
   return found
 }

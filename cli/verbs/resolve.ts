@@ -26,7 +26,7 @@ export async function findRunning(client: Client, idOrName: string): Promise<Exp
   if (newest.id === idOrName || newest.state === 'Running') return newest
   const query = { name: newest.name, owner: newest.owner, state: 'Running', page_size: 1 } as const
   const { items } = await client.call('experiments.list', { query })
-  return items[0] ?? newest
+  return items[0] ? findExperiment(client, items[0].id) : newest
 }
 
 /** A task by id, `worker-0`, or its role where that has one task. */

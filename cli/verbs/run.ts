@@ -8,7 +8,8 @@ import { Exit, UsageError } from '../failure.ts'
 import { experimentDetails } from '../output/describe.ts'
 import { explanationText } from '../output/explain.ts'
 import { print } from '../output/print.ts'
-import { listFolder } from '../pack/folder.ts'
+import { listFolder } from '../pack/listing.ts'
+import { showListing } from '../pack/notices.ts'
 import { uploadFolder } from '../pack/upload.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
@@ -32,6 +33,7 @@ interface RunOptions extends CommonOptions, SchedulingOptions {
   timeout?: number
   tag?: string[]
   upload: boolean
+  forceUpload?: boolean
   detach?: boolean
   dryRun?: boolean
 }
@@ -66,9 +68,10 @@ export function runVerb(program: Command, tool: Tool): void {
     )
     .option('--timeout <duration>', 'end it after this long, such as "30 mins"', durationOption)
     .option('--tag <text>', 'a tag to find it by', repeated)
-    .option('--no-upload', 'leave the files of this folder here')
+    .option('--no-upload', 'Do not upload the working directory')
+    .option('--force-upload', 'Upload the working directory even if it is your home directory or /')
     .option('-d, --detach', 'print the id and do not follow')
-    .option('--dry-run', 'say where it would go, or why it would wait, and run nothing')
+    .option('--dry-run', 'List the files to upload and show the placement, without running anything')
     .passThroughOptions()
     .action((command: string[], options: RunOptions) => run(tool, command, options))
 }
@@ -77,8 +80,11 @@ async function run(tool: Tool, command: string[], options: RunOptions): Promise<
   const { terminal } = tool
   const spec = specOf(terminal, command, options)
   refuseBadSpec(spec)
+  const listing = options.upload
+    ? await listFolder(terminal.cwd, terminal.env, options.forceUpload)
+    : undefined
+  if (listing) showListing(terminal, listing, options)
   if (options.dryRun) return dryRun(tool, spec, options)
-  const listing = options.upload ? await listFolder(terminal.cwd) : undefined
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     if (listing?.paths.length) {
       // What would be refused is refused before the folder travels.
@@ -118,7 +124,7 @@ export function demoVerb(program: Command, tool: Tool): void {
     )
 }
 
-/** Nothing is uploaded either: where it goes does not depend on its files. */
+/** Nothing is uploaded: where it goes does not depend on its files. */
 async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): Promise<void> {
   const { terminal } = tool
   await connected(tool, options, async ({ client }) => {

@@ -7,6 +7,7 @@ export const checkTitles = {
   cpu: 'Processor',
   memory: 'Memory',
   disk: 'Disk',
+  storage: 'Agent storage',
   port: 'Port 7460',
   firewall: 'Firewall',
   service: 'Service manager',

@@ -107,6 +107,25 @@ export const disk: Probe = {
   },
 }
 
+/** Tasks write below the data directory's `tasks` and Docker's root. A path that does not exist yet is on its parent's disk. */
+export const storage: Probe = {
+  script: `device() { at=$1; while [ ! -e "$at" ]; do at=$(dirname "$at"); done; stat -Lc %d "$at"; }
+    echo "state=$(device /var/lib/submarine)"
+    echo "tasks=$(device /var/lib/submarine/tasks)"
+    root=$(timeout 10 docker info --format '{{.DockerRootDir}}' 2>/dev/null)
+    echo "docker=$(device "\${root:-/var/lib/docker}")"`,
+  judge: (said) => {
+    const fact = factsOf(said)
+    if (![fact('tasks'), fact('docker')].includes(fact('state')))
+      return { state: 'ok', what: 'on a file system that tasks do not write to' }
+    return {
+      state: 'warn',
+      what: 'on the same file system as the files of tasks',
+      why: 'Recommended: put /var/lib/submarine on a file system of its own, so that a task that fills the disk cannot interrupt the agent. See "Disk space" in the operations guide.',
+    }
+  },
+}
+
 /** Certificates are made valid from an hour back: a clock further behind than that keeps a host out. */
 export const clock: Probe = {
   script: `echo "now=$(date +%s.%N)"; [ "$(timedatectl show -p CanNTP --value 2>/dev/null)" = yes ] && echo ntp=yes`,

@@ -3,12 +3,12 @@ import type { Host } from '../ssh/host.ts'
 import { HostError } from '../host-error.ts'
 import { type Check, type CheckId, checkTitles, type Finding, type Probe, type Wanted } from './check.ts'
 import { docker, gpu, toolkit } from './containers.ts'
-import { architecture, clock, cpu, disk, memory, platformOf, system } from './machine.ts'
+import { architecture, clock, cpu, disk, memory, platformOf, storage, system } from './machine.ts'
 import { firewall, port } from './network.ts'
 import { agent, service } from './presence.ts'
 
 const probes: Readonly<Record<Exclude<CheckId, 'sudo'>, Probe>> = {
-  system, architecture, cpu, memory, disk, clock, port, firewall, service, docker, gpu, toolkit, agent,
+  system, architecture, cpu, memory, disk, storage, clock, port, firewall, service, docker, gpu, toolkit, agent,
 } // prettier-ignore
 const probed = (Object.keys(checkTitles) as CheckId[]).filter((id) => id !== 'sudo')
 /** A repair may install a package from a slow mirror. */

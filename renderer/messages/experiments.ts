@@ -78,6 +78,11 @@ export const t = texts({
     (names: string) => `${names}. Their logs, metrics and artifacts go with them and cannot be brought back.`,
     (names) => `${names}。它们的日志、指标和产物会一并删除，且无法恢复。`,
   ],
+  forceStop: ['Force stop', '强制停止'],
+  forceStopEffect: [
+    'The tasks are killed at once. They get no time to write a checkpoint.',
+    '任务将被立即终止，没有时间写入检查点。',
+  ],
   stopOne: [(name: string) => `Stop ${name}?`, (name) => `停止 ${name}？`],
   deleteOne: [(name: string) => `Delete ${name}?`, (name) => `删除 ${name}？`],
   stopEffect: [

@@ -15,6 +15,10 @@ export const spokenOfHost = speaker(
     'the NVIDIA Container Toolkit is not installed': '未安装 NVIDIA Container Toolkit',
     'the NVIDIA Container Toolkit is installed, but Docker does not know it':
       '已安装 NVIDIA Container Toolkit，但 Docker 尚未启用它',
+    'on a file system that tasks do not write to': '位于任务不会写入的文件系统上',
+    'on the same file system as the files of tasks': '与任务的文件位于同一文件系统',
+    'Recommended: put /var/lib/submarine on a file system of its own, so that a task that fills the disk cannot interrupt the agent. See "Disk space" in the operations guide.':
+      '建议将 /var/lib/submarine 放在独立的文件系统上，这样任务写满磁盘时不会中断 Agent。参见运维指南中的“Disk space”。',
     'as here': '与本机一致',
     'held by the agent': '由 Agent 使用',
     free: '空闲',

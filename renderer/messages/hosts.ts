@@ -147,6 +147,7 @@ export const checkNames = texts({
   cpu: ['Processor', '处理器'],
   memory: ['Memory', '内存'],
   disk: ['Disk', '磁盘'],
+  storage: ['Agent storage', 'Agent 存储'],
   clock: ['Clock', '时钟'],
   port: ['Port', '端口'],
   firewall: ['Firewall', '防火墙'],

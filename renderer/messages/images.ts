@@ -68,7 +68,10 @@ export const t = texts({
     'What `docker save IMAGE -o FILE` writes, or an OCI layout; .tar or .tar.gz.',
     '`docker save IMAGE -o FILE` 的输出或 OCI 布局；.tar 或 .tar.gz。',
   ],
-  nameHint: ['Instead of the names in the file.', '替代文件中的名称。'],
+  nameHint: [
+    'Replaces the names in the file. Members must use their own or their team’s prefix.',
+    '替代文件中的名称。成员必须使用自己或所在团队的前缀。',
+  ],
   imported: [(names: string) => `Imported ${names}`, (names) => `已导入 ${names}`],
 
   getImage: ['Get an image by name', '按名称获取镜像'],

@@ -33,8 +33,8 @@ export const t = texts({
 
   code: ['Code folder', '代码目录'],
   codeHint: [
-    (names: string) => `Packed here, uploaded on submit, unpacked to /code. Left out: ${names} and the like.`,
-    (names) => `在本地打包，提交时上传，并解压到 /code。不包含 ${names} 等。`,
+    'Uploaded to /code when you submit. Files in .gitignore or .submarineignore, .env files and private keys are left out.',
+    '提交时上传到 /code。不包含 .gitignore 或 .submarineignore 中的文件、.env 文件和私钥。',
   ],
   choose: ['Choose folder', '选择目录'],
   folder: [

@@ -154,8 +154,12 @@ const forms: Forms = [
     '它需要的内存超过了 $1 的限制，因此被终止。请申请更多内存，或减少用量（更小的批次、更少的数据加载进程）。',
   ],
   [
-    /^It held (.+) of disk, more than the (.+) that it asked for, and was stopped\..*$/,
-    '它占用了 $1 磁盘空间，超过了申请的 $2，因此被停止。请申请更多磁盘空间，或删除不再需要的文件。',
+    /^Stopped because the task used (.+) of disk, more than the (.+) that it requested\..*$/,
+    '任务占用了 $1 磁盘空间，超过了申请的 $2，因此被停止。请用 --disk 申请更多空间，或删除不再需要的文件。',
+  ],
+  [
+    /^Stopped because the node's disk was nearly full and this task had written (.+?)\. Write less .+?\)\.(.*)$/,
+    '节点磁盘即将写满，而此任务已写入 $1，因此被停止。请减少写入量，或用 --disk 申请磁盘空间（例如 --disk 50Gi）。$2',
   ],
   [/^It ran longer than its limit of (.+) and was stopped\.$/, '它的运行时间超过了 $1 的限制，因此被停止。'],
 
@@ -216,6 +220,7 @@ const forms: Forms = [
   [/^The certificate authority is being replaced, and the old one still counts: (.+) will have a new certificate when .+$/, '正在更换证书颁发机构，旧的仍然有效：$1 会在其 Agent 运行后取得新证书。可用 `submarine cluster rotate-ca --finish` 提前结束。'],
   [/^(.+) may run tasks as plain processes, without isolation from the host and from each other\.$/, '{1} 可能以普通进程运行任务，任务与主机之间、任务彼此之间没有隔离。'],
   [/^(\S+) could not start the last (\d+) experiments that went there: (.+)$/, '$1 未能启动最近分配给它的 $2 个实验：{3}'],
+  [/^(\S+) could not start the last (\d+) experiments that went there\.$/, '$1 未能启动最近分配给它的 $2 个实验。'],
   [/^(\S+): (The GPUs of this host .+)$/, '$1：{2}'],
   [/^--share-gpu (\S+) names no GPU of this host\.$/, '--share-gpu $1 不对应此主机上的任何 GPU。'],
   [/^The GPUs of this host cannot be read: (.+)$/, '无法读取此主机的 GPU：$1'],

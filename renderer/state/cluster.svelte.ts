@@ -1,6 +1,6 @@
-import type { Cluster, Event, Experiment, WatchEvent } from '../../contract/objects.ts'
+import type { Cluster, Event, ExperimentSummary, WatchEvent } from '../../contract/objects.ts'
 import type { Node } from '../../contract/nodes.ts'
-import { isFinal } from '../../contract/states.ts'
+import { experimentOfTask } from '../../contract/tasks.ts'
 import { type Api, problemFrom } from '../api/client.ts'
 import { sleep } from '../api/retry.ts'
 import { applied, emptySnapshot, listed, type Snapshot } from './snapshot.ts'
@@ -30,29 +30,27 @@ export class ClusterState {
   readonly nodes: readonly Node[] = $derived(
     [...this.#snapshot.nodes.values()].sort((a, b) => hostsInOrder(a.name, b.name)),
   )
-  readonly experiments: readonly Experiment[] = $derived(
+  readonly experiments: readonly ExperimentSummary[] = $derived(
     [...this.#snapshot.experiments.values()].sort((a, b) => (a.created_at < b.created_at ? 1 : -1)),
   )
   readonly #nodeNames: ReadonlyMap<string, string> = $derived(
     new Map(this.nodes.map((node) => [node.id, node.name])),
   )
 
-  /** The newest value of each metric of tasks that run, by the task's id. */
-  readonly results: ReadonlyMap<string, Readonly<Record<string, number>>> = $derived(
-    new Map(
-      this.nodes.flatMap(
-        ({ usage }) => usage?.tasks?.flatMap(({ task, results }) => (results ? [[task, results]] : [])) ?? [],
-      ),
-    ),
-  )
-
-  readonly #holders: ReadonlyMap<string, Experiment> = $derived(
-    new Map(
-      this.experiments
-        .filter(({ state }) => !isFinal(state))
-        .flatMap((experiment) => experiment.tasks.map(({ id }) => [id, experiment])),
-    ),
-  )
+  /** The newest value of each metric of experiments that run, by the experiment's id. Its first task wins. */
+  readonly results: ReadonlyMap<string, Readonly<Record<string, number>>> = $derived.by(() => {
+    const tasks = this.nodes.flatMap(({ usage }) => usage?.tasks ?? []).filter(({ results }) => results)
+    const byExperiment = Map.groupBy(
+      tasks.toSorted((a, b) => (a.task < b.task ? 1 : -1)),
+      ({ task }) => experimentOfTask(task),
+    )
+    return new Map(
+      [...byExperiment].map(([id, some]) => [
+        id,
+        Object.fromEntries(some.flatMap(({ results = {} }) => Object.entries(results))),
+      ]),
+    )
+  })
 
   constructor(api: Api) {
     this.#api = api
@@ -91,12 +89,12 @@ export class ClusterState {
     return this.#connection === 'live' && this.#info !== undefined && this.#info.leader === null
   }
 
-  experiment(id: string): Experiment | undefined {
+  experiment(id: string): ExperimentSummary | undefined {
     return this.#snapshot.experiments.get(id)
   }
-  /** What a task that has not ended belongs to, if one may know of it. */
-  experimentOf(task: string | null): Experiment | undefined {
-    return task === null ? undefined : this.#holders.get(task)
+  /** The experiment that a task belongs to, if the user may see it. */
+  experimentOf(task: string | null): ExperimentSummary | undefined {
+    return task === null ? undefined : this.experiment(experimentOfTask(task))
   }
   node(id: string): Node | undefined {
     return this.#snapshot.nodes.get(id)
@@ -110,7 +108,7 @@ export class ClusterState {
   }
 
   /** What an action's own reply says, shown without waiting for the stream. */
-  show(experiment: Experiment): void {
+  show(experiment: ExperimentSummary): void {
     this.#snapshot = applied(this.#snapshot, [{ kind: 'experiment', type: 'MODIFIED', object: experiment }])
   }
 
@@ -156,7 +154,7 @@ export class ClusterState {
       this.#api.read('nodes.list', { query: { page_size: 1000 }, signal }),
       ask(),
     ])
-    const experiments: Experiment[] = []
+    const experiments: ExperimentSummary[] = []
     let old = nodes.old
     let version = nodes.value.resource_version
     let older: string | undefined
@@ -176,7 +174,7 @@ export class ClusterState {
     return version
   }
 
-  #show(nodes: readonly Node[], experiments: readonly Experiment[], old: boolean): void {
+  #show(nodes: readonly Node[], experiments: readonly ExperimentSummary[], old: boolean): void {
     this.#snapshot = listed(this.#snapshot, nodes, experiments)
     this.#old = old
     this.#loaded = true

@@ -1,10 +1,10 @@
-import type { Event, Experiment, WatchEvent } from '../../contract/objects.ts'
+import type { Event, ExperimentSummary, WatchEvent } from '../../contract/objects.ts'
 import type { Node } from '../../contract/nodes.ts'
 
 /** What the console knows of the cluster. Replaced whole on every change, never mutated. */
 export interface Snapshot {
   readonly nodes: ReadonlyMap<string, Node>
-  readonly experiments: ReadonlyMap<string, Experiment>
+  readonly experiments: ReadonlyMap<string, ExperimentSummary>
   /** Newest first, as far as they came by since the page was opened. */
   readonly events: readonly Event[]
 }
@@ -21,7 +21,7 @@ const eventsKept = 500
 export function listed(
   before: Snapshot,
   nodes: readonly Node[],
-  experiments: readonly Experiment[],
+  experiments: readonly ExperimentSummary[],
 ): Snapshot {
   return {
     ...before,

@@ -3,6 +3,7 @@ import type http from 'node:http'
 import type { Event, Experiment, LogLine, Task, WatchEvent } from '../../contract/objects.ts'
 import type { Node } from '../../contract/nodes.ts'
 import { isFinal, type State } from '../../contract/states.ts'
+import { summarizeTasks, summaryOf } from '../../contract/tasks.ts'
 import { gpu, nodeOf, pastExperiments } from './double-data.ts'
 
 /** What POST /double changes, and the version of everything. */
@@ -23,10 +24,10 @@ export function send(response: http.ServerResponse, data: unknown, id?: number):
   response.write(`${id === undefined ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`)
 }
 export function put(experiment: Experiment): Experiment {
-  const stored = { ...experiment, resource_version: ++world.version }
+  const stored = { ...experiment, ...summarizeTasks(experiment.tasks), resource_version: ++world.version }
   const type = experiments.has(stored.id) ? 'MODIFIED' : 'ADDED'
   experiments.set(stored.id, stored)
-  tell({ kind: 'experiment', type, object: stored })
+  tell({ kind: 'experiment', type, object: summaryOf(stored) })
   return stored
 }
 function happen(code: string, kind: Event['subject']['kind'], id: string, message: string): void {

@@ -5,6 +5,7 @@ import type { Experiment, MetricSeries } from '../../contract/objects.ts'
 import type { Gpu, Node, NodeLoad, Usage } from '../../contract/nodes.ts'
 import { parseSpec } from '../../contract/spec.ts'
 import { isFinal, type State } from '../../contract/states.ts'
+import { summarizeTasks } from '../../contract/tasks.ts'
 
 const GiB = 1024 ** 3
 const ago = (minutes: number) => new Date(Date.now() - minutes * 60_000).toISOString()
@@ -102,7 +103,10 @@ const past: [
   ['live-run', 'Queued', 0, 0, ['demo']],
 ]
 
-export function pastExperiments(): Experiment[] {
+export const pastExperiments = (): Experiment[] =>
+  invented().map((one) => ({ ...one, ...summarizeTasks(one.tasks) }))
+
+function invented(): Omit<Experiment, keyof ReturnType<typeof summarizeTasks>>[] {
   return past.map(([name, state, submitted, minutes, tags, exit]) => {
     const id = name === 'live-run' ? 'exp-live' : `exp-${name.length}${submitted.toString(36)}q`
     const parsed = parseSpec({

@@ -2,6 +2,7 @@
 import type { Experiment, Task } from '../../contract/objects.ts'
 import type { Node, Usage } from '../../contract/nodes.ts'
 import { parseSpec } from '../../contract/spec.ts'
+import { summarizeTasks } from '../../contract/tasks.ts'
 
 const time = '2026-01-31T12:00:00.000Z'
 
@@ -18,7 +19,7 @@ export function experiment(more: Partial<Experiment> = {}): Experiment {
   if ('errors' in parsed) throw new Error('the test spec is wrong')
   return {
     id: 'exp-1', name: 'digits', owner: 'admin', spec: parsed.spec, state: 'Running', reason: null,
-    description: '', tags: {}, stop_requested: false, created_at: time, started_at: time, finished_at: null, tasks: [task()], resource_version: 1, ...more,
+    description: '', tags: {}, stop_requested: false, created_at: time, started_at: time, finished_at: null, ...summarizeTasks(more.tasks ?? [task()]), tasks: [task()], resource_version: 1, ...more,
   } // prettier-ignore
 }
 

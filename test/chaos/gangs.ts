@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { isFinal } from '../../contract/index.ts'
+import type { ExperimentSummary } from '../../contract/index.ts'
 import { type Agent, eventually, Lab } from '../cluster/lab.ts'
 
 /** What became of one gang whose leader died so many ms after the submit was sent. */
@@ -101,7 +102,9 @@ async function submit(lab: Lab, name: string): Promise<string> {
 async function placedAt(lab: Lab, agent: Agent, name: string): Promise<number[]> {
   const query = { consistency: 'local', name } as const
   const { items } = await lab.client(agent).call('experiments.list', { query })
-  return items.map(({ tasks }) => tasks.filter(({ node }) => node !== null).length)
+  const placed = ({ Accepted: _, Queued: __, ...others }: ExperimentSummary['task_counts']) =>
+    Object.values(others)
+  return items.map(({ task_counts }) => placed(task_counts).reduce((sum, count) => sum + count, 0))
 }
 
 /** Each time that a node was called unreachable, of the last events. */

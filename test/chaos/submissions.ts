@@ -73,7 +73,8 @@ export async function allExperiments(
   do {
     const query = { page_size: 1000, consistency, ...(token === undefined ? {} : { page_token: token }) }
     const page = await client.call('experiments.list', { query })
-    all.push(...page.items)
+    for (const { id } of page.items)
+      all.push(await client.call('experiments.get', { params: { experiment: id }, query: { consistency } }))
     token = page.next_page_token ?? undefined
   } while (token !== undefined)
   return all

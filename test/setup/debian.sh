@@ -11,6 +11,7 @@ packages=(
   fonts-wqy-microhei         # Chinese letters, as wide as people see them
   python3 python3-venv       # the demo experiment, the Python SDK, and the tool that asks from the OpenAPI document
   git ca-certificates
+  tmux e2fsprogs             # a real terminal's screen, and small disks that tasks fill (test/isolation)
   etcd-server etcd-client    # the peer of bench/raft
   docker-registry            # a private registry with a password (test/docker/images.test.ts)
   prometheus                 # scrapes agents, checks rules and dashboards (test/peers/monitoring.test.ts)

@@ -75,6 +75,14 @@ export const needs = {
   certutil: commands('certutil'),
   python: need(() => succeeds('python3', ['-c', '']), { what: 'Python 3', remedy: setup }),
   git: commands('git'),
+  /** Shows what a real terminal has on its screen. */
+  tmux: commands('tmux'),
+  /** Small ext4 file systems in files. */
+  loopDisks: allOf(
+    namespaces,
+    commands('mkfs.ext4', 'fallocate'),
+    need(existsSync('/dev/loop-control'), { what: 'loop devices', remedy: 'load the loop module' }),
+  ),
   /** The commit whose agents must get on with those of now (test/setup/earlier.ts). */
   earlier: need(hasEarlier, {
     what: 'the commit of the version before',

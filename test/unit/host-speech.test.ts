@@ -25,6 +25,7 @@ test.each([
   ['one core', cpu, 'cores=1'],
   ['little memory', memory, 'total=2000000000'],
   ['a full disk', disk, '/var/lib=1000 /\n/usr/lib=1000 /\n/var/tmp=1000 /'],
+  ['a shared file system', machine.storage, 'state=1\ntasks=1\ndocker=2'],
   ['a wrong clock', clock, 'now=600'],
   ['a taken port', network.port, 'holder=12 nginx'],
   ['a firewall', network.firewall, 'kind=ufw'],

@@ -14,6 +14,8 @@ export type ImageCommand =
       created_at: string | null
       /** Digests, its own too where it is known: whoever imports it may change these. */
       replaces: readonly string[]
+      /** Adds names to an image that another user imported, and changes nothing else of it. */
+      names_only?: boolean
     }
   /** Further nodes keep all its blobs. */
   | { type: 'image.hold'; digest: string; holders: readonly string[] }

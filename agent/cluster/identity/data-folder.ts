@@ -117,6 +117,9 @@ export async function writeIdentity(data: string, identity: Identity): Promise<v
   await writeFileDurably(join(data, identityFile), text)
 }
 
+/** The identity in a data directory, read without its lock, which cannot be written on a full disk. */
+export const identityIn = (data: string): Promise<Identity> => readIdentity(join(data, identityFile))
+
 /** Alone on the folder, whatever state it is in. */
 export const lockData = (data: string): Promise<() => Promise<void>> => lockFolder(join(data, lockFile))
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { link, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { link, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
 import { ProblemError } from '../../../contract/index.ts'
 import { hasCode } from './files.ts'
@@ -51,9 +51,8 @@ async function take(draft: string, path: string, generation: number): Promise<bo
 
 /** The file stays, without a holder: numbers must not begin again while somebody still counts on the last one. */
 async function release(path: string, generation: number): Promise<void> {
-  const draft = `${path}-${randomBytes(6).toString('hex')}.tmp`
-  await writeFile(draft, '', { flag: 'wx', mode: 0o600 })
-  await rename(draft, `${path}.${generation}`)
+  // Truncating needs no free space, unlike writing a new file.
+  await truncate(`${path}.${generation}`)
 }
 
 async function checkGone(path: string, generation: number): Promise<void> {

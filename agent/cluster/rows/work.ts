@@ -20,6 +20,8 @@ export interface ExperimentRow extends Versioned {
   readonly state: RunState
   readonly reason: Reason | null
   readonly stop_requested: boolean
+  /** Its tasks are killed without a grace period. */
+  readonly kill_requested?: boolean
   readonly created_at: string
   readonly started_at: string | null
   readonly finished_at: string | null

@@ -85,7 +85,7 @@ export function deviceFaults(state: Tables, row: NodeRow): string[] {
     ...refused.map(({ uuid, owner, task }) =>
       task === undefined
         ? `${uuid} is not handed out here: ${owner} reported it first. Two agents on one host each need --share-gpus.`
-        : `${uuid} is not handed out here before ${task} has ended, which runs on it for ${owner}.`,
+        : `${uuid} is not handed out here until the task that runs on it for ${owner} has ended.`,
     ),
   ]
 }

@@ -12,6 +12,7 @@ import type { Transaction } from '../transaction.ts'
 import { use as useUpload } from './blobs.ts'
 import { boundedPause } from './conclude.ts'
 import { waits, workloadFor } from './gangs.ts'
+import { bytesOfRow, checkActive, sizeOfSpec } from './limits.ts'
 import { checkQueue } from './order.ts'
 import { checkSecrets } from '../secret-access.ts'
 import { defaultQueue, queueOf } from '../workloads.ts'
@@ -40,6 +41,7 @@ export function create(
   }
   if (tx.get('experiments', id)) throw new ProblemError('conflict', `the id ${id} is taken`)
   checkQueue(tx.state, spec)
+  if (tx.actor.startsWith('user:')) checkActive(tx.state, owner, sizeOfSpec(spec))
   checkOwnTeam(tx, owner, spec.team)
   checkContainer(tx.state, spec, owner)
   checkSecrets(tx.state, spec.secrets, owner)
@@ -90,6 +92,8 @@ export function edit(tx: Transaction, { id, patch, if_version }: Of<'experiment.
     ...(sameTags(next.tags, tags) ? [] : ['tags']),
   ]
   if (!changed.length) return
+  const bytes = bytesOfRow({ ...experiment, ...next }) - bytesOfRow(experiment)
+  if (bytes > 0) checkActive(tx.state, experiment.owner, { experiments: 0, tasks: 0, bytes })
   tx.put('experiments', id, { ...experiment, ...next })
   tx.event(
     'experiment.edited',
@@ -120,19 +124,21 @@ function sameTags(a: Tags, b: Tags): boolean {
   )
 }
 
-export function stop(tx: Transaction, { id }: Of<'experiment.stop'>): void {
+export function stop(tx: Transaction, { id, force }: Of<'experiment.stop'>): void {
   const experiment = tx.need('experiments', id, 'experiment')
   if (isFinal(experiment.state))
     throw new ProblemError('conflict', `${experiment.name} has ended already: ${experiment.state}`, {
       hint: 'There is nothing left to stop.',
     })
+  const marked = force ? { ...experiment, kill_requested: true } : experiment
+  if (force) tx.put('experiments', id, marked)
   if (experiment.stop_requested) return
   tx.event(
     'experiment.stop_requested',
     { kind: 'experiment', id },
     `${tx.who} asked to stop ${experiment.name}`,
   )
-  requestStop(tx, experiment, { code: 'stopped', message: `stopped by ${tx.who}` })
+  requestStop(tx, marked, { code: 'stopped', message: `stopped by ${tx.who}` })
 }
 
 export function remove(tx: Transaction, { id, if_version }: Of<'experiment.delete'>): void {

@@ -1,4 +1,4 @@
-import { normalImage, ProblemError } from '../../../contract/index.ts'
+import { limits, normalImage, ProblemError } from '../../../contract/index.ts'
 import { idsOf, isWanted } from '../images.ts'
 import type { ImageCommand } from '../commands/image.ts'
 import type { ImageRow } from '../state.ts'
@@ -26,6 +26,7 @@ export function importImage(tx: Transaction, command: Of<'image.import'>): void 
     imported_at: tx.at,
     imported_by: tx.actor,
     last_used_at: before?.last_used_at ?? null,
+    ...(command.names_only && before ? { ...before, names: union(before.names, names) } : {}),
   })
   tx.event(
     'image.imported',
@@ -90,6 +91,7 @@ export function noteUse(tx: Transaction, id: string): void {
 
 export function ask(tx: Transaction, { kind, image: given, nodes }: Of<'image.job'>): void {
   const image = normalImage(given)
+  if (kind === 'pull') limitPulls(tx, image)
   for (const id of nodes) {
     const node = tx.need('nodes', id, 'node')
     if (!node.inventory?.runtimes.includes('docker'))
@@ -110,6 +112,25 @@ export function ask(tx: Transaction, { kind, image: given, nodes }: Of<'image.jo
     if (kind === 'pull') tx.event('image.pull_asked', subject, `${tx.who} asked ${node.name} to get ${image}`)
     else tx.event('image.remove_asked', subject, `${tx.who} asked ${node.name} to remove ${image} from its engine`) // prettier-ignore
   }
+}
+
+/** Failed pulls stay visible until their user reaches the limit; then they make way for new ones. */
+function limitPulls(tx: Transaction, image: string): void {
+  const jobs = tx.state.imageJobs.filter(
+    (job) => job.kind === 'pull' && job.asked_by === tx.actor && job.image !== image,
+  )
+  const isFull = (some: typeof jobs) =>
+    some
+      .valueSeq()
+      .map((job) => job.image)
+      .toSet().size >= limits.pullsPerUser
+  if (!isFull(jobs)) return
+  if (isFull(jobs.filter((job) => !job.reason)))
+    throw new ProblemError(
+      'limit_exceeded',
+      `You already have ${limits.pullsPerUser} image pulls in progress.`,
+    )
+  for (const [key, job] of jobs) if (job.reason) tx.delete('imageJobs', key)
 }
 
 export function done(tx: Transaction, { kind, node: id, image, reason }: Of<'image.done'>): void {

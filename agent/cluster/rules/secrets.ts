@@ -1,4 +1,4 @@
-import { ProblemError, type Sharing } from '../../../contract/index.ts'
+import { limits, ProblemError, type Sharing } from '../../../contract/index.ts'
 import type { SecretCommand } from '../commands/secrets.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
@@ -13,6 +13,10 @@ export function put(tx: Transaction, { type: _, ...given }: Of<'secret.put'>): v
   if ((before?.version ?? 0) + 1 !== given.version)
     throw new ProblemError('conflict', `the secret ${id} was changed meanwhile`, { hint: 'Try again.' })
   if (!before) tx.need('users', owner, 'user')
+  if (!before && tx.state.secrets.count((row) => row.owner === owner) >= limits.secretsPerUser)
+    throw new ProblemError('limit_exceeded', `A user can have at most ${limits.secretsPerUser} secrets.`, {
+      hint: 'Delete secrets that you no longer need with `submarine secret delete NAME`.',
+    })
   const sharing: Sharing = before?.sharing ?? { visibility: team === null ? 'private' : 'team', shares: [] }
   tx.put('secrets', id, {
     ...given,

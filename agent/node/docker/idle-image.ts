@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import type Docker from 'dockerode'
 import { Header } from 'tar'
@@ -47,20 +48,33 @@ export function idleBinary(architecture: NodeJS.Architecture = process.arch): Bu
   return Buffer.concat([file, code])
 }
 
-/** The image is on the engine when it resolves; false where no such program is known. */
-export async function loadIdleImage(docker: Docker): Promise<boolean> {
+/**
+ * Makes sure that the engine has the idle image, and returns its id. The tag is not trusted: an image counts only if
+ * its one layer is the archive built here. Returns undefined on processors for which no idle program is known.
+ */
+export async function loadIdleImage(docker: Docker): Promise<string | undefined> {
   const program = idleBinary()
-  if (!program) return false
-  if (await docker.getImage(idleImage).inspect().catch(gone)) return true
-  const header = new Header({ path: idleProgram.slice(1), type: 'File', mode: 0o755, size: program.length, uid: 0, gid: 0 }) // prettier-ignore
-  header.encode()
-  // A file fills up whole blocks, and two empty ones are the end.
-  const padding = Buffer.alloc(512 - (program.length % 512) + 1024)
-  const archive = Readable.from([Buffer.concat([header.block ?? Buffer.alloc(0), program, padding])])
+  if (!program) return undefined
+  const layer = layerOf(program)
+  const verifiedId = async () => {
+    const found = await docker.getImage(idleImage).inspect().catch(gone)
+    return found?.RootFS.Layers?.join() === `sha256:${hash('sha256', layer)}` ? found.Id : undefined
+  }
+  const present = await verifiedId()
+  if (present) return present
   const [repo, tag] = idleImage.split(':')
-  const progress = await docker.importImage(archive, { repo, tag })
+  const progress = await docker.importImage(Readable.from([layer]), { repo, tag })
   await new Promise<void>((resolve, reject) => {
     docker.modem.followProgress(progress, (error) => (error ? reject(error) : resolve()))
   })
-  return true
+  return verifiedId()
+}
+
+function layerOf(program: Buffer): Buffer {
+  const path = idleProgram.slice(1)
+  const header = new Header({ path, type: 'File', mode: 0o755, size: program.length, uid: 0, gid: 0 })
+  header.encode()
+  // A file fills up whole blocks, and two empty ones are the end.
+  const padding = Buffer.alloc(512 - (program.length % 512) + 1024)
+  return Buffer.concat([header.block ?? Buffer.alloc(0), program, padding])
 }

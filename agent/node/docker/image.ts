@@ -1,6 +1,6 @@
 import type Docker from 'dockerode'
 import { formatImage, normalImage, parseImage, ProblemError } from '../../../contract/index.ts'
-import { bytesOf, idsOf, imageFor } from '../../cluster/images.ts'
+import { archOf, bytesOf, idsOf, imageToRun } from '../../cluster/images.ts'
 import type { ImageRow, State } from '../../cluster/state.ts'
 import type { Brought } from '../images/brought.ts'
 import type { Pulls } from '../images/pulls.ts'
@@ -108,7 +108,7 @@ export class EngineImages {
 
   #row(name: string): ImageRow | undefined {
     const { cluster } = this.#options
-    return cluster && imageFor(cluster.state(), name)
+    return cluster && imageToRun(cluster.state(), name)
   }
 
   /** Under which of its names people find what is on its way. */
@@ -119,9 +119,10 @@ export class EngineImages {
   }
 
   async #present(docker: Docker, name: string, row: ImageRow | undefined): Promise<string | undefined> {
-    const found = await inspect(docker, name)
+    // Without a tag, the engine would also read a name such as "cafe" as the prefix of any image's id.
+    const found = await inspect(docker, name.startsWith('sha256:') ? name : normalImage(name))
     if (!row) return found?.Id ?? (await withDigest(docker, parseImage(name)?.digest))
-    const ids = idsOf(row)
+    const ids = idsOf(forThisHost(row))
     if (found && ids.includes(found.Id)) return found.Id
     const other = await firstOf(ids, (id) => inspect(docker, id))
     if (other) await tag(docker, other.Id, row.names)
@@ -215,7 +216,7 @@ export class EngineImages {
     // A registry may answer well and yet hold nothing for this machine's architecture.
     if (!found) throw missing(name, 'there is no image for this kind of machine under that name')
     if (source.credentials) {
-      await tag(docker, found.Id, [...new Set([...(row?.names ?? []), ...withoutDigest(name)])])
+      await tag(docker, found.Id, [...new Set([...(row?.names ?? []), name])])
       const named = (await inspect(docker, found.Id))?.RepoTags ?? []
       if (named.length) await docker.getImage(source.reference).remove().catch(gone)
     }
@@ -266,13 +267,17 @@ async function firstOf<T, R>(
 async function tag(docker: Docker, id: string, names: readonly string[]): Promise<void> {
   for (const name of names) {
     const parsed = parseImage(name)
-    if (parsed?.tag === undefined) continue
+    // NAME:TAG@DIGEST selects content by digest. Tagging it would let any user repoint NAME:TAG on this host.
+    if (parsed?.tag === undefined || parsed.digest !== undefined) continue
     const { tag: text, ...rest } = parsed
     await docker.getImage(id).tag({ repo: formatImage(rest), tag: text })
   }
 }
 
-function withoutDigest(name: string): string[] {
-  const { digest: _, ...parsed } = parseImage(name) ?? { repository: '' }
-  return parsed.tag === undefined ? [] : [formatImage(parsed)]
+/** Drops the manifests for other architectures, which the engine may have because a user pulled them by digest. */
+function forThisHost(row: ImageRow): ImageRow {
+  const native = row.manifests.filter((one) =>
+    archOf({ manifests: [one] }).image_arch?.some((arch) => arch === process.arch),
+  )
+  return native.length ? { ...row, manifests: native } : row
 }

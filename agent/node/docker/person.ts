@@ -6,6 +6,7 @@ import type Docker from 'dockerode'
 import { Parser } from 'tar'
 import type { Person } from '../runtime.ts'
 import { gone, statusOf } from './engine.ts'
+import { helperLimits } from './helper-limits.ts'
 import type { Owner } from './spec.ts'
 
 /** The name under which the container knows its user: what an image calls its own people cannot be in its way. */
@@ -96,11 +97,20 @@ export class NamesOfImages {
 async function readNames(docker: Docker, image: string, { cluster, node }: Owner): Promise<ImageNames> {
   const whose = hash('sha256', `${cluster}/${node}/${image}`).slice(0, 24)
   const name = `sdc-names-${whose}`
-  const make = () => docker.createContainer({ name, Image: image, Cmd: ['none'], Entrypoint: [] })
+  const make = () =>
+    docker.createContainer({
+      name,
+      Image: image,
+      Cmd: ['none'],
+      Entrypoint: [],
+      // The image's own labels would be inherited, and could make this container pass for a task.
+      Labels: { 'submarine.cluster': 'none' },
+      HostConfig: { ...helperLimits, NetworkMode: 'none' },
+    })
   const container = await make().catch(async (error: unknown) => {
     if (statusOf(error) !== 409) throw error
     // Left by an agent that was killed.
-    await docker.getContainer(name).remove({ force: true }).catch(gone)
+    await docker.getContainer(name).remove({ force: true, v: true }).catch(gone)
     return make()
   })
   try {
@@ -109,7 +119,7 @@ async function readNames(docker: Docker, image: string, { cluster, node }: Owner
     const path = Config.Env?.find((each) => each.startsWith('PATH='))?.slice('PATH='.length)
     return { passwd, group: await readText(container, '/etc/group'), ...(path ? { path } : {}) }
   } finally {
-    await container.remove({ force: true }).catch(gone)
+    await container.remove({ force: true, v: true }).catch(gone)
   }
 }
 

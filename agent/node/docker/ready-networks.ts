@@ -3,7 +3,8 @@ import { stat } from 'node:fs/promises'
 import type Docker from 'dockerode'
 import { absent } from '../files.ts'
 import { gone, messageOf, statusOf } from './engine.ts'
-import { idleImage, idleProgram, loadIdleImage } from './idle-image.ts'
+import { helperLimits } from './helper-limits.ts'
+import { idleProgram, loadIdleImage } from './idle-image.ts'
 import { hostNames, labelFilter, labels, type Owner } from './spec.ts'
 
 /** Marks the containers that do nothing but hold a network. */
@@ -22,7 +23,10 @@ export interface Holder {
 }
 
 /** What the engine's list tells of a container. */
-export type Listed = Pick<Docker.ContainerInfo, 'Id' | 'Created' | 'State' | 'Labels' | 'HostConfig'>
+export type Listed = Pick<
+  Docker.ContainerInfo,
+  'Id' | 'ImageID' | 'Created' | 'State' | 'Labels' | 'HostConfig'
+>
 
 /**
  * A network of its own (interface, address, firewall rules, name server) costs an engine more time and CPU than all the
@@ -81,10 +85,11 @@ export class ReadyNetworks {
   async see(docker: Docker, all: readonly Listed[]): Promise<void> {
     if (this.#making) return
     const modes = new Set(all.map(({ HostConfig }) => HostConfig.NetworkMode))
-    for (const { Id: id, Created, State } of all.filter(isHolder)) {
+    for (const { Id: id, ImageID, Created, State } of all.filter(isHolder)) {
       if (this.#known.has(id) || modes.has(joining(id))) continue
       this.#known.add(id)
-      if (State === 'running') this.#giveBack({ id, madeAt: Created * 1000, freeSince: Date.now() })
+      const isUsable = State === 'running' && ImageID === (await loadIdleImage(docker))
+      if (isUsable) this.#giveBack({ id, madeAt: Created * 1000, freeSince: Date.now() })
       else await remove(docker, id)
     }
     const old = this.#free.filter(({ freeSince }) => freeSince < Date.now() - keepMs)
@@ -116,8 +121,9 @@ export class ReadyNetworks {
   }
 
   async #make(docker: Docker, network: string): Promise<void> {
-    if (!(await loadIdleImage(docker))) return
-    const container = await docker.createContainer(holderSpec(this.#owner, network))
+    const image = await loadIdleImage(docker)
+    if (!image) return
+    const container = await docker.createContainer(holderSpec(this.#owner, network, image))
     this.#known.add(container.id)
     const madeAt = Date.now()
     try {
@@ -133,7 +139,9 @@ export class ReadyNetworks {
 /** As a container's network mode says it. */
 export const joining = (holder: string): string => `container:${holder}`
 
-export const isHolder = ({ Labels }: Pick<Listed, 'Labels'>): boolean => holderLabel in Labels
+/** Containers inherit their image's labels, so a task can carry the holder's label. It cannot remove the task label. */
+export const isHolder = ({ Labels }: Pick<Listed, 'Labels'>): boolean =>
+  holderLabel in Labels && !(labels.task in Labels)
 
 /** Is that why the engine did not start this container: whom it was to join is not there, or does not run? */
 export const isAboutHolder = (error: unknown, container: string): boolean =>
@@ -141,9 +149,9 @@ export const isAboutHolder = (error: unknown, container: string): boolean =>
   /non running container|No such container/i.test(messageOf(error)) &&
   !messageOf(error).includes(container)
 
-const holderSpec = (owner: Owner, network: string): Docker.ContainerCreateOptions => ({
+const holderSpec = (owner: Owner, network: string, image: string): Docker.ContainerCreateOptions => ({
   name: `sdc-network-${randomBytes(5).toString('hex')}`,
-  Image: idleImage,
+  Image: image,
   Entrypoint: [idleProgram],
   User: '65534:65534',
   // It is the first process of its container, which heeds no other.
@@ -152,12 +160,7 @@ const holderSpec = (owner: Owner, network: string): Docker.ContainerCreateOption
   HostConfig: {
     NetworkMode: network,
     ExtraHosts: hostNames('bridge'),
-    IpcMode: 'none',
-    ReadonlyRootfs: true,
-    CapDrop: ['ALL'],
-    SecurityOpt: ['no-new-privileges'],
-    RestartPolicy: { Name: 'no' },
-    LogConfig: { Type: 'none', Config: {} },
+    ...helperLimits,
   },
 })
 

@@ -6,12 +6,12 @@ import { type Reason, ticketFiles } from '../../../contract/index.ts'
 import type { LogRecord } from '../../store/store.ts'
 import { within } from '../deadline.ts'
 import { absent } from '../files.ts'
-import { type ExecRequest, type Execution, type Exit, type Found, type Launch, type LogResume, type Runtime, StartFailure, type TaskCounters } from '../runtime.ts' // prettier-ignore
-import { timeLimited } from '../../time-limit.ts'
+import { type ExecRequest, type Execution, type Exit, type Footprint, type Found, type Launch, type LogResume, type Runtime, StartFailure, type TaskCounters } from '../runtime.ts' // prettier-ignore
 import { countersOf } from './counters.ts'
 import { deviceGroups, type HostDevices, mismatch } from './devices.ts'
 import { type DockerEngine, type EngineFacts, gone, messageOf, statusOf } from './engine.ts'
 import { execIn } from './exec.ts'
+import { footprintOf } from './footprint.ts'
 import { ended, exitOf, foundOf } from './found.ts'
 import { checkGrants } from './grants.ts'
 import { EngineImages } from './image.ts'
@@ -133,14 +133,8 @@ export class DockerRuntime implements Runtime {
     return countersOf(await docker.getContainer(found.handle).stats({ stream: false, 'one-shot': true }))
   }
 
-  async written(found: Found, signal: AbortSignal): Promise<number> {
-    const docker = await this.#options.engine.client()
-    // It looks through all files that the container changed.
-    const asked = { size: true, abortSignal: timeLimited(signal, 600_000) }
-    const facts: Docker.ContainerInspectInfo & { SizeRw?: number } = await docker
-      .getContainer(found.handle)
-      .inspect(asked)
-    return facts.SizeRw ?? 0
+  async footprint(found: Found, signal: AbortSignal): Promise<Footprint> {
+    return footprintOf((await this.#options.engine.client()).getContainer(found.handle), signal)
   }
 
   async layers(): Promise<string | undefined> {

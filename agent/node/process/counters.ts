@@ -18,6 +18,13 @@ export async function groupCounters(group: number): Promise<TaskCounters | undef
   }))
 }
 
+/** The processes of a group. */
+export async function groupPids(group: number): Promise<number[]> {
+  const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
+  const found = await Promise.all(pids.map((pid) => readProcess(pid, group)))
+  return pids.filter((_, at) => found[at]).map(Number)
+}
+
 async function readProcess(pid: string, group: number) {
   const stat = await readFile(`/proc/${pid}/stat`, 'latin1').catch(() => '')
   const use = parseUse(stat)

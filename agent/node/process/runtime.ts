@@ -9,12 +9,12 @@ import type { LogRecord } from '../../store/store.ts'
 import { absent, readJson, writeJson } from '../files.ts'
 import { attemptKey } from '../key.ts'
 import { skipKept } from '../log/cursor.ts'
-import { type Exit, type Found, type Launch, type LogResume, type Runtime, StartFailure, type TaskCounters } from '../runtime.ts' // prettier-ignore
+import { type Exit, type Footprint, type Found, type Launch, type LogResume, type Runtime, StartFailure, type TaskCounters } from '../runtime.ts' // prettier-ignore
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
 import { stoppable } from '../task/stoppable.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { type Vendor, visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
-import { groupCounters } from './counters.ts'
+import { groupCounters, groupPids } from './counters.ts'
 import { bootId, isAlive, signalGroup } from './proc.ts'
 
 export interface ProcessOptions {
@@ -96,6 +96,12 @@ export class ProcessRuntime implements Runtime {
   async counters(found: Found): Promise<TaskCounters | undefined> {
     const running = (await readJson(filesIn(found.handle).running)) as Running | undefined
     return running?.leader ? groupCounters(running.leader.pid) : undefined
+  }
+
+  async footprint(found: Found): Promise<Footprint> {
+    const running = (await readJson(filesIn(found.handle).running)) as Running | undefined
+    const pids = running?.leader ? await groupPids(running.leader.pid) : []
+    return { folders: [found.handle], bytes: 0, mounts: [], pids }
   }
 
   async stop(found: Found, graceSeconds: number): Promise<void> {

@@ -51,12 +51,17 @@ export class Attempt {
   /** On disk when it resolves. Changes are written one after the other. */
   save(change: Partial<AttemptRecord>): Promise<void> {
     const saved = this.#saving.then(async () => {
-      const record = { ...this.#record, ...change }
-      await this.#records.put(record)
-      this.#record = record
+      await this.#records.put({ ...this.#record, ...change })
+      this.#record = { ...this.#record, ...change }
     })
     this.#saving = saved.catch(() => undefined)
     return saved
+  }
+
+  /** Like `save`, but takes effect at once and never throws: a full disk must not keep a task from being stopped. */
+  async remember(change: Partial<AttemptRecord>): Promise<void> {
+    this.#record = { ...this.#record, ...change }
+    await this.save({}).catch(() => undefined)
   }
 
   async ended(exit: Exit): Promise<void> {

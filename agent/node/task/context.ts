@@ -3,8 +3,8 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskSecret } from '../../cluster/secret-access.ts'
 import type { TaskRow } from '../../cluster/state.ts'
 import type { Blobs, Space, Streams } from '../../store/store.ts'
+import type { DiskGuard } from '../disk/guard.ts'
 import type { Runtime } from '../runtime.ts'
-import type { DiskGuard } from './disk-guard.ts'
 import type { AttemptFolders } from './folders.ts'
 import type { AttemptRecords } from './records.ts'
 import type { Reports } from './reports.ts'
@@ -66,7 +66,7 @@ export interface RunnerTiming {
   readonly devices: number
   /** Between looks at how much disk a task holds. */
   readonly disk: number
-  /** Between looks at how much of the host's disk is free, for tasks that asked for none. */
+  /** The shortest time between two readings of the host's free disk space. */
   readonly room: number
 }
 
@@ -79,5 +79,5 @@ export const defaultTiming: RunnerTiming = {
   drain: 60_000,
   devices: 60_000,
   disk: 30_000,
-  room: 1000,
+  room: 100,
 }

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { chmod, copyFile, mkdir, readdir, rename, rm, rmdir } from 'node:fs/promises'
+import { chmod, copyFile, mkdir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises'
 
 import path from 'node:path'
 import { absent } from '../files.ts'
@@ -24,24 +24,25 @@ const memory = '/dev/shm'
 
 /** The folders of attempts below the data folder: `tasks/TASK/ATTEMPT/{code,output}`. */
 export class AttemptFolders {
-  readonly #tasks: string
+  /** The directory that holds all attempts. It may be a file system of its own. */
+  readonly root: string
   readonly #rescued: string
   readonly #memory: string
 
   constructor(dataDir: string) {
-    this.#tasks = path.join(dataDir, 'tasks')
+    this.root = path.join(dataDir, 'tasks')
     this.#memory = path.join(memory, `submarine-${hash('sha256', path.resolve(dataDir)).slice(0, 20)}`)
     this.#rescued = path.join(dataDir, 'rescued')
   }
 
   async open(): Promise<void> {
     // Nobody but the agent passes here, so that what lies below may be open to whatever user a container runs as.
-    await mkdir(this.#tasks, { recursive: true, mode: 0o700 })
-    await chmod(this.#tasks, 0o700)
+    await mkdir(this.root, { recursive: true, mode: 0o700 })
+    await chmod(this.root, 0o700)
   }
 
   of(task: string, attempt: number): AttemptFolder {
-    const root = path.join(this.#tasks, taskKey(task), String(attempt))
+    const root = path.join(this.root, taskKey(task), String(attempt))
     return {
       root,
       code: path.join(root, 'code'),
@@ -80,8 +81,11 @@ export class AttemptFolders {
 
   /** Put the output that could not be kept where nothing removes it; answers where. */
   async rescue(task: string, attempt: number): Promise<string> {
-    const to = path.join(this.#rescued, attemptKey(task, attempt))
-    await mkdir(this.#rescued, { recursive: true, mode: 0o700 })
+    const [own, state] = await Promise.all([stat(this.root), stat(path.dirname(this.root))])
+    // A rename cannot leave its file system.
+    const rescued = own.dev === state.dev ? this.#rescued : path.join(this.root, '.rescued')
+    const to = path.join(rescued, attemptKey(task, attempt))
+    await mkdir(rescued, { recursive: true, mode: 0o700 })
     await rm(to, { recursive: true, force: true })
     await rename(this.of(task, attempt).output, to)
     return to
@@ -90,8 +94,8 @@ export class AttemptFolders {
   /** Attempts that have a folder. */
   async all(): Promise<{ task: string; attempt: number }[]> {
     const found: { task: string; attempt: number }[] = []
-    for (const name of (await readdir(this.#tasks).catch(absent)) ?? [])
-      for (const attempt of (await readdir(path.join(this.#tasks, name)).catch(absent)) ?? []) {
+    for (const name of (await readdir(this.root).catch(absent)) ?? [])
+      for (const attempt of (await readdir(path.join(this.root, name)).catch(absent)) ?? []) {
         const parsed = parseKey(`${name}.${attempt}`)
         if (parsed) found.push(parsed)
       }

@@ -9,6 +9,7 @@ import {
 } from '../../../contract/index.ts'
 import { uidOf } from '../../cluster/people-ids.ts'
 import { checkContainer } from '../../cluster/rules/policy.ts'
+import { waitForSpace } from '../../store/space.ts'
 import { NoTicket } from '../kerberos/failure.ts'
 import { bootId } from '../process/proc.ts'
 import { type Found, type Launch, type Runtime, StartFailure } from '../runtime.ts'
@@ -58,7 +59,7 @@ function nothingLeft(bootedThen: string): StartFailure {
 async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSignal): Promise<void> {
   const { folders, api, timing, cluster, blobs, space } = context
   signal.throwIfAborted()
-  checkSpace(context)
+  await checkSpace(context, signal)
   if (attempt.record.phase !== 'preparing') await attempt.save({ phase: 'preparing' })
   const folder = await folders.make(attempt.task.id, attempt.task.attempt, api.caFile)
   const source = { cluster, blobs, space, patienceMs: timing.startPatience, retryMs: timing.retry }
@@ -69,9 +70,9 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
   await attempt.save({ phase: 'starting', bootId: bootId() })
 }
 
-function checkSpace({ space }: RunnerContext): void {
+async function checkSpace({ space, timing }: RunnerContext, signal: AbortSignal): Promise<void> {
   try {
-    space.check()
+    await waitForSpace(space, timing.startPatience / 4, signal)
   } catch (error) {
     if (error instanceof ProblemError) throw new StartFailure(error.code, `${error.message}. ${error.hint}`)
     throw error

@@ -1,4 +1,5 @@
-import { readdir, readlink, realpath, stat } from 'node:fs/promises'
+import type { Dirent } from 'node:fs'
+import { opendir, readlink, realpath, stat } from 'node:fs/promises'
 import path from 'node:path'
 
 export interface OutputFile {
@@ -20,30 +21,41 @@ const seenAs = '/output/'
 /** More of them are no pointers to a newest checkpoint. */
 const mostLinks = 1000
 
-/** All regular files, folder by folder, in the order of their names. */
+/** Directory entries that are held in memory at a time, and notes that are kept. A task can create millions of each. */
+const [entriesAtOnce, mostNotes] = [10_000, 10_000]
+
+/** All regular files, folder by folder, in the order of their names unless a folder is very large. */
 export async function* outputFiles(root: string, walked: Walked): AsyncGenerator<OutputFile> {
-  const { notes } = walked
   const real = await realpath(root)
-  const folders: OutputFile[] = [{ path: '', at: Buffer.from(real) }]
-  for (let folder = folders.pop(); folder; folder = folders.pop()) {
-    let entries
-    try {
-      entries = await readdir(folder.at, { withFileTypes: true, encoding: 'buffer' })
-    } catch (error) {
-      notes.push(`${folder.path || '/output'} (${(error as Error).message})`)
-      continue
-    }
-    entries.sort((a, b) => Buffer.compare(a.name, b.name))
+  yield* filesBelow({ path: '', at: Buffer.from(real) }, real, walked)
+}
+
+async function* filesBelow(folder: OutputFile, root: string, walked: Walked): AsyncGenerator<OutputFile> {
+  const { notes } = walked
+  for await (const entries of entriesOf(folder, notes)) {
     const inner: OutputFile[] = []
-    for (const entry of entries) {
+    for (const entry of entries.sort((a, b) => Buffer.compare(a.name, b.name))) {
       const one = below(folder, entry.name)
       if (entry.isDirectory()) inner.push(one)
       else if (entry.isFile()) yield one
       else if (!entry.isSymbolicLink()) notes.push(`${one.path} (no regular file)`)
-      else await noteLink(one, real, walked)
+      else await noteLink(one, root, walked)
     }
-    folders.push(...inner.reverse())
+    notes.length = Math.min(notes.length, mostNotes)
+    for (const one of inner) yield* filesBelow(one, root, walked)
   }
+}
+
+async function* entriesOf({ path: name, at }: OutputFile, notes: string[]): AsyncGenerator<Dirent<Buffer>[]> {
+  const entries: Dirent<Buffer>[] = []
+  try {
+    // Node supports this encoding here, but its types do not say so.
+    for await (const entry of await opendir(at, { encoding: 'buffer' as BufferEncoding, bufferSize: 256 }))
+      if (entries.push(entry as unknown as Dirent<Buffer>) === entriesAtOnce) yield entries.splice(0)
+  } catch (error) {
+    notes.push(`${name || '/output'} (${(error as Error).message})`)
+  }
+  yield entries
 }
 
 const below = (folder: OutputFile, name: Buffer): OutputFile => ({

@@ -3,6 +3,7 @@ import path from 'node:path'
 import type { Reason, RuntimeName } from '../../../contract/index.ts'
 import type { TaskReport } from '../../cluster/commands.ts'
 import type { TaskRow } from '../../cluster/state.ts'
+import type { DiskUsage } from '../disk/usage.ts'
 import { absent, readJson, removeFile, writeJson } from '../files.ts'
 import { attemptKey } from '../key.ts'
 import { bootId } from '../process/proc.ts'
@@ -39,6 +40,10 @@ export interface AttemptRecord {
   readonly graceSeconds?: number
   /** It saw other devices than its own, or held more disk than it may, and was ended for it. */
   readonly violation?: Reason
+  /** Bytes of disk that the task requested. */
+  readonly diskRequest?: number
+  /** Its usage when the disk last had enough free space, and when that was, in ms since the epoch. */
+  readonly diskBaseline?: DiskUsage & { readonly at: number }
   readonly exit: Exit | null
   readonly report: TaskReport | null
 }
@@ -62,6 +67,7 @@ export function newRecord(task: TaskRow, runtime: RuntimeName, found: Found | un
     workload: task.workload,
     runtime,
     gpus: task.gpus,
+    diskRequest: task.resources.disk,
     token: newToken(),
     bootId: bootOf(task),
     phase: started ? 'running' : 'preparing',

@@ -34,7 +34,7 @@ export async function stopWhenDue(
         graceSeconds: graceOf(attempt.experiment, timing),
       })
   signal.throwIfAborted()
-  await attempt.save({ stopped: order.cause, graceSeconds: order.graceSeconds })
+  await attempt.remember({ stopped: order.cause, graceSeconds: order.graceSeconds })
   for (;;) {
     try {
       return await runtime.stop(found, order.graceSeconds)

@@ -119,15 +119,12 @@ const text = (records: readonly object[]) => records.map((record) => `${JSON.str
 
 export class DoubleSpace implements Space {
   full = false
-  /** So often was asked whether it is low. */
-  looks = 0
 
   check(): void {
     if (this.full) throw new ProblemError('disk_low', 'Only 10 MiB are free')
   }
 
   low(): boolean {
-    this.looks++
     return this.full
   }
 }

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { z } from 'zod'
-import { normalImage, parseImage, ProblemError } from '../../../contract/index.ts'
+import { limits, normalImage, parseImage, ProblemError } from '../../../contract/index.ts'
 import type { BlobReference, ImageManifest } from '../../cluster/state.ts'
 import type { Blobs } from '../../store/store.ts'
 import { notAnArchive, type Stored } from './archive.ts'
@@ -21,6 +21,7 @@ const oci = {
   layer: 'application/vnd.oci.image.layer.v1.tar',
 }
 const indexes = [oci.index, 'application/vnd.docker.distribution.manifest.list.v2+json']
+const manifestTypes = [oci.manifest, 'application/vnd.docker.distribution.manifest.v2+json']
 
 const Digest = z.string().regex(/^sha256:[0-9a-f]{64}$/, 'expected a SHA-256 digest')
 const Descriptor = z.object({
@@ -29,7 +30,7 @@ const Descriptor = z.object({
   size: z.int().min(0),
   annotations: z.record(z.string(), z.string()).optional(),
 })
-const Index = z.object({ manifests: z.array(Descriptor).max(1000) })
+const Index = z.object({ manifests: z.array(Descriptor).max(limits.imageParts) })
 const Manifest = z.object({ config: Descriptor, layers: z.array(Descriptor).max(1000) })
 const Config = z.object({
   architecture: z.string().min(1).max(100),
@@ -39,16 +40,20 @@ const Config = z.object({
   rootfs: z.object({ diff_ids: z.array(Digest).max(1000) }),
 })
 /** `manifest.json` as `docker save` has written it since 2016. */
-const Saved = z.array(
-  z.object({
-    Config: z.string().max(4096),
-    RepoTags: z.array(z.string().max(512)).nullish(),
-    Layers: z.array(z.string().max(4096)).max(1000),
-  }),
-)
+const Saved = z
+  .array(
+    z.object({
+      Config: z.string().max(4096),
+      RepoTags: z.array(z.string().max(512)).nullish(),
+      Layers: z.array(z.string().max(4096)).max(1000),
+    }),
+  )
+  .max(limits.imageParts)
 
 /** Everything these functions read is a small JSON file of the archive. */
-const mostJson = 8 << 20
+const mostJson = 4 << 20
+/** Descriptors can name the same file many times, so the total that is parsed has a limit too. */
+const mostJsonInAll = 32 << 20
 
 /** What images an archive holds. What an older engine saved gets the manifest that registries want. */
 export async function contents(files: Stored, blobs: Pick<Blobs, 'read' | 'put'>): Promise<Contained[]> {
@@ -61,6 +66,7 @@ export async function contents(files: Stored, blobs: Pick<Blobs, 'read' | 'put'>
 class Archive {
   readonly files: Stored
   readonly #blobs: Pick<Blobs, 'read' | 'put'>
+  #parsedBytes = 0
 
   constructor(files: Stored, blobs: Pick<Blobs, 'read' | 'put'>) {
     this.files = files
@@ -71,10 +77,12 @@ class Archive {
     const file = this.files.get(at)
     if (!file) throw notAnArchive(`${at} is missing`)
     if (file.bytes > mostJson) throw notAnArchive(`${at} is too large`)
+    if ((this.#parsedBytes += file.bytes) > mostJsonInAll) throw notAnArchive('its manifests are too large')
     const parts: Buffer[] = []
     for await (const chunk of this.#blobs.read(file.sha256)) parts.push(chunk as Buffer)
     const parsed = shape.safeParse(parse(Buffer.concat(parts).toString()))
-    if (!parsed.success) throw notAnArchive(`${at} reads otherwise: ${z.prettifyError(parsed.error)}`)
+    if (!parsed.success)
+      throw notAnArchive(`${at} reads otherwise: ${z.prettifyError(parsed.error).slice(0, 1000)}`)
     return parsed.data
   }
 
@@ -146,6 +154,8 @@ async function ofManifest(
   descriptor: z.infer<typeof Descriptor>,
 ): Promise<{ manifest: ImageManifest; created_at: string | null }> {
   const self = archive.blob(descriptor)
+  if (!manifestTypes.includes(self.media_type))
+    throw notAnArchive(`${self.digest} has the unsupported media type ${JSON.stringify(self.media_type)}`)
   const { config, layers } = await archive.json(pathOf(self.digest), Manifest)
   const about = await archive.json(pathOf(config.digest), Config)
   const parts = { config: archive.blob(config), layers: layers.map((layer) => archive.blob(layer)) }
@@ -171,7 +181,7 @@ function namesIn(annotations: Record<string, string> = {}): string[] {
 }
 
 const named = (names: readonly string[]) =>
-  names.filter((name) => parseImage(name)?.tag !== undefined).map(normalImage)
+  names.filter((name) => parseImage(name)?.tag !== undefined && !name.includes('@')).map(normalImage)
 
 /** What older engines save. */
 async function ofSaved(archive: Archive): Promise<Contained[]> {
@@ -220,6 +230,28 @@ function merged(found: readonly Contained[]): Contained[] {
   return [...byDigest.values()]
 }
 
+/** Throws ProblemError when an index is ambiguous (`invalid_request`) or the image has too many layers (`too_large`). */
+export function checkManifests({ manifests }: Contained): void {
+  const platforms = manifests.map(({ os, architecture, variant = '' }) =>
+    // Engines treat these variants as the architecture's default.
+    `${os}/${architecture}/${variant}`.toLowerCase().replace(/(?<=arm64)\/v8$|(?<=amd64)\/v1$|\/$/, ''),
+  )
+  const repeated = platforms.find((platform, at) => platforms.indexOf(platform) !== at)
+  if (repeated !== undefined)
+    throw new ProblemError('invalid_request', `The image index has more than one manifest for ${repeated}.`, {
+      hint: 'Save an image with one manifest per platform, and import that.',
+    })
+  const layers = manifests.reduce((sum, one) => sum + one.layers.length, 0)
+  if (layers > limits.imageLayers)
+    throw new ProblemError(
+      'too_large',
+      `The image has ${layers} layers; the limit is ${limits.imageLayers}.`,
+      {
+        hint: 'Save only the platforms that the cluster uses, or build the image with fewer layers.',
+      },
+    )
+}
+
 /** The images under the name that was asked for, or under their own. */
 export function withNames(found: readonly Contained[], name: string | undefined): Contained[] {
   const [only] = found
@@ -238,7 +270,7 @@ export function withNames(found: readonly Contained[], name: string | undefined)
       'invalid_request',
       `the archive does not say what the image ${nameless.digest} is called`,
       {
-        hint: 'Give it a name, such as --name team/tool:v1.',
+        hint: 'Give it a name, such as --name USER/tool:v1.',
       },
     )
   return [...found]

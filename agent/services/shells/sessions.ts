@@ -1,5 +1,6 @@
-import { actorName, type Actor, ProblemError, type Reason, type ShellInput, type ShellOutput } from '../../../contract/index.ts' // prettier-ignore
+import { limits, actorName, type Actor, ProblemError, type Reason, type ShellInput, type ShellOutput } from '../../../contract/index.ts' // prettier-ignore
 import type { ExecRequest, Execution } from '../../node/runtime.ts'
+import { UserSlots } from '../user-slots.ts'
 import { type ShellOrder, ShellSession } from './session.ts'
 
 export interface ShellTiming {
@@ -33,6 +34,9 @@ export class ShellSessions {
   readonly #options: SessionsOptions
   readonly #timing: ShellTiming
   readonly #sessions = new Map<string, Promise<ShellSession>>()
+  readonly #perUser = new UserSlots(limits.shellsPerUser, 'shells open on one node')
+  /** Ids of the sessions that have ended, the oldest first. */
+  readonly #ended = new Set<string>()
   readonly #timer: NodeJS.Timeout
 
   constructor(options: SessionsOptions) {
@@ -44,10 +48,13 @@ export class ShellSessions {
   async open(order: ShellOrder): Promise<void> {
     const known = this.#sessions.get(order.id)
     if (known) return void this.#own(await known, order.actor)
+    // Ended sessions make way, or one user could fill the node with them.
+    for (const id of this.#ended) if (this.#sessions.size >= mostSessions) this.#forget(id)
     if (this.#sessions.size >= mostSessions)
       throw new ProblemError('busy', `${mostSessions} shells are open on this node`)
     const refused = this.#options.refusal(order)
     if (refused) throw new ProblemError('conflict', refused.message)
+    const release = this.#perUser.take(order.actor)
     const { command, window, term } = order.request
     const began = this.#options.now()
     const opening = this.#options
@@ -56,9 +63,13 @@ export class ShellSessions {
     this.#sessions.set(order.id, opening)
     const session = await opening.catch((error: unknown) => {
       this.#sessions.delete(order.id)
+      release()
       throw error
     })
-    void session.ended.then(() => this.#over(session, began))
+    void session.ended.then(() => {
+      release()
+      this.#over(session, began)
+    })
   }
 
   async output(id: string, actor: Actor, from: number, signal: AbortSignal): Promise<AsyncIterable<ShellOutput>> {
@@ -106,7 +117,13 @@ export class ShellSessions {
   #over(session: ShellSession, began: number): void {
     const { onEnd, now } = this.#options
     onEnd(session.order, Math.round((now() - began) / 1000), session.why)
-    setTimeout(() => this.#sessions.delete(session.order.id), this.#timing.unheardMs).unref()
+    this.#ended.add(session.order.id)
+    setTimeout(() => this.#forget(session.order.id), this.#timing.unheardMs).unref()
+  }
+
+  #forget(id: string): void {
+    this.#sessions.delete(id)
+    this.#ended.delete(id)
   }
 
   async #find(id: string, actor: Actor): Promise<ShellSession> {

@@ -32,16 +32,20 @@ export const layerOf = (text: string | Buffer): Buffer => tarOf({ 'file.txt': te
 
 export interface Made {
   readonly architecture?: string
+  readonly variant?: string
+  /** More of the image's configuration, such as Labels or Volumes. */
+  readonly config?: object
   readonly layers?: readonly Buffer[]
   readonly names?: readonly string[]
 }
 
-const configOf = ({ architecture = 'amd64', layers = [] }: Made) =>
+const configOf = ({ architecture = 'amd64', variant, config, layers = [] }: Made) =>
   JSON.stringify({
     architecture,
+    variant,
     os: 'linux',
     created: '2026-01-02T03:04:05.678901234Z',
-    config: { Cmd: ['sh'] },
+    config: { Cmd: ['sh'], ...config },
     rootfs: { type: 'layers', diff_ids: layers.map((layer) => `sha256:${hex(layer)}`) },
   })
 
@@ -78,7 +82,7 @@ export function layoutArchive(images: readonly Made[], name?: string): Buffer {
   }
   const type = (what: string) => `application/vnd.oci.image.${what}`
   const manifests = images.map((image) => {
-    const { architecture = 'amd64', layers = [] } = image
+    const { architecture = 'amd64', variant, layers = [] } = image
     const config = keep(configOf(image), type('config.v1+json'))
     const packed = layers.map((layer) => keep(gzipSync(layer), type('layer.v1.tar+gzip')))
     const text = JSON.stringify({
@@ -87,7 +91,7 @@ export function layoutArchive(images: readonly Made[], name?: string): Buffer {
       config,
       layers: packed,
     })
-    return { ...keep(text, type('manifest.v1+json')), platform: { os: 'linux', architecture } }
+    return { ...keep(text, type('manifest.v1+json')), platform: { os: 'linux', architecture, variant } }
   })
   const [only] = manifests
   const index = JSON.stringify({ schemaVersion: 2, mediaType: type('index.v1+json'), manifests })
@@ -100,3 +104,7 @@ export function layoutArchive(images: readonly Made[], name?: string): Buffer {
     'index.json': JSON.stringify(layout),
   })
 }
+
+/** The digest of an image's manifest in a `layoutArchive`. */
+export const manifestDigest = (image: Made): string =>
+  /"manifests":\[\{[^}]*?"digest":"([^"]+)"/.exec(layoutArchive([image]).toString('latin1'))?.[1] ?? ''

@@ -1,7 +1,7 @@
 <script lang="ts">
   import CircleCheck from '@lucide/svelte/icons/circle-check'
   import CircleX from '@lucide/svelte/icons/circle-x'
-  import type { Experiment } from '../../../contract/objects.ts'
+  import type { ExperimentSummary } from '../../../contract/objects.ts'
   import { t } from '../../messages/notices.ts'
   import { words } from '../../messages/words.ts'
   import Problems from '../../pages/overview/Problems.svelte'
@@ -13,9 +13,11 @@
   import { getConsole } from '../context.ts'
   import { href } from '../routes.ts'
 
-  const { ended, close }: { ended: readonly Experiment[]; close: () => void } = $props()
+  const { ended, close }: { ended: readonly ExperimentSummary[]; close: () => void } = $props()
   const { notices } = getConsole()
-  type Line = { readonly at: number } & ({ readonly notice: Notice } | { readonly experiment: Experiment })
+  type Line = { readonly at: number } & (
+    { readonly notice: Notice } | { readonly experiment: ExperimentSummary }
+  )
   const lines = $derived<Line[]>(
     [
       ...notices.past.map((notice) => ({ at: notice.at, notice })),

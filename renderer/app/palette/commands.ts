@@ -1,5 +1,5 @@
 import type { Node } from '../../../contract/nodes.ts'
-import type { Experiment } from '../../../contract/objects.ts'
+import type { ExperimentSummary } from '../../../contract/objects.ts'
 import type { Asked } from '../../../contract/permission.ts'
 import type { RouteId } from '../../../contract/routes.ts'
 import { looks, densities, pages } from '../../messages/app.ts'
@@ -34,7 +34,7 @@ export interface Doers {
 
 export function commandsFor(
   nodes: readonly Node[],
-  experiments: readonly Experiment[],
+  experiments: readonly ExperimentSummary[],
   doers: Doers,
 ): readonly Command[] {
   return [
@@ -96,7 +96,7 @@ function nodeCommands({ id, name, cordon }: Node, { may }: Doers): Command[] {
 }
 
 /** Those that have a name in common are told apart by whose they are, and since when. */
-function titled(experiments: readonly Experiment[]): [experiment: Experiment, title: string][] {
+function titled(experiments: readonly ExperimentSummary[]): [experiment: ExperimentSummary, title: string][] {
   const counts = new Map<string, number>()
   for (const { name } of experiments) counts.set(name, (counts.get(name) ?? 0) + 1)
   const now = Date.now()
@@ -106,7 +106,7 @@ function titled(experiments: readonly Experiment[]): [experiment: Experiment, ti
   })
 }
 
-function experimentCommands(experiment: Experiment, name: string, doers: Doers): Command[] {
+function experimentCommands(experiment: ExperimentSummary, name: string, doers: Doers): Command[] {
   const { id } = experiment
   const to = (title: string, query: Record<string, string>, also: string): Command => ({
     key: `${also} ${id}`,

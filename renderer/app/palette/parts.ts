@@ -1,5 +1,5 @@
 import type { RouteId } from '../../../contract/routes.ts'
-import type { Experiment } from '../../../contract/objects.ts'
+import type { ExperimentSummary } from '../../../contract/objects.ts'
 import { pages } from '../../messages/app.ts'
 import { t as experiments } from '../../messages/experiments.ts'
 import { registries, t as images } from '../../messages/images.ts'
@@ -60,7 +60,7 @@ const parts: readonly Part[] = [
 ]
 
 /** The tabs of pages and what can be made there, as far as somebody may; those of the experiment they look at, too. */
-export function partCommands({ may }: Pick<Doers, 'may'>, here?: Experiment): readonly Command[] {
+export function partCommands({ may }: Pick<Doers, 'may'>, here?: ExperimentSummary): readonly Command[] {
   return [...(here ? partsOf(here) : []), ...parts.filter(({ needs }) => !needs || may(needs)).map(commandOf)]
 }
 
@@ -74,7 +74,7 @@ function commandOf({ page, tab, title, deed }: Part): Command {
   }
 }
 
-function partsOf({ id, name }: Experiment): Command[] {
+function partsOf({ id, name }: ExperimentSummary): Command[] {
   const tabs = {
     artifacts: experiments.artifacts,
     events: experiments.events,

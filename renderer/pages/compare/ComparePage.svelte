@@ -31,9 +31,6 @@
   const others = $derived(href('experiments', undefined, { chosen: ids.join(',') }))
 
   $effect(() => {
-    if (compared.lacking) untrack(() => void compared.find())
-  })
-  $effect(() => {
     if (compared.followed) return untrack(() => compared.follow())
   })
 

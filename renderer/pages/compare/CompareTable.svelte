@@ -4,7 +4,6 @@
   import Duration from '../../ui/Duration.svelte'
   import Status from '../../ui/Status.svelte'
   import Time from '../../ui/Time.svelte'
-  import { gpusOf } from '../experiments/experiments.ts'
   import ResultRows from './ResultRows.svelte'
   import type { MetricRow, Run } from './results.ts'
   import RunHead from './RunHead.svelte'
@@ -64,7 +63,7 @@
       </tr>
       <tr>
         <th scope="row">{t.gpus}</th>
-        {#each runs as { experiment } (experiment.id)}<td class="number">{gpusOf(experiment)}</td>{/each}
+        {#each runs as { experiment } (experiment.id)}<td class="number">{experiment.gpus}</td>{/each}
       </tr>
       {#if everything || owners.size > 1}
         <tr>

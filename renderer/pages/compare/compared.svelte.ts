@@ -1,8 +1,9 @@
 import type { Experiment } from '../../../contract/objects.ts'
-import { ProblemError } from '../../../contract/problem.ts'
+import type { ProblemError } from '../../../contract/problem.ts'
 import { isFinal } from '../../../contract/states.ts'
-import { type Api, problemFrom } from '../../api/client.ts'
+import type { Api } from '../../api/client.ts'
 import type { ClusterState } from '../../state/cluster.svelte.ts'
+import { FullExperiments } from '../../state/full-experiments.svelte.ts'
 import { MetricsFeed } from '../experiments/metrics-feed.svelte.ts'
 import { labelsOf, type Run } from './results.ts'
 
@@ -12,25 +13,20 @@ const together = { everyMs: 5000, points: 500, source: 'command' } as const
 /** The experiments that are compared, and their metrics while they run. */
 export class Compared {
   readonly #api: Api
-  readonly #cluster: ClusterState
   readonly #ids: () => readonly string[]
-  /** Those that the page's own list does not hold, as old ones; or why they cannot be shown. */
-  #found = $state.raw<Readonly<Record<string, Experiment | ProblemError>>>({})
+  readonly #full: FullExperiments
   #feeds = $state.raw<Readonly<Record<string, MetricsFeed>>>({})
 
   constructor(api: Api, cluster: ClusterState, ids: () => readonly string[]) {
     this.#api = api
-    this.#cluster = cluster
+    this.#full = new FullExperiments(api, cluster, ids)
     this.#ids = ids
   }
 
   /** Each figure of a node changes the cluster: all that follows from these is worked out anew only when one of them changed. */
   #last: readonly Experiment[] = []
   readonly #experiments: readonly Experiment[] = $derived.by(() => {
-    const now = this.#ids().flatMap((id) => {
-      const found = this.#cluster.experiment(id) ?? this.#found[id]
-      return found && !(found instanceof ProblemError) ? [found] : []
-    })
+    const now = this.#ids().flatMap((id) => this.#full.get(id) ?? [])
     if (now.length !== this.#last.length || now.some((one, at) => one !== this.#last[at])) this.#last = now
     return this.#last
   })
@@ -45,35 +41,18 @@ export class Compared {
   })
   readonly problems: readonly { readonly id: string; readonly problem: ProblemError }[] = $derived.by(() =>
     this.#ids().flatMap((id) => {
-      const found = this.#found[id]
-      const problem = found instanceof ProblemError ? found : this.#feeds[id]?.problem
-      return problem && !(found === undefined && problem.code === 'not_found') ? [{ id, problem }] : []
+      const own = this.#full.problem(id)
+      const problem = own ?? this.#feeds[id]?.problem
+      return problem && (own || problem.code !== 'not_found') ? [{ id, problem }] : []
     }),
   )
   readonly reading: boolean = $derived.by(() =>
-    this.#ids().some((id) => !this.#cluster.experiment(id) && !this.#found[id]),
+    this.#ids().some((id) => !this.#full.get(id) && !this.#full.problem(id)),
   )
-  /** Ids that the list lacks, and of the others which still run: what is read anew when it changes. */
-  readonly lacking: string = $derived.by(() =>
-    this.#cluster.loaded
-      ? this.#ids()
-          .filter((id) => !this.#cluster.experiment(id))
-          .join()
-      : '',
-  )
+  /** Changes when the set of experiments changes, or one of them ends. */
   readonly followed: string = $derived.by(() =>
     this.#experiments.map(({ id, state }) => `${id} ${isFinal(state) ? '' : 'runs'}`).join(),
   )
-
-  async find(): Promise<void> {
-    for (const id of this.lacking.split(',').filter((one) => one && !this.#found[one])) {
-      const answer = await this.#api.read('experiments.get', { params: { experiment: id } }).then(
-        ({ value }) => value,
-        (error: unknown) => problemFrom(error),
-      )
-      this.#found = { ...this.#found, [id]: answer }
-    }
-  }
 
   /** Answers what ends it. */
   follow(): () => void {

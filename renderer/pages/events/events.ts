@@ -1,7 +1,9 @@
-import type { Event, Experiment } from '../../../contract/objects.ts'
+import type { Event, ExperimentSummary } from '../../../contract/objects.ts'
+import { experimentOfTask } from '../../../contract/tasks.ts'
 import { href } from '../../app/routes.ts'
 import { spoken } from '../../messages/spoken.ts'
 import { localTime } from '../../ui/format.ts'
+import { countTasks } from '../experiments/experiments.ts'
 
 export type Tone = 'good' | 'bad' | 'busy' | 'plain'
 
@@ -15,8 +17,7 @@ export function toneOf({ code }: Pick<Event, 'code'>): Tone {
 }
 
 interface Known {
-  readonly experiments: readonly Experiment[]
-  experiment(id: string): Experiment | undefined
+  experiment(id: string): ExperimentSummary | undefined
   nodeName(id: string | null): string | null
 }
 
@@ -40,13 +41,11 @@ export function told(event: Pick<Event, 'subject' | 'message'>, known: Known): T
     return experiment && cut(message, experiment.name, experiment.name, href('experiment', { id }))
   }
   if (kind !== 'task') return undefined
-  for (const { id: workload, name, tasks } of known.experiments) {
-    const task = tasks.find((one) => one.id === id)
-    // The task's id is for machines; its experiment's name is what people know it by.
-    if (task)
-      return cut(message, id, `${name} ${task.role}-${task.index}`, href('experiment', { id: workload }))
-  }
-  return undefined
+  const experiment = known.experiment(experimentOfTask(id))
+  if (!experiment) return undefined
+  // The task's id is for machines; its experiment's name is what people know it by.
+  const name = `${experiment.name} ${id.slice(experiment.id.length + 1)}`
+  return cut(message, id, name, href('experiment', { id: experiment.id }))
 }
 
 function cut(message: string, wanted: string, name: string, at: string): Told | undefined {
@@ -69,12 +68,10 @@ export function actorName(actor: string, known: Pick<Known, 'nodeName'>): string
 /** Without what a lone task tells: its experiment tells the same. */
 export function withoutEchoes(
   events: readonly Event[],
-  experiments: readonly Experiment[],
+  experiments: readonly ExperimentSummary[],
 ): readonly Event[] {
-  const lone = new Set(
-    experiments.flatMap(({ tasks: [first, second] }) => (first && !second ? first.id : [])),
-  )
-  return events.filter(({ subject }) => subject.kind !== 'task' || !lone.has(subject.id))
+  const lone = new Set(experiments.filter((one) => countTasks(one, 'all') === 1).map(({ id }) => id))
+  return events.filter(({ subject }) => subject.kind !== 'task' || !lone.has(experimentOfTask(subject.id)))
 }
 
 /** Two lists of events as one, newest first, none twice. */

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { slide } from 'svelte/transition'
   import GitCompare from '@lucide/svelte/icons/git-compare'
-  import type { Experiment } from '../../../contract/objects.ts'
+  import type { ExperimentSummary } from '../../../contract/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
@@ -13,7 +13,7 @@
   import { canDelete, canStop, deleteAll, stopAll } from './actions.ts'
 
   interface Props {
-    experiments: readonly Experiment[]
+    experiments: readonly ExperimentSummary[]
     done: () => void
   }
   const { experiments, done }: Props = $props()
@@ -23,7 +23,7 @@
   const comparable = $derived(experiments.length > 1 && experiments.length <= mostCompared)
   const comparison = $derived(href('compare', undefined, { ids: experiments.map(({ id }) => id).join(',') }))
   let asking = $state<'stop' | 'delete'>()
-  const names = (list: readonly Experiment[]) =>
+  const names = (list: readonly ExperimentSummary[]) =>
     list
       .slice(0, 5)
       .map(({ name }) => name)

@@ -5,14 +5,14 @@
   import Button from '../../ui/Button.svelte'
   import Field from '../../ui/Field.svelte'
   import { bytes, short } from '../../ui/format.ts'
-  import { folderOf, leftOut } from './folder.ts'
+  import { folderOf } from './folder.ts'
   import type { NewExperiment } from './new-experiment.svelte.ts'
 
   const { form, error }: { form: NewExperiment; error: string | undefined } = $props()
   let input = $state<HTMLInputElement>()
 
-  function picked() {
-    form.folder = folderOf([...(input?.files ?? [])])
+  async function picked() {
+    form.folder = await folderOf([...(input?.files ?? [])])
     form.touched()
   }
 
@@ -24,7 +24,7 @@
   }
 </script>
 
-<Field label={t.code} optional {error} hint={t.codeHint(leftOut.slice(0, 4).join(', '))}>
+<Field label={t.code} optional {error} hint={t.codeHint}>
   {#snippet children(control)}
     <div class="row">
       <input
@@ -34,7 +34,7 @@
         webkitdirectory
         multiple
         bind:this={input}
-        onchange={picked}
+        onchange={() => void picked()}
       />
       <Button icon={FolderUp} onclick={() => input?.click()}>{t.choose}</Button>
       {#if form.folder}

@@ -14,13 +14,13 @@
   import Button from '../../ui/Button.svelte'
   import Confirm from '../../ui/Confirm.svelte'
   import ShareExperiment from '../sharing/ShareExperiment.svelte'
-  import { canDelete, canExtend, canStop, deleteAll, stopAll, stopEffect } from './actions.ts'
+  import { asked, canDelete, canExtend, canStop, deleteAll, stopAll, stopEffect } from './actions.ts'
   import ExtendTime from './ExtendTime.svelte'
   import { runAgain } from './run-again.ts'
 
   const { experiment }: { experiment: Experiment } = $props()
   const shell = getConsole()
-  let asking = $state<'stop' | 'delete'>()
+  let asking = $state<'stop' | 'kill' | 'delete'>()
 
   whenAsked({
     stop: () => (asking = canStop(shell.session, experiment) ? 'stop' : undefined),
@@ -38,6 +38,8 @@
 
 {#if canStop(shell.session, experiment)}
   <Button icon={CircleStop} onclick={() => (asking = 'stop')}>{t.stop}</Button>
+{:else if !isFinal(experiment.state) && shell.session.may('experiments.stop', asked(experiment))}
+  <Button icon={CircleStop} onclick={() => (asking = 'kill')}>{t.forceStop}</Button>
 {/if}
 {#if canExtend(shell.session, experiment)}
   <Button icon={ClockPlus} onclick={() => (extending = true)}>{t.extend}</Button>
@@ -55,13 +57,13 @@
 
 {#if extending}<ExtendTime {experiment} close={() => (extending = false)} />{/if}
 <Confirm
-  open={asking === 'stop'}
+  open={asking === 'stop' || asking === 'kill'}
   title={t.stopOne(experiment.name)}
-  verb={t.stop}
+  verb={asking === 'kill' ? t.forceStop : t.stop}
   close={() => (asking = undefined)}
-  confirm={async () => void (await stopAll(shell, [experiment]))}
+  confirm={async () => void (await stopAll(shell, [experiment], asking === 'kill'))}
 >
-  {stopEffect(experiment)}
+  {asking === 'kill' ? t.forceStopEffect : stopEffect(experiment)}
 </Confirm>
 <Confirm
   open={asking === 'delete'}

@@ -1,15 +1,14 @@
 <script lang="ts">
-  import { untrack } from 'svelte'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
   import { t as terminal } from '../../messages/terminal.ts'
+  import { FullExperiments } from '../../state/full-experiments.svelte.ts'
   import Button from '../../ui/Button.svelte'
   import EmptyState from '../../ui/EmptyState.svelte'
   import Loading from '../../ui/Loading.svelte'
   import PageHead from '../../ui/PageHead.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
-  import { Reading } from '../../ui/read.svelte.ts'
   import Status from '../../ui/Status.svelte'
   import Tabs from '../../ui/Tabs.svelte'
   import TerminalTab from '../terminal/TerminalTab.svelte'
@@ -27,18 +26,9 @@
   const { params }: { params: Readonly<Record<string, string>> } = $props()
   const { api, cluster, router } = getConsole()
   const id = $derived(params['id'] ?? '')
-  // Old ones are not in the list that the page holds, and links may carry a name.
-  const reading = new Reading(
-    async () => (await api.read('experiments.get', { params: { experiment: id } })).value,
-  )
-  const experiment = $derived(
-    cluster.experiment(id) ?? (reading.value && (cluster.experiment(reading.value.id) ?? reading.value)),
-  )
-  const listed = $derived(cluster.loaded && cluster.experiment(id) === undefined)
-
-  $effect(() => {
-    if (listed) untrack(() => void reading.refresh())
-  })
+  const full = new FullExperiments(api, cluster, () => [id])
+  const experiment = $derived(full.get(id))
+  const problem = $derived(full.problem(id))
 
   const files = $derived(experiment?.tasks.reduce((sum, task) => sum + (task.artifacts?.files ?? 0), 0))
   const tabs = $derived([
@@ -84,10 +74,10 @@
   <div id="experiment-panel" role="tabpanel" aria-label={tabs.find(({ key }) => key === current)?.title}>
     <Panel {experiment} />
   </div>
-{:else if reading.problem?.code === 'not_found'}
+{:else if problem?.code === 'not_found'}
   <EmptyState page title={t.noSuch}>
     {t.mayBeDeleted}
     {#snippet actions()}<Button href={href('experiments')}>{t.allExperiments}</Button>{/snippet}
   </EmptyState>
-{:else if reading.problem}<ProblemView problem={reading.problem} />
+{:else if problem}<ProblemView {problem} />
 {:else}<Loading what={t.theExperiment} />{/if}

@@ -1,6 +1,6 @@
 <script lang="ts">
   import { tagsOf } from '../../../contract/experiment-search.ts'
-  import type { Experiment } from '../../../contract/objects.ts'
+  import type { ExperimentSummary } from '../../../contract/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
@@ -12,12 +12,12 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
-  import { gpusOf, nodesOf, resultOf, stateOrder } from './experiments.ts'
+  import { nodesOf, resultOf, stateOrder } from './experiments.ts'
   import Tags from './Tags.svelte'
 
   interface Props {
     label: string
-    rows: readonly Experiment[]
+    rows: readonly ExperimentSummary[]
     /** Fewer columns, for the overview. */
     brief?: boolean
     /** Its newest value is shown of each. */
@@ -28,27 +28,27 @@
   const { label, rows, brief = false, metric, selected, select }: Props = $props()
   const { cluster } = getConsole()
 
-  const nodeNames = (experiment: Experiment) =>
+  const nodeNames = (experiment: ExperimentSummary) =>
     nodesOf(experiment)
       .map((id) => cluster.nodeName(id))
       .join(', ')
-  const ran = ({ started_at, finished_at }: Experiment) =>
+  const ran = ({ started_at, finished_at }: ExperimentSummary) =>
     started_at === null ? null : (finished_at ? Date.parse(finished_at) : clock.now) - Date.parse(started_at)
 
-  const full: Column<Experiment>[] = [
+  const full: Column<ExperimentSummary>[] = [
     { key: 'state', title: words.state, cell: state, by: (row) => stateOrder(row.state) },
     { key: 'name', title: words.name, cell: name, by: (row) => row.name, link: true, grow: true },
     { key: 'tags', title: t.tags, cell: tags, wideOnly: true },
     { key: 'owner', title: words.owner, cell: owner, by: (row) => row.owner, wideOnly: true },
     { key: 'node', title: words.node, cell: node, by: (row) => nodeNames(row) || null },
-    { key: 'gpus', title: t.gpus, cell: gpus, by: gpusOf, end: true },
+    { key: 'gpus', title: t.gpus, cell: gpus, by: (row) => row.gpus, end: true },
     { key: 'duration', title: t.duration, cell: duration, by: ran, end: true },
     { key: 'created', title: t.submitted, cell: created, by: (row) => row.created_at, end: true },
   ]
   const columns = $derived.by(() => {
     if (brief) return full.filter(({ key }) => key !== 'tags' && key !== 'owner')
     if (!metric) return full
-    const by = (row: Experiment) => resultOf(row, metric, cluster.results)
+    const by = (row: ExperimentSummary) => resultOf(row, metric, cluster.results)
     const column = { key: 'result', title: metric, cell: result, by, end: true }
     return full.toSpliced(
       full.findIndex(({ key }) => key === 'gpus'),
@@ -58,15 +58,17 @@
   })
 </script>
 
-{#snippet state(row: Experiment)}<Status state={row.state} />{/snippet}
-{#snippet name(row: Experiment)}{row.name}{/snippet}
-{#snippet tags(row: Experiment)}<Tags tags={tagsOf(row)} />{/snippet}
-{#snippet owner(row: Experiment)}{row.owner}{/snippet}
-{#snippet node(row: Experiment)}{nodeNames(row) || unknown}{/snippet}
-{#snippet result(row: Experiment)}{metric ? figure(resultOf(row, metric, cluster.results)) : ''}{/snippet}
-{#snippet gpus(row: Experiment)}{gpusOf(row) || unknown}{/snippet}
-{#snippet duration(row: Experiment)}<Duration from={row.started_at} to={row.finished_at} />{/snippet}
-{#snippet created(row: Experiment)}<Time at={row.created_at} relative />{/snippet}
+{#snippet state(row: ExperimentSummary)}<Status state={row.state} />{/snippet}
+{#snippet name(row: ExperimentSummary)}{row.name}{/snippet}
+{#snippet tags(row: ExperimentSummary)}<Tags tags={tagsOf(row)} />{/snippet}
+{#snippet owner(row: ExperimentSummary)}{row.owner}{/snippet}
+{#snippet node(row: ExperimentSummary)}{nodeNames(row) || unknown}{/snippet}
+{#snippet result(row: ExperimentSummary)}{metric
+    ? figure(resultOf(row, metric, cluster.results))
+    : ''}{/snippet}
+{#snippet gpus(row: ExperimentSummary)}{row.gpus || unknown}{/snippet}
+{#snippet duration(row: ExperimentSummary)}<Duration from={row.started_at} to={row.finished_at} />{/snippet}
+{#snippet created(row: ExperimentSummary)}<Time at={row.created_at} relative />{/snippet}
 
 <Table
   {label}

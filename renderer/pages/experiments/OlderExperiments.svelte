@@ -1,6 +1,6 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import type { Experiment } from '../../../contract/objects.ts'
+  import type { ExperimentSummary } from '../../../contract/objects.ts'
   import type { ProblemError } from '../../../contract/problem.ts'
   import { problemFrom } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
@@ -14,7 +14,7 @@
   /** Those that are too old for the list that the page holds, as somebody asks for them. */
   const { text, filter, owner = '' }: { text: string; filter: Filter; owner?: string | undefined } = $props()
   const { api, cluster } = getConsole()
-  let found = $state.raw<readonly Experiment[]>([])
+  let found = $state.raw<readonly ExperimentSummary[]>([])
   /** Where to go on; undefined: all were looked through. */
   let next = $state<string>()
   let busy = $state(false)
@@ -41,7 +41,7 @@
     busy = true
     problem = undefined
     try {
-      for (let more: Experiment[] = []; next && !more.length;) {
+      for (let more: ExperimentSummary[] = []; next && !more.length;) {
         const query = {
           page_size: 200,
           page_token: next,

@@ -1,13 +1,13 @@
-import type { Experiment } from '../../../contract/objects.ts'
+import type { ExperimentSummary } from '../../../contract/objects.ts'
 import type { Asked } from '../../../contract/permission.ts'
 import { isFinal } from '../../../contract/states.ts'
 import type { Console } from '../../app/context.ts'
 import { t } from '../../messages/experiments.ts'
 import type { Session } from '../../state/session.svelte.ts'
-import { matches } from './experiments.ts'
+import { countTasks } from './experiments.ts'
 
 /** The object that a right is asked for. */
-export const asked = ({ owner, spec, sharing }: Experiment): Asked => ({
+export const asked = ({ owner, spec, sharing }: ExperimentSummary): Asked => ({
   owner,
   team: spec.team ?? null,
   sharing,
@@ -15,39 +15,46 @@ export const asked = ({ owner, spec, sharing }: Experiment): Asked => ({
 
 type Rights = Pick<Session, 'may'>
 
-export const canStop = (session: Rights, experiment: Experiment): boolean =>
+export const canStop = (session: Rights, experiment: ExperimentSummary): boolean =>
   !isFinal(experiment.state) &&
   !experiment.stop_requested &&
   session.may('experiments.stop', asked(experiment))
-export const canDelete = (session: Rights, experiment: Experiment): boolean =>
+export const canDelete = (session: Rights, experiment: ExperimentSummary): boolean =>
   isFinal(experiment.state) && session.may('experiments.delete', asked(experiment))
 /** It has a limit that can be raised. */
-export const canExtend = (session: Rights, experiment: Experiment): boolean =>
+export const canExtend = (session: Rights, experiment: ExperimentSummary): boolean =>
   typeof experiment.limit_seconds === 'number' &&
   !isFinal(experiment.state) &&
   !experiment.stop_requested &&
   session.may('experiments.extend', asked(experiment))
 
 /** What becomes of its tasks when it is stopped. */
-export function stopEffect({ tasks }: Experiment): string {
-  const inState = (filter: 'Running' | 'Queued') => tasks.filter(({ state }) => matches(filter, state)).length
-  return t.stopEffect(inState('Running'), inState('Queued'))
-}
+export const stopEffect = (experiment: ExperimentSummary): string =>
+  t.stopEffect(countTasks(experiment, 'Running'), countTasks(experiment, 'Queued'))
 
 /** Stop each; failures are told one by one. */
-export function stopAll(shell: Console, experiments: readonly Experiment[]): Promise<boolean> {
+export function stopAll(
+  shell: Console,
+  experiments: readonly ExperimentSummary[],
+  force = false,
+): Promise<boolean> {
   const { api, cluster } = shell
   return toEach(shell, experiments, {
     title: t.stoppingAll(experiments.length),
     act: async (experiment) =>
-      cluster.show(await api.call('experiments.stop', { params: { experiment: experiment.id } })),
+      cluster.show(
+        await api.call('experiments.stop', {
+          params: { experiment: experiment.id },
+          query: force ? { force: '1' } : {},
+        }),
+      ),
     done: t.stopping,
     failed: t.notStopped,
   })
 }
 
 /** Delete each; answers whether all are gone. */
-export function deleteAll(shell: Console, experiments: readonly Experiment[]): Promise<boolean> {
+export function deleteAll(shell: Console, experiments: readonly ExperimentSummary[]): Promise<boolean> {
   return toEach(shell, experiments, {
     title: t.deletingAll(experiments.length),
     act: ({ id }) => shell.api.call('experiments.delete', { params: { experiment: id } }),
@@ -58,14 +65,14 @@ export function deleteAll(shell: Console, experiments: readonly Experiment[]): P
 
 interface Deed {
   readonly title: string
-  readonly act: (experiment: Experiment) => Promise<void>
+  readonly act: (experiment: ExperimentSummary) => Promise<void>
   readonly done: (name: string) => string
   readonly failed: (name: string) => string
 }
 
 async function toEach(
   { batches, notices }: Console,
-  experiments: readonly Experiment[],
+  experiments: readonly ExperimentSummary[],
   { title, act, done, failed }: Deed,
 ): Promise<boolean> {
   const [only, second] = experiments

@@ -27,8 +27,13 @@ describe('the list', () => {
   test('shows of what runs how far it is, and of what ended what it came to', () => {
     const ended = task({ id: 't-2', state: 'Succeeded', results: { loss: 1 } })
     const silent = task({ id: 't-3', state: 'Failed' })
-    const live = new Map<string, Record<string, number>>([['exp-1-worker-0', { loss: 3, acc: 0.5 }], ['t-2', { loss: 2 }], ['t-3', { loss: 4 }]]) // prettier-ignore
-    const listed = [[task()], [ended], [silent], [silent, task()]].map((tasks) => experiment({ tasks }))
+    const live = new Map<string, Record<string, number>>([['exp-1', { loss: 3, acc: 0.5 }]]) // prettier-ignore
+    const listed = [
+      experiment(),
+      experiment({ state: 'Succeeded', tasks: [ended] }),
+      experiment({ state: 'Succeeded', tasks: [silent] }),
+      experiment({ tasks: [silent, task()] }),
+    ]
     expect(listed.map((one) => resultOf(one, 'loss', live))).toEqual([3, 1, null, 3])
     expect(metricsOf(listed, live)).toEqual(['loss', 'acc'])
     expect(metricsOf([experiment()], live)).toEqual(['acc', 'loss'])

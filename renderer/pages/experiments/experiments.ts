@@ -1,6 +1,6 @@
 import { experimentSearch } from '../../../contract/experiment-search.ts'
 import type { Node } from '../../../contract/nodes.ts'
-import type { Experiment, Task } from '../../../contract/objects.ts'
+import type { ExperimentSummary, Task } from '../../../contract/objects.ts'
 import { isFinal, type State, states } from '../../../contract/states.ts'
 
 export const filters = [
@@ -26,60 +26,59 @@ const shownBy: Record<StateFilter, (state: State) => boolean> = {
 export const matches = (filter: StateFilter, state: State): boolean => shownBy[filter](state)
 
 /** `today`: when this day began where the person is. */
-export function shows(filter: Filter, { state, finished_at }: Experiment, today: number): boolean {
+export function shows(filter: Filter, { state, finished_at }: ExperimentSummary, today: number): boolean {
   if (filter !== 'FailedToday') return matches(filter, state)
   return state === 'Failed' && Date.parse(finished_at ?? '') >= today
 }
 
 /** It has no place yet. */
-export const isWaiting = ({ state }: Pick<Experiment | Task, 'state'>): boolean => matches('Queued', state)
+export const isWaiting = ({ state }: Pick<ExperimentSummary | Task, 'state'>): boolean =>
+  matches('Queued', state)
 
 /** Some of it has no place yet: of a sweep, a part may run. */
-export const hasWaiting = (experiment: Experiment): boolean =>
-  isWaiting(experiment) || (!isFinal(experiment.state) && experiment.tasks.some(isWaiting))
+export const hasWaiting = (experiment: ExperimentSummary): boolean =>
+  isWaiting(experiment) || (!isFinal(experiment.state) && countTasks(experiment, 'Queued') > 0)
+
+/** The number of its tasks that a filter shows. */
+export const countTasks = ({ task_counts }: ExperimentSummary, filter: StateFilter): number =>
+  states.reduce((sum, state) => sum + (matches(filter, state) ? (task_counts[state] ?? 0) : 0), 0)
 
 /** Those that the API finds by the same text. */
-export const search = (experiments: readonly Experiment[], text: string): readonly Experiment[] =>
-  text.trim() ? experiments.filter(experimentSearch(text)) : experiments
+export const search = (
+  experiments: readonly ExperimentSummary[],
+  text: string,
+): readonly ExperimentSummary[] => (text.trim() ? experiments.filter(experimentSearch(text)) : experiments)
 
 export const stateOrder = (state: State): number => states.indexOf(state)
 
 /** Ids of the nodes that run or ran it. */
-export const nodesOf = (experiment: Experiment): string[] => [
-  ...new Set(experiment.tasks.flatMap((task) => task.node ?? [])),
-]
-
-/** Cards of all its tasks together. */
-export const gpusOf = ({ tasks }: Experiment): number =>
-  tasks.reduce((sum, { resources }) => sum + resources.gpu, 0)
+export const nodesOf = ({ nodes }: ExperimentSummary): string[] => nodes.map(({ id }) => id)
 
 type Results = Readonly<Record<string, number>>
 
-/** What a task came to; while it runs, what `live` tells of it. */
-const resultsOf = ({ id, state, results }: Task, live: ReadonlyMap<string, Results>): Results | undefined =>
-  results ?? (isFinal(state) ? undefined : live.get(id))
+/** The last value of each metric. `live` has those of running experiments, by id. */
+const resultsOf = ({ id, state, results }: ExperimentSummary, live: ReadonlyMap<string, Results>): Results =>
+  isFinal(state) ? results : { ...live.get(id), ...results }
 
-/** What it came to, or how far it is: the first of its tasks that logged this metric tells. */
+/** The last value of one metric, or null if the experiment has not logged it. */
 export function resultOf(
-  { tasks }: Experiment,
+  experiment: ExperimentSummary,
   metric: string,
   live: ReadonlyMap<string, Results>,
 ): number | null {
-  for (const task of tasks) {
-    const results = resultsOf(task, live)
-    if (results && Object.hasOwn(results, metric)) return results[metric] ?? null
-  }
-  return null
+  const results = resultsOf(experiment, live)
+  return Object.hasOwn(results, metric) ? (results[metric] ?? null) : null
 }
 
 /** Metrics that have results, those of most experiments first, then by name. */
-export function metricsOf(experiments: readonly Experiment[], live: ReadonlyMap<string, Results>): string[] {
+export function metricsOf(
+  experiments: readonly ExperimentSummary[],
+  live: ReadonlyMap<string, Results>,
+): string[] {
   const counts = new Map<string, number>()
-  for (const { tasks } of experiments) {
-    const told = tasks.find((task) => resultsOf(task, live))
-    for (const metric of Object.keys((told && resultsOf(told, live)) ?? {}))
+  for (const experiment of experiments)
+    for (const metric of Object.keys(resultsOf(experiment, live)))
       counts.set(metric, (counts.get(metric) ?? 0) + 1)
-  }
   return [...counts].toSorted(([a, m], [b, n]) => n - m || (a < b ? -1 : 1)).map(([metric]) => metric)
 }
 

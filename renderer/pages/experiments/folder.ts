@@ -1,16 +1,6 @@
+import { holdsKey, largestKeyFile, UploadRules } from '../../../contract/upload-rules.ts'
 import { t } from '../../messages/new-experiment.ts'
 import type { TarEntry } from './tar.ts'
-
-/** What never belongs to an experiment's code and is often huge. */
-export const leftOut = [
-  '.git',
-  'node_modules',
-  '__pycache__',
-  '.submarine',
-  '.venv',
-  '.ipynb_checkpoints',
-  '.mypy_cache',
-] as const
 
 export interface PickedFolder {
   readonly name: string
@@ -25,24 +15,36 @@ interface PickedFile extends Blob {
   readonly webkitRelativePath: string
 }
 
-/** The files of a picked folder, by their paths inside it; of single files, by their names. */
-export function folderOf(files: readonly PickedFile[]): PickedFolder | undefined {
+/** The files of a picked folder that are uploaded, by their paths inside it; of single files, by their names. */
+export async function folderOf(files: readonly PickedFile[]): Promise<PickedFolder | undefined> {
   if (!files.length) return undefined
+  const name = files[0]?.webkitRelativePath.split('/')[0] ?? ''
+  const byPath = new Map(
+    files.map((file) => [file.webkitRelativePath.slice(name.length + 1) || file.name, file]),
+  )
+  const rules = await rulesOf(byPath)
   const entries: TarEntry[] = []
-  let skipped = 0
-  let name = ''
-  for (const file of files) {
-    const parts = file.webkitRelativePath ? file.webkitRelativePath.split('/') : ['', file.name]
-    name ||= parts[0] ?? ''
-    const inside = parts.slice(1)
-    if (inside.some((part) => (leftOut as readonly string[]).includes(part))) skipped++
-    else entries.push({ path: inside.join('/'), file, modified: file.lastModified })
+  for (const [path, file] of byPath) {
+    const isLeftOut =
+      rules.exclusion(path, false) ?? (file.size <= largestKeyFile && holdsKey(await file.text()))
+    if (!isLeftOut) entries.push({ path, file, modified: file.lastModified })
   }
   entries.sort((a, b) => (a.path < b.path ? -1 : 1))
   return {
     name: name || (entries.length === 1 ? (entries[0]?.path ?? '') : t.files(entries.length)),
     entries,
     bytes: entries.reduce((sum, { file }) => sum + file.size, 0),
-    skipped,
+    skipped: files.length - entries.length,
   }
+}
+
+async function rulesOf(files: ReadonlyMap<string, Blob>): Promise<UploadRules> {
+  let rules = new UploadRules('', (await files.get('.submarineignore')?.text()) ?? '')
+  // A deeper file overrides the ones above it, so it comes later.
+  for (const [path, file] of [...files].toSorted(([a], [b]) => a.length - b.length)) {
+    const folder = /^(.*\/)?\.gitignore$/.exec(path)
+    const isRead = folder && !(folder[1] && rules.exclusion(folder[1].slice(0, -1), true))
+    if (isRead) rules = rules.withGitignore(folder[1] ?? '', await file.text())
+  }
+  return rules
 }

@@ -77,8 +77,8 @@ describe('a picked folder', () => {
       webkitRelativePath,
     })
 
-  test('loses its own name and what never belongs to code', () => {
-    const folder = folderOf([
+  test('loses its own name and what never belongs to code', async () => {
+    const folder = await folderOf([
       file('proj/b/util.py'),
       file('proj/a.py', 10),
       file('proj/.git/HEAD'),
@@ -88,7 +88,17 @@ describe('a picked folder', () => {
     expect(folder?.entries.map(({ path }) => path)).toEqual(['a.py', 'b/util.py'])
   })
 
-  test('no files are no folder', () => {
-    expect(folderOf([])).toBeUndefined()
+  test('leaves out ignored files, .env files and private keys', async () => {
+    const text = (path: string, content: string) => Object.assign(new Blob([content]), { ...file(path) })
+    const folder = await folderOf([
+      text('proj/src/.gitignore', '*.npy'),
+      text('proj/deploy', `-----BEGIN PRIVATE KEY-----\n${'A'.repeat(64)}\n`),
+      ...['src/x.npy', 'y.npy', '.env', '.ssh/config'].map((path) => file(`proj/${path}`)),
+    ])
+    expect(folder?.entries.map(({ path }) => path)).toEqual(['src/.gitignore', 'y.npy'])
+  })
+
+  test('no files are no folder', async () => {
+    expect(await folderOf([])).toBeUndefined()
   })
 })

@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { CallOutput, Client } from '../../../contract/client.ts'
   import { ImageName } from '../../../contract/images.ts'
+  import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/images.ts'
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
@@ -8,6 +9,7 @@
   import { nameOf } from './images.ts'
 
   const { close }: { close: () => void } = $props()
+  const { session } = getConsole()
   let name = $state('')
   const wrong = $derived.by(() => {
     const checked = name.trim() === '' ? undefined : ImageName.safeParse(name.trim())
@@ -36,7 +38,7 @@
         <input
           {...control}
           bind:value={name}
-          placeholder="lab/tool:v1"
+          placeholder="{session.user?.toLowerCase()}/tool:v1"
           autocomplete="off"
           disabled={sending}
         />

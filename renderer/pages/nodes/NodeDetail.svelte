@@ -2,6 +2,7 @@
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/nodes.ts'
+  import { FullExperiments } from '../../state/full-experiments.svelte.ts'
   import { clock } from '../../state/clock.svelte.ts'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
@@ -23,7 +24,7 @@
   import NodeNotices from './NodeNotices.svelte'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
-  const { cluster, router, session } = getConsole()
+  const { api, cluster, router, session } = getConsole()
   const node = $derived(cluster.nodeNamed(params['name'] ?? ''))
   // Who looks at it stays with it when it gets another name.
   let id: string | undefined
@@ -32,12 +33,20 @@
     if (renamed) router.go(href('node', { name: renamed.name }), true)
     id = node?.id ?? id
   })
-  const tasks = $derived(
-    cluster.experiments.flatMap((experiment) =>
-      experiment.tasks.filter((task) => task.node === node?.id && !isFinal(task.state)),
+  const here = $derived(
+    cluster.experiments.filter(
+      ({ state, nodes }) => !isFinal(state) && nodes.some((one) => one.id === node?.id),
     ),
   )
-  const others = $derived(Math.max(0, (node?.tasks ?? 0) - tasks.length))
+  const full = new FullExperiments(api, cluster, () => here.map((one) => one.id))
+  const tasks = $derived(
+    here
+      .flatMap((one) => full.get(one.id)?.tasks ?? [])
+      .filter((task) => task.node === node?.id && !isFinal(task.state)),
+  )
+  const others = $derived(
+    here.every((one) => full.get(one.id)) ? Math.max(0, (node?.tasks ?? 0) - tasks.length) : 0,
+  )
   const parent = { title: t.nodes, href: href('nodes') }
   const silence = $derived.by(() => {
     if (!node || node.liveness === 'ready' || node.silent_ms === null) return undefined
@@ -66,7 +75,7 @@
         <TaskTable {tasks} withExperiment />
       {/if}
       {#if others}<p class="none">{t.othersTasks(others)}</p>
-      {:else if !tasks.length}<p class="none">{t.noTask}</p>{/if}
+      {:else if !tasks.length && !node.tasks}<p class="none">{t.noTask}</p>{/if}
     </Card>
     <NodeFacts {node} />
     {#if session.may('nodes.log')}<AgentLog {node} />{/if}

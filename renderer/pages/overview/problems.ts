@@ -1,4 +1,4 @@
-import type { Cluster, Experiment } from '../../../contract/objects.ts'
+import type { Cluster, ExperimentSummary } from '../../../contract/objects.ts'
 import type { Node } from '../../../contract/nodes.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/overview.ts'
@@ -20,7 +20,7 @@ const recentMs = 24 * 3600_000
 /** What somebody should look at, worst first, each with the way there. */
 export function troubles(
   nodes: readonly Node[],
-  experiments: readonly Experiment[],
+  experiments: readonly ExperimentSummary[],
   info: Cluster | undefined,
   now: number,
   demo = false,

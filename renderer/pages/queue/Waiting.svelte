@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import Hourglass from '@lucide/svelte/icons/hourglass'
-  import type { Experiment } from '../../../contract/objects.ts'
+  import type { ExperimentSummary } from '../../../contract/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { classes, t } from '../../messages/queue.ts'
@@ -16,7 +16,7 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
-  import { isWaiting } from '../experiments/experiments.ts'
+  import { countTasks } from '../experiments/experiments.ts'
   import { freeGpus, heldBy, takes, waitingOf } from './queue.ts'
   import { WaitingReasons } from './waiting.svelte.ts'
 
@@ -24,7 +24,7 @@
   const reasons = new WaitingReasons(api)
   const rows = $derived(waitingOf(cluster.experiments, reasons.known))
   const gpus = $derived(freeGpus(cluster.nodes))
-  const columns: Column<Experiment>[] = [
+  const columns: Column<ExperimentSummary>[] = [
     { key: 'place', title: t.place, cell: place, end: true },
     { key: 'name', title: words.experiment, cell: name, link: true },
     { key: 'owner', title: words.owner, cell: owner, by: (row) => row.owner },
@@ -43,35 +43,36 @@
   })
 
   /** Every rule in its way, quotas among them; before it is asked about, what the scheduler noted last. */
-  function whyOf({ id, reason }: Experiment): string {
+  function whyOf({ id, reason }: ExperimentSummary): string {
     const rules = reasons.known.get(id)?.rules.map(({ message }) => sentence(message)) ?? []
     return rules.join(' ') || (reason ? sentence(reason.message) : t.notLookedAt)
   }
-  function holders({ id }: Experiment): string {
+  function holders({ id }: ExperimentSummary): string {
     const known = reasons.known.get(id)
     const all = known ? heldBy(known) : []
     return all.slice(0, 3).join(', ') + (all.length > 3 ? t.andMore(all.length - 3) : '')
   }
 </script>
 
-{#snippet place({ id }: Experiment)}{reasons.known.get(id)?.position ?? unknown}{/snippet}
-{#snippet name({ name: called, spec, tasks }: Experiment)}
-  {@const waiting = tasks.filter(isWaiting).length}
+{#snippet place({ id }: ExperimentSummary)}{reasons.known.get(id)?.position ?? unknown}{/snippet}
+{#snippet name(row: ExperimentSummary)}
+  {@const { name: called, spec } = row}
+  {@const [waiting, all] = [countTasks(row, 'Queued'), countTasks(row, 'all')]}
   <span class="name" title={called}>{called}</span>
-  {#if waiting < tasks.length}<Badge>{t.part(waiting, tasks.length)}</Badge>{/if}
+  {#if waiting < all}<Badge>{t.part(waiting, all)}</Badge>{/if}
   {#if spec.queue && spec.queue !== 'default'}<Badge>{spec.queue}</Badge>{/if}
   {#if spec.priority && spec.priority !== 'normal'}<Badge>{classes[spec.priority]}</Badge>{/if}{/snippet}
-{#snippet owner(row: Experiment)}{row.owner}{/snippet}
-{#snippet asks(row: Experiment)}{takes(row)}{/snippet}
-{#snippet since(row: Experiment)}<Time at={row.created_at} relative />{/snippet}
-{#snippet start({ id }: Experiment)}
+{#snippet owner(row: ExperimentSummary)}{row.owner}{/snippet}
+{#snippet asks(row: ExperimentSummary)}{takes(row)}{/snippet}
+{#snippet since(row: ExperimentSummary)}<Time at={row.created_at} relative />{/snippet}
+{#snippet start({ id }: ExperimentSummary)}
   {@const expected = reasons.known.get(id)?.expected_start}
   {#if !expected}<span title={t.startNotKnown}>{unknown}</span>
   {:else}<span title={expected.confidence === 'low' ? t.startGuessed : undefined}
       >{expected.confidence === 'low' ? '≈ ' : ''}{localTime(expected.at, clock.now)}</span
     >{/if}
 {/snippet}
-{#snippet why(row: Experiment)}
+{#snippet why(row: ExperimentSummary)}
   {@const held = holders(row)}
   <span class="whole">{whyOf(row)}{held ? ` ${t.heldBy(held)}` : ''}</span>
 {/snippet}

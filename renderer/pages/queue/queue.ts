@@ -1,21 +1,21 @@
-import type { Experiment } from '../../../contract/objects.ts'
+import type { ExperimentSummary } from '../../../contract/objects.ts'
 import type { Node } from '../../../contract/nodes.ts'
 import type { Explanation, Limits } from '../../../contract/scheduling.ts'
 import { bounds, t } from '../../messages/queue.ts'
 import { t as tasks } from '../../messages/tasks.ts'
 import { bytes } from '../../ui/format.ts'
-import { hasWaiting, isWaiting } from '../experiments/experiments.ts'
+import { hasWaiting } from '../experiments/experiments.ts'
 import { named } from '../sharing/sharing.ts'
 
 const classOrder = { high: 0, normal: 1, low: 2 }
 
 /** What has no place yet: by its place in the scheduler's order, as far as that is known; then as it came, by class. */
 export function waitingOf(
-  experiments: readonly Experiment[],
+  experiments: readonly ExperimentSummary[],
   known: ReadonlyMap<string, Explanation> = new Map(),
-): Experiment[] {
-  const placeOf = ({ id }: Experiment) => known.get(id)?.position ?? Infinity
-  const classOf = ({ spec }: Experiment) => classOrder[spec.priority ?? 'normal']
+): ExperimentSummary[] {
+  const placeOf = ({ id }: ExperimentSummary) => known.get(id)?.position ?? Infinity
+  const classOf = ({ spec }: ExperimentSummary) => classOrder[spec.priority ?? 'normal']
   return experiments.filter(hasWaiting).toSorted((a, b) => {
     const [first, second] = [placeOf(a), placeOf(b)]
     if (first !== second) return first - second
@@ -42,32 +42,20 @@ export function freeGpus(nodes: readonly Node[]): { free: number; all: number } 
 
 /** An experiment whose GPUs do nothing. */
 export interface Idle {
-  readonly experiment: Experiment
+  readonly experiment: ExperimentSummary
   readonly gpus: number
   readonly since: string
 }
 
 /** What holds GPUs and does nothing, the longest first. */
-export function idleWork(experiments: readonly Experiment[]): Idle[] {
+export function idleWork(experiments: readonly ExperimentSummary[]): Idle[] {
   return experiments
-    .flatMap((experiment): Idle[] => {
-      const idle = experiment.tasks.filter(
-        ({ state, gpus, idle_since }) => state === 'Running' && gpus.length && idle_since,
-      )
-      const [since] = idle.flatMap(({ idle_since }) => idle_since ?? []).toSorted()
-      return since ? [{ experiment, since, gpus: idle.reduce((sum, { gpus }) => sum + gpus.length, 0) }] : []
-    })
+    .flatMap((experiment) => (experiment.idle ? { experiment, ...experiment.idle } : []))
     .toSorted((a, b) => (a.since < b.since ? -1 : 1))
 }
 
 /** What its tasks take that wait: `2 GPUs, 8 cores, 32 GiB`. */
-export function takes({ tasks }: Experiment): string {
-  let [gpu, cpu, memory] = [0, 0, 0]
-  for (const { resources } of tasks.filter(isWaiting)) {
-    gpu += resources.gpu
-    cpu += resources.cpu
-    memory += resources.memory
-  }
+export function takes({ pending: { gpu, cpu, memory } }: ExperimentSummary): string {
   return [...(gpu ? [t.gpus(gpu)] : []), t.cores(cpu), bytes(memory)].join(', ')
 }
 

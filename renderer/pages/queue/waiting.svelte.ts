@@ -1,4 +1,4 @@
-import type { Experiment } from '../../../contract/objects.ts'
+import type { ExperimentSummary } from '../../../contract/objects.ts'
 import type { Explanation } from '../../../contract/scheduling.ts'
 import type { Api } from '../../api/client.ts'
 import { sleep } from '../../api/retry.ts'
@@ -21,7 +21,7 @@ export class WaitingReasons {
   }
 
   /** `waiting` is read anew for each round. */
-  async follow(waiting: () => readonly Experiment[], signal: AbortSignal): Promise<void> {
+  async follow(waiting: () => readonly ExperimentSummary[], signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const asked = waiting().slice(0, most)
       const ids = new Set(asked.map(({ id }) => id))

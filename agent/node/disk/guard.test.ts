@@ -1,0 +1,86 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { DiskGuard } from './guard.ts'
+import type { Level } from './usage.ts'
+
+const [MiB, GiB] = [1024 ** 2, 1024 ** 3]
+const plenty: Level = { free: Infinity, floor: GiB }
+let free: number
+let guard: DiskGuard
+let evicted: string[]
+let done: AbortController
+
+beforeEach(() => {
+  free = 0
+  evicted = []
+  done = new AbortController()
+  guard = new DiskGuard(() => ({ files: { free, floor: GiB }, layers: plenty, inodes: plenty }), 5)
+})
+afterEach(() => done.abort())
+
+function task(
+  name: string,
+  { files = 0, layers = 0, baseline = 0, requested = 0, opaque = false, hangs = false },
+) {
+  guard.watch(
+    {
+      requested,
+      baseline: () => ({ files: baseline }),
+      measure: () =>
+        hangs ? new Promise(() => undefined) : Promise.resolve({ files, layers, inodes: 0, opaque }),
+      async evict({ grown, discard }) {
+        evicted.push(discard ? `${name}, files deleted` : name)
+        if (discard) free += grown
+      },
+    },
+    done.signal,
+  )
+}
+
+test('stops the task that grew, not the one that holds most or writes to another disk', async () => {
+  task('large', { files: 500 * GiB, baseline: 500 * GiB - 100 * MiB })
+  task('elsewhere', { layers: 50 * GiB })
+  task('writer', { files: 4 * GiB })
+  await guard.check()
+  expect(evicted).toEqual(['writer, files deleted'])
+})
+
+test('stops as many small writers as it takes', async () => {
+  for (let at = 0; at < 100; at++) task('small', { files: 40 * MiB })
+  await guard.check()
+  expect(evicted).toHaveLength(13)
+})
+
+test('stops a task beyond its request before one within it', async () => {
+  task('within', { files: 3 * GiB, requested: 10 * GiB })
+  task('beyond', { files: 2 * GiB, requested: GiB })
+  await guard.check()
+  expect(evicted).toEqual(['beyond, files deleted'])
+})
+
+test('on a disk that something else filled, stops one writer and deletes nothing', async () => {
+  free = 400 * MiB
+  task('quiet', { files: 10 * MiB })
+  task('second', { files: 100 * MiB })
+  task('first', { files: 200 * MiB })
+  await guard.check()
+  expect(evicted).toEqual(['first'])
+  free = 200 * MiB
+  await guard.check()
+  expect(evicted).toEqual(['first', 'second'])
+})
+
+test('does not wait for a slow measurement when it has a clear suspect', async () => {
+  task('slow', { hangs: true })
+  task('writer', { files: 4 * GiB })
+  await guard.check()
+  expect(evicted).toEqual(['writer, files deleted'])
+})
+
+test('as a last resort, stops only tasks that may hide files', async () => {
+  task('hiding', { opaque: true })
+  task('open', {})
+  await guard.check()
+  expect(evicted).toEqual([])
+  expect([await guard.evictOpaque(), await guard.evictOpaque()]).toEqual([true, false])
+  expect(evicted).toEqual(['hiding'])
+})

@@ -1,0 +1,156 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { type DiskUsage, type Levels, type Pool, pools } from './usage.ts'
+
+/** An attempt that may be filling a disk. */
+export interface Writer {
+  /** Bytes of disk that it requested; 0 if it requested none. */
+  readonly requested: number
+  /** Its usage when the disk last had enough free space. */
+  baseline(): Partial<Record<Pool, number>>
+  measure(signal: AbortSignal): Promise<DiskUsage>
+  /** Kills it. `grown`: bytes written since the baseline. `discard`: also delete what it wrote since then. */
+  evict(verdict: { readonly grown: number; readonly discard: boolean }): Promise<void>
+}
+
+interface Measured {
+  readonly writer: Writer
+  readonly grown: number
+  readonly isWithinRequest: boolean
+  readonly opaque: boolean
+}
+
+/** A writer is stopped when this share of the floor is left. New work is refused long before. */
+const stopShare = 0.5
+/** A task that wrote less is not the reason why the disk is full. */
+const leastGrown = 64 * 1024 ** 2
+/** How long the guard waits for slow measurements once it has a clear suspect, and at most, in ms. */
+const patience = { suspect: 300, most: 30_000 }
+/** Bytes per millisecond that a fast disk takes. The guard looks before the spare space can be gone at this rate. */
+const fastestWrite = 4 * 1024 ** 2
+
+/** Stops the task that fills a disk. While every disk has free space, it only reads the free space. */
+export class DiskGuard {
+  readonly levels: () => Levels
+  readonly #everyMs: number
+  readonly #writers = new Set<Writer>()
+  /** Writers that were stopped, and have not ended their watch yet. */
+  readonly #evicted = new WeakSet<Writer>()
+  #polling = false
+  #checking: Promise<unknown> = Promise.resolve()
+  #next: Promise<unknown> | undefined
+  #share = stopShare
+
+  /** `everyMs` is the shortest time between two readings. */
+  constructor(levels: () => Levels, everyMs: number) {
+    this.levels = levels
+    this.#everyMs = everyMs
+  }
+
+  /** Watches the writer until `signal` aborts. */
+  watch(writer: Writer, signal: AbortSignal): void {
+    if (signal.aborted) return
+    this.#writers.add(writer)
+    signal.addEventListener('abort', () => this.#writers.delete(writer), { once: true })
+    if (!this.#polling) void this.#poll()
+  }
+
+  /** Stops writers until no disk is nearly full or no task is to blame. Never throws. */
+  async check(): Promise<void> {
+    // Callers who arrive during a check share the next one, which sees what they wrote.
+    this.#next ??= this.#checking.then(async () => {
+      this.#next = undefined
+      while (await this.#evictOne());
+    })
+    await (this.#checking = this.#next)
+  }
+
+  /** Resolves when no check is under way. */
+  async idle(): Promise<void> {
+    await this.#checking
+  }
+
+  /** The last resort when the agent cannot write: stops one task that may hide its files. Returns whether it did. */
+  async evictOpaque(): Promise<boolean> {
+    const full = this.#fullPools(stopShare)
+    const suspect = full.length ? (await this.#measure(full)).findLast(({ opaque }) => opaque) : undefined
+    if (suspect) await this.#evict(suspect, false)
+    return suspect !== undefined
+  }
+
+  async #poll(): Promise<void> {
+    this.#polling = true
+    while (this.#writers.size) {
+      const began = performance.now()
+      await this.check()
+      const spare = Math.min(...Object.values(this.levels()).map(({ free, floor }) => free - floor))
+      // A disk that something else filled may stay full for long, so measuring gets a tenth of the time at most.
+      const rest = Math.min(10_000, 10 * (performance.now() - began))
+      const untilLow = Math.min(10 * this.#everyMs, spare / fastestWrite)
+      await delay(Math.max(this.#everyMs, untilLow, rest), undefined, { ref: false })
+    }
+    this.#polling = false
+  }
+
+  #fullPools(share: number): Pool[] {
+    const levels = this.levels()
+    return pools.filter((pool) => levels[pool].free < levels[pool].floor * share)
+  }
+
+  async #evictOne(): Promise<boolean> {
+    if (!this.#fullPools(stopShare).length) this.#share = stopShare
+    const full = this.#fullPools(this.#share)
+    if (!full.length) return false
+    const all = await this.#measure(full)
+    const levels = this.levels()
+    const missing = Math.max(...full.map((pool) => levels[pool].floor - levels[pool].free))
+    // Files are deleted only if that gives the node its space back. Otherwise something else filled the disk.
+    const tasksFilledIt = all.reduce((sum, { grown }) => sum + grown, 0) >= missing
+    const suspects = all.filter(({ grown }) => grown >= (tasksFilledIt ? mostGrown(all) / 4 : leastGrown))
+    const [culprit] = suspects.toSorted(
+      (a, b) => +a.isWithinRequest - +b.isWithinRequest || b.grown - a.grown,
+    )
+    if (!culprit || !this.#fullPools(this.#share).length) return false
+    await this.#evict(culprit, tasksFilledIt)
+    // Its files stay, so the next task is stopped only when half of the remaining space is gone too.
+    if (!tasksFilledIt) this.#share /= 2
+    return true
+  }
+
+  async #evict({ writer, grown }: Measured, discard: boolean): Promise<void> {
+    if (!this.#writers.has(writer)) return
+    this.#evicted.add(writer)
+    // A writer that cannot be stopped now, because its engine is down, is judged again later.
+    const retry = () => void setTimeout(() => this.#evicted.delete(writer), 10 * this.#everyMs).unref()
+    await writer.evict({ grown, discard }).catch(retry)
+  }
+
+  /** Growth in the full pools. A writer that cannot be measured in time counts as opaque, with no growth. */
+  async #measure(full: readonly Pool[]): Promise<Measured[]> {
+    const stop = new AbortController()
+    const timers = [setTimeout(() => stop.abort(), patience.most)]
+    const stopped = new Promise<undefined>((resolve) =>
+      stop.signal.addEventListener('abort', () => resolve(undefined)),
+    )
+    const clearGrowth = this.levels().files.floor * stopShare
+    const measure = async (writer: Writer): Promise<Measured> => {
+      const usage = await Promise.race([writer.measure(stop.signal).catch(() => undefined), stopped])
+      if (!usage) return { writer, grown: 0, isWithinRequest: false, opaque: true }
+      const baseline = writer.baseline()
+      const grown = Math.max(
+        0,
+        full.reduce((sum, pool) => sum + usage[pool] - (baseline[pool] ?? 0), 0),
+      )
+      if (grown >= clearGrowth) timers.push(setTimeout(() => stop.abort(), patience.suspect))
+      return {
+        writer,
+        grown,
+        isWithinRequest: usage.files + usage.layers <= writer.requested,
+        opaque: usage.opaque,
+      }
+    }
+    const writers = [...this.#writers].filter((writer) => !this.#evicted.has(writer))
+    return Promise.all(writers.map(measure)).finally(() => timers.forEach(clearTimeout))
+  }
+}
+
+const mostGrown = (all: readonly Measured[]) => Math.max(...all.map(({ grown }) => grown))

@@ -1,0 +1,123 @@
+import { statfsSync } from 'node:fs'
+import { readdir, readFile, readlink, stat } from 'node:fs/promises'
+import { floorOf } from '../../store/space.ts'
+import { ask } from '../detect/tool.ts'
+import type { Footprint } from '../runtime.ts'
+
+/**
+ * What a task can exhaust: the disk of the tasks' directories, the disk of the containers' writable layers (often the
+ * same one), and inodes. An inode counts as its share of the disk's bytes, so that all three can be compared.
+ */
+export const pools = ['files', 'layers', 'inodes'] as const
+export type Pool = (typeof pools)[number]
+
+/** Bytes that an attempt holds in each pool. */
+export interface DiskUsage extends Readonly<Record<Pool, number>> {
+  /** The attempt holds something whose size cannot be measured. */
+  readonly opaque: boolean
+}
+
+/** Free bytes of a pool, and the free bytes below which the node takes no new work. */
+export interface Level {
+  readonly free: number
+  readonly floor: number
+}
+export type Levels = Readonly<Record<Pool, Level>>
+
+/** Reads the levels of the disks under the tasks' directories and the engine's layers. `floor` overrides the default. */
+export function readLevels(tasks: string, layers: string | undefined, floor?: number): Levels {
+  const [own, engine] = [tasks, layers].map((folder) => {
+    const { bavail = Infinity, bsize = 1, blocks = 0, ffree = 0, files = 0 } = statDisk(folder) ?? {}
+    const inodes = files ? (blocks * bsize * ffree) / files : Infinity
+    const least = floor ?? floorOf(blocks * bsize)
+    return { bytes: { free: bavail * bsize, floor: least }, inodes: { free: inodes, floor: least } }
+  }) as [Record<'bytes' | 'inodes', Level>, Record<'bytes' | 'inodes', Level>]
+  const inodes = engine.inodes.free < own.inodes.free ? engine.inodes : own.inodes
+  return { files: own.bytes, layers: engine.bytes, inodes }
+}
+
+/** No task is stopped for a disk that cannot be read. */
+function statDisk(folder: string | undefined) {
+  try {
+    return folder === undefined ? undefined : statfsSync(folder)
+  } catch {
+    return undefined
+  }
+}
+
+/** Measures an attempt's directory and its footprint, deleted files that it holds open included. */
+export async function measureUsage(
+  root: string,
+  { folders, bytes, mounts, pids }: Footprint,
+  { allThreads, signal }: { allThreads: boolean; signal: AbortSignal },
+): Promise<DiskUsage> {
+  const { dev } = await stat(root)
+  const [files, layers, inodes, deleted] = await Promise.all([
+    du('-k', [root], signal),
+    du('-k', folders, signal),
+    du('--inodes', [root, ...folders], signal),
+    deletedFiles(pids, dev, allThreads, signal),
+  ])
+  const disk = statDisk(root)
+  const shared = await Promise.all(mounts.filter((mount) => !mount.startsWith(root)).map(deviceOf))
+  return {
+    files: files * 1024 + deleted.files,
+    layers: layers * 1024 + bytes + deleted.layers,
+    inodes: disk?.files ? ((inodes + deleted.count) * disk.blocks * disk.bsize) / disk.files : 0,
+    opaque: deleted.opaque || shared.includes(dev),
+  }
+}
+
+const deviceOf = async (path: string) => (await stat(path).catch(() => undefined))?.dev
+
+/** The total that `du` reports. It fails when files vanish while it runs, and prints the total all the same. */
+export async function du(unit: string, folders: readonly string[], signal?: AbortSignal): Promise<number> {
+  if (!folders.length) return 0
+  const said = await ask('du', ['-scx', unit, ...folders], 600_000, signal).catch(
+    (error: unknown) => ((error as Error).cause as { readonly stdout?: string }).stdout,
+  )
+  signal?.throwIfAborted()
+  return Number(/(\d+)\t.*\n$/.exec(said ?? '')?.[1] ?? 0)
+}
+
+/** Deleted files that the processes still hold on the disk `dev` or in their container's layer. See proc(5). */
+async function deletedFiles(pids: readonly number[], dev: number, allThreads: boolean, signal: AbortSignal) {
+  const found = { files: 0, layers: 0, count: 0, opaque: false }
+  const seen = new Set<string>()
+  const note = (error: NodeJS.ErrnoException) =>
+    void (found.opaque ||= !['ENOENT', 'ESRCH'].includes(error.code ?? ''))
+  for (const pid of pids) {
+    const layer = await deviceOf(`/proc/${pid}/root/`)
+    for await (const link of openFiles(pid, allThreads, note)) {
+      signal.throwIfAborted()
+      const target = (await readlink(link).catch(note)) ?? ''
+      if (await hidesFiles(link, target)) found.opaque = true
+      const file = target.endsWith(' (deleted)') ? await stat(link).catch(note) : undefined
+      // Shared memory consists of deleted files too, on other devices.
+      if (file?.nlink !== 0 || ![dev, layer].includes(file.dev) || seen.has(`${file.dev}:${file.ino}`))
+        continue
+      seen.add(`${file.dev}:${file.ino}`)
+      found[file.dev === dev ? 'files' : 'layers'] += file.blocks * 512
+      found.count++
+    }
+  }
+  return found
+}
+
+/** Links to what a process has open or mapped. A thread can have descriptors of its own. */
+async function* openFiles(pid: number, allThreads: boolean, failed: (error: Error) => undefined) {
+  const threads = allThreads ? ((await readdir(`/proc/${pid}/task`).catch(failed)) ?? []) : [pid]
+  for (const folder of threads.map((thread) => `/proc/${pid}/task/${thread}/fd`))
+    for (const fd of (await readdir(folder).catch(failed)) ?? []) yield `${folder}/${fd}`
+  // A process whose first thread has exited shows its mappings only under another thread's id.
+  const live = threads.at(-1) ?? pid
+  const maps = (await readFile(`/proc/${live}/maps`, 'latin1').catch(failed)) ?? ''
+  for (const [, from, to] of maps.matchAll(/^0*([0-9a-f]+)-0*([0-9a-f]+) .* \(deleted\)$/gm))
+    yield `/proc/${live}/map_files/${from}-${to}`
+}
+
+/** A Unix socket with descriptors in flight, or an io_uring, keeps files alive that /proc does not list. */
+async function hidesFiles(link: string, target: string): Promise<boolean> {
+  if (!target.startsWith('socket:')) return target.includes('[io_uring]')
+  return /^scm_fds: [1-9]/m.test(await readFile(link.replace('/fd/', '/fdinfo/'), 'latin1').catch(() => ''))
+}

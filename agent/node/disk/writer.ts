@@ -1,0 +1,104 @@
+import { rm } from 'node:fs/promises'
+import type { Logger } from 'pino'
+import { formatBytes } from '../../../contract/index.ts'
+import { ask } from '../detect/tool.ts'
+import type { Found, Runtime } from '../runtime.ts'
+import type { AttemptFolder, AttemptFolders } from '../task/folders.ts'
+import type { AttemptRecord } from '../task/records.ts'
+import type { DiskGuard, Writer } from './guard.ts'
+import { type DiskUsage, du, measureUsage } from './usage.ts'
+
+/** An attempt's record. `remember` must not fail on a full disk. */
+export interface Recorded {
+  readonly record: AttemptRecord
+  remember(change: Partial<AttemptRecord>): Promise<void>
+}
+
+export interface WriterContext {
+  readonly runtime: Runtime
+  readonly folders: AttemptFolders
+  readonly diskGuard: Pick<DiskGuard, 'levels'>
+  readonly log: Pick<Logger, 'warn'>
+}
+
+/** An attempt as the disk guard sees it. It needs no cluster state, so it also works before the agent has started. */
+export class AttemptWriter implements Writer {
+  readonly requested: number
+  readonly #attempt: Recorded
+  readonly #found: Found
+  readonly #context: WriterContext
+  readonly #folder: AttemptFolder
+
+  constructor(attempt: Recorded, found: Found, context: WriterContext) {
+    this.requested = attempt.record.diskRequest ?? 0
+    this.#attempt = attempt
+    this.#found = found
+    this.#context = context
+    this.#folder = context.folders.of(found.task, found.attempt)
+  }
+
+  baseline(): Partial<DiskUsage> {
+    return this.#attempt.record.diskBaseline ?? {}
+  }
+
+  async measure(signal: AbortSignal): Promise<DiskUsage> {
+    const footprint = await this.#context.runtime.footprint?.(this.#found, signal)
+    const none = { folders: [], bytes: 0, mounts: [], pids: [] }
+    // Reading every thread's descriptors is slow, and matters only when a culprit is wanted.
+    return measureUsage(this.#folder.root, footprint ?? none, { allThreads: !this.hasFreeSpace(1), signal })
+  }
+
+  /** Whether every pool has this many times its floor free. */
+  hasFreeSpace(floors: number): boolean {
+    return Object.values(this.#context.diskGuard.levels()).every(({ free, floor }) => free >= floors * floor)
+  }
+
+  async evict({ grown, discard }: { grown: number; discard: boolean }): Promise<void> {
+    const { runtime, log } = this.#context
+    log.warn({ task: this.#found.task, bytes: grown }, 'stopping a task that fills the disk')
+    // A grace period would let it go on writing.
+    await runtime.stop(this.#found, 0)
+    const deleted = discard ? await this.#discard() : ''
+    const cause = grown
+      ? `this task had written ${formatBytes(grown)}`
+      : 'this task held files that could not be measured'
+    const message = `Stopped because the node's disk was nearly full and ${cause}. Write less data, or request disk space with --disk (for example --disk 50Gi).${deleted}`
+    await this.#attempt.remember({ violation: { code: 'disk_exceeded', message } })
+  }
+
+  /** Frees space, the least valuable files first. Returns a sentence that names the outputs that were deleted. */
+  async #discard(): Promise<string> {
+    const { runtime, diskGuard } = this.#context
+    const { code, own, output } = this.#folder
+    for (const folder of [code, own])
+      await rm(folder, { recursive: true, force: true }).catch(() => undefined)
+    const usage = await this.measure(AbortSignal.timeout(10_000)).catch(() => undefined)
+    // Removing the container frees its layer and volumes, but loses the log lines that were not read yet.
+    if (
+      !this.hasFreeSpace(1) &&
+      (!usage || usage.layers > 1024 ** 2 || diskGuard.levels().inodes.free < diskGuard.levels().inodes.floor)
+    )
+      await runtime.remove(this.#found).catch(() => undefined)
+    const since = this.#attempt.record.diskBaseline?.at ?? 0
+    const { free, floor } = diskGuard.levels().files
+    // Saving the output copies it, so it needs its own size in free space.
+    const canBeSaved = free - (await du('-k', [output])) * 1024 >= floor
+    const large = canBeSaved
+      ? []
+      : await deleteChanged(output, since, ['-type', 'f', '-size', '+1024k', '-printf', '%P\\0'])
+    if (!this.hasFreeSpace(1)) {
+      await deleteChanged(output, since, [])
+      return ' The files that it wrote to /output while the disk filled up were deleted.'
+    }
+    const names = large.slice(0, 5).map((name) => JSON.stringify(name.slice(0, 100)))
+    const more = large.length > names.length ? ` and ${large.length - names.length} more` : ''
+    return names.length ? ` Deleted from /output to free space: ${names.join(', ')}${more}.` : ''
+  }
+}
+
+/** Deletes what changed after `since` (ms since the epoch) and matches the tests of find(1). Returns what they print. */
+async function deleteChanged(folder: string, since: number, tests: readonly string[]): Promise<string[]> {
+  const words = [folder, '-xdev', '-mindepth', '1', '-newerct', `@${since / 1000}`, ...tests, '-delete']
+  const printed = await ask('find', words, 600_000).catch(() => '')
+  return printed?.split('\0').slice(0, -1) ?? []
+}

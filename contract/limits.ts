@@ -1,0 +1,44 @@
+const KiB = 1024
+const MiB = 1024 ** 2
+
+/** Limits on what one user controls. Sizes are in bytes. `docs/limits.md` documents each of them. */
+export const limits = {
+  /** A JSON request body, and the values in it. */
+  bodyBytes: MiB,
+  bodyValues: 20_000,
+  /** The body of a request that needs no login. */
+  anonymousBodyBytes: 64 * KiB,
+  /** Requests of one user that one agent handles at a time, and further ones that wait for their turn. */
+  requestsPerUser: 32,
+  waitingRequestsPerUser: 512,
+  /** Watch streams, log streams and downloads that one user has open on one agent. */
+  streamsPerUser: 64,
+  /** Task logs that one user's streams read on one agent. */
+  taskLogsPerUser: 1280,
+  /** Code uploads, and likewise image imports, that one user sends to one agent at a time. */
+  uploadsPerUser: 8,
+  /** Different code uploads of one user in 24 hours. */
+  uploadsPerDay: 2000,
+  /** A spec as JSON, after the shared command and variables are copied into every role. */
+  specBytes: 256 * KiB,
+  roles: 64,
+  /** One user's pending and running experiments, their tasks, and their specs, descriptions and tags. */
+  activeExperiments: 2000,
+  activeTasks: 10_240,
+  activeBytes: 16 * MiB,
+  /** One page of the experiment list. A page ends early at this size. */
+  pageBytes: MiB,
+  /** Metric points in one response. */
+  metricPoints: 250_000,
+  secretsPerUser: 200,
+  /** Shells that one user has open on one node. */
+  shellsPerUser: 32,
+  /** Images in one archive, platforms in one index, and names of one image. */
+  imageParts: 64,
+  /** Layers of one image, over all its platforms. */
+  imageLayers: 512,
+  /** Images that one member has imported. */
+  imagesPerUser: 100,
+  /** Images that one user has asked nodes to pull and that have not arrived yet. */
+  pullsPerUser: 32,
+} as const

@@ -1,0 +1,109 @@
+import ignore, { type Ignore } from 'ignore'
+
+/** Directories that no run needs. `.submarine` holds the demo's agents, with their keys. */
+export const toolFolders = [
+  '.git',
+  'node_modules',
+  '__pycache__',
+  '.submarine',
+  '.venv',
+  '.ipynb_checkpoints',
+  '.mypy_cache',
+]
+/** Directories of private keys. No ignore file can bring them back. */
+const keyFolders = ['.ssh', '.gnupg']
+/** Files that usually hold credentials, as gitignore patterns. A `.submarineignore` can bring them back. */
+const credentialFiles = [
+  '.env',
+  '.env.*',
+  '*.env',
+  '.envrc',
+  '!.env.example',
+  '!.env.sample',
+  '!.env.template',
+  '.netrc',
+  '.git-credentials',
+  '.pypirc',
+  '.npmrc',
+  '.aws/',
+  '.kube/',
+  '**/.docker/config.json',
+].join('\n')
+const credentials = ignore().add(credentialFiles)
+
+/** Why a path is not uploaded. */
+export type Exclusion = 'tool' | 'key' | 'credentials' | 'ignored'
+
+/**
+ * Decides which paths of a directory are uploaded: the `.gitignore` files apply first, then the list of credential files,
+ * then `.submarineignore`. Patterns follow gitignore(5). Paths are relative to the repository's root and use "/".
+ */
+export class UploadRules {
+  readonly #base: string
+  readonly #own: string
+  readonly #git: readonly string[]
+  readonly #rules: Ignore
+
+  /** `base` is the uploaded directory, "" or ending in "/". `own` is the text of its `.submarineignore`. */
+  constructor(base: string, own: string, git: readonly string[] = []) {
+    this.#base = base
+    this.#own = own
+    this.#git = git
+    // The directory itself is uploaded even if the repository around it ignores it.
+    const opened = parentsOf(base).map((folder) => `!/${escaped(folder)}`)
+    this.#rules = ignore({ ignorecase: false, allowRelativePaths: true }).add([...git, ...opened])
+    this.#rules.add(patternsIn(base, credentialFiles))
+    for (const pattern of patternsIn(base, own)) this.#addOwn(pattern)
+  }
+
+  /** These rules plus the `.gitignore` of a directory, which is "" or ends in "/". */
+  withGitignore(folder: string, text: string): UploadRules {
+    return new UploadRules(this.#base, this.#own, [...this.#git, ...patternsIn(folder, text)])
+  }
+
+  exclusion(path: string, isFolder: boolean): Exclusion | undefined {
+    const inside = path.slice(this.#base.length)
+    const parts = inside.split('/')
+    if (parts.some((part) => toolFolders.includes(part))) return 'tool'
+    if (parts.some((part) => keyFolders.includes(part))) return 'key'
+    const end = isFolder ? '/' : ''
+    if (!this.#rules.ignores(path + end)) return undefined
+    return credentials.ignores(`_/${inside}${end}`) ? 'credentials' : 'ignored'
+  }
+
+  /** Unlike git, `!data/labels.csv` works although `data/` is ignored. */
+  #addOwn(pattern: string): void {
+    const literal = /^!\/([^*?[\\]*\/)./.exec(pattern)?.[1] ?? ''
+    for (const folder of parentsOf(literal))
+      if (this.#rules.ignores(folder)) this.#rules.add([`!/${folder}`, `/${folder}*`])
+    this.#rules.add(pattern)
+  }
+}
+
+/** `a/b/` gives `a/` and `a/b/`. */
+const parentsOf = (folder: string) =>
+  [...folder.matchAll(/\//g)].map(({ index }) => folder.slice(0, index + 1))
+
+const escaped = (folder: string) => folder.replaceAll(/[*?[\]\\]/g, '\\$&')
+
+/** The patterns of an ignore file in `folder`, rewritten to start at the root. */
+function patternsIn(folder: string, text: string): string[] {
+  return text
+    .replace(/^\uFEFF/, '')
+    .split(/\r?\n/)
+    .flatMap((line) => {
+      const [, not = '', glob = ''] = /^(?!#)(!?)(?:\\(?=[#!]))?(.*)$/.exec(line) ?? []
+      if (!glob.trim()) return []
+      const isAnchored = glob.trimEnd().slice(0, -1).includes('/')
+      return `${not}/${escaped(folder)}${isAnchored ? glob.replace(/^\//, '') : `**/${glob}`}`
+    })
+}
+
+/** Files up to this size in bytes are searched for keys. Key files are much smaller. */
+export const largestKeyFile = 64 * 1024
+
+/** Whether a file holds a private key (PEM, OpenSSH, OpenPGP or PuTTY, also inside JSON), or is a copy of the CLI's login file. */
+export const holdsKey = (text: string): boolean =>
+  /-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----(?:\\[rn]|\s)+(?:[\w-]+: .*\n\s*){0,8}[A-Za-z0-9+/]{40}/.test(
+    text,
+  ) || /^PuTTY-User-Key-File-\d|^AGE-SECRET-KEY-1|"token": *"sdc_[\w-]{43}"/m.test(text)

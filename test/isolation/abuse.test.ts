@@ -1,0 +1,156 @@
+// A member fills the disks and the memory of three real agents while another member works.
+import { statfsSync } from 'node:fs'
+import { readFile, rm } from 'node:fs/promises'
+import { request } from 'node:http'
+import path from 'node:path'
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import type { ExperimentInput } from '../../contract/index.ts'
+import { type Agent, eventually } from '../cluster/lab.ts'
+import { allOf, needs } from '../setup/needs.ts'
+import { exec, HostileLab } from './hostile-lab.ts'
+
+const GiB = 1024 ** 3
+/** The bound on an agent's memory in docs/limits.md. */
+const memoryBound = GiB
+/** Takes every block of the disk that `file` is on, and every block that is freed later. */
+const grab = (file: string) =>
+  `at=0; while :; do for size in 268435456 1048576 4096; do
+     while fallocate -n -o $at -l $size ${file} 2>&-; do at=$((at + size)); done
+   done; sleep 0.05; done`
+const grabUnlinked = `exec 3>/output/x; rm /output/x; ${grab('/proc/self/fd/3')}`
+
+describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
+  const site = new HostileLab()
+  let first: Agent
+  let disk: string
+  beforeAll(async () => {
+    await site.start()
+    first = site.lab.agents[0] as Agent
+    disk = site.disks[0] ?? ''
+    await site.import(
+      site.as('mallory'),
+      'mallory/volume:1',
+      site.image('x', { config: { Volumes: { '/tmp': {} } } }),
+    )
+  })
+  afterEach(() =>
+    expect(site.lab.agents.filter(({ running }) => !running).map(({ name }) => name)).toEqual([]),
+  )
+  afterAll(() => site.stop())
+
+  const endsForDisk = async (id: string) =>
+    expect(await site.lab.ended(id, 90)).toMatchObject({
+      state: 'Failed',
+      tasks: [{ reason: { code: 'disk_exceeded' } }],
+    })
+  async function started(...args: Parameters<HostileLab['submit']>): Promise<string> {
+    const { id } = await site.submit(...args)
+    await eventually('it has started', async () => (await site.lab.logOf(id)).includes('started'))
+    return id
+  }
+  async function stop(id: string): Promise<void> {
+    await site.lab.client().call('experiments.stop', { params: { experiment: id }, query: { force: '1' } })
+    expect((await site.lab.ended(id, 30)).state).toBe('Stopped')
+  }
+
+  test.for<[string, string, Partial<ExperimentInput>?]>([
+    [
+      'quickly, beyond its request',
+      'sleep 3; cat /dev/zero > /output/x',
+      { resources: 'cpu=1, memory=256Mi, disk=10Mi' },
+    ],
+    ['slowly, with many files', 'n=0; while :; do fallocate -l 20M /output/$((n += 1)); sleep 0.1; done'],
+    ['by fallocate in its container', `: > /tmp/x; ${grab('/tmp/x')}`],
+    [
+      'by fallocate in a volume',
+      `: > /tmp/x; ${grab('/tmp/x')}`,
+      { environment: { image: 'mallory/volume:1' } },
+    ],
+    ['by fallocate, and exits at once', 'fallocate -l 10G /output/x; exit 0'],
+    ['with empty files', 'n=0; while true > /output/$((n += 1)); do :; done; sleep 600'],
+  ])('a task that fills the disk %s is stopped, and its neighbour is not', async ([, command, more]) => {
+    const neighbour = await started('ana', 'fallocate -l 100M /code/data; echo started; sleep 600', first)
+    await endsForDisk((await site.submit('mallory', command, first, more)).id)
+    expect(await site.output('ana', 'echo fine', first)).toEqual(['fine'])
+    await stop(neighbour)
+  })
+
+  test('an agent that was down while a task filled its disk starts by itself', async () => {
+    const id = await started('mallory', `echo started; sleep 3; ${grabUnlinked}`, first)
+    await first.kill()
+    await eventually('the disk is full', () => statfsSync(disk).bavail < 8)
+    await first.start()
+    await endsForDisk(id)
+  })
+
+  test('on a disk that something else filled, the agent starts from its reserve and an admin can stop a task', async () => {
+    const id = await started('ana', 'trap "" TERM; echo started; while :; do sleep 1; done', first, {
+      grace: '1h',
+    })
+    await first.kill()
+    const filler = path.join(disk, 'filler')
+    await exec('sh', ['-c', `fallocate -l 10G "$0"; cat /dev/zero >> "$0"; true`, filler])
+    try {
+      await first.start()
+      expect((await site.lab.get(id)).state).toBe('Running')
+      await site.lab.client().call('experiments.stop', { params: { experiment: id } })
+      await stop(id)
+    } finally {
+      await rm(filler)
+    }
+  })
+
+  test("with every abuse at once, another member's job runs, no agent exits, and memory stays bounded", async () => {
+    const { lab } = site
+    const open = (agent: Agent, method: string, route: string) => {
+      const headers = { authorization: `Bearer ${site.tokens.mallory}` }
+      const sent = request(`${agent.url}/api/v2/${route}`, { method, headers }).on('error', () => undefined)
+      // A response with a listener that reads nothing stays unread.
+      sent.on('response', () => undefined)
+      return method === 'GET' ? sent.end() : (sent.write('x'), sent)
+    }
+    const sockets = lab.agents.flatMap((agent) => [
+      ...Array.from({ length: 300 }, () => open(agent, 'GET', 'watch')),
+      ...Array.from({ length: 16 }, () => open(agent, 'POST', 'blobs')),
+    ])
+    const fillers = await Promise.all(
+      lab.agents.map((agent) => started('mallory', `echo started; sleep 20; ${grabUnlinked}`, agent)),
+    )
+    const variables = (count: number) =>
+      Object.fromEntries(Array.from({ length: count }, (_, at) => [`V${at}`, 'x'.repeat(32_000)]))
+    const roles = Object.fromEntries(Array.from({ length: 1024 }, (_, at) => [`r${at}`, {}]))
+    // These fit a node only when it is empty, so they stay in the queue.
+    const queued = { resources: 'cpu=2, memory=64Mi', priority: 'low' } as const
+    const floods: Partial<ExperimentInput>[] = [
+      { env: variables(15), roles },
+      { env: variables(110) },
+      { env: variables(8) },
+      { array: '0-1023' },
+    ]
+    const neighbours = await Promise.all(
+      lab.agents.map((agent) => started('ana', 'echo started; sleep 600', agent)),
+    )
+    let isOver = false
+    const flooding = floods.map(async (flood) => {
+      for (let round = 0; round < 100 && !isOver; round++)
+        await site.submit('mallory', 'true', undefined, { ...queued, ...flood }).catch(() => undefined)
+    })
+    try {
+      for (const id of fillers) await endsForDisk(id)
+      const upload = await site.as('ana').raw('blobs.create', {}, Buffer.alloc(1024))
+      expect(upload.status).toBe(201)
+      expect(await site.output('ana', 'echo fine')).toEqual(['fine'])
+      await Promise.all(flooding)
+    } finally {
+      isOver = true
+      for (const socket of sockets) socket.destroy()
+    }
+    expect(JSON.stringify(await lab.client().call('experiments.list', {})).length).toBeLessThan(1024 ** 2)
+    for (const id of neighbours) expect((await lab.get(id)).state).toBe('Running')
+    for (const { process: child } of lab.agents) {
+      const peak =
+        Number(/VmHWM:\s+(\d+)/.exec(await readFile(`/proc/${child?.pid}/status`, 'utf8'))?.[1]) * 1024
+      expect(peak).toBeLessThan(memoryBound)
+    }
+  })
+})

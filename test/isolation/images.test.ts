@@ -1,0 +1,94 @@
+// A member tries to make other users, or the agent itself, run the member's image.
+import { Readable } from 'node:stream'
+import { finished } from 'node:stream/promises'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { DockerEngine } from '../../agent/node/docker/engine.ts'
+import { idleImage } from '../../agent/node/docker/idle-image.ts'
+import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
+import { type Made, manifestDigest, savedArchive } from '../../agent/services/testing/image-archives.ts'
+import { eventually } from '../cluster/lab.ts'
+import type { Engine } from '../docker/engine.ts'
+import { allOf, needs } from '../setup/needs.ts'
+import { HostileLab } from './hostile-lab.ts'
+
+describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), () => {
+  const site = new HostileLab()
+  let engine: Engine
+  beforeAll(async () => {
+    await site.start(1)
+    engine = site.engines[0] as Engine
+  })
+  afterAll(() => site.stop())
+
+  const markerOf = async (image: string) =>
+    (await site.output('ana', 'cat /file.txt', undefined, { environment: { image } }))[0]
+  const load = async (image: Made) =>
+    finished((await engine.docker.loadImage(Readable.from([savedArchive([image])]))).resume())
+
+  test('a member cannot replace an image that the engine has, by tag or by digest', async () => {
+    const [own, real] = [site.image('mallory'), site.image('real')]
+    await load({ ...real, names: ['lab/vision:12'] })
+    await expect(site.import(site.as('mallory'), 'lab/vision:12', own, real)).rejects.toMatchObject({
+      status: 403,
+    })
+    expect(await markerOf('lab/vision:12')).toBe('real')
+  })
+
+  test('each digest in an index runs its own manifest', async () => {
+    const images = [site.image('plain'), site.image('variant', { variant: 'v2' })]
+    await site.import(site.as('mallory'), 'mallory/both:1', ...images)
+    const markers = []
+    for (const image of images) markers.push(await markerOf(`lab/vision@${manifestDigest(image)}`))
+    expect(markers).toEqual(['plain', 'variant'])
+  })
+
+  test('pulling NAME:TAG@DIGEST does not move NAME:TAG', async () => {
+    const own = site.image('pulled by mallory')
+    await load({ ...site.image('real'), names: ['python:3.12'] })
+    await site.import(site.as('mallory'), 'mallory/own:1', own)
+    await site.as('mallory').call('images.pull', { body: { image: `python:3.12@${manifestDigest(own)}` } })
+    await eventually('it is pulled', () =>
+      engine.docker
+        .getImage('mallory/own:1')
+        .inspect()
+        .catch(() => false),
+    )
+    expect(await markerOf('python:3.12')).toBe('real')
+  })
+
+  test("a name of hex digits is not read as the start of an image's id", async () => {
+    await load({ ...site.image('by id'), names: ['mallory/cafe:1'] })
+    const { Id } = await engine.docker.getImage('mallory/cafe:1').inspect()
+    await expect(markerOf(Id.slice(7, 13))).rejects.toThrow('could not be pulled')
+  })
+
+  test('an image with the label of a network holder stays a task', async () => {
+    await site.import(
+      site.as('mallory'),
+      'mallory/holder:1',
+      site.image('x', { config: { Labels: { 'submarine.holds-network': '' } } }),
+    )
+    const { id } = await site.submit('mallory', 'sleep 600', undefined, {
+      environment: { image: 'mallory/holder:1' },
+    })
+    await site.lab.until(id, ({ state }) => state === 'Running')
+    await site.lab.agents[0]?.kill()
+    await site.lab.agents[0]?.start()
+    await site.lab.client().call('experiments.stop', { params: { experiment: id } })
+    expect((await site.lab.ended(id)).state).toBe('Stopped')
+    await eventually('its container is gone', async () => !(await engine.docker.listContainers()).length, 30)
+  })
+
+  test('network holders run the verified image with limits, whatever has its tag', async () => {
+    await load({ ...site.image('planted'), names: [idleImage] })
+    const planted = await engine.docker.getImage(idleImage).inspect()
+    const owner = { cluster: 'other', node: 'node-1' }
+    const runtime = new DockerRuntime({ engine: new DockerEngine(engine.socket), owner, defaultImage: null })
+    await runtime.prepare()
+    const [holder] = await engine.docker.listContainers({ filters: { label: ['submarine.cluster=other'] } })
+    const { Image, HostConfig } = await engine.docker.getContainer(holder?.Id ?? 'none').inspect()
+    expect(Image).not.toBe(planted.Id)
+    expect(HostConfig).toMatchObject({ Memory: 32 * 1024 ** 2, PidsLimit: 32, CpuQuota: 50_000 })
+    await runtime.close()
+  })
+})

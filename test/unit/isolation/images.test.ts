@@ -1,0 +1,107 @@
+import { expect, test } from 'vitest'
+import {
+  layerOf,
+  layoutArchive,
+  type Made,
+  manifestDigest,
+} from '../../../agent/services/testing/image-archives.ts'
+import type { Client } from '../../../contract/index.ts'
+import { memberOf, withMembers } from './members.ts'
+
+const lab = withMembers()
+const [real, own] = [{ layers: [layerOf('real')] }, { layers: [layerOf('own')] }]
+const send = (by: Client, name: string, ...images: Made[]) =>
+  by.raw('images.import', {}, new Uint8Array(layoutArchive(images, name)))
+const namesOf = async (image: string) => (await lab.admin.call('images.get', { params: { image } })).names
+
+test.each([
+  ['python:3.12', 'mallory/python:3.12'],
+  ['docker.io/library/python:3.12', 'mallory/python:3.12'],
+  ['lab/vision:12', 'mallory/vision:12'],
+  ['ana/tool:1', 'mallory/tool:1'],
+  ['registry.lab/mallory/tool:1', 'mallory/tool:1'],
+  ['mallory:1', 'mallory/mallory:1'],
+  ['submarine-idle:1', 'mallory/submarine-idle:1'],
+])('a member cannot import %s, and is told to use %s', async (name, proposed) => {
+  await expect(send(lab.mallory, name, own)).rejects.toMatchObject({
+    status: 403,
+    hint: `Use --name ${proposed}.`,
+  })
+  await send(lab.mallory, proposed, own)
+})
+
+test('an index with the real manifest does not take the name of an image that a node has', async () => {
+  await expect(send(lab.mallory, 'lab/vision:12', own, real)).rejects.toMatchObject({ status: 403 })
+})
+
+test('not even an admin imports under a name of the system', async () => {
+  await expect(send(lab.admin, 'submarine-demo:python', own)).rejects.toMatchObject({ status: 403 })
+})
+
+test('an index with two manifests for one platform is refused', async () => {
+  const twice = send(lab.mallory, 'mallory/x:1', own, { ...real, variant: 'v1' })
+  await expect(twice).rejects.toMatchObject({
+    status: 400,
+    message: expect.stringContaining('linux/amd64') as string,
+  })
+})
+
+test('a digest pins that manifest, not the index that a member put it in', async () => {
+  const arm = { ...real, architecture: 'arm64' }
+  await send(lab.mallory, 'mallory/x:1', own, arm)
+  lab.served.world.report('node-2', { arch: 'arm64' })
+  const environment = { image: `lab/vision@${manifestDigest(arm)}` }
+  const { spec } = await lab.ana.call('experiments.create', {
+    body: { name: 'x', command: 'true', environment },
+  })
+  expect(spec.roles['worker']).toMatchObject({ image_digest: manifestDigest(arm), image_arch: ['arm64'] })
+})
+
+test("a team's prefix is open to its members, and only a team admin replaces another member's image", async () => {
+  const { world } = lab.served
+  const [lead, guest] = [memberOf(lab.served, 'lead'), memberOf(lab.served, 'guest')]
+  world.addTeam('vision', { ana: 'member', mallory: 'member', lead: 'admin', guest: 'viewer' })
+  await expect(send(guest, 'vision/tool:1', real)).rejects.toMatchObject({ status: 403 })
+  await send(lab.ana, 'vision/tool:1', real)
+  await expect(send(lab.mallory, 'vision/tool:1', own)).rejects.toMatchObject({ status: 403 })
+  await send(lead, 'vision/tool:1', own)
+})
+
+test.each([
+  ['ghcr.io', 'ghcr.io/org/tool:1'],
+  ['library', 'library/python:3.12'],
+  ['localhost', 'localhost/tool:1'],
+  ['vision', 'vision/tool:1'],
+])('a user named %s does not own %s', async (user, name) => {
+  lab.served.world.addTeam('vision')
+  await expect(send(memberOf(lab.served, user), name, own)).rejects.toMatchObject({ status: 403 })
+})
+
+test('two members import the same image, and each controls only their own name for it', async () => {
+  await send(lab.mallory, 'mallory/torch:2', real)
+  await send(lab.ana, 'ana/torch:2', real)
+  for (const image of ['ana/torch:2', manifestDigest(real)])
+    await expect(lab.mallory.call('images.remove', { params: { image } })).rejects.toMatchObject({
+      status: 403,
+    })
+  await send(lab.mallory, 'mallory/torch:2', own)
+  expect(await namesOf(manifestDigest(real))).toEqual(['ana/torch:2'])
+  await lab.ana.call('images.remove', { params: { image: 'ana/torch:2' } })
+})
+
+test('the error for an image in use does not name a private experiment', async () => {
+  await send(lab.mallory, 'mallory/x:1', own)
+  const body = { name: 'secret-plan', command: 'true', environment: { image: 'mallory/x:1' } }
+  await lab.ana.call('experiments.create', { body })
+  await expect(lab.mallory.call('images.remove', { params: { image: 'mallory/x:1' } })).rejects.toMatchObject(
+    {
+      message: 'mallory/x:1 is needed by an experiment of ana',
+    },
+  )
+})
+
+test('a member has a limited number of pulls in progress', async () => {
+  const pull = (at: number) => lab.mallory.call('images.pull', { body: { image: `nothing:${at}` } })
+  for (let at = 0; at < 32; at++) await pull(at)
+  await expect(pull(32)).rejects.toMatchObject({ status: 429 })
+})

@@ -1,0 +1,148 @@
+import { request } from 'node:http'
+import { zstdCompressSync } from 'node:zlib'
+import { expect, test, vi } from 'vitest'
+import { tarOf } from '../../../agent/services/testing/image-archives.ts'
+import type { Client, ExperimentInput } from '../../../contract/index.ts'
+import { withMembers } from './members.ts'
+
+const lab = withMembers()
+const MiB = 1024 ** 2
+const numbered = <T>(count: number, prefix: string, value: T) =>
+  Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, value]))
+const variables = (count: number) => numbered(count, 'V', 'x'.repeat(32_000))
+const submit = (by: Client, more: Partial<ExperimentInput>, query: { dry_run?: '1' } = {}) =>
+  by.call('experiments.create', { query, body: { name: 'x', command: 'true', ...more } })
+
+/** Submits until the agent refuses, at most `most` times. */
+async function submitUntilRefused(most: number, more: Partial<ExperimentInput>) {
+  for (let accepted = 0; accepted < most; accepted++) {
+    const refusal = await submit(lab.mallory, more).then(
+      () => undefined,
+      (error: unknown) => error,
+    )
+    if (refusal) return { accepted, refusal }
+  }
+  return { accepted: most }
+}
+
+test.each([
+  [15, 1024, 400],
+  [110, 1024, 413],
+  [2, 64, 400],
+])(
+  'a spec of %d large variables and %d roles is refused before it is expanded',
+  async (count, roles, status) => {
+    const spec = { env: variables(count), roles: numbered(roles, 'r', {}) }
+    await expect(submit(lab.mallory, spec, { dry_run: '1' })).rejects.toMatchObject({ status })
+  },
+)
+
+test.each<[string, Partial<ExperimentInput>, number]>([
+  ['large specs', { env: variables(8) }, 65],
+  ['large arrays', { array: '0-1023' }, 10],
+])('%s stop at the limit of one user, and lists stay small', async (_, spec, limit) => {
+  expect(await submitUntilRefused(100, spec)).toMatchObject({ accepted: limit, refusal: { status: 429 } })
+  await submit(lab.ana, {})
+  const { items } = await lab.admin.call('experiments.list', {})
+  expect(items).toHaveLength(limit + 1)
+  expect(JSON.stringify(items).length).toBeLessThan(MiB / 10)
+  await lab.mallory.call('experiments.stop', {
+    params: { experiment: items.find(({ owner }) => owner === 'mallory')?.id ?? '' },
+  })
+  await submit(lab.mallory, spec)
+})
+
+test('a page of experiments with large tags ends early, and the next page goes on', async () => {
+  for (let at = 0; at < 30; at++) {
+    const { id } = await submit(lab.mallory, {})
+    await lab.mallory.call('experiments.edit', {
+      params: { experiment: id },
+      body: { tags: numbered(64, 't', 'x'.repeat(1000)) },
+    })
+  }
+  const first = await lab.admin.call('experiments.list', {})
+  const second = await lab.admin.call('experiments.list', {
+    query: { page_token: first.next_page_token ?? '' },
+  })
+  expect(JSON.stringify(first).length).toBeLessThan(1.1 * MiB)
+  expect(new Set([...first.items, ...second.items].map(({ id }) => id)).size).toBe(30)
+})
+
+test('watch streams are limited per user, and carry summaries', async () => {
+  const end = new AbortController()
+  const watch = (token: string) =>
+    lab.served.fetch('/api/v2/watch?kinds=experiment', {
+      headers: { authorization: `Bearer ${token}` },
+      signal: end.signal,
+    })
+  const streams = await Promise.all(Array.from({ length: 300 }, () => watch(lab.mallory.token)))
+  expect(Map.groupBy(streams, ({ status }) => status).get(429)).toHaveLength(300 - 64)
+  for await (const { data } of lab.admin.events('watch', { query: { kinds: 'experiment' } })) {
+    if (data.kind === 'bookmark') await submit(lab.mallory, { array: '0-1023', env: variables(7) })
+    if (data.kind !== 'experiment') continue
+    expect(JSON.stringify(data).length).toBeLessThan(2000)
+    break
+  }
+  end.abort()
+  await vi.waitFor(() => lab.mallory.raw('watch', {}), 10_000)
+})
+
+/** A request whose body never ends. `status` is set when it is answered. */
+function slowRequest(path: string, type: string) {
+  const headers = { authorization: `Bearer ${lab.mallory.token}`, 'content-type': type }
+  const sending = request(`${lab.served.origin}/api/v2/${path}`, { method: 'POST', headers })
+  const slow = { status: 0, end: () => sending.destroy() }
+  sending.on('error', () => undefined).on('response', ({ statusCode = 0 }) => (slow.status = statusCode))
+  sending.write('{')
+  return slow
+}
+
+test.each([
+  ['blobs', 'application/octet-stream', 16, 8],
+  ['images', 'application/octet-stream', 16, 8],
+  ['experiments', 'application/json', 550, 6],
+])("one member's slow requests to /%s do not block another's", async (path, type, count, refused) => {
+  const slow = Array.from({ length: count }, () => slowRequest(path, type))
+  await vi.waitFor(() => expect(slow.filter(({ status }) => status === 429)).toHaveLength(refused), 20_000)
+  await lab.ana.raw('blobs.create', {}, Buffer.from('code'))
+  await submit(lab.ana, {})
+  for (const one of slow) one.end()
+  await vi.waitFor(() => lab.mallory.raw('blobs.create', {}, Buffer.from('code')), 10_000)
+  await vi.waitFor(() => submit(lab.mallory, {}), 10_000)
+})
+
+test('a body with very many wrong fields gets a short answer', async () => {
+  await expect(submit(lab.mallory, numbered(5000, 'wrong', 0))).rejects.toMatchObject({
+    errors: { length: 50 },
+  })
+  await expect(submit(lab.mallory, numbered(50_000, 'wrong', 0))).rejects.toMatchObject({ status: 413 })
+  const anonymous = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(numbered(9000, 'wrong', 0)),
+  }
+  expect((await lab.served.fetch('/api/v2/session', anonymous)).status).toBe(413)
+})
+
+test('a zstd bomb is refused before it is inflated', async () => {
+  const zeros = zstdCompressSync(Buffer.alloc(16 * MiB))
+  const bomb = Buffer.concat([zstdCompressSync(tarOf({})), ...Array.from({ length: 60 }, () => zeros)])
+  const before = process.resourceUsage().maxRSS
+  await expect(lab.mallory.raw('images.import', {}, bomb)).rejects.toMatchObject({ status: 400 })
+  expect((process.resourceUsage().maxRSS - before) * 1024).toBeLessThan(300 * MiB)
+})
+
+test('secrets are limited per user', async () => {
+  const put = (by: Client, secret: string) =>
+    by.call('secrets.put', { params: { secret }, body: { value: 'x' } })
+  for (let at = 0; at < 200; at++) await put(lab.mallory, `s${at}`)
+  await expect(put(lab.mallory, 'one-more')).rejects.toMatchObject({ status: 429 })
+  await put(lab.mallory, 's0')
+  await put(lab.ana, 's0')
+})
+
+test('can-i does not reveal that a private secret exists', async () => {
+  await lab.ana.call('secrets.put', { params: { secret: 'token' }, body: { value: 'x' } })
+  const body = { action: 'node:read', object: { kind: 'secret', id: 'ana/token' } } as const
+  expect(await lab.mallory.call('auth.can_i', { body })).toEqual({ allowed: false })
+})

@@ -1,0 +1,54 @@
+import { execFile } from 'node:child_process'
+import { mkdtemp, rm } from 'node:fs/promises'
+import os from 'node:os'
+import path from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { needs } from '../../setup/needs.ts'
+import { withMembers } from './members.ts'
+
+const lab = withMembers()
+const entry = fileURLToPath(new URL('../../../cli/index.ts', import.meta.url))
+
+test.for([
+  [
+    'a corrected answer',
+    ['n', 'BSpace', 'y', 'Enter'],
+    ['Delete the team vision? [y/N] y', 'vision deleted', 'exit 0'],
+  ],
+  ['Ctrl-C', ['C-c'], ['Delete the team vision? [y/N]', 'exit 130']],
+  ['Ctrl-D', ['C-d'], ['Delete the team vision? [y/N]', 'exit 130']],
+] as const)('a question looks right on a real terminal: %s', needs.tmux, async ([, keys, lines]) => {
+  const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-tmux-'))
+  const env = {
+    PATH: process.env['PATH'],
+    HOME: folder,
+    SUBMARINE_ADDRESS: lab.served.origin,
+    SUBMARINE_TOKEN: lab.admin.token,
+  }
+  const tmux = (...args: string[]) =>
+    promisify(execFile)('tmux', ['-S', path.join(folder, 'socket'), ...args], { env })
+  const shows = (wanted: readonly string[]) =>
+    vi.waitFor(
+      async () => expect((await tmux('capture-pane', '-p')).stdout.trimEnd().split('\n')).toEqual(wanted),
+      20_000,
+    )
+  onTestFinished(async () => {
+    await tmux('kill-server')
+    await rm(folder, { recursive: true })
+  })
+  lab.served.world.addTeam('vision')
+  await tmux(
+    'new-session',
+    '-d',
+    'sh',
+    '-c',
+    '"$0" "$1" team delete vision; echo "exit $?"; cat',
+    process.execPath,
+    entry,
+  )
+  await shows(['Delete the team vision? [y/N]'])
+  await tmux('send-keys', ...keys)
+  await shows(lines)
+})
