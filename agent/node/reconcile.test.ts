@@ -47,7 +47,7 @@ async function agent(): Promise<NodeReconciler> {
     streams,
     space,
     diskLevels: () => {
-      const level = { free: space.full ? 0 : Infinity, floor: 1024 ** 3 }
+      const level = { free: space.full ? 0 : Infinity, floor: 32 * 1024 ** 2 }
       return { files: level, layers: level, inodes: { ...level, free: Infinity } }
     },
     runtimes: [runtime],

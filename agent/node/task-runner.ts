@@ -23,6 +23,7 @@ export class TaskRunner {
   readonly #log: Logger
   readonly #left = new AbortController()
   readonly #stop = new AbortController()
+  #isKilled = false
   #following: Promise<void> | undefined
   /** Resolves when it has ended. */
   readonly #exited = Promise.withResolvers<void>()
@@ -47,6 +48,7 @@ export class TaskRunner {
   /** Ends the grace period of a task that is being stopped. The reconciler repeats the call if it fails. */
   kill(): void {
     const { found } = this.#attempt
+    this.#isKilled = true
     if (found && !this.ending) this.#context.runtime.stop(found, 0).catch(() => undefined)
   }
 
@@ -79,7 +81,7 @@ export class TaskRunner {
     try {
       const found = await launched(attempt, this.#context, signal, this.#stop.signal)
       if (attempt.record.phase !== 'running')
-        await attempt.save({
+        await attempt.remember({
           phase: 'running',
           startedAt: found.startedAt,
           beganAt: beganAt(found.startedAt),
@@ -139,9 +141,9 @@ export class TaskRunner {
     const options = {
       ...this.#context,
       copyMs: timing.copyPatience,
-      // Trying again would fill the disk again, with copies of what was too much already.
-      patienceMs:
-        attempt.record.violation?.code === 'disk_exceeded' ? timing.keepPatience / 30 : timing.keepPatience,
+      patienceMs: timing.keepPatience,
+      // After a disk violation, each try would fill the disk again with copies of what was too much already.
+      isUrgent: () => this.#isKilled || attempt.record.violation?.code === 'disk_exceeded',
       retryMs: timing.retry,
     }
     const ignored = deviceVariables(attempt.experiment.spec.roles[attempt.task.role]?.env ?? {})

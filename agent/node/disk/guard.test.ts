@@ -21,12 +21,12 @@ function task(
   name: string,
   { files = 0, layers = 0, baseline = 0, requested = 0, opaque = false, hangs = false },
 ) {
+  const usage = { files, layers, inodes: 0, opaque }
   guard.watch(
     {
       requested,
       baseline: () => ({ files: baseline }),
-      measure: () =>
-        hangs ? new Promise(() => undefined) : Promise.resolve({ files, layers, inodes: 0, opaque }),
+      measure: () => (hangs ? new Promise(() => undefined) : Promise.resolve({ ...usage })),
       async evict({ grown, discard }) {
         evicted.push(discard ? `${name}, files deleted` : name)
         if (discard) free += grown
@@ -34,6 +34,7 @@ function task(
     },
     done.signal,
   )
+  return usage
 }
 
 test('stops the task that grew, not the one that holds most or writes to another disk', async () => {
@@ -57,11 +58,14 @@ test('stops a task beyond its request before one within it', async () => {
   expect(evicted).toEqual(['beyond, files deleted'])
 })
 
-test('on a disk that something else filled, stops one writer and deletes nothing', async () => {
+test('on a disk that something else filled, stops only a task that goes on writing, and deletes nothing', async () => {
   free = 400 * MiB
-  task('quiet', { files: 10 * MiB })
-  task('second', { files: 100 * MiB })
-  task('first', { files: 200 * MiB })
+  task('quiet', { files: 200 * MiB })
+  const [first, second] = [task('first', {}), task('second', {})]
+  await guard.check()
+  expect(evicted).toEqual([])
+  first.files = 100 * MiB
+  second.files = 70 * MiB
   await guard.check()
   expect(evicted).toEqual(['first'])
   free = 200 * MiB

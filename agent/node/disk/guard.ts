@@ -15,13 +15,14 @@ export interface Writer {
 interface Measured {
   readonly writer: Writer
   readonly grown: number
+  readonly isMeasured: boolean
   readonly isWithinRequest: boolean
   readonly opaque: boolean
 }
 
 /** A writer is stopped when this share of the floor is left. New work is refused long before. */
 const stopShare = 0.5
-/** A task that wrote less is not the reason why the disk is full. */
+/** On a disk that something else filled, a task may write this much more. */
 const leastGrown = 64 * 1024 ** 2
 /** How long the guard waits for slow measurements once it has a clear suspect, and at most, in ms. */
 const patience = { suspect: 300, most: 30_000 }
@@ -39,6 +40,7 @@ export class DiskGuard {
   #checking: Promise<unknown> = Promise.resolve()
   #next: Promise<unknown> | undefined
   #share = stopShare
+  #grownWhenFull = new WeakMap<Writer, number>()
 
   /** `everyMs` is the shortest time between two readings. */
   constructor(levels: () => Levels, everyMs: number) {
@@ -97,23 +99,34 @@ export class DiskGuard {
   }
 
   async #evictOne(): Promise<boolean> {
-    if (!this.#fullPools(stopShare).length) this.#share = stopShare
+    if (!this.#fullPools(stopShare).length) {
+      this.#share = stopShare
+      this.#grownWhenFull = new WeakMap()
+    }
     const full = this.#fullPools(this.#share)
     if (!full.length) return false
     const all = await this.#measure(full)
     const levels = this.levels()
     const missing = Math.max(...full.map((pool) => levels[pool].floor - levels[pool].free))
-    // Files are deleted only if that gives the node its space back. Otherwise something else filled the disk.
+    // If deleting what the tasks wrote would not give the node its space back, something else filled the disk.
     const tasksFilledIt = all.reduce((sum, { grown }) => sum + grown, 0) >= missing
-    const suspects = all.filter(({ grown }) => grown >= (tasksFilledIt ? mostGrown(all) / 4 : leastGrown))
-    const [culprit] = suspects.toSorted(
-      (a, b) => +a.isWithinRequest - +b.isWithinRequest || b.grown - a.grown,
-    )
+    const most = Math.max(...all.map(({ grown }) => grown))
+    const [culprit] = all
+      .filter((one) => (tasksFilledIt ? one.grown >= most / 4 : this.#keepsWriting(one)))
+      .toSorted((a, b) => +a.isWithinRequest - +b.isWithinRequest || b.grown - a.grown)
     if (!culprit || !this.#fullPools(this.#share).length) return false
     await this.#evict(culprit, tasksFilledIt)
     // Its files stay, so the next task is stopped only when half of the remaining space is gone too.
     if (!tasksFilledIt) this.#share /= 2
     return true
+  }
+
+  /** Whether it has gone on writing since the disk was found nearly full. */
+  #keepsWriting({ writer, grown, isMeasured }: Measured): boolean {
+    if (!isMeasured) return false
+    const before = this.#grownWhenFull.get(writer) ?? grown
+    this.#grownWhenFull.set(writer, before)
+    return grown - before >= leastGrown
   }
 
   async #evict({ writer, grown }: Measured, discard: boolean): Promise<void> {
@@ -134,7 +147,7 @@ export class DiskGuard {
     const clearGrowth = this.levels().files.floor * stopShare
     const measure = async (writer: Writer): Promise<Measured> => {
       const usage = await Promise.race([writer.measure(stop.signal).catch(() => undefined), stopped])
-      if (!usage) return { writer, grown: 0, isWithinRequest: false, opaque: true }
+      if (!usage) return { writer, grown: 0, isMeasured: false, isWithinRequest: false, opaque: true }
       const baseline = writer.baseline()
       const grown = Math.max(
         0,
@@ -144,6 +157,7 @@ export class DiskGuard {
       return {
         writer,
         grown,
+        isMeasured: true,
         isWithinRequest: usage.files + usage.layers <= writer.requested,
         opaque: usage.opaque,
       }
@@ -152,5 +166,3 @@ export class DiskGuard {
     return Promise.all(writers.map(measure)).finally(() => timers.forEach(clearTimeout))
   }
 }
-
-const mostGrown = (all: readonly Measured[]) => Math.max(...all.map(({ grown }) => grown))

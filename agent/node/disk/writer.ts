@@ -66,30 +66,33 @@ export class AttemptWriter implements Writer {
     await this.#attempt.remember({ violation: { code: 'disk_exceeded', message } })
   }
 
-  /** Frees space, the least valuable files first. Returns a sentence that names the outputs that were deleted. */
+  /** Frees space, the least valuable files first. Returns a sentence about the outputs that were deleted. */
   async #discard(): Promise<string> {
-    const { runtime, diskGuard } = this.#context
     const { code, own, output } = this.#folder
     for (const folder of [code, own])
       await rm(folder, { recursive: true, force: true }).catch(() => undefined)
     const usage = await this.measure(AbortSignal.timeout(10_000)).catch(() => undefined)
     // Removing the container frees its layer and volumes, but loses the log lines that were not read yet.
-    if (
-      !this.hasFreeSpace(1) &&
-      (!usage || usage.layers > 1024 ** 2 || diskGuard.levels().inodes.free < diskGuard.levels().inodes.floor)
-    )
-      await runtime.remove(this.#found).catch(() => undefined)
-    const since = this.#attempt.record.diskBaseline?.at ?? 0
-    const { free, floor } = diskGuard.levels().files
-    // Saving the output copies it, so it needs its own size in free space.
-    const canBeSaved = free - (await du('-k', [output])) * 1024 >= floor
-    const large = canBeSaved
-      ? []
-      : await deleteChanged(output, since, ['-type', 'f', '-size', '+1024k', '-printf', '%P\\0'])
-    if (!this.hasFreeSpace(1)) {
-      await deleteChanged(output, since, [])
-      return ' The files that it wrote to /output while the disk filled up were deleted.'
-    }
+    const remove = () => this.#context.runtime.remove(this.#found).catch(() => undefined)
+    if (usage && usage.layers > usage.files) await remove()
+    const deleted = await this.trimOutput()
+    if (!this.hasFreeSpace(1)) await remove()
+    if (this.hasFreeSpace(1)) return deleted
+    await deleteChanged(output, this.#attempt.record.diskBaseline?.at, [])
+    return ' The files that it wrote to /output while the disk filled up were deleted.'
+  }
+
+  /**
+   * If the disk has no space to save the output, deletes the large files that changed since the baseline. Returns a
+   * sentence that names them, or "".
+   */
+  async trimOutput(): Promise<string> {
+    const { output } = this.#folder
+    const { free, floor } = this.#context.diskGuard.levels().files
+    // Saving the output copies it, and must leave space for other work.
+    if (free - (await du('-k', [output])) * 1024 >= 2 * floor) return ''
+    const tests = ['-type', 'f', '-size', '+1024k', '-printf', '%P\\0']
+    const large = await deleteChanged(output, this.#attempt.record.diskBaseline?.at, tests)
     const names = large.slice(0, 5).map((name) => JSON.stringify(name.slice(0, 100)))
     const more = large.length > names.length ? ` and ${large.length - names.length} more` : ''
     return names.length ? ` Deleted from /output to free space: ${names.join(', ')}${more}.` : ''
@@ -97,8 +100,21 @@ export class AttemptWriter implements Writer {
 }
 
 /** Deletes what changed after `since` (ms since the epoch) and matches the tests of find(1). Returns what they print. */
-async function deleteChanged(folder: string, since: number, tests: readonly string[]): Promise<string[]> {
-  const words = [folder, '-xdev', '-mindepth', '1', '-newerct', `@${since / 1000}`, ...tests, '-delete']
+async function deleteChanged(
+  folder: string,
+  since: number | undefined,
+  tests: readonly string[],
+): Promise<string[]> {
+  const words = [
+    folder,
+    '-xdev',
+    '-mindepth',
+    '1',
+    '-newerct',
+    `@${(since ?? 0) / 1000}`,
+    ...tests,
+    '-delete',
+  ]
   const printed = await ask('find', words, 600_000).catch(() => '')
   return printed?.split('\0').slice(0, -1) ?? []
 }

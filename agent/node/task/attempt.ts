@@ -105,8 +105,10 @@ export class Attempt {
   }
 
   finalReport(finished: Finished): TaskReport {
-    const { exit, stopped, startedAt } = this.#record
-    if (!exit) throw new Error('an attempt without an end cannot be reported')
+    const { stopped, startedAt, violation } = this.#record
+    if (!this.#record.exit) throw new Error('an attempt without an end cannot be reported')
+    // The violation may have been amended after the exit, with the files that were deleted.
+    const exit = violation ? { ...this.#record.exit, failure: violation } : this.#record.exit
     const { rescued, artifacts, log, metrics } = finished
     const outcome = outcomeOf(exit, stopped, {
       resources: this.task.resources,

@@ -9,6 +9,9 @@ import { graceOf } from './stopper.ts'
 /** Looking through very many files takes long: at most so large a part of the time goes into it. */
 const share = 1 / 20
 
+/** Seconds. A task that is over its request goes on writing during its grace period. */
+const longestGrace = 10
+
 /** Usage counts as the baseline while this many floors are free, so that going back to it leaves a margin. */
 const baselineFloors = 1.5
 
@@ -37,7 +40,11 @@ export async function watchDisk(
       const message = `Stopped because the task used ${formatBytes(bytes)} of disk, more than the ${formatBytes(resources.disk)} that it requested. Request more with --disk, or delete files that it no longer needs.`
       log.warn({ task: id, bytes }, message)
       await attempt.remember({ violation: { code: 'disk_exceeded', message } })
-      return await runtime.stop(found, graceOf(attempt.experiment, timing))
+      await runtime.stop(found, Math.min(graceOf(attempt.experiment, timing), longestGrace))
+      const deleted = await writer.trimOutput()
+      if (deleted)
+        await attempt.remember({ violation: { code: 'disk_exceeded', message: message + deleted } })
+      return
     }
     if (usage && writer.hasFreeSpace(baselineFloors))
       await attempt.remember({ diskBaseline: { ...usage, at } })

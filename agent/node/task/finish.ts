@@ -12,7 +12,7 @@ import { timeLimited } from '../../time-limit.ts'
 import { collect } from './collect.ts'
 import type { AttemptFolders } from './folders.ts'
 import { lastMetrics } from './last-metrics.ts'
-import { stat } from 'node:fs/promises'
+import { opendir, stat } from 'node:fs/promises'
 
 export interface FinishOptions {
   readonly blobs: Pick<Blobs, 'put' | 'read' | 'replicate' | 'sweep'>
@@ -26,6 +26,8 @@ export interface FinishOptions {
   readonly copyMs?: number
   /** How long to try again when output cannot be kept (a full disk), ms. */
   readonly patienceMs?: number
+  /** Shortens that time to a thirtieth when it returns true. */
+  readonly isUrgent?: () => boolean
   readonly retryMs?: number
   /** What else people should find in its log. */
   readonly notes?: readonly string[]
@@ -70,7 +72,7 @@ async function keepOutput(task: string, attempt: number, options: FinishOptions,
     replicate: (...args: Parameters<Blobs['replicate']>) => blobs.replicate(...args),
   }
   const draft = path.join(scratch, `${attemptKey(task, attempt)}.manifest`)
-  for (const deadline = Date.now() + (options.patienceMs ?? 300_000); ;) {
+  for (const began = Date.now(); ;) {
     signal.throwIfAborted()
     try {
       const collected = await collect(folder, { blobs: kept, node, draft, patienceMs: copyMs, signal })
@@ -78,8 +80,10 @@ async function keepOutput(task: string, attempt: number, options: FinishOptions,
       return { kept: collected.kept, rescued: null }
     } catch (error) {
       signal.throwIfAborted()
+      // With nothing to save, a full disk must not keep the task from ending.
+      if (await isEmpty(folder)) return { kept: null, rescued: null }
       log.warn({ err: error, task }, 'the output cannot be kept just now; trying again')
-      if (Date.now() > deadline) {
+      if (Date.now() - began > (options.patienceMs ?? 300_000) / (options.isUrgent?.() ? 30 : 1)) {
         files.undo()
         const why = error instanceof Error ? error.message : String(error)
         return { kept: null, rescued: { folder: await folders.rescue(task, attempt), why } }
@@ -87,6 +91,11 @@ async function keepOutput(task: string, attempt: number, options: FinishOptions,
     }
     await delay(retryMs, undefined, { signal })
   }
+}
+
+async function isEmpty(folder: string): Promise<boolean> {
+  for await (const _ of await opendir(folder)) return false
+  return true
 }
 
 /** What was left out is said where people look when they miss it. */
