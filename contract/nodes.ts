@@ -172,7 +172,7 @@ export const Liveness = z.enum(['ready', 'suspect', 'unreachable', 'unknown']).m
 export type Liveness = z.infer<typeof Liveness>
 
 /** Sum of what tasks hold: zero on an idle node, unlike what a task may ask for. */
-const Allocated = z
+export const Allocated = z
   .object({ cpu: z.number().min(0), memory: z.int().min(0), gpu: z.int().min(0), disk: z.int().min(0) })
   .meta({ id: 'Allocated' })
 

@@ -1,6 +1,6 @@
 import { Explanation } from './scheduling.ts'
 import { z } from 'zod'
-import { Liveness, Node, RuntimeName, Usage } from './nodes.ts'
+import { Allocated, Liveness, Node, RuntimeName, Usage } from './nodes.ts'
 import { Resources } from './resources.ts'
 import { Sharing } from './people.ts'
 import { ranks } from './permission.ts'
@@ -252,7 +252,7 @@ export const ExperimentSummary = z
       .optional()
       .describe('Time limit of each task, from the spec or the queue. Null means no limit.'),
     task_counts: z.partialRecord(z.enum(states), z.int()).describe('Number of tasks in each state.'),
-    pending: Resources.describe('Total request of the tasks that are not placed yet.'),
+    pending: Allocated.describe('Total request of the tasks that are not placed yet.'),
     idle: z
       .object({ gpus: z.int(), since: Time })
       .nullable()

@@ -33,8 +33,6 @@ export interface Workload {
   readonly team: string | null
   /** Who besides its owner may know of it. */
   readonly visibility: Visibility
-  /** With people or teams by name, besides. */
-  readonly shared: boolean
   readonly queue: string
   readonly priority: PriorityClass
   readonly preemptible: boolean
@@ -116,7 +114,6 @@ function make(row: ExperimentRow, queue: Omit<QueueRow, 'resource_version'>): Wo
     owner: row.owner,
     team: spec.team ?? null,
     visibility: sharingOf(row).visibility,
-    shared: sharingOf(row).shares.length > 0,
     queue: queue.name,
     priority,
     preemptible: spec.preemptible ?? priority === 'low',

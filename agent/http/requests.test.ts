@@ -38,8 +38,8 @@ describe('a request that cannot be read', () => {
     ['nothing', '', json, 400, 'invalid_spec'],
     ['a body of 10 MB', JSON.stringify({ name: 'a'.repeat(10_000_000) }), json, 413, 'too_large'],
     [
-      'a name of 3 MB',
-      JSON.stringify({ name: 'a'.repeat(3_000_000), command: 'x' }),
+      'a name of 900 kB',
+      JSON.stringify({ name: 'a'.repeat(900_000), command: 'x' }),
       json,
       400,
       'invalid_spec',
@@ -214,7 +214,7 @@ describe('a submit', () => {
   it('that names an upload nobody made is refused', async () => {
     const found = await problem(await submit({ ...spec, code: { upload: 'a'.repeat(64) } }))
     expect(found.errors).toEqual([
-      { pointer: '/code/upload', message: expect.stringContaining('was uploaded') },
+      { pointer: '/code/upload', message: expect.stringContaining('does not exist') },
     ])
   })
 

@@ -218,7 +218,7 @@ describe('a client that does not read', () => {
     // Each submit is one event, which nothing replaces: past the bound the reader is let go.
     const submitted = 12_000
     for (let at = 0; at < submitted; at++) {
-      world.submit(`exp-slow-${at}`, { replicas: 2 })
+      world.submit(`exp-slow-${at}`, { replicas: 2, owner: `user-${at % 12}` })
       if (at % 500 === 0) await new Promise((resolve) => setImmediate(resolve))
     }
     let text = ''

@@ -1,4 +1,4 @@
-import { calledFor } from '../cluster/called.ts'
+import { publicName } from '../cluster/called.ts'
 import { isBorrowed, isGuaranteed, isSameTeam } from '../cluster/rules/guarantees.ts'
 import type { Use } from '../cluster/rules/holdings.ts'
 import { askOf } from '../cluster/rules/quota.ts'
@@ -186,7 +186,7 @@ function helps({ board }: ClusterIndex, gang: Gang, tasks: readonly TaskRow[]): 
 
 function describe({ gang, now }: Wanting, takes: readonly Take[], gone: readonly Candidate[]): Victims {
   const { id, priority } = gang.workload
-  const name = calledFor(undefined, gang.workload)
+  const name = publicName(gang.workload)
   const victims = [...Map.groupBy(gone, ({ workload }) => workload)].map(([workload, parts]) =>
     workload.array_limit === null
       ? { workload: workload.id }
@@ -205,6 +205,6 @@ function describe({ gang, now }: Wanting, takes: readonly Take[], gone: readonly
     preemption: { id, victims, reason, nominate },
     hold: nominationHold(gang.workload, places, now, (other) => other.id === id),
     tasks: gone.flatMap(({ tasks }) => tasks.map((task) => task.id)),
-    names: gone.map(({ workload }) => calledFor(gang.workload, workload)),
+    names: gone.map(({ workload }) => publicName(workload)),
   }
 }

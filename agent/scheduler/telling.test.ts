@@ -29,7 +29,7 @@ it('what everybody may read does not name private work, though the one before it
   replica.do({ type: 'experiment.share', id: 'open', sharing: { visibility: 'everyone', shares: [] } })
   passAndTell(replica)
   const told = (id: string) => replica.state.experiments.get(id)?.reason?.message
-  expect(told('mine')).toContain('kept for secret')
+  expect(told('mine')).toContain('kept for work of ana')
   expect(told('open')).toContain('kept for work of ana')
 })
 

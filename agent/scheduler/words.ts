@@ -6,7 +6,7 @@ import {
   type Reason,
   type Resources,
 } from '../../contract/index.ts'
-import { calledFor } from '../cluster/called.ts'
+import { publicName } from '../cluster/called.ts'
 import { meets, usableGpu } from '../cluster/rules/constraints.ts'
 import { whose } from '../cluster/rules/shares.ts'
 import type { Workload } from '../cluster/workloads.ts'
@@ -89,21 +89,21 @@ export const why = {
 }
 
 function keptText(keepers: Keepers, reader: Workload, now: number): string {
-  const parts = keepers.holds.map((hold) => keptFor(hold, reader))
+  const parts = keepers.holds.map((hold) => keptFor(hold))
   parts.push(...keepers.reservations.map(({ name }) => `the reservation ${name}`))
   const isLater = beginsOf(keepers).some((at) => at > now)
   return `the free room is kept for ${listed(parts)}${isLater ? limitHint(reader) : ''}`
 }
 
-function keptFor({ kind, owner, at, certain }: Hold, reader: Workload): string {
-  const name = calledFor(reader, owner)
+function keptFor({ kind, owner, at, certain }: Hold): string {
+  const name = publicName(owner)
   if (kind === 'nominated') return `${name}, for which others made it`
   return certain ? `${name}, which is ahead and starts by ${formatUtc(at)}` : `${name}, which is ahead`
 }
 
 /** The same of one node, a sentence each. */
 export const keptReasons = ({ holds, reservations }: Keepers, reader: Workload, now: number): Reason[] => [
-  ...holds.map((hold) => ({ code: 'behind', message: `the free room is kept for ${keptFor(hold, reader)}` })),
+  ...holds.map((hold) => ({ code: 'behind', message: `the free room is kept for ${keptFor(hold)}` })),
   ...reservations.map(({ name, starts_at, ends_at }) => ({
     code: 'reserved',
     message: `reserved (${name}) ${Date.parse(starts_at) > now ? `from ${formatUtc(starts_at)}` : `until ${formatUtc(ends_at)}`}`,
@@ -111,7 +111,7 @@ export const keptReasons = ({ holds, reservations }: Keepers, reader: Workload, 
 ]
 
 const quotaKeptText = (subject: string, owner: Workload, workload: Workload): string =>
-  `what is free of the quota of ${whose(subject)} is kept for ${calledFor(workload, owner)}, which has waited long${limitHint(workload)}`
+  `what is free of the quota of ${whose(subject)} is kept for ${publicName(owner)}, which has waited long${limitHint(workload)}`
 
 const limitHint = ({ limit_seconds }: Workload): string =>
   limit_seconds === null ? '; with a time limit it could run until then' : ''

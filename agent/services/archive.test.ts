@@ -83,12 +83,12 @@ describe('an experiment in the archive', () => {
     const watch = services.watch.open(admin, { kinds: 'experiment' }, signal)[Symbol.asyncIterator]()
     await watch.next()
     world.log.propose({ type: 'experiments.archive', ids: ['e5'] }, { kind: 'system' })
-    await services.experiments.edit(ana, 'e3', { description: 'x' })
+    await services.experiments.edit(ana, 'e3', { tags: { x: 'y' } })
     const { value } = (await watch.next()) as IteratorResult<WatchItem, undefined>
     expect(value?.data).toMatchObject({
       kind: 'experiment',
       type: 'MODIFIED',
-      object: { id: 'e3', description: 'x' },
+      object: { id: 'e3', tags: { x: 'y' } },
     })
   })
 })

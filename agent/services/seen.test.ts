@@ -42,7 +42,7 @@ describe('work for a team', () => {
 })
 
 describe('uploaded code', () => {
-  it('is run by whoever sent it, and by those who read an experiment that runs it', async () => {
+  it('is run by whoever sent it, and by those who may run an experiment that uses it', async () => {
     const { sha256, bytes } = world.blobs.add('print(1)')
     world.log.propose({ type: 'blob.create', sha256, bytes, holders: ['node-1'], by: 'user:ana' }, ana)
     const experiments = createExperiments(world.deps())
@@ -53,6 +53,15 @@ describe('uploaded code', () => {
     const { id } = await submit(ana)
     await expect(submit(otto)).rejects.toMatchObject(unknown)
     world.log.propose({ type: 'experiment.share', id, sharing: { visibility: 'everyone', shares: [] } }, ana)
+    await expect(submit(otto)).rejects.toMatchObject(unknown)
+    world.log.propose(
+      {
+        type: 'experiment.share',
+        id,
+        sharing: { visibility: 'private', shares: [{ with: 'user:otto', level: 'run' }] },
+      },
+      ana,
+    )
     expect((await submit(otto)).owner).toBe('otto')
   })
 })

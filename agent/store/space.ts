@@ -168,10 +168,14 @@ async function writeRandom(file: string, bytes: number): Promise<void> {
   }
 }
 
-/** The tasks' directories may be on a file system of their own. New work needs space on both. */
+/** Where tasks write, which may be a file system of its own; the data directory itself until that exists. */
+export const tasksFolder = (data: string): string =>
+  existsSync(path.join(data, 'tasks')) ? path.join(data, 'tasks') : data
+
+/** New work needs space for the state and for the tasks. */
 function measureDataDisks(folder: string): { free: number; total: number } {
-  const [state, tasks] = [measureDisk(folder), path.join(folder, 'tasks')]
-  return { ...state, free: Math.min(state.free, existsSync(tasks) ? measureDisk(tasks).free : Infinity) }
+  const state = measureDisk(folder)
+  return { ...state, free: Math.min(state.free, measureDisk(tasksFolder(folder)).free) }
 }
 
 /** Bytes of the file system that a folder is on; `free`: for others than root. */

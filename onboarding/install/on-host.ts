@@ -6,6 +6,8 @@ export const journal = '/etc/submarine/onboarding'
 const settings = '/etc/submarine/agent.env'
 const lib = '/usr/lib/submarine'
 const data = '/var/lib/submarine'
+/** Mount points cannot be deleted, so it is enough that no file is left. */
+const deleteData = (glob: string) => `rm -rf ${data}${glob} 2>/dev/null || [ -z "$(find ${data} -type f)" ]`
 const log = '/var/log/submarine.log'
 const supervisor = '/run/submarine.pid'
 
@@ -76,7 +78,7 @@ fi`
 export const startScript = `${alone}
 ${stopped}
 # An agent that was cut off while it made its folder refuses what it left there; without an identity nothing counts.
-if grep -qs '^started' ${journal} && ! [ -e ${data}/identity.json ] && ! [ -e ${data}/recovery ]; then rm -rf ${data}/*; fi
+if grep -qs '^started' ${journal} && ! [ -e ${data}/identity.json ] && ! [ -e ${data}/recovery ]; then ${deleteData('/*')}; fi
 echo started >>${journal}
 if [ -d /run/systemd/system ]; then
   systemctl reset-failed submarine 2>/dev/null || true
@@ -114,5 +116,5 @@ ${stopped}
 if dpkg-query -S ${lib}/bin/submarine >/dev/null 2>&1; then apt-get purge -y submarine-agent
 elif [ -x ${lib}/uninstall.sh ]; then ${lib}/uninstall.sh; fi
 rm -rf ${quoted(landing)} /etc/submarine ${log} ${log}.*
-${whole ? `rm -rf ${data}` : ''}
+${whole ? deleteData('') : ''}
 rm -f /run/lock/submarine-onboarding`

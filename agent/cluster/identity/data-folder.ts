@@ -68,7 +68,13 @@ const pathsOf = (data: string) =>
 
 /** May a new identity be put here? Throws ProblemError `conflict` when anything stands in the folder. */
 export async function checkUnused(data: string): Promise<void> {
-  const names = (await readdir(data).catch(noneIfMissing)).filter((name) => !name.startsWith(lockFile))
+  const contentOf = async (folder: string) =>
+    (await readdir(folder).catch(noneIfMissing)).filter((name) => name !== 'lost+found')
+  // An admin may have mounted empty file systems on the directory and on its `tasks`.
+  const noTasks = (await contentOf(join(data, 'tasks'))).length === 0
+  const names = (await contentOf(data)).filter(
+    (name) => !name.startsWith(lockFile) && !(name === 'tasks' && noTasks),
+  )
   if (names.includes(removedFile)) throw removedFrom(data, await readIdentity(join(data, identityFile)))
   if (names.includes(recoveryFolder)) throw halfRecovered(data)
   if (names.includes(identityFile))
@@ -101,7 +107,7 @@ export async function initFolder(data: string, contents: NewFolder): Promise<voi
   try {
     await checkUnused(data)
     const folders = pathsOf(data)
-    for (const path of [join(data, 'tls'), ...Object.values(folders)]) await mkdir(path, { mode: 0o700 })
+    for (const path of [join(data, 'tls'), ...Object.values(folders)]) await makeFolder(path, 0o700)
     await writeCredentials(data, contents.credentials)
     if (contents.clusterKey) await writeClusterKeys(data, [contents.clusterKey])
     await contents.prepare?.(folders)

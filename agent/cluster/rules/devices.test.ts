@@ -30,7 +30,7 @@ test('a device that its node gave up is nobody else’s while a task of that nod
   expect(ownedOf({ state }, 'node-2', ['a', 'b']).owned).toEqual(['b'])
   expect(ownedOf({ state }, 'node-1', ['a']).owned).toEqual(['a'])
   expect(deviceFaults(state, second)).toEqual([
-    'a is not handed out here before exp-1-worker-0 has ended, which runs on it for host-1.',
+    'a is not handed out here until the task that runs on it for host-1 has ended.',
   ])
   const ended = { ...state, tasks: state.tasks.set(task.id, { ...task, state: 'Succeeded' }) }
   expect(ownedOf({ state: ended }, 'node-2', ['a']).owned).toEqual(['a'])

@@ -3,7 +3,7 @@ import type { Command } from '../commands.ts'
 import type { Victim } from '../commands/attempt.ts'
 import type { Nomination, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { calledFor } from '../called.ts'
+import { publicName } from '../called.ts'
 import { gangsOf, type Workload, workloadOf } from '../workloads.ts'
 import { evictGang } from './eviction.ts'
 import { tasksFor, waits } from './gangs.ts'
@@ -128,7 +128,7 @@ function yieldPlace(
   tx.event(
     'experiment.preempted',
     { kind: 'experiment', id },
-    `${name} gives way to ${calledFor(workload, preemptor)}: ${reason.message}`,
+    `${name} gives way to ${publicName(preemptor)}: ${reason.message}`,
     reason,
   )
   for (const task of tasks) evictGang(tx, task, { cause: 'preempted', reason, grace_seconds, then: 'queue' })

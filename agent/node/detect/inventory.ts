@@ -1,7 +1,7 @@
 import os from 'node:os'
 import si from 'systeminformation'
 import type { Gpu, Inventory, RuntimeName } from '../../../contract/index.ts'
-import { measureDisk } from '../../store/space.ts'
+import { measureDisk, tasksFolder } from '../../store/space.ts'
 import type { DockerEngine } from '../docker/engine.ts'
 import { ask } from './tool.ts'
 
@@ -48,7 +48,7 @@ export async function detectInventory(options: DetectOptions): Promise<Inventory
     // Cores that this agent may use: a cpuset or a virtual machine's limit counts, not the chip's label.
     cpu: { model: [cpu.manufacturer, cpu.brand].filter(Boolean).join(' '), cores: os.availableParallelism() },
     memory: os.totalmem(),
-    disk: { path: options.dataDir, ...measureDisk(options.dataDir) },
+    disk: { path: options.dataDir, ...measureDisk(tasksFolder(options.dataDir)) },
     gpus: [...gpus],
     docker,
     runtimes: runtimesOf(docker !== null, options.processRuntime),

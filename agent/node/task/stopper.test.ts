@@ -16,7 +16,7 @@ async function cause(record: Partial<AttemptRecord>, limit: (stop: () => void) =
     experiment: experimentRow(),
     record,
     limitSeconds: () => limit(() => requested.abort({ cause: 'requested', graceSeconds: 1 })),
-    save: ({ stopped }: Partial<AttemptRecord>) => Promise.resolve(void saved.push(stopped)),
+    remember: ({ stopped }: Partial<AttemptRecord>) => Promise.resolve(void saved.push(stopped)),
   }
   const context = { timing: { grace: 1000, retry: 1 }, runtime: { stop: () => Promise.resolve() } }
   const found = { startedAt: record.startedAt ?? new Date().toISOString() }

@@ -15,20 +15,20 @@ const about = (kind: Event['subject']['kind'], id: string): Event => ({
 
 test('a lone task only repeats its experiment; of several each tells its own', () => {
   const experiments = [
-    experiment({ id: 'lone', tasks: [task({ id: 'lone-0' })] }),
-    experiment({ id: 'pair', tasks: [task({ id: 'pair-0' }), task({ id: 'pair-1' })] }),
+    experiment({ id: 'lone', tasks: [task({ id: 'lone-worker-0' })] }),
+    experiment({ id: 'pair', tasks: [task({ id: 'pair-worker-0' }), task({ id: 'pair-worker-1' })] }),
   ]
   const events = [
     about('experiment', 'lone'),
-    about('task', 'lone-0'),
-    about('task', 'pair-1'),
-    about('task', 'deleted-0'),
-    about('node', 'lone-0'),
+    about('task', 'lone-worker-0'),
+    about('task', 'pair-worker-1'),
+    about('task', 'deleted-worker-0'),
+    about('node', 'lone-worker-0'),
   ]
   expect(withoutEchoes(events, experiments).map(({ id }) => id)).toEqual([
     'experiment-lone',
-    'task-pair-1',
-    'task-deleted-0',
-    'node-lone-0',
+    'task-pair-worker-1',
+    'task-deleted-worker-0',
+    'node-lone-worker-0',
   ])
 })

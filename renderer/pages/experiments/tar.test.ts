@@ -89,7 +89,8 @@ describe('a picked folder', () => {
   })
 
   test('leaves out ignored files, .env files and private keys', async () => {
-    const text = (path: string, content: string) => Object.assign(new Blob([content]), { ...file(path) })
+    const text = (path: string, content: string) =>
+      Object.assign(new Blob([content]), { name: '', lastModified: 0, webkitRelativePath: path })
     const folder = await folderOf([
       text('proj/src/.gitignore', '*.npy'),
       text('proj/deploy', `-----BEGIN PRIVATE KEY-----\n${'A'.repeat(64)}\n`),
