@@ -232,7 +232,7 @@ function expandedBytes({
   roles,
   ...rest
 }: z.output<typeof SpecInput>): number {
-  const all: Partial<z.output<typeof RoleInput>>[] = Object.values(roles ?? { worker: {} })
+  const all = Object.values<Partial<z.output<typeof RoleInput>>>(roles ?? { worker: {} })
   const inheritors = all.filter((role) => !role.command).length
   return (
     jsonBytes([rest, roles]) +

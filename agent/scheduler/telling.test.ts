@@ -18,7 +18,7 @@ it('an array of which one task pauses and another lacks room is told once, not b
   expect(plan(replica.state, calm(replica.now)).wait).toEqual([])
 })
 
-it('what everybody may read does not name private work, though the one before it in the queue may', () => {
+it('a pending reason does not name private work, even of the same owner', () => {
   const replica = cluster([2])
   replica.submit('first', { gpu: 1 })
   replica.run('first', 'node-1', ['GPU-1-0'])

@@ -49,13 +49,12 @@ function lazily(code: string, forAll: boolean, message: () => string): Why {
   return { code, forAll, first: false, reason: () => (made ??= { code, message: message() }) }
 }
 
-/** One verdict serves many workloads, and not everybody may know the names in it: each kind of reader has its sentence. */
+/** One verdict serves many workloads. Its sentence depends only on whether the reader has a time limit. */
 function byReader(code: string, message: (reader: Workload) => string): Why {
-  let made: Map<string, Reason> | undefined
+  let made: Map<boolean, Reason> | undefined
   const reason = (reader: Workload) => {
-    const { owner, team, visibility, shared, limit_seconds } = reader
-    const kind = `${owner} ${team ?? ''} ${visibility} ${!shared} ${limit_seconds === null}`
-    let known = (made ??= new Map<string, Reason>()).get(kind)
+    const kind = reader.limit_seconds === null
+    let known = (made ??= new Map<boolean, Reason>()).get(kind)
     if (!known) made.set(kind, (known = { code, message: message(reader) }))
     return known
   }
@@ -102,7 +101,7 @@ function keptFor({ kind, owner, at, certain }: Hold): string {
 }
 
 /** The same of one node, a sentence each. */
-export const keptReasons = ({ holds, reservations }: Keepers, reader: Workload, now: number): Reason[] => [
+export const keptReasons = ({ holds, reservations }: Keepers, now: number): Reason[] => [
   ...holds.map((hold) => ({ code: 'behind', message: `the free room is kept for ${keptFor(hold)}` })),
   ...reservations.map(({ name, starts_at, ends_at }) => ({
     code: 'reserved',

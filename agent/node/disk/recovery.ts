@@ -72,6 +72,6 @@ async function freeSpace(
 
 /** The directory of the containers' writable layers; undefined if there is no engine, or it does not answer. */
 export async function layersFolder(runtimes: readonly Runtime[]): Promise<string | undefined> {
-  const asked = runtimes.find((runtime) => runtime.layers)?.layers?.()
+  const asked = runtimes.find((runtime) => 'layers' in runtime)?.layers?.()
   return asked && within(5000, asked, 'the Docker Engine').catch(() => undefined)
 }
