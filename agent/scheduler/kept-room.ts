@@ -83,7 +83,6 @@ export class KeptRoom {
     }
     return keptReasons(
       this.#where(all, (index) => index === site.index),
-      workload,
       now,
     )
   }
