@@ -77,6 +77,8 @@ export class UploadRules {
     for (const folder of parentsOf(literal))
       if (this.#rules.ignores(folder)) this.#rules.add([`!/${folder}`, `/${folder}*`])
     this.#rules.add(pattern)
+    // `!data/**` is meant for the data, so a credential file needs a pattern that names it.
+    if (/^!.*\/\*+$/.test(pattern)) this.#rules.add(patternsIn(this.#base, credentialFiles))
   }
 }
 

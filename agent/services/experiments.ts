@@ -172,8 +172,13 @@ async function readSpec(cluster: Cluster, actor: Actor, input: unknown): Promise
   if (!(await known())) await cluster.barrier()
   if (!(await known()))
     throw new ProblemError('invalid_spec', undefined, {
-      errors: [{ pointer: '/code/upload', message: 'this upload does not exist, or you may not use it' }],
-      hint: 'Upload your own code. To run the code of another user’s experiment, ask them to share it with the level "run".',
+      errors: [
+        {
+          pointer: '/code/upload',
+          message:
+            'this code does not exist, or you may not run it. Upload your own code, or ask its owner to share the experiment with the level "run"',
+        },
+      ],
     })
   return parsed.spec
 }

@@ -22,3 +22,12 @@ export async function readGitState(folder: string): Promise<GitState | undefined
     return undefined
   }
 }
+
+/** Files below a directory that git tracks although an ignore file matches them. Empty outside a repository. */
+export async function trackedButIgnored(folder: string): Promise<string[]> {
+  const args = ['ls-files', '-z', '--cached', '--ignored', '--exclude-standard']
+  const listed = await exec('git', args, { cwd: folder, timeout: 10_000, maxBuffer: 64 * 1024 ** 2 }).catch(
+    () => undefined,
+  )
+  return listed?.stdout.split('\0').filter(Boolean) ?? []
+}

@@ -7,6 +7,7 @@ import { holdsKey, largestKeyFile, UploadRules } from '../../contract/upload-rul
 import { configPath } from '../connection/config.ts'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
+import { trackedButIgnored } from './git.ts'
 
 const largest = 1024 ** 3
 /** Entries of an ignored directory that are looked at to estimate its size. */
@@ -16,7 +17,7 @@ const mostSampled = 2000
 export interface Listing {
   /** Files, links and directories, sorted. */
   paths: string[]
-  /** Size in bytes of each file. */
+  /** Size in bytes of each file; 0 for a link. */
   sizes: Map<string, number>
   bytes: number
   /** Links that leave the directory, sockets and devices, each with its reason. */
@@ -33,6 +34,10 @@ interface Walk {
   readonly root: string
   /** The root's path inside its git repository: "" or ending in "/". */
   readonly base: string
+  /** Tracked files that a `.gitignore` matches, and their directories. As in git, they are not ignored. */
+  readonly tracked: ReadonlySet<string>
+  /** The rules without any `.gitignore`. */
+  readonly ownRules: UploadRules
   readonly loginFile: string
   readonly listing: Listing
 }
@@ -57,8 +62,16 @@ export async function listFolder(given: string, env: Terminal['env'], force = fa
     credentials: [],
     ignored: new Map(),
   }
-  const { base, rules } = await rulesAround(root, homes)
-  await listBelow('', rules, { root, base, loginFile: await resolved(configPath(env)), listing })
+  const { base, rules, ownRules } = await rulesAround(root, homes)
+  const tracked = new Set((await trackedButIgnored(root)).flatMap(withParents))
+  await listBelow('', rules, {
+    root,
+    base,
+    tracked,
+    ownRules,
+    loginFile: await resolved(configPath(env)),
+    listing,
+  })
   if (listing.bytes > largest)
     throw new UsageError(
       `the folder holds ${formatBytes(listing.bytes)}, more than ${formatBytes(largest)}`,
@@ -67,6 +80,7 @@ export async function listFolder(given: string, env: Terminal['env'], force = fa
   return listing
 }
 
+const withParents = (file: string) => file.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
 const resolved = (file: string) => realpath(file).catch(() => path.resolve(file))
 const textOf = (...parts: string[]) => readFile(path.join(...parts), 'utf8').catch(() => '')
 
@@ -80,7 +94,7 @@ function isInside(folder: string, file: string): boolean {
 async function rulesAround(
   root: string,
   homes: readonly string[],
-): Promise<{ base: string; rules: UploadRules }> {
+): Promise<{ base: string; rules: UploadRules; ownRules: UploadRules }> {
   let top = root
   while (!existsSync(path.join(top, '.git')) && path.dirname(top) !== top) top = path.dirname(top)
   if (!existsSync(path.join(top, '.git')) || homes.includes(top)) top = root
@@ -91,11 +105,11 @@ async function rulesAround(
       .map((part) => `${part}/`)
       .join('')
   const base = folderOf(parts.length)
-  let rules = new UploadRules(base, await textOf(root, '.submarineignore'))
-  rules = rules.withGitignore('', await textOf(top, '.git/info/exclude'))
+  const ownRules = new UploadRules(base, await textOf(root, '.submarineignore'))
+  let rules = ownRules.withGitignore('', await textOf(top, '.git/info/exclude'))
   for (const folder of parts.map((_, depth) => folderOf(depth)))
     rules = rules.withGitignore(folder, await textOf(top, folder, '.gitignore'))
-  return { base, rules }
+  return { base, rules, ownRules }
 }
 
 /** `folder` is "" or ends in "/". */
@@ -109,7 +123,7 @@ async function listBelow(folder: string, outer: UploadRules, walk: Walk): Promis
   for (const entry of entries.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
     const at = folder + entry.name
     const shown = entry.isDirectory() ? `${at}/` : at
-    const exclusion = rules.exclusion(base + at, entry.isDirectory())
+    const exclusion = (walk.tracked.has(at) ? walk.ownRules : rules).exclusion(base + at, entry.isDirectory())
     if (exclusion === 'key') listing.keys.push(shown)
     else if (exclusion === 'credentials') listing.credentials.push(shown)
     else if (exclusion === 'ignored')
@@ -119,8 +133,10 @@ async function listBelow(folder: string, outer: UploadRules, walk: Walk): Promis
       listing.paths.push(at)
       await listBelow(shown, rules, walk)
     } else if (entry.isFile()) await addFile(at, walk)
-    else if (entry.isSymbolicLink() && (await staysInside(root, at))) listing.paths.push(at)
-    else listing.skipped.push(`${at} (${entry.isSymbolicLink() ? 'a link out of the folder' : 'no file'})`)
+    else if (entry.isSymbolicLink() && (await staysInside(root, at))) {
+      listing.paths.push(at)
+      listing.sizes.set(at, 0)
+    } else listing.skipped.push(`${at} (${entry.isSymbolicLink() ? 'a link out of the folder' : 'no file'})`)
   }
 }
 

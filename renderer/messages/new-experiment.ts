@@ -36,6 +36,7 @@ export const t = texts({
     'Uploaded to /code when you submit. Files in .gitignore or .submarineignore, .env files and private keys are left out.',
     '提交时上传到 /code。不包含 .gitignore 或 .submarineignore 中的文件、.env 文件和私钥。',
   ],
+  notUploaded: [(names: string) => `Not uploaded: ${names}`, (names) => `不会上传：${names}`],
   choose: ['Choose folder', '选择目录'],
   folder: [
     (files: number, size: string, skipped: number) =>

@@ -55,6 +55,9 @@
         <Button small kind="quiet" icon={X} label={t.noCode} onclick={clear} />
       {/if}
     </div>
+    {#if form.folder?.skipped}<p class="none">
+        {t.notUploaded(form.folder.skippedNames.slice(0, 12).join(', '))}
+      </p>{/if}
   {/snippet}
 </Field>
 

@@ -7,6 +7,8 @@ export interface PickedFolder {
   readonly entries: readonly TarEntry[]
   readonly bytes: number
   readonly skipped: number
+  /** The files that are left out, by their top-level directory if they are in one. */
+  readonly skippedNames: readonly string[]
 }
 
 interface PickedFile extends Blob {
@@ -24,10 +26,12 @@ export async function folderOf(files: readonly PickedFile[]): Promise<PickedFold
   )
   const rules = await rulesOf(byPath)
   const entries: TarEntry[] = []
+  const skippedNames = new Set<string>()
   for (const [path, file] of byPath) {
     const isLeftOut =
       rules.exclusion(path, false) ?? (file.size <= largestKeyFile && holdsKey(await file.text()))
-    if (!isLeftOut) entries.push({ path, file, modified: file.lastModified })
+    if (isLeftOut) skippedNames.add(path.replace(/\/.*/, '/…'))
+    else entries.push({ path, file, modified: file.lastModified })
   }
   entries.sort((a, b) => (a.path < b.path ? -1 : 1))
   return {
@@ -35,6 +39,7 @@ export async function folderOf(files: readonly PickedFile[]): Promise<PickedFold
     entries,
     bytes: entries.reduce((sum, { file }) => sum + file.size, 0),
     skipped: files.length - entries.length,
+    skippedNames: [...skippedNames],
   }
 }
 

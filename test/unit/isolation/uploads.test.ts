@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
@@ -5,6 +6,7 @@ import path from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { readTar } from '../../../agent/store/tar.ts'
 import { runCli } from '../../../cli/testing/run-cli.ts'
+import { needs } from '../../setup/needs.ts'
 import { withMembers } from './members.ts'
 
 const lab = withMembers()
@@ -108,6 +110,23 @@ test('.gitignore applies from the repository down, and .submarineignore brings f
   expect(await uploaded()).toEqual(sent)
   expect(stderr).toContain('Not uploaded (ignored): data/ (3 MiB).')
 })
+
+test(
+  'a file that git tracks is uploaded although it is ignored, unless it may hold credentials',
+  needs.git,
+  async () => {
+    await create({
+      'repo/.gitignore': 'lib/\n.env',
+      'repo/.submarineignore': '!data/**',
+      ...Object.fromEntries(
+        ['.env', 'data/.env', 'lib/built.py', 'lib/util.py'].map((name) => [`repo/${name}`, name]),
+      ),
+    })
+    execFileSync('sh', ['-c', 'git init -q && git add -f lib/util.py .env'], { cwd: path.join(home, 'repo') })
+    await run('repo')
+    expect(await uploaded()).toEqual(['.gitignore', '.submarineignore', 'lib/util.py'])
+  },
+)
 
 test('permission to read an experiment does not give its code; permission to run it does', async () => {
   await create({ 'project/train.py': 'print()' })
