@@ -41,7 +41,7 @@ export function httpServers({ head, idle, check }: Patience = patience): {
     { headersTimeout: head, requestTimeout: 0, connectionsCheckingInterval: check },
     answer,
   )
-  const http2 = createHttp2(answer)
+  const http2 = createHttp2({ settings: { maxConcurrentStreams: 256 } }, answer)
   http2.on('session', (session) => endIdle(session, idle))
   return {
     http1,

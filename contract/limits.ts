@@ -8,6 +8,8 @@ export const limits = {
   bodyValues: 20_000,
   /** The body of a request that needs no login. */
   anonymousBodyBytes: 64 * KiB,
+  /** Requests from one address that an agent has not finished answering. */
+  openRequestsPerAddress: 2048,
   /** Requests of one user that one agent handles at a time, and further ones that wait for their turn. */
   requestsPerUser: 32,
   waitingRequestsPerUser: 512,

@@ -1,6 +1,7 @@
 import { Map as ImmutableMap } from 'immutable'
 import { type Event, ProblemError, type Reason } from '../../contract/index.ts'
 import { followHoldings, followNominations } from './rules/holdings.ts'
+import { followTotals } from './rules/limits.ts'
 import type { Archived, Rows, State, TableName } from './state.ts'
 
 export const tableNames = [
@@ -113,6 +114,7 @@ export class Transaction {
     this.#state = { ...before, [table]: change(before[table]) }
     if (table === 'tasks') followHoldings(before, this.#state, key)
     if (table === 'experiments') followNominations(before.experiments, this.#state.experiments, key)
+    if (table === 'experiments') followTotals(before.experiments, this.#state.experiments, key)
     const keys = this.#changed.get(table)
     if (keys) keys.add(key)
     else this.#changed.set(table, new Set([key]))

@@ -172,5 +172,14 @@ function sendObject(request: FastifyRequest, reply: FastifyReply, answer: unknow
     reply.header('etag', etag)
     if (request.method === 'GET' && request.headers['if-none-match'] === etag) return reply.status(304).send()
   }
-  return reply.type('application/json; charset=utf-8').send(JSON.stringify(answer))
+  return reply.type('application/json; charset=utf-8').send(jsonOf(answer as object))
+}
+
+/** A frozen answer, such as the large OpenAPI document that anyone may fetch, is serialised only once. */
+const serialised = new WeakMap<object, Buffer>()
+function jsonOf(answer: object): Buffer | string {
+  if (!Object.isFrozen(answer)) return JSON.stringify(answer)
+  const bytes = serialised.get(answer) ?? Buffer.from(JSON.stringify(answer))
+  serialised.set(answer, bytes)
+  return bytes
 }

@@ -18,6 +18,7 @@ import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
 import { meterRequests, serveMetrics } from './metrics.ts'
 import { mount } from './mount.ts'
+import { limitOpenRequests } from './open-requests.ts'
 import { tellRefusal } from './audit.ts'
 import { limitBodies, usualBodyMs } from './pace.ts'
 import { sendProblem, toProblem } from './problems.ts'
@@ -82,7 +83,7 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
   await serveConsole(app, deps)
   await app.ready()
   if (!handler) throw new Error('the server made no handler')
-  return { handler, close: () => app.close() }
+  return { handler: limitOpenRequests(handler), close: () => app.close() }
 }
 
 function addHooks(app: FastifyInstance, deps: HttpDeps): void {

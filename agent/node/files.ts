@@ -1,5 +1,7 @@
+import { execFile } from 'node:child_process'
 import { open, readFile, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
+import { promisify } from 'node:util'
 
 /** Write a small JSON file so that after a crash there is the old one or the new one, whole. */
 export async function writeJson(file: string, value: unknown): Promise<void> {
@@ -24,6 +26,13 @@ export async function readJson(file: string): Promise<unknown> {
 export async function removeFile(file: string): Promise<void> {
   await rm(file, { force: true })
   await syncFolder(path.dirname(file))
+}
+
+/** Deletes a directory that a task wrote. Node's `rm` fails on paths longer than PATH_MAX, and rm(1) does not. */
+export async function removeTree(folder: string): Promise<void> {
+  await rm(folder, { recursive: true, force: true }).catch(() =>
+    promisify(execFile)('rm', ['-rf', '--one-file-system', '--', folder]),
+  )
 }
 
 async function syncFolder(folder: string): Promise<void> {

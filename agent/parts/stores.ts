@@ -3,7 +3,7 @@ import type { Logger } from 'pino'
 import { DiskStore, levelDisk } from '../../raft/index.ts'
 import { useImage } from '../cluster/rebuild.ts'
 import { ClusterStateMachine } from '../cluster/state-machine.ts'
-import { DiskSpace } from '../store/space.ts'
+import { DiskSpace, isDiskFull } from '../store/space.ts'
 import { StateDamaged, StateDb } from '../store/state-db.ts'
 import type { Basis } from './basis.ts'
 
@@ -16,6 +16,8 @@ export async function openStores({ folder, options, log, started }: Basis) {
     id: identity.member,
     clusterId: identity.cluster,
   })
+  // The Raft driver closes it too, but a start can fail before there is a driver.
+  started.add(raftLog, (it) => it.close())
   await useImage(path, folders.state, raftLog, log)
   const { machine, damage } = await openMachine(folders.state, log)
   started.add(machine, (it) => it.close())
@@ -31,7 +33,7 @@ async function openMachine(
   try {
     return { machine: await open() }
   } catch (error) {
-    if (!(error instanceof StateDamaged)) throw error
+    if (!(error instanceof StateDamaged) || isDiskFull(error)) throw error
     log.error({ err: error }, 'the state is damaged on disk: it is made again from the log')
     await rm(`${folder}.damaged`, { recursive: true, force: true })
     await rename(folder, `${folder}.damaged`)

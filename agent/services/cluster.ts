@@ -43,7 +43,7 @@ export interface ClusterService {
 
 export function createClusterService(deps: ServiceDeps): ClusterService {
   const { cluster, space, admit, backup, now = Date.now } = deps
-  const document = openApi(deps.version)
+  const document = Object.freeze(openApi(deps.version))
   const replacedCa = replacedCas()
 
   function own(): ClusterRow {

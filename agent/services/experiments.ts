@@ -2,6 +2,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import {
   experimentSearch,
   isFinal,
+  limits,
   parseSpec,
   permits,
   ProblemError,
@@ -40,6 +41,7 @@ import { explainSpec } from './explanations.ts'
 import { extend } from './extension.ts'
 import { listExperiments } from './list.ts'
 import type { Page, PageQuery } from './paging.ts'
+import { UserSlots } from './user-slots.ts'
 import { experimentView } from './views.ts'
 
 export interface ExperimentFilter {
@@ -70,8 +72,20 @@ export interface ExperimentService {
 
 export function createExperiments(deps: ServiceDeps): ExperimentService {
   const { cluster, submitter } = deps
+  const costly = new UserSlots(
+    1,
+    'large submissions and dry runs in progress on one agent',
+    limits.requestsPerUser,
+  )
   return {
-    create: (actor, input, options) => create(deps, actor, input, options),
+    async create(actor, input, options) {
+      demand(actor, 'experiment:create')
+      const spec = await readSpec(cluster, actor, input)
+      const { tasks, bytes } = sizeOfSpec(spec)
+      const submit = () => create(deps, actor, spec, options)
+      // These take long to plan, apply or copy. One at a time, they leave time for heartbeats and for other users.
+      return options.dryRun || tasks > 16 || bytes > 16 * 1024 ? costly.run(actor, submit) : submit()
+    },
     async list(actor, query) {
       demandOfOwn(actor, 'experiment:read')
       await settled(cluster, query.consistency)
@@ -122,12 +136,10 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
 async function create(
   deps: ServiceDeps,
   actor: Actor,
-  input: unknown,
+  asked: ExperimentSpec,
   { dryRun, idempotencyKey }: { dryRun: boolean; idempotencyKey?: string | undefined },
 ): Promise<Experiment> {
   const { cluster, submitter, space } = deps
-  demand(actor, 'experiment:create')
-  const asked = await readSpec(cluster, actor, input)
   await checkTeam(cluster, actor, asked)
   const spec = await withSecrets(cluster, actor, await pinned(cluster, asked))
   const owner = actor.kind === 'user' ? actor.name : actor.kind

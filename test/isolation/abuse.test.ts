@@ -10,7 +10,7 @@ import { allOf, needs } from '../setup/needs.ts'
 import { exec, HostileLab } from './hostile-lab.ts'
 
 const GiB = 1024 ** 3
-/** The bound on an agent's memory in docs/limits.md. */
+/** The bound that docs/limits.md gives for these floods. */
 const memoryBound = GiB
 /** Takes every block of the disk that `file` is on, and every block that is freed later. */
 const grab = (file: string) =>
@@ -67,6 +67,10 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
       { environment: { image: 'mallory/volume:1' } },
     ],
     ['by fallocate, and exits at once', 'fallocate -l 10G /output/x; exit 0'],
+    [
+      'below a path that is too long to name',
+      `cd; n=0; while [ $((n += 1)) -lt 25 ]; do mkdir ${'d'.repeat(250)}; cd -P d*; done; : > x; ${grab('x')}`,
+    ],
     ['with empty files', 'n=0; while true > /output/$((n += 1)); do :; done; sleep 600'],
   ])('a task that fills the disk %s is stopped, and its neighbour is not', async ([, command, more]) => {
     const neighbour = await started('ana', 'fallocate -l 100M /code/data; echo started; sleep 600', first)

@@ -104,7 +104,7 @@ export class HostileLab {
 
 /** A few of this machine's programs with their libraries, and a /tmp: 4 MB that any engine can run. */
 async function shellLayer(): Promise<Buffer> {
-  const script = `programs=$(for name in sh cat dd rm sleep fallocate; do echo /bin/$name; done)
+  const script = `programs=$(for name in sh cat mkdir rm sleep fallocate; do echo /bin/$name; done)
     libraries=$(ldd $programs | grep -o '/[^ :]* (' | cut -d' ' -f1 | sort -u)
     tar -ch --no-recursion $programs $libraries /tmp`
   return (await exec('sh', ['-c', script], { encoding: 'buffer', maxBuffer: 64 << 20 })).stdout

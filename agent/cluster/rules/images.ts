@@ -16,6 +16,12 @@ export function importImage(tx: Transaction, command: Of<'image.import'>): void 
   const before = tx.get('images', digest)
   if (before && !replaces.includes(digest)) throw overtaken(shown(before))
   for (const name of names) takeName(tx, name, digest, replaces)
+  const namers = [
+    ...Object.entries(before?.named_by ?? {}).filter(([name]) => before?.names.includes(name)),
+    ...(command.names_only
+      ? names.filter((name) => !before?.names.includes(name)).map((name) => [name, tx.actor] as const)
+      : []),
+  ]
   tx.put('images', digest, {
     digest,
     media_type,
@@ -27,6 +33,7 @@ export function importImage(tx: Transaction, command: Of<'image.import'>): void 
     imported_by: tx.actor,
     last_used_at: before?.last_used_at ?? null,
     ...(command.names_only && before ? { ...before, names: union(before.names, names) } : {}),
+    ...(before?.named_by || namers.length ? { named_by: Object.fromEntries(namers) } : {}),
   })
   tx.event(
     'image.imported',

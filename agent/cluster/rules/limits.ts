@@ -1,3 +1,4 @@
+import { Map as ImmutableMap } from 'immutable'
 import {
   type ExperimentSpec,
   formatBytes,
@@ -19,11 +20,11 @@ export interface Size {
 /** The archivist keeps this much of finished experiments in memory, over all users. */
 export const keptFinished = { tasks: 5000, bytes: 32 * 1024 ** 2 } as const
 
-const known = new WeakMap<object, number>()
+const sizes = new WeakMap<object, number>()
 function bytesOf(value: object | undefined): number {
   if (!value) return 0
-  const bytes = known.get(value) ?? jsonBytes(value)
-  known.set(value, bytes)
+  const bytes = sizes.get(value) ?? jsonBytes(value)
+  sizes.set(value, bytes)
   return bytes
 }
 
@@ -41,17 +42,41 @@ export const sizeOfSpec = (spec: ExperimentSpec): Size => ({
   bytes: bytesOf(spec),
 })
 
+type Table = State['experiments']
+/** Sizes by `active OWNER` and `finished OWNER`. */
+type Totals = ImmutableMap<string, Size>
+const none: Size = { experiments: 0, tasks: 0, bytes: 0 }
+const totals = new WeakMap<Table, Totals>()
+
+const plus = (a: Size, b: Size, sign = 1): Size => ({
+  experiments: a.experiments + sign * b.experiments,
+  tasks: a.tasks + sign * b.tasks,
+  bytes: a.bytes + sign * b.bytes,
+})
+
+function withRow(before: Totals, row: ExperimentRow | undefined, sign: 1 | -1): Totals {
+  if (!row) return before
+  const size = { experiments: 1, tasks: row.tasks.length, bytes: bytesOfRow(row) }
+  return before.update(`${isFinal(row.state) ? 'finished' : 'active'} ${row.owner}`, none, (sum) =>
+    plus(sum, size, sign),
+  )
+}
+
+/** Carries the totals over to a table in which one row changed, so that a submission need not read every row. */
+export function followTotals(before: Table, after: Table, id: string): void {
+  const known = totals.get(before)
+  if (known) totals.set(after, withRow(withRow(known, before.get(id), -1), after.get(id), 1))
+}
+
 /** Throws ProblemError `limit_exceeded` or `rate_limited` if the owner's experiments cannot grow by `added`. */
 export function checkActive({ experiments }: Pick<State, 'experiments'>, owner: string, added: Size): void {
-  const active = { ...added }
-  const finished = { tasks: 0, bytes: 0 }
-  experiments.forEach((row) => {
-    if (row.owner !== owner) return
-    const sum = isFinal(row.state) ? finished : active
-    if (sum === active) active.experiments++
-    sum.tasks += row.tasks.length
-    sum.bytes += bytesOfRow(row)
-  })
+  const all =
+    totals.get(experiments) ?? experiments.reduce<Totals>((sum, row) => withRow(sum, row, 1), ImmutableMap())
+  totals.set(experiments, all)
+  const [active, finished] = [
+    plus(all.get(`active ${owner}`, none), added),
+    all.get(`finished ${owner}`, none),
+  ]
   if (active.experiments > limits.activeExperiments) throw exceeded(`${limits.activeExperiments} experiments`)
   if (active.tasks > limits.activeTasks) throw exceeded(`${limits.activeTasks} tasks`)
   if (active.bytes > limits.activeBytes) throw exceeded(`${formatBytes(limits.activeBytes)} of specs`)

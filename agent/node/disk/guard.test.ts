@@ -19,13 +19,29 @@ afterEach(() => done.abort())
 
 function task(
   name: string,
-  { files = 0, layers = 0, baseline = 0, requested = 0, opaque = false, hangs = false },
+  {
+    files = 0,
+    layers = 0,
+    baseline = 0,
+    requested = 0,
+    opaque = false,
+    owner = name,
+    wasFree = 0,
+    hangs = false,
+  },
 ) {
   const usage = { files, layers, inodes: 0, opaque }
   guard.watch(
     {
       requested,
-      baseline: () => ({ files: baseline }),
+      owner,
+      baseline: () => ({
+        files: baseline,
+        layers: 0,
+        inodes: 0,
+        at: 0,
+        free: { files: wasFree, layers: null, inodes: null },
+      }),
       measure: () => (hangs ? new Promise(() => undefined) : Promise.resolve({ ...usage })),
       async evict({ grown, discard }) {
         evicted.push(discard ? `${name}, files deleted` : name)
@@ -80,11 +96,26 @@ test('does not wait for a slow measurement when it has a clear suspect', async (
   expect(evicted).toEqual(['writer, files deleted'])
 })
 
-test('as a last resort, stops only tasks that may hide files', async () => {
-  task('hiding', { opaque: true })
-  task('open', {})
+test('blames the owner who wrote most, not the largest task', async () => {
+  task('bystander', { files: 400 * MiB })
+  for (let at = 0; at < 8; at++) task('array', { files: 270 * MiB })
+  await guard.check()
+  expect(evicted).toEqual(['array, files deleted', 'array, files deleted'])
+})
+
+test('blames nobody when most of the lost space cannot be accounted for', async () => {
+  free = 400 * MiB
+  task('bystander', { files: 800 * MiB, wasFree: 3 * GiB })
   await guard.check()
   expect(evicted).toEqual([])
-  expect([await guard.evictOpaque(), await guard.evictOpaque()]).toEqual([true, false])
-  expect(evicted).toEqual(['hiding'])
+})
+
+test('as a last resort, stops tasks that may hide files, then those that could have taken the reserve', async () => {
+  task('writing', { files: 100 * MiB })
+  task('hiding', { opaque: true })
+  task('quiet', { files: MiB })
+  await guard.check()
+  expect(evicted).toEqual([])
+  while (await guard.evictAny());
+  expect(evicted).toEqual(['hiding', 'writing, files deleted'])
 })

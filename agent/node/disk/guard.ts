@@ -1,12 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { type DiskUsage, type Levels, type Pool, pools } from './usage.ts'
+import { type Baseline, type DiskUsage, type Levels, type Pool, pools } from './usage.ts'
 
 /** An attempt that may be filling a disk. */
 export interface Writer {
   /** Bytes of disk that it requested; 0 if it requested none. */
   readonly requested: number
-  /** Its usage when the disk last had enough free space. */
-  baseline(): Partial<Record<Pool, number>>
+  readonly owner: string
+  /** Its usage, and the free space, when the disk last had enough. */
+  baseline(): Baseline | undefined
   measure(signal: AbortSignal): Promise<DiskUsage>
   /** Kills it. `grown`: bytes written since the baseline. `discard`: also delete what it wrote since then. */
   evict(verdict: { readonly grown: number; readonly discard: boolean }): Promise<void>
@@ -71,11 +72,16 @@ export class DiskGuard {
     await this.#checking
   }
 
-  /** The last resort when the agent cannot write: stops one task that may hide its files. Returns whether it did. */
-  async evictOpaque(): Promise<boolean> {
+  /**
+   * The last resort when the agent cannot write and has no reserve left: stops one task that may hide its files, or else
+   * one whose owner has written enough to have taken the reserve. Returns whether it did.
+   */
+  async evictAny(): Promise<boolean> {
     const full = this.#fullPools(stopShare)
-    const suspect = full.length ? (await this.#measure(full)).findLast(({ opaque }) => opaque) : undefined
-    if (suspect) await this.#evict(suspect, false)
+    const all = full.length ? await this.#measure(full) : []
+    const hiding = all.findLast(({ opaque }) => opaque)
+    const suspect = hiding ?? worstOf(all, leastGrown / 2)
+    if (suspect) await this.#evict(suspect, !hiding)
     return suspect !== undefined
   }
 
@@ -106,19 +112,29 @@ export class DiskGuard {
     const full = this.#fullPools(this.#share)
     if (!full.length) return false
     const all = await this.#measure(full)
-    const levels = this.levels()
-    const missing = Math.max(...full.map((pool) => levels[pool].floor - levels[pool].free))
-    // If deleting what the tasks wrote would not give the node its space back, something else filled the disk.
-    const tasksFilledIt = all.reduce((sum, { grown }) => sum + grown, 0) >= missing
-    const most = Math.max(...all.map(({ grown }) => grown))
-    const [culprit] = all
-      .filter((one) => (tasksFilledIt ? one.grown >= most / 4 : this.#keepsWriting(one)))
-      .toSorted((a, b) => +a.isWithinRequest - +b.isWithinRequest || b.grown - a.grown)
+    const worst = worstOf(all, 1)
+    const tasksFilledIt = worst !== undefined && this.#explains(all, worst, full)
+    const culprit = tasksFilledIt
+      ? worst
+      : worstOf(
+          all.filter((one) => this.#keepsWriting(one)),
+          1,
+        )
     if (!culprit || !this.#fullPools(this.#share).length) return false
     await this.#evict(culprit, tasksFilledIt)
     // Its files stay, so the next task is stopped only when half of the remaining space is gone too.
     if (!tasksFilledIt) this.#share /= 2
     return true
+  }
+
+  /** Whether the measured growth is why the disk is full, and not hidden files or something outside the cluster. */
+  #explains(all: readonly Measured[], { writer }: Measured, full: readonly Pool[]): boolean {
+    const [levels, grown] = [this.levels(), totalOf(all)]
+    return full.every((pool) => {
+      const { free, floor } = levels[pool]
+      const lost = (writer.baseline()?.free[pool] ?? 0) - free
+      return grown >= floor - free && grown >= lost * 0.75
+    })
   }
 
   /** Whether it has gone on writing since the disk was found nearly full. */
@@ -151,7 +167,7 @@ export class DiskGuard {
       const baseline = writer.baseline()
       const grown = Math.max(
         0,
-        full.reduce((sum, pool) => sum + usage[pool] - (baseline[pool] ?? 0), 0),
+        full.reduce((sum, pool) => sum + usage[pool] - (baseline?.[pool] ?? 0), 0),
       )
       if (grown >= clearGrowth) timers.push(setTimeout(() => stop.abort(), patience.suspect))
       return {
@@ -165,4 +181,22 @@ export class DiskGuard {
     const writers = [...this.#writers].filter((writer) => !this.#evicted.has(writer))
     return Promise.all(writers.map(measure)).finally(() => timers.forEach(clearTimeout))
   }
+}
+
+const totalOf = (some: readonly Measured[]) => some.reduce((sum, { grown }) => sum + grown, 0)
+
+/**
+ * The largest writer of the owner whose tasks grew most, if that is at least `least` bytes. Splitting the writes over
+ * many tasks does not shift the blame. Tasks within their request go last.
+ */
+function worstOf(all: readonly Measured[], least: number): Measured | undefined {
+  const groups = [
+    ...Map.groupBy(all, ({ writer, isWithinRequest }) => `${isWithinRequest} ${writer.owner}`).values(),
+  ]
+  const enough = Math.max(least, ...groups.map((group) => totalOf(group) / 4))
+  const isWithin = (group: Measured[]) => Number(group[0]?.isWithinRequest)
+  const [worst] = groups
+    .filter((group) => totalOf(group) >= enough)
+    .toSorted((a, b) => isWithin(a) - isWithin(b) || totalOf(b) - totalOf(a))
+  return worst?.toSorted((a, b) => b.grown - a.grown)[0]
 }

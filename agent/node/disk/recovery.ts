@@ -61,7 +61,7 @@ async function freeSpace(
   try {
     await diskGuard.check()
     if (!(await isWritable(dataDir)) && (await releaseReserve(dataDir))) log.warn('released the disk reserve')
-    while (!(await isWritable(dataDir))) if (!(await diskGuard.evictOpaque())) return false
+    while (!(await isWritable(dataDir))) if (!(await diskGuard.evictAny())) return false
     return true
   } finally {
     done.abort()

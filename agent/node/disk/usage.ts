@@ -17,6 +17,29 @@ export interface DiskUsage extends Readonly<Record<Pool, number>> {
   readonly opaque: boolean
 }
 
+/** An attempt's usage at a time when the disk had enough free space. `at` is in ms since the epoch. */
+export interface Baseline extends Readonly<Record<Pool, number>> {
+  readonly at: number
+  /** Free bytes of each pool; null for a disk that could not be read. */
+  readonly free: Readonly<Record<Pool, number | null>>
+}
+
+/** The baseline for this usage at the present levels. */
+export function baselineOf(
+  { files, layers, inodes }: Readonly<Record<Pool, number>>,
+  at: number,
+  levels: Levels,
+): Baseline {
+  const free = (pool: Pool) => (levels[pool].free < Infinity ? levels[pool].free : null)
+  return {
+    files,
+    layers,
+    inodes,
+    at,
+    free: { files: free('files'), layers: free('layers'), inodes: free('inodes') },
+  }
+}
+
 /** Free bytes of a pool, and the free bytes below which the node takes no new work. */
 export interface Level {
   readonly free: number
@@ -112,7 +135,7 @@ async function* openFiles(pid: number, allThreads: boolean, failed: (error: Erro
   // A process whose first thread has exited shows its mappings only under another thread's id.
   const live = threads.at(-1) ?? pid
   const maps = (await readFile(`/proc/${live}/maps`, 'latin1').catch(failed)) ?? ''
-  for (const [, from, to] of maps.matchAll(/^0*([0-9a-f]+)-0*([0-9a-f]+) .* \(deleted\)$/gm))
+  for (const [, from, to] of maps.matchAll(/(?<=^|\n)0*([0-9a-f]+)-0*([0-9a-f]+) [^\n]* \(deleted\)\n/g))
     yield `/proc/${live}/map_files/${from}-${to}`
 }
 

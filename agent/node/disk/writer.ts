@@ -1,12 +1,12 @@
-import { rm } from 'node:fs/promises'
 import type { Logger } from 'pino'
 import { formatBytes } from '../../../contract/index.ts'
 import { ask } from '../detect/tool.ts'
+import { removeTree } from '../files.ts'
 import type { Found, Runtime } from '../runtime.ts'
 import type { AttemptFolder, AttemptFolders } from '../task/folders.ts'
 import type { AttemptRecord } from '../task/records.ts'
 import type { DiskGuard, Writer } from './guard.ts'
-import { type DiskUsage, du, measureUsage } from './usage.ts'
+import { type Baseline, type DiskUsage, du, measureUsage } from './usage.ts'
 
 /** An attempt's record. `remember` must not fail on a full disk. */
 export interface Recorded {
@@ -24,6 +24,7 @@ export interface WriterContext {
 /** An attempt as the disk guard sees it. It needs no cluster state, so it also works before the agent has started. */
 export class AttemptWriter implements Writer {
   readonly requested: number
+  readonly owner: string
   readonly #attempt: Recorded
   readonly #found: Found
   readonly #context: WriterContext
@@ -31,14 +32,15 @@ export class AttemptWriter implements Writer {
 
   constructor(attempt: Recorded, found: Found, context: WriterContext) {
     this.requested = attempt.record.diskRequest ?? 0
+    this.owner = attempt.record.owner ?? attempt.record.workload
     this.#attempt = attempt
     this.#found = found
     this.#context = context
     this.#folder = context.folders.of(found.task, found.attempt)
   }
 
-  baseline(): Partial<DiskUsage> {
-    return this.#attempt.record.diskBaseline ?? {}
+  baseline(): Baseline | undefined {
+    return this.#attempt.record.diskBaseline
   }
 
   async measure(signal: AbortSignal): Promise<DiskUsage> {
@@ -69,8 +71,7 @@ export class AttemptWriter implements Writer {
   /** Frees space, the least valuable files first. Returns a sentence about the outputs that were deleted. */
   async #discard(): Promise<string> {
     const { code, own, output } = this.#folder
-    for (const folder of [code, own])
-      await rm(folder, { recursive: true, force: true }).catch(() => undefined)
+    for (const folder of [code, own]) await removeTree(folder).catch(() => undefined)
     const usage = await this.measure(AbortSignal.timeout(10_000)).catch(() => undefined)
     // Removing the container frees its layer and volumes, but loses the log lines that were not read yet.
     const remove = () => this.#context.runtime.remove(this.#found).catch(() => undefined)

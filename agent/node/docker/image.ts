@@ -215,6 +215,8 @@ export class EngineImages {
     const found = await inspect(docker, source.reference)
     // A registry may answer well and yet hold nothing for this machine's architecture.
     if (!found) throw missing(name, 'there is no image for this kind of machine under that name')
+    if (row && !idsOf(row).includes(found.Id))
+      throw missing(name, 'the engine unpacked a different image than the one that was imported')
     if (source.credentials) {
       await tag(docker, found.Id, [...new Set([...(row?.names ?? []), name])])
       const named = (await inspect(docker, found.Id))?.RepoTags ?? []

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { formatBytes } from '../../../contract/index.ts'
+import { baselineOf } from '../disk/usage.ts'
 import { AttemptWriter } from '../disk/writer.ts'
 import type { Found } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
@@ -47,7 +48,7 @@ export async function watchDisk(
       return
     }
     if (usage && writer.hasFreeSpace(baselineFloors))
-      await attempt.remember({ diskBaseline: { ...usage, at } })
+      await attempt.remember({ diskBaseline: baselineOf(usage, at, diskGuard.levels()) })
     pause = Math.max(Math.min(timing.disk, 2 * pause), (performance.now() - began) / share)
   }
 }

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { chmod, copyFile, mkdir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises'
 
 import path from 'node:path'
-import { absent } from '../files.ts'
+import { absent, removeTree } from '../files.ts'
 import { attemptKey, parseKey, taskKey } from '../key.ts'
 
 export interface AttemptFolder {
@@ -57,7 +57,7 @@ export class AttemptFolders {
   /** New and empty: what an agent that died left half-made is thrown away. */
   async make(task: string, attempt: number, caFile: string | undefined): Promise<AttemptFolder> {
     const folder = this.of(task, attempt)
-    await rm(folder.root, { recursive: true, force: true })
+    await removeTree(folder.root)
     for (const open of [folder.root, folder.own, folder.code, folder.output]) {
       await mkdir(open, { recursive: true })
       // Images run as users of their own, who must be able to write here; the umask must not decide.
@@ -73,7 +73,7 @@ export class AttemptFolders {
   async remove(task: string, attempt: number): Promise<void> {
     const { root, secrets, kinit } = this.of(task, attempt)
     for (const inMemory of [secrets, kinit]) await rm(inMemory, { recursive: true, force: true })
-    await rm(root, { recursive: true, force: true })
+    await removeTree(root)
     // The last attempt takes the task's folder with it. One that was made this moment keeps it: nothing is removed but an
     // empty folder.
     await rmdir(path.dirname(root)).catch(() => undefined)
@@ -86,7 +86,7 @@ export class AttemptFolders {
     const rescued = own.dev === state.dev ? this.#rescued : path.join(this.root, '.rescued')
     const to = path.join(rescued, attemptKey(task, attempt))
     await mkdir(rescued, { recursive: true, mode: 0o700 })
-    await rm(to, { recursive: true, force: true })
+    await removeTree(to)
     await rename(this.of(task, attempt).output, to)
     return to
   }

@@ -10,6 +10,7 @@ import {
 import { uidOf } from '../../cluster/people-ids.ts'
 import { checkContainer } from '../../cluster/rules/policy.ts'
 import { waitForSpace } from '../../store/space.ts'
+import { baselineOf } from '../disk/usage.ts'
 import { NoTicket } from '../kerberos/failure.ts'
 import { bootId } from '../process/proc.ts'
 import { type Found, type Launch, type Runtime, StartFailure } from '../runtime.ts'
@@ -60,6 +61,7 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
   const { folders, api, timing, cluster, blobs, space } = context
   signal.throwIfAborted()
   await checkSpace(context, signal)
+  const levels = context.diskGuard.levels()
   if (attempt.record.phase !== 'preparing') await attempt.save({ phase: 'preparing' })
   const folder = await folders.make(attempt.task.id, attempt.task.attempt, api.caFile)
   const source = { cluster, blobs, space, patienceMs: timing.startPatience, retryMs: timing.retry }
@@ -67,7 +69,8 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
   await restoreOutput(attempt.task, folder.output, source, signal)
   await announce(attempt, context, signal)
   signal.throwIfAborted()
-  await attempt.save({ phase: 'starting', bootId: bootId() })
+  const diskBaseline = baselineOf({ files: 0, layers: 0, inodes: 0 }, 0, levels)
+  await attempt.save({ phase: 'starting', bootId: bootId(), owner: attempt.experiment.owner, diskBaseline })
 }
 
 async function checkSpace({ space, timing }: RunnerContext, signal: AbortSignal): Promise<void> {

@@ -3,7 +3,7 @@ import path from 'node:path'
 import type { Reason, RuntimeName } from '../../../contract/index.ts'
 import type { TaskReport } from '../../cluster/commands.ts'
 import type { TaskRow } from '../../cluster/state.ts'
-import type { DiskUsage } from '../disk/usage.ts'
+import type { Baseline } from '../disk/usage.ts'
 import { absent, readJson, removeFile, writeJson } from '../files.ts'
 import { attemptKey } from '../key.ts'
 import { bootId } from '../process/proc.ts'
@@ -42,8 +42,8 @@ export interface AttemptRecord {
   readonly violation?: Reason
   /** Bytes of disk that the task requested. */
   readonly diskRequest?: number
-  /** Its usage when the disk last had enough free space, and when that was, in ms since the epoch. */
-  readonly diskBaseline?: DiskUsage & { readonly at: number }
+  readonly diskBaseline?: Baseline
+  readonly owner?: string
   readonly exit: Exit | null
   readonly report: TaskReport | null
 }

@@ -80,7 +80,10 @@ class Archive {
     if ((this.#parsedBytes += file.bytes) > mostJsonInAll) throw notAnArchive('its manifests are too large')
     const parts: Buffer[] = []
     for await (const chunk of this.#blobs.read(file.sha256)) parts.push(chunk as Buffer)
-    const parsed = shape.safeParse(parse(Buffer.concat(parts).toString()))
+    const isOci = shape === (Index as z.ZodType) || shape === (Manifest as z.ZodType)
+    const parsed = shape.safeParse(
+      parse(Buffer.concat(parts).toString(), isOci ? refuseLookalikes : undefined),
+    )
     if (!parsed.success)
       throw notAnArchive(`${at} reads otherwise: ${z.prettifyError(parsed.error).slice(0, 1000)}`)
     return parsed.data
@@ -103,10 +106,20 @@ class Archive {
 
 const pathOf = (digest: string) => `blobs/sha256/${digest.slice('sha256:'.length)}`
 
-function parse(text: string): unknown {
+const structuralKeys = ['manifests', 'config', 'layers', 'digest', 'size', 'platform']
+
+/** Engines match JSON keys in any letter case, so "Config" beside "config" would show them another image than us. */
+function refuseLookalikes(key: string, value: unknown): unknown {
+  if (!structuralKeys.includes(key) && structuralKeys.includes(key.normalize('NFKC').toLowerCase()))
+    throw notAnArchive(`a manifest has the ambiguous key ${JSON.stringify(key)}`)
+  return value
+}
+
+function parse(text: string, check?: typeof refuseLookalikes): unknown {
   try {
-    return JSON.parse(text)
-  } catch {
+    return JSON.parse(text, check)
+  } catch (error) {
+    if (error instanceof ProblemError) throw error
     return undefined
   }
 }

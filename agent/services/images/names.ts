@@ -18,7 +18,9 @@ export const ownerOf = ({ imported_by }: ImageRow): string => imported_by.replac
 
 /** Whether the actor may remove this name from the image, or give it to another image. */
 export const controlsName = (state: State, actor: Actor, row: ImageRow, name: string): boolean =>
-  controlsPrefix(state, actor, name, { asImporter: row.imported_by === actorName(actor) })
+  controlsPrefix(state, actor, name, {
+    asImporter: (row.named_by?.[name] ?? row.imported_by) === actorName(actor),
+  })
 
 /** Whether the actor may change the image itself, and not only add a name to it. */
 export const ownsImage = (actor: Actor, row: ImageRow): boolean =>

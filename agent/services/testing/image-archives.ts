@@ -35,6 +35,8 @@ export interface Made {
   readonly variant?: string
   /** More of the image's configuration, such as Labels or Volumes. */
   readonly config?: object
+  /** More fields of its manifest in an OCI layout. */
+  readonly manifest?: object
   readonly layers?: readonly Buffer[]
   readonly names?: readonly string[]
 }
@@ -90,6 +92,7 @@ export function layoutArchive(images: readonly Made[], name?: string): Buffer {
       mediaType: type('manifest.v1+json'),
       config,
       layers: packed,
+      ...image.manifest,
     })
     return { ...keep(text, type('manifest.v1+json')), platform: { os: 'linux', architecture, variant } }
   })

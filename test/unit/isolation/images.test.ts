@@ -67,6 +67,20 @@ test("a team's prefix is open to its members, and only a team admin replaces ano
   await send(lead, 'vision/tool:1', own)
 })
 
+test("importing an image first gives no control over a teammate's name for it", async () => {
+  lab.served.world.addTeam('vision', { ana: 'member', mallory: 'member' })
+  await send(lab.mallory, 'mallory/base:1', real)
+  await send(lab.ana, 'vision/base:1', real)
+  await send(lab.mallory, 'mallory/base:2', real)
+  await expect(send(lab.mallory, 'vision/base:1', own)).rejects.toMatchObject({ status: 403 })
+  await send(lab.ana, 'vision/base:1', own)
+})
+
+test('a manifest with a key that engines would read in place of "layers" is refused', async () => {
+  const twoFaced = send(lab.mallory, 'mallory/x:1', { ...real, manifest: { Layers: [] } })
+  await expect(twoFaced).rejects.toMatchObject({ status: 400 })
+})
+
 test.each([
   ['ghcr.io', 'ghcr.io/org/tool:1'],
   ['library', 'library/python:3.12'],

@@ -1,4 +1,5 @@
 import { request } from 'node:http'
+import { connect } from 'node:net'
 import { zstdCompressSync } from 'node:zlib'
 import { expect, test, vi } from 'vitest'
 import { tarOf } from '../../../agent/services/testing/image-archives.ts'
@@ -109,6 +110,19 @@ test.each([
   for (const one of slow) one.end()
   await vi.waitFor(() => lab.mallory.raw('blobs.create', {}, Buffer.from('code')), 10_000)
   await vi.waitFor(() => submit(lab.mallory, {}), 10_000)
+})
+
+test('a connection with thousands of unread requests is closed, and others from its address are served', async () => {
+  const socket = connect(Number(new URL(lab.served.origin).port), '127.0.0.1').on('error', () => undefined)
+  const closed = new Promise((resolve) => socket.once('close', resolve))
+  const flood = `GET /api/v2/openapi.json HTTP/1.1\r\nHost: ${lab.served.host}\r\n\r\n`.repeat(3000)
+  let received = 0
+  socket
+    .on('data', (bytes: Buffer) => void ((received += bytes.length) > 500 * MiB && socket.destroy()))
+    .write(flood)
+  await closed
+  expect(received).toBeLessThan(500 * MiB)
+  await submit(lab.ana, {})
 })
 
 test('a body with very many wrong fields gets a short answer', async () => {
