@@ -1,6 +1,6 @@
 // A member fills the disks and the memory of three real agents while another member works.
 import { statfsSync } from 'node:fs'
-import { readFile, rm } from 'node:fs/promises'
+import { readFile, rm, stat } from 'node:fs/promises'
 import { request } from 'node:http'
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
@@ -53,6 +53,17 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
     expect((await site.lab.ended(id, 30)).state).toBe('Stopped')
   }
 
+  /** Fills the first agent's disk from outside the cluster, and returns the file. */
+  async function fillDisk(): Promise<string> {
+    const filler = path.join(disk, 'filler')
+    await exec('sh', [
+      '-c',
+      `fallocate -l 10G "$0"; cat /dev/zero >> "$0"; sync -f "$0"; cat /dev/zero >> "$0"; true`,
+      filler,
+    ])
+    return filler
+  }
+
   test.for<[string, string, Partial<ExperimentInput>?]>([
     [
       'quickly, beyond its request',
@@ -87,13 +98,39 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
     await endsForDisk(id)
   })
 
+  test('an agent whose write fails on a full disk restarts within its process', async () => {
+    const restarts = async () => (await first.log()).split('because its disk is full').length
+    const before = await restarts()
+    const filler = await fillDisk()
+    try {
+      await eventually('a write fails', async () => {
+        await site
+          .as('ana')
+          .call('secrets.put', { params: { secret: 'x' }, body: { value: 'x'.repeat(60_000) } })
+        return (await restarts()) > before
+      })
+      await eventually('it answers again', () =>
+        site.lab
+          .client(first)
+          .call('cluster.get', {})
+          .catch(() => false),
+      )
+    } finally {
+      await rm(filler)
+    }
+    await eventually(
+      'the reserve is back',
+      async () =>
+        (await stat(path.join(first.data, 'reserve')).catch(() => undefined))?.size === 64 * 1024 ** 2,
+    )
+  })
+
   test('on a disk that something else filled, the agent starts from its reserve and an admin can stop a task', async () => {
     const id = await started('ana', 'trap "" TERM; echo started; while :; do sleep 1; done', first, {
       grace: '1h',
     })
     await first.kill()
-    const filler = path.join(disk, 'filler')
-    await exec('sh', ['-c', `fallocate -l 10G "$0"; cat /dev/zero >> "$0"; true`, filler])
+    const filler = await fillDisk()
     try {
       await first.start()
       expect((await site.lab.get(id)).state).toBe('Running')
