@@ -4,6 +4,7 @@ import { finished } from 'node:stream/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { DockerEngine } from '../../agent/node/docker/engine.ts'
 import { idleImage } from '../../agent/node/docker/idle-image.ts'
+import { EngineImages } from '../../agent/node/docker/image.ts'
 import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
 import { type Made, manifestDigest, savedArchive } from '../../agent/services/testing/image-archives.ts'
 import { eventually } from '../cluster/lab.ts'
@@ -59,7 +60,9 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
   test("a name of hex digits is not read as the start of an image's id", async () => {
     await load({ ...site.image('by id'), names: ['mallory/cafe:1'] })
     const { Id } = await engine.docker.getImage('mallory/cafe:1').inspect()
-    await expect(markerOf(Id.slice(7, 13))).rejects.toThrow('could not be pulled')
+    // The signal ends the pull that follows when the name is not found.
+    const images = new EngineImages({ engine: new DockerEngine(engine.socket) })
+    await expect(images.ensure(Id.slice(7, 19), { signal: AbortSignal.abort() })).rejects.toThrow('aborted')
   })
 
   test('an image with the label of a network holder stays a task', async () => {
