@@ -7,7 +7,7 @@ import { withArchived } from './archive.ts'
 import { type Page, type PageQuery, Position, readToken, writeToken } from './paging.ts'
 import { experimentView } from './views.ts'
 
-/** So many archived tasks are looked at for one page: where few are meant, it is short, and is gone on with. */
+/** Archived tasks that are read for one page. If few of them match, the page is short and has a next token. */
 const mostLooks = 20_000
 /** Tasks between pauses, so that nothing else waits for a list. */
 const atOnce = 100

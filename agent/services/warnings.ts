@@ -4,7 +4,7 @@ import { type NodeRow, type State, theCluster } from '../cluster/state.ts'
 import { deviceFaults } from '../cluster/rules/devices.ts'
 import { livenessOf } from './views.ts'
 
-/** What an admin should know about the cluster's health, in words, gravest first. Only admins get the errors of others' tasks. */
+/** Warnings about the cluster's health, the most serious first. Only admins get the errors of others' tasks. */
 export function warningsOf(cluster: Cluster, isAdmin: boolean): string[] {
   const nodes = [...cluster.state().nodes.values()].toSorted((a, b) => a.member - b.member)
   return [

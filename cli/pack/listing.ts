@@ -13,7 +13,7 @@ const largest = 1024 ** 3
 /** Entries of an ignored directory that are looked at to estimate its size. */
 const mostSampled = 2000
 
-/** What an upload of a directory would send and leave out. Paths are relative to it, with "/" between parts. */
+/** The files that an upload of a directory sends and leaves out. Paths are relative to it, with "/" between parts. */
 export interface Listing {
   /** Files, links and directories, sorted. */
   paths: string[]

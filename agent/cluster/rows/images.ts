@@ -32,7 +32,7 @@ export interface ImageRow extends Versioned {
   readonly created_at: string | null
   readonly imported_at: string
   readonly imported_by: string
-  /** Who added a name, for the names that the importer did not add. */
+  /** The actor who added each name that the importer did not add. */
   readonly named_by?: Readonly<Record<string, string>>
   readonly last_used_at: string | null
 }

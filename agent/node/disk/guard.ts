@@ -25,7 +25,7 @@ interface Measured {
 const stopShare = 0.5
 /** On a disk that something else filled, a task may write this much more. */
 const leastGrown = 64 * 1024 ** 2
-/** How long the guard waits for slow measurements once it has a clear suspect, and at most, in ms. */
+/** How long the guard waits for slow measurements once the others explain the full disk, and at most, in ms. */
 const patience = { suspect: 300, most: 30_000 }
 /** Bytes per millisecond that a fast disk takes. The guard looks before the spare space can be gone at this rate. */
 const fastestWrite = 4 * 1024 ** 2
@@ -160,7 +160,7 @@ export class DiskGuard {
     const stopped = new Promise<undefined>((resolve) =>
       stop.signal.addEventListener('abort', () => resolve(undefined)),
     )
-    const clearGrowth = this.levels().files.floor * stopShare
+    const done: Measured[] = []
     const measure = async (writer: Writer): Promise<Measured> => {
       const usage = await Promise.race([writer.measure(stop.signal).catch(() => undefined), stopped])
       if (!usage) return { writer, grown: 0, isMeasured: false, isWithinRequest: false, opaque: true }
@@ -169,14 +169,16 @@ export class DiskGuard {
         0,
         full.reduce((sum, pool) => sum + usage[pool] - (baseline?.[pool] ?? 0), 0),
       )
-      if (grown >= clearGrowth) timers.push(setTimeout(() => stop.abort(), patience.suspect))
-      return {
+      const measured = {
         writer,
         grown,
         isMeasured: true,
         isWithinRequest: usage.files + usage.layers <= writer.requested,
         opaque: usage.opaque,
       }
+      done.push(measured)
+      if (this.#explains(done, measured, full)) timers.push(setTimeout(() => stop.abort(), patience.suspect))
+      return measured
     }
     const writers = [...this.#writers].filter((writer) => !this.#evicted.has(writer))
     return Promise.all(writers.map(measure)).finally(() => timers.forEach(clearTimeout))

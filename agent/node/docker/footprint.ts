@@ -3,7 +3,7 @@ import type Docker from 'dockerode'
 import type { Footprint } from '../runtime.ts'
 import { statusOf } from './engine.ts'
 
-/** What dockerode's types leave out or promise too much of: the containerd image store names no directories. */
+/** Fields that dockerode's types get wrong. The containerd image store reports no directories. */
 interface Layer {
   readonly GraphDriver?: { readonly Data?: { readonly UpperDir?: string } | null }
   readonly SizeRw?: number

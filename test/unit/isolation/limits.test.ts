@@ -1,10 +1,10 @@
 import { request } from 'node:http'
 import { connect } from 'node:net'
 import { Readable } from 'node:stream'
-import { zstdCompressSync } from 'node:zlib'
+import { buffer } from 'node:stream/consumers'
+import { createZstdCompress } from 'node:zlib'
 import { Header } from 'tar'
 import { expect, test, vi } from 'vitest'
-import { readTar } from '../../../agent/store/tar.ts'
 import type { Client, ExperimentInput } from '../../../contract/index.ts'
 import { withMembers } from './members.ts'
 
@@ -141,14 +141,15 @@ test('a body with very many wrong fields gets a short answer', async () => {
 })
 
 test('a zstd bomb is refused before it is inflated', async () => {
-  const header = new Header({ path: 'zeros', type: 'File', size: 512 * MiB })
+  const header = new Header({ path: 'zeros', type: 'File', size: 1024 * MiB })
   header.encode()
-  const bomb = zstdCompressSync(Buffer.concat([header.block ?? Buffer.alloc(0)], 512 * MiB))
-  const before = process.memoryUsage().arrayBuffers
-  let peak = 0
-  const reading = readTar(Readable.from([bomb]), async (entry) => void entry.resume())
-  await expect(reading.finally(() => (peak = process.memoryUsage().arrayBuffers - before))).rejects.toThrow()
-  expect(peak).toBeLessThan(200 * MiB)
+  const parts = [header.block, ...Array<Buffer>(1024).fill(Buffer.alloc(MiB))]
+  const bomb = await buffer(Readable.from(parts).pipe(createZstdCompress()))
+  const before = process.resourceUsage().maxRSS
+  await expect(lab.mallory.raw('images.import', {}, new Uint8Array(bomb))).rejects.toMatchObject({
+    status: 400,
+  })
+  expect((process.resourceUsage().maxRSS - before) * 1024).toBeLessThan(300 * MiB)
 })
 
 test('secrets are limited per user', async () => {
