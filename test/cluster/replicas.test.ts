@@ -29,7 +29,9 @@ async function falsify(
   whole: boolean,
 ): Promise<void> {
   const db = new Level<string, Buffer>(join(agent.data, 'state'), { valueEncoding: 'buffer' })
-  for await (const [key, value] of db.iterator({ gt: `r!${table}!`, lt: `r!${table}!\uffff`, limit: 1 })) {
+  const rows = await db.iterator({ gt: `r!${table}!`, lt: `r!${table}!\uffff`, limit: 1 }).all()
+  if (!rows.length) throw new Error(`no row of ${table} is on disk`)
+  for (const [key, value] of rows) {
     const other = sealed(change(opened<Record<string, unknown>>(value)))
     await db.put(key, other)
     const marked = await db.get('m!applied')
@@ -80,7 +82,8 @@ describe('a replica whose state is another', () => {
     if (!agent) throw new Error('expected an agent')
     const { id } = await here.submit(job)
     const done = await here.ended(id)
-    await agent.kill()
+    // After SIGKILL, a job this short may be in the log only, with no row on disk to alter.
+    await agent.kill('SIGTERM')
     await falsify(agent, 'experiments', (row) => ({ ...row, owner: 'nobody' }), false)
     await agent.start()
     expect(await here.get(id)).toEqual(done)

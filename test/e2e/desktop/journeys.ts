@@ -135,20 +135,21 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
     await page().getByRole('heading', { name: 'Connect to a cluster' }).waitFor()
   })
 
-  it('leaves no request to the cluster open when a hundred logs were opened and closed', async () => {
+  it('leaves no request to the cluster open when sixty logs were opened and closed', async () => {
     await signIn()
     const { id } = await lab.submit({ name: 'long', command: 'echo here; sleep 600', resources: 'cpu=0.1, memory=64Mi' }) // prettier-ignore
     await lab.until(id, ({ state }) => state === 'Running')
     const connections = () => app.connectionsTo(lab.agents.map(({ tls }) => tls))
     const before = await connections()
+    // A user can have 64 streams open, and the console needs one itself.
     await page().evaluate(`(async () => {
-      const open = Array.from({ length: 100 }, () => fetch('/api/v2/experiments/${id}/logs?follow=1'))
+      const open = Array.from({ length: 60 }, () => fetch('/api/v2/experiments/${id}/logs?follow=1'))
       window.readers = (await Promise.all(open)).map(({ body }) => body.getReader())
       await Promise.all(readers.map((reader) => reader.read()))
     })()`)
     const opened = (await connections()).difference(before)
     // Some went over those that were idle.
-    expect(opened.size + before.size).toBeGreaterThanOrEqual(100)
+    expect(opened.size + before.size).toBeGreaterThanOrEqual(60)
     await page().evaluate('Promise.all(readers.map((reader) => reader.cancel())).then(() => undefined)')
     await eventually('each of them is closed, and none is there beyond those before', async () => {
       const now = await connections()
