@@ -100,6 +100,9 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
 
   test('an agent whose write fails on a full disk restarts within its process', async () => {
     const restarts = async () => (await first.log()).split('because its disk is full').length
+    const hasReserve = async () =>
+      (await stat(path.join(first.data, 'reserve')).catch(() => undefined))?.size === 64 * 1024 ** 2
+    await eventually('the agent has its reserve', hasReserve)
     const before = await restarts()
     const filler = await fillDisk()
     try {
@@ -107,6 +110,8 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
         await site
           .as('ana')
           .call('secrets.put', { params: { secret: 'x' }, body: { value: 'x'.repeat(60_000) } })
+          // A write that the restart interrupts is sent again, and can conflict with its own first copy.
+          .catch(() => undefined)
         return (await restarts()) > before
       })
       await eventually('it answers again', () =>
@@ -118,11 +123,7 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
     } finally {
       await rm(filler)
     }
-    await eventually(
-      'the reserve is back',
-      async () =>
-        (await stat(path.join(first.data, 'reserve')).catch(() => undefined))?.size === 64 * 1024 ** 2,
-    )
+    await eventually('the reserve is back', hasReserve)
   })
 
   test('on a disk that something else filled, the agent starts from its reserve and an admin can stop a task', async () => {
