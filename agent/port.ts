@@ -27,10 +27,18 @@ export function portTaken(error: unknown): unknown {
   if (syscall !== 'listen') return error
   const at = `${address}:${port}`
   const why: Record<string, [ProblemCode, string, string]> = {
-    EADDRINUSE: ['busy', `another process listens at ${at} already`, 'Is an agent running here? Stop it first, or choose another port with --bind.'],
-    EADDRNOTAVAIL: ['busy', `${address} is no address of this host`, 'Give --bind an address that this host has, or 0.0.0.0 for all.'],
+    EADDRINUSE: [
+      'busy',
+      `another process listens at ${at} already`,
+      'Is an agent running here? Stop it first, or choose another port with --bind.',
+    ],
+    EADDRNOTAVAIL: [
+      'busy',
+      `${address} is no address of this host`,
+      'Give --bind an address that this host has, or 0.0.0.0 for all.',
+    ],
     EACCES: ['conflict', `no permission to listen at ${at}`, 'Choose a port above 1023 with --bind.'],
-  } // prettier-ignore
+  }
   const [problem, message, hint = ''] = why[code ?? ''] ?? []
   return problem ? new ProblemError(problem, message, { cause: error, hint }) : error
 }

@@ -55,7 +55,9 @@ export async function checkRows({ people, teams, experiments, checks }: PeopleOp
   try {
     for (let at = 0; at < people; at++) world.addUser(`user-${at}`)
     const memberOf = (team: number) =>
-      Object.fromEntries(Array.from({ length: 20 }, (_, at) => [`user-${(team * 10 + at) % people}`, 'member' as const])) // prettier-ignore
+      Object.fromEntries(
+        Array.from({ length: 20 }, (_, at) => [`user-${(team * 10 + at) % people}`, 'member' as const]),
+      )
     for (let team = 0; team < teams; team++) world.addTeam(`team-${team}`, memberOf(team))
     for (let at = 0; at < experiments; at++)
       world.submit(`exp-${at}`, {

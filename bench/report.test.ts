@@ -4,8 +4,13 @@ import { row, table } from './report.ts'
 
 test('a ratio above 1 means that ours is better, in either unit', () => {
   expect(row('writes', 'writes/s', [300, 100, 200], [100])).toEqual({
-    name: 'writes', unit: 'writes/s', ours: 200, peer: 100, ratio: 2, n: 3,
-  }) // prettier-ignore
+    name: 'writes',
+    unit: 'writes/s',
+    ours: 200,
+    peer: 100,
+    ratio: 2,
+    n: 3,
+  })
   expect(row('time', 'ms', [2], [3], true).ratio).toBe(1.5)
   expect(row('alone', 's', [1.23456], [])).toMatchObject({ ours: 1.235, peer: null, ratio: null })
 })

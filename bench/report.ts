@@ -41,7 +41,8 @@ export function row(
 function judged({ name, ours }: Row, goals: Goals): [string, string] {
   const goal = Object.entries(goals).find(([part]) => name.includes(part))?.[1]
   if (!goal) return ['–', '']
-  const [text, isReached] = 'most' in goal ? [`≤ ${goal.most}`, ours <= goal.most] : [`≥ ${goal.least}`, ours >= goal.least] // prettier-ignore
+  const [text, isReached] =
+    'most' in goal ? [`≤ ${goal.most}`, ours <= goal.most] : [`≥ ${goal.least}`, ours >= goal.least]
   return [text, isReached ? 'reached' : 'MISSED']
 }
 

@@ -81,14 +81,26 @@ function filled({ nodes, pending }: ScheduleOptions): Lab {
     ['bio', gpus / 3],
     ['nlp', gpus / 4],
   ] as const)
-    // prettier-ignore
-    lab.must({ type: 'quota.put', subject: `team:${team}`, change: { limits: { gpu: Math.round(gpu) }, weight: 2, guaranteed_gpu: Math.floor(gpus / 125) } })
+    lab.must({
+      type: 'quota.put',
+      subject: `team:${team}`,
+      change: { limits: { gpu: Math.round(gpu) }, weight: 2, guaranteed_gpu: Math.floor(gpus / 125) },
+    })
   for (let at = 0; at < 10; at++)
     lab.must({
-      type: 'reservation.create', id: `r${at}`, name: `paper-${at}`, holders: ['team:vision'], over_running: true, gpus: at % 2 ? 4 : null,
-      nodes: Array.from({ length: Math.ceil(nodes / 100) }, (_, each) => `node-${Math.floor((at * nodes) / 10) + each + 1}`),
-      starts_at: new Date(begun + 6 * 3600_000).toISOString(), ends_at: new Date(begun + 30 * 3600_000).toISOString(),
-    }) // prettier-ignore
+      type: 'reservation.create',
+      id: `r${at}`,
+      name: `paper-${at}`,
+      holders: ['team:vision'],
+      over_running: true,
+      gpus: at % 2 ? 4 : null,
+      nodes: Array.from(
+        { length: Math.ceil(nodes / 100) },
+        (_, each) => `node-${Math.floor((at * nodes) / 10) + each + 1}`,
+      ),
+      starts_at: new Date(begun + 6 * 3600_000).toISOString(),
+      ends_at: new Date(begun + 30 * 3600_000).toISOString(),
+    })
   return lab
 }
 
@@ -148,7 +160,11 @@ async function incremental(
     ...job,
     id: `new-${job.id}`,
   }))
-  const running = lab.state.tasks.valueSeq().filter((task) => holdsResources(task.state)).map(({ id }) => id).toArray() // prettier-ignore
+  const running = lab.state.tasks
+    .valueSeq()
+    .filter((task) => holdsResources(task.state))
+    .map(({ id }) => id)
+    .toArray()
   const times: number[] = []
   for (let at = 0; at < beginning + events; at++) {
     // Each comes in a turn of the loop of its own, as in an agent.

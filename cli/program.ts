@@ -93,10 +93,23 @@ function inOurWords(program: Command, text: string): string {
 
 /** What Docker, Slurm and others call it. */
 const otherWords: Readonly<Record<string, readonly string[]>> = {
-  ls: ['list'], ps: ['list'], squeue: ['list'], show: ['get'], inspect: ['get'], describe: ['get'],
-  rm: ['delete', 'remove'], remove: ['delete'], delete: ['remove'], kill: ['stop'], cancel: ['stop'], scancel: ['stop'],
-  sbatch: ['submit'], create: ['put', 'set'], add: ['create', 'put', 'set'], update: ['edit', 'set'],
-} // prettier-ignore
+  ls: ['list'],
+  ps: ['list'],
+  squeue: ['list'],
+  show: ['get'],
+  inspect: ['get'],
+  describe: ['get'],
+  rm: ['delete', 'remove'],
+  remove: ['delete'],
+  delete: ['remove'],
+  kill: ['stop'],
+  cancel: ['stop'],
+  scancel: ['stop'],
+  sbatch: ['submit'],
+  create: ['put', 'set'],
+  add: ['create', 'put', 'set'],
+  update: ['edit', 'set'],
+}
 
 /** `team create` is team put. */
 function verbOf(group: Command, word: string): string | undefined {

@@ -35,9 +35,24 @@ export function auditText(record: Omit<AuditRecord, 'sha256'>): string {
   const { seq, at, index, actor, token, address, request, action, object } = record
   const { decision, code, message, before, after, count, previous } = record
   return JSON.stringify([
-    seq, at, index, actor, token, address, request, action, object.kind, object.id,
-    decision, code, message, before, after, count, previous,
-  ]) // prettier-ignore
+    seq,
+    at,
+    index,
+    actor,
+    token,
+    address,
+    request,
+    action,
+    object.kind,
+    object.id,
+    decision,
+    code,
+    message,
+    before,
+    after,
+    count,
+    previous,
+  ])
 }
 
 /** What is wrong with a record that should follow another; undefined: nothing. `sha256` makes a digest in hex. */

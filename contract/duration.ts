@@ -1,9 +1,23 @@
 const units: Record<string, number> = {
-  s: 1, sec: 1, secs: 1, second: 1, seconds: 1,
-  m: 60, min: 60, mins: 60, minute: 60, minutes: 60,
-  h: 3600, hour: 3600, hours: 3600, hr: 3600, hrs: 3600,
-  d: 86400, day: 86400, days: 86400,
-} // prettier-ignore
+  s: 1,
+  sec: 1,
+  secs: 1,
+  second: 1,
+  seconds: 1,
+  m: 60,
+  min: 60,
+  mins: 60,
+  minute: 60,
+  minutes: 60,
+  h: 3600,
+  hour: 3600,
+  hours: 3600,
+  hr: 3600,
+  hrs: 3600,
+  d: 86400,
+  day: 86400,
+  days: 86400,
+}
 const part = /(\d+(?:\.\d+)?)\s*([a-z]+)\s*/giy
 const year = 366 * 86400
 

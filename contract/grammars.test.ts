@@ -2,7 +2,13 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { formatDuration, formatUtc, parseDuration } from './duration.ts'
 import { formatBytes, parseBytes } from './bytes.ts'
-import { defaultResources, parseCpu, parseGpu, parseResourceObject, parseResourceString } from './resources.ts' // prettier-ignore
+import {
+  defaultResources,
+  parseCpu,
+  parseGpu,
+  parseResourceObject,
+  parseResourceString,
+} from './resources.ts'
 
 const powers = { '': 0, k: 1, m: 2, g: 3, t: 4 } as const
 const spelling = fc.record({

@@ -1,5 +1,12 @@
 import { z } from 'zod'
-import { DeviceSignIn, IdentityProvider, ProviderCheck, ProviderCheckInput, ProviderInput, SignInWay } from './identity.ts' // prettier-ignore
+import {
+  DeviceSignIn,
+  IdentityProvider,
+  ProviderCheck,
+  ProviderCheckInput,
+  ProviderInput,
+  SignInWay,
+} from './identity.ts'
 import { SignedIn } from './objects.ts'
 import { consistency, page, pageOf, type Route } from './route.ts'
 

@@ -68,7 +68,10 @@ export const LdapSettings = z
     schema: z.enum(['posix', 'active-directory']).default('posix').describe('What the defaults are for.'),
     bind_dn: line(500).min(1).optional().describe('Account that searches; default: nobody.'),
     user_base: line(500).min(1).describe('People are below it.'),
-    user_filter: Filter.refine((filter) => filter.includes('{user}'), 'expected {user} in the filter').optional(), // prettier-ignore
+    user_filter: Filter.refine(
+      (filter) => filter.includes('{user}'),
+      'expected {user} in the filter',
+    ).optional(),
     group_base: line(500)
       .min(1)
       .optional()
@@ -101,7 +104,7 @@ export const OidcSettings = z
   .refine(({ scopes }) => scopes.includes('openid'), {
     path: ['scopes'],
     error: 'expected openid among them',
-  }) // prettier-ignore
+  })
   .meta({ id: 'OidcSettings' })
 export type OidcSettings = z.infer<typeof OidcSettings>
 

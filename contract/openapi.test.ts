@@ -6,7 +6,13 @@ import type { Route } from './route.ts'
 import { routes } from './routes.ts'
 
 const document = openApi('1.2.3') as {
-  paths: Record<string, Record<string, { operationId: string; parameters: { name: string; in: string }[]; responses: Record<string, unknown> }>> // prettier-ignore
+  paths: Record<
+    string,
+    Record<
+      string,
+      { operationId: string; parameters: { name: string; in: string }[]; responses: Record<string, unknown> }
+    >
+  >
   components: { schemas: Record<string, unknown> }
 }
 

@@ -59,8 +59,11 @@ function operation(id: RouteId, route: Route, components: Json): Json {
 
 function parameters(route: Route): Json[] {
   const inPath = [...route.path.matchAll(/\{(\w+)\*?\}/g)].map(([, name]) => ({
-    name, in: 'path', required: true, schema: { type: 'string' },
-  })) // prettier-ignore
+    name,
+    in: 'path',
+    required: true,
+    schema: { type: 'string' },
+  }))
   const query = route.query
     ? (z.toJSONSchema(route.query, { io: 'input', unrepresentable: 'any' }) as {
         properties?: Json
@@ -68,8 +71,11 @@ function parameters(route: Route): Json[] {
       })
     : {}
   const inQuery = Object.entries(query.properties ?? {}).map(([name, schema]) => ({
-    name, in: 'query', required: query.required?.includes(name) ?? false, schema,
-  })) // prettier-ignore
+    name,
+    in: 'query',
+    required: query.required?.includes(name) ?? false,
+    schema,
+  }))
   const key = {
     name: 'Idempotency-Key',
     in: 'header',
@@ -105,13 +111,17 @@ function requestBody(route: Route, components: Json): Json {
 
 /** What answers from an agent's own copy (`consistency=local`) say of it. */
 const localHeaders: Json = {
-  'Submarine-Consistency': { description: '`local`: this agent’s own copy, which may be old.', schema: { const: 'local' } },
+  'Submarine-Consistency': {
+    description: '`local`: this agent’s own copy, which may be old.',
+    schema: { const: 'local' },
+  },
   'Submarine-Applied-Index': { description: 'The version of that copy.', schema: { type: 'integer' } },
   'Submarine-Age': {
-    description: 'Seconds since that copy was known to be as new as the leader’s; `unknown`: never since this agent started.',
+    description:
+      'Seconds since that copy was known to be as new as the leader’s; `unknown`: never since this agent started.',
     schema: { oneOf: [{ type: 'integer' }, { const: 'unknown' }] },
   },
-} // prettier-ignore
+}
 
 function success(route: Route, components: Json): Json {
   const headers = route.query && 'consistency' in route.query.shape ? { headers: localHeaders } : {}

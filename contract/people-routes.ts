@@ -1,5 +1,18 @@
 import { z } from 'zod'
-import { MadeToken, MadeUser, MembershipInput, PasswordChange, Sharing, Team, TeamInput, Token, TokenInput, User, UserInput, UserPatch } from './people.ts' // prettier-ignore
+import {
+  MadeToken,
+  MadeUser,
+  MembershipInput,
+  PasswordChange,
+  Sharing,
+  Team,
+  TeamInput,
+  Token,
+  TokenInput,
+  User,
+  UserInput,
+  UserPatch,
+} from './people.ts'
 import { actions } from './permission.ts'
 import { consistency, page, pageOf, type Route } from './route.ts'
 

@@ -53,17 +53,38 @@ describe('what a spec asks of the host', () => {
 
 describe('a policy', () => {
   it.each([
-    '/', '/var', '/var/run', '/var/run/docker.sock', '/run', '/etc', '/etc/ssl', '/proc', '/sys/fs', '/dev/shm', '/root', '/usr',
-    '/var/lib/docker/volumes', '/data/engine.sock', '/data/../etc', 'data', '/data/',
+    '/',
+    '/var',
+    '/var/run',
+    '/var/run/docker.sock',
+    '/run',
+    '/etc',
+    '/etc/ssl',
+    '/proc',
+    '/sys/fs',
+    '/dev/shm',
+    '/root',
+    '/usr',
+    '/var/lib/docker/volumes',
+    '/data/engine.sock',
+    '/data/../etc',
+    'data',
+    '/data/',
   ])('never gives %s', (path) => {
     expect(ContainerPolicy.safeParse({ mounts: [{ path, for: ['*'] }] }).success).toBe(false)
-  }) // prettier-ignore
-  it.each(['/dev/nvidia0', '/dev/dri/card0', '/dev/kfd', '/dev/mem', '/dev/sda', '/dev/nvme0n1', '/dev/dm-0', '/etc/x'])(
-    'never gives the device %s',
-    (path) => {
-      expect(ContainerPolicy.safeParse({ devices: [{ path, for: ['*'] }] }).success).toBe(false)
-    },
-  ) // prettier-ignore
+  })
+  it.each([
+    '/dev/nvidia0',
+    '/dev/dri/card0',
+    '/dev/kfd',
+    '/dev/mem',
+    '/dev/sda',
+    '/dev/nvme0n1',
+    '/dev/dm-0',
+    '/etc/x',
+  ])('never gives the device %s', (path) => {
+    expect(ContainerPolicy.safeParse({ devices: [{ path, for: ['*'] }] }).success).toBe(false)
+  })
   it('gives no folder that lies in another one that it gives', () => {
     const mounts = ['/data', '/data/ml'].map((path) => ({ path, for: ['*'] }))
     expect(ContainerPolicy.safeParse({ mounts }).success).toBe(false)

@@ -23,9 +23,22 @@ const Subjects = z.array(Subject).max(200).describe('*, user:NAME, team:NAME.')
 
 /** Folders that are the host itself, or lead into it; no policy gives them away. */
 const hostFolders = [
-  '/bin', '/boot', '/dev', '/etc', '/lib', '/lib64', '/proc', '/root', '/run', '/sbin', '/sys', '/usr',
-  '/var/lib/containerd', '/var/lib/docker', '/var/run',
-] as const // prettier-ignore
+  '/bin',
+  '/boot',
+  '/dev',
+  '/etc',
+  '/lib',
+  '/lib64',
+  '/proc',
+  '/root',
+  '/run',
+  '/sbin',
+  '/sys',
+  '/usr',
+  '/var/lib/containerd',
+  '/var/lib/docker',
+  '/var/run',
+] as const
 const within = (path: string, folder: string) =>
   path === folder || path.startsWith(folder === '/' ? '/' : `${folder}/`)
 const ofTheHost = (path: string) =>
@@ -37,9 +50,25 @@ const neverDevices =
 
 /** What a task may do without being the host's root. The others are a way out of the container. */
 export const allowableCapabilities = [
-  'AUDIT_WRITE', 'CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'FSETID', 'IPC_LOCK', 'KILL', 'LEASE', 'NET_BIND_SERVICE',
-  'NET_RAW', 'SETFCAP', 'SETGID', 'SETPCAP', 'SETUID', 'SYS_CHROOT', 'SYS_NICE', 'SYS_PTRACE', 'SYS_RESOURCE',
-] as const // prettier-ignore
+  'AUDIT_WRITE',
+  'CHOWN',
+  'DAC_OVERRIDE',
+  'FOWNER',
+  'FSETID',
+  'IPC_LOCK',
+  'KILL',
+  'LEASE',
+  'NET_BIND_SERVICE',
+  'NET_RAW',
+  'SETFCAP',
+  'SETGID',
+  'SETPCAP',
+  'SETUID',
+  'SYS_CHROOT',
+  'SYS_NICE',
+  'SYS_PTRACE',
+  'SYS_RESOURCE',
+] as const
 const Capability = z.preprocess(
   (word) => (typeof word === 'string' ? word.toUpperCase().replace(/^CAP_/, '') : word),
   z.enum(allowableCapabilities, { error: `expected one of ${allowableCapabilities.join(', ')}` }),
@@ -51,7 +80,10 @@ export const ContainerPolicy = z
     mounts: z
       .array(
         z.strictObject({
-          path: HostPath.refine((path) => path !== '/' && !ofTheHost(path), 'expected a folder that is not part of the host itself, such as /data'), // prettier-ignore
+          path: HostPath.refine(
+            (path) => path !== '/' && !ofTheHost(path),
+            'expected a folder that is not part of the host itself, such as /data',
+          ),
           read_only: z.boolean().default(true),
           for: Subjects,
         }),
@@ -62,7 +94,10 @@ export const ContainerPolicy = z
     devices: z
       .array(
         z.strictObject({
-          path: HostPath.refine((path) => path.startsWith('/dev/') && !neverDevices.test(path), 'expected a device such as /dev/infiniband/uverbs0; GPUs are asked for as resources'), // prettier-ignore
+          path: HostPath.refine(
+            (path) => path.startsWith('/dev/') && !neverDevices.test(path),
+            'expected a device such as /dev/infiniband/uverbs0; GPUs are asked for as resources',
+          ),
           for: Subjects,
         }),
       )

@@ -1,5 +1,14 @@
 import { z } from 'zod'
-import { Prices, PricesInput, QueueInput, QuotaInput, QuotaUse, ReservationInput, UsageQuery, UsageReport } from './order.ts' // prettier-ignore
+import {
+  Prices,
+  PricesInput,
+  QueueInput,
+  QuotaInput,
+  QuotaUse,
+  ReservationInput,
+  UsageQuery,
+  UsageReport,
+} from './order.ts'
 import { consistency, page, pageOf, type Route } from './route.ts'
 import { Queue, Reservation } from './scheduling.ts'
 

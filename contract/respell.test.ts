@@ -12,10 +12,16 @@ function read(input: unknown): ExperimentSpec {
 const maybe = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined })
 const word = fc.stringMatching(/^[a-z][a-z0-9]{0,8}$/)
 const Resources = fc.oneof(
-  fc.record({ cpu: fc.constantFrom(0.5, 4), memory: fc.constantFrom('512Mi', '8Gi', 2_000_001), disk: fc.constantFrom(0, '1Gi') }),
-  fc.record({ gpu: fc.record({ count: fc.constantFrom(1, 4), model: fc.constant('A100'), memory: fc.constant('40Gi') }) }),
+  fc.record({
+    cpu: fc.constantFrom(0.5, 4),
+    memory: fc.constantFrom('512Mi', '8Gi', 2_000_001),
+    disk: fc.constantFrom(0, '1Gi'),
+  }),
+  fc.record({
+    gpu: fc.record({ count: fc.constantFrom(1, 4), model: fc.constant('A100'), memory: fc.constant('40Gi') }),
+  }),
   fc.constantFrom('gpu=1, gpu.mig=1g.10gb', 'gpu=1, gpu.share=8Gi'),
-) // prettier-ignore
+)
 const Role = {
   environment: maybe(fc.constant({ image: 'registry.lab:5000/vision:12' })),
   resources: maybe(Resources),

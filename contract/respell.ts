@@ -10,7 +10,18 @@ type RoleSpec = ExperimentSpec['roles'][string]
  * except that the name of an image means what it means then.
  */
 export function respell(spec: ExperimentSpec): ExperimentInput {
-  const { name, type: _, tags, timeout_seconds, grace_seconds, idle_stop_seconds, constraints, array, roles, ...rest } = spec // prettier-ignore
+  const {
+    name,
+    type: _,
+    tags,
+    timeout_seconds,
+    grace_seconds,
+    idle_stop_seconds,
+    constraints,
+    array,
+    roles,
+    ...rest
+  } = spec
   const { worker, ...others } = roles
   const alone = worker && !Object.keys(others).length
   const whole = Object.entries(roles).map(

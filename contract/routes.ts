@@ -1,9 +1,31 @@
 import { z } from 'zod'
-import { Artifact, Authority, BackupRequest, Blob, Cluster, Event, Experiment, ExperimentPatch, ExperimentSummary, Extension, JoinReply, JoinRequest, JoinToken, LogLine, MetricBatch, MetricSeries, SignedIn, SignIn, Version, VoterLimit, WatchEvent } from './objects.ts' // prettier-ignore
+import {
+  Artifact,
+  Authority,
+  BackupRequest,
+  Blob,
+  Cluster,
+  Event,
+  Experiment,
+  ExperimentPatch,
+  ExperimentSummary,
+  Extension,
+  JoinReply,
+  JoinRequest,
+  JoinToken,
+  LogLine,
+  MetricBatch,
+  MetricSeries,
+  SignedIn,
+  SignIn,
+  Version,
+  VoterLimit,
+  WatchEvent,
+} from './objects.ts'
 import { auditRoutes } from './audit-routes.ts'
 import { identityRoutes } from './identity-routes.ts'
 import { imageRoutes } from './image-routes.ts'
-import { Node } from './nodes.ts' // prettier-ignore
+import { Node } from './nodes.ts'
 import { nodeRoutes } from './node-routes.ts'
 import { planRoutes } from './plan-routes.ts'
 import { User } from './people.ts'

@@ -55,7 +55,15 @@ describe('what a spec says to the scheduler', () => {
   })
 
   it('reads what it stores: the canonical fields mean themselves', () => {
-    const spec = read({ grace: 5, retries: { limit: 2, backoff: '1 min' }, array: '3,1-2%2', idle_stop: '1 day', loss_policy: 'replace-now', constraints: 'label.ssd exists', affinities: ['arch = arm64'] }) // prettier-ignore
+    const spec = read({
+      grace: 5,
+      retries: { limit: 2, backoff: '1 min' },
+      array: '3,1-2%2',
+      idle_stop: '1 day',
+      loss_policy: 'replace-now',
+      constraints: 'label.ssd exists',
+      affinities: ['arch = arm64'],
+    })
     const { roles: _roles, type: _type, tags: _tags, ...fields } = spec
     expect(read(fields)).toEqual(spec)
   })
@@ -160,10 +168,23 @@ describe('constraints', () => {
     expect(parseConstraint(formatConstraint(parseConstraint(text) as never))).toEqual(constraint)
   })
 
-  it.each(['', 'arch', '= a', 'arch =', 'arch = ', 'arch in', 'arch in ()', 'arch in (a,,b)', 'arch > a', 'label. = a', 'gpu.memory >= lots', 'kernel >= new', 'constructor = a', 'arch exists b', 'arch in (a) b'])(
-    '%j is refused',
-    (text) => expect(parseConstraint(text)).toHaveProperty('error'),
-  ) // prettier-ignore
+  it.each([
+    '',
+    'arch',
+    '= a',
+    'arch =',
+    'arch = ',
+    'arch in',
+    'arch in ()',
+    'arch in (a,,b)',
+    'arch > a',
+    'label. = a',
+    'gpu.memory >= lots',
+    'kernel >= new',
+    'constructor = a',
+    'arch exists b',
+    'arch in (a) b',
+  ])('%j is refused', (text) => expect(parseConstraint(text)).toHaveProperty('error'))
 
   it('never throw, and read what they write', () => {
     fc.assert(

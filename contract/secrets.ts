@@ -85,7 +85,7 @@ export const secretsInput = {
       z.union([SecretName.transform((name): SecretUse => ({ name })), Use], {
         error: 'expected NAME, {name, env}, {name, file} or {name, ticket: true}',
       }),
-    ) // prettier-ignore
+    )
     .max(32, 'expected at most 32 secrets')
     .optional()
     .describe('Secrets that the tasks are given, in memory: as files in /run/secrets, or as variables.'),
@@ -117,7 +117,14 @@ export function faultsOfSecrets(given: readonly SecretUse[] | undefined): FieldE
       ]
     const taken = placesOf(use).find((place) => seen.has(place))
     if (taken !== undefined)
-      return [{ pointer, message: use.ticket ? `a task has one ticket at most, and its files: ${taken} is taken` : `two secrets go to ${taken}` }] // prettier-ignore
+      return [
+        {
+          pointer,
+          message: use.ticket
+            ? `a task has one ticket at most, and its files: ${taken} is taken`
+            : `two secrets go to ${taken}`,
+        },
+      ]
     for (const place of placesOf(use)) seen.add(place)
     return []
   })

@@ -16,7 +16,7 @@ export const ShellRequest = z
           .string()
           .max(131_072)
           .regex(/^[^\0]*$/, 'expected no NUL'),
-      ) // prettier-ignore
+      )
       .max(1000)
       .default([])
       .describe('Program and arguments; none: a shell, bash where the image has it.'),

@@ -185,9 +185,14 @@ describe('a spec with a fault', () => {
       resources: { cpu: 0, gpu: -1 },
       x: 1,
     })
-    expect('errors' in parsed && parsed.errors.map((error) => error.pointer).toSorted()).toEqual(
-      ['/command', '/name', '/resources/cpu', '/resources/gpu', '/timeout', '/x'],
-    ) // prettier-ignore
+    expect('errors' in parsed && parsed.errors.map((error) => error.pointer).toSorted()).toEqual([
+      '/command',
+      '/name',
+      '/resources/cpu',
+      '/resources/gpu',
+      '/timeout',
+      '/x',
+    ])
   })
 
   it('covers the cases asked for', () => expect(bad.length).toBeGreaterThanOrEqual(60))

@@ -92,10 +92,13 @@ describe('a good spec', () => {
         replicas: fc.integer({ min: 1, max: 8 }),
         command: fc.array(word, { minLength: 1, maxLength: 4 }),
         resources: fc.record({ cpu: fc.integer({ min: 1, max: 64 }), gpu: fc.integer({ min: 0, max: 8 }) }),
-        env: fc.dictionary(fc.stringMatching(/^[A-R_][A-Z0-9_]{0,8}$/), fc.string({ maxLength: 20, unit: 'grapheme-ascii' })),
+        env: fc.dictionary(
+          fc.stringMatching(/^[A-R_][A-Z0-9_]{0,8}$/),
+          fc.string({ maxLength: 20, unit: 'grapheme-ascii' }),
+        ),
       },
       { requiredKeys: ['command'] },
-    ) // prettier-ignore
+    )
     const input = fc.record(
       {
         name: word,

@@ -17,8 +17,16 @@ import { line, Name, Sha256, text } from './text.ts'
 
 /** Kinds of experiment the design names (requirements E2); `adhoc` is its other word for `script`. */
 export const experimentTypes = [
-  'script', 'distributed-tf', 'distributed-pytorch', 'mpi', 'spark', 'sql', 'notebook', 'template', 'pipeline',
-] as const // prettier-ignore
+  'script',
+  'distributed-tf',
+  'distributed-pytorch',
+  'mpi',
+  'spark',
+  'sql',
+  'notebook',
+  'template',
+  'pipeline',
+] as const
 /** What this version runs; the others are refused by name. */
 const supportedTypes = ['script'] as const
 

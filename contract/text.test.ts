@@ -9,9 +9,24 @@ describe('artifact paths', () => {
     (path) => expect(ArtifactPath.safeParse(path).success).toBe(true),
   )
   it.each([
-    '', '.', '..', '/', '/etc/passwd', '../x', 'a/../b', 'a/./b', 'a//b', 'a/', 'a\\b', '..\\x', 'C:\\x',
-    'a\u0000b', 'a\nb', 'a\u007f', 'x'.repeat(1025),
-  ])('%j is none', (path) => expect(ArtifactPath.safeParse(path).success).toBe(false)) // prettier-ignore
+    '',
+    '.',
+    '..',
+    '/',
+    '/etc/passwd',
+    '../x',
+    'a/../b',
+    'a/./b',
+    'a//b',
+    'a/',
+    'a\\b',
+    '..\\x',
+    'C:\\x',
+    'a\u0000b',
+    'a\nb',
+    'a\u007f',
+    'x'.repeat(1025),
+  ])('%j is none', (path) => expect(ArtifactPath.safeParse(path).success).toBe(false))
 
   it('never leave the folder they are put below, on any system', () => {
     const part = fc.constantFrom('..', '.', '', 'a', 'b.txt', '\\', 'C:', '/', ' ', '...', 'é')
@@ -40,10 +55,21 @@ describe('names', () => {
 })
 
 describe('lines', () => {
-  it.each(['\u0000', '\u001b', '\n', '\u007f', '\u0085', '\u009b', '\u2028', '\u2029', '\u202e', '\u2066', '\u200f'])(
-    'hold no %j, with which a name would show as another',
-    (mark) => expect(line(20).safeParse(`a${mark}b`).success).toBe(false),
-  ) // prettier-ignore
+  it.each([
+    '\u0000',
+    '\u001b',
+    '\n',
+    '\u007f',
+    '\u0085',
+    '\u009b',
+    '\u2028',
+    '\u2029',
+    '\u202e',
+    '\u2066',
+    '\u200f',
+  ])('hold no %j, with which a name would show as another', (mark) =>
+    expect(line(20).safeParse(`a${mark}b`).success).toBe(false),
+  )
   it.each(['Zoë', '名前', 'שלום', 'مرحبا', 'a\u00a0b', '👩‍🔬'])('may be %j', (text) =>
     expect(line(20).safeParse(text).success).toBe(true),
   )

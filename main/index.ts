@@ -74,7 +74,10 @@ async function start(): Promise<void> {
     window.hide()
     tellOfTray(window)
   }
-  stayWhenClosed({ ...window, onQuitting: app.onQuitting, hide }, hasTray(process.platform, process.env['XDG_CURRENT_DESKTOP'])) // prettier-ignore
+  stayWhenClosed(
+    { ...window, onQuitting: app.onQuitting, hide },
+    hasTray(process.platform, process.env['XDG_CURRENT_DESKTOP']),
+  )
   app.onQuit(() => Promise.allSettled([vault.saved(), local.stop()]))
   surround(parts, window, go)
   followNews(cluster, newsPorts(parts, bridge, window, go))

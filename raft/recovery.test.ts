@@ -67,7 +67,12 @@ describe('a log whose group is lost', () => {
     const at = { index: 1000, term: 4, conf: { ...EMPTY_CONF, voters: [9] } }
     await beginWith(store, at, () => image(['a', 'b']))
     const stateMachine = listMachine()
-    const transport = { send: () => undefined, onMessage: () => undefined, sendSnapshot: async () => undefined, onSnapshot: () => undefined } // prettier-ignore
+    const transport = {
+      send: () => undefined,
+      onMessage: () => undefined,
+      sendSnapshot: async () => undefined,
+      onSnapshot: () => undefined,
+    }
     const failed: Error[] = []
     const driver = await RaftDriver.open({
       id: 9,

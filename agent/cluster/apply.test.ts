@@ -44,9 +44,14 @@ class Replica {
 function cluster(nodes = 2, cpu = 4, gpus: string[][] = []): Replica {
   const replica = new Replica()
   replica.do({
-    type: 'cluster.create', id: 'c1', name: 'lab', ca: 'pem', sealed_ca_key: 'sealed',
-    admin: { name: 'admin', password_hash: 'hash' }, node: { name: 'host-1', address: 'h1:7460' },
-  }) // prettier-ignore
+    type: 'cluster.create',
+    id: 'c1',
+    name: 'lab',
+    ca: 'pem',
+    sealed_ca_key: 'sealed',
+    admin: { name: 'admin', password_hash: 'hash' },
+    node: { name: 'host-1', address: 'h1:7460' },
+  })
   for (let n = 2; n <= nodes; n++) {
     replica.do({ type: 'joinToken.create', sha256: `t${n}`, expires_at: '2027-01-01T00:00:00.000Z' })
     replica.do({ type: 'node.join', token_sha256: `t${n}`, name: `host-${n}`, address: `h${n}:7460` })
@@ -56,16 +61,23 @@ function cluster(nodes = 2, cpu = 4, gpus: string[][] = []): Replica {
 }
 
 const nodeReport = (n: number, cpu: number, gpus: string[] = []): Command => ({
-  type: 'node.report', node: `node-${n}`, address: `h${n}:7460`, inventory, gpus,
+  type: 'node.report',
+  node: `node-${n}`,
+  address: `h${n}:7460`,
+  inventory,
+  gpus,
   allocatable: { cpu, memory: 8 * GiB, gpu: gpus.length, disk: 100 * GiB },
-}) // prettier-ignore
+})
 
 function create(id: string, cpu = 1, replicas = 1, gpu = 0, key?: string): Command {
   const role = { replicas, resources: { cpu, memory: GiB, gpu, disk: 0 }, command: ['true'], env: {} }
   return {
-    type: 'experiment.create', id, owner: 'admin', spec: { name: id, type: 'script', tags: [], roles: { worker: role } },
+    type: 'experiment.create',
+    id,
+    owner: 'admin',
+    spec: { name: id, type: 'script', tags: [], roles: { worker: role } },
     ...(key ? { idempotency: { key, request_sha256: id } } : {}),
-  } // prettier-ignore
+  }
 }
 
 const place = (id: string, on: [index: number, node: string, gpus?: string[]][], attempt = 1): Command => ({
@@ -81,8 +93,13 @@ const place = (id: string, on: [index: number, node: string, gpus?: string[]][],
 })
 
 const report = (id: string, state: TaskReport['state'], more: Partial<TaskReport> = {}): TaskReport => ({
-  type: 'task.report', task: `${id}-worker-0`, attempt: 1, node: 'node-1', state, ...more,
-}) // prettier-ignore
+  type: 'task.report',
+  task: `${id}-worker-0`,
+  attempt: 1,
+  node: 'node-1',
+  state,
+  ...more,
+})
 
 describe('an experiment', () => {
   it('goes from Accepted to Succeeded and tells each step once', () => {
@@ -94,9 +111,14 @@ describe('an experiment', () => {
     replica.do(report('e1', 'Succeeded', { exit_code: 0 }))
     replica.do(report('e1', 'Succeeded', { exit_code: 0 }))
     expect(replica.events).toEqual([
-      'experiment.accepted', 'task.placed', 'experiment.starting', 'task.running', 'experiment.running',
-      'task.succeeded', 'experiment.succeeded',
-    ]) // prettier-ignore
+      'experiment.accepted',
+      'task.placed',
+      'experiment.starting',
+      'task.running',
+      'experiment.running',
+      'task.succeeded',
+      'experiment.succeeded',
+    ])
     expect(replica.state.experiments.get('e1')).toMatchObject({
       state: 'Succeeded',
       started_at: '2026-01-01T00:00:01.000Z',
@@ -216,7 +238,12 @@ describe('an experiment', () => {
   it('fails as a whole when one of its tasks fails', () => {
     const replica = cluster()
     replica.do(create('gang', 1, 2))
-    replica.do(place('gang', [[0, 'node-1'], [1, 'node-2']])) // prettier-ignore
+    replica.do(
+      place('gang', [
+        [0, 'node-1'],
+        [1, 'node-2'],
+      ]),
+    )
     replica.do(report('gang', 'Failed', { reason: { code: 'exit_code', message: 'exited with 1' } }))
     expect(replica.state.experiments.get('gang')).toMatchObject({ stop_requested: true, state: 'Starting' })
     replica.do({ ...report('gang', 'Stopped'), task: 'gang-worker-1', node: 'node-2' })
@@ -268,7 +295,12 @@ describe('an experiment', () => {
     const before = replica.state.experiments.get('e1')?.resource_version ?? 0
     replica.do({ type: 'task.copied', task: 'e1-worker-0', attempt: 1, kind: 'log', holders: ['node-2'] })
     expect(replica.state.experiments.get('e1')?.resource_version).toBe(before)
-    const edit = (if_version: number): Command => ({ type: 'experiment.edit', id: 'e1', patch: { description: 'x' }, if_version }) // prettier-ignore
+    const edit = (if_version: number): Command => ({
+      type: 'experiment.edit',
+      id: 'e1',
+      patch: { description: 'x' },
+      if_version,
+    })
     expect(replica.refused(edit(before))).toBe('precondition_failed')
     expect(replica.refused(edit(replica.index - 1))).toBe('accepted')
   })
@@ -314,7 +346,14 @@ describe('a placement', () => {
     replica.do(create('gang', 2, 2))
     expect(replica.refused(place('gang', [[0, 'node-1']]))).toBe('conflict')
     const before = replica.state
-    expect(replica.refused(place('gang', [[0, 'node-1'], [1, 'node-1']]))).toBe('conflict') // prettier-ignore
+    expect(
+      replica.refused(
+        place('gang', [
+          [0, 'node-1'],
+          [1, 'node-1'],
+        ]),
+      ),
+    ).toBe('conflict')
     expect(replica.state).toBe(before)
   })
 
@@ -386,7 +425,12 @@ describe('removing a node', () => {
   it('by force counts its tasks as failed and stops the rest of their gangs', () => {
     const replica = cluster(2)
     replica.do(create('e1', 1, 2))
-    replica.do(place('e1', [[0, 'node-1'], [1, 'node-2']])) // prettier-ignore
+    replica.do(
+      place('e1', [
+        [0, 'node-1'],
+        [1, 'node-2'],
+      ]),
+    )
     replica.do(report('e1', 'Starting', { task: 'e1-worker-1', node: 'node-2', token_sha256: 't' }))
     replica.do(remove('node-2', true))
     expect(replica.state.tasks.get('e1-worker-1')).toMatchObject({
@@ -418,20 +462,48 @@ describe('any sequence of commands', () => {
   const gpu = fc.subarray(['GPU-1', 'GPU-2', 'GPU-3'], { maxLength: 2 })
   const nodeName = fc.constantFrom('node-1', 'node-2', 'node-9')
   const anyCommand: fc.Arbitrary<Command> = fc.oneof(
-    fc.record({ id: fc.constantFrom(...ids), cpu: fc.constantFrom(0.5, 1, 3), replicas: fc.integer({ min: 1, max: 3 }), gpu: fc.integer({ min: 0, max: 2 }) })
+    fc
+      .record({
+        id: fc.constantFrom(...ids),
+        cpu: fc.constantFrom(0.5, 1, 3),
+        replicas: fc.integer({ min: 1, max: 3 }),
+        gpu: fc.integer({ min: 0, max: 2 }),
+      })
       .map((r) => create(r.id, r.cpu, r.replicas, r.gpu)),
-    fc.record({ id: fc.constantFrom(...ids), on: fc.array(fc.tuple(nodeName, gpu), { minLength: 1, maxLength: 3 }), attempt: fc.integer({ min: 1, max: 2 }) })
-      .map((r) => place(r.id, r.on.map(([node, gpus], index) => [index, node, gpus]), r.attempt)),
-    fc.record({
-      id: fc.constantFrom(...ids), state: fc.constantFrom<TaskReport['state']>('Starting', 'Running', 'Succeeded', 'Failed', 'Stopped'),
-      node: nodeName, attempt: fc.integer({ min: 0, max: 2 }),
-    }).map((r) => report(r.id, r.state, { node: r.node, attempt: r.attempt })),
+    fc
+      .record({
+        id: fc.constantFrom(...ids),
+        on: fc.array(fc.tuple(nodeName, gpu), { minLength: 1, maxLength: 3 }),
+        attempt: fc.integer({ min: 1, max: 2 }),
+      })
+      .map((r) =>
+        place(
+          r.id,
+          r.on.map(([node, gpus], index) => [index, node, gpus]),
+          r.attempt,
+        ),
+      ),
+    fc
+      .record({
+        id: fc.constantFrom(...ids),
+        state: fc.constantFrom<TaskReport['state']>('Starting', 'Running', 'Succeeded', 'Failed', 'Stopped'),
+        node: nodeName,
+        attempt: fc.integer({ min: 0, max: 2 }),
+      })
+      .map((r) => report(r.id, r.state, { node: r.node, attempt: r.attempt })),
     fc.constantFrom(...ids).map((id): Command => ({ type: 'experiment.stop', id })),
     fc.constantFrom(...ids).map((id): Command => ({ type: 'experiment.delete', id })),
-    fc.record({ id: fc.constantFrom(...ids), text: fc.constantFrom('a', 'b', null) })
-      .map(({ id, text }): Command => ({ type: 'experiment.edit', id, patch: { description: text, tags: { t: text } } })),
-    fc.constantFrom(...ids).map((id): Command => ({ type: 'workload.wait', id, reason: { code: 'no_room', message: 'full' } })),
-  ) // prettier-ignore
+    fc
+      .record({ id: fc.constantFrom(...ids), text: fc.constantFrom('a', 'b', null) })
+      .map(({ id, text }): Command => ({
+        type: 'experiment.edit',
+        id,
+        patch: { description: text, tags: { t: text } },
+      })),
+    fc
+      .constantFrom(...ids)
+      .map((id): Command => ({ type: 'workload.wait', id, reason: { code: 'no_room', message: 'full' } })),
+  )
 
   it('never over-commits a node, never gives a GPU twice, never leaves a final state', () => {
     fc.assert(

@@ -21,7 +21,10 @@ export const ownersOf = (task: string): string[] => {
 
 export async function archivedTask(archive: Archive, task: string): Promise<TaskRow | undefined> {
   const owners = await Promise.all(ownersOf(task).map((id) => archive.find('id', id)))
-  return owners.flat().flatMap(({ tasks }) => tasks).find(({ id }) => id === task) // prettier-ignore
+  return owners
+    .flat()
+    .flatMap(({ tasks }) => tasks)
+    .find(({ id }) => id === task)
 }
 
 type Changes = ImmutableMap<string, ArchiveChange>

@@ -91,7 +91,10 @@ export class Archivist {
     for (const sha256 of unusedUploads(cluster.state(), unused_since))
       if (!(await cluster.archive().find('code', sha256, 1)).length) sha256s.push(sha256)
     for (let at = 0; at < sha256s.length; at += mostUploads)
-      await cluster.propose({ type: 'blobs.forget', sha256s: sha256s.slice(at, at + mostUploads), unused_since }, system) // prettier-ignore
+      await cluster.propose(
+        { type: 'blobs.forget', sha256s: sha256s.slice(at, at + mostUploads), unused_since },
+        system,
+      )
     this.#uploadsLooked = performance.now()
   }
 

@@ -4,7 +4,15 @@ import { connect, type TLSSocket } from 'node:tls'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { type Actor, ProblemError } from '../../contract/index.ts'
 import type { LogDouble } from '../services/testing/cluster-double.ts'
-import { belongTogether, certificatesIn, type Credentials, fingerprint, issuerOf, type Pair, succeedCa } from './identity/ca.ts' // prettier-ignore
+import {
+  belongTogether,
+  certificatesIn,
+  type Credentials,
+  fingerprint,
+  issuerOf,
+  type Pair,
+  succeedCa,
+} from './identity/ca.ts'
 import { nodeIdOf } from './rules/members.ts'
 import { theCluster } from './state.ts'
 import { type Certified, certified, forged, reaches, resigned } from './testing/certified.ts'
@@ -15,7 +23,8 @@ afterEach(cleanUp)
 
 const admin: Actor = { kind: 'user', name: 'admin', rank: 'admin' }
 const system: Actor = { kind: 'system' }
-const row = (log: LogDouble) => log.state.cluster.get(theCluster) as NonNullable<ReturnType<typeof log.state.cluster.get>> // prettier-ignore
+const row = (log: LogDouble) =>
+  log.state.cluster.get(theCluster) as NonNullable<ReturnType<typeof log.state.cluster.get>>
 const codes = (log: LogDouble) => log.events.map(({ code }) => code).filter((code) => code.includes('.ca_'))
 /** Of a busy machine too. */
 const soon = <T>(look: () => T | Promise<T>) => vi.waitFor(look, 15_000)
@@ -33,7 +42,8 @@ function expectMoved(log: LogDouble, one: Certified): void {
 async function expectAllTalk(all: readonly Certified[]): Promise<void> {
   for (const from of all)
     for (const to of all)
-      if (from !== to) expect([from.member, to.member, await reaches(from, to)]).toEqual([from.member, to.member, true]) // prettier-ignore
+      if (from !== to)
+        expect([from.member, to.member, await reaches(from, to)]).toEqual([from.member, to.member, true])
 }
 
 describe('a new certificate authority', () => {
@@ -112,7 +122,7 @@ describe('a new certificate authority', () => {
     expect(row(log).former_ca).toBeDefined()
     log.propose({ type: 'node.remove', node: 'node-3', force: true }, admin)
     expect(row(log).former_ca).toBeUndefined()
-  }) // prettier-ignore
+  })
 
   it('is refused where another one came in between, and a node keeps its key', async () => {
     const { log } = await certified(2)
@@ -124,13 +134,21 @@ describe('a new certificate authority', () => {
       link: 'x',
     } as const
     expect(() => log.propose(command, admin)).toThrow(/replaced meanwhile/)
-    expect(() => log.propose({ type: 'node.certificate', node: 'node-2', key: 'another', ca: 'x' }, system)).toThrow(/another key/) // prettier-ignore
+    expect(() =>
+      log.propose({ type: 'node.certificate', node: 'node-2', key: 'another', ca: 'x' }, system),
+    ).toThrow(/another key/)
   })
 })
 
 /** What a client says of the member's certificate that trusts this authority alone. */
 async function verifies(of: Certified, ca: string): Promise<boolean> {
-  const socket = connect({ host: '127.0.0.1', port: of.agent.port, ca, ALPNProtocols: ['http/1.1'], checkServerIdentity: () => undefined }) // prettier-ignore
+  const socket = connect({
+    host: '127.0.0.1',
+    port: of.agent.port,
+    ca,
+    ALPNProtocols: ['http/1.1'],
+    checkServerIdentity: () => undefined,
+  })
   later(() => void socket.destroy())
   return once(socket, 'secureConnect').then(
     () => socket.authorized,
@@ -145,7 +163,7 @@ describe('a node that was away while the authority was replaced', () => {
     third.behind = log.state
     for (let step = 0; step < times; step++) {
       await first.rotation.rotate(admin)
-      await soon(() => expect(log.state.nodes.get('node-2')?.certificate?.ca).toBe(fingerprint(row(log).ca))) // prettier-ignore
+      await soon(() => expect(log.state.nodes.get('node-2')?.certificate?.ca).toBe(fingerprint(row(log).ca)))
       await first.rotation.finish(admin)
       await soon(() => [first, second].forEach((one) => expectMoved(log, one)))
     }
@@ -183,16 +201,25 @@ describe('attack: the key of the former authority, stolen', () => {
     const { log, ca, all } = await certified(3)
     return { log, first: all[0] as Certified, ca, fake: await forged(ca, 2) }
   }
-  async function dialled(to: Certified, shown: Credentials, protocol: string, session?: Buffer): Promise<TLSSocket> {
+  async function dialled(
+    to: Certified,
+    shown: Credentials,
+    protocol: string,
+    session?: Buffer,
+  ): Promise<TLSSocket> {
     const socket = connect({
-      host: '127.0.0.1', port: to.agent.port, ...shown, ALPNProtocols: [protocol], rejectUnauthorized: false,
+      host: '127.0.0.1',
+      port: to.agent.port,
+      ...shown,
+      ALPNProtocols: [protocol],
+      rejectUnauthorized: false,
       ...(session ? { session } : {}),
     })
     socket.on('error', () => undefined)
     later(() => void socket.destroy())
     await once(socket, 'secureConnect')
     return socket
-  } // prettier-ignore
+  }
   const hello = 'GET /hello HTTP/1.1\r\nhost: x\r\n\r\n'
   async function heard(to: Certified, shown: Credentials, session?: Buffer): Promise<boolean> {
     const socket = await dialled(to, shown, alpn.peer, session)

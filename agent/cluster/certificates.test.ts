@@ -17,7 +17,10 @@ const longAgo = new Date(Date.now() - 400 * day)
 async function stateOf(members: readonly number[]): Promise<State> {
   const { cert: ca } = await theCa()
   const row = { id: cluster, ca } as unknown as NonNullable<ReturnType<State['cluster']['get']>>
-  const nodes = members.map((member) => [`node-${member}`, { member, name: `host-${member}`, address: '10.0.0.1:7460' } as NodeRow] as const) // prettier-ignore
+  const nodes = members.map(
+    (member) =>
+      [`node-${member}`, { member, name: `host-${member}`, address: '10.0.0.1:7460' } as NodeRow] as const,
+  )
   return { ...emptyState, cluster: ImmutableMap([['self', row]]), nodes: ImmutableMap(nodes) }
 }
 
@@ -82,7 +85,10 @@ describe('certificates', () => {
   })
 
   it('are left as they are while more than a third of their life is left', async () => {
-    const { certificates, kept } = await certificatesOf(1, { credentials: await credentialsOf(1, { now: new Date(Date.now() - 200 * day) }), hasKey: true }) // prettier-ignore
+    const { certificates, kept } = await certificatesOf(1, {
+      credentials: await credentialsOf(1, { now: new Date(Date.now() - 200 * day) }),
+      hasKey: true,
+    })
     await certificates.look()
     expect(kept).toEqual([])
   })
@@ -103,7 +109,10 @@ describe('certificates', () => {
 
   it('of a removed member are not renewed, however good they are', async () => {
     const { at } = await voter([1])
-    const { certificates, kept, lines } = await certificatesOf(2, { credentials: await credentialsOf(2, { now: longAgo }), at }) // prettier-ignore
+    const { certificates, kept, lines } = await certificatesOf(2, {
+      credentials: await credentialsOf(2, { now: longAgo }),
+      at,
+    })
     await certificates.look()
     expect(kept).toEqual([])
     expect(await lines.with('could not be renewed')).toContain('member 2 is not in the cluster')

@@ -41,9 +41,14 @@ const log: Buffer[] = []
 beforeEach(() => {
   log.length = 0
   write(begin, {
-    type: 'cluster.create', id: 'c1', name: 'lab', ca: 'pem', sealed_ca_key: 's',
-    admin: { name: 'admin', password_hash: 'h' }, node: { name: 'host-1', address: 'h1:7460' },
-  }) // prettier-ignore
+    type: 'cluster.create',
+    id: 'c1',
+    name: 'lab',
+    ca: 'pem',
+    sealed_ca_key: 's',
+    admin: { name: 'admin', password_hash: 'h' },
+    node: { name: 'host-1', address: 'h1:7460' },
+  })
 })
 const write = (at: number, command: Command) =>
   log.push(encodeEntry({ v: 1, at: new Date(at).toISOString(), actor: { kind: 'system' }, command }))

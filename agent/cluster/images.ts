@@ -112,8 +112,9 @@ export function imagesOn(state: Pick<State, 'images' | 'engineImages'>, node: st
     for (const name of [id, ...given, ...digests]) names.add(name)
   for (const image of state.images.values()) {
     const here = idsOf(image).some((id) => ids.has(id))
-    for (const name of image.names) if (here) names.add(name)
-      else names.delete(name) // prettier-ignore
+    for (const name of image.names)
+      if (here) names.add(name)
+      else names.delete(name)
     if (here) names.add(image.digest)
   }
   known.set(row, { images: state.images, names })
@@ -158,7 +159,9 @@ export function isWanted(state: State, row: ImageRow, wanted = wantedNames(state
   const ids = idsOf(row)
   if (row.names.some((name) => wanted.has(name))) return true
   if ([...wanted].some((name) => ids.includes(parseImage(name)?.digest ?? name))) return true
-  return state.tasks.some(({ state: life, image_id }) => holdsResources(life) && !!image_id && ids.includes(image_id)) // prettier-ignore
+  return state.tasks.some(
+    ({ state: life, image_id }) => holdsResources(life) && !!image_id && ids.includes(image_id),
+  )
 }
 
 export interface Garbage {

@@ -29,24 +29,38 @@ beforeEach(() => {
   voters = ['node-1', 'node-2', 'node-3'].map(voter) as [Voter, Voter, Voter]
   log.propose(
     {
-      type: 'cluster.create', id: 'c-1', name: 'lab', ca: 'PEM', sealed_ca_key: seal(old, 'the key of the CA', 'ca-key:c-1'),
-      admin: { name: 'admin', password_hash: 'x' }, node: { name: 'host-1', address: '10.0.0.1:7460' },
+      type: 'cluster.create',
+      id: 'c-1',
+      name: 'lab',
+      ca: 'PEM',
+      sealed_ca_key: seal(old, 'the key of the CA', 'ca-key:c-1'),
+      admin: { name: 'admin', password_hash: 'x' },
+      node: { name: 'host-1', address: '10.0.0.1:7460' },
     },
     system,
-  ) // prettier-ignore
+  )
   for (const at of [2, 3]) {
     const { sha256: token_sha256 } = newToken()
-    log.propose({ type: 'joinToken.create', sha256: token_sha256, expires_at: '2030-01-01T00:00:00.000Z' }, system)
+    log.propose(
+      { type: 'joinToken.create', sha256: token_sha256, expires_at: '2030-01-01T00:00:00.000Z' },
+      system,
+    )
     log.propose({ type: 'node.join', token_sha256, name: `host-${at}`, address: `10.0.0.${at}:7460` }, system)
-  } // prettier-ignore
+  }
   putSecret('s3', 'hunter2')
   const sealed = seal(old, 'before there were envelopes', credentialsContext('registry.lab'))
-  log.propose({ type: 'registry.put', host: 'registry.lab', user: 'u', ca: null, insecure: false, sealed }, admin)
-  log.propose({ type: 'registry.put', host: 'open.lab', user: null, ca: null, insecure: false, sealed: null }, admin)
+  log.propose(
+    { type: 'registry.put', host: 'registry.lab', user: 'u', ca: null, insecure: false, sealed },
+    admin,
+  )
+  log.propose(
+    { type: 'registry.put', host: 'open.lab', user: null, ca: null, insecure: false, sealed: null },
+    admin,
+  )
   const settings = LdapSettings.parse({ kind: 'ldap', urls: ['ldap://127.0.0.1:1'], user_base: 'dc=lab' })
   const bind = sealEnvelope(old, 'bind password', providerContext('ldap'))
   log.propose({ type: 'identityProvider.put', name: 'ldap', settings, sealed: bind }, admin)
-}) // prettier-ignore
+})
 afterEach(() => log.close())
 
 function voter(node: string): Voter {
@@ -64,9 +78,20 @@ function putSecret(name: string, text: string, key = old, version = 1): void {
   const id = `admin/${name}`
   const sealed = sealEnvelope(key, text, secretContext(id, version))
   log.propose(
-    { type: 'secret.put', id, owner: 'admin', name, team: null, kind: 'generic', description: '', version, bytes: text.length, sealed },
+    {
+      type: 'secret.put',
+      id,
+      owner: 'admin',
+      name,
+      team: null,
+      kind: 'generic',
+      description: '',
+      version,
+      bytes: text.length,
+      sealed,
+    },
     admin,
-  ) // prettier-ignore
+  )
 }
 
 const opened = (key: Buffer) =>
@@ -165,7 +190,11 @@ it('what cannot be opened stops it by its name, and keys come from the leader al
 
 it('a member without the key in use has none to seal by, whatever old ones it kept', () => {
   const key = newClusterKey()
-  const keys = new KeyRing([old], () => keyId(key), async () => undefined)
+  const keys = new KeyRing(
+    [old],
+    () => keyId(key),
+    async () => undefined,
+  )
   expect(keys.current()).toBeUndefined()
   expect(() => keys.open(sealEnvelope(key, 'x', 'registry:r'), 'registry:r')).toThrow(/no cluster key/)
-}) // prettier-ignore
+})

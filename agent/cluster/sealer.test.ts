@@ -25,8 +25,15 @@ async function sealers(): Promise<Sealer[]> {
   for (const [at, node] of ids.entries()) {
     const peers = await network.join(node)
     const status = () => ({
-      leader: 'node-1', isLeader: at === 0, term: 1, commit: 1, applied: 1, voters: [1, 2], learners: [3], leaving: [],
-    }) // prettier-ignore
+      leader: 'node-1',
+      isLeader: at === 0,
+      term: 1,
+      commit: 1,
+      applied: 1,
+      voters: [1, 2],
+      learners: [3],
+      leaving: [],
+    })
     made.push(
       new Sealer(
         { self: { node, member: at + 1 }, peers, status, state: () => state },

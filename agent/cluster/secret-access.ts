@@ -73,10 +73,20 @@ export function checkSecrets(
 
 function faultOfTicket(state: Readable, { id, principal }: SecretRow, pointer: string): FieldError[] {
   if (principal === undefined)
-    return [{ pointer, message: `the secret ${id} has no principal to have a ticket for; set it again with \`--kind keytab --principal\`` }] // prettier-ignore
+    return [
+      {
+        pointer,
+        message: `the secret ${id} has no principal to have a ticket for; set it again with \`--kind keytab --principal\``,
+      },
+    ]
   const realm = realmOf(principal)
   if (kerberosOf(state).realms.some((known) => known.realm === realm)) return []
-  return [{ pointer, message: `the cluster does not know the realm ${realm} of ${principal}; an admin names it and its servers with \`submarine kerberos set\`` }] // prettier-ignore
+  return [
+    {
+      pointer,
+      message: `the cluster does not know the realm ${realm} of ${principal}; an admin names it and its servers with \`submarine kerberos set\``,
+    },
+  ]
 }
 
 export interface TaskSecret {

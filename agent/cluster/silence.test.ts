@@ -10,7 +10,12 @@ it('silence is added up over looks, ends with a word, and begins anew with each 
   const look = (two: typeof active, times = 1) => {
     for (let n = 0; n < times; n++) {
       now += 500
-      silence.look(new Map([[2, two], [3, active]])) // prettier-ignore
+      silence.look(
+        new Map([
+          [2, two],
+          [3, active],
+        ]),
+      )
     }
   }
   look(silent, 4)

@@ -33,13 +33,27 @@ async function close(which: ClusterStateMachine): Promise<void> {
 }
 
 const found: Command = {
-  type: 'cluster.create', id: 'c1', name: 'lab', ca: 'pem', sealed_ca_key: 's',
-  admin: { name: 'admin', password_hash: 'h' }, node: { name: 'host-1', address: 'h1:7460' },
-} // prettier-ignore
+  type: 'cluster.create',
+  id: 'c1',
+  name: 'lab',
+  ca: 'pem',
+  sealed_ca_key: 's',
+  admin: { name: 'admin', password_hash: 'h' },
+  node: { name: 'host-1', address: 'h1:7460' },
+}
 const submit = (id: string): Command => ({
-  type: 'experiment.create', id, owner: 'admin',
-  spec: { name: id, type: 'script', tags: [], roles: { worker: { replicas: 1, resources: { cpu: 1, memory: 1, gpu: 0, disk: 0 }, command: ['x'], env: {} } } },
-}) // prettier-ignore
+  type: 'experiment.create',
+  id,
+  owner: 'admin',
+  spec: {
+    name: id,
+    type: 'script',
+    tags: [],
+    roles: {
+      worker: { replicas: 1, resources: { cpu: 1, memory: 1, gpu: 0, disk: 0 }, command: ['x'], env: {} },
+    },
+  },
+})
 
 function run(on: ClusterStateMachine, ...commands: Command[]): unknown[] {
   return commands.map((command) =>

@@ -3,8 +3,12 @@ import type { ConfState } from '../../raft/index.ts'
 import { type Candidate, nextStep, wantedVoters } from './voters.ts'
 
 const conf = (voters: number[], learners: number[] = [], votersOutgoing: number[] = []): ConfState => ({
-  voters, learners, votersOutgoing, learnersNext: [], autoLeave: false,
-}) // prettier-ignore
+  voters,
+  learners,
+  votersOutgoing,
+  learnersNext: [],
+  autoLeave: false,
+})
 /** Nodes by member: `r` ready, `b` behind, `l` lost, `-` no such node (any more). */
 const nodes = (text: string): Candidate[] =>
   [...text].flatMap((kind, at) =>

@@ -1,6 +1,17 @@
 import { ProblemError } from '../../contract/index.ts'
 
-const telling = new Set(['token', 'access_token', 'id_token', 'api_key', 'apikey', 'auth', 'authorization', 'bearer', 'password', 'secret']) // prettier-ignore
+const telling = new Set([
+  'token',
+  'access_token',
+  'id_token',
+  'api_key',
+  'apikey',
+  'auth',
+  'authorization',
+  'bearer',
+  'password',
+  'secret',
+])
 const ours = /sdc_[\w-]{4,}/g
 /** What an identity provider sends back is for the callback alone. */
 const signIn = /^\/api\/v2\/sign-in\//

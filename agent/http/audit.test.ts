@@ -36,8 +36,12 @@ describe('the audit log over HTTP', () => {
     const answer = await agent.fetch('/api/v2/queues/night', { method: 'PUT', headers, body: '{}' })
     const [made] = (await list(headers, '?object=queue/night')).items
     expect(made).toMatchObject({
-      actor: 'user:admin', action: 'queue.put', address: '127.0.0.1', request: answer.headers.get('x-request-id'), decision: 'allowed',
-    }) // prettier-ignore
+      actor: 'user:admin',
+      action: 'queue.put',
+      address: '127.0.0.1',
+      request: answer.headers.get('x-request-id'),
+      decision: 'allowed',
+    })
   })
 
   it('counts calls of one person that were refused, and is for admins alone', async () => {

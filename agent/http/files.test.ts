@@ -16,8 +16,8 @@ beforeAll(async () => {
   const [task = ''] = world.submit('exp-1')
   world.run('exp-1')
   world.finish(task, {
-    artifacts: world.keep({ 'out/log.txt': content, 'empty': '', 'ünï "quoted".html': '<script>1</script>' }),
-  }) // prettier-ignore
+    artifacts: world.keep({ 'out/log.txt': content, empty: '', 'ünï "quoted".html': '<script>1</script>' }),
+  })
 })
 afterAll(() => served.close())
 
@@ -187,7 +187,13 @@ describe('an upload', () => {
     const before = served.world.log.state.blobs.size
     const ended = Promise.withResolvers<void>()
     const port = new URL(served.origin).port
-    const sent = httpRequest({ port, host: '127.0.0.1', method: 'POST', path: '/api/v2/blobs', headers: { ...bearer, 'content-length': 100 } }) // prettier-ignore
+    const sent = httpRequest({
+      port,
+      host: '127.0.0.1',
+      method: 'POST',
+      path: '/api/v2/blobs',
+      headers: { ...bearer, 'content-length': 100 },
+    })
     sent.on('error', () => ended.resolve())
     sent.write('half of it')
     setTimeout(() => sent.destroy(), 50)

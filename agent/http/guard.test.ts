@@ -21,14 +21,17 @@ function send(
   path = '/api/v2/join-tokens',
 ): Promise<string> {
   return new Promise((resolve, reject) => {
-    const sent = httpRequest({ port, host: '127.0.0.1', method, path, headers, setHost: !('host' in headers) }, (response) => {
-      let text = ''
-      response.on('data', (part: Buffer) => (text += part.toString()))
-      response.on('end', () => {
-        const failed = (response.statusCode ?? 0) >= 400
-        resolve(failed ? Problem.parse(JSON.parse(text)).code : String(response.statusCode))
-      })
-    }) // prettier-ignore
+    const sent = httpRequest(
+      { port, host: '127.0.0.1', method, path, headers, setHost: !('host' in headers) },
+      (response) => {
+        let text = ''
+        response.on('data', (part: Buffer) => (text += part.toString()))
+        response.on('end', () => {
+          const failed = (response.statusCode ?? 0) >= 400
+          resolve(failed ? Problem.parse(JSON.parse(text)).code : String(response.statusCode))
+        })
+      },
+    )
     sent.on('error', reject)
     sent.end()
   })
@@ -50,10 +53,22 @@ describe('the Host a request names', () => {
     async (host) => expect(await at(host)).toBe('200'),
   )
   it.each([
-    'evil.example', 'evil.example:PORT', 'localhost.evil.example:PORT', '127.0.0.1.evil.example:PORT', 'localhost',
-    'localhost:1', '10.0.0.1', '10.0.0.1:7461', '10.0.0.9:7460', 'lab.example', 'lab.example:80', '0.0.0.0:PORT',
-    'user@localhost:PORT', 'localhost:PORT,evil.example', '',
-  ])('%j is refused', async (host) => expect(await at(host.replace('PORT', port))).toBe('foreign_host')) // prettier-ignore
+    'evil.example',
+    'evil.example:PORT',
+    'localhost.evil.example:PORT',
+    '127.0.0.1.evil.example:PORT',
+    'localhost',
+    'localhost:1',
+    '10.0.0.1',
+    '10.0.0.1:7461',
+    '10.0.0.9:7460',
+    'lab.example',
+    'lab.example:80',
+    '0.0.0.0:PORT',
+    'user@localhost:PORT',
+    'localhost:PORT,evil.example',
+    '',
+  ])('%j is refused', async (host) => expect(await at(host.replace('PORT', port))).toBe('foreign_host'))
 
   it('is checked for the console’s pages too', async () =>
     expect(await send('GET', { host: `evil.example:${port}` }, '/')).toBe('foreign_host'))

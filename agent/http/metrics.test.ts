@@ -12,9 +12,27 @@ let monitor: Monitor
 let admin: Record<string, string>
 
 const usage: Usage = {
-  at: '2026-03-01T08:00:00.000Z', cpu_percent: 25, memory_used: 1, memory_total: 2, disk_free: 1, disk_total: 2, load1: 0.5, disk_low: false,
-  gpus: [{ uuid: 'GPU-a', utilization_percent: 50, memory_used: 7, temperature_c: 60, power_w: null, processes: [{ pid: 7, user: 'eve', name: 'mine', memory: 5, kind: 'compute', task: null, blocking: true }] }],
-} // prettier-ignore
+  at: '2026-03-01T08:00:00.000Z',
+  cpu_percent: 25,
+  memory_used: 1,
+  memory_total: 2,
+  disk_free: 1,
+  disk_total: 2,
+  load1: 0.5,
+  disk_low: false,
+  gpus: [
+    {
+      uuid: 'GPU-a',
+      utilization_percent: 50,
+      memory_used: 7,
+      temperature_c: 60,
+      power_w: null,
+      processes: [
+        { pid: 7, user: 'eve', name: 'mine', memory: 5, kind: 'compute', task: null, blocking: true },
+      ],
+    },
+  ],
+}
 const gpu = { uuid: 'GPU-a', index: 0, vendor: 'nvidia', model: 'A100', memory: 40 } as const
 
 beforeAll(async () => {

@@ -1,6 +1,15 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { type Actor, fieldErrors, limits, line, ProblemError, type Route, type RouteId, routes } from '../../contract/index.ts' // prettier-ignore
+import {
+  type Actor,
+  fieldErrors,
+  limits,
+  line,
+  ProblemError,
+  type Route,
+  type RouteId,
+  routes,
+} from '../../contract/index.ts'
 import { withOrigin } from '../cluster/audit/origin.ts'
 import type { Services } from '../services/index.ts'
 import { UserSlots } from '../services/user-slots.ts'
@@ -31,12 +40,22 @@ export interface MountOptions {
 export async function mount(app: FastifyInstance, services: Services, options: MountOptions): Promise<void> {
   const entries = Object.entries<Route>(routes)
   app.addHook('onRequest', admit(services))
-  mountAll(app, entries.filter(([, route]) => !route.upload), services, options) // prettier-ignore
+  mountAll(
+    app,
+    entries.filter(([, route]) => !route.upload),
+    services,
+    options,
+  )
   await app.register(async (uploads) => {
     // A file is a stream of whatever type; nobody parses it.
     uploads.removeAllContentTypeParsers()
     uploads.addContentTypeParser('*', (_request, payload, done) => done(null, payload))
-    mountAll(uploads, entries.filter(([, route]) => route.upload), services, options) // prettier-ignore
+    mountAll(
+      uploads,
+      entries.filter(([, route]) => route.upload),
+      services,
+      options,
+    )
   })
 }
 

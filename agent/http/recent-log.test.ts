@@ -7,8 +7,12 @@ const start = () => {
   const recent = new RecentLog()
   const log = createLog('info', { write: () => undefined }, (line) => recent.add(line))
   const read = (query: object = {}) => AgentLog.parse(recent.read(AgentLogQuery.parse(query)))
-  return { log: log.child({ agent: 'node-1' }), read, said: (query = {}) => read(query).lines.map((line) => line.message) }
-} // prettier-ignore
+  return {
+    log: log.child({ agent: 'node-1' }),
+    read,
+    said: (query = {}) => read(query).lines.map((line) => line.message),
+  }
+}
 
 it('holds what was written, in words, with what it is about', () => {
   const { log, read } = start()

@@ -16,7 +16,11 @@ afterAll(() => served.close())
 
 const json = { 'content-type': 'application/json' }
 function post(path: string, body: string | undefined, headers: Record<string, string> = {}) {
-  return served.fetch(path, { method: 'POST', headers: { ...bearer, ...headers }, ...(body === undefined ? {} : { body }) }) // prettier-ignore
+  return served.fetch(path, {
+    method: 'POST',
+    headers: { ...bearer, ...headers },
+    ...(body === undefined ? {} : { body }),
+  })
 }
 const submit = (spec: unknown, headers: Record<string, string> = {}) =>
   post('/api/v2/experiments', JSON.stringify(spec), { ...json, ...headers })
@@ -250,7 +254,11 @@ describe('reading', () => {
     let token: string | null = ''
     while (token !== null) {
       const path = `/api/v2/experiments?name=paged&page_size=10${token ? `&page_token=${token}` : ''}`
-      const page = (await (await served.fetch(path, { headers: bearer })).json()) as { items: Experiment[]; next_page_token: string | null; resource_version: number } // prettier-ignore
+      const page = (await (await served.fetch(path, { headers: bearer })).json()) as {
+        items: Experiment[]
+        next_page_token: string | null
+        resource_version: number
+      }
       seen.push(...page.items.map((item) => item.id))
       versions.add(page.resource_version)
       token = page.next_page_token
@@ -321,7 +329,6 @@ describe('the console', () => {
         '/assets/..%5c..%5csecret.txt',
         '/a%00.js',
       ])
-        // prettier-ignore
         expect(await (await built.fetch(path)).text()).not.toContain('hidden from all')
       expect((await built.fetch('/assets/gone.js')).status).toBe(404)
       expect(await (await built.fetch('/demo.json')).json()).toEqual({ name: 'demo' })

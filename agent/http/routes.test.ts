@@ -103,13 +103,24 @@ const bodies: Partial<Record<RouteId, unknown>> = {
 }
 function requestTo(id: RouteId, route: Route, experiment: string): [string, RequestInit] {
   const params = {
-    experiment, node: 'node-1', task: `${experiment}-worker-0`, path: 'model.json',
-    image: 'tool:v1', host: 'registry.lab:5000', queue: 'nightly', subject: 'user:bea', reservation: 'course',
-    user: id === 'users.delete' ? 'gone' : 'bea', team: id === 'teams.delete' ? 'old' : 'vision', token: 'tok-1',
+    experiment,
+    node: 'node-1',
+    task: `${experiment}-worker-0`,
+    path: 'model.json',
+    image: 'tool:v1',
+    host: 'registry.lab:5000',
+    queue: 'nightly',
+    subject: 'user:bea',
+    reservation: 'course',
+    user: id === 'users.delete' ? 'gone' : 'bea',
+    team: id === 'teams.delete' ? 'old' : 'vision',
+    token: 'tok-1',
     secret: id === 'secrets.delete' ? 'old' : 's3',
     provider: id === 'identityProviders.delete' ? 'former' : 'lab',
-    release: '9.0.0', file: 'agent-x64.tar.gz', shell: '0b8f6a9e-2f6c-4c47-8d5a-5f2f0e1c9a11',
-  } // prettier-ignore
+    release: '9.0.0',
+    file: 'agent-x64.tar.gz',
+    shell: '0b8f6a9e-2f6c-4c47-8d5a-5f2f0e1c9a11',
+  }
   const bytes =
     id === 'images.import' ? image : id === 'releases.import' ? new Uint8Array(releaseBundle()) : 'bytes'
   const body = route.upload ? bytes : bodies[id] === undefined ? undefined : JSON.stringify(bodies[id])
@@ -117,7 +128,9 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     urlOf(route, { params, query: id === 'experiments.create' ? { dry_run: 1 } : {} }),
     {
       method: route.method,
-      ...(body === undefined ? {} : { body, headers: { 'content-type': route.upload ? 'application/x-tar' : 'application/json' } }), // prettier-ignore
+      ...(body === undefined
+        ? {}
+        : { body, headers: { 'content-type': route.upload ? 'application/x-tar' : 'application/json' } }),
     },
   ]
 }

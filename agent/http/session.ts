@@ -42,7 +42,12 @@ export const signInKept = (request: WithHeaders): string | undefined => cookieIn
 
 /** Lax: the browser comes back from another site. */
 export const signInCookie = (kept: string, encrypted: boolean): string =>
-  written(signInName, kept, ['Path=/api/v2/sign-in', 'HttpOnly', 'SameSite=Lax', `Max-Age=${signInSeconds}`], encrypted) // prettier-ignore
+  written(
+    signInName,
+    kept,
+    ['Path=/api/v2/sign-in', 'HttpOnly', 'SameSite=Lax', `Max-Age=${signInSeconds}`],
+    encrypted,
+  )
 
 export const signInEnded = (encrypted: boolean): string =>
   written(signInName, '', ['Path=/api/v2/sign-in', 'HttpOnly', 'SameSite=Lax', 'Max-Age=0'], encrypted)

@@ -50,24 +50,37 @@ describe('identity providers', () => {
     ['lab', { kind: 'oidc', issuer: 'http://id.example', client_id: 'c' }, '/settings/issuer'],
     ['lab', { kind: 'oidc', issuer: 'https://id.example', client_id: 'c', ca: 'no' }, '/settings/ca'],
     ['lab', { kind: 'ldap', urls: ['http://x'], user_base: 'dc=x' }, '/settings/urls/0'],
-    ['lab', { kind: 'ldap', urls: ['ldap://x'], user_base: 'dc=x', user_filter: '(uid=*)' }, '/settings/user_filter'],
+    [
+      'lab',
+      { kind: 'ldap', urls: ['ldap://x'], user_base: 'dc=x', user_filter: '(uid=*)' },
+      '/settings/user_filter',
+    ],
   ])('are refused with what would be right: %s %o', async (name, settings, pointer) => {
     const { status, body } = await connect(name, settings)
     expect(status).toBe(400)
     expect(body).toMatchObject({ errors: [{ pointer }] })
-  }) // prettier-ignore
+  })
 })
 
 /** Whoever is in the group ml, wherever they come from. */
 const teamOfGroup = () =>
-  agent.world.log.propose({ type: 'team.put', name: 'vision', change: { groups: ['ml'] } }, { kind: 'system' }) // prettier-ignore
+  agent.world.log.propose(
+    { type: 'team.put', name: 'vision', change: { groups: ['ml'] } },
+    { kind: 'system' },
+  )
 
 describe('sign-in by a directory', needs.slapd, () => {
   let server: DirectoryServer
   const settings = () => ({
-    kind: 'ldap', urls: ['ldap://127.0.0.1:1', server.ldap], ca: server.ca, bind_dn: searcher.dn, nested: true,
-    user_base: `ou=people,${base}`, group_base: `ou=groups,${base}`, admin_groups: ['admins'],
-  }) // prettier-ignore
+    kind: 'ldap',
+    urls: ['ldap://127.0.0.1:1', server.ldap],
+    ca: server.ca,
+    bind_dn: searcher.dn,
+    nested: true,
+    user_base: `ou=people,${base}`,
+    group_base: `ou=groups,${base}`,
+    admin_groups: ['admins'],
+  })
   beforeAll(async () => {
     server = await startDirectory()
     expect((await connect('lab', settings(), searcher.password)).status).toBe(200)
@@ -97,11 +110,16 @@ describe('sign-in by a directory', needs.slapd, () => {
   })
 
   it('refuses wrong and empty passwords as it refuses those of nobody', async () => {
-    for (const [user, given] of [['ana', 'wrong'], ['ana', ''], ['nobody', 'x'], ['*', "ana's password"]] as const) {
+    for (const [user, given] of [
+      ['ana', 'wrong'],
+      ['ana', ''],
+      ['nobody', 'x'],
+      ['*', "ana's password"],
+    ] as const) {
       const { status, body } = await signIn(user, given)
       expect([user, given, status, body['code'] ?? '']).toEqual([user, given, 401, 'bad_credentials'])
     }
-  }) // prettier-ignore
+  })
 
   it('leaves accounts alone whose password is kept here', async () => {
     expect((await signIn('ben', "ben's password")).status).toBe(401)
@@ -155,9 +173,12 @@ describe('sign-in by OpenID Connect', () => {
       afterSignOut: [`${agent.origin}/`],
     })
     const settings = {
-      kind: 'oidc', issuer: issuer.url, client_id: client.id, title: 'Campus',
+      kind: 'oidc',
+      issuer: issuer.url,
+      client_id: client.id,
+      title: 'Campus',
       scopes: ['openid', 'profile', 'email', 'groups'],
-    } // prettier-ignore
+    }
     expect((await connect('campus', settings, client.secret)).status).toBe(200)
   })
   afterAll(() => issuer?.stop())
@@ -166,10 +187,17 @@ describe('sign-in by OpenID Connect', () => {
 
   const get = async (path: string) => {
     const answer = await agent.fetch(path, { redirect: 'manual', headers: cookie ? { cookie } : {} })
-    return { status: answer.status, location: answer.headers.get('location') ?? '', cookies: answer.headers.getSetCookie() }
-  } // prettier-ignore
+    return {
+      status: answer.status,
+      location: answer.headers.get('location') ?? '',
+      cookies: answer.headers.getSetCookie(),
+    }
+  }
   const valueOf = (cookies: readonly string[], name: string) =>
-    cookies.find((one) => one.startsWith(`${name}=`))?.split(';')[0]?.slice(name.length + 1) ?? '' // prettier-ignore
+    cookies
+      .find((one) => one.startsWith(`${name}=`))
+      ?.split(';')[0]
+      ?.slice(name.length + 1) ?? ''
   /** From the button to where the provider sends the browser back. */
   async function come(login: string): Promise<string> {
     const begun = await get('/api/v2/sign-in/campus')
@@ -254,9 +282,15 @@ describe('sign-in by OpenID Connect', () => {
 
   it('says which address the provider has to know, and what of it answers', async () => {
     const { body } = await send('POST', '/identity-providers/campus/check', {})
-    expect(body).toMatchObject({ ok: true, person: null, redirect_uris: expect.arrayContaining([callback()]) as object })
+    expect(body).toMatchObject({
+      ok: true,
+      person: null,
+      redirect_uris: expect.arrayContaining([callback()]) as object,
+    })
     await issuer.stop()
     expect((await send('POST', '/identity-providers/campus/check', {})).body).toMatchObject({ ok: false })
-    expect(problemIn((await get('/api/v2/sign-in/campus')).cookies)).toMatchObject({ code: 'provider_unreachable' })
-  }) // prettier-ignore
+    expect(problemIn((await get('/api/v2/sign-in/campus')).cookies)).toMatchObject({
+      code: 'provider_unreachable',
+    })
+  })
 })

@@ -38,7 +38,14 @@ const rejectUnauthorized = false
 /** Sign in over TLS from `origin`; the status and the cookie. */
 async function signIn1(origin: string): Promise<[number, string]> {
   const headers = { 'content-type': 'application/json', origin }
-  const sent = httpsRequest({ host: '127.0.0.1', port, path: '/api/v2/session', method: 'POST', headers, rejectUnauthorized }) // prettier-ignore
+  const sent = httpsRequest({
+    host: '127.0.0.1',
+    port,
+    path: '/api/v2/session',
+    method: 'POST',
+    headers,
+    rejectUnauthorized,
+  })
   sent.end(body)
   const [response] = (await once(sent, 'response')) as [IncomingMessage]
   response.resume()
@@ -46,7 +53,12 @@ async function signIn1(origin: string): Promise<[number, string]> {
 }
 async function signIn2(origin: string): Promise<[number, string]> {
   const session = connectHttp2(`https://127.0.0.1:${port}`, { rejectUnauthorized })
-  const stream = session.request({ ':path': '/api/v2/session', ':method': 'POST', 'content-type': 'application/json', origin }) // prettier-ignore
+  const stream = session.request({
+    ':path': '/api/v2/session',
+    ':method': 'POST',
+    'content-type': 'application/json',
+    origin,
+  })
   stream.end(body)
   const [headers] = (await once(stream, 'response')) as [Record<string, string[] | string>]
   session.close()

@@ -6,7 +6,11 @@ import { clusterFamilies } from './cluster.ts'
 it('what ran for weeks and gave way an hour ago waits for an hour', () => {
   const lab = cluster([1])
   const wait = () => {
-    const view = { status: () => ({ isLeader: true, voters: [] }), state: () => lab.state, peers: { liveness: () => new Map() } } // prettier-ignore
+    const view = {
+      status: () => ({ isLeader: true, voters: [] }),
+      state: () => lab.state,
+      peers: { liveness: () => new Map() },
+    }
     const families = clusterFamilies(view as unknown as Cluster, lab.now)
     return families.find(({ name }) => name === 'submarine_cluster_oldest_wait_seconds')?.samples[0]?.value
   }

@@ -22,17 +22,33 @@ export function clusterFamilies(cluster: Cluster, now: number): Family[] {
   ]
 }
 
-const count = (name: string, help: string, value: number) => family('gauge', `submarine_cluster_${name}`, help, value) // prettier-ignore
+const count = (name: string, help: string, value: number) =>
+  family('gauge', `submarine_cluster_${name}`, help, value)
 
 function queueFamilies(state: State, now: number): Family[] {
   const all = workloads(state)
   const tasks = new Map<string, number>()
   for (const task of state.tasks.values()) tasks.set(task.state, (tasks.get(task.state) ?? 0) + 1)
   return [
-    family('gauge', 'submarine_cluster_workloads', 'Workloads by state, queue and priority; of those that ended the newest few thousand.', countWorkloads(state, all)),
-    family('gauge', 'submarine_cluster_tasks', 'Tasks by state; of those that ended the newest few thousand.', states.map((each) => ({ labels: { state: each }, value: tasks.get(each) ?? 0 }))),
-    family('gauge', 'submarine_cluster_oldest_wait_seconds', 'How long the workload waits that waits longest, by queue; 0 when none waits.', oldestWaits(state, all, now)),
-  ] // prettier-ignore
+    family(
+      'gauge',
+      'submarine_cluster_workloads',
+      'Workloads by state, queue and priority; of those that ended the newest few thousand.',
+      countWorkloads(state, all),
+    ),
+    family(
+      'gauge',
+      'submarine_cluster_tasks',
+      'Tasks by state; of those that ended the newest few thousand.',
+      states.map((each) => ({ labels: { state: each }, value: tasks.get(each) ?? 0 })),
+    ),
+    family(
+      'gauge',
+      'submarine_cluster_oldest_wait_seconds',
+      'How long the workload waits that waits longest, by queue; 0 when none waits.',
+      oldestWaits(state, all, now),
+    ),
+  ]
 }
 
 const queuesOf = (state: State) => [...new Set(['default', ...state.queues.keys()])]
@@ -77,19 +93,34 @@ function nodeFamilies(cluster: Cluster, state: State): Family[] {
   const rows = [...state.nodes.values()]
   const lifeOf = (node: string) => table.get(node)?.liveness ?? 'unknown'
   const each = (name: string, help: string, value: (row: (typeof rows)[number]) => number | null) =>
-    family('gauge', `submarine_cluster_node_${name}`, help,
-      rows.map((row) => ({ labels: { node: row.id, name: row.name }, value: value(row) }))) // prettier-ignore
+    family(
+      'gauge',
+      `submarine_cluster_node_${name}`,
+      help,
+      rows.map((row) => ({ labels: { node: row.id, name: row.name }, value: value(row) })),
+    )
   const isVoter = (member: number) => cluster.status().voters.includes(member)
   return [
-    family('gauge', 'submarine_cluster_nodes', 'Nodes by how the leader judges them.',
-      lives.map((life) => ({ labels: { liveness: life }, value: rows.filter(({ id }) => lifeOf(id) === life).length }))),
+    family(
+      'gauge',
+      'submarine_cluster_nodes',
+      'Nodes by how the leader judges them.',
+      lives.map((life) => ({
+        labels: { liveness: life },
+        value: rows.filter(({ id }) => lifeOf(id) === life).length,
+      })),
+    ),
     each('ready', 'Whether the node answers the leader.', ({ id }) => (lifeOf(id) === 'ready' ? 1 : 0)),
-    each('silent_seconds', 'Since the leader last heard from the node.', ({ id }) => seconds(table.get(id)?.silent_ms)),
+    each('silent_seconds', 'Since the leader last heard from the node.', ({ id }) =>
+      seconds(table.get(id)?.silent_ms),
+    ),
     each('cordoned', 'Whether the node takes nothing new.', ({ cordon }) => (cordon ? 1 : 0)),
     each('draining', 'Whether the node is being emptied.', ({ cordon }) => (cordon?.drain ? 1 : 0)),
     each('voter', 'Whether the node votes in Raft.', ({ member }) => (isVoter(member) ? 1 : 0)),
-    each('state_differs', 'Whether its copy of the replicated state is known to be wrong.', (row) => (row.state_differs ? 1 : 0)),
-  ] // prettier-ignore
+    each('state_differs', 'Whether its copy of the replicated state is known to be wrong.', (row) =>
+      row.state_differs ? 1 : 0,
+    ),
+  ]
 }
 
 const seconds = (ms: number | null | undefined) => (typeof ms === 'number' ? ms / 1000 : null)

@@ -51,7 +51,10 @@ it.each([
   ['*/*', 'text'],
   ['text/html,application/xhtml+xml,*/*;q=0.8', 'text'],
   // As Prometheus 2.42 asks.
-  ['application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1', 'openmetrics'],
+  [
+    'application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1',
+    'openmetrics',
+  ],
   ['application/openmetrics-text;version=0.0.1,text/plain;q=0.5', 'text'],
   ['text/plain,application/openmetrics-text;q=0.3', 'text'],
-])('of whoever accepts %s', (accept, format) => expect(formatFor(accept)).toBe(format)) // prettier-ignore
+])('of whoever accepts %s', (accept, format) => expect(formatFor(accept)).toBe(format))

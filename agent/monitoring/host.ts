@@ -16,7 +16,8 @@ export function hostFamilies(state: State, node: string, usage: Usage | null): F
   ]
 }
 
-const gauge = (name: string, help: string, value: number) => family('gauge', `submarine_node_${name}`, help, value) // prettier-ignore
+const gauge = (name: string, help: string, value: number) =>
+  family('gauge', `submarine_node_${name}`, help, value)
 
 function usageFamilies(usage: Usage): Family[] {
   return [
@@ -53,8 +54,12 @@ function taskFamilies(state: State, holders: readonly TaskRow[], usage: Usage | 
   })
   const uses = new Map(usage?.tasks?.map((use) => [use.task, use]))
   const used = (name: string, help: string, kind: 'cpu' | 'memory') =>
-    family('gauge', `submarine_task_used_${name}`, help,
-      holders.map((task) => ({ labels: labels(task), value: uses.get(task.id)?.[kind] }))) // prettier-ignore
+    family(
+      'gauge',
+      `submarine_task_used_${name}`,
+      help,
+      holders.map((task) => ({ labels: labels(task), value: uses.get(task.id)?.[kind] })),
+    )
   return [
     ...kinds.map(([kind, name, text]) =>
       family(
@@ -91,26 +96,68 @@ function gpuFamilies(
       gpus.map((gpu) => ({ labels: { gpu: gpu.uuid }, value: value(gpu, live.get(gpu.uuid)) })),
     )
   return [
-    family('gauge', 'submarine_gpu_info', 'What the GPU is; the value is always 1.', gpus.map((gpu) => ({
-      labels: { gpu: gpu.uuid, index: gpu.index, vendor: gpu.vendor, model: gpu.model, driver: gpu.driver ?? '' }, value: 1,
-    }))),
-    each('utilization_ratio', 'Share of time in which the GPU was busy.', (_gpu, now) => ratio(now?.utilization_percent)),
-    each('memory_used_bytes', 'Memory of the GPU that is taken, by whomever.', (_gpu, now) => now?.memory_used),
+    family(
+      'gauge',
+      'submarine_gpu_info',
+      'What the GPU is; the value is always 1.',
+      gpus.map((gpu) => ({
+        labels: {
+          gpu: gpu.uuid,
+          index: gpu.index,
+          vendor: gpu.vendor,
+          model: gpu.model,
+          driver: gpu.driver ?? '',
+        },
+        value: 1,
+      })),
+    ),
+    each('utilization_ratio', 'Share of time in which the GPU was busy.', (_gpu, now) =>
+      ratio(now?.utilization_percent),
+    ),
+    each(
+      'memory_used_bytes',
+      'Memory of the GPU that is taken, by whomever.',
+      (_gpu, now) => now?.memory_used,
+    ),
     each('memory_size_bytes', 'Memory of the GPU.', (gpu) => gpu.memory),
     each('temperature_celsius', 'Temperature of the GPU.', (_gpu, now) => now?.temperature_c),
     each('power_watts', 'What the GPU draws.', (_gpu, now) => now?.power_w),
     each('in_pool', 'Whether the node gives this GPU to tasks.', (gpu) => (pool.has(gpu.uuid) ? 1 : 0)),
-    each('faulty', 'Whether something is wrong with it: sick, vanished, or owned by another node.', (gpu, now) => (gpu.fault || now?.fault ? 1 : 0)),
-    each('blocked', 'Whether processes from outside the cluster keep it from being handed out.', (_gpu, now) => blocked(now)),
-    family('gauge', 'submarine_gpu_processes', 'Processes that compute or draw on it: of tasks, and foreign ones.', processCounts(gpus, live)),
+    each(
+      'faulty',
+      'Whether something is wrong with it: sick, vanished, or owned by another node.',
+      (gpu, now) => (gpu.fault || now?.fault ? 1 : 0),
+    ),
+    each(
+      'blocked',
+      'Whether processes from outside the cluster keep it from being handed out.',
+      (_gpu, now) => blocked(now),
+    ),
+    family(
+      'gauge',
+      'submarine_gpu_processes',
+      'Processes that compute or draw on it: of tasks, and foreign ones.',
+      processCounts(gpus, live),
+    ),
     each('foreign_memory_bytes', 'Memory that foreign processes take.', (_gpu, now) => foreignMemory(now)),
     each('held', 'Whether tasks of this cluster hold it.', (gpu) => (held.has(gpu.uuid) ? 1 : 0)),
-    family('gauge', 'submarine_gpu_holder', 'Which task holds the GPU; the value is always 1.', holders.flatMap((task) =>
-      task.gpus.map((gpu) => ({
-        labels: { gpu, task: task.id, workload: task.workload, owner: state.experiments.get(task.workload)?.owner ?? '' },
-        value: 1,
-      })))),
-  ] // prettier-ignore
+    family(
+      'gauge',
+      'submarine_gpu_holder',
+      'Which task holds the GPU; the value is always 1.',
+      holders.flatMap((task) =>
+        task.gpus.map((gpu) => ({
+          labels: {
+            gpu,
+            task: task.id,
+            workload: task.workload,
+            owner: state.experiments.get(task.workload)?.owner ?? '',
+          },
+          value: 1,
+        })),
+      ),
+    ),
+  ]
 }
 
 type Reading = Usage['gpus'][number]

@@ -74,7 +74,11 @@ export function createMonitor(options: MonitorOptions): Monitor {
 }
 
 function requestMeter() {
-  const durations = histogram('submarine_http_request_duration_seconds', 'Requests of people and programs, by route, until they were answered.', requestBounds) // prettier-ignore
+  const durations = histogram(
+    'submarine_http_request_duration_seconds',
+    'Requests of people and programs, by route, until they were answered.',
+    requestBounds,
+  )
   const streams = counter('submarine_http_streams_total', 'Streams of events and logs that have ended.')
   return {
     answered: ({ method, route, status, seconds, isStream }: Answered) =>
@@ -84,8 +88,15 @@ function requestMeter() {
 }
 
 function plannerMeter() {
-  const passes = histogram('submarine_planner_pass_duration_seconds', 'Passes of the planner on this agent, while it led.', passBounds) // prettier-ignore
-  const refusals = counter('submarine_planner_refusals_total', 'Plans that were refused when they were applied, by code.') // prettier-ignore
+  const passes = histogram(
+    'submarine_planner_pass_duration_seconds',
+    'Passes of the planner on this agent, while it led.',
+    passBounds,
+  )
+  const refusals = counter(
+    'submarine_planner_refusals_total',
+    'Plans that were refused when they were applied, by code.',
+  )
   let placed = 0
   return {
     pass: (seconds: number) => passes.observe(seconds),
@@ -93,15 +104,23 @@ function plannerMeter() {
     refused: (code: string) => refusals.add({ code }),
     families: () => [
       passes.family(),
-      family('counter', 'submarine_planner_placements_total', 'Tasks that the planner of this agent has placed.', placed),
+      family(
+        'counter',
+        'submarine_planner_placements_total',
+        'Tasks that the planner of this agent has placed.',
+        placed,
+      ),
       refusals.family(),
     ],
-  } // prettier-ignore
+  }
 }
 
 /** Events are counted by whoever leads, so that a sum over all agents counts each once. */
 function watchLog(cluster: Cluster) {
-  const events = counter('submarine_events_total', 'Events of the cluster by code, counted by the agent that led.') // prettier-ignore
+  const events = counter(
+    'submarine_events_total',
+    'Events of the cluster by code, counted by the agent that led.',
+  )
   let { leader } = cluster.status()
   let changes = 0
   const unsubscribe = [

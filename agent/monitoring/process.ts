@@ -32,15 +32,30 @@ export function processFamilies(version: string): Family[] {
     family('gauge', 'submarine_build_info', 'Version of the agent; the value is always 1.', [
       { labels: { version, node_version: process.versions.node }, value: 1 },
     ]),
-    family('counter', 'process_cpu_seconds_total', 'CPU time of the agent, user and system.', (cpu.user + cpu.system) / 1e6),
+    family(
+      'counter',
+      'process_cpu_seconds_total',
+      'CPU time of the agent, user and system.',
+      (cpu.user + cpu.system) / 1e6,
+    ),
     family('gauge', 'process_resident_memory_bytes', 'Memory of the agent that is in RAM.', memory.rss),
-    family('gauge', 'process_start_time_seconds', 'When the agent started, since the epoch.', performance.timeOrigin / 1000),
+    family(
+      'gauge',
+      'process_start_time_seconds',
+      'When the agent started, since the epoch.',
+      performance.timeOrigin / 1000,
+    ),
     family('gauge', 'process_open_fds', 'Open file descriptors.', openFiles()),
     family('gauge', 'nodejs_heap_size_total_bytes', 'Memory that V8 holds for JavaScript.', memory.heapTotal),
     family('gauge', 'nodejs_heap_size_used_bytes', 'Memory that JavaScript uses.', memory.heapUsed),
     family('gauge', 'nodejs_external_memory_bytes', 'Memory of buffers and native objects.', memory.external),
-    family('counter', 'submarine_event_loop_busy_seconds_total', 'Time that the event loop did not wait.', active / 1000),
-  ] // prettier-ignore
+    family(
+      'counter',
+      'submarine_event_loop_busy_seconds_total',
+      'Time that the event loop did not wait.',
+      active / 1000,
+    ),
+  ]
 }
 
 function openFiles(): readonly { labels: Record<string, never>; value: number | null }[] {

@@ -8,8 +8,14 @@ import { type BackupHeader, checkBackup, newNonce, readBackup, writeBackup } fro
 
 const kdf = { name: 'argon2id', salt: 'A'.repeat(22), memory: 8192, passes: 1, parallelism: 1 } as const
 const header = (): BackupHeader => ({
-  format: 1, cluster: { id: 'c1', name: 'lab' }, index: 7, taken_at: '2026-01-01T00:00:00Z', agent: '1.0', kdf, nonce: newNonce(),
-}) // prettier-ignore
+  format: 1,
+  cluster: { id: 'c1', name: 'lab' },
+  index: 7,
+  taken_at: '2026-01-01T00:00:00Z',
+  agent: '1.0',
+  kdf,
+  nonce: newNonce(),
+})
 const key = randomBytes(32)
 
 let folder: string

@@ -7,10 +7,13 @@ import { ProblemError } from '../../contract/index.ts'
 export const Kdf = z.strictObject({
   name: z.literal('argon2id'),
   salt: z.string().regex(/^[A-Za-z0-9_-]{16,100}$/),
-  memory: z.int().min(8192).max(1 << 20),
+  memory: z
+    .int()
+    .min(8192)
+    .max(1 << 20),
   passes: z.int().min(1).max(16),
   parallelism: z.int().min(1).max(16),
-}) // prettier-ignore
+})
 export type Kdf = z.infer<typeof Kdf>
 
 /** What anybody may read of a backup without its passphrase. */

@@ -178,7 +178,12 @@ function planOf({ folder, machine, end, row, lastWritten }: Survivor): RecoveryP
 
 /** The authority's own key is made anew. */
 function nameOf(table: SealedPlace['table'], id: string): string | undefined {
-  const kinds = { cluster: undefined, secrets: 'secret', registries: 'registry', identityProviders: 'identity provider' } as const // prettier-ignore
+  const kinds = {
+    cluster: undefined,
+    secrets: 'secret',
+    registries: 'registry',
+    identityProviders: 'identity provider',
+  } as const
   const kind = kinds[table]
   return kind && `${kind} ${id}`
 }
@@ -220,8 +225,14 @@ async function carryOut({ folder, machine, end, row }: Survivor, plan: RecoveryP
   await writeClusterKeys(made, [authority.clusterKey])
   const formerly = [...(identity.formerly ?? []), { cluster: identity.cluster, node: identity.node }]
   await writeIdentity(made, {
-    cluster: cluster.id, cluster_name: cluster.name, member, node, name, created_at: now, formerly,
-  }) // prettier-ignore
+    cluster: cluster.id,
+    cluster_name: cluster.name,
+    member,
+    node,
+    name,
+    created_at: now,
+    formerly,
+  })
   // Its files are moved next.
   await machine.close()
   const aside = await commitSwap(data, `before-recovery-${cluster.id}`)

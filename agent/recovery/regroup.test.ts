@@ -30,9 +30,15 @@ it('goes on to keep the layers of images that are here', () => {
     layers: [blob('3')],
   }
   lab.do({
-    type: 'image.import', digest: digest('1'), media_type: 'x', manifests: [manifest], names: ['lab/tool:v1'],
-    holders: ['node-1', 'node-2'], created_at: null, replaces: [],
-  }) // prettier-ignore
+    type: 'image.import',
+    digest: digest('1'),
+    media_type: 'x',
+    manifests: [manifest],
+    names: ['lab/tool:v1'],
+    holders: ['node-1', 'node-2'],
+    created_at: null,
+    replaces: [],
+  })
   const { state, node } = recovered(lab)
   expect(state.images.get(digest('1'))?.holders).toEqual([node])
   expect([...imageBlobs(state, node).kept]).toHaveLength(3)
@@ -50,7 +56,9 @@ it('takes what was said of the survivor along, and waits for nothing of lost hos
   lab.do({ type: 'reservation.create', ...both, over_running: false, ...times })
   const { state, node } = recovered(lab)
   expect(state.nodes.get(node)?.labels).toEqual({ room: 'b' })
-  expect([...state.engineImages].map(([key, { images }]) => [key, images[0]?.id])).toEqual([[node, digest('1')]]) // prettier-ignore
+  expect([...state.engineImages].map(([key, { images }]) => [key, images[0]?.id])).toEqual([
+    [node, digest('1')],
+  ])
   expect([...state.imageJobs].map(([key, job]) => [key, job.node])).toEqual([[`${node}/a:1`, node]])
   expect([...state.reservations.values()].map(({ nodes }) => nodes)).toEqual([[node]])
 })

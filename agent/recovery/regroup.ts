@@ -86,10 +86,16 @@ function replaceNodes(tx: Transaction, group: NewGroup, member: number, id: stri
     )
   const { name, address } = group.node
   tx.put('nodes', id, {
-    id, name, member, address, joined_at: tx.at,
-    inventory: old?.inventory ?? null, allocatable: old?.allocatable ?? null, gpus: old?.gpus ?? [],
+    id,
+    name,
+    member,
+    address,
+    joined_at: tx.at,
+    inventory: old?.inventory ?? null,
+    allocatable: old?.allocatable ?? null,
+    gpus: old?.gpus ?? [],
     ...(old?.labels ? { labels: old.labels } : {}),
-  }) // prettier-ignore
+  })
   tx.event('node.joined', { kind: 'node', id }, `node ${name} is the first member, as ${id}`)
   return lost.map((row) => row.name)
 }

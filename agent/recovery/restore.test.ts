@@ -35,11 +35,24 @@ async function made(): Promise<Buffer> {
   const { sealed_ca_key } = sealedBy(authority, 'c1')
   const admin = { name: 'admin', password_hash: 'x' }
   const node = { name: up, address: '127.0.0.1:1' }
-  const create = { type: 'cluster.create', id: 'c1', name: up, ca: authority.ca.cert, sealed_ca_key, admin, node } as const // prettier-ignore
+  const create = {
+    type: 'cluster.create',
+    id: 'c1',
+    name: up,
+    ca: authority.ca.cert,
+    sealed_ca_key,
+    admin,
+    node,
+  } as const
   log.propose(create, { kind: 'system' })
   const users = log.state.users.set(up, { ...log.state.users.get('admin'), name: up } as never)
   const image = () => ({ index: log.index, data: imageLines({ ...log.state, users }, []) })
-  const backups = new Backups({ cluster: log.agent('node-1'), image, clusterKey: () => authority.clusterKey, version: '1' }) // prettier-ignore
+  const backups = new Backups({
+    cluster: log.agent('node-1'),
+    image,
+    clusterKey: () => authority.clusterKey,
+    version: '1',
+  })
   return buffer(await backups.make({ key: await passphraseKey(passphrase, kdf), kdf }))
 }
 
@@ -74,12 +87,24 @@ test('attack: names of a backup that climb out of the data folder are names and 
 })
 
 test.each([
-  ['another name', () => tampered((head, body) => [head.replace('../../evil', '../../../x'), body]), /passphrase does not open/], // prettier-ignore
-  ['another cluster', () => tampered((head, body) => [head.replace('"c1"', '"../c1"'), body]), /passphrase does not open/], // prettier-ignore
+  [
+    'another name',
+    () => tampered((head, body) => [head.replace('../../evil', '../../../x'), body]),
+    /passphrase does not open/,
+  ],
+  [
+    'another cluster',
+    () => tampered((head, body) => [head.replace('"c1"', '"../c1"'), body]),
+    /passphrase does not open/,
+  ],
   ['a piece that is longer than all that follows', () => withLength(200_000), /cut off/],
   ['a piece that is longer than any', () => withLength(2 ** 32 - 1), /damaged/],
   ['a piece that is shorter than it was', () => withLength(100), /damaged|cut off/],
-  ['a key that takes a terabyte to derive', () => tampered((head, body) => [head.replace('8192', '1073741824'), body]), /damaged/], // prettier-ignore
+  [
+    'a key that takes a terabyte to derive',
+    () => tampered((head, body) => [head.replace('8192', '1073741824'), body]),
+    /damaged/,
+  ],
   ['nothing in it', () => tampered((head) => [head, Buffer.alloc(4)]), /does not hold a whole state/],
   ['its end missing', () => backup.subarray(0, -100), /cut off/],
 ])('attack: a backup with %s is refused, and nothing is written', async (_, bytes, message) => {

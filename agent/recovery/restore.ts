@@ -79,7 +79,13 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
       writeLog(folders.log, { cluster: cluster.id, index, term: 1 }, group, backup.history),
   })
   return {
-    cluster, node, name, taken_at: header.taken_at, ...sizes(group.state),
-    lost_nodes: group.lostNodes, failed_tasks: group.failedTasks, same_authority: !newCluster,
-  } // prettier-ignore
+    cluster,
+    node,
+    name,
+    taken_at: header.taken_at,
+    ...sizes(group.state),
+    lost_nodes: group.lostNodes,
+    failed_tasks: group.failedTasks,
+    same_authority: !newCluster,
+  }
 }

@@ -25,9 +25,9 @@ async function make(): Promise<string> {
 const read = (...path: string[]) => readFile(join(data, ...path), 'utf8')
 
 async function expectSwapped(): Promise<void> {
-  expect(await Promise.all([read('log', 'what'), read('tls', 'what'), read('identity.json'), read('cluster.key')])).toEqual(
-    ['new', 'new', 'new', 'new'],
-  ) // prettier-ignore
+  expect(
+    await Promise.all([read('log', 'what'), read('tls', 'what'), read('identity.json'), read('cluster.key')]),
+  ).toEqual(['new', 'new', 'new', 'new'])
   expect(await read('blobs', 'what')).toBe('old')
   for (const path of [['log', 'what'], ['state', 'what'], ['tls', 'what'], ['identity.json'], ['peers.json']])
     expect(await read('aside', ...path)).toBe('old')

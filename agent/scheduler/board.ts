@@ -298,10 +298,16 @@ export class Board {
     const count = Math.max(1, shape.gpu)
     // Fill the fullest shared GPU first, so that an empty one stays for a larger share.
     if (shape.need?.share !== undefined)
-      return free.toSorted((a, b) => shareLeft(a) - shareLeft(b)).slice(0, count).map((device) => device.uuid) // prettier-ignore
+      return free
+        .toSorted((a, b) => shareLeft(a) - shareLeft(b))
+        .slice(0, count)
+        .map((device) => device.uuid)
     // One that may be shared is the last to be taken alone.
     free.sort((a, b) => Number(a.gpu?.shared ?? false) - Number(b.gpu?.shared ?? false))
-    const chosen = chooseDevices(free.map((device) => device.gpu), count) // prettier-ignore
+    const chosen = chooseDevices(
+      free.map((device) => device.gpu),
+      count,
+    )
     return chosen.map((at) => free[at]?.uuid ?? '')
   }
 }

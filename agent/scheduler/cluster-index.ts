@@ -80,7 +80,12 @@ export class ClusterIndex {
     const workload = workloadOf(state, id)
     const tasks = workload ? workload.tasks.flatMap((task) => state.tasks.get(task) ?? []) : []
     const row = state.experiments.get(id)
-    this.#setLive(id, workload, tasks.filter((task) => holdsResources(task.state)), row?.preempted ?? never) // prettier-ignore
+    this.#setLive(
+      id,
+      workload,
+      tasks.filter((task) => holdsResources(task.state)),
+      row?.preempted ?? never,
+    )
     this.lanes.set(id, workload && this.#entryOf(workload, tasks))
     if (row?.nominated) this.nominated.add(id)
     else this.nominated.delete(id)

@@ -29,7 +29,10 @@ export function chooseDevices(free: readonly (Gpu | undefined)[], count: number)
     const inner = cohesion(near, set)
     if (best && inner < best.inner) continue
     const taken = new Set(set)
-    const left = cohesion(near, all.filter((at) => !taken.has(at))) // prettier-ignore
+    const left = cohesion(
+      near,
+      all.filter((at) => !taken.has(at)),
+    )
     if (!best || inner > best.inner || left > best.left) best = { set, inner, left }
   }
   return best?.set ?? all.slice(0, count)

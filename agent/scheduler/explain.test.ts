@@ -12,9 +12,16 @@ function reservedIn(hours: number): Replica {
   const replica = cluster([1, 1])
   const at = (later: number) => new Date(replica.now + later * hour).toISOString()
   replica.do({
-    type: 'reservation.create', id: 'r', name: 'course', holders: ['team:vision'], nodes: ['node-2'], gpus: null,
-    starts_at: at(hours), ends_at: at(8), over_running: false,
-  }) // prettier-ignore
+    type: 'reservation.create',
+    id: 'r',
+    name: 'course',
+    holders: ['team:vision'],
+    nodes: ['node-2'],
+    gpus: null,
+    starts_at: at(hours),
+    ends_at: at(8),
+    over_running: false,
+  })
   replica.submit('long', { gpu: 1, timeout_seconds: 3 * 3600 })
   replica.run('long', 'node-1', ['GPU-1-0'])
   replica.submit('pinned', {
@@ -143,7 +150,14 @@ describe('GPUs that are out of the pool', () => {
     const { address, inventory, allocatable } = replica.state.nodes.get('node-1') ?? {}
     if (!address || !inventory || !allocatable) throw new Error('expected a node that has reported')
     const gpus = inventory.gpus.map((gpu) => ({ ...gpu, fault: { code, message: 'it is not well' } }))
-    replica.do({ type: 'node.report', node: 'node-1', address, inventory: { ...inventory, gpus }, allocatable, gpus: [] }) // prettier-ignore
+    replica.do({
+      type: 'node.report',
+      node: 'node-1',
+      address,
+      inventory: { ...inventory, gpus },
+      allocatable,
+      gpus: [],
+    })
     return replica
   }
   function submit(replica: Replica): void {

@@ -99,12 +99,25 @@ function settled(state: State, { id, tasks }: Workload): Explanation {
     ? (state.experiments.get(id)?.reason ?? null)
     : null
   const nodes = [...new Set(placements.map(({ node }) => node))].map((node) => ({
-    node, name: state.nodes.get(node)?.name ?? node, fits: true, reasons: [], holders: [],
-  })) // prettier-ignore
+    node,
+    name: state.nodes.get(node)?.name ?? node,
+    fits: true,
+    reasons: [],
+    holders: [],
+  }))
   return {
-    workload: id, placeable: false, reason, position: null, ahead: [], rules: [], nodes, placements, victims: [],
-    expected_start: null, help: [],
-  } // prettier-ignore
+    workload: id,
+    placeable: false,
+    reason,
+    position: null,
+    ahead: [],
+    rules: [],
+    nodes,
+    placements,
+    victims: [],
+    expected_start: null,
+    help: [],
+  }
 }
 
 /** Its place in the order of everything that waits of its kind, and those before it. */

@@ -144,7 +144,8 @@ function checkPart(
   const lacks = (code: string) => reasons.some((reason) => reason.code === code)
   const hint = lacks('constraint')
     ? ofConstraints
-    : (fewerGpus(index, gang, part) ?? (lacks('no_gpu') ? gpusThere(index, shape) : nearest && allOf(index, shape, nearest))) // prettier-ignore
+    : (fewerGpus(index, gang, part) ??
+      (lacks('no_gpu') ? gpusThere(index, shape) : nearest && allOf(index, shape, nearest)))
   throw new ProblemError(
     'never_fits',
     `no node could ever run a task of ${role}: ${why}`,

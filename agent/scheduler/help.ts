@@ -178,7 +178,11 @@ function ofNodes({ board }: ClusterIndex, gang: Gang): string[] {
     .filter((site) => site.row.cordon && gang.parts.some(({ shape }) => board.roomIfOpen(shape, site) > 0))
     .map(({ row }) => row.name)
   const silent = able.filter(({ closed }) => closed?.code === 'node_silent').map(({ row }) => row.name)
-  const foreign = gang.gpus ? able.filter(({ devices }) => devices.some(({ blocked }) => blocked?.code === 'gpu_in_use')).map(({ row }) => row.name) : [] // prettier-ignore
+  const foreign = gang.gpus
+    ? able
+        .filter(({ devices }) => devices.some(({ blocked }) => blocked?.code === 'gpu_in_use'))
+        .map(({ row }) => row.name)
+    : []
   return [
     ...(cordoned.length
       ? [`an admin could let ${listed(cordoned)} take work again: \`submarine node uncordon ${cordoned[0]}\``]

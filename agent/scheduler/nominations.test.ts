@@ -46,9 +46,16 @@ it('a share of a GPU that nobody has yet is taken where none is reserved', () =>
   const replica = cluster([1, 1], { shared: true })
   const at = (ms: number) => new Date(replica.now + ms).toISOString()
   replica.do({
-    type: 'reservation.create', id: 'r', name: 'course', nodes: ['node-1'], gpus: 1, holders: ['user:bob'],
-    starts_at: at(hour), ends_at: at(2 * hour), over_running: false,
-  }) // prettier-ignore
+    type: 'reservation.create',
+    id: 'r',
+    name: 'course',
+    nodes: ['node-1'],
+    gpus: 1,
+    holders: ['user:bob'],
+    starts_at: at(hour),
+    ends_at: at(2 * hour),
+    over_running: false,
+  })
   const share = (id: string) => {
     const resources = { cpu: 1, memory: GiB, gpu: 1, disk: 0 }
     const worker = { replicas: 1, resources, gpu: { share: 10 * GiB }, command: ['true'], env: {} }

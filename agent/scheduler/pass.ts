@@ -81,9 +81,17 @@ export class Pass {
     this.#trace = trace
     this.#telling = new Telling(tell, surroundings.now, index.lanes.size)
     this.#heads = new Heads({
-      index, state, now: surroundings.now, context: this.#context, calendar: this.#calendar, quotas: this.#quotas,
-      placed: this.#placed, kept: this.#kept, leaving: this.#leaving, commands: this.#commands,
-    }) // prettier-ignore
+      index,
+      state,
+      now: surroundings.now,
+      context: this.#context,
+      calendar: this.#calendar,
+      quotas: this.#quotas,
+      placed: this.#placed,
+      kept: this.#kept,
+      leaving: this.#leaving,
+      commands: this.#commands,
+    })
   }
 
   *run(): Generator<void, Plan, void> {

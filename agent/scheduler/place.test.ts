@@ -11,7 +11,11 @@ const placed = (replica: Replica, more: Partial<Surroundings> = {}) =>
 
 it('goes elsewhere after a host could not even start it, and back only where there is no other', () => {
   const replica = cluster([1, 1])
-  replica.submit('a', { gpu: 1, retries, affinities: [{ attribute: 'node', operator: '=', values: ['host-1'], weight: 100 }] }) // prettier-ignore
+  replica.submit('a', {
+    gpu: 1,
+    retries,
+    affinities: [{ attribute: 'node', operator: '=', values: ['host-1'], weight: 100 }],
+  })
   expect(placed(replica)).toEqual(['node-1'])
   const fail = (node: string, gpu: string) => {
     replica.place('a', [['a-worker-0', node, [gpu]]])
@@ -26,7 +30,10 @@ it('goes elsewhere after a host could not even start it, and back only where the
 it('a gang that one host broke leaves that one alone, not those of its peers', () => {
   const replica = cluster([1, 1, 1])
   replica.submit('a', { gpu: 1, replicas: 2, retries })
-  replica.place('a', [['a-worker-0', 'node-1', ['GPU-1-0']], ['a-worker-1', 'node-2', ['GPU-2-0']]]) // prettier-ignore
+  replica.place('a', [
+    ['a-worker-0', 'node-1', ['GPU-1-0']],
+    ['a-worker-1', 'node-2', ['GPU-2-0']],
+  ])
   for (const task of ['a-worker-0', 'a-worker-1']) replica.report(task, 'Running', { started_at: replica.at })
   replica.report('a-worker-1', 'Failed', { exit_code: 1 })
   replica.report('a-worker-0', 'Stopped', { exit_code: 143 })

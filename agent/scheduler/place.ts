@@ -138,7 +138,11 @@ function* spreads(search: Search, part: Part): Generator<Spread> {
   // A part that stands alone is placed exactly by the first.
   if (search.gang.parts.length === 1) return
   for (const { site } of best) {
-    const other = spreadOver(search, part, rooms.filter((room) => room.site !== site)) // prettier-ignore
+    const other = spreadOver(
+      search,
+      part,
+      rooms.filter((room) => room.site !== site),
+    )
     if (other) yield other
   }
   for (const room of rooms) {

@@ -13,10 +13,16 @@ const ready: Surroundings = calm(Date.parse('2026-03-01T08:00:00Z'))
 
 function node(member: number, cpu: number, gpus: string[] = [], inventory: Partial<Inventory> = {}): NodeRow {
   return {
-    id: `node-${member}`, name: `host-${member}`, member, address: '', joined_at: '', gpus, resource_version: 1,
+    id: `node-${member}`,
+    name: `host-${member}`,
+    member,
+    address: '',
+    joined_at: '',
+    gpus,
+    resource_version: 1,
     allocatable: { cpu, memory: 8 * GiB, gpu: gpus.length, disk: 100 * GiB },
     inventory: { gpus: [], runtimes: ['docker'], default_image: 'base', ...inventory } as Inventory,
-  } // prettier-ignore
+  }
 }
 
 function experiment(
@@ -24,18 +30,53 @@ function experiment(
   needs: Partial<Resources>[],
   more: { state?: RunState; image?: string; at?: string } = {},
 ) {
-  const tasks = needs.map(
-    (part, index): TaskRow => ({
-      id: `${id}-worker-${index}`, workload: id, role: 'worker', index, state: more.state ?? 'Accepted', reason: null, attempt: 0,
-      resources: { cpu: 1, memory: GiB, gpu: 0, disk: 0, ...part }, node: null, runtime: null, gpus: [], token_sha256: null,
-      exit_code: null, started_at: null, finished_at: null, artifacts: null, log: null, metrics: null, resource_version: 1,
-    }),
-  ) // prettier-ignore
+  const tasks = needs.map((part, index): TaskRow => ({
+    id: `${id}-worker-${index}`,
+    workload: id,
+    role: 'worker',
+    index,
+    state: more.state ?? 'Accepted',
+    reason: null,
+    attempt: 0,
+    resources: { cpu: 1, memory: GiB, gpu: 0, disk: 0, ...part },
+    node: null,
+    runtime: null,
+    gpus: [],
+    token_sha256: null,
+    exit_code: null,
+    started_at: null,
+    finished_at: null,
+    artifacts: null,
+    log: null,
+    metrics: null,
+    resource_version: 1,
+  }))
   const row = {
-    id, name: id, owner: 'ana', state: more.state ?? 'Accepted', reason: null, stop_requested: false,
-    created_at: more.at ?? '2026-03-01T07:00:00Z', started_at: null, finished_at: null, tasks: tasks.map((task) => task.id), resource_version: 1,
-    spec: { name: id, type: 'script', tags: [], roles: { worker: { replicas: needs.length, command: ['x'], env: {}, ...(more.image ? { image: more.image } : {}) } } },
-  } as unknown as ExperimentRow // prettier-ignore
+    id,
+    name: id,
+    owner: 'ana',
+    state: more.state ?? 'Accepted',
+    reason: null,
+    stop_requested: false,
+    created_at: more.at ?? '2026-03-01T07:00:00Z',
+    started_at: null,
+    finished_at: null,
+    tasks: tasks.map((task) => task.id),
+    resource_version: 1,
+    spec: {
+      name: id,
+      type: 'script',
+      tags: [],
+      roles: {
+        worker: {
+          replicas: needs.length,
+          command: ['x'],
+          env: {},
+          ...(more.image ? { image: more.image } : {}),
+        },
+      },
+    },
+  } as unknown as ExperimentRow
   return { row, tasks }
 }
 

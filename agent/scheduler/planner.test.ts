@@ -15,7 +15,14 @@ afterEach(async () => {
 
 it('plans anew when something changed, not because what it planned was refused', async () => {
   const [starts_at, ends_at] = ['2026-03-01T10:00:00.000Z', '2026-03-01T12:00:00.000Z']
-  const course = { id: 'r', name: 'course', nodes: ['node-1'], gpus: null, holders: ['user:ana'], over_running: false } // prettier-ignore
+  const course = {
+    id: 'r',
+    name: 'course',
+    nodes: ['node-1'],
+    gpus: null,
+    holders: ['user:ana'],
+    over_running: false,
+  }
   world.log.propose({ type: 'reservation.create', ...course, starts_at, ends_at }, admin)
   world.submit('e')
   const refused: object[] = []

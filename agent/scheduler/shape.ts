@@ -60,8 +60,17 @@ export class Shapes {
     const made: Shape = {
       id: this.#byKey.size,
       cpu: Math.round(cpu * 1000),
-      memory, disk, gpu, resources, need, image, imageName, image_arch, constraints, affinities,
-    } // prettier-ignore
+      memory,
+      disk,
+      gpu,
+      resources,
+      need,
+      image,
+      imageName,
+      image_arch,
+      constraints,
+      affinities,
+    }
     this.#byKey.set(key, made)
     return made
   }

@@ -54,9 +54,22 @@ export interface Bound {
 
 export function newSite(index: number, row: NodeRow, kindOf: (gpu: Gpu | undefined) => number): Site {
   const site: Site = {
-    index, row, cpu: 0, memory: 0, disk: 0, gpu: 0, whole: 0, devices: [], closed: null, holders: new Map(), version: 0, blocked: false,
-    left: null, node: row.id, closedByRow: null,
-  } // prettier-ignore
+    index,
+    row,
+    cpu: 0,
+    memory: 0,
+    disk: 0,
+    gpu: 0,
+    whole: 0,
+    devices: [],
+    closed: null,
+    holders: new Map(),
+    version: 0,
+    blocked: false,
+    left: null,
+    node: row.id,
+    closedByRow: null,
+  }
   setRow(site, row, kindOf)
   return site
 }
@@ -69,8 +82,13 @@ export function setRow(site: Site, row: NodeRow, kindOf: (gpu: Gpu | undefined) 
   const known = new Map(row.inventory?.gpus?.map((found) => [found.uuid, found]))
   const blocked = new Map(site.devices.map((device) => [device.uuid, device.blocked]))
   site.devices = row.gpus.map((uuid) => ({
-    uuid, gpu: known.get(uuid), kind: kindOf(known.get(uuid)), holders: 0, promised: 0, blocked: blocked.get(uuid) ?? null,
-  })) // prettier-ignore
+    uuid,
+    gpu: known.get(uuid),
+    kind: kindOf(known.get(uuid)),
+    holders: 0,
+    promised: 0,
+    blocked: blocked.get(uuid) ?? null,
+  }))
   site.whole = site.devices.filter(({ gpu }) => !gpu?.shared).length
   for (const task of site.holders.values()) occupy(site, task, task.gpus, 1)
 }

@@ -153,7 +153,9 @@ function likeliest(board: Board, shape: Shape, sites: readonly Site[]): Site[] {
 }
 
 export const whyNotOn = (board: Board, shape: Shape, site: Site): string =>
-  reasonsOn(board, shape, site).map(({ message }) => message).join('; ') || 'fits' // prettier-ignore
+  reasonsOn(board, shape, site)
+    .map(({ message }) => message)
+    .join('; ') || 'fits'
 
 const unmetWords = (constraint: Constraint): string =>
   constraint.attribute === 'kerberos' && constraint.operator === 'exists'

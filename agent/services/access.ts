@@ -1,4 +1,15 @@
-import { type Action, type Actor, actorName, type Asked, type askedKinds, isFinal, levelOf, permits, ProblemError, type UserActor } from '../../contract/index.ts' // prettier-ignore
+import {
+  type Action,
+  type Actor,
+  actorName,
+  type Asked,
+  type askedKinds,
+  isFinal,
+  levelOf,
+  permits,
+  ProblemError,
+  type UserActor,
+} from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { recall } from '../cluster/recall.ts'
 import type { ExperimentRow, State, TaskRow } from '../cluster/state.ts'

@@ -20,12 +20,20 @@ export interface BrowserSignInService {
   /** `at`: the console's own origin, as the request named it. */
   begin(provider: string, at: string, origin: Origin): Promise<Begun>
   /** `kept` is what `begin` gave; `returned` the query that the provider sent the browser back with. */
-  finish(provider: string, back: { kept: string; returned: string }, origin: Origin): Promise<SignedIn | Begun>
+  finish(
+    provider: string,
+    back: { kept: string; returned: string },
+    origin: Origin,
+  ): Promise<SignedIn | Begun>
   /** Where the provider ends its own sign-in; null: nowhere. */
   end(provider: string, at: string, origin: Origin): Promise<string | null>
   beginDevice(provider: string, origin: Origin): Promise<DeviceSignIn>
-  poll(provider: string, handle: string, origin: Origin): Promise<{ signed_in: SignedIn | null; interval: number }>
-} // prettier-ignore
+  poll(
+    provider: string,
+    handle: string,
+    origin: Origin,
+  ): Promise<{ signed_in: SignedIn | null; interval: number }>
+}
 
 /** So long somebody may take on the provider's pages. */
 const minutes = 10
@@ -72,8 +80,11 @@ export function createBrowserSignIn(
   async function send({ access }: Known, redirect: string, again: boolean): Promise<Begun> {
     const { url, checks } = await clients.begin(access, redirect)
     const kept: z.infer<typeof Kept> = { ...checks, redirect, until: now() + minutes * 60_000, again }
-    return { location: url.href, kept: await seal(JSON.stringify(kept), signInContext(access.name, 'browser')) }
-  } // prettier-ignore
+    return {
+      location: url.href,
+      kept: await seal(JSON.stringify(kept), signInContext(access.name, 'browser')),
+    }
+  }
 
   return {
     async begin(provider, at, origin) {
@@ -124,12 +135,15 @@ export function createBrowserSignIn(
 }
 
 /** Undefined: it is not what was sealed for this. */
-async function opened<T extends z.ZodType>(work: Promise<string>, schema: T): Promise<z.output<T> | undefined> {
+async function opened<T extends z.ZodType>(
+  work: Promise<string>,
+  schema: T,
+): Promise<z.output<T> | undefined> {
   const text = await work.catch((error: unknown) => {
     if (error instanceof ProblemError) throw error
   })
   return text === undefined ? undefined : schema.parse(JSON.parse(text))
-} // prettier-ignore
+}
 
 const noneSuch = new ProblemError('not_found', 'there is no such identity provider to sign in by', {
   hint: 'The sign-in page shows which there are.',

@@ -1,6 +1,16 @@
 import { randomBytes } from 'node:crypto'
 import { openApi, ProblemError } from '../../contract/index.ts'
-import type { Actor, Authority, BackupRequest, Cluster as ClusterView, JoinReply, JoinRequest, JoinToken, Version, VoterLimit } from '../../contract/index.ts' // prettier-ignore
+import type {
+  Actor,
+  Authority,
+  BackupRequest,
+  Cluster as ClusterView,
+  JoinReply,
+  JoinRequest,
+  JoinToken,
+  Version,
+  VoterLimit,
+} from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { fingerprint } from '../cluster/identity/ca.ts'
 import { encodeJoinToken } from '../cluster/identity/join-token.ts'

@@ -57,7 +57,9 @@ export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Pa
       for (const action of ['experiment:create', 'image:create', 'blob:create'] as const)
         demand(actor, action)
       await cluster.barrier()
-      const inContainers = [...cluster.state().nodes.values()].some(({ inventory }) => inventory?.runtimes.includes('docker')) // prettier-ignore
+      const inContainers = [...cluster.state().nodes.values()].some(({ inventory }) =>
+        inventory?.runtimes.includes('docker'),
+      )
       const language = inContainers ? await findImage() : 'node'
       const script = scripts[language]
       const { sha256 } = await blobs.create(actor, pack(script), {})

@@ -42,9 +42,11 @@ function toAsk({ users, identityProviders }: State, user: string): IdentityProvi
   const row = users.get(user)
   if (row && row.source === undefined) return []
   return [...identityProviders.values()]
-    .filter(({ name, settings }) => settings.kind === 'ldap' && settings.enabled && (!row || row.source === name))
+    .filter(
+      ({ name, settings }) => settings.kind === 'ldap' && settings.enabled && (!row || row.source === name),
+    )
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-} // prettier-ignore
+}
 
 async function firstOf(
   providers: readonly IdentityProviderRow[],

@@ -269,14 +269,44 @@ function viewOf(state: State, id: string): Experiment {
 function preview(spec: ExperimentSpec, owner: string, { now = Date.now }: ServiceDeps): Experiment {
   const id = 'dry-run'
   const tasks = tasksOfSpec(spec).map(({ role, index, resources }) => ({
-    id: `${id}-${role}-${index}`, workload: id, role, index, state: 'Accepted' as const, reason: null, attempt: 0,
-    node: null, node_name: null, node_unreachable_since: null, runtime: null, isolation: null, resources, gpus: [], exit_code: null, started_at: null,
-    finished_at: null, artifacts: null, log: null, resource_version: 0,
-  })) // prettier-ignore
+    id: `${id}-${role}-${index}`,
+    workload: id,
+    role,
+    index,
+    state: 'Accepted' as const,
+    reason: null,
+    attempt: 0,
+    node: null,
+    node_name: null,
+    node_unreachable_since: null,
+    runtime: null,
+    isolation: null,
+    resources,
+    gpus: [],
+    exit_code: null,
+    started_at: null,
+    finished_at: null,
+    artifacts: null,
+    log: null,
+    resource_version: 0,
+  }))
   return {
-    id, name: spec.name, owner, description: spec.description ?? '', tags: {}, spec, state: 'Accepted', reason: null, stop_requested: false,
-    created_at: new Date(now()).toISOString(), started_at: null, finished_at: null, ...summarizeTasks(tasks), tasks, resource_version: 0,
-  } // prettier-ignore
+    id,
+    name: spec.name,
+    owner,
+    description: spec.description ?? '',
+    tags: {},
+    spec,
+    state: 'Accepted',
+    reason: null,
+    stop_requested: false,
+    created_at: new Date(now()).toISOString(),
+    started_at: null,
+    finished_at: null,
+    ...summarizeTasks(tasks),
+    tasks,
+    resource_version: 0,
+  }
 }
 
 /** Grows with time and fits a host name, a container name and a file name: `exp-mh2k9c3x-7f3a1c`. */

@@ -12,10 +12,20 @@ let world: World
 beforeEach(async () => {
   world = await World.create(1)
   world.log.liveness.set('node-1', { liveness: 'ready', silent_ms: 0, usage: null })
-  for (const [id, owner, cpu, timeout_seconds] of [['first', 'eve', 2, 3600], ['filler', 'bob', 1, 1800]] as const) {
+  for (const [id, owner, cpu, timeout_seconds] of [
+    ['first', 'eve', 2, 3600],
+    ['filler', 'bob', 1, 1800],
+  ] as const) {
     world.log.propose(submission(id, { owner, cpu, timeout_seconds }), admin)
-    world.log.propose({ type: 'workload.place', id, placements: [{ task: `${id}-worker-0`, attempt: 1, node: 'node-1', runtime: 'docker', gpus: [] }] }, admin)
-  } // prettier-ignore
+    world.log.propose(
+      {
+        type: 'workload.place',
+        id,
+        placements: [{ task: `${id}-worker-0`, attempt: 1, node: 'node-1', runtime: 'docker', gpus: [] }],
+      },
+      admin,
+    )
+  }
 })
 afterEach(() => world.close())
 
@@ -28,7 +38,9 @@ it('work that went first because it would be gone gets no time that is kept for 
   waits({})
   await expect(extend(bob, 3600)).rejects.toMatchObject({
     code: 'conflict',
-    message: expect.stringMatching(/^work of ana waits for the place of filler, .* starts by 2026-03-01 09:00/) as string, // prettier-ignore
+    message: expect.stringMatching(
+      /^work of ana waits for the place of filler, .* starts by 2026-03-01 09:00/,
+    ) as string,
   })
   expect(await extend(bob, 900)).toBe(2700)
 })

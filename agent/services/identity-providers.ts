@@ -1,5 +1,15 @@
 import { X509Certificate } from 'node:crypto'
-import { type Actor, type IdentityProvider, ProblemError, type ProviderCheck, type ProviderCheckInput, type ProviderInput, ProviderName, type ProviderSettings, type SignInWay } from '../../contract/index.ts' // prettier-ignore
+import {
+  type Actor,
+  type IdentityProvider,
+  ProblemError,
+  type ProviderCheck,
+  type ProviderCheckInput,
+  type ProviderInput,
+  ProviderName,
+  type ProviderSettings,
+  type SignInWay,
+} from '../../contract/index.ts'
 import { providerContext } from '../cluster/sealer.ts'
 import type { IdentityProviderRow } from '../cluster/state.ts'
 import { demand } from './access.ts'
@@ -19,8 +29,13 @@ export interface IdentityProviderService {
   put(actor: Actor, name: string, input: ProviderInput, ifVersion?: number): Promise<IdentityProvider>
   delete(actor: Actor, name: string): Promise<void>
   /** `origins`: under which consoles are opened. */
-  check(actor: Actor, name: string, input: ProviderCheckInput, origins: readonly string[]): Promise<ProviderCheck>
-} // prettier-ignore
+  check(
+    actor: Actor,
+    name: string,
+    input: ProviderCheckInput,
+    origins: readonly string[],
+  ): Promise<ProviderCheck>
+}
 
 export function createIdentityProviders(
   { cluster, seal }: ServiceDeps,

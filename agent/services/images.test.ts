@@ -32,9 +32,19 @@ describe('importing', () => {
     ])
     const made = await send(gzipSync(archive))
     expect(made).toMatchObject([
-      { names: ['lab/tool:v1', 'lab/tool:latest'], layers: 2, copies: 2, platforms: [{ os: 'linux', architecture: 'amd64' }] },
-      { names: ['python:latest'], layers: 1, created_at: '2026-01-02T03:04:05.678Z', imported_by: 'user:admin' },
-    ]) // prettier-ignore
+      {
+        names: ['lab/tool:v1', 'lab/tool:latest'],
+        layers: 2,
+        copies: 2,
+        platforms: [{ os: 'linux', architecture: 'amd64' }],
+      },
+      {
+        names: ['python:latest'],
+        layers: 1,
+        created_at: '2026-01-02T03:04:05.678Z',
+        imported_by: 'user:admin',
+      },
+    ])
     const [row] = [...world.cluster.state().images.values()]
     const [manifest] = row?.manifests ?? []
     expect(manifest?.layers.map(({ bytes }) => bytes)).toEqual([base.length, tool.length])
@@ -108,7 +118,9 @@ describe('importing', () => {
       await send(savedArchive([{ layers: [base] }]), 'lab/tool:v1')
       return replicate(...args)
     }
-    const late = images.import(ana, Readable.from([savedArchive([{ layers: [tool] }])]), { name: 'lab/tool:v1' }) // prettier-ignore
+    const late = images.import(ana, Readable.from([savedArchive([{ layers: [tool] }])]), {
+      name: 'lab/tool:v1',
+    })
     await expect(late).rejects.toMatchObject({ code: 'forbidden' })
     const [found] = await list(true)
     expect(found).toMatchObject({ names: ['lab/tool:v1'], imported_by: 'user:admin' })
@@ -118,13 +130,23 @@ describe('importing', () => {
     ['no tar at all', Buffer.from('hello'.repeat(500)), /no image archive/],
     ['a code folder', tarOf({ 'main.py': 'print()' }), /neither a manifest.json nor an index.json/],
     ['one cut off', savedArchive([{ layers: [base], names: ['a:1'] }]).subarray(0, 1500), /no image archive/],
-    ['one without its layer', tarOf({ 'c.json': JSON.stringify({ architecture: 'amd64', os: 'linux', rootfs: { diff_ids: [] } }), 'manifest.json': JSON.stringify([{ Config: 'c.json', RepoTags: ['a:1'], Layers: ['x/layer.tar'] }]) }), /names 0 layers, not 1/],
+    [
+      'one without its layer',
+      tarOf({
+        'c.json': JSON.stringify({ architecture: 'amd64', os: 'linux', rootfs: { diff_ids: [] } }),
+        'manifest.json': JSON.stringify([{ Config: 'c.json', RepoTags: ['a:1'], Layers: ['x/layer.tar'] }]),
+      }),
+      /names 0 layers, not 1/,
+    ],
     ['one without a name', savedArchive([{ layers: [base] }]), /does not say what the image/],
   ] as const)('refuses %s', async (_, archive, why) => {
-    await expect(send(archive as Buffer)).rejects.toMatchObject({ code: 'invalid_request', message: expect.stringMatching(why) })
+    await expect(send(archive as Buffer)).rejects.toMatchObject({
+      code: 'invalid_request',
+      message: expect.stringMatching(why),
+    })
     expect(world.blobs.count).toBe(0)
     expect(world.cluster.state().images.size).toBe(0)
-  }) // prettier-ignore
+  })
 
   it('refuses a layout whose blob is not what its name says', async () => {
     const damaged = layoutArchive([{ layers: [base] }], 'a:1')
@@ -143,11 +165,30 @@ describe('importing', () => {
 })
 
 describe('what nodes have', () => {
-  const engineHas = (node: string, id: string, names: string[], brought: 'cluster' | 'registry' | null = 'cluster') =>
+  const engineHas = (
+    node: string,
+    id: string,
+    names: string[],
+    brought: 'cluster' | 'registry' | null = 'cluster',
+  ) =>
     world.log.propose(
-      { type: 'node.images', node, images: [{ id, names, bytes: 100, os: 'linux', architecture: 'amd64', brought, since: '2026-01-01T00:00:00.000Z' }] },
+      {
+        type: 'node.images',
+        node,
+        images: [
+          {
+            id,
+            names,
+            bytes: 100,
+            os: 'linux',
+            architecture: 'amd64',
+            brought,
+            since: '2026-01-01T00:00:00.000Z',
+          },
+        ],
+      },
       { kind: 'node', node },
-    ) // prettier-ignore
+    )
   const configOf = (id: string) => world.cluster.state().images.get(id)?.manifests[0]?.config.digest ?? ''
 
   it('shows imported images and those that only engines have, node by node', async () => {
@@ -179,24 +220,37 @@ describe('what nodes have', () => {
 
   it('asks nodes to pull, tells why one could not, and forgets what is done', async () => {
     await send(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
-    expect(await images.ask(admin, 'pull', { image: 'tool:v1', nodes: ['host-2', 'node-3'] })).toEqual({ image: 'tool:v1', nodes: ['host-2', 'host-3'] }) // prettier-ignore
+    expect(await images.ask(admin, 'pull', { image: 'tool:v1', nodes: ['host-2', 'node-3'] })).toEqual({
+      image: 'tool:v1',
+      nodes: ['host-2', 'host-3'],
+    })
     const reason = { code: 'image_missing', message: 'no disk' }
-    world.log.propose({ type: 'image.done', kind: 'pull', node: 'node-2', image: 'tool:v1', reason }, { kind: 'node', node: 'node-2' }) // prettier-ignore
+    world.log.propose(
+      { type: 'image.done', kind: 'pull', node: 'node-2', image: 'tool:v1', reason },
+      { kind: 'node', node: 'node-2' },
+    )
     world.log.propose(
       { type: 'image.done', kind: 'pull', node: 'node-3', image: 'tool:v1' },
       { kind: 'node', node: 'node-3' },
     )
     const [image] = await list()
     expect(image?.nodes.map(({ job }) => job)).toEqual([null, { kind: 'pull', reason }, null])
-    expect(world.log.events.map(({ code }) => code)).toEqual(expect.arrayContaining(['image.pull_asked', 'image.pull_failed', 'image.pulled'])) // prettier-ignore
-    await expect(images.ask(admin, 'pull', { image: 'tool:v1', nodes: ['host-9'] })).rejects.toMatchObject({ code: 'not_found' }) // prettier-ignore
+    expect(world.log.events.map(({ code }) => code)).toEqual(
+      expect.arrayContaining(['image.pull_asked', 'image.pull_failed', 'image.pulled']),
+    )
+    await expect(images.ask(admin, 'pull', { image: 'tool:v1', nodes: ['host-9'] })).rejects.toMatchObject({
+      code: 'not_found',
+    })
   })
 
   it('does what was asked last, although what was asked before is done only now', async () => {
     for (const kind of ['pull', 'remove'] as const)
       await images.ask(admin, kind, { image: 'tool:v1', nodes: ['node-2'] })
     const done = (kind: 'pull' | 'remove') =>
-      world.log.propose({ type: 'image.done', kind, node: 'node-2', image: 'tool:v1' }, { kind: 'node', node: 'node-2' }) // prettier-ignore
+      world.log.propose(
+        { type: 'image.done', kind, node: 'node-2', image: 'tool:v1' },
+        { kind: 'node', node: 'node-2' },
+      )
     done('pull')
     expect(world.cluster.state().imageJobs.get('node-2/tool:v1')?.kind).toBe('remove')
     done('remove')

@@ -32,7 +32,10 @@ function replace(): void {
 const points = [{ key: 'loss', value: 666, step: 1 }]
 
 test('its token opens nothing any more', () => {
-  const reader = new TokenReader(() => world.now, () => undefined) // prettier-ignore
+  const reader = new TokenReader(
+    () => world.now,
+    () => undefined,
+  )
   expect(reader.read(world.log.state, token)).toMatchObject({ kind: 'task', task, attempt: 1 })
   replace()
   expect(reader.read(world.log.state, token)).toBeUndefined()

@@ -18,7 +18,12 @@ describe('sources merged in order', () => {
     await fc.assert(
       fc.asyncProperty(sources, async (lists) => {
         const sorted = lists.map((list) => list.toSorted((a, b) => a - b))
-        const merged = await collect(mergeInOrder(sorted.map((list) => from(list)), (a, b) => a < b)) // prettier-ignore
+        const merged = await collect(
+          mergeInOrder(
+            sorted.map((list) => from(list)),
+            (a, b) => a < b,
+          ),
+        )
         expect(merged).toEqual(lists.flat().toSorted((a, b) => a - b))
       }),
     )

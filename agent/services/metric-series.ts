@@ -85,7 +85,11 @@ export class SeriesReader {
     const done = reading.last.then(() => this.#goOn(reading, stream, query, nodes))
     reading.last = done.catch(() => undefined)
     await done
-    return [...reading.series].map(([each, thinner]) => ({ key: each, task: stream.task, points: thinner.points() })) // prettier-ignore
+    return [...reading.series].map(([each, thinner]) => ({
+      key: each,
+      task: stream.task,
+      points: thinner.points(),
+    }))
   }
 
   async #goOn(

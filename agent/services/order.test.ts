@@ -157,7 +157,15 @@ describe('the usage', () => {
     })
     const march = usageReport(state, { by: 'day', from: '2026-03-01', to: '2026-03-31' }, now)
     expect(march.rows).toMatchObject([{ day: '2026-03-31', gpu_hours: 4, attempts: 0 }])
-    expect(usageReport(state, { by: 'team', from: '2026-03-01' }, now).rows.map((row) => [row.team, row.gpu_hours])).toEqual([['ml', 8], [null, 1]]) // prettier-ignore
+    expect(
+      usageReport(state, { by: 'team', from: '2026-03-01' }, now).rows.map((row) => [
+        row.team,
+        row.gpu_hours,
+      ]),
+    ).toEqual([
+      ['ml', 8],
+      [null, 1],
+    ])
     expect(usageReport(state, { by: 'detail', from: '2026-03-01' }, now).rows).toHaveLength(3)
     expect(() => usageReport(state, { by: 'day', from: '2026-05-01', to: '2026-03-31' }, now)).toThrow()
   })

@@ -1,6 +1,18 @@
 import { randomBytes } from 'node:crypto'
 import type { QueueInput, QuotaInput, ReservationInput } from '../../contract/index.ts'
-import { type Actor, isFinal, levelOf, Name, type Prices, type PricesInput, ProblemError, type Queue, type QuotaUse, type Reservation, Subject } from '../../contract/index.ts' // prettier-ignore
+import {
+  type Actor,
+  isFinal,
+  levelOf,
+  Name,
+  type Prices,
+  type PricesInput,
+  ProblemError,
+  type Queue,
+  type QuotaUse,
+  type Reservation,
+  Subject,
+} from '../../contract/index.ts'
 import type { z } from 'zod'
 import { free, thePrices } from '../cluster/rules/prices.ts'
 import { monthUseOf } from '../cluster/rules/budget.ts'
@@ -72,7 +84,9 @@ export function createOrder(deps: ServiceDeps): OrderService {
       demand(actor, 'queue:admin')
       await cluster.barrier()
       const rows = cluster.state().reservations
-      const named = rows.has(ref) ? [ref] : [...rows.values()].filter(({ name }) => name === ref).map(({ id }) => id) // prettier-ignore
+      const named = rows.has(ref)
+        ? [ref]
+        : [...rows.values()].filter(({ name }) => name === ref).map(({ id }) => id)
       const [id] = named
       if (named.length > 1)
         throw new ProblemError('conflict', `${named.length} reservations are named ${ref}`, {
@@ -112,7 +126,12 @@ function queuesAndQuotas({ cluster }: ServiceDeps, now: () => number, pageBy: Pa
       await settled(cluster, query.consistency)
       const state = cluster.state()
       const names = new Set([defaultQueue, ...state.queues.keys()])
-      return pageBy([...names], query, (name) => (name === defaultQueue ? ' ' : name), (name) => queueView(state, name)) // prettier-ignore
+      return pageBy(
+        [...names],
+        query,
+        (name) => (name === defaultQueue ? ' ' : name),
+        (name) => queueView(state, name),
+      )
     },
     async putQueue(actor, given, input, ifVersion) {
       demand(actor, 'queue:admin')
@@ -165,7 +184,10 @@ const concerns = (actor: Actor, subject: string): boolean =>
 function checked<T extends z.ZodType>(type: T, given: string, name: string): z.output<T> {
   const parsed = type.safeParse(given)
   if (parsed.success) return parsed.data
-  const message = name === 'subject' ? 'expected cluster, user:NAME, team:NAME, user:* or team:*' : (parsed.error.issues[0]?.message ?? 'expected a name') // prettier-ignore
+  const message =
+    name === 'subject'
+      ? 'expected cluster, user:NAME, team:NAME, user:* or team:*'
+      : (parsed.error.issues[0]?.message ?? 'expected a name')
   throw new ProblemError('invalid_request', undefined, { errors: [{ pointer: `/path/${name}`, message }] })
 }
 
@@ -197,7 +219,12 @@ function countsOf({ experiments }: State): ReadonlyMap<string, Counts> {
   return counts
 }
 
-const reservationView = (row: Omit<Reservation, 'holders' | 'nodes'> & { readonly holders: readonly string[]; readonly nodes: readonly string[] }): Reservation => ({ ...row, holders: [...row.holders], nodes: [...row.nodes] }) // prettier-ignore
+const reservationView = (
+  row: Omit<Reservation, 'holders' | 'nodes'> & {
+    readonly holders: readonly string[]
+    readonly nodes: readonly string[]
+  },
+): Reservation => ({ ...row, holders: [...row.holders], nodes: [...row.nodes] })
 
 const hundredths = (value: number) => Math.round(value * 100) / 100
 

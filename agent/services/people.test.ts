@@ -23,7 +23,9 @@ afterEach(() => {
 
 const office = '192.0.2.1'
 const wrong = (address = office, user = 'admin') =>
-  people.signIn({ user, password: 'guess' }, { address }).catch((error: unknown) => error as { code: string; retryAfter?: number }) // prettier-ignore
+  people
+    .signIn({ user, password: 'guess' }, { address })
+    .catch((error: unknown) => error as { code: string; retryAfter?: number })
 const right = (address = office) => people.signIn({ user: 'admin', password }, { address })
 
 describe('signing in', () => {

@@ -1,4 +1,12 @@
-import { type Action, type Actor, levelOf, permits, ProblemError, type SignedIn, type User } from '../../contract/index.ts' // prettier-ignore
+import {
+  type Action,
+  type Actor,
+  levelOf,
+  permits,
+  ProblemError,
+  type SignedIn,
+  type User,
+} from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { sha256Of } from '../cluster/identity/seal.ts'
 import type { State, UserRow } from '../cluster/state.ts'

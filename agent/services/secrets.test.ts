@@ -21,7 +21,11 @@ beforeEach(async () => {
 })
 const deps = () =>
   world.deps(world.cluster, { seal: async (text, context) => sealEnvelope(key, text, context) })
-const codeOf = (promise: Promise<unknown>) => promise.then(() => 'none', ({ code }: ProblemError) => code) // prettier-ignore
+const codeOf = (promise: Promise<unknown>) =>
+  promise.then(
+    () => 'none',
+    ({ code }: ProblemError) => code,
+  )
 const submit = (actor: Actor, secrets: readonly unknown[]) =>
   createExperiments(deps()).create(
     actor,
@@ -94,9 +98,13 @@ it('of a keytab gives a ticket, the keytab where a file is asked for, and neithe
   expect(await service.put(ana, 'hdfs', given)).toMatchObject({ principal: 'ana@LAB.EXAMPLE', version: 2 })
   await service.put(ana, 'other', given)
   expect((await submit(ana, ['other'])).spec.secrets).toEqual([{ name: 'other', file: 'other' }])
-  for (const wrong of [[{ name: 'other', ticket: true }], ['hdfs', { name: 'hdfs', ticket: true }], ['hdfs', { name: 'other', file: 'krb5cc' }]])
+  for (const wrong of [
+    [{ name: 'other', ticket: true }],
+    ['hdfs', { name: 'hdfs', ticket: true }],
+    ['hdfs', { name: 'other', file: 'krb5cc' }],
+  ])
     expect(await codeOf(submit(ana, wrong)), JSON.stringify(wrong)).toBe('invalid_spec')
-}) // prettier-ignore
+})
 
 it('with a principal is a keytab, and nothing else', async () => {
   const service = createSecrets(deps())

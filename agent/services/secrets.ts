@@ -1,4 +1,13 @@
-import { type Actor, isFinal, mostSecretBytes, permits, ProblemError, type Secret, type SecretInput, type Sharing } from '../../contract/index.ts' // prettier-ignore
+import {
+  type Actor,
+  isFinal,
+  mostSecretBytes,
+  permits,
+  ProblemError,
+  type Secret,
+  type SecretInput,
+  type Sharing,
+} from '../../contract/index.ts'
 import { askedOfSecret, secretContext, secretId } from '../cluster/secret-access.ts'
 import type { SecretRow, State } from '../cluster/state.ts'
 import { demand, demandOfOwn, ownOf } from './access.ts'
@@ -42,7 +51,14 @@ export function createSecrets({ cluster, seal }: ServiceDeps): SecretService {
       const rows = [...cluster.state().secrets.values()]
         .filter((row) => permits(actor, 'secret:read', askedOfSecret(row)))
         .toSorted((a, b) => (a.id < b.id ? -1 : 1))
-      return pageOf(rows, query, 'ascending', ({ id }) => id, viewFor(actor, cluster.state()), cluster.status().applied)
+      return pageOf(
+        rows,
+        query,
+        'ascending',
+        ({ id }) => id,
+        viewFor(actor, cluster.state()),
+        cluster.status().applied,
+      )
     },
     async get(actor, ref, { consistency }) {
       demandOfOwn(actor, 'secret:read')
@@ -60,12 +76,30 @@ export function createSecrets({ cluster, seal }: ServiceDeps): SecretService {
       const { kind = before?.kind ?? 'generic', description = before?.description ?? '' } = input
       const principal = principalOf(kind, input, before, value)
       const team = before ? before.team : (input.team ?? null)
-      if (team !== null && !cluster.state().teams.has(team)) throw new ProblemError('not_found', `there is no team ${team}`, { hint: 'See `submarine team list`.' })
+      if (team !== null && !cluster.state().teams.has(team))
+        throw new ProblemError('not_found', `there is no team ${team}`, {
+          hint: 'See `submarine team list`.',
+        })
       const [owner = '', name = ''] = id.split('/')
       const version = (before?.version ?? 0) + 1
       const sealed = await seal(value.toString('base64'), secretContext(id, version))
       const bytes = value.length
-      await cluster.propose({ type: 'secret.put', id, owner, name, team, kind, ...principal, description, version, bytes, sealed }, actor)
+      await cluster.propose(
+        {
+          type: 'secret.put',
+          id,
+          owner,
+          name,
+          team,
+          kind,
+          ...principal,
+          description,
+          version,
+          bytes,
+          sealed,
+        },
+        actor,
+      )
       return shown(actor, id)
     },
     async delete(actor, ref) {
@@ -77,7 +111,7 @@ export function createSecrets({ cluster, seal }: ServiceDeps): SecretService {
       await cluster.propose({ type: 'secret.share', id, sharing }, actor)
       return shown(actor, id)
     },
-  } // prettier-ignore
+  }
 }
 
 function withoutScopes(actor: Actor): Actor {

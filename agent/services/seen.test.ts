@@ -16,7 +16,12 @@ beforeEach(async () => {
 })
 afterEach(() => world.close())
 
-const person = (name: string, teams: Record<string, TeamRank> = {}): UserActor => ({ kind: 'user', name, rank: 'member', teams }) // prettier-ignore
+const person = (name: string, teams: Record<string, TeamRank> = {}): UserActor => ({
+  kind: 'user',
+  name,
+  rank: 'member',
+  teams,
+})
 const ana = person('ana', { bio: 'member' })
 const otto = person('otto')
 const strong = { consistency: 'strong' } as const
@@ -33,11 +38,17 @@ describe('work for a team', () => {
 
   it('is submitted by its members alone', async () => {
     expect((await submit(ana, 'bio')).spec.team).toBe('bio')
-    await expect(submit(otto, 'bio')).rejects.toMatchObject({ code: 'forbidden', message: 'you are no member of the team bio' }) // prettier-ignore
+    await expect(submit(otto, 'bio')).rejects.toMatchObject({
+      code: 'forbidden',
+      message: 'you are no member of the team bio',
+    })
   })
 
   it('needs that there is such a team', async () => {
-    await expect(submit(ana, 'bios')).rejects.toMatchObject({ code: 'invalid_spec', errors: [{ pointer: '/team', message: 'there is no team bios' }] }) // prettier-ignore
+    await expect(submit(ana, 'bios')).rejects.toMatchObject({
+      code: 'invalid_spec',
+      errors: [{ pointer: '/team', message: 'there is no team bios' }],
+    })
   })
 })
 
@@ -74,7 +85,11 @@ describe('why something waits', () => {
     const text = JSON.stringify(await createExplanations(world.deps()).get(otto, id, strong))
     expect(text).toContain('"owner":"ana"')
     expect(text).not.toContain('secret')
-    const all = await createExplanations(world.deps()).get({ kind: 'user', name: 'admin', rank: 'admin' }, id, strong) // prettier-ignore
+    const all = await createExplanations(world.deps()).get(
+      { kind: 'user', name: 'admin', rank: 'admin' },
+      id,
+      strong,
+    )
     expect(all.nodes[0]?.holders.map(({ workload }) => workload)).toContain('secret')
   })
 
@@ -93,10 +108,13 @@ describe('why something waits', () => {
 
 describe('usage', () => {
   it('is one’s own, and that of teams one answers for', async () => {
-    for (const [id, more] of [['own', { owner: 'ana' }], ['team', { owner: 'ana', team: 'bio' }]] as const) {
+    for (const [id, more] of [
+      ['own', { owner: 'ana' }],
+      ['team', { owner: 'ana', team: 'bio' }],
+    ] as const) {
       world.submit(id, more)
       world.run(id)
-    } // prettier-ignore
+    }
     world.now += 3600_000
     const seen = async (actor: Actor) =>
       (await createUsage(world.deps()).report(actor, { by: 'workload' })).rows.map(({ workload }) => workload)

@@ -97,8 +97,14 @@ export function liveSeenBy<T extends Live>(
   const tasks = live.usage.tasks?.filter(({ task }) => called(task) === task)
   const gpus = live.usage.gpus.map(({ processes, ...gpu }) => ({
     ...gpu,
-    ...(processes ? { processes: processes.map((one) => (one.task && called(one.task) !== one.task ? { ...one, task: called(one.task), name: '' } : one)) } : {}),
-  })) // prettier-ignore
+    ...(processes
+      ? {
+          processes: processes.map((one) =>
+            one.task && called(one.task) !== one.task ? { ...one, task: called(one.task), name: '' } : one,
+          ),
+        }
+      : {}),
+  }))
   return { ...live, usage: { ...live.usage, gpus, ...(tasks ? { tasks } : {}) } }
 }
 

@@ -23,10 +23,17 @@ const live = (node: string, liveness: 'ready' | 'unreachable', disk_low = false)
     liveness,
     silent_ms: 0,
     usage: {
-      at: '2026-03-01T08:00:00.000Z', cpu_percent: 1, memory_used: 1, memory_total: 2, disk_free: 1, disk_total: 2,
-      load1: 0, gpus: [], disk_low,
+      at: '2026-03-01T08:00:00.000Z',
+      cpu_percent: 1,
+      memory_used: 1,
+      memory_total: 2,
+      disk_free: 1,
+      disk_total: 2,
+      load1: 0,
+      gpus: [],
+      disk_low,
     },
-  }) // prettier-ignore
+  })
 
 describe('the cluster', () => {
   it('of one host says that it may not fail', async () => {
@@ -76,7 +83,10 @@ describe('the cluster', () => {
       const [task = ''] = world.submit(id)
       const placement = { task, attempt: 1, node: 'node-2' }
       const system = { kind: 'system' } as const
-      world.log.propose({ type: 'workload.place', id, placements: [{ ...placement, runtime: 'docker', gpus: [] }] }, system) // prettier-ignore
+      world.log.propose(
+        { type: 'workload.place', id, placements: [{ ...placement, runtime: 'docker', gpus: [] }] },
+        system,
+      )
       world.log.propose({ type: 'task.report', ...placement, state: 'Failed', ...more }, system)
     }
     const warnings = async () => (await services.cluster.get(admin, strong)).warnings
@@ -136,10 +146,12 @@ describe('nodes', () => {
     live('node-2', 'ready')
     const { items } = await services.nodes.list(admin, page)
     for (const item of items) Node.parse(item)
-    expect(items.map((node) => [node.name, node.tasks, node.allocated.cpu, node.allocated.memory, node.liveness])).toEqual([
+    expect(
+      items.map((node) => [node.name, node.tasks, node.allocated.cpu, node.allocated.memory, node.liveness]),
+    ).toEqual([
       ['host-1', 0, 0, 0, 'unknown'],
       ['host-2', 3, 3, 3 * GiB, 'ready'],
-    ]) // prettier-ignore
+    ])
     await expect(services.nodes.get(admin, 'host-9', strong)).rejects.toMatchObject({
       code: 'not_found',
       hint: 'See `submarine node list`.',

@@ -1,4 +1,14 @@
-import { type Actor, actorName, permits, ProblemError, type Reason, type Shell, type ShellInput, type ShellOutput, type ShellRequest } from '../../contract/index.ts' // prettier-ignore
+import {
+  type Actor,
+  actorName,
+  permits,
+  ProblemError,
+  type Reason,
+  type Shell,
+  type ShellInput,
+  type ShellOutput,
+  type ShellRequest,
+} from '../../contract/index.ts'
 import { currentOrigin, withOrigin } from '../cluster/audit/origin.ts'
 import type { State, TaskRow } from '../cluster/state.ts'
 import { askedOf, experimentFor, taskOf } from './access.ts'
@@ -18,12 +28,17 @@ export interface ShellRef {
 
 export interface ShellService {
   open(actor: Actor, ref: ShellRef, request: ShellRequest): Promise<Shell>
-  output(actor: Actor, ref: ShellRef, from: number, signal: AbortSignal): Promise<AsyncIterable<{ data: ShellOutput }>>
+  output(
+    actor: Actor,
+    ref: ShellRef,
+    from: number,
+    signal: AbortSignal,
+  ): Promise<AsyncIterable<{ data: ShellOutput }>>
   input(actor: Actor, ref: ShellRef, input: ShellInput): Promise<void>
   close(actor: Actor, ref: ShellRef): Promise<void>
   /** Ends those of this node. */
   stop(): Promise<void>
-} // prettier-ignore
+}
 
 type Wanted = Pick<ShellOrder, 'actor' | 'experiment' | 'task' | 'attempt'>
 
@@ -100,8 +115,10 @@ const uncontained = (task: TaskRow) =>
   new ProblemError(
     'unsupported',
     `${nameOf(task)} runs as a plain process of its host, without a container, so there is nothing to open a shell in`,
-    { hint: 'On nodes with a Docker Engine tasks have containers. A shell on the host itself is given by its own sign-in.' },
-  ) // prettier-ignore
+    {
+      hint: 'On nodes with a Docker Engine tasks have containers. A shell on the host itself is given by its own sign-in.',
+    },
+  )
 
 /** Why a shell that is open, or about to be, must not be; undefined: it may. */
 function refusalOf(state: State, { actor, experiment, task, attempt }: Wanted): Reason | undefined {
@@ -121,8 +138,10 @@ async function tellEnd(audit: AuditService, order: ShellOrder, seconds: number, 
   const object = { kind: 'experiment', id: experiment }
   for (let tries = 0; tries < 20; tries++)
     try {
-      return await withOrigin(origin, () => audit.note(actor, { action: 'experiment.exec_end', object, message }))
+      return await withOrigin(origin, () =>
+        audit.note(actor, { action: 'experiment.exec_end', object, message }),
+      )
     } catch {
       await new Promise((resolve) => setTimeout(resolve, 3000).unref())
     }
-} // prettier-ignore
+}

@@ -1,4 +1,12 @@
-import { type Actor, type MembershipInput, Name, permits, ProblemError, type Team, type TeamInput } from '../../contract/index.ts' // prettier-ignore
+import {
+  type Actor,
+  type MembershipInput,
+  Name,
+  permits,
+  ProblemError,
+  type Team,
+  type TeamInput,
+} from '../../contract/index.ts'
 import type { TeamRow } from '../cluster/state.ts'
 import { demand } from './access.ts'
 import { type Consistency, type ServiceDeps, settled } from './context.ts'

@@ -1,4 +1,13 @@
-import { type Actor, type MadeToken, permits, ProblemError, scopesWithin, type Token, type TokenInput, type UserActor } from '../../contract/index.ts' // prettier-ignore
+import {
+  type Actor,
+  type MadeToken,
+  permits,
+  ProblemError,
+  scopesWithin,
+  type Token,
+  type TokenInput,
+  type UserActor,
+} from '../../contract/index.ts'
 import { newToken } from '../cluster/identity/seal.ts'
 import { tokenId } from '../cluster/rules/tokens.ts'
 import type { TokenRow } from '../cluster/state.ts'

@@ -46,14 +46,24 @@ function all(version: string): string[] {
 
 describe('a release', () => {
   it('is kept, with its files, when the trusted key signed it', async () => {
-    expect(await give({ files: { 'agent-x64.tar.gz': 'a', 'console.AppImage': 'bc' } })).toMatchObject({ version: '2.0.0', bytes: 3, copies: 2 })
+    expect(await give({ files: { 'agent-x64.tar.gz': 'a', 'console.AppImage': 'bc' } })).toMatchObject({
+      version: '2.0.0',
+      bytes: 3,
+      copies: 2,
+    })
     const file = await upgrade.file(admin, '2.0.0', 'console.AppImage')
     const parts: Buffer[] = []
     for await (const part of await file.open()) parts.push(part as Buffer)
     expect(Buffer.concat(parts).toString()).toBe('bc')
-    const [manifest, signature] = await Promise.all(['manifest.json', 'manifest.json.sig'].map(async (name) => text(await (await upgrade.file(admin, '2.0.0', name)).open())))
-    expect(readManifest(manifest ?? '', signature ?? '', await world.deps().releaseKey()).version).toBe('2.0.0')
-  }) // prettier-ignore
+    const [manifest, signature] = await Promise.all(
+      ['manifest.json', 'manifest.json.sig'].map(async (name) =>
+        text(await (await upgrade.file(admin, '2.0.0', name)).open()),
+      ),
+    )
+    expect(readManifest(manifest ?? '', signature ?? '', await world.deps().releaseKey()).version).toBe(
+      '2.0.0',
+    )
+  })
 
   it.each<[string, MadeRelease, string]>([
     ['signed by somebody else', { key: generateKeyPairSync('ed25519').privateKey }, 'not signed by the key'],
@@ -89,13 +99,18 @@ describe('an upgrade', () => {
     expect(step()).toEqual({ turn: 'node-2' })
     turn('node-2')
     expect(() => turn('node-3')).toThrow('turn')
-    expect(await upgrade.get(admin, strong)).toMatchObject({ turn: 'node-2', message: 'host-2 changes its version' })
+    expect(await upgrade.get(admin, strong)).toMatchObject({
+      turn: 'node-2',
+      message: 'host-2 changes its version',
+    })
     comesUp('node-2', '2.0.0')
     expect(all('2.0.0')).toEqual(['node-3', 'node-1'])
     const now = await upgrade.get(admin, strong)
     expect(now).toMatchObject({ state: 'done', no_way_back: null })
-    expect(now.nodes.map(({ version, before, state }) => [version, before, state])).toEqual(Array(3).fill(['2.0.0', '1.0.0', 'done']))
-  }) // prettier-ignore
+    expect(now.nodes.map(({ version, before, state }) => [version, before, state])).toEqual(
+      Array(3).fill(['2.0.0', '1.0.0', 'done']),
+    )
+  })
 
   it('waits while a voter is silent, and while it is paused', async () => {
     await give()
@@ -115,21 +130,38 @@ describe('an upgrade', () => {
     turn('node-2')
     comesUp('node-2', '2.0.0')
     turn('node-3')
-    const failed = { type: 'upgrade.failed', node: 'node-3', version: '2.0.0', message: 'it ended 3 times' } as const
+    const failed = {
+      type: 'upgrade.failed',
+      node: 'node-3',
+      version: '2.0.0',
+      message: 'it ended 3 times',
+    } as const
     world.log.propose(failed, { kind: 'node', node: 'node-3' })
     expect(step()).toBeUndefined()
-    expect(await upgrade.get(admin, strong)).toMatchObject({ state: 'failed', message: 'host-3 could not change to 2.0.0: it ended 3 times' })
+    expect(await upgrade.get(admin, strong)).toMatchObject({
+      state: 'failed',
+      message: 'host-3 could not change to 2.0.0: it ended 3 times',
+    })
     await upgrade.start(admin, { version: '2.0.0' })
     expect(step()).toEqual({ turn: 'node-3' })
     await upgrade.rollback(admin)
     expect(all('1.0.0')).toEqual(['node-2', 'node-3'])
     expect(codes()).toEqual([
-      'upgrade.started', 'upgrade.node_started', 'upgrade.node_done', 'upgrade.node_started', 'upgrade.node_failed',
-      'upgrade.started', 'upgrade.rolling_back', 'upgrade.node_started', 'upgrade.node_done', 'upgrade.node_started',
-      'upgrade.node_done', 'upgrade.rolled_back',
+      'upgrade.started',
+      'upgrade.node_started',
+      'upgrade.node_done',
+      'upgrade.node_started',
+      'upgrade.node_failed',
+      'upgrade.started',
+      'upgrade.rolling_back',
+      'upgrade.node_started',
+      'upgrade.node_done',
+      'upgrade.node_started',
+      'upgrade.node_done',
+      'upgrade.rolled_back',
     ])
     await expect(upgrade.rollback(admin)).rejects.toThrow('rolled back already')
-  }) // prettier-ignore
+  })
 
   it('raises the form of the state when all run it, and then there is no way back', async () => {
     await give({ state_level: 2 })
@@ -146,8 +178,16 @@ describe('an upgrade', () => {
   })
 
   it.each<[string, Parameters<World['report']>[1], string]>([
-    ['an agent that no service started', { agent_version: '1.0.0', self_upgrade: false }, 'host-3 cannot install a version by itself'],
-    ['a machine that it has no agent for', { agent_version: '1.0.0', arch: 'arm64' }, 'host-3 is a machine of arm64'],
+    [
+      'an agent that no service started',
+      { agent_version: '1.0.0', self_upgrade: false },
+      'host-3 cannot install a version by itself',
+    ],
+    [
+      'a machine that it has no agent for',
+      { agent_version: '1.0.0', arch: 'arm64' },
+      'host-3 is a machine of arm64',
+    ],
     ['an agent that is too old', { agent_version: '0.4.0' }, 'host-3 runs 0.4.0: 2.0.0 follows 0.5.0'],
     ['a newer agent', { agent_version: '10.0.0' }, 'host-3 runs 10.0.0, which is newer'],
   ])('is refused as a whole because of %s', async (_, report, why) => {
@@ -155,5 +195,5 @@ describe('an upgrade', () => {
     world.report('node-3', report)
     await expect(upgrade.start(admin, { version: '2.0.0' })).rejects.toThrow(why)
     expect(step()).toBeUndefined()
-  }) // prettier-ignore
+  })
 })

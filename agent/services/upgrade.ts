@@ -168,8 +168,15 @@ function upgradeView({ cluster }: ServiceDeps): Upgrade {
         name,
         version: inventory?.agent_version ?? null,
         before: row?.from[id] ?? null,
-        state: !row || wantedOf(row, id) === undefined ? null : row.turn === id ? 'upgrading' : waiting.has(id) ? 'waiting' : 'done',
+        state:
+          !row || wantedOf(row, id) === undefined
+            ? null
+            : row.turn === id
+              ? 'upgrading'
+              : waiting.has(id)
+                ? 'waiting'
+                : 'done',
         by_itself: inventory?.self_upgrade ?? false,
       })),
   }
-} // prettier-ignore
+}

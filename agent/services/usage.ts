@@ -1,4 +1,12 @@
-import { type Actor, holdsResources, permits, ProblemError, type UsageReport, type UsageQuery, type UsageRow } from '../../contract/index.ts' // prettier-ignore
+import {
+  type Actor,
+  holdsResources,
+  permits,
+  ProblemError,
+  type UsageReport,
+  type UsageQuery,
+  type UsageRow,
+} from '../../contract/index.ts'
 import type { z } from 'zod'
 import { usedBy } from '../cluster/rules/accounting.ts'
 import { free, thePrices } from '../cluster/rules/prices.ts'
@@ -117,9 +125,18 @@ const rounded = (row: UsageRow): UsageRow =>
   ) as UsageRow
 
 const columns = [
-  'day', 'user', 'team', 'workload', 'attempts', 'gpu_hours', 'cpu_hours', 'memory_gib_hours', 'wasted_gpu_hours',
-  'idle_gpu_hours', 'money',
-] as const satisfies readonly (keyof UsageRow)[] // prettier-ignore
+  'day',
+  'user',
+  'team',
+  'workload',
+  'attempts',
+  'gpu_hours',
+  'cpu_hours',
+  'memory_gib_hours',
+  'wasted_gpu_hours',
+  'idle_gpu_hours',
+  'money',
+] as const satisfies readonly (keyof UsageRow)[]
 
 /** RFC 4180; a value that a spreadsheet would take for a formula is made a text. */
 function csvOf(rows: readonly UsageRow[]): string {

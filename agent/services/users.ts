@@ -1,4 +1,12 @@
-import { type Actor, type MadeUser, permits, ProblemError, type User, type UserInput, type UserPatch } from '../../contract/index.ts' // prettier-ignore
+import {
+  type Actor,
+  type MadeUser,
+  permits,
+  ProblemError,
+  type User,
+  type UserInput,
+  type UserPatch,
+} from '../../contract/index.ts'
 import type { UserChange } from '../cluster/commands/people.ts'
 import { newPassword } from '../cluster/identity/seal.ts'
 import type { State, UserRow } from '../cluster/state.ts'
@@ -105,7 +113,13 @@ export function userView(state: State, row: UserRow, all: boolean): User {
     created_at,
     ...(all && email ? { email } : {}),
     ...(all && uid !== undefined ? { uid } : {}),
-    ...(all ? { source: source ?? 'local', must_change: must_change ?? false, last_sign_in: row.last_sign_in ?? null } : {}),
+    ...(all
+      ? {
+          source: source ?? 'local',
+          must_change: must_change ?? false,
+          last_sign_in: row.last_sign_in ?? null,
+        }
+      : {}),
     resource_version: row.resource_version,
-  } // prettier-ignore
+  }
 }

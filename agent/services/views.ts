@@ -52,8 +52,15 @@ export function taskView(state: State, row: TaskRow): Task {
     not_before: row.not_before ?? null,
     idle_since: row.idle_since ?? null,
     past: (row.past ?? []).map(({ attempt, node: at, gpus, reason, exit_code, started_at, finished_at }) => ({
-      attempt, node: at, node_name: nameOf(at), gpus: [...gpus], reason, exit_code, started_at, finished_at,
-    })), // prettier-ignore
+      attempt,
+      node: at,
+      node_name: nameOf(at),
+      gpus: [...gpus],
+      reason,
+      exit_code,
+      started_at,
+      finished_at,
+    })),
     resource_version: row.resource_version,
   }
 }

@@ -85,7 +85,11 @@ function aboutNodes(cluster: Cluster, nodes: readonly NodeRow[], isAdmin: boolea
     ...gpus,
     ...nodes.flatMap(({ id, name }) => {
       const why = startFaults(cluster.state()).get(id)
-      return why === undefined ? [] : [`${name} could not start the last ${mostFailed} experiments that went there${isAdmin ? `: ${why}` : '.'}`] // prettier-ignore
+      return why === undefined
+        ? []
+        : [
+            `${name} could not start the last ${mostFailed} experiments that went there${isAdmin ? `: ${why}` : '.'}`,
+          ]
     }),
     ...(open.length
       ? [

@@ -392,6 +392,9 @@ function withVersion(object: ExperimentSummary, type: Change['type'], index: num
 
 function usageOf(cluster: Cluster, actor: Actor): WatchEvent {
   const state = cluster.state()
-  const object = [...state.nodes.keys()].map((node) => ({ node, ...liveSeenBy(actor, state, livenessOf(cluster, node)) })) // prettier-ignore
+  const object = [...state.nodes.keys()].map((node) => ({
+    node,
+    ...liveSeenBy(actor, state, livenessOf(cluster, node)),
+  }))
   return { kind: 'usage', type: 'MODIFIED', object }
 }

@@ -121,10 +121,15 @@ describe('a file that several nodes need', () => {
 
     await writeFile(fileOf('c'), Buffer.alloc(4 * MiB))
     await expect(read('c', ['a']).then((got) => got.equals(content))).resolves.toBe(false)
-    await until(() => readFile(fileOf('c')).then(() => false, () => true))
+    await until(() =>
+      readFile(fileOf('c')).then(
+        () => false,
+        () => true,
+      ),
+    )
     expect(await rig.agent('c').blobs.size(sha256)).toBeUndefined()
     expect((await read('c', ['a'])).equals(content)).toBe(true)
-  }) // prettier-ignore
+  })
 
   it('that no node has is got from its origin by one of those who need it; by the next when that one dies', async () => {
     const from: string[] = []
@@ -162,7 +167,11 @@ describe('a file that several nodes need', () => {
 
   it('that was given up half-way is freed a day later, on a full disk at once, but never while it comes', async () => {
     const b = incoming.get('b') as Incoming
-    const left = (node: string) => access(fileOf(node)).then(() => true, () => false)
+    const left = (node: string) =>
+      access(fileOf(node)).then(
+        () => true,
+        () => false,
+      )
     const tomorrow = Date.now() + 25 * 3600_000
     await writeFile(fileOf('b'), content.subarray(0, MiB))
     await b.sweep()
@@ -183,7 +192,7 @@ describe('a file that several nodes need', () => {
     await incoming.get('c')?.sweep(tomorrow)
     release()
     expect((await got).equals(content)).toBe(true)
-  }) // prettier-ignore
+  })
 
   it('fails when no holder can be reached, and on a full disk', async () => {
     await expect(read('b', ['a'])).rejects.toMatchObject({ code: 'node_unreachable' })

@@ -136,7 +136,13 @@ export class Incoming {
   ): Promise<{ node: string; body: Readable }> {
     const { self } = this.#options
     const others = othersOf(this.#options)
-    const known = ranked(self, living(this.#options, holders.filter((node) => others.includes(node)))) // prettier-ignore
+    const known = ranked(
+      self,
+      living(
+        this.#options,
+        holders.filter((node) => others.includes(node)),
+      ),
+    )
     const first = [...known.filter((node) => !failed.has(node)), ...known.filter((node) => failed.has(node))]
     const asked = new Set([self])
     for (const todo = [...first]; todo.length > 0;) {
@@ -202,11 +208,20 @@ export class Incoming {
   ): Promise<{ body: Readable } | { others: string[] } | undefined> {
     const headers = { range: `bytes=${at}-`, 'x-ask': how }
     try {
-      const response = await ask(this.#options.peers, node, { method: 'GET', path: `/incoming/${sha256}`, headers, signal }) // prettier-ignore
+      const response = await ask(this.#options.peers, node, {
+        method: 'GET',
+        path: `/incoming/${sha256}`,
+        headers,
+        signal,
+      })
       response.body.on('error', () => undefined)
       if (response.status !== 303) return { body: response.body }
       discard(response)
-      return { others: String(response.headers['x-others'] ?? '').split(',').filter(Boolean) } // prettier-ignore
+      return {
+        others: String(response.headers['x-others'] ?? '')
+          .split(',')
+          .filter(Boolean),
+      }
     } catch {
       signal.throwIfAborted()
       return undefined

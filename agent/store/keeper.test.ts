@@ -56,8 +56,11 @@ class StateDouble {
   }
 
   upload(sha256: string, ...holders: string[]) {
-    this.state = { ...this.state, blobs: this.state.blobs.set(sha256, { bytes: 1, holders } as unknown as BlobRow) }
-  } // prettier-ignore
+    this.state = {
+      ...this.state,
+      blobs: this.state.blobs.set(sha256, { bytes: 1, holders } as unknown as BlobRow),
+    }
+  }
 
   image([manifest = '', config = '', ...layers]: readonly string[], ...holders: string[]) {
     const blob = (sha256: string) => ({ digest: `sha256:${sha256}`, media_type: '', bytes: 1 })
@@ -451,9 +454,16 @@ test('frees what nobody needs although no other host takes the copies that are l
   const { blobs, streams } = rig.agent('a')
   const clock = () => now + 2 * grace.unknown
   const keeper = new Keeper({
-    cluster: cluster.as('a'), blobs, streams, log: pino({ level: 'silent' }), now: clock, steady: clock,
-    repairEveryMs: 1, collectEveryMs: 1, patienceMs: 3600_000,
-  }) // prettier-ignore
+    cluster: cluster.as('a'),
+    blobs,
+    streams,
+    log: pino({ level: 'silent' }),
+    now: clock,
+    steady: clock,
+    repairEveryMs: 1,
+    collectEveryMs: 1,
+    patienceMs: 3600_000,
+  })
   keeper.start()
   await until(async () => (await blobs.size(unused)) === undefined)
   await keeper.stop()

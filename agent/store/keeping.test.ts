@@ -19,7 +19,12 @@ function stateOf(nodes: string[], task: Partial<TaskRow> = {}): State {
 describe('repairs', () => {
   test.each<[string, string[], Partial<TaskRow>, string[]]>([
     ['the only copy is here', ['a', 'b'], { log: kept('a') }, ['log']],
-    ['all three kinds', ['a', 'b'], { log: kept('a'), metrics: kept('a'), artifacts: kept('a') }, ['log', 'metrics', 'artifacts']],
+    [
+      'all three kinds',
+      ['a', 'b'],
+      { log: kept('a'), metrics: kept('a'), artifacts: kept('a') },
+      ['log', 'metrics', 'artifacts'],
+    ],
     ['the other holder was removed', ['a', 'b'], { log: kept('x', 'a') }, ['log']],
     ['two copies', ['a', 'b', 'c'], { log: kept('a', 'b') }, []],
     ['the only copy is elsewhere', ['a', 'b'], { log: kept('b') }, []],
@@ -30,7 +35,7 @@ describe('repairs', () => {
     const found = repairs(stateOf(nodes, task), 'a')
     expect(found.map(({ kind }) => kind)).toEqual(expected)
     for (const repair of found) expect(repair).toMatchObject({ task: 't', attempt: 2, holders: ['a'] })
-  }) // prettier-ignore
+  })
 })
 
 test('uploads with a single holder left are that one’s to copy', () => {
@@ -47,7 +52,12 @@ describe('useless streams', () => {
   const held = { task: 't', attempt: 2, kind: 'log', touched: now - grace.released } as const
   test.each<[string, Partial<TaskRow>, object, boolean]>([
     ['of a deleted task', {}, { task: 'deleted' }, true],
-    ['of a deleted task, but touched a moment ago', {}, { task: 'deleted', touched: now - grace.released + 1 }, false],
+    [
+      'of a deleted task, but touched a moment ago',
+      {},
+      { task: 'deleted', touched: now - grace.released + 1 },
+      false,
+    ],
     ['of a task that runs', { state: 'Running' }, {}, false],
     ['of a task whose log nobody sealed', {}, {}, false],
     ['counted here', { log: kept('a', 'b') }, {}, false],
@@ -59,7 +69,7 @@ describe('useless streams', () => {
   ])('%s', (_, task, other, expected) => {
     const state = stateOf(['a', 'b', 'c'], task)
     expect(isUselessStream(state, 'a', { ...held, ...other }, now)).toBe(expected)
-  }) // prettier-ignore
+  })
 })
 
 test('a file is left alone for an hour after it was released, for a day when nobody ever referred to it', () => {

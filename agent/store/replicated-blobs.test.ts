@@ -18,7 +18,10 @@ const requests = (agent: Agent, method: string) =>
   agent.peers.served.filter((line) => line.startsWith(`${method} /blobs/`))
 /** The others in the order in which `node` gives them its copies. */
 const orderOf = (node: string) =>
-  ranked(node, rig.network.nodes().filter((other) => other !== node)).map((other) => rig.agent(other)) // prettier-ignore
+  ranked(
+    node,
+    rig.network.nodes().filter((other) => other !== node),
+  ).map((other) => rig.agent(other))
 
 const failures: [string, (agent: Agent) => void | Promise<void>][] = [
   ['is dead', (agent) => agent.peers.kill()],
@@ -84,7 +87,7 @@ describe('replicate', () => {
     expect(await first!.blobs.size(sha256)).toBeUndefined()
     expect(digestOf(await buffer(second!.blobs.read(sha256)))).toBe(sha256)
     await until(async () => (await readdir(path.join(first!.data, 'blobs', 'tmp'))).length === 0)
-  }) // prettier-ignore
+  })
 
   test('goes on trying until a node comes back', async () => {
     rig = await Rig.start('a', 'b')

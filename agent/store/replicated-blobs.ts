@@ -180,7 +180,10 @@ export class ReplicatedBlobs implements Blobs {
   /** The named holders, then every other node: what is known of the holders may be old. */
   #sources(holders: readonly string[]): string[] {
     const others = othersOf(this.#group)
-    const named = living(this.#group, holders.filter((node) => others.includes(node))) // prettier-ignore
+    const named = living(
+      this.#group,
+      holders.filter((node) => others.includes(node)),
+    )
     return [...new Set([...named, ...living(this.#group, others), ...others])]
   }
 

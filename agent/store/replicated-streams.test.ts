@@ -23,9 +23,10 @@ const lines = (from: number, to: number) =>
 
 /** The agents other than `a` in the order in which they are asked to hold a copy. */
 const followersOf = (key: StreamKey) =>
-  ranked(`${key.task}/${key.attempt}.${key.kind}`, rig.network.nodes().filter((node) => node !== 'a')).map(
-    (node) => rig.agent(node),
-  ) // prettier-ignore
+  ranked(
+    `${key.task}/${key.attempt}.${key.kind}`,
+    rig.network.nodes().filter((node) => node !== 'a'),
+  ).map((node) => rig.agent(node))
 const puts = (agent: Agent) => agent.peers.served.filter((line) => line.startsWith('PUT'))
 
 async function collect(records: AsyncIterable<StreamRecord>): Promise<unknown[]> {

@@ -23,7 +23,11 @@ function disk(free: number, total = 100 * gibi) {
   const state = { free }
   return { state, measure: () => ({ free: state.free, total }) }
 }
-const reserved = () => stat(path.join(folder, 'reserve')).then((found) => found.size, () => 0) // prettier-ignore
+const reserved = () =>
+  stat(path.join(folder, 'reserve')).then(
+    (found) => found.size,
+    () => 0,
+  )
 
 test.each([
   [4 * gibi, 1 * gibi],

@@ -23,9 +23,9 @@ export async function readTar(
   let wake: () => void = () => undefined
   const entries = new Entries(take, () => wake())
   const parser = new Parser({ strict: true, onReadEntry: (entry) => entries.add(entry) })
-  parser.on('error', (error: Error) => (broken ??= error, wake())) // prettier-ignore
-  parser.on('drain', () => (is.drained = true, wake())) // prettier-ignore
-  parser.on('end', () => (is.ended = true, wake())) // prettier-ignore
+  parser.on('error', (error: Error) => ((broken ??= error), wake()))
+  parser.on('drain', () => ((is.drained = true), wake()))
+  parser.on('end', () => ((is.ended = true), wake()))
   /** One wait at a time: a race for each chunk would be kept by what it raced against. */
   const until = async (what: keyof typeof is) => {
     for (;;) {

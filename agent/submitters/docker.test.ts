@@ -48,7 +48,13 @@ describe('the built-in cluster', () => {
   })
 
   it('tells which GPUs there are where no number of those asked for would do', () => {
-    const gpus = ['GPU-a', 'GPU-b'].map((uuid, index) => ({ uuid, index, vendor: 'nvidia' as const, model: 'A100', memory: 40 * GiB })) // prettier-ignore
+    const gpus = ['GPU-a', 'GPU-b'].map((uuid, index) => ({
+      uuid,
+      index,
+      vendor: 'nvidia' as const,
+      model: 'A100',
+      memory: 40 * GiB,
+    }))
     world.report('node-3', { gpuIds: ['GPU-a', 'GPU-b'], gpus })
     expect(validate({ resources: 'gpu=1, gpu.model=H100' })?.hint).toBe(
       'The GPUs there are: 2 × A100 (40 GiB).',

@@ -13,7 +13,9 @@ export interface NodeUpgradeOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'barrier' | 'onApplied'>
   readonly blobs: Pick<Blobs, 'open'>
   /** Undefined: this agent cannot become another version by itself. */
-  readonly versions: Pick<Versions, 'has' | 'refusal' | 'install' | 'switchTo' | 'confirm' | 'failed' | 'forgetFailed'> | undefined
+  readonly versions:
+    | Pick<Versions, 'has' | 'refusal' | 'install' | 'switchTo' | 'confirm' | 'failed' | 'forgetFailed'>
+    | undefined
   /** PEM of the key that releases are signed with. */
   readonly key: string | undefined
   /** What runs now. */
@@ -22,7 +24,7 @@ export interface NodeUpgradeOptions {
   readonly restart: () => void
   readonly log: Pick<Logger, 'info' | 'warn'>
   readonly retryMs?: number
-} // prettier-ignore
+}
 
 /** On every node: becomes the wanted version when it is its turn, and tells how that went. */
 export class NodeUpgrade {

@@ -11,9 +11,13 @@ export function readManifest(text: string, signature: string, key: string | unde
       hint: 'Agents of a package have one (lib/release.pub); install the agents by a package first.',
     })
   if (!verify(null, Buffer.from(text), createPublicKey(key), Buffer.from(signature, 'base64')))
-    throw new ProblemError('conflict', 'it is not signed by the key that these agents trust, or was changed since', {
-      hint: 'Import a release of whoever made the agents that run now; `submarine bundle verify` tells who signed a file.',
-    }) // prettier-ignore
+    throw new ProblemError(
+      'conflict',
+      'it is not signed by the key that these agents trust, or was changed since',
+      {
+        hint: 'Import a release of whoever made the agents that run now; `submarine bundle verify` tells who signed a file.',
+      },
+    )
   const parsed = ReleaseManifest.safeParse(parseJson(text))
   if (parsed.success) return parsed.data
   const [first] = fieldErrors(parsed.error)

@@ -72,8 +72,9 @@ export class Versions {
   async #prove(version: string, folder: string): Promise<void> {
     const program = path.join(folder, 'bin/submarine')
     const { stdout } = await promisify(execFile)(program, ['--version'], { timeout: 60_000 })
-    if (stdout.trim() !== version) throw new Error(`it says it is ${JSON.stringify(stdout.trim())}, not ${version}`)
-  } // prettier-ignore
+    if (stdout.trim() !== version)
+      throw new Error(`it says it is ${JSON.stringify(stdout.trim())}, not ${version}`)
+  }
 
   /** From its next start on the agent is this version, on trial until `confirm`. */
   async switchTo(version: string): Promise<void> {

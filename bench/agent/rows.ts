@@ -52,15 +52,38 @@ async function measure(load: Child, quick: boolean, agent: Target, bare: Target)
     }
     const name = `write through the whole agent, ${outstanding} outstanding`
     const added = through.map((m, i) => m.p50 - (direct[i]?.p50 ?? 0))
-    rows.push(row(name, 'writes/s', through.map((m) => m.perSecond), [])) // prettier-ignore
-    rows.push(row(`${name}, p50`, 'ms', through.map((m) => m.p50), [], true)) // prettier-ignore
+    rows.push(
+      row(
+        name,
+        'writes/s',
+        through.map((m) => m.perSecond),
+        [],
+      ),
+    )
+    rows.push(
+      row(
+        `${name}, p50`,
+        'ms',
+        through.map((m) => m.p50),
+        [],
+        true,
+      ),
+    )
     rows.push(row(`${name}, p50 over bare raft`, 'ms', added, [], true))
   }
   return rows
 }
 
 async function round(load: Child, quick: boolean, target: Target, outstanding: number): Promise<Measured> {
-  const plan = { target, op: 'write', connections: outstanding, outstanding: 1, seconds: quick ? 0.5 : 4, warmSeconds: quick ? 0.3 : 1, keys: 1000 } // prettier-ignore
+  const plan = {
+    target,
+    op: 'write',
+    connections: outstanding,
+    outstanding: 1,
+    seconds: quick ? 0.5 : 4,
+    warmSeconds: quick ? 0.3 : 1,
+    keys: 1000,
+  }
   const m = await load.ask<Measured>('run', plan)
   if (m.count === 0) throw new Error(`no write through ${target.kind}: ${m.firstError ?? 'too slow'}`)
   if (m.errors > 0) console.error(`${target.kind}: ${m.errors} errors, the first: ${m.firstError}`)

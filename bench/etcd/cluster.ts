@@ -35,13 +35,30 @@ export class EtcdProcesses {
     const cluster = places.map((_, i) => `m${i + 1}=${url(i, 1)}`).join()
     const members = places.map((place, i): Member => {
       const args = [
-        '--name', `m${i + 1}`, '--data-dir', path.join(dir, `etcd-${i + 1}`),
-        '--listen-client-urls', url(i, 0), '--advertise-client-urls', url(i, 0),
-        '--listen-peer-urls', url(i, 1), '--initial-advertise-peer-urls', url(i, 1),
-        '--initial-cluster', cluster, '--initial-cluster-state', 'new',
+        '--name',
+        `m${i + 1}`,
+        '--data-dir',
+        path.join(dir, `etcd-${i + 1}`),
+        '--listen-client-urls',
+        url(i, 0),
+        '--advertise-client-urls',
+        url(i, 0),
+        '--listen-peer-urls',
+        url(i, 1),
+        '--initial-advertise-peer-urls',
+        url(i, 1),
+        '--initial-cluster',
+        cluster,
+        '--initial-cluster-state',
+        'new',
         // More than a long run writes; the default would stop it.
-        '--quota-backend-bytes', String(8 * 1024 ** 3), '--logger', 'zap', '--log-level', 'fatal',
-      ] // prettier-ignore
+        '--quota-backend-bytes',
+        String(8 * 1024 ** 3),
+        '--logger',
+        'zap',
+        '--log-level',
+        'fatal',
+      ]
       return { args, place, client: { host: place.host, port: ports[2 * i] as number }, process: undefined }
     })
     const all = new EtcdProcesses(members)

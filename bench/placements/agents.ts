@@ -45,9 +45,17 @@ async function start({ name, data, address, http, join }: AgentPlace): Promise<s
   else await joinCluster({ data, token: join, name, address })
   const folder = await openFolder(data)
   const options = {
-    data, name, bind: address, advertise: address, httpLoopback: http, docker: false, processRuntime: true, logLevel: 'warn',
-    share: { cpu, memory: 1024 ** 3 }, diskFloor: 1,
-  } // prettier-ignore
+    data,
+    name,
+    bind: address,
+    advertise: address,
+    httpLoopback: http,
+    docker: false,
+    processRuntime: true,
+    logLevel: 'warn',
+    share: { cpu, memory: 1024 ** 3 },
+    diskFloor: 1,
+  }
   const fail = (error: Error) => {
     console.error(error)
     process.exit(1)

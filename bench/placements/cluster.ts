@@ -86,7 +86,12 @@ async function grow(dir: string, homes: readonly Child[], onRepeat: () => void):
   let signedIn: SignedIn | undefined
   for (const [at, child] of homes.entries()) {
     const [port = 0, http = 0] = ports.slice(at * 2)
-    const place = { name: `host-${at + 1}`, data: join(dir, `host-${at + 1}`), address: `127.0.0.1:${port}`, http } // prettier-ignore
+    const place = {
+      name: `host-${at + 1}`,
+      data: join(dir, `host-${at + 1}`),
+      address: `127.0.0.1:${port}`,
+      http,
+    }
     const more = signedIn ? { join: (await signedIn.client.call('joinTokens.create', {})).token } : {}
     await child.ask('start', { ...place, ...more } satisfies AgentPlace)
     if (signedIn) continue
@@ -118,7 +123,11 @@ async function signIn(url: string, onRepeat: () => void): Promise<SignedIn> {
   let token = ''
   const ask = (path: string, init: RequestInit) => {
     const headers = { ...(init.headers as Record<string, string>) }
-    return patiently(url + path, { ...init, headers: token ? { ...headers, authorization: `Bearer ${token}` } : headers }, onRepeat) // prettier-ignore
+    return patiently(
+      url + path,
+      { ...init, headers: token ? { ...headers, authorization: `Bearer ${token}` } : headers },
+      onRepeat,
+    )
   }
   const client = createClient(ask)
   ;({ token } = await client.call('session.create', { body: { user: 'admin', password } }))

@@ -52,7 +52,9 @@ export async function soakCluster(options: ClusterSoakOptions): Promise<boolean>
         // A leader that stands still for an election's timeout is rightly replaced: this tells a false alarm's cause.
         const [first = 0, ...others] = await stalls()
         samples.push({ hour: minute / 60, each, own, entries, load })
-        console.log(`minute ${minute}: ${tasks.submitted} submitted, ${repeated()} repeated, ${each.toFixed(1)} MiB an agent (${own.toFixed(1)} without files), ${entries} entries of log, load ${load.toFixed(1)}, longest stall ${first.toFixed(0)} ms of the first leader, ${Math.max(...others).toFixed(0)} of others`) // prettier-ignore
+        console.log(
+          `minute ${minute}: ${tasks.submitted} submitted, ${repeated()} repeated, ${each.toFixed(1)} MiB an agent (${own.toFixed(1)} without files), ${entries} entries of log, load ${load.toFixed(1)}, longest stall ${first.toFixed(0)} ms of the first leader, ${Math.max(...others).toFixed(0)} of others`,
+        )
       }
       const growth = growthOf(samples)
       // Pages of files that the kernel takes back meanwhile would hide a leak.
@@ -60,7 +62,9 @@ export async function soakCluster(options: ClusterSoakOptions): Promise<boolean>
       const usualLoad = median(samples.map(({ load }) => load))
       const longest = Math.max(...samples.map(({ entries }) => entries))
       const found = await alarmsSince(client, since)
-      console.log(`memory grows by ${growth.toFixed(1)} MiB an hour and agent (${ownGrowth.toFixed(1)} without files); the log had ${longest} entries at most; ${found.length} false alarms at load ${usualLoad.toFixed(1)}${found.map((text) => `\n  ${text}`).join('')}`) // prettier-ignore
+      console.log(
+        `memory grows by ${growth.toFixed(1)} MiB an hour and agent (${ownGrowth.toFixed(1)} without files); the log had ${longest} entries at most; ${found.length} false alarms at load ${usualLoad.toFixed(1)}${found.map((text) => `\n  ${text}`).join('')}`,
+      )
       return Math.max(growth, ownGrowth) <= mostGrowth && longest <= MAX_LOG_ENTRIES && found.length === 0
     },
   )

@@ -43,7 +43,13 @@ export async function throughputRows(s: Sides): Promise<Row[]> {
   const micros = (rounds: readonly Round[] = []) => rounds.map((r) => r.cpuMicros)
   return [
     ...all.flatMap((m) => rowsOf(m, m === busiest ? own : 0)),
-    row("leader's processor time for a write, 1000 outstanding", 'µs', micros(busiest?.ours), micros(busiest?.etcd), true), // prettier-ignore
+    row(
+      "leader's processor time for a write, 1000 outstanding",
+      'µs',
+      micros(busiest?.ours),
+      micros(busiest?.etcd),
+      true,
+    ),
   ]
 }
 

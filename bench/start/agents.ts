@@ -44,23 +44,39 @@ export async function startAgents({ places, image, folder }: Site): Promise<Agen
   }
   try {
     start(0, ['--create', '--cluster-name', 'bench'])
-    const ca = await eventually('the first agent', () => readFile(`${folder}/agent-0/tls/ca.pem`, 'utf8').catch(() => '')) // prettier-ignore
+    const ca = await eventually('the first agent', () =>
+      readFile(`${folder}/agent-0/tls/ca.pem`, 'utf8').catch(() => ''),
+    )
     const dispatcher = new Dispatcher({ connect: { ca }, pipelining: 1, connections: 32 })
     let token = ''
     const client = (at: number, timeoutMs = 30_000): Client =>
       createClient(async (path, init) => {
-        const headers = { ...(init.headers as Record<string, string>), ...(token ? { authorization: `Bearer ${token}` } : {}) } // prettier-ignore
+        const headers = {
+          ...(init.headers as Record<string, string>),
+          ...(token ? { authorization: `Bearer ${token}` } : {}),
+        }
         const signal = AbortSignal.timeout(timeoutMs)
         const url = `https://${places[at]?.host.address}:7460${path}`
         return await fetch(url, { ...init, headers, dispatcher, signal } as never)
       })
     token = await eventually('signing in', () =>
-      client(0).call('session.create', { body: { user: 'admin', password } }).then((session) => session.token, () => '')) // prettier-ignore
+      client(0)
+        .call('session.create', { body: { user: 'admin', password } })
+        .then(
+          (session) => session.token,
+          () => '',
+        ),
+    )
     for (const at of [1, 2]) {
       const join = await client(0).call('joinTokens.create', {})
       start(at, ['--join', join.token])
     }
-    const ready = () => eventually('three ready nodes', () => isReady(client(0)).catch(() => isReady(client(1))).catch(() => false)) // prettier-ignore
+    const ready = () =>
+      eventually('three ready nodes', () =>
+        isReady(client(0))
+          .catch(() => isReady(client(1)))
+          .catch(() => false),
+      )
     await ready()
     return {
       pids: () => [...processes.values()].map((child) => child.pid ?? 0),
@@ -99,9 +115,27 @@ function spawnAgent(
 ): ChildProcess {
   const listen = `${place.host.address}:7460`
   const [program = '', ...args] = place.host.command([
-    command, 'agent', 'start', '--data', data, '--name', `host-${at + 1}`, '--bind', listen, '--advertise', listen,
-    '--docker-socket', place.engine.socket, '--default-image', image, '--share-cpu', '2', '--share-memory', '4Gi', ...how,
-  ]) // prettier-ignore
+    command,
+    'agent',
+    'start',
+    '--data',
+    data,
+    '--name',
+    `host-${at + 1}`,
+    '--bind',
+    listen,
+    '--advertise',
+    listen,
+    '--docker-socket',
+    place.engine.socket,
+    '--default-image',
+    image,
+    '--share-cpu',
+    '2',
+    '--share-memory',
+    '4Gi',
+    ...how,
+  ])
   const child = spawn(program, args, {
     env: { ...process.env, SUBMARINE_ADMIN_PASSWORD: password },
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -122,7 +156,9 @@ async function isReady(client: Client): Promise<boolean> {
 async function leaderOf(client: (at: number) => Client, places: readonly number[]): Promise<number> {
   return eventually('a leader', async () => {
     for (const at of places) {
-      const status = await client(at).call('cluster.get', {}).catch(() => undefined) // prettier-ignore
+      const status = await client(at)
+        .call('cluster.get', {})
+        .catch(() => undefined)
       const name = status?.members.find((member) => member.leader)?.name
       if (name) return { at: Number(name.replace('host-', '')) - 1 }
     }
@@ -138,7 +174,11 @@ async function ended(child: ChildProcess, signal: NodeJS.Signals): Promise<void>
 }
 
 /** The first answer that is one. */
-export async function eventually<T>(what: string, ask: () => Promise<T>, seconds = 120): Promise<NonNullable<T>> {
+export async function eventually<T>(
+  what: string,
+  ask: () => Promise<T>,
+  seconds = 120,
+): Promise<NonNullable<T>> {
   const deadline = performance.now() + seconds * 1000
   for (;;) {
     const answer = await ask()
@@ -146,4 +186,4 @@ export async function eventually<T>(what: string, ask: () => Promise<T>, seconds
     if (performance.now() > deadline) throw new Error(`waited ${seconds} s in vain: ${what}`)
     await pause(20)
   }
-} // prettier-ignore
+}

@@ -17,7 +17,9 @@ export async function leaderKilled(both: Both): Promise<Row[]> {
     const engine = both.site.places[manager]?.engine
     await engine?.crash()
     const at = (manager + 1) % 3
-    theirs.push(await acceptedAfter(() => swarm.submit(at, `after-${round}`, 'sleep 1000', { timeoutMs: 2_000 }))) // prettier-ignore
+    theirs.push(
+      await acceptedAfter(() => swarm.submit(at, `after-${round}`, 'sleep 1000', { timeoutMs: 2_000 })),
+    )
     await engine?.revive()
     await both.site.starts.follow(manager)
     await swarm.ready()
@@ -69,8 +71,11 @@ async function oursElsewhere(both: Both, which: 'leader' | 'follower', round: nu
   const at = which === 'leader' ? leader : (leader + 1) % 3
   const client = agents.client(at)
   const { id } = await client.call('experiments.create', {
-    body: task(`lost-${which}-${round}`, 'sleep 1000', { loss_policy: 'replace-now', affinities: [`node = host-${at + 1}`] }),
-  }) // prettier-ignore
+    body: task(`lost-${which}-${round}`, 'sleep 1000', {
+      loss_policy: 'replace-now',
+      affinities: [`node = host-${at + 1}`],
+    }),
+  })
   await site.starts.when('start', id)
   const was = site.starts.placeOf(id) ?? at
   if (was !== at) throw new Error(`the task runs at host ${was + 1}, not at ${at + 1}`)
@@ -85,7 +90,11 @@ async function oursElsewhere(both: Both, which: 'leader' | 'follower', round: nu
 async function swarmElsewhere(both: Both, which: 'leader' | 'follower', round: number): Promise<number> {
   const { swarm } = both
   const leader = await swarm.leader()
-  const { name, was } = await swarmTaskAt(both, `lost-${which}-${round}`, (at) => (at === leader) === (which === 'leader')) // prettier-ignore
+  const { name, was } = await swarmTaskAt(
+    both,
+    `lost-${which}-${round}`,
+    (at) => (at === leader) === (which === 'leader'),
+  )
   const killed = await killPlace(both, was, false)
   const started = await movedFrom(both, name, was, killed)
   await revivePlace(both, was, false)

@@ -5,12 +5,17 @@ import type { Site } from './site.ts'
 /** The site's engines as a Docker Swarm whose three members are all managers. */
 export interface Swarm {
   /** Create a service, over HTTP on the engine's socket; resolves when it is accepted. */
-  submit(at: number, name: string, command: string, options?: { completions?: number; timeoutMs?: number }): Promise<void>
+  submit(
+    at: number,
+    name: string,
+    command: string,
+    options?: { completions?: number; timeoutMs?: number },
+  ): Promise<void>
   remove(at: number, name: string): Promise<void>
   leader(): Promise<number>
   /** Resolves when all three are managers in good health; may restart engines for that. */
   ready(): Promise<void>
-} // prettier-ignore
+}
 
 interface SwarmNode {
   readonly ManagerStatus?: { readonly Leader?: boolean; readonly Addr: string; readonly Reachability: string }
@@ -24,17 +29,24 @@ export async function formSwarm(site: Site): Promise<Swarm> {
   await docker(0).swarmInit({ ListenAddr: address(0), AdvertiseAddr: address(0) })
   const { JoinTokens } = (await docker(0).swarmInspect()) as { JoinTokens: { Manager: string } }
   for (const at of [1, 2])
-    await docker(at).swarmJoin({ ListenAddr: address(at), AdvertiseAddr: address(at), RemoteAddrs: [address(0)], JoinToken: JoinTokens.Manager }) // prettier-ignore
+    await docker(at).swarmJoin({
+      ListenAddr: address(at),
+      AdvertiseAddr: address(at),
+      RemoteAddrs: [address(0)],
+      JoinToken: JoinTokens.Manager,
+    })
   const ready = () => makeWhole(site)
   await ready()
   return {
     submit: async (at, name, command, { completions, timeoutMs = 30_000 } = {}) => {
       const abortSignal = AbortSignal.timeout(timeoutMs)
       const service = { ...serviceOf(name, image, command, completions), abortSignal }
-      await docker(at).createService(service as never).catch((error: { statusCode?: number }) => {
-        // Accepted by a call before, whose answer did not come in time.
-        if (error.statusCode !== 409) throw error
-      }) // prettier-ignore
+      await docker(at)
+        .createService(service as never)
+        .catch((error: { statusCode?: number }) => {
+          // Accepted by a call before, whose answer did not come in time.
+          if (error.statusCode !== 409) throw error
+        })
     },
     remove: async (at, name) => void (await docker(at).getService(name).remove()),
     ready,

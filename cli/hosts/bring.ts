@@ -29,7 +29,9 @@ export async function bring(
   const platform = await platformOn(host)
   const bundle = bundles.get(platform)
   if (!bundle)
-    throw new HostError('bundle_unreadable', `there is no agent for ${platform} at hand`, { hint: `Give it: --bundle submarine-agent-VERSION-${platform}.tar.gz` }) // prettier-ignore
+    throw new HostError('bundle_unreadable', `there is no agent for ${platform} at hand`, {
+      hint: `Give it: --bundle submarine-agent-VERSION-${platform}.tar.gz`,
+    })
   return install(
     host,
     { bundle, role, ...(name === undefined ? {} : { name }) },

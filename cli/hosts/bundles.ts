@@ -32,14 +32,20 @@ export async function bundlesFor(
     let found = await findBundles(folders)
     if (found.size === 0 && isSource) {
       terminal.err('Making the agent to install (npm run package:agent) …\n')
-      const made = spawnSync(process.execPath, [path.join(source, 'test/run.js'), packager], { cwd: source, stdio: ['ignore', 'ignore', 'inherit'] }) // prettier-ignore
+      const made = spawnSync(process.execPath, [path.join(source, 'test/run.js'), packager], {
+        cwd: source,
+        stdio: ['ignore', 'ignore', 'inherit'],
+      })
       if (made.status !== 0) throw new UsageError('the agent could not be made', 'See the lines above.')
       found = await findBundles(folders)
     }
     files = [...found.values()]
   }
   if (!files.length)
-    throw new UsageError('there is no agent to install beside this program', 'Give it: --bundle submarine-agent-VERSION-linux-x64.tar.gz') // prettier-ignore
+    throw new UsageError(
+      'there is no agent to install beside this program',
+      'Give it: --bundle submarine-agent-VERSION-linux-x64.tar.gz',
+    )
   const keys = await releaseKeys(terminal, options.key, isSource)
   const bundles = await Promise.all(files.map((file) => openBundle(file, keys)))
   return new Map(bundles.map((bundle) => [bundle.platform, bundle]))
@@ -51,9 +57,19 @@ async function releaseKeys(
   key: string | undefined,
   isSource: boolean,
 ): Promise<string[]> {
-  const file = key === undefined ? path.join(isSource ? path.join(source, '.submarine/release-key.pem') : path.join(import.meta.dirname, 'release.pub')) : path.resolve(terminal.cwd, key) // prettier-ignore
+  const file =
+    key === undefined
+      ? path.join(
+          isSource
+            ? path.join(source, '.submarine/release-key.pem')
+            : path.join(import.meta.dirname, 'release.pub'),
+        )
+      : path.resolve(terminal.cwd, key)
   const pem = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    throw new UsageError(`cannot read the key that agents are signed with, ${file}: ${error.code ?? error.message}`, 'Give --key submarine-release.pub.') // prettier-ignore
+    throw new UsageError(
+      `cannot read the key that agents are signed with, ${file}: ${error.code ?? error.message}`,
+      'Give --key submarine-release.pub.',
+    )
   })
   return [createPublicKey(pem).export({ type: 'spki', format: 'pem' }).toString()]
 }

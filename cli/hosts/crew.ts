@@ -1,7 +1,15 @@
 import type { Client } from '../../contract/client.ts'
 import {
-  type Check, check, type Founded, type Host, type Installed, nodeOn, type Role, uninstall, type Wanted,
-} from '../../onboarding/index.ts' // prettier-ignore
+  type Check,
+  check,
+  type Founded,
+  type Host,
+  type Installed,
+  nodeOn,
+  type Role,
+  uninstall,
+  type Wanted,
+} from '../../onboarding/index.ts'
 import { findContext, loadConfig } from '../connection/config.ts'
 import { connect } from '../connection/open.ts'
 import { UsageError } from '../failure.ts'
@@ -75,7 +83,9 @@ export async function createAll(
     // A finished first host that this command line signed in to is that of an earlier run.
     const done = there && !there.unfinished && (await keptSignIn(terminal, there.cluster.id))
     const wanted = { platforms: [...bundles.keys()], ...(there ? { cluster: there.cluster.id } : {}) }
-    const looked = done ? [] : [{ host: first, checks: await lookAt(terminal, first, { platforms: wanted.platforms }, options) }] // prettier-ignore
+    const looked = done
+      ? []
+      : [{ host: first, checks: await lookAt(terminal, first, { platforms: wanted.platforms }, options) }]
     for (const host of rest) looked.push({ host, checks: await lookAt(terminal, host, wanted, options) })
     refuseBroken(looked, options.ignore ?? [])
     const told: { founded?: Founded } = {}

@@ -70,7 +70,9 @@ export async function enter(
 }
 
 const questionFor = (error: HostError, target: string): string =>
-  ({ passphrase_needed: 'Passphrase: ', sudo_password_needed: `Password for sudo, as ${target}: ` })[error.code as 'passphrase_needed'] ?? `Password of ${target}: ` // prettier-ignore
+  ({ passphrase_needed: 'Passphrase: ', sudo_password_needed: `Password for sudo, as ${target}: ` })[
+    error.code as 'passphrase_needed'
+  ] ?? `Password of ${target}: `
 
 /** Trust comes from an option, or from a person who compares. */
 async function confirmed(
@@ -85,7 +87,9 @@ async function confirmed(
       hint: `If that is the host's key (on the host: ssh-keygen -l -f /etc/ssh/ssh_host_ed25519_key.pub), add --host-key ${key.fingerprint}`,
       hostKey: key,
     })
-  terminal.err(`${plain(key.host)} is not known yet. Its ${plain(key.algorithm)} key has the fingerprint\n  ${key.fingerprint}\n`) // prettier-ignore
+  terminal.err(
+    `${plain(key.host)} is not known yet. Its ${plain(key.algorithm)} key has the fingerprint\n  ${key.fingerprint}\n`,
+  )
   if (await confirm(terminal, 'Is that the host you mean?')) return key.fingerprint
   throw new UsageError('not trusted; nothing was sent')
 }

@@ -18,11 +18,18 @@ it('counts the private work of others by its owner', () => {
     { ...holder('exp-1', 'bob'), whole_gpus: 1 / 7 },
   ]
   const why: Explanation = {
-    workload: 'exp-2', placeable: false, reason: null, position: 2, rules: [], placements: [], expected_start: null, help: [],
+    workload: 'exp-2',
+    placeable: false,
+    reason: null,
+    position: 2,
+    rules: [],
+    placements: [],
+    expected_start: null,
+    help: [],
     nodes: [{ node: 'node-1', name: 'host-1', fits: false, reasons: [], holders }],
     ahead: [{ workload: '', name: 'work of bob', owner: 'bob', why: 'is placed first' }],
     victims: [{ workload: 'exp-1', name: 'unet', owner: 'bob' }],
-  } // prettier-ignore
+  }
   const text = explanationText(terminal, why, 1)
   expect(text).toContain('work of ana (1 GPU), work of bob (2 GPUs), unet of bob (0.14 GPUs)')
   expect(text).toContain('ahead: work of bob: is placed first')

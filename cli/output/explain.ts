@@ -39,7 +39,9 @@ function waiting(terminal: Terminal, why: Explanation): string[] {
     `position ${why.position} in the queue`,
     ...why.ahead.map((one) => `  ahead: ${called(one)}: ${plain(one.why)}`),
     ...(rest > 0 ? [`  and ${rest} more`] : []),
-    start ? `expected start: ${localTime(start.at)}${start.confidence === 'low' ? ', a guess' : ' at the latest'}` : 'expected start: unknown', // prettier-ignore
+    start
+      ? `expected start: ${localTime(start.at)}${start.confidence === 'low' ? ', a guess' : ' at the latest'}`
+      : 'expected start: unknown',
     ...why.victims.map((one) => `makes room for it: ${called(one)}`),
     ...why.help.map((text) => `${terminal.paint('green', 'would help:')} ${plain(text)}`),
     ...(why.nodes.length ? [nodeTable(why).trimEnd()] : []),

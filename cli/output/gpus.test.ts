@@ -6,11 +6,23 @@ import { nodeGpus } from './gpus.ts'
 const GiB = 1024 ** 3
 const terminal = { paint: (_: string, text: string) => text } as unknown as Terminal
 const gpu = (uuid: string, index: number, part: Partial<Gpu> = {}): Gpu => ({
-  uuid, index, vendor: 'nvidia', model: 'NVIDIA A100', memory: 40 * GiB, ...part,
-}) // prettier-ignore
+  uuid,
+  index,
+  vendor: 'nvidia',
+  model: 'NVIDIA A100',
+  memory: 40 * GiB,
+  ...part,
+})
 const process = (part: Partial<GpuProcess>): GpuProcess => ({
-  pid: 7, user: 'eva', name: 'ollama', memory: 2 * GiB, kind: 'compute', task: null, blocking: true, ...part,
-}) // prettier-ignore
+  pid: 7,
+  user: 'eva',
+  name: 'ollama',
+  memory: 2 * GiB,
+  kind: 'compute',
+  task: null,
+  blocking: true,
+  ...part,
+})
 const figures = { utilization_percent: 97, memory_used: GiB, temperature_c: 60, power_w: 301.4 }
 
 test('a node shows each device, who uses it, and what is wrong', () => {

@@ -46,13 +46,14 @@ describe('spec files', () => {
   })
 
   it('keep variables as they were written, though YAML reads numbers', () => {
-    const text = 'cpu: 3.10\nenv: { A: 3.10, B: 0012, C: 0x1F, D: 12345678901234567890, E: True, F: x }\nroles:\n  w: { env: { G: 1e-5 } }'
+    const text =
+      'cpu: 3.10\nenv: { A: 3.10, B: 0012, C: 0x1F, D: 12345678901234567890, E: True, F: x }\nroles:\n  w: { env: { G: 1e-5 } }'
     expect(parseSpecText(text, 'f').input).toEqual({
       cpu: 3.1,
       env: { A: '3.10', B: '0012', C: '0x1F', D: '12345678901234567890', E: 'True', F: 'x' },
       roles: { w: { env: { G: '1e-5' } } },
     })
-  }) // prettier-ignore
+  })
 
   it('are one to a file', () => {
     expect(linesOf(() => parseSpecText('a: 1\n---\nb: 2', 'f'))).toEqual([

@@ -115,26 +115,99 @@ export class DoubleAgent {
 
   #answer({ id, params, query, headers, body }: Asked): [number, unknown, Record<string, string>?] {
     const c = this.cluster
-    const page = (items: unknown[]) => [200, { items, next_page_token: null, resource_version: 7 }] as [number, unknown]
+    const page = (items: unknown[]) =>
+      [200, { items, next_page_token: null, resource_version: 7 }] as [number, unknown]
     const json = () => JSON.parse(body.toString() || 'null') as Record<string, unknown>
     const { ca: pem = '', sha256 = '' } = c.replacement ?? c.authority ?? {}
     const ca = { pem, sha256 }
     switch (id) {
-      case 'version.get': return [200, { product: 'submarine-docker-cluster', version: '0', api: 'v2', cluster: { id: 'c1', name: 'lab' }, node: { id: 'n1', name: 'node-1' }, ca_sha256: ca.sha256, demo: false }]
-      case 'ca.get': return [200, Buffer.from(ca.pem)]
+      case 'version.get':
+        return [
+          200,
+          {
+            product: 'submarine-docker-cluster',
+            version: '0',
+            api: 'v2',
+            cluster: { id: 'c1', name: 'lab' },
+            node: { id: 'n1', name: 'node-1' },
+            ca_sha256: ca.sha256,
+            demo: false,
+          },
+        ]
+      case 'ca.get':
+        return [200, Buffer.from(ca.pem)]
       case 'session.create': {
         if (json().password !== 'right') throw new ProblemError('bad_credentials')
         const token = randomUUID()
         c.tokens.add(token)
-        return [201, { user: json().user, rank: 'admin', token, expires_at: '2099-01-01T00:00:00Z' }, { 'set-cookie': `session=${token}; HttpOnly` }]
+        return [
+          201,
+          { user: json().user, rank: 'admin', token, expires_at: '2099-01-01T00:00:00Z' },
+          { 'set-cookie': `session=${token}; HttpOnly` },
+        ]
       }
-      case 'session.delete': case 'me.set_password': return [204, undefined]
-      case 'signIn.device': return [201, { verification_uri: 'https://idp.example/device', verification_uri_complete: null, user_code: 'AB-CD', interval: 1, expires_at: '2099-01-01T00:00:00Z', handle: 'h' }]
-      case 'signIn.poll': return [200, { interval: 1, signed_in: { user: 'ana', rank: 'member', token: 'known-token', expires_at: '2099-01-01T00:00:00Z' } }]
-      case 'cluster.get': return [200, { id: 'c1', name: 'lab', created_at: '2026-01-01T00:00:00Z', leader: 'n1', term: 1, commit_index: 1, applied_index: 1, voters: c.agents.length, may_fail: 1, warnings: [], copy_age: 0,
-        members: c.authority ? c.agents.map((a, i) => ({ member: i, node: `n${i}`, name: `node-${i}`, address: a.address, role: 'voter', leader: i === 0, reachable: true })) : [] }]
-      case 'joinTokens.create': return [201, { token: 'join-me', expires_at: '2099-01-01T00:00:00Z' }]
-      case 'nodes.list': case 'events.list': case 'experiments.events': return page([])
+      case 'session.delete':
+      case 'me.set_password':
+        return [204, undefined]
+      case 'signIn.device':
+        return [
+          201,
+          {
+            verification_uri: 'https://idp.example/device',
+            verification_uri_complete: null,
+            user_code: 'AB-CD',
+            interval: 1,
+            expires_at: '2099-01-01T00:00:00Z',
+            handle: 'h',
+          },
+        ]
+      case 'signIn.poll':
+        return [
+          200,
+          {
+            interval: 1,
+            signed_in: {
+              user: 'ana',
+              rank: 'member',
+              token: 'known-token',
+              expires_at: '2099-01-01T00:00:00Z',
+            },
+          },
+        ]
+      case 'cluster.get':
+        return [
+          200,
+          {
+            id: 'c1',
+            name: 'lab',
+            created_at: '2026-01-01T00:00:00Z',
+            leader: 'n1',
+            term: 1,
+            commit_index: 1,
+            applied_index: 1,
+            voters: c.agents.length,
+            may_fail: 1,
+            warnings: [],
+            copy_age: 0,
+            members: c.authority
+              ? c.agents.map((a, i) => ({
+                  member: i,
+                  node: `n${i}`,
+                  name: `node-${i}`,
+                  address: a.address,
+                  role: 'voter',
+                  leader: i === 0,
+                  reachable: true,
+                }))
+              : [],
+          },
+        ]
+      case 'joinTokens.create':
+        return [201, { token: 'join-me', expires_at: '2099-01-01T00:00:00Z' }]
+      case 'nodes.list':
+      case 'events.list':
+      case 'experiments.events':
+        return page([])
       case 'experiments.create': {
         if (query.get('dry_run') === '1') {
           const asked = c.add(json(), 'Running', 'dry-run')
@@ -146,32 +219,49 @@ export class DoubleAgent {
         c.byKey.set(key, made)
         return [201, made]
       }
-      case 'experiments.list': return page([...c.experiments.values()].filter((e) => (query.get('name') ?? e.name) === e.name))
-      case 'experiments.get': return [200, c.find(params.experiment)]
+      case 'experiments.list':
+        return page([...c.experiments.values()].filter((e) => (query.get('name') ?? e.name) === e.name))
+      case 'experiments.get':
+        return [200, c.find(params.experiment)]
       case 'experiments.edit': {
-        const { description, tags = {} } = json() as { description?: string; tags?: Record<string, string | null> }
+        const { description, tags = {} } = json() as {
+          description?: string
+          tags?: Record<string, string | null>
+        }
         const old = c.find(params.experiment)
-        const merged = Object.entries({ ...old.tags, ...tags }).filter((tag): tag is [string, string] => tag[1] !== null)
-        const edited = { ...old, description: description ?? old.description, tags: Object.fromEntries(merged) }
+        const merged = Object.entries({ ...old.tags, ...tags }).filter(
+          (tag): tag is [string, string] => tag[1] !== null,
+        )
+        const edited = {
+          ...old,
+          description: description ?? old.description,
+          tags: Object.fromEntries(merged),
+        }
         c.experiments.set(old.id, edited)
         return [200, edited]
       }
-      case 'experiments.stop': return [200, { ...c.find(params.experiment), stop_requested: true }]
-      case 'experiments.delete': return c.find(params.experiment), c.experiments.delete(params.experiment ?? ''), [204, undefined]
-      case 'experiments.artifacts': return page(c.artifacts.map(({ data: _, ...artifact }) => artifact))
+      case 'experiments.stop':
+        return [200, { ...c.find(params.experiment), stop_requested: true }]
+      case 'experiments.delete':
+        return (c.find(params.experiment), c.experiments.delete(params.experiment ?? ''), [204, undefined])
+      case 'experiments.artifacts':
+        return page(c.artifacts.map(({ data: _, ...artifact }) => artifact))
       case 'experiments.artifact': {
         const data = c.artifacts.find((a) => a.path === params.path)?.data ?? Buffer.alloc(0)
         const from = Number(/^bytes=(\d+)-/.exec(headers.range ?? '')?.[1] ?? 0)
-        return from ? [206, data.subarray(from), { 'content-range': `bytes ${from}-${data.length - 1}/${data.length}` }] : [200, data]
+        return from
+          ? [206, data.subarray(from), { 'content-range': `bytes ${from}-${data.length - 1}/${data.length}` }]
+          : [200, data]
       }
       case 'blobs.create': {
         const sha256 = createHash('sha256').update(body).digest('hex')
         c.blobs.set(sha256, body)
         return [201, { sha256, bytes: body.length, copies: 2 }]
       }
-      default: throw new ProblemError('unsupported' satisfies ProblemCode, id)
+      default:
+        throw new ProblemError('unsupported' satisfies ProblemCode, id)
     }
-  } // prettier-ignore
+  }
 }
 
 function match(method = 'GET', path: string): Pick<Asked, 'id' | 'params'> {

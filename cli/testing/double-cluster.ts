@@ -31,11 +31,40 @@ export class DoubleCluster {
     const times = { started_at: now, finished_at: null, reason: null, resource_version: 1 }
     const tasks = Object.entries(parsed.spec.roles).flatMap(([role, { replicas, resources }]) =>
       Array.from({ length: replicas }, (_, index) => ({
-        ...times, id: `${id}-${role}-${index}`, workload: id, role, index, state, attempt: 1, node: 'node-1', node_name: 'host-1', node_unreachable_since: null,
-        runtime: 'process' as const, isolation: 'none' as const, resources, gpus: [], exit_code: null, artifacts: null, log: null,
-      }))) // prettier-ignore
+        ...times,
+        id: `${id}-${role}-${index}`,
+        workload: id,
+        role,
+        index,
+        state,
+        attempt: 1,
+        node: 'node-1',
+        node_name: 'host-1',
+        node_unreachable_since: null,
+        runtime: 'process' as const,
+        isolation: 'none' as const,
+        resources,
+        gpus: [],
+        exit_code: null,
+        artifacts: null,
+        log: null,
+      })),
+    )
     const { name } = parsed.spec
-    const made: Experiment = { ...times, id, name, owner: 'admin', description: '', tags: {}, spec: parsed.spec, state, stop_requested: false, created_at: now, ...summarizeTasks(tasks), tasks } // prettier-ignore
+    const made: Experiment = {
+      ...times,
+      id,
+      name,
+      owner: 'admin',
+      description: '',
+      tags: {},
+      spec: parsed.spec,
+      state,
+      stop_requested: false,
+      created_at: now,
+      ...summarizeTasks(tasks),
+      tasks,
+    }
     this.experiments.set(id, made)
     return made
   }

@@ -42,11 +42,34 @@ async function run(...args: string[]) {
 describe('submarine agent', () => {
   it('starts with every option read, runs until a signal, and stops in order', async () => {
     const asked = await run(
-      'start', '--data', 'data', '--create', '--cluster-name', 'lab', '--name', 'node-1', '--advertise', '10.0.0.1:7460',
-      '--bind', '[::]:7460', '--share-cpu', '1500m', '--share-memory', '2Gi', '--share-gpus', 'GPU-1, GPU-2',
-      '--default-image', 'base:1', '--docker-socket', '/run/d.sock', '--process-runtime', '--http-loopback', '7000',
-      '--log-level', 'warn',
-    ) // prettier-ignore
+      'start',
+      '--data',
+      'data',
+      '--create',
+      '--cluster-name',
+      'lab',
+      '--name',
+      'node-1',
+      '--advertise',
+      '10.0.0.1:7460',
+      '--bind',
+      '[::]:7460',
+      '--share-cpu',
+      '1500m',
+      '--share-memory',
+      '2Gi',
+      '--share-gpus',
+      'GPU-1, GPU-2',
+      '--default-image',
+      'base:1',
+      '--docker-socket',
+      '/run/d.sock',
+      '--process-runtime',
+      '--http-loopback',
+      '7000',
+      '--log-level',
+      'warn',
+    )
     expect(asked).toMatchObject({ stopped: true })
     expect(asked.start).toEqual({
       data: '/data',

@@ -16,10 +16,23 @@ function chain(length: number): AuditRecord[] {
   const records: AuditRecord[] = []
   for (let seq = 1; seq <= length; seq++) {
     const record = {
-      seq, at: '2026-01-01T00:00:00.000Z', index: seq, actor: 'user:ana', token: null, address: null, request: null,
-      action: 'queue.put', object: { kind: 'queue', id: 'night' }, decision: 'allowed' as const, code: null, message: null,
-      before: null, after: null, count: 1, previous: records.at(-1)?.sha256 ?? auditOrigin,
-    } // prettier-ignore
+      seq,
+      at: '2026-01-01T00:00:00.000Z',
+      index: seq,
+      actor: 'user:ana',
+      token: null,
+      address: null,
+      request: null,
+      action: 'queue.put',
+      object: { kind: 'queue', id: 'night' },
+      decision: 'allowed' as const,
+      code: null,
+      message: null,
+      before: null,
+      after: null,
+      count: 1,
+      previous: records.at(-1)?.sha256 ?? auditOrigin,
+    }
     records.push({ ...record, sha256: createHash('sha256').update(auditText(record)).digest('hex') })
   }
   return records

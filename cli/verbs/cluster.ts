@@ -122,7 +122,9 @@ export function nodeVerbs(program: Command, tool: Tool): void {
 
 /** Those that are not over; none for a token that is for nodes alone. */
 async function reservationsOn(client: Client, node: string, options: CommonOptions): Promise<Reservation[]> {
-  const all = await collect((query) => client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } })).catch(() => undefined) // prettier-ignore
+  const all = await collect((query) =>
+    client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } }),
+  ).catch(() => undefined)
   return (
     all?.items.filter(({ nodes, ends_at }) => nodes.includes(node) && Date.parse(ends_at) > Date.now()) ?? []
   )

@@ -50,11 +50,12 @@ export function execVerb(experiment: Command, tool: Tool): void {
           onConnected,
         })
         const { stdin, stdout } = process
-        const end = stdin.isTTY && stdout.isTTY ? await interactive(shell, command, link) : await piped(shell, command)
+        const end =
+          stdin.isTTY && stdout.isTTY ? await interactive(shell, command, link) : await piped(shell, command)
         finish(tool, end, taskName(task))
       })
     })
-} // prettier-ignore
+}
 
 /** What stands behind the id: options of ours, then a command with its own, `--` between them or not. */
 export function commandOf(verb: Command, words: string[]): string[] {

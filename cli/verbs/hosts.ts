@@ -63,7 +63,7 @@ const installOptions = (command: Command): Command =>
       '--bundle <file>',
       'the agent to install; once for each kind of machine (default: found beside this program, or made)',
       repeated,
-    ) // prettier-ignore
+    )
     .option('--key <file>', 'public key that its signature must be of (default: that of this program)')
     .option('--fix', 'repair what can be repaired without ending anything')
     .option('--ignore <check>', 'go on although this check fails; may be repeated', repeated)

@@ -51,19 +51,29 @@ function readVerbs(providers: Command, tool: Tool): void {
 function changeVerbs(providers: Command, tool: Tool): void {
   const { terminal } = tool
   verb(providers, 'set <name>', 'add one, or change all that is told of it')
-    .requiredOption('-f, --file <file>', 'its settings, YAML or JSON; - reads stdin (docs/sign-in.md has examples)')
+    .requiredOption(
+      '-f, --file <file>',
+      'its settings, YAML or JSON; - reads stdin (docs/sign-in.md has examples)',
+    )
     .option('--secret-stdin', 'read the password of bind_dn, or the secret of the client, from stdin')
     .option('--no-secret', 'it has none; default: the one that is kept stays')
     .action(async (name: string, options: SetOptions) => {
       if (options.secretStdin && options.file === '-')
         throw new UsageError('stdin cannot be both', 'Give the settings as a file.')
       const settings = readSettings(await textOf(terminal, options.file), options.file)
-      const secret = options.secretStdin ? { secret: await readLine(terminal) } : options.secret ? {} : { secret: null }
+      const secret = options.secretStdin
+        ? { secret: await readLine(terminal) }
+        : options.secret
+          ? {}
+          : { secret: null }
       await connected(tool, options, async ({ client }) => {
-        const set = await client.call('identityProviders.put', { params: { provider: name }, body: { settings, ...secret } })
+        const set = await client.call('identityProviders.put', {
+          params: { provider: name },
+          body: { settings, ...secret },
+        })
         print(terminal, options.output, set, () => details(set))
       })
-    }) // prettier-ignore
+    })
   verb(providers, 'delete <name>', 'forget it: its people cannot sign in any more, and their sign-ins end')
     .option('--yes', 'without asking')
     .action((name: string, options: CommonOptions & { yes?: boolean }) =>
@@ -141,10 +151,14 @@ const details = ({ name, settings, secret, added_at, added_by }: IdentityProvide
   ])
 
 function checkText({ steps, person, redirect_uris }: ProviderCheck): string {
-  const lines = steps.map(({ what, ok, message }) => `${ok ? 'ok ' : 'no '} ${plain(what)}: ${plain(message)}\n`)
+  const lines = steps.map(
+    ({ what, ok, message }) => `${ok ? 'ok ' : 'no '} ${plain(what)}: ${plain(message)}\n`,
+  )
   const who = person
-    ? [`signed in as ${plain(person.name)}, ${person.rank}; teams: ${plain(person.teams.join(', ')) || '-'}; groups: ${plain(person.groups.join(', ')) || '-'}\n`]
+    ? [
+        `signed in as ${plain(person.name)}, ${person.rank}; teams: ${plain(person.teams.join(', ')) || '-'}; groups: ${plain(person.groups.join(', ')) || '-'}\n`,
+      ]
     : []
   const uris = redirect_uris.map((uri) => `to be registered at the provider: ${plain(uri)}\n`)
   return [...lines, ...who, ...uris].join('')
-} // prettier-ignore
+}

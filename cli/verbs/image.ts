@@ -127,7 +127,13 @@ function pullVerb(image: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const asked = await client.call('images.pull', { body: jobOf(name, options) })
         if (options.wait) await waitForPull(terminal, client, name, asked.nodes)
-        print(terminal, options.output, asked, () => `${plain(asked.image)}: ${options.wait ? 'ready on' : 'asked'} ${plain(asked.nodes.join(', '))}${options.wait ? '' : '; with --wait you see whether they get it'}\n`) // prettier-ignore
+        print(
+          terminal,
+          options.output,
+          asked,
+          () =>
+            `${plain(asked.image)}: ${options.wait ? 'ready on' : 'asked'} ${plain(asked.nodes.join(', '))}${options.wait ? '' : '; with --wait you see whether they get it'}\n`,
+        )
       }),
     )
 }
@@ -179,7 +185,12 @@ function removeVerb(image: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         if (options.node || options.engines) {
           const asked = await client.call('images.evict', { body: jobOf(name, options) })
-          return print(terminal, options.output, asked, () => `${plain(asked.image)}: asked ${plain(asked.nodes.join(', '))}\n`) // prettier-ignore
+          return print(
+            terminal,
+            options.output,
+            asked,
+            () => `${plain(asked.image)}: asked ${plain(asked.nodes.join(', '))}\n`,
+          )
         }
         await client.call('images.remove', { params: { image: name } })
         print(terminal, options.output, { image: name, removed: true }, () => `${plain(name)} removed\n`)
@@ -240,7 +251,8 @@ function policyVerb(image: Command, tool: Tool): void {
         }
         const asked = engineUnused !== undefined || clusterUnused !== undefined
         const policy = asked ? await client.call('imagePolicy.set', { body }) : before
-        const words = (seconds: number | null) => (seconds === null ? 'kept for ever' : `removed after ${formatDuration(seconds)}`) // prettier-ignore
+        const words = (seconds: number | null) =>
+          seconds === null ? 'kept for ever' : `removed after ${formatDuration(seconds)}`
         print(terminal, options.output, policy, () =>
           properties([
             ['unused in an engine', words(policy.engine_unused_seconds)],

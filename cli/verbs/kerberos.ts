@@ -49,10 +49,14 @@ async function change(
   await connected(tool, options, async ({ client }) => {
     const before = await client.call('kerberos.get', { query: {} })
     const parsed = KerberosSettings.safeParse({ realms: changed(before) })
-    if (!parsed.success) throw new SpecError('the realm is not valid', fieldErrors(parsed.error).map((fault) => fieldLine(fault)))
+    if (!parsed.success)
+      throw new SpecError(
+        'the realm is not valid',
+        fieldErrors(parsed.error).map((fault) => fieldLine(fault)),
+      )
     const now = await client.call('kerberos.set', { body: parsed.data })
     print(tool.terminal, options.output, now, () => realmTable(now))
-  }) // prettier-ignore
+  })
 }
 
 function realmTable({ realms }: KerberosSettings): string {

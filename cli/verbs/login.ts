@@ -130,7 +130,9 @@ async function login(tool: Tool, address: string | undefined, options: LoginOpti
     print(terminal, options.output, shown, () => '')
     terminal.err(`Signed in to ${plain(context.cluster.name)} as ${plain(context.user)}.\n`)
     if (context.name !== (options.name ?? again ?? context.cluster.name))
-      terminal.err(`Kept as ${plain(context.name)}, beside another user's; \`submarine context use\` changes between them.\n`) // prettier-ignore
+      terminal.err(
+        `Kept as ${plain(context.name)}, beside another user's; \`submarine context use\` changes between them.\n`,
+      )
   } finally {
     await transport.close()
   }

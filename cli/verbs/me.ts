@@ -46,7 +46,9 @@ export function meVerbs(program: Command, tool: Tool): void {
             throw new UsageError(`which ${kind}?`, 'Give its id after it.')
           const body = { action, ...(kind && id ? { object: { kind, id } } : {}) }
           const { allowed } = await client.call('auth.can_i', { body })
-          print(terminal, options.output, { action, ...body.object, allowed }, () => (allowed ? 'yes\n' : 'no\n')) // prettier-ignore
+          print(terminal, options.output, { action, ...body.object, allowed }, () =>
+            allowed ? 'yes\n' : 'no\n',
+          )
           if (!allowed) process.exitCode = exitCode.auth
         }),
     )

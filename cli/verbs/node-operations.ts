@@ -169,7 +169,9 @@ function nameVerbs(node: Command, tool: Tool): void {
         print(tool.terminal, options.output, done, () => `${done.id} is named ${plain(done.name)}\n`)
         const left = done.name === before.name ? [] : await constrainedBy(client, before.name)
         if (left.length)
-          tool.terminal.err(`warning: these have ${plain(before.name)} in a constraint, which no longer means this node: ${plain(left.join(', '))}\n`) // prettier-ignore
+          tool.terminal.err(
+            `warning: these have ${plain(before.name)} in a constraint, which no longer means this node: ${plain(left.join(', '))}\n`,
+          )
       }),
   )
   verb(node, 'label <name> <labels...>', 'KEY=VALUE sets a label, KEY= takes it away').action(

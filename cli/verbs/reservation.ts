@@ -43,7 +43,9 @@ export function reservationVerbs(program: Command, tool: Tool): void {
     .description('nodes and GPUs kept for somebody for a time')
   readVerb(reservation, 'list', 'reservations, the earliest first').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
-      const page = await collect((query) => client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } })) // prettier-ignore
+      const page = await collect((query) =>
+        client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } }),
+      )
       const names = await namesOfNodes(client, options)
       print(terminal, options.output, page, () => reservationTable(page.items, names))
     }),
@@ -78,7 +80,9 @@ export function reservationVerbs(program: Command, tool: Tool): void {
 }
 
 async function namesOfNodes(client: Client, options: CommonOptions): Promise<ReadonlyMap<string, string>> {
-  const nodes = await collect((query) => client.call('nodes.list', { query: { ...query, ...consistencyOf(options) } })) // prettier-ignore
+  const nodes = await collect((query) =>
+    client.call('nodes.list', { query: { ...query, ...consistencyOf(options) } }),
+  )
   return new Map(nodes.items.map(({ id, name }) => [id, name]))
 }
 

@@ -12,11 +12,29 @@ const run = (...options: string[]) =>
 describe('what run tells the scheduler', () => {
   it('is what its options say', async () => {
     const done = await run(
-      ...['--queue', 'nightly', '--priority', 'low', '--no-preemptible', '--retries', '3', '--array', '1-8%2'],
-      ...['--constraint', 'label.zone in (a, b)', '--prefer', 'label.disk = nvme', '--spread', '--team', 'vision'],
+      ...[
+        '--queue',
+        'nightly',
+        '--priority',
+        'low',
+        '--no-preemptible',
+        '--retries',
+        '3',
+        '--array',
+        '1-8%2',
+      ],
+      ...[
+        '--constraint',
+        'label.zone in (a, b)',
+        '--prefer',
+        'label.disk = nvme',
+        '--spread',
+        '--team',
+        'vision',
+      ],
       ...['--loss-policy', 'lease 10 min', '--grace', '1 min', '--gpu-model', 'A100', '--gpu-memory', '40Gi'],
       ...['--disk', '50Gi', '--secret', 's3', '--secret', 'WANDB_API_KEY=ana/wandb'],
-    ) // prettier-ignore
+    )
     expect(done).toMatchObject({ code: 0, stdout: 'exp-1\n' })
     expect(at.cluster.find('exp-1').spec).toMatchObject({
       queue: 'nightly',

@@ -18,10 +18,14 @@ afterAll(async () => {
 
 const secret = (args: string[], input = '') =>
   runCli(['secret', ...args], {
-    env: { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.signIn(), SUBMARINE_CONFIG: path.join(folder, 'config.json') },
+    env: {
+      SUBMARINE_ADDRESS: served.origin,
+      SUBMARINE_TOKEN: served.world.signIn(),
+      SUBMARINE_CONFIG: path.join(folder, 'config.json'),
+    },
     cwd: folder,
     input,
-  }) // prettier-ignore
+  })
 
 it('set takes a line or a file, says what it has done, and never what it was given', async () => {
   const line = await secret(['set', 's3', '--value-stdin', '--kind', 's3'], 'hunter2\n')
@@ -44,7 +48,11 @@ it('set takes a line or a file, says what it has done, and never what it was giv
 })
 
 it('a principal makes it a keytab; realms are named, said anew and forgotten', async () => {
-  const env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.signIn(), SUBMARINE_CONFIG: path.join(folder, 'config.json') } // prettier-ignore
+  const env = {
+    SUBMARINE_ADDRESS: served.origin,
+    SUBMARINE_TOKEN: served.world.signIn(),
+    SUBMARINE_CONFIG: path.join(folder, 'config.json'),
+  }
   const kerberos = (...args: string[]) => runCli(['kerberos', ...args], { env, cwd: folder })
   await writeFile(path.join(folder, 'ana.keytab'), Buffer.from([5, 2, 0, 0]))
   const made = await secret(['set', 'hdfs', '--principal', 'ana@LAB.EXAMPLE', '--from-file', 'ana.keytab'])

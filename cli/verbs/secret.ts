@@ -35,7 +35,13 @@ export function secretVerbs(program: Command, tool: Tool): void {
       const { principal, team, description } = options
       const kind = options.kind ?? (principal === undefined ? undefined : 'keytab')
       const value = await valueOf(tool, options)
-      const body = { ...value, ...(kind ? { kind } : {}), ...(principal ? { principal } : {}), ...(team ? { team } : {}), ...(description ? { description } : {}) } // prettier-ignore
+      const body = {
+        ...value,
+        ...(kind ? { kind } : {}),
+        ...(principal ? { principal } : {}),
+        ...(team ? { team } : {}),
+        ...(description ? { description } : {}),
+      }
       await connected(tool, options, async ({ client }) => {
         const made = await client.call('secrets.put', { params: { secret: name }, body })
         print(terminal, options.output, made, () => secretTable([made]))
@@ -98,7 +104,10 @@ function secretTable(secrets: readonly Secret[]): string {
       cell: ({ kind, principal }) => (principal === undefined ? kind : `${kind} of ${plain(principal)}`),
     },
     { title: 'TEAM', cell: ({ team }) => plain(team ?? '-') },
-    { title: 'SHARED WITH', cell: ({ sharing }) => plain(sharing.shares.map((one) => one.with).join(', ')) || '-' }, // prettier-ignore
+    {
+      title: 'SHARED WITH',
+      cell: ({ sharing }) => plain(sharing.shares.map((one) => one.with).join(', ')) || '-',
+    },
     { title: 'VERSION', cell: ({ version }) => String(version) },
     {
       title: 'USED BY',

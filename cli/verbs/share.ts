@@ -19,7 +19,10 @@ export function shareVerb(experiment: Command, tool: Tool): void {
   const { terminal } = tool
   verb(experiment, 'share <id>', 'who besides you sees it, and what they may do')
     .addOption(
-      new Option('--visibility <who>', 'private, its team (which reads and runs it), or everyone (who read it)').choices(visibilities),
+      new Option(
+        '--visibility <who>',
+        'private, its team (which reads and runs it), or everyone (who read it)',
+      ).choices(visibilities),
     )
     .option('--with <who>', 'share it with user:NAME or team:NAME (repeatable)', sharedWith)
     .addOption(new Option('--level <level>', 'what those of --with may do').choices(levels).default('read'))
@@ -40,7 +43,7 @@ export function shareVerb(experiment: Command, tool: Tool): void {
         print(terminal, options.output, shared, () => `${found.id}: ${sharingText(shared)}\n`)
       }),
     )
-} // prettier-ignore
+}
 
 export function sharingText({ visibility, shares }: Sharing): string {
   const seen = { private: 'private', team: 'its team', everyone: 'everyone' }[visibility]

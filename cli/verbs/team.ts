@@ -32,14 +32,18 @@ export function teamVerbs(program: Command, tool: Tool): void {
   )
   verb(team, 'put <name>', 'make a team, or change what is given')
     .option('--description <text>', 'what it is for')
-    .option('--group <name>', 'people of this group of an identity provider are members (repeatable)', repeated)
+    .option(
+      '--group <name>',
+      'people of this group of an identity provider are members (repeatable)',
+      repeated,
+    )
     .action((name: string, { description, group: groups, ...options }: TeamOptions) =>
       connected(tool, options, async ({ client }) => {
         const body = { ...(description === undefined ? {} : { description }), ...(groups ? { groups } : {}) }
         const made = await client.call('teams.put', { params: { team: name }, body })
         print(terminal, options.output, made, () => teamDetails(made))
       }),
-    ) // prettier-ignore
+    )
   memberVerbs(team, tool)
   verb(team, 'delete <name>', 'delete a team of which nothing runs or waits')
     .option('--yes', 'without asking')
@@ -56,14 +60,16 @@ export function teamVerbs(program: Command, tool: Tool): void {
 function memberVerbs(team: Command, tool: Tool): void {
   const { terminal } = tool
   verb(team, 'add <team> <user>', 'make somebody a member, or give a member another rank')
-    .addOption(new Option('--rank <rank>', 'what they may do with its work').choices(teamRanks).default('member'))
+    .addOption(
+      new Option('--rank <rank>', 'what they may do with its work').choices(teamRanks).default('member'),
+    )
     .action((name: string, user: string, { rank, ...options }: CommonOptions & { rank: TeamRank }) =>
       connected(tool, options, async ({ client }) => {
         const params = { team: name, user }
         const changed = await client.call('teams.set_member', { params, body: { rank } })
         print(terminal, options.output, changed, () => teamDetails(changed))
       }),
-    ) // prettier-ignore
+    )
   verb(team, 'remove <team> <user>', 'take somebody out of a team; everybody may leave').action(
     (name: string, user: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
@@ -77,9 +83,18 @@ function memberVerbs(team: Command, tool: Tool): void {
 const columns: Column<Team>[] = [
   { title: 'NAME', cell: ({ name }) => plain(name) },
   { title: 'MEMBERS', cell: ({ members }) => String(members.length) },
-  { title: 'ADMINS', cell: ({ members }) => plain(members.filter(({ rank }) => rank === 'admin').map(({ user }) => user).join(', ')) || '-' },
+  {
+    title: 'ADMINS',
+    cell: ({ members }) =>
+      plain(
+        members
+          .filter(({ rank }) => rank === 'admin')
+          .map(({ user }) => user)
+          .join(', '),
+      ) || '-',
+  },
   { title: 'DESCRIPTION', cell: ({ description }) => plain(description) },
-] // prettier-ignore
+]
 
 function teamDetails({ name, description, members, groups, created_at }: Team): string {
   return properties([

@@ -60,6 +60,9 @@ const columns: Column<Token>[] = [
   { title: 'USER', cell: ({ user }) => plain(user) },
   { title: 'NAME', cell: ({ name }) => plain(name) || '-' },
   { title: 'MAY', cell: ({ scopes }) => plain(scopes.join(' ')) },
-  { title: 'LAST USED', cell: ({ last_used_at: at, address }) => (at ?? '-') + (at && address ? ` from ${plain(address)}` : '') },
+  {
+    title: 'LAST USED',
+    cell: ({ last_used_at: at, address }) => (at ?? '-') + (at && address ? ` from ${plain(address)}` : ''),
+  },
   { title: 'EXPIRES', cell: ({ expires_at }) => expires_at },
-] // prettier-ignore
+]

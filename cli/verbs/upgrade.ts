@@ -17,7 +17,9 @@ type Waiting = CommonOptions & { wait?: boolean }
 
 export function upgradeVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
-  const upgrade = program.command('upgrade').description('bring all agents to another version while work goes on')
+  const upgrade = program
+    .command('upgrade')
+    .description('bring all agents to another version while work goes on')
   importVerb(upgrade, tool)
   readVerb(upgrade, 'list', 'versions that the cluster keeps').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
@@ -31,46 +33,63 @@ export function upgradeVerbs(program: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const to = path.resolve(terminal.cwd, options.to ?? path.basename(file))
         const { items } = await client.call('releases.list', {}).catch(() => ({ items: [] as Release[] }))
-        const sha256 = items.find((one) => one.version === version)?.files.find(({ name }) => name === file)?.sha256
+        const sha256 = items
+          .find((one) => one.version === version)
+          ?.files.find(({ name }) => name === file)?.sha256
         const params = { release: version, file }
         const written = await download(await client.raw('releases.file', { params }), to, sha256)
-        print(terminal, options.output, written, () => `${to}: ${formatBytes(written.bytes)}, SHA-256 ${written.sha256}\n`)
+        print(
+          terminal,
+          options.output,
+          written,
+          () => `${to}: ${formatBytes(written.bytes)}, SHA-256 ${written.sha256}\n`,
+        )
       }),
     )
   verb(upgrade, 'start <version>', 'upgrade the agents to it, one after the other; tasks go on')
     .option('--wait', 'follow it until all agents run it')
-    .action((version: string, options: Waiting) => act(tool, options, (client) => client.call('upgrade.start', { body: { version } })))
-  readVerb(upgrade, 'status', 'which agent runs which version, and how far the upgrade is')
-    .action((options: CommonOptions) =>
+    .action((version: string, options: Waiting) =>
+      act(tool, options, (client) => client.call('upgrade.start', { body: { version } })),
+    )
+  readVerb(upgrade, 'status', 'which agent runs which version, and how far the upgrade is').action(
+    (options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const now = await client.call('upgrade.get', { query: consistencyOf(options) })
         print(terminal, options.output, now, () => statusText(now))
       }),
-    )
-  verb(upgrade, 'pause', 'let the agent whose turn it is finish, and begin no other')
-    .action((options: Waiting) => act(tool, options, (client) => client.call('upgrade.pause', {})))
+  )
+  verb(upgrade, 'pause', 'let the agent whose turn it is finish, and begin no other').action(
+    (options: Waiting) => act(tool, options, (client) => client.call('upgrade.pause', {})),
+  )
   verb(upgrade, 'resume', 'go on with a paused upgrade')
     .option('--wait', 'follow it to its end')
     .action((options: Waiting) => act(tool, options, (client) => client.call('upgrade.resume', {})))
   verb(upgrade, 'rollback', 'bring all agents back to what they ran before, one after the other')
     .option('--wait', 'follow it to its end')
     .action((options: Waiting) => act(tool, options, (client) => client.call('upgrade.rollback', {})))
-} // prettier-ignore
+}
 
 function importVerb(upgrade: Command, tool: Tool): void {
   const { terminal } = tool
   verb(upgrade, 'import <file>', 'give the cluster a version: submarine-release-VERSION.tar').action(
     async (given: string, options: CommonOptions) => {
       const file = path.resolve(terminal.cwd, given)
-      if (!(await stat(file).catch(() => undefined))?.isFile()) throw new UsageError(`there is no file ${given}`)
+      if (!(await stat(file).catch(() => undefined))?.isFile())
+        throw new UsageError(`there is no file ${given}`)
       await connected(tool, options, async ({ client }) => {
         const response = await client.raw('releases.import', {}, await openAsBlob(file))
         const made = (await response.json()) as CallOutput<'releases.import'>
-        print(terminal, options.output, made, () => `${plain(made.version)}: ${counted(made.files.length, 'file')}, ${formatBytes(made.bytes)} on ${counted(made.copies, 'node')}\n`)
+        print(
+          terminal,
+          options.output,
+          made,
+          () =>
+            `${plain(made.version)}: ${counted(made.files.length, 'file')}, ${formatBytes(made.bytes)} on ${counted(made.copies, 'node')}\n`,
+        )
       })
     },
   )
-} // prettier-ignore
+}
 
 async function act(
   tool: Tool,
@@ -107,7 +126,8 @@ function releaseTable(items: readonly Release[]): string {
 }
 
 function statusText({ state, direction, version, message, no_way_back, nodes }: Upgrade): string {
-  const what = version === null ? 'none so far' : `${direction === 'back' ? 'back from' : 'to'} ${version}: ${state}`
+  const what =
+    version === null ? 'none so far' : `${direction === 'back' ? 'back from' : 'to'} ${version}: ${state}`
   const columns: Column<Upgrade['nodes'][number]>[] = [
     { title: 'NODE', cell: ({ name }) => plain(name) },
     { title: 'VERSION', cell: ({ version }) => plain(version ?? '-') },
@@ -121,4 +141,4 @@ function statusText({ state, direction, version, message, no_way_back, nodes }: 
     ['can roll back', no_way_back === null ? 'yes' : `no: ${plain(no_way_back)}`],
   ])
   return `${head}\n${table(columns, nodes)}`
-} // prettier-ignore
+}

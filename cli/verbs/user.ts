@@ -97,12 +97,13 @@ function disableAndDelete(user: Command, tool: Tool): void {
     .option('--yes', 'without asking')
     .action((name: string, options: CommonOptions & { yes?: boolean }) =>
       connected(tool, options, async ({ client }) => {
-        const question = () => confirm(terminal, `Delete the account of ${plain(name)}? The name is not given to anybody again.`)
+        const question = () =>
+          confirm(terminal, `Delete the account of ${plain(name)}? The name is not given to anybody again.`)
         await agree(terminal, 'user delete', { yes: options.yes, question })
         await client.call('users.delete', { params: { user: name } })
         print(terminal, options.output, { user: name, deleted: true }, () => `${plain(name)} deleted\n`)
       }),
-    ) // prettier-ignore
+    )
 }
 
 const edit = (tool: Tool, name: string, body: UserPatch, options: CommonOptions): Promise<void> =>
@@ -138,10 +139,12 @@ export function userDetails(user: User): string {
     ['state', stateOf(user)],
     ['display name', plain(display_name ?? '-')],
     ...(email === undefined ? [] : [['email', plain(email)] as const]),
-    ...(source === undefined ? [] : [['password kept by', source === 'local' ? 'this cluster' : plain(source)] as const]),
+    ...(source === undefined
+      ? []
+      : [['password kept by', source === 'local' ? 'this cluster' : plain(source)] as const]),
     ...(uid === undefined ? [] : [['user id', String(uid)] as const]),
     ['teams', plain(teams.map(({ team, rank: inTeam }) => `${team} (${inTeam})`).join(', ')) || '-'],
     ['created', created_at],
     ...(last_sign_in === undefined ? [] : [['last sign-in', last_sign_in ?? '-'] as const]),
-  ]) // prettier-ignore
+  ])
 }

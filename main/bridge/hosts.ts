@@ -52,8 +52,16 @@ export const HostView = z.strictObject({
    * there is of an agent is taken off it.
    */
   phase: z.enum([
-    'connecting', 'asking', 'looking', 'ready', 'waiting', 'installing', 'done', 'stopped', 'cleaning',
-  ]), // prettier-ignore
+    'connecting',
+    'asking',
+    'looking',
+    'ready',
+    'waiting',
+    'installing',
+    'done',
+    'stopped',
+    'cleaning',
+  ]),
   /** That it was told to join, whichever is shown by now, or that it made; null until then. */
   cluster: JoinedCluster.nullable(),
   question: HostQuestion.nullable(),

@@ -30,7 +30,11 @@ beforeEach(async () => {
   cluster = new CurrentCluster()
   noted = []
   learn = () => Promise.resolve(void learnt++)
-  proxy = createApiProxy(cluster, () => learn(), (what) => noted.push(what)) // prettier-ignore
+  proxy = createApiProxy(
+    cluster,
+    () => learn(),
+    (what) => noted.push(what),
+  )
   await show(doubles.agents.map((agent) => agent.origin))
 })
 afterEach(async () => {
@@ -195,8 +199,14 @@ describe('the way to the cluster', () => {
     await signIn()
     doubles.add({ name: 'a', command: 'true' })
     doubles.artifacts.push({
-      task: 't', attempt: 1, path: 'f', bytes: 5, sha256: '', copies: 2, data: Buffer.from('01234'),
-    }) // prettier-ignore
+      task: 't',
+      attempt: 1,
+      path: 'f',
+      bytes: 5,
+      sha256: '',
+      copies: 2,
+      data: Buffer.from('01234'),
+    })
     const answer = await fromPage('/api/v2/experiments/exp-1/artifacts/t/f', {
       headers: { range: 'bytes=2-' },
     })

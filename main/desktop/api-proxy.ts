@@ -13,12 +13,26 @@ export type PageRequest = Request & { readonly initiatorOrigin?: string }
 
 /** What the page may say to an agent. Cookies, origins and authorization are not among it. */
 const passedOn = [
-  'accept', 'content-type', 'range', 'if-range', 'if-match', 'if-none-match', 'idempotency-key', 'last-event-id',
-] // prettier-ignore
+  'accept',
+  'content-type',
+  'range',
+  'if-range',
+  'if-match',
+  'if-none-match',
+  'idempotency-key',
+  'last-event-id',
+]
 /** What an agent says to this process alone: sign-ins, and the connection's own affairs. */
 const keptBack = new Set([
-  'set-cookie', 'connection', 'keep-alive', 'transfer-encoding', 'upgrade', 'alt-svc', 'clear-site-data', 'location',
-]) // prettier-ignore
+  'set-cookie',
+  'connection',
+  'keep-alive',
+  'transfer-encoding',
+  'upgrade',
+  'alt-svc',
+  'clear-site-data',
+  'location',
+])
 
 const sessionPath = '/api/v2/session'
 const passwordPath = '/api/v2/me/password'

@@ -11,6 +11,12 @@ export const clientOf = (upstream: Upstream, token?: string): Client =>
     }
     const bytes = typeof init.body === 'string' ? Buffer.from(init.body) : undefined
     const signal = init.signal ?? AbortSignal.timeout(10_000)
-    const answer = await upstream.send({ method: init.method ?? 'GET', path, headers, body: { kind: 'whole', bytes }, signal }) // prettier-ignore
+    const answer = await upstream.send({
+      method: init.method ?? 'GET',
+      path,
+      headers,
+      body: { kind: 'whole', bytes },
+      signal,
+    })
     return new Response(ReadableStream.from(answer.body), { status: answer.status })
   })

@@ -113,7 +113,10 @@ describe('connections', () => {
     ['no-such-host.invalid', /^this computer knows no host no-such-host/, /IP address/],
   ])('say of %s what is wrong and what to do', async (address, message, hint) => {
     const refused = bridge['connections.inspect']({ address })
-    await expect(refused).rejects.toMatchObject({ message: expect.stringMatching(message), hint: expect.stringMatching(hint) }) // prettier-ignore
+    await expect(refused).rejects.toMatchObject({
+      message: expect.stringMatching(message),
+      hint: expect.stringMatching(hint),
+    })
   })
 
   it('tell another server from an agent', async () => {

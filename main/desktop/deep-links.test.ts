@@ -58,7 +58,14 @@ describe('links to a page', () => {
     await follow('submarine://new%20lab/nodes')
     await follow('submarine://this-computer/nodes')
     expect(done).toEqual([
-      'turn to c1', '/nodes', 'turn to c2', '/nodes', '/', '/connect?unknown=new%20lab', 'turn to c3', '/connect',
-    ]) // prettier-ignore
+      'turn to c1',
+      '/nodes',
+      'turn to c2',
+      '/nodes',
+      '/',
+      '/connect?unknown=new%20lab',
+      'turn to c3',
+      '/connect',
+    ])
   })
 })

@@ -18,13 +18,24 @@ export async function diagnostics({ versions, store, vault, journal }: Diagnosti
     store.all.map((profile) => stateOf(profile, profile.id === store.current?.id)),
   )
   const parts = [
-    ['Diagnostics of Submarine Console', `made ${new Date().toISOString()}. Passwords, tokens and keys are not in it.`],
-    ['Versions', Object.entries(versions).map(([name, version]) => `${name} ${version ?? '-'}`).join('\n')],
-    ['Computer', `${os.type()} ${os.release()} ${os.arch()}, ${os.availableParallelism()} cores, ${Math.round(os.totalmem() / 2 ** 30)} GiB`],
+    [
+      'Diagnostics of Submarine Console',
+      `made ${new Date().toISOString()}. Passwords, tokens and keys are not in it.`,
+    ],
+    [
+      'Versions',
+      Object.entries(versions)
+        .map(([name, version]) => `${name} ${version ?? '-'}`)
+        .join('\n'),
+    ],
+    [
+      'Computer',
+      `${os.type()} ${os.release()} ${os.arch()}, ${os.availableParallelism()} cores, ${Math.round(os.totalmem() / 2 ** 30)} GiB`,
+    ],
     ['Sign-ins are kept by', vault.protection],
     ['Clusters', connections.join('\n') || 'none'],
     ['Log', journal.read()],
-  ] // prettier-ignore
+  ]
   return withoutSecrets(parts.map(([title, text]) => `== ${title}\n${text}\n`).join('\n'))
 }
 

@@ -20,8 +20,10 @@ const fileOf = (name: string) => ({
   kind: name.startsWith('agent') ? 'agent' : 'desktop',
   platform: 'linux-x64',
   bytes: (content[name] ?? '').length,
-  sha256: createHash('sha256').update(content[name] ?? '').digest('hex'),
-}) // prettier-ignore
+  sha256: createHash('sha256')
+    .update(content[name] ?? '')
+    .digest('hex'),
+})
 
 /** A double of a cluster's API that runs a version and keeps its release. */
 function cluster(version = '0.2.0', changed: Record<string, string> = {}, signer = keys.privateKey) {

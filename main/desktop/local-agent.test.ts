@@ -68,7 +68,11 @@ describe('the agent of this computer', () => {
 
   it('is ended the hard way where it does not go by itself', async () => {
     const file = path.join(folder, 'noted')
-    const deaf = spawn(process.execPath, ['-e', `process.on('SIGTERM', () => undefined); setInterval(() => undefined, 60_000); console.log()`], { detached: true }) // prettier-ignore
+    const deaf = spawn(
+      process.execPath,
+      ['-e', `process.on('SIGTERM', () => undefined); setInterval(() => undefined, 60_000); console.log()`],
+      { detached: true },
+    )
     started.push(deaf)
     await once(deaf.stdout, 'data')
     noteProcess(file, deaf.pid ?? 0)

@@ -31,10 +31,20 @@ export async function startAgent(program: readonly string[], folder: string): Pr
   const password = await passwordIn(path.join(folder, 'password'))
   const docker = await answersDocker()
   const args = [
-    ...program.slice(1), 'agent', 'start', '--data', data, '--bind', `127.0.0.1:${tls}`, '--advertise', `127.0.0.1:${tls}`,
-    '--http-loopback', String(plain), ...(docker ? [] : ['--no-docker', '--process-runtime']),
+    ...program.slice(1),
+    'agent',
+    'start',
+    '--data',
+    data,
+    '--bind',
+    `127.0.0.1:${tls}`,
+    '--advertise',
+    `127.0.0.1:${tls}`,
+    '--http-loopback',
+    String(plain),
+    ...(docker ? [] : ['--no-docker', '--process-runtime']),
     ...(isNew ? ['--create', '--cluster-name', 'this-computer'] : []),
-  ] // prettier-ignore
+  ]
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const log = openSync(path.join(folder, 'agent.log'), 'a', 0o600)
   const child = spawn(program[0] ?? '', args, {

@@ -106,7 +106,9 @@ export class LocalCluster {
           const { id, name } = (await client.call('version.get', {})).cluster
           return { token, profile: { id, name, addresses: [origin] } }
         } catch (error) {
-          const passing = error instanceof ProblemError && ['no_leader', 'bad_credentials', 'busy', 'rate_limited'].includes(error.code) // prettier-ignore
+          const passing =
+            error instanceof ProblemError &&
+            ['no_leader', 'bad_credentials', 'busy', 'rate_limited'].includes(error.code)
           if (!passing || Date.now() > deadline) throw error
         }
         await sleep(250)

@@ -41,7 +41,9 @@ it('a checkout runs its own agent, and is offered no installer', () => {
 })
 
 it('is an AppImage only where it was started from within, not where it inherited the name of another one', async () => {
-  const [mounted, elsewhere, link] = ['mounted', 'mounted-2', 'link'].map((name) => path.join(folder, name)) as [string, string, string] // prettier-ignore
+  const [mounted, elsewhere, link] = ['mounted', 'mounted-2', 'link'].map((name) =>
+    path.join(folder, name),
+  ) as [string, string, string]
   for (const place of [mounted, elsewhere]) {
     await mkdir(place)
     await writeFile(path.join(place, 'console'), '')

@@ -101,7 +101,13 @@ export class Upstream {
   /** A stream cannot be sent twice: a harmless request first finds an agent that answers. */
   async #sendOnce(outgoing: Outgoing): Promise<Incoming> {
     const { signal } = outgoing
-    const probe: Outgoing = { method: 'GET', path: '/api/v2/version', headers: {}, body: { kind: 'whole', bytes: undefined }, signal } // prettier-ignore
+    const probe: Outgoing = {
+      method: 'GET',
+      path: '/api/v2/version',
+      headers: {},
+      body: { kind: 'whole', bytes: undefined },
+      signal,
+    }
     await text((await this.send(probe)).body)
     try {
       return await this.#request(outgoing)

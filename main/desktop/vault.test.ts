@@ -35,13 +35,17 @@ describe('sign-ins', () => {
     expect([next.get('c1'), next.get('c2')]).toEqual(['sdc_one', undefined])
   })
 
-  it.each([['basic_text', true], ['unknown', true], ['gnome_libsecret', false]])('are not written where nothing protects them (%s, %s)', async (backend, available) => {
+  it.each([
+    ['basic_text', true],
+    ['unknown', true],
+    ['gnome_libsecret', false],
+  ])('are not written where nothing protects them (%s, %s)', async (backend, available) => {
     const vault = await Vault.open(file(), keyring(backend, available), 'linux')
     vault.set('c1', 'sdc_one')
     await vault.saved()
     expect([vault.protection, vault.get('c1')]).toEqual(['none', 'sdc_one'])
     await expect(stat(file())).rejects.toMatchObject({ code: 'ENOENT' })
-  }) // prettier-ignore
+  })
 
   it('need no backend by name outside Linux, where the system always has one', async () => {
     expect((await open('basic_text', 'darwin')).protection).toBe('keyring')

@@ -6,7 +6,8 @@ import { firewall, port } from './network.ts'
 import { agent } from './presence.ts'
 
 const gib = 1024 ** 3
-const judge = ({ judge }: Probe, said: string, wanted: Wanted = {}) => judge(said, wanted, { asked: 1_000_000, answered: 1_000_200 }) // prettier-ignore
+const judge = ({ judge }: Probe, said: string, wanted: Wanted = {}) =>
+  judge(said, wanted, { asked: 1_000_000, answered: 1_000_200 })
 
 test('a system without the GNU C library, or with an old one, cannot run the agent', () => {
   const said = (libc: string) => `name=Some Linux\nkernel=Linux 6.1\nlibc=${libc}\ncpp=yes`
@@ -55,11 +56,19 @@ test('a clock is off only by what the way there does not explain', () => {
 
 test('a port that another program holds is told with its process; the agent itself may hold it', () => {
   expect(judge(port, '')).toEqual({ state: 'ok', what: 'free' })
-  expect(judge(port, 'holder=812 nginx: master')).toMatchObject({ state: 'failed', command: 'kill 812', what: 'taken by nginx: master (process 812)' }) // prettier-ignore
+  expect(judge(port, 'holder=812 nginx: master')).toMatchObject({
+    state: 'failed',
+    command: 'kill 812',
+    what: 'taken by nginx: master (process 812)',
+  })
   const ours =
     'holder=7 /usr/lib/submarine/bin/node /usr/lib/submarine/lib/submarine.js agent start --data /var/lib/submarine'
   expect(judge(port, ours).state).toBe('ok')
-  expect(judge(firewall, 'kind=ufw\n')).toMatchObject({ state: 'failed', fixable: true, command: 'ufw allow 7460/tcp' }) // prettier-ignore
+  expect(judge(firewall, 'kind=ufw\n')).toMatchObject({
+    state: 'failed',
+    fixable: true,
+    command: 'ufw allow 7460/tcp',
+  })
   expect(judge(firewall, 'kind=ufw\nopen=yes').state).toBe('ok')
 })
 
@@ -68,14 +77,25 @@ test('an engine that is missing, stopped or well', () => {
     state: 'ok',
     what: 'Docker 27.3.1',
   })
-  expect(judge(docker, 'apt=yes')).toMatchObject({ what: 'not installed', command: 'apt-get install -y docker.io', fixable: true }) // prettier-ignore
+  expect(judge(docker, 'apt=yes')).toMatchObject({
+    what: 'not installed',
+    command: 'apt-get install -y docker.io',
+    fixable: true,
+  })
   expect(judge(docker, 'systemd=yes')).toMatchObject({ what: 'not installed' })
   const stopped = 'installed=yes\nsocket=yes\nerror=Cannot connect to the Docker daemon\nsystemd=yes'
-  expect(judge(docker, stopped)).toMatchObject({ state: 'failed', command: 'systemctl enable --now docker', fixable: true }) // prettier-ignore
+  expect(judge(docker, stopped)).toMatchObject({
+    state: 'failed',
+    command: 'systemctl enable --now docker',
+    fixable: true,
+  })
 })
 
 test('cards are named; without a driver, or with one that does not fit, they are of no use', () => {
-  expect(judge(gpu, 'nvidia=3\nsmi=GPU 0: NVIDIA L4\nsmi=GPU 1: NVIDIA L4\nsmi=GPU 2: NVIDIA A2')).toEqual({ state: 'ok', what: '2 × NVIDIA L4, NVIDIA A2' }) // prettier-ignore
+  expect(judge(gpu, 'nvidia=3\nsmi=GPU 0: NVIDIA L4\nsmi=GPU 1: NVIDIA L4\nsmi=GPU 2: NVIDIA A2')).toEqual({
+    state: 'ok',
+    what: '2 × NVIDIA L4, NVIDIA A2',
+  })
   expect(judge(gpu, 'nvidia=2\namd=').what).toBe('2 NVIDIA cards, but no driver')
   const mismatch = 'nvidia=1\nsmi=Failed to initialize NVML: Driver/library version mismatch'
   expect(judge(gpu, mismatch)).toMatchObject({ state: 'failed', command: 'reboot' })
@@ -85,7 +105,10 @@ test('cards are named; without a driver, or with one that does not fit, they are
 test('the container toolkit is set up by itself only where that ends no container', () => {
   const said = 'nvidia=yes\ntoolkit=yes\nsystemd=yes\n'
   expect(judge(toolkit, `${said}running=0`)).toMatchObject({ state: 'failed', fixable: true })
-  expect(judge(toolkit, `${said}running=2`)).toMatchObject({ fixable: false, why: expect.stringContaining('ends 2 containers') }) // prettier-ignore
+  expect(judge(toolkit, `${said}running=2`)).toMatchObject({
+    fixable: false,
+    why: expect.stringContaining('ends 2 containers'),
+  })
   expect(judge(toolkit, `${said}cdi=yes`).state).toBe('ok')
 })
 
@@ -93,7 +116,10 @@ test('a node of another cluster is left alone, one of this cluster is well, a re
   const said = 'cluster=c1\ncluster_name=lab\nnode=node-2\nname=gpu-2\n'
   expect(judge(agent, '')).toEqual({ state: 'ok', what: 'none yet' })
   expect(judge(agent, said, { cluster: 'c1' }).state).toBe('ok')
-  expect(judge(agent, said, { cluster: 'c2' })).toMatchObject({ state: 'failed', command: "submarine node remove 'gpu-2'" }) // prettier-ignore
+  expect(judge(agent, said, { cluster: 'c2' })).toMatchObject({
+    state: 'failed',
+    command: "submarine node remove 'gpu-2'",
+  })
   // Nobody may be signed in to a cluster whose installation never ended.
   const halfMade = judge(agent, `${said}\nunfinished=yes`, { cluster: 'c2' })
   expect(halfMade).toMatchObject({

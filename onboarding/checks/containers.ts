@@ -53,12 +53,22 @@ export const gpu: Probe = {
         state: 'failed',
         what: fact('smi') || `${fact('nvidia')} NVIDIA cards, but no driver`,
         why: 'No work could use them.',
-        ...(/mismatch/i.test(fact('smi')) ? { command: 'reboot' } : fact('smi') ? {} : { command: 'apt-get install -y nvidia-driver' }),
-      } // prettier-ignore
+        ...(/mismatch/i.test(fact('smi'))
+          ? { command: 'reboot' }
+          : fact('smi')
+            ? {}
+            : { command: 'apt-get install -y nvidia-driver' }),
+      }
     if (fact('amd'))
       return fact('kfd')
         ? { state: 'ok', what: `${fact('amd')} AMD cards` }
-        : { state: 'failed', what: `${fact('amd')} AMD cards, but no /dev/kfd`, why: 'No work could use them: load the driver amdgpu.', command: 'modprobe amdgpu', fixable: true } // prettier-ignore
+        : {
+            state: 'failed',
+            what: `${fact('amd')} AMD cards, but no /dev/kfd`,
+            why: 'No work could use them: load the driver amdgpu.',
+            command: 'modprobe amdgpu',
+            fixable: true,
+          }
     return { state: 'ok', what: 'no GPU in this host' }
   },
 }
@@ -85,7 +95,12 @@ export const toolkit: Probe = {
     if (fact('cdi')) return { state: 'ok', what: 'by the Container Device Interface' }
     const why = 'Containers would see no GPU.'
     if (!fact('toolkit'))
-      return { state: 'failed', what: 'the NVIDIA Container Toolkit is not installed', why, command: 'apt-get install -y nvidia-container-toolkit' } // prettier-ignore
+      return {
+        state: 'failed',
+        what: 'the NVIDIA Container Toolkit is not installed',
+        why,
+        command: 'apt-get install -y nvidia-container-toolkit',
+      }
     const restart = fact('systemd') ? 'systemctl restart docker' : 'service docker restart'
     const running = Number(fact('running'))
     return {

@@ -33,7 +33,12 @@ export const system: Probe = {
         ...(fact('apt') ? { command: 'apt-get install -y libstdc++6', fixable: true } : {}),
       }
     const missing = fact('missing')
-    if (missing) return { state: 'failed', what: `${what}, no ${missing}`, why: 'The agent cannot be unpacked without it.' } // prettier-ignore
+    if (missing)
+      return {
+        state: 'failed',
+        what: `${what}, no ${missing}`,
+        why: 'The agent cannot be unpacked without it.',
+      }
     return { state: 'ok', what }
   },
 }
@@ -67,7 +72,9 @@ export const cpu: Probe = {
     const fact = factsOf(said)
     const cores = Number(fact('cores'))
     const what = `${cores} ${cores === 1 ? 'core' : 'cores'}${fact('model') ? `, ${fact('model')}` : ''}`
-    return cores > 1 ? { state: 'ok', what } : { state: 'warn', what, why: 'Half a core is kept for the agent: little is left for work.' } // prettier-ignore
+    return cores > 1
+      ? { state: 'ok', what }
+      : { state: 'warn', what, why: 'Half a core is kept for the agent: little is left for work.' }
   },
 }
 
@@ -78,7 +85,11 @@ export const memory: Probe = {
     if (total < gib / 2)
       return { state: 'failed', what: size(total), why: 'The agent alone takes about 150 MiB.' }
     if (total < 3 * gib)
-      return { state: 'warn', what: size(total), why: '2 GiB are kept for the system: little is left for work.' } // prettier-ignore
+      return {
+        state: 'warn',
+        what: size(total),
+        why: '2 GiB are kept for the system: little is left for work.',
+      }
     return { state: 'ok', what: size(total) }
   },
 }
@@ -136,7 +147,8 @@ export const clock: Probe = {
     const off = now < asked ? now - asked : now > answered ? now - answered : 0
     const seconds = Math.abs(off) / 1000
     const text = seconds >= 90 ? `${Math.round(seconds / 60)} min` : `${seconds.toFixed(1)} s`
-    if (seconds < 5) return { state: 'ok', what: seconds < 0.1 ? 'as here' : `${text} ${off < 0 ? 'behind' : 'ahead'}` } // prettier-ignore
+    if (seconds < 5)
+      return { state: 'ok', what: seconds < 0.1 ? 'as here' : `${text} ${off < 0 ? 'behind' : 'ahead'}` }
     return {
       state: seconds < 1800 ? 'warn' : 'failed',
       what: `${text} ${off < 0 ? 'behind' : 'ahead of'} this computer`,

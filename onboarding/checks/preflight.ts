@@ -8,8 +8,21 @@ import { firewall, port } from './network.ts'
 import { agent, service } from './presence.ts'
 
 const probes: Readonly<Record<Exclude<CheckId, 'sudo'>, Probe>> = {
-  system, architecture, cpu, memory, disk, storage, clock, port, firewall, service, docker, gpu, toolkit, agent,
-} // prettier-ignore
+  system,
+  architecture,
+  cpu,
+  memory,
+  disk,
+  storage,
+  clock,
+  port,
+  firewall,
+  service,
+  docker,
+  gpu,
+  toolkit,
+  agent,
+}
 const probed = (Object.keys(checkTitles) as CheckId[]).filter((id) => id !== 'sudo')
 /** A repair may install a package from a slow mirror. */
 const repairPatienceMs = 10 * 60_000
@@ -56,9 +69,18 @@ export async function check(host: Host, id: CheckId, wanted: Wanted = {}): Promi
   return asCheck(id, finding)
 }
 
-const asCheck = (id: CheckId, { state, what, why = null, command = null, fixable = false }: Finding): Check => ({
-  id, title: checkTitles[id], state, what, why, command, fixable,
-}) // prettier-ignore
+const asCheck = (
+  id: CheckId,
+  { state, what, why = null, command = null, fixable = false }: Finding,
+): Check => ({
+  id,
+  title: checkTitles[id],
+  state,
+  what,
+  why,
+  command,
+  fixable,
+})
 
 async function look(host: Host, { script, judge }: Probe, wanted: Wanted): Promise<Finding> {
   const asked = Date.now()
@@ -68,7 +90,8 @@ async function look(host: Host, { script, judge }: Probe, wanted: Wanted): Promi
       ? judge(out, wanted, { asked, answered: Date.now() })
       : { state: 'unknown', what: err.trim() }
   } catch (error) {
-    if (error instanceof HostError && error.code === 'not_answering') return { state: 'unknown', what: error.message } // prettier-ignore
+    if (error instanceof HostError && error.code === 'not_answering')
+      return { state: 'unknown', what: error.message }
     throw error
   }
 }

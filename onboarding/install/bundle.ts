@@ -22,7 +22,10 @@ const named = /^submarine-agent-(\d[^/]*)-(linux-(?:x64|arm64))\.tar\.gz$/
 export async function openBundle(file: string, keys: readonly string[]): Promise<Bundle> {
   const [, version, platform] = named.exec(path.basename(file)) ?? []
   if (version === undefined || platform === undefined)
-    throw new HostError('bundle_unreadable', `${file} is not named as a bundle is: submarine-agent-VERSION-linux-x64.tar.gz`) // prettier-ignore
+    throw new HostError(
+      'bundle_unreadable',
+      `${file} is not named as a bundle is: submarine-agent-VERSION-linux-x64.tar.gz`,
+    )
   const [content, signature] = await Promise.all([read(file), read(`${file}.sig`)])
   const bytes = Buffer.from(signature.toString(), 'base64')
   if (!keys.some((key) => verify(null, content, createPublicKey(key), bytes)))

@@ -7,7 +7,16 @@ import type { Host } from '../ssh/host.ts'
 import { upload } from '../ssh/upload.ts'
 import type { Bundle } from './bundle.ts'
 import { memberOf, nodeOn, pauseAfter } from './member.ts'
-import { digestScript, finishScript, installScript, landingScript, lifeScript, settingsScript, startScript, stateScript } from './on-host.ts' // prettier-ignore
+import {
+  digestScript,
+  finishScript,
+  installScript,
+  landingScript,
+  lifeScript,
+  settingsScript,
+  startScript,
+  stateScript,
+} from './on-host.ts'
 import { type Installed, type Progress, type Role, type StepId, stepTitles } from './step.ts'
 
 export interface Installation {
@@ -70,7 +79,10 @@ async function isDone(host: Host, role: Role): Promise<boolean> {
   const there = await nodeOn(host)
   if (there === undefined || (role.kind === 'create' && there.unfinished)) return false
   if (role.kind === 'join' && there.cluster.id === role.cluster) return !there.unfinished
-  throw new HostError('other_cluster', `${host.target} is ${there.name} of the cluster ${there.cluster.name} already`) // prettier-ignore
+  throw new HostError(
+    'other_cluster',
+    `${host.target} is ${there.name} of the cluster ${there.cluster.name} already`,
+  )
 }
 
 /** What is installed already, or came with a Debian package, is not sent again. */
@@ -91,7 +103,9 @@ async function verify({ host, bundle }: Work, file: string, sent: boolean): Prom
   const { out } = await host.run(digestScript(file), { plain: true })
   if (out.trim() === bundle.sha256) return
   await host.run(`rm -f '${file}'`, { plain: true })
-  throw new HostError('step_failed', 'what arrived is not what was sent', { hint: 'Do the same again: it is sent anew.' }) // prettier-ignore
+  throw new HostError('step_failed', 'what arrived is not what was sent', {
+    hint: 'Do the same again: it is sent anew.',
+  })
 }
 
 async function unpack({ host, bundle, show }: Work, file: string, sent: boolean): Promise<void> {
@@ -147,9 +161,13 @@ async function addressOf(host: Host): Promise<string> {
 async function rootless(host: Host, script: string): Promise<string> {
   const { out, err } = await host.run(script, { plain: true })
   if (out.trim()) return out.trim()
-  throw new HostError('step_failed', `nothing can be put into /var/tmp on ${host.target}${err ? `: ${err.trim()}` : ''}`, {
-    command: 'ls -ld /var/tmp /var/tmp/submarine-*; df -h /var/tmp',
-  }) // prettier-ignore
+  throw new HostError(
+    'step_failed',
+    `nothing can be put into /var/tmp on ${host.target}${err ? `: ${err.trim()}` : ''}`,
+    {
+      command: 'ls -ld /var/tmp /var/tmp/submarine-*; df -h /var/tmp',
+    },
+  )
 }
 
 async function asRoot(

@@ -18,7 +18,13 @@ test('a slow host is left most of its time for the agent that it starts', async 
   }
   const role = { kind: 'join', cluster: 'c1', token: async () => '', ready: async () => true } as const
   const host = { run } as unknown as Host
-  const work: Omit<Work, 'bundle'> = { host, role, advertise: '10.0.0.2:7460', tell: () => undefined, show: () => undefined } // prettier-ignore
+  const work: Omit<Work, 'bundle'> = {
+    host,
+    role,
+    advertise: '10.0.0.2:7460',
+    tell: () => undefined,
+    show: () => undefined,
+  }
   expect(await memberOf(work as Work)).toMatchObject({ node: 'node-2', name: 'gpu-2' })
   expect(busyMs).toBeLessThan((Date.now() - began) / 2)
 })

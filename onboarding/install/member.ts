@@ -35,14 +35,24 @@ const quietMs = 10_000
 export async function memberOf(work: Work): Promise<Installed> {
   const { host, role, advertise } = work
   const deadline = Date.now() + patienceMs
-  const { cluster, node, name } = await until(work, deadline, 'the agent is in no cluster yet', () => nodeOn(host)) // prettier-ignore
+  const { cluster, node, name } = await until(work, deadline, 'the agent is in no cluster yet', () =>
+    nodeOn(host),
+  )
   if (role.kind === 'create') {
     const ca = (await host.run(authorityScript)).out
     const origin = `https://${advertise}`
-    await until(work, deadline, `the agent runs, but ${origin} does not answer from here yet`, () => answers(origin, ca))
+    await until(work, deadline, `the agent runs, but ${origin} does not answer from here yet`, () =>
+      answers(origin, ca),
+    )
     const password = factsOf((await host.run(stateScript)).out)('password')
     await role.signIn({ cluster, origin, ca, user: 'admin', password })
-  } else await until(work, deadline, 'the cluster does not hear the node yet', async () => (await role.ready(name)) || undefined) // prettier-ignore
+  } else
+    await until(
+      work,
+      deadline,
+      'the cluster does not hear the node yet',
+      async () => (await role.ready(name)) || undefined,
+    )
   return { node, name, cluster, address: advertise }
 }
 
@@ -80,7 +90,10 @@ export const pauseAfter = (tookMs: number): number => Math.min(Math.max(250, 2 *
 /** With what the agent itself said was wrong. */
 async function ended(host: Host, message: string): Promise<HostError> {
   const { out } = await host.run(logScript)
-  const said = out.split('\n').filter((line) => /^(error|hint|FATAL)|"level":[56]0/.test(line)).slice(-2) // prettier-ignore
+  const said = out
+    .split('\n')
+    .filter((line) => /^(error|hint|FATAL)|"level":[56]0/.test(line))
+    .slice(-2)
   return new HostError('step_failed', [message, ...said].join(': '), { command: logCommand })
 }
 

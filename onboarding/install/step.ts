@@ -12,9 +12,14 @@ export type StepId = keyof typeof stepTitles
 
 /** What happens, as plain data that may cross any border. */
 export type Progress =
-  | { readonly type: 'step'; readonly step: StepId; readonly state: 'running' | 'done' | 'failed'; readonly detail: string | null }
+  | {
+      readonly type: 'step'
+      readonly step: StepId
+      readonly state: 'running' | 'done' | 'failed'
+      readonly detail: string | null
+    }
   | { readonly type: 'bytes'; readonly step: StepId; readonly done: number; readonly total: number }
-  | { readonly type: 'line'; readonly step: StepId; readonly text: string } // prettier-ignore
+  | { readonly type: 'line'; readonly step: StepId; readonly text: string }
 
 /** A new cluster, as soon as its first agent answers. */
 export interface Founded {

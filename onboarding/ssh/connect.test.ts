@@ -43,7 +43,10 @@ const refusal = async (login: Partial<Login> = {}): Promise<HostError> => {
 
 test('a host that is not known is not signed in to before somebody confirmed its key, which is remembered', async () => {
   const unknown = await refusal()
-  expect(unknown).toMatchObject({ code: 'host_key_unknown', hostKey: { algorithm: 'ssh-ed25519', host: `[127.0.0.1]:${server.port}` } }) // prettier-ignore
+  expect(unknown).toMatchObject({
+    code: 'host_key_unknown',
+    hostKey: { algorithm: 'ssh-ed25519', host: `[127.0.0.1]:${server.port}` },
+  })
   const hostKey = unknown.hostKey?.fingerprint ?? ''
   expect(hostKey).toMatch(/^SHA256:[A-Za-z0-9+/]{43}$/)
   const host = await enter({ hostKey })
@@ -58,7 +61,10 @@ test('another key than the known one is refused, and the command that forgets it
   await server.close()
   server = await startSshServer({ port, hostKey: newHostKey() })
   const changed = await refusal()
-  expect(changed).toMatchObject({ code: 'host_key_changed', command: `ssh-keygen -R '[127.0.0.1]:${port}' -f '${known}'` }) // prettier-ignore
+  expect(changed).toMatchObject({
+    code: 'host_key_changed',
+    command: `ssh-keygen -R '[127.0.0.1]:${port}' -f '${known}'`,
+  })
   expect(changed.message).toMatch(/another key than before: SHA256:\S+, not SHA256:/)
   // Also when somebody "confirms" it.
   expect(await refusal({ hostKey: changed.hostKey?.fingerprint ?? '' })).toMatchObject({
@@ -73,7 +79,10 @@ test('a key that is not the confirmed one gets no password', async () => {
 test('a wrong password is told, with what the host would take', async () => {
   const hostKey = (await refusal()).hostKey?.fingerprint ?? ''
   const refused = await refusal({ hostKey, password: 'wrong' })
-  expect(refused).toMatchObject({ code: 'login_refused', hint: 'Check user name, password and key. It takes: password, publickey.' }) // prettier-ignore
+  expect(refused).toMatchObject({
+    code: 'login_refused',
+    hint: 'Check user name, password and key. It takes: password, publickey.',
+  })
   await expect(readFile(known)).rejects.toThrow('ENOENT')
 })
 
@@ -92,7 +101,10 @@ test('a key opens, and its passphrase is asked for', async () => {
 
 test('where nobody listens that is said', async () => {
   await server.close()
-  expect(await refusal()).toMatchObject({ code: 'unreachable', message: `nothing listens at 127.0.0.1 port ${server.port}` }) // prettier-ignore
+  expect(await refusal()).toMatchObject({
+    code: 'unreachable',
+    message: `nothing listens at 127.0.0.1 port ${server.port}`,
+  })
   server = await startSshServer()
 })
 

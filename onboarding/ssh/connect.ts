@@ -68,7 +68,9 @@ function signIn(
       readyTimeout: 20_000,
       keepaliveInterval: 5_000,
       keepaliveCountMax: 4,
-      algorithms: { serverHostKey: { prepend: key.algorithms as ServerHostKeyAlgorithm[], append: [], remove: [] } }, // prettier-ignore
+      algorithms: {
+        serverHostKey: { prepend: key.algorithms as ServerHostKeyAlgorithm[], append: [], remove: [] },
+      },
       hostVerifier: (shown: Buffer) => {
         taken.refusal = key.judge(shown)
         return taken.refusal === undefined
@@ -98,7 +100,10 @@ function explain(
   const at = `${target.host} port ${target.port}`
   if (error.level === 'client-authentication') {
     if (locked[0] !== undefined && !tried.some(({ type }) => type === 'password'))
-      return new HostError('passphrase_needed', `${locked[0]} is protected by a passphrase, and ${at} took nothing else`) // prettier-ignore
+      return new HostError(
+        'passphrase_needed',
+        `${locked[0]} is protected by a passphrase, and ${at} took nothing else`,
+      )
     const ways = by?.filter((one) => one !== 'none') ?? []
     const takes = ways.length ? ` It takes: ${ways.join(', ')}.` : ''
     const what = tried.length ? 'did not let' : 'was given no key and no password to let'
@@ -115,7 +120,9 @@ function explain(
     ENETUNREACH: `there is no way to ${target.host}`,
     ETIMEDOUT: `${at} does not answer`,
   }
-  const reason = reasons[error.code ?? ''] ?? (error.level === 'client-timeout' ? `${at} does not answer` : `${at}: ${error.message}`) // prettier-ignore
+  const reason =
+    reasons[error.code ?? ''] ??
+    (error.level === 'client-timeout' ? `${at} does not answer` : `${at}: ${error.message}`)
   return new HostError('unreachable', reason, { cause: error })
 }
 
@@ -126,7 +133,12 @@ async function rightsOf(client: Client, target: Target, password: string | undef
   const free = await runOn(client, { kind: 'sudo' }, 'id -u')
   if (free.out.trim() === '0') return { kind: 'sudo' }
   const at = `${target.user} on ${target.host}`
-  if (free.code === 127) throw new HostError('sudo_refused', `there is no sudo on ${target.host}, and ${target.user} is not root`, { hint: 'Sign in as root, or install sudo there.' }) // prettier-ignore
+  if (free.code === 127)
+    throw new HostError(
+      'sudo_refused',
+      `there is no sudo on ${target.host}, and ${target.user} is not root`,
+      { hint: 'Sign in as root, or install sudo there.' },
+    )
   if (password === undefined)
     throw new HostError('sudo_password_needed', `sudo asks for the password of ${at}`)
   const asked = await tryPassword(client, password)
@@ -135,6 +147,9 @@ async function rightsOf(client: Client, target: Target, password: string | undef
     throw new HostError('sudo_refused', `${at} may not use sudo`, {
       command: `usermod -aG sudo '${target.user}'`,
     })
-  if (/tty/i.test(asked.err)) throw new HostError('sudo_refused', `sudo on ${target.host} wants a terminal`, { hint: 'Take "Defaults requiretty" out of its sudoers file, or sign in as root.' }) // prettier-ignore
+  if (/tty/i.test(asked.err))
+    throw new HostError('sudo_refused', `sudo on ${target.host} wants a terminal`, {
+      hint: 'Take "Defaults requiretty" out of its sudoers file, or sign in as root.',
+    })
   throw new HostError('sudo_password_needed', `sudo refused the password of ${at}`)
 }

@@ -24,12 +24,16 @@ export function hostKeyJudge(
     const same = known.filter((one) => one.key === text)
     const revoked = same.find((one) => one.revoked)
     if (revoked)
-      return new HostError('host_key_changed', `${name} shows a key that was revoked in ${revoked.file}`, { hostKey: shown }) // prettier-ignore
+      return new HostError('host_key_changed', `${name} shows a key that was revoked in ${revoked.file}`, {
+        hostKey: shown,
+      })
     if (same.length > 0) return undefined
     const other = known.find((one) => !one.revoked)
     if (other) return changed(shown, other)
     if (confirmed === undefined)
-      return new HostError('host_key_unknown', `${name} is not known yet; its key is ${shown.fingerprint}`, { hostKey: shown }) // prettier-ignore
+      return new HostError('host_key_unknown', `${name} is not known yet; its key is ${shown.fingerprint}`, {
+        hostKey: shown,
+      })
     if (confirmed !== shown.fingerprint)
       return new HostError(
         'host_key_changed',

@@ -85,7 +85,7 @@ async function exchange(
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
-      reject(new HostError('not_answering', `a command did not end within ${patienceMs / 1000} s: ${what}`)) // prettier-ignore
+      reject(new HostError('not_answering', `a command did not end within ${patienceMs / 1000} s: ${what}`))
       channel.close()
     }, patienceMs)
   })
@@ -94,7 +94,8 @@ async function exchange(
 
 const open = (client: Client, command: string): Promise<ClientChannel> =>
   new Promise((resolve, reject) => {
-    const lost = (cause?: Error) => reject(new HostError('connection_lost', 'the connection to the host ended', { cause })) // prettier-ignore
+    const lost = (cause?: Error) =>
+      reject(new HostError('connection_lost', 'the connection to the host ended', { cause }))
     try {
       client.exec(command, (error, channel) => (error ? lost(error) : resolve(channel)))
     } catch (error) {

@@ -64,7 +64,8 @@ async function namedKey(file: string, passphrase: string | undefined): Promise<K
     throw new HostError('identity_unreadable', `cannot use ${file}: ${cause.message}`, { cause })
   })
   if (key !== 'locked') return key
-  const message = passphrase === undefined ? `${file} is protected by a passphrase` : `the passphrase does not open ${file}` // prettier-ignore
+  const message =
+    passphrase === undefined ? `${file} is protected by a passphrase` : `the passphrase does not open ${file}`
   throw new HostError('passphrase_needed', message)
 }
 

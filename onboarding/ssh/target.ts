@@ -10,7 +10,10 @@ export interface Target {
 
 /** `user@host:port`; without a user it is this machine's, without a port 22. An IPv6 address with a port stands in brackets. */
 export function parseTarget(text: string): Target {
-  const found = /^(?:([^@\s:/]+)@)?(?:\[([0-9a-fA-F:.%\w]+)\]|([^@\s[\]:/]+)|([0-9a-fA-F]*:[0-9a-fA-F:.]*:[0-9a-fA-F.]*))(?::(\d{1,5}))?$/.exec(text.trim()) // prettier-ignore
+  const found =
+    /^(?:([^@\s:/]+)@)?(?:\[([0-9a-fA-F:.%\w]+)\]|([^@\s[\]:/]+)|([0-9a-fA-F]*:[0-9a-fA-F:.]*:[0-9a-fA-F.]*))(?::(\d{1,5}))?$/.exec(
+      text.trim(),
+    )
   const host = found?.[2] ?? found?.[3] ?? found?.[4]
   const port = Number(found?.[5] ?? 22)
   if (!found || !host || host.startsWith('-') || port < 1 || port > 65_535)

@@ -45,5 +45,7 @@ test('a file that was cut off is sent on from there', async () => {
 
   // What is longer than the file was something else.
   await truncate(to, content.length + 1)
-  await expect(upload(second.client, { ...file, to: path.join(folder, 'no/such') }, () => undefined)).rejects.toBeInstanceOf(HostError) // prettier-ignore
+  await expect(
+    upload(second.client, { ...file, to: path.join(folder, 'no/such') }, () => undefined),
+  ).rejects.toBeInstanceOf(HostError)
 })

@@ -125,5 +125,10 @@ function serveFiles(sftp: SFTPWrapper, count: (bytes: number) => void): void {
 }
 
 const attributes = ({ mode, uid, gid, size, atimeMs, mtimeMs }: ReturnType<typeof statSync> & object) => ({
-  mode: Number(mode), uid: Number(uid), gid: Number(gid), size: Number(size), atime: Number(atimeMs) / 1000, mtime: Number(mtimeMs) / 1000,
-}) // prettier-ignore
+  mode: Number(mode),
+  uid: Number(uid),
+  gid: Number(gid),
+  size: Number(size),
+  atime: Number(atimeMs) / 1000,
+  mtime: Number(mtimeMs) / 1000,
+})

@@ -7,11 +7,14 @@ import { translated } from './problems.ts'
 vi.mock(import('./language.ts'), async (original) => ({ ...(await original()), language: 'zh' as const }))
 
 test.each([
-  ['expected a duration such as 30 mins, 1h30m or 45s, not "soon"', '应为时长，例如 30 mins, 1h30m or 45s，而不是 "soon"'],
+  [
+    'expected a duration such as 30 mins, 1h30m or 45s, not "soon"',
+    '应为时长，例如 30 mins, 1h30m or 45s，而不是 "soon"',
+  ],
   ['expected at most 1024 characters', '应不超过 1024 个字符'],
   ['unknown field; did you mean "command"?', '未知字段；是否想写“command”？'],
   ['there is no team visoin', '不存在 visoin'],
-])('%s', (english, chinese) => expect(fieldFault(english)).toBe(chinese)) // prettier-ignore
+])('%s', (english, chinese) => expect(fieldFault(english)).toBe(chinese))
 
 test('what the form finds wrong in a spec is said in Chinese', () => {
   const parsed = parseSpec({

@@ -57,14 +57,20 @@ const forms: readonly (readonly [RegExp, string])[] = [
   [/^expected no (?:number|price) below (\S+)$/, '应不小于 $1'],
   [/^expected at most the highest class of the queue, (\S+)$/, '应不高于该队列的最高优先级 $1'],
   [/^expected at most the longest timeout of the queue, (.+) seconds$/, '应不超过该队列的最长时限 $1 秒'],
-  [/^expected a timeout: the queue (\S+) takes at most (.+) seconds$/, '需要设置时限：队列 $1 最多接受 $2 秒'],
+  [
+    /^expected a timeout: the queue (\S+) takes at most (.+) seconds$/,
+    '需要设置时限：队列 $1 最多接受 $2 秒',
+  ],
   [/^expected at most the limit of (.+) GPUs?$/, '应不超过上限 $1 个 GPU'],
   [/^expected at most (\S+) characters$/, '应不超过 $1 个字符'],
   [/^expected at most (\S+)(?: .+)?$/, '应不超过 $1'],
   [/^expected at least (\d\S*)(?: .+)?$/, '应不小于 $1'],
   [/^expected a whole number of GPUs from (\d+) to (\d+)$/, 'GPU 数应为 $1 到 $2 的整数'],
   [/^expected (?:one|some) of:? (.+)$/, '应为以下之一：$1'],
-  [/^expected a unit too, such as (\S+) or (\S+): (\S+) alone is bytes$/, '还需要单位，例如 $1 或 $2：单独的 $3 表示字节'],
+  [
+    /^expected a unit too, such as (\S+) or (\S+): (\S+) alone is bytes$/,
+    '还需要单位，例如 $1 或 $2：单独的 $3 表示字节',
+  ],
   [/^expected a unit too, such as (\S+) or (\S+)$/, '还需要单位，例如 $1 或 $2'],
   [/^expected ([^,]+?),? such as (.+)$/, '应为{1}，例如 $2'],
   [/^expected (.+)$/, '应为{1}'],
@@ -73,7 +79,7 @@ const forms: readonly (readonly [RegExp, string])[] = [
   [/^there is no (?:user|team|queue|node|secret|environment) (\S+)$/, '不存在 $1'],
   [/^(\S+) is given twice$/, '$1 重复'],
   [/^(\S+) and (\S+) exclude each other$/, '$1 和 $2 不能同时使用'],
-] // prettier-ignore
+]
 
 /** What is wrong with a field, in the console's language. */
 export const fieldFault = speaker(words, forms)

@@ -89,7 +89,10 @@ export const spokenOfHost = speaker(
     [/^(\d+) cores?(?:, (.+))?$/, '$1 核 $2'],
     [/^(.+) free for data$/, '数据目录剩余 $1'],
     [/^(.+) free in (\S+)$/, '$2 剩余 $1'],
-    [/^At least (.+) must be free there: an agent whose disk is nearly full takes no work\.$/, '那里至少要有 $1 空闲：磁盘将满时 Agent 不接受任务。'],
+    [
+      /^At least (.+) must be free there: an agent whose disk is nearly full takes no work\.$/,
+      '那里至少要有 $1 空闲：磁盘将满时 Agent 不接受任务。',
+    ],
     [/^(\S+ \S+) behind(?: this computer)?$/, '比本机慢 $1'],
     [/^(\S+ \S+) ahead(?: of this computer)?$/, '比本机快 $1'],
     [/^taken by (.+) \(process (\S+)\)$/, '被 $1 占用（进程 $2）'],
@@ -100,9 +103,15 @@ export const spokenOfHost = speaker(
     [/^(\S+) of this cluster already(?: \(version (\S+)\))?$/, '已是此集群的节点 $1'],
     [/^(\S+) of the cluster (\S+) already(?: \(version (\S+)\))?$/, '已是集群 $2 的节点 $1'],
     [/^(\S+) is (\S+) of the cluster (\S+) already$/, '$1 已是集群 $3 的节点 $2'],
-    [/^the new cluster (\S+), whose installation was cut off: it goes on$/, '新集群 $1 的安装上次中断：将继续完成'],
+    [
+      /^the new cluster (\S+), whose installation was cut off: it goes on$/,
+      '新集群 $1 的安装上次中断：将继续完成',
+    ],
     [/^No agent for (\S+) is at hand: give its bundle\.$/, '没有适用于 $1 的 Agent：请提供其安装包。'],
-    [/^Containers would see no GPU\. Docker must start again for it, which ends (\d+) containers that run now\.$/, '容器将看不到 GPU。需要重启 Docker，这会结束正在运行的 $1 个容器。'],
+    [
+      /^Containers would see no GPU\. Docker must start again for it, which ends (\d+) containers that run now\.$/,
+      '容器将看不到 GPU。需要重启 Docker，这会结束正在运行的 $1 个容器。',
+    ],
     [/^(.+), no GNU C library$/, '$1，没有 GNU C 库'],
     [/^(.+), no (\S+)$/, '$1，缺少 $2'],
     [/^(\S+) ended the connection$/, '$1 断开了连接'],
@@ -110,5 +119,5 @@ export const spokenOfHost = speaker(
     [/^sudo refused the password of (\S+)$/, 'sudo 拒绝了 $1 的密码'],
     [/^(\S+) may not use sudo$/, '$1 无权使用 sudo'],
     [/^a disk of (\S+) is full: (.+)$/, '$1 的磁盘已满：$2'],
-  ], // prettier-ignore
+  ],
 )

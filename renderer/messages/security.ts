@@ -9,10 +9,13 @@ export const t = texts({
   who: ['Who', '谁'],
   everybody: ['everybody', '所有人'],
   forWhom: ['For whom', '适用对象'],
-  forWhomHint: ['* for everybody, user:ana, team:vision; several with spaces.', '* 表示所有人，user:ana、team:vision；多个用空格分隔。'],
+  forWhomHint: [
+    '* for everybody, user:ana, team:vision; several with spaces.',
+    '* 表示所有人，user:ana、team:vision；多个用空格分隔。',
+  ],
   could: [(what: string) => `${what} could not be changed`, (what) => `无法更改${what}`],
   mine: ['You', '您'],
-}) // prettier-ignore
+})
 
 /** What containers may have of their host. */
 export const policy = texts({
@@ -49,25 +52,46 @@ export const policyKinds = texts({
   root: ['Running as root', '以 root 运行'],
 })
 export const policyHints = texts({
-  mount: ['Such as /data. Exactly this folder, not those below it.', '例如 /data。仅限该目录本身，不含其下级目录。'],
-  device: ['Such as /dev/infiniband/uverbs0. GPUs are asked for as resources.', '例如 /dev/infiniband/uverbs0。GPU 请作为资源申请。'],
-  capability: ['Such as SYS_PTRACE. It works for containers that run as root.', '例如 SYS_PTRACE。仅对以 root 运行的容器有效。'],
-}) // prettier-ignore
+  mount: [
+    'Such as /data. Exactly this folder, not those below it.',
+    '例如 /data。仅限该目录本身，不含其下级目录。',
+  ],
+  device: [
+    'Such as /dev/infiniband/uverbs0. GPUs are asked for as resources.',
+    '例如 /dev/infiniband/uverbs0。GPU 请作为资源申请。',
+  ],
+  capability: [
+    'Such as SYS_PTRACE. It works for containers that run as root.',
+    '例如 SYS_PTRACE。仅对以 root 运行的容器有效。',
+  ],
+})
 
 export const kerberos = texts({
   reading: ['the Kerberos realms', 'Kerberos 领域'],
   realm: ['Realm', '领域'],
   realmHint: ['In capitals, such as LAB.EXAMPLE.', '大写，例如 LAB.EXAMPLE。'],
   servers: ['Servers', '服务器'],
-  serversHint: ['That give tickets, asked in this order; several with spaces.', '签发票据的服务器，按此顺序询问；多个用空格分隔。'],
+  serversHint: [
+    'That give tickets, asked in this order; several with spaces.',
+    '签发票据的服务器，按此顺序询问；多个用空格分隔。',
+  ],
   domains: ['Domains', '域名'],
-  domainsHint: ['Whose services are of this realm, such as .lab.example.', '其服务属于该领域的域名，例如 .lab.example。'],
+  domainsHint: [
+    'Whose services are of this realm, such as .lab.example.',
+    '其服务属于该领域的域名，例如 .lab.example。',
+  ],
   none: ['No Kerberos realms', '没有 Kerberos 领域'],
-  noneWhy: ['Where a realm is named, tasks whose owner keeps a keytab as a secret get a ticket.', '添加领域后，所有者保存了 keytab 机密的任务会获得票据。'],
+  noneWhy: [
+    'Where a realm is named, tasks whose owner keeps a keytab as a secret get a ticket.',
+    '添加领域后，所有者保存了 keytab 机密的任务会获得票据。',
+  ],
   add: ['Add a realm', '添加领域'],
   saved: [(realm: string) => `${realm} is saved`, (realm) => `${realm} 已保存`],
-  removeWhy: ['Tasks get no tickets of it any more; those that run keep theirs until it expires.', '任务不再获得该领域的票据；正在运行的任务保留现有票据直到过期。'],
-}) // prettier-ignore
+  removeWhy: [
+    'Tasks get no tickets of it any more; those that run keep theirs until it expires.',
+    '任务不再获得该领域的票据；正在运行的任务保留现有票据直到过期。',
+  ],
+})
 
 export const removal = texts({
   title: [(name: string) => `Remove ${name}?`, (name) => `移除 ${name}？`],
@@ -93,17 +117,28 @@ export const auditLog = texts({
   times: [(count: number) => `${count} times`, (count) => `${count} 次`],
   older: ['Older ones', '更早的记录'],
   none: ['No such record', '没有符合条件的记录'],
-  noneWhy: ['Everything that changes something, and every refused call, is recorded.', '所有更改操作和被拒绝的请求都会记录在此。'],
+  noneWhy: [
+    'Everything that changes something, and every refused call, is recorded.',
+    '所有更改操作和被拒绝的请求都会记录在此。',
+  ],
   save: ['Export', '导出'],
   verify: ['Check the chain', '校验链'],
-  verifying: [(records: number) => `${records} records are right so far…`, (records) => `已校验 ${records} 条记录…`],
+  verifying: [
+    (records: number) => `${records} records are right so far…`,
+    (records) => `已校验 ${records} 条记录…`,
+  ],
   whole: [
-    (records: number, sha256: string) => `All ${records} records are there and unaltered. Digest of the last: ${sha256}`,
+    (records: number, sha256: string) =>
+      `All ${records} records are there and unaltered. Digest of the last: ${sha256}`,
     (records, sha256) => `全部 ${records} 条记录完整且未被更改。最后一条的摘要：${sha256}`,
   ],
-  broken: [(fault: string) => `The log is not whole: ${fault}. Compare it with an export of another agent, or with an older one.`, (fault) => `日志不完整：${fault}。请与其他 Agent 的导出或更早的导出对比。`],
+  broken: [
+    (fault: string) =>
+      `The log is not whole: ${fault}. Compare it with an export of another agent, or with an older one.`,
+    (fault) => `日志不完整：${fault}。请与其他 Agent 的导出或更早的导出对比。`,
+  ],
   noRecord: [(line: number) => `line ${line} is no record`, (line) => `第 ${line} 行不是审计记录`],
-}) // prettier-ignore
+})
 
 export const providers = texts({
   reading: ['the ways to sign in', '登录方式'],
@@ -121,19 +156,26 @@ export const providers = texts({
   check: ['Try it', '测试'],
   checkOf: [(name: string) => `Try ${name}`, (name) => `测试 ${name}`],
   changeOf: [(name: string) => `Change ${name}`, (name) => `修改 ${name}`],
-  saved: [(name: string) => `${name} is saved. Try it before people do.`, (name) => `${name} 已保存。请先测试再启用。`],
-  removeWhy: ['Its people cannot sign in any more, and their sign-ins end. Their accounts and work stay.', '通过它登录的成员将无法再登录，现有会话会结束；其账户和工作保留。'],
+  saved: [
+    (name: string) => `${name} is saved. Try it before people do.`,
+    (name) => `${name} 已保存。请先测试再启用。`,
+  ],
+  removeWhy: [
+    'Its people cannot sign in any more, and their sign-ins end. Their accounts and work stay.',
+    '通过它登录的成员将无法再登录，现有会话会结束；其账户和工作保留。',
+  ],
   checkUser: ['User name', '用户名'],
   checkUserHint: ['To see whom they would be signed in as.', '查看其登录后的身份。'],
   checkPassword: ['Password', '密码'],
   asPerson: [
-    (name: string, rank: string, teams: string) => `Would be signed in as ${name} (${rank})${teams && `, in ${teams}`}`,
+    (name: string, rank: string, teams: string) =>
+      `Would be signed in as ${name} (${rank})${teams && `, in ${teams}`}`,
     (name, rank, teams) => `将以 ${name}（${rank}）身份登录${teams && `，所属团队：${teams}`}`,
   ],
   redirects: ['Register these addresses at the provider:', '请在提供方登记以下地址：'],
   right: ['Right', '正常'],
   wrong: ['Wrong', '有误'],
-}) // prettier-ignore
+})
 
 /** Fields of a provider: what they are called, and what goes in. */
 export const providerFields = texts({
@@ -142,10 +184,16 @@ export const providerFields = texts({
   title: ['Title', '标题'],
   titleHint: ['On the sign-in page.', '显示在登录页上。'],
   urls: ['Servers', '服务器'],
-  urlsHint: ['Such as ldap://ldap.lab.example; several with spaces, tried in this order.', '例如 ldap://ldap.lab.example；多个用空格分隔，依次尝试。'],
+  urlsHint: [
+    'Such as ldap://ldap.lab.example; several with spaces, tried in this order.',
+    '例如 ldap://ldap.lab.example；多个用空格分隔，依次尝试。',
+  ],
   schema: ['Kind of directory', '目录类型'],
   bind_dn: ['Account that searches', '查询账户'],
-  bind_dnHint: ['Such as cn=submarine,ou=services,dc=lab,dc=example', '例如 cn=submarine,ou=services,dc=lab,dc=example'],
+  bind_dnHint: [
+    'Such as cn=submarine,ou=services,dc=lab,dc=example',
+    '例如 cn=submarine,ou=services,dc=lab,dc=example',
+  ],
   secret: ['Its password', '密码'],
   client_secret: ['Client secret', '客户端密钥'],
   secretHint: ['Empty: the one that is kept stays.', '留空：保留现有的。'],
@@ -157,9 +205,12 @@ export const providerFields = texts({
   issuerHint: ['Such as https://id.lab.example/realms/lab', '例如 https://id.lab.example/realms/lab'],
   client_id: ['Client ID', '客户端 ID'],
   admin_groups: ['Groups of admins', '管理员组'],
-  admin_groupsHint: ['Separated by commas. Empty: ranks are given here.', '用逗号分隔。留空：在本集群内授予级别。'],
+  admin_groupsHint: [
+    'Separated by commas. Empty: ranks are given here.',
+    '用逗号分隔。留空：在本集群内授予级别。',
+  ],
   allowed_groups: ['Groups that may sign in', '允许登录的组'],
   allowed_groupsHint: ['Separated by commas. Empty: everybody.', '用逗号分隔。留空：所有人。'],
   ca: ['Certificate authority', '证书颁发机构'],
   caHint: ['PEM, where the server has a certificate of your own.', 'PEM 格式，用于使用自有证书的服务器。'],
-}) // prettier-ignore
+})

@@ -19,8 +19,14 @@ test.each([
   ],
   ['sub-1 answers again, after 1m 15s', 'sub-1 恢复响应，中断了 1 分15 秒'],
   ['admin changed the description and the tags of unet', 'admin 修改了 unet 的描述和标签'],
-  ['sub-1 and sub-3 cannot be reached: no further voter may fail, or nothing can be changed until 2 of the 3 voters run.', '无法连接 sub-1 和 sub-3：不能再有投票节点失效，否则在 3 个投票节点中有 2 个运行之前，集群无法进行任何更改。'], // prettier-ignore
-  ['an admin could let a and b take work again: `submarine node uncordon a`', '管理员可以让 a 和 b 重新接受任务：`submarine node uncordon a`'], // prettier-ignore
+  [
+    'sub-1 and sub-3 cannot be reached: no further voter may fail, or nothing can be changed until 2 of the 3 voters run.',
+    '无法连接 sub-1 和 sub-3：不能再有投票节点失效，否则在 3 个投票节点中有 2 个运行之前，集群无法进行任何更改。',
+  ],
+  [
+    'an admin could let a and b take work again: `submarine node uncordon a`',
+    '管理员可以让 a 和 b 重新接受任务：`submarine node uncordon a`',
+  ],
   ['no answer comes from a; see to it', 'a 没有响应，请检查'],
   ['2 cores asked, 1 core free', '需要 2 核，空闲 1 核'],
   [

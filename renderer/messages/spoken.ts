@@ -55,15 +55,24 @@ const forms: Forms = [
   [/^(\S+): (GPU \d+ \(.+)$/, '$1：{2}'],
   [/^(GPU \d+ \([^)]+\)): (.+)\.$/, '$1：{2}。'],
   [/^Its GPU (\d+) \(([^)]+)\) failed: (.+)\.$/, '其 GPU $1（$2）出现故障：{3}。'],
-  [/^(.+); load the driver anew, restart the host, or reset it and say so there: (.+)$/, '{1}；请重新加载驱动、重启主机，或重置它后在那里写明：$2'],
+  [
+    /^(.+); load the driver anew, restart the host, or reset it and say so there: (.+)$/,
+    '{1}；请重新加载驱动、重启主机，或重置它后在那里写明：$2',
+  ],
   [/^(.+); reset it or restart the host$/, '{1}；请重置它或重启主机'],
-  [/^(.+); reset it or restart the host, and replace it if they come back$/, '{1}；请重置它或重启主机，如再次出现请更换'],
+  [
+    /^(.+); reset it or restart the host, and replace it if they come back$/,
+    '{1}；请重置它或重启主机，如再次出现请更换',
+  ],
   [/^(.+); restart the host, and look at its power and seat$/, '{1}；请重启主机，并检查它的供电和插接'],
   [/^(.+) \(Xid (\d+) in the kernel's log\)$/, '{1}（内核日志中的 Xid $2）'],
   [/^(\d+) uncorrectable memory errors \(ECC\) since .+$/, '出现 $1 个无法纠正的显存错误（ECC）'],
   [/^the driver asks for it to be recovered: (.+)$/, '驱动要求恢复它：$1'],
   [/^the driver says of it: (.+)$/, '驱动报告：$1'],
-  [/^(\S+) is not handed out here: (\S+) reported it first\. .+$/, '$1 在此不会分配出去：$2 已先报告它。同一主机上的两个 Agent 都需要 --share-gpus。'],
+  [
+    /^(\S+) is not handed out here: (\S+) reported it first\. .+$/,
+    '$1 在此不会分配出去：$2 已先报告它。同一主机上的两个 Agent 都需要 --share-gpus。',
+  ],
   [/^this node is getting the image (\S+): (.+) of (.+)$/, '此节点正在获取镜像 $1：$2 / $3'],
   [/^this node is getting the image (\S+)$/, '此节点正在获取镜像 $1'],
 
@@ -109,8 +118,14 @@ const forms: Forms = [
   [/^(\S+) paused the upgrade$/, '$1 暂停了升级'],
   [/^(\S+) lets the upgrade to (\S+) go on$/, '$1 继续升级到 $2'],
   [/^(\S+) rolls the upgrade to (\S+) back$/, '$1 正在回滚到 $2 的升级'],
-  [/^(\S+) replaced the certificate authority; .+$/, '$1 更换了证书颁发机构；在所有节点取得新证书之前，旧的仍然有效'],
-  [/^(\S+) replaced the cluster key; (\d+) sealed texts are wrapped by the new one$/, '$1 更换了集群密钥；$2 份密文已改用新密钥封装'],
+  [
+    /^(\S+) replaced the certificate authority; .+$/,
+    '$1 更换了证书颁发机构；在所有节点取得新证书之前，旧的仍然有效',
+  ],
+  [
+    /^(\S+) replaced the cluster key; (\d+) sealed texts are wrapped by the new one$/,
+    '$1 更换了集群密钥；$2 份密文已改用新密钥封装',
+  ],
   [/^(\S+) allows the containers of some people: (.+)$/, '$1 允许部分成员的容器使用：$2'],
   [/^(\S+) allows the containers of everybody nothing of their host$/, '$1 不允许任何容器使用主机资源'],
   [/^(\S+) came by (\S+) for the first time, as an? (\S+)$/, '$1 首次通过 $2 登录，等级为 $3'],
@@ -136,7 +151,10 @@ const forms: Forms = [
   [/^(\S+) changes to (\S+); its tasks go on$/, '$1 正在切换到 $2；其任务继续运行'],
   [/^cluster (\S+) was created$/, '集群 $1 已创建'],
   [/^node (\S+) joined as (\S+)$/, '节点 $1 已加入，编号 $2'],
-  [/^node (\S+) offers (\S+) cores?, (.+) of memory and (\d+) GPUs?$/, '节点 $1 提供 $2 核、$3 内存和 $4 个 GPU'],
+  [
+    /^node (\S+) offers (\S+) cores?, (.+) of memory and (\d+) GPUs?$/,
+    '节点 $1 提供 $2 核、$3 内存和 $4 个 GPU',
+  ],
   [/^(\S+) takes nothing new, says (\S+): (.+)$/, '$1 不再接受新任务（$2：$3）'],
   [/^(\S+) takes nothing new, says (\S+)$/, '$1 不再接受新任务（$2）'],
   [/^(\S+) takes new work again, says (\S+)$/, '$1 重新接受任务（$2）'],
@@ -163,23 +181,38 @@ const forms: Forms = [
   ],
   [/^It ran longer than its limit of (.+) and was stopped\.$/, '它的运行时间超过了 $1 的限制，因此被停止。'],
 
-  [/^the free room is kept for (.+); with a time limit it could run until then$/, '空闲资源已留给{1}；如果设置时限，它可以在此之前运行'],
+  [
+    /^the free room is kept for (.+); with a time limit it could run until then$/,
+    '空闲资源已留给{1}；如果设置时限，它可以在此之前运行',
+  ],
   [/^the free room is kept for (.+)$/, '空闲资源已留给{1}'],
   [/^(.+) and the reservation (\S+)$/, '{1}和预留 $2'],
   [/^the reservation (\S+)$/, '预留 $1'],
   [/^(.+), which is ahead and starts by (.+)$/, '排在前面的{1}（$2 前启动）'],
   [/^(.+), which is ahead$/, '排在前面的{1}'],
   [/^work of (\S+)$/, ' $1 的任务'],
-  [/^its (\d+) tasks start together, and there is room for (\d+)(?: of (\S+))? \((.+)\)$/, '它的 $1 个任务须同时启动，而资源只够 $2 个（{4}）'],
-  [/^its (\d+) tasks start together, and they do not fit beside each other(?: \((.+)\))?$/, '它的 $1 个任务须同时启动，但无法同时容纳'],
-  [/^others were asked to make room for it, and have not left yet$/, '已要求其他任务为它让出资源，它们尚未结束'],
+  [
+    /^its (\d+) tasks start together, and there is room for (\d+)(?: of (\S+))? \((.+)\)$/,
+    '它的 $1 个任务须同时启动，而资源只够 $2 个（{4}）',
+  ],
+  [
+    /^its (\d+) tasks start together, and they do not fit beside each other(?: \((.+)\))?$/,
+    '它的 $1 个任务须同时启动，但无法同时容纳',
+  ],
+  [
+    /^others were asked to make room for it, and have not left yet$/,
+    '已要求其他任务为它让出资源，它们尚未结束',
+  ],
   [/^(.+) makes? room for it$/, '{1} 正在为它让出资源'],
   [/^(\d+) of its tasks run at once, and so many do$/, '它最多同时运行 $1 个任务，目前已达上限'],
   [/^it is tried again at (.+)$/, '将于 $1 重试'],
   [/^(.+); tried again(?: in (.+?))?(?:, (\d+) of (\d+))?$/, '{1}；将重试'],
   [/^it ended, and is started again(?: in .+)?$/, '已结束，将再次启动'],
   [/^no node has joined yet$/, '还没有节点加入'],
-  [/^the quota of (.+) is (.+) at once: (.+) in use, (.+) asked$/, '{1} 的配额为同时 {2}：已用 {3}，申请 {4}'],
+  [
+    /^the quota of (.+) is (.+) at once: (.+) in use, (.+) asked$/,
+    '{1} 的配额为同时 {2}：已用 {3}，申请 {4}',
+  ],
   [/^(\S+) is of class (\S+) and needs its place$/, '$1 的优先级为 {2}，需要它的资源'],
   [/^(\S+) is guaranteed what was borrowed$/, '$1 收回了借出的保障资源'],
   [/^the cluster$/, '集群'],
@@ -194,13 +227,31 @@ const forms: Forms = [
   [/^no node has room$/, '没有节点有足够的资源'],
   [/^a time limit of at most (.+) would let it use .+$/, '如果时限不超过 $1，它可以先使用留给他人的资源'],
   [/^on GPUs other than (.+) it would start now$/, '如果不限定 $1，它现在就能启动'],
-  [/^with (\d+) GPUs? (?:a task )?instead of (\d+) it would start now$/, '如果用 $1 个 GPU 而不是 $2 个，它现在就能启动'],
+  [
+    /^with (\d+) GPUs? (?:a task )?instead of (\d+) it would start now$/,
+    '如果用 $1 个 GPU 而不是 $2 个，它现在就能启动',
+  ],
   [/^with (\d+) instead of (\d+) tasks it would start now$/, '如果用 $1 个任务而不是 $2 个，它现在就能启动'],
-  [/^no node has (.+): it is pulled first, or (`.+`) brings it$/, '没有节点有镜像 $1：将先从仓库拉取，也可用 $2 导入'],
-  [/^work of a lower class gives way once it has run for 10 minutes, in (.+) at the latest$/, '优先级较低的任务运行满 10 分钟后会让出资源，最迟在 {1}后'],
-  [/^smaller guarantees for others: .+$/, '降低他人的保障额度：本可让出资源的任务被保留，因为没有它，其所有者或团队的 GPU 将少于保障额度'],
-  [/^work on borrowed GPUs gives way once it has run for 10 minutes, in (.+) at the latest$/, '借用 GPU 的任务运行满 10 分钟后会让出资源，最迟在 {1}后'],
-  [/^an admin could raise the quota, or other work that counts to it could end$/, '管理员可以提高配额，或等待占用该配额的其他任务结束'],
+  [
+    /^no node has (.+): it is pulled first, or (`.+`) brings it$/,
+    '没有节点有镜像 $1：将先从仓库拉取，也可用 $2 导入',
+  ],
+  [
+    /^work of a lower class gives way once it has run for 10 minutes, in (.+) at the latest$/,
+    '优先级较低的任务运行满 10 分钟后会让出资源，最迟在 {1}后',
+  ],
+  [
+    /^smaller guarantees for others: .+$/,
+    '降低他人的保障额度：本可让出资源的任务被保留，因为没有它，其所有者或团队的 GPU 将少于保障额度',
+  ],
+  [
+    /^work on borrowed GPUs gives way once it has run for 10 minutes, in (.+) at the latest$/,
+    '借用 GPU 的任务运行满 10 分钟后会让出资源，最迟在 {1}后',
+  ],
+  [
+    /^an admin could raise the quota, or other work that counts to it could end$/,
+    '管理员可以提高配额，或等待占用该配额的其他任务结束',
+  ],
   [/^an admin could raise what may be used in a month: (`.+`)$/, '管理员可以提高每月限额：$1'],
   [/^without (.+) it would start now$/, '如果去掉 $1，它现在就能启动'],
   [/^an admin could let (.+) take work again: (`.+`)$/, '管理员可以让 {1} 重新接受任务：$2'],
@@ -210,17 +261,44 @@ const forms: Forms = [
   [/^reserved \((\S+)\) from (.+)$/, '自 $2 起已被预留（$1）'],
   [/^reserved \((\S+)\) until (.+)$/, '已被预留（$1），至 $2'],
   [/^no answer comes from (.+); see to (?:it|them)$/, '{1} 没有响应，请检查'],
-  [/^processes outside the cluster use GPUs of (.+); see (`.+`)$/, '集群之外的进程正在使用 {1} 的 GPU；参见 $2'],
-  [/^(.+) cannot be reached: no further voter may fail, or nothing can be changed until (\d+) of the (\d+) voters run\.$/, '无法连接 {1}：不能再有投票节点失效，否则在 $3 个投票节点中有 $2 个运行之前，集群无法进行任何更改。'],
-  [/^There is no leader: nothing can be changed until (\d+) of the (\d+) voters reach each other\..+$/, '目前没有 Leader：在 $2 个投票节点中有 $1 个彼此连通之前，无法进行任何更改。运行中的任务不受影响。'],
+  [
+    /^processes outside the cluster use GPUs of (.+); see (`.+`)$/,
+    '集群之外的进程正在使用 {1} 的 GPU；参见 $2',
+  ],
+  [
+    /^(.+) cannot be reached: no further voter may fail, or nothing can be changed until (\d+) of the (\d+) voters run\.$/,
+    '无法连接 {1}：不能再有投票节点失效，否则在 $3 个投票节点中有 $2 个运行之前，集群无法进行任何更改。',
+  ],
+  [
+    /^There is no leader: nothing can be changed until (\d+) of the (\d+) voters reach each other\..+$/,
+    '目前没有 Leader：在 $2 个投票节点中有 $1 个彼此连通之前，无法进行任何更改。运行中的任务不受影响。',
+  ],
   [/^(\S+) is the only host: .+$/, '$1 是唯一的主机：它不能失效，所有数据只有一份。请再添加两台主机。'],
-  [/^(\S+) is the only voter and may not fail: .+$/, '$1 是唯一的投票节点，不能失效：没有它就无法进行任何更改，但运行中的任务会继续。有了第三台主机后，任何一台都可以失效。'],
-  [/^The disks? of (.+) (?:is|are) nearly full: no new work goes there\.$/, '{1} 的磁盘即将用尽：不再向其分配新任务。'],
+  [
+    /^(\S+) is the only voter and may not fail: .+$/,
+    '$1 是唯一的投票节点，不能失效：没有它就无法进行任何更改，但运行中的任务会继续。有了第三台主机后，任何一台都可以失效。',
+  ],
+  [
+    /^The disks? of (.+) (?:is|are) nearly full: no new work goes there\.$/,
+    '{1} 的磁盘即将用尽：不再向其分配新任务。',
+  ],
   [/^The copy of the state on (\S+) is not to be trusted: (.+)$/, '$1 上的状态副本不可信：$2'],
-  [/^The certificate authority is being replaced, and the old one still counts: (.+) will have a new certificate when .+$/, '正在更换证书颁发机构，旧的仍然有效：$1 会在其 Agent 运行后取得新证书。可用 `submarine cluster rotate-ca --finish` 提前结束。'],
-  [/^(.+) may run tasks as plain processes, without isolation from the host and from each other\.$/, '{1} 可能以普通进程运行任务，任务与主机之间、任务彼此之间没有隔离。'],
-  [/^(\S+) could not start the last (\d+) experiments that went there: (.+)$/, '$1 未能启动最近分配给它的 $2 个实验：{3}'],
-  [/^(\S+) could not start the last (\d+) experiments that went there\.$/, '$1 未能启动最近分配给它的 $2 个实验。'],
+  [
+    /^The certificate authority is being replaced, and the old one still counts: (.+) will have a new certificate when .+$/,
+    '正在更换证书颁发机构，旧的仍然有效：$1 会在其 Agent 运行后取得新证书。可用 `submarine cluster rotate-ca --finish` 提前结束。',
+  ],
+  [
+    /^(.+) may run tasks as plain processes, without isolation from the host and from each other\.$/,
+    '{1} 可能以普通进程运行任务，任务与主机之间、任务彼此之间没有隔离。',
+  ],
+  [
+    /^(\S+) could not start the last (\d+) experiments that went there: (.+)$/,
+    '$1 未能启动最近分配给它的 $2 个实验：{3}',
+  ],
+  [
+    /^(\S+) could not start the last (\d+) experiments that went there\.$/,
+    '$1 未能启动最近分配给它的 $2 个实验。',
+  ],
   [/^(\S+): (The GPUs of this host .+)$/, '$1：{2}'],
   [/^--share-gpu (\S+) names no GPU of this host\.$/, '--share-gpu $1 不对应此主机上的任何 GPU。'],
   [/^The GPUs of this host cannot be read: (.+)$/, '无法读取此主机的 GPU：$1'],
@@ -238,7 +316,7 @@ const forms: Forms = [
   [/^(\d+)h(?: (.+))?$/, '$1 小时{2}'],
   [/^(\d+)m(?: (.+))?$/, '$1 分{2}'],
   [/^(\d+)s$/, '$1 秒'],
-] // prettier-ignore
+]
 
 /** What an agent said, in the console's language; as it was said where no form is known. */
 export const spoken = speaker(words, forms)

@@ -61,7 +61,12 @@ export class Session {
   may(route: RouteId, asked?: Asked): boolean {
     if (!this.#me) return false
     const { name, rank, teams = [] } = this.#me
-    const actor = { kind: 'user', name, rank, teams: Object.fromEntries(teams.map((one) => [one.team, one.rank])) } as const // prettier-ignore
+    const actor = {
+      kind: 'user',
+      name,
+      rank,
+      teams: Object.fromEntries(teams.map((one) => [one.team, one.rank])),
+    } as const
     const { access } = routes[route]
     return isAction(access) && permits(actor, access, asked)
   }

@@ -13,8 +13,20 @@ import { type ProblemCode, ProblemError } from '../../contract/problem.ts'
 import { parseSpec } from '../../contract/spec.ts'
 import { isFinal } from '../../contract/states.ts'
 import {
-  changes, events, experiments, logs, move, nodes, now, put, send, start, tell, watchers, world,
-} from './double-cluster.ts' // prettier-ignore
+  changes,
+  events,
+  experiments,
+  logs,
+  move,
+  nodes,
+  now,
+  put,
+  send,
+  start,
+  tell,
+  watchers,
+  world,
+} from './double-cluster.ts'
 import type { ShellInput } from '../../contract/shells.ts'
 import { flood, grow } from './double-load.ts'
 import { authority, backup, releases, upgrade } from './double-upgrade.ts'

@@ -66,7 +66,16 @@ export function nodeOf(at: number, name: string): Node {
       memory,
       disk: { path: '/var/lib/submarine', total: 1800 * GiB, free: 940 * GiB },
       gpus,
-      docker: at === 2 ? null : { version: '28.3.2', api: '1.51', storage_driver: 'overlay2', cgroup: 'v2', runtimes: ['runc', 'nvidia'] },
+      docker:
+        at === 2
+          ? null
+          : {
+              version: '28.3.2',
+              api: '1.51',
+              storage_driver: 'overlay2',
+              cgroup: 'v2',
+              runtimes: ['runc', 'nvidia'],
+            },
       runtimes: at === 2 ? ['process'] : ['docker'],
       default_image: at === 2 ? null : 'python:3.12-slim',
       agent_version: '0.1.0',
@@ -77,11 +86,18 @@ export function nodeOf(at: number, name: string): Node {
     gpus_held: held,
     tasks: [3, 1, 1][at] ?? 0,
     usage: {
-      at: ago(0), cpu_percent: 30, memory_used: memory / 3, memory_total: memory, disk_free: 940 * GiB, disk_total: 1800 * GiB,
-      load1: 11.2, disk_low: false, gpus: [],
+      at: ago(0),
+      cpu_percent: 30,
+      memory_used: memory / 3,
+      memory_total: memory,
+      disk_free: 940 * GiB,
+      disk_total: 1800 * GiB,
+      load1: 11.2,
+      disk_low: false,
+      gpus: [],
     },
     resource_version: 1,
-  } // prettier-ignore
+  }
 }
 
 const past: [
@@ -140,18 +156,49 @@ function invented(): Omit<Experiment, keyof ReturnType<typeof summarizeTasks>>[]
           : null
     const reason = waiting ?? failed
     return {
-      id, name, owner: 'admin', description: '', tags: {}, spec: parsed.spec, state, reason, stop_requested: state === 'Stopped',
-      created_at: ago(submitted), started_at: started, finished_at: finished, limit_seconds: 12 * 3600, resource_version: 1,
-      tasks: [{
-        id: `${id}-worker-0`, workload: id, role: 'worker', index: 0, state, reason, attempt: state === 'Queued' ? 0 : 1,
-        node: state === 'Queued' ? null : process ? 'node-3' : 'node-1', node_name: null, node_unreachable_since: null, runtime: state === 'Queued' ? null : process ? 'process' : 'docker',
-        isolation: state === 'Queued' ? null : process ? 'none' : 'container', resources: parsed.spec.roles['worker']!.resources,
-        gpus: state === 'Queued' ? [] : Array.from({ length: 1 + (name.length % 2) }, (_, at) => `GPU-0-${at}`),
-        exit_code: exit ?? null, started_at: started, finished_at: finished,
-        artifacts: state === 'Succeeded' ? { files: 3, bytes: 25_691, copies: 1 } : null, log: null, resource_version: 1,
-        ...(state === 'Succeeded' ? { results: { 'train/loss': 0.08 + name.length / 1000, accuracy: 0.97 - name.length / 500 } } : {}),
-      }],
-    } // prettier-ignore
+      id,
+      name,
+      owner: 'admin',
+      description: '',
+      tags: {},
+      spec: parsed.spec,
+      state,
+      reason,
+      stop_requested: state === 'Stopped',
+      created_at: ago(submitted),
+      started_at: started,
+      finished_at: finished,
+      limit_seconds: 12 * 3600,
+      resource_version: 1,
+      tasks: [
+        {
+          id: `${id}-worker-0`,
+          workload: id,
+          role: 'worker',
+          index: 0,
+          state,
+          reason,
+          attempt: state === 'Queued' ? 0 : 1,
+          node: state === 'Queued' ? null : process ? 'node-3' : 'node-1',
+          node_name: null,
+          node_unreachable_since: null,
+          runtime: state === 'Queued' ? null : process ? 'process' : 'docker',
+          isolation: state === 'Queued' ? null : process ? 'none' : 'container',
+          resources: parsed.spec.roles['worker']!.resources,
+          gpus:
+            state === 'Queued' ? [] : Array.from({ length: 1 + (name.length % 2) }, (_, at) => `GPU-0-${at}`),
+          exit_code: exit ?? null,
+          started_at: started,
+          finished_at: finished,
+          artifacts: state === 'Succeeded' ? { files: 3, bytes: 25_691, copies: 1 } : null,
+          log: null,
+          resource_version: 1,
+          ...(state === 'Succeeded'
+            ? { results: { 'train/loss': 0.08 + name.length / 1000, accuracy: 0.97 - name.length / 500 } }
+            : {}),
+        },
+      ],
+    }
   })
 }
 
@@ -203,10 +250,20 @@ export function images(nodes: readonly Node[]): Image[] {
   }))
   const image = (name: string, more: Partial<Image> = {}): Image => ({
     id: `sha256:${createHash('sha256').update(name).digest('hex')}`,
-    names: [name], imported: true, platforms: [{ os: 'linux', architecture: 'amd64' }], bytes: 9e8, layers: 5, copies: 2,
-    created_at: null, imported_at: new Date().toISOString(), imported_by: 'user:admin', last_used_at: new Date().toISOString(),
-    nodes: on.map((one) => ({ ...one, pull: null, job: null, engine: true })), resource_version: 1, ...more,
-  }) // prettier-ignore
+    names: [name],
+    imported: true,
+    platforms: [{ os: 'linux', architecture: 'amd64' }],
+    bytes: 9e8,
+    layers: 5,
+    copies: 2,
+    created_at: null,
+    imported_at: new Date().toISOString(),
+    imported_by: 'user:admin',
+    last_used_at: new Date().toISOString(),
+    nodes: on.map((one) => ({ ...one, pull: null, job: null, engine: true })),
+    resource_version: 1,
+    ...more,
+  })
   return [
     image('pytorch/pytorch:2.4'),
     image('lab/vision:v3', { nodes: on }),
@@ -219,7 +276,8 @@ export function load(span: string): NodeLoad {
   const every = span === '7d' ? 300 : 60
   const count = { '1h': 60, '24h': 1440, '7d': 2016 }[span] ?? 60
   const newest = Math.floor(Date.now() / 1000 / every) * every
-  const wave = (at: number, seed: number) => 50 + 32 * Math.sin(at / 13_000 + seed) + 12 * Math.sin(at / 700 + seed)
+  const wave = (at: number, seed: number) =>
+    50 + 32 * Math.sin(at / 13_000 + seed) + 12 * Math.sin(at / 700 + seed)
   return {
     every_seconds: every,
     points: Array.from({ length: count }, (_, index) => {
@@ -227,4 +285,4 @@ export function load(span: string): NodeLoad {
       return [at, wave(at, 0), 30 + wave(at, 1) / 4, wave(at, 2)]
     }),
   }
-} // prettier-ignore
+}

@@ -7,7 +7,11 @@ export function grow(): void {
   const gpus = model?.inventory?.gpus ?? []
   for (let at = 0; at < 20; at++) {
     const node = nodeOf(0, `gpu-${String(at + 1).padStart(2, '0')}`)
-    const eight = Array.from({ length: 8 }, (_, card) => ({ ...gpus[0]!, index: card, uuid: `GPU-${at}-${card}` }))
+    const eight = Array.from({ length: 8 }, (_, card) => ({
+      ...gpus[0]!,
+      index: card,
+      uuid: `GPU-${at}-${card}`,
+    }))
     const inventory = node.inventory && { ...node.inventory, gpus: eight }
     nodes.set(`node-${at + 1}`, { ...node, id: `node-${at + 1}`, member: at + 1, inventory })
   }
@@ -18,7 +22,7 @@ export function grow(): void {
     const tasks = one.tasks.map((task) => ({ ...task, id: `${id}-worker-0`, workload: id }))
     experiments.set(id, { ...one, id, name: `${one.name}-${at}`, tasks })
   }
-} // prettier-ignore
+}
 
 /** So many lines a second, evenly. */
 export function flood(id: string, perSecond: number, seconds: number): void {

@@ -12,14 +12,17 @@ const shells = new Map<string, Shell>()
 
 export function openShell(id: string): void {
   const env = { PATH: process.env['PATH'], PS1: '\\u@worker-0:\\w$ ', TERM: 'xterm-256color', HOME: '/tmp' }
-  const child = spawn('script', ['-qfc', 'stty cols 110 rows 28; exec bash --norc', '/dev/null'], { env, cwd: '/tmp' })
+  const child = spawn('script', ['-qfc', 'stty cols 110 rows 28; exec bash --norc', '/dev/null'], {
+    env,
+    cwd: '/tmp',
+  })
   const shell: Shell = { child, output: [] }
   child.stdout.on('data', (bytes: Buffer) =>
     shell.output.push({ kind: 'output', stream: 'stdout', data: bytes.toString('base64') }),
   )
   child.on('close', (code) => shell.output.push({ kind: 'end', exit_code: code, reason: null }))
   shells.set(id, shell)
-} // prettier-ignore
+}
 
 export function showShell(id: string, from: number, response: http.ServerResponse): void {
   let at = from

@@ -9,14 +9,38 @@ const digest = (text: string) => createHash('sha256').update(text).digest('hex')
 const ago = (hours: number) => new Date(Date.now() - hours * 3600_000).toISOString()
 
 const release = (version: string, hours: number): Release => ({
-  version, upgrades_from: '0.1.0', state_level: 1, bytes: 412e6, copies: 2,
-  imported_at: ago(hours), imported_by: 'user:admin', resource_version: 1,
+  version,
+  upgrades_from: '0.1.0',
+  state_level: 1,
+  bytes: 412e6,
+  copies: 2,
+  imported_at: ago(hours),
+  imported_by: 'user:admin',
+  resource_version: 1,
   files: [
-    { name: `submarine-agent-${version}-x64.tar.xz`, kind: 'agent', platform: 'linux-x64', bytes: 41e6, sha256: digest('agent') },
-    { name: `submarine-${version}-amd64.deb`, kind: 'desktop', platform: 'linux-x64', bytes: 96e6, sha256: digest('deb') },
-    { name: `submarine-${version}-x86_64.AppImage`, kind: 'desktop', platform: 'linux-x64', bytes: 118e6, sha256: digest('app') },
+    {
+      name: `submarine-agent-${version}-x64.tar.xz`,
+      kind: 'agent',
+      platform: 'linux-x64',
+      bytes: 41e6,
+      sha256: digest('agent'),
+    },
+    {
+      name: `submarine-${version}-amd64.deb`,
+      kind: 'desktop',
+      platform: 'linux-x64',
+      bytes: 96e6,
+      sha256: digest('deb'),
+    },
+    {
+      name: `submarine-${version}-x86_64.AppImage`,
+      kind: 'desktop',
+      platform: 'linux-x64',
+      bytes: 118e6,
+      sha256: digest('app'),
+    },
   ],
-}) // prettier-ignore
+})
 export const releases = [release('0.3.0', 1), release('0.2.0', 2), release('0.1.0', 900)]
 
 export const upgrade = (nodes: readonly Node[]): Upgrade => ({

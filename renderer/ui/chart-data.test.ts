@@ -29,9 +29,16 @@ describe('thinning', () => {
 
 test('curves with different steps share one axis; missing steps draw no gap, NaN does', () => {
   const curves: Curve[] = [
-    { label: 'a', points: [[1, 10], [2, null], [4, 40]] },
+    {
+      label: 'a',
+      points: [
+        [1, 10],
+        [2, null],
+        [4, 40],
+      ],
+    },
     { label: 'b', points: [[2, 20]] },
-  ] // prettier-ignore
+  ]
   expect(align(curves)).toEqual([
     [1, 2, 4],
     [10, null, 40],

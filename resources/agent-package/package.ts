@@ -151,8 +151,14 @@ async function packDeb(
 /** Files where Debian wants them. */
 async function stageData(data: string, tree: string): Promise<void> {
   const to = (name: string) => path.join(data, name)
-  for (const folder of ['usr/bin', 'usr/lib/submarine', 'usr/lib/systemd/system', 'usr/share/doc/submarine-agent', 'etc/submarine'])
-    await mkdir(to(folder), { recursive: true }) // prettier-ignore
+  for (const folder of [
+    'usr/bin',
+    'usr/lib/submarine',
+    'usr/lib/systemd/system',
+    'usr/share/doc/submarine-agent',
+    'etc/submarine',
+  ])
+    await mkdir(to(folder), { recursive: true })
   for (const folder of ['bin', 'lib', 'console'])
     await cp(path.join(tree, folder), to(`usr/lib/submarine/${folder}`), { recursive: true })
   await symlink('../lib/submarine/bin/submarine', to('usr/bin/submarine'))
@@ -160,7 +166,10 @@ async function stageData(data: string, tree: string): Promise<void> {
   await copyFile(path.join(tree, 'agent.env'), to('etc/submarine/agent.env'))
   const doc = 'usr/share/doc/submarine-agent'
   await cp(path.join(tree, 'docs'), to(doc), { recursive: true })
-  const [own, others] = [await readFile(path.join(tree, 'LICENSE'), 'utf8'), await readFile(path.join(tree, 'LICENCES.txt'), 'utf8')] // prettier-ignore
+  const [own, others] = [
+    await readFile(path.join(tree, 'LICENSE'), 'utf8'),
+    await readFile(path.join(tree, 'LICENCES.txt'), 'utf8'),
+  ]
   await writeFile(to(`${doc}/copyright`), `${own}\nParts of other people:\n\n${others}`)
 }
 

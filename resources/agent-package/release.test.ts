@@ -6,7 +6,15 @@ import { installersIn } from './release.ts'
 
 it('a release takes the installers of its own version, and names those it leaves out', async () => {
   const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-release-'))
-  const names = ['0.2.0_amd64.deb', '0.1.0_amd64.deb', '0.2.0_x86_64.AppImage', '0.2.0_x64.exe', '0.2.0_x64_portable.exe', '0.2.0_arm64.dmg', '0.2.0_x64.tar.gz'] // prettier-ignore
+  const names = [
+    '0.2.0_amd64.deb',
+    '0.1.0_amd64.deb',
+    '0.2.0_x86_64.AppImage',
+    '0.2.0_x64.exe',
+    '0.2.0_x64_portable.exe',
+    '0.2.0_arm64.dmg',
+    '0.2.0_x64.tar.gz',
+  ]
   for (const name of names) await writeFile(path.join(folder, `submarine-console_${name}`), '')
   const said: string[] = []
   const found = await installersIn(folder, '0.2.0', (line) => said.push(line))

@@ -47,14 +47,20 @@ export async function packageRelease(options: ReleaseOptions): Promise<string> {
   const about = { format: 1 as const, product: 'submarine-docker-cluster' as const, version }
   const text = `${JSON.stringify(ReleaseManifest.parse({ ...about, upgrades_from: upgradesFrom, state_level: stateLevel, files }), null, 2)}\n`
   await writeFile(path.join(staging, 'manifest.json'), text)
-  await writeFile(path.join(staging, 'manifest.json.sig'), `${sign(null, Buffer.from(text), key).toString('base64')}\n`)
+  await writeFile(
+    path.join(staging, 'manifest.json.sig'),
+    `${sign(null, Buffer.from(text), key).toString('base64')}\n`,
+  )
   const file = path.join(outDir, `submarine-release-${version}.tar`)
   // Whoever reads it checks the first two before it takes anything else.
   const names = ['manifest.json', 'manifest.json.sig', ...files.map(({ name }) => name)]
-  await create({ file, cwd: staging, portable: true, noPax: true, mtime: new Date('1985-10-26T08:15:00Z') }, names)
+  await create(
+    { file, cwd: staging, portable: true, noPax: true, mtime: new Date('1985-10-26T08:15:00Z') },
+    names,
+  )
   await rm(staging, { recursive: true })
   return file
-} // prettier-ignore
+}
 
 /** Of this version alone: an older one would be offered as what it is not. */
 export async function installersIn(folder: string, version: string, say: (line: string) => void) {

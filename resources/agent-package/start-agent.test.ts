@@ -51,10 +51,14 @@ afterEach(() => rm(folder, { recursive: true, force: true }))
 
 describe('start-agent', () => {
   it('starts what its package installed, and tells it where other versions go', async () => {
-    await putVersion(path.join(folder, 'lib/submarine'), '1.9.0', 'echo "$SUBMARINE_VERSIONS $SUBMARINE_INSTALLED"')
+    await putVersion(
+      path.join(folder, 'lib/submarine'),
+      '1.9.0',
+      'echo "$SUBMARINE_VERSIONS $SUBMARINE_INSTALLED"',
+    )
     const { out } = await start({ SUBMARINE_OPTIONS: '--name a --no-docker' })
     expect(out).toBe(`1.9.0 agent start --data ${data} --name a --no-docker\n${data}/versions 1.9.0`)
-  }) // prettier-ignore
+  })
 
   it('starts the version that the cluster gave it, unless the package has a newer one since', async () => {
     await putVersion(inVersions('1.10.0'), '1.10.0', 'exit 0')
@@ -80,9 +84,13 @@ describe('start-agent', () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'exit 2')
     await onTrial('2.0.0')
     expect((await start()).code).toBe(1)
-    await putVersion(inVersions('2.0.0'), '2.0.0', 'trap "rm $versions/trial; exit 5" TERM; kill $PPID; while :; do sleep 0.1; done')
+    await putVersion(
+      inVersions('2.0.0'),
+      '2.0.0',
+      'trap "rm $versions/trial; exit 5" TERM; kill $PPID; while :; do sleep 0.1; done',
+    )
     expect((await start()).code).toBe(5)
-  }) // prettier-ignore
+  })
 
   it('takes a version on trial along when it is killed', async () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'echo $$ >$data/pid; kill -9 $PPID; exec sleep 600')

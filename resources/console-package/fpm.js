@@ -3,7 +3,17 @@
 // dpkg-deb, which every Debian has. Given to it by CUSTOM_FPM_PATH; plain JavaScript for any Node.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { chmodSync, cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs' // prettier-ignore
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
@@ -13,12 +23,27 @@ const list = { type: 'string', multiple: true }
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    force: { type: 'boolean' }, s: { ...text, short: 's' }, t: { ...text, short: 't' }, d: { ...list, short: 'd' },
-    'deb-recommends': list, 'deb-compression': text, 'deb-priority': text, architecture: text, 'after-install': text,
-    'after-remove': text, description: text, version: text, package: text, name: text, maintainer: text, vendor: text,
-    url: text, license: text, category: text,
+    force: { type: 'boolean' },
+    s: { ...text, short: 's' },
+    t: { ...text, short: 't' },
+    d: { ...list, short: 'd' },
+    'deb-recommends': list,
+    'deb-compression': text,
+    'deb-priority': text,
+    architecture: text,
+    'after-install': text,
+    'after-remove': text,
+    description: text,
+    version: text,
+    package: text,
+    name: text,
+    maintainer: text,
+    vendor: text,
+    url: text,
+    license: text,
+    category: text,
   },
-}) // prettier-ignore
+})
 if (values.t !== 'deb') throw new Error(`dpkg-deb makes no ${values.t}`)
 
 const root = mkdtempSync(path.join(tmpdir(), 'submarine-deb-'))
@@ -61,14 +86,19 @@ function writeControl(folder) {
   }
   const lines = Object.entries(fields).filter(([, value]) => value !== undefined && value !== '')
   writeFileSync(path.join(folder, 'control'), lines.map(([name, value]) => `${name}: ${value}\n`).join(''))
-  const sums = files.map((file) => `${createHash('md5').update(readFileSync(path.join(root, file))).digest('hex')}  ${file}\n`) // prettier-ignore
+  const sums = files.map(
+    (file) =>
+      `${createHash('md5')
+        .update(readFileSync(path.join(root, file)))
+        .digest('hex')}  ${file}\n`,
+  )
   writeFileSync(path.join(folder, 'md5sums'), sums.join(''))
   for (const [option, script] of [
     ['after-install', 'postinst'],
     ['after-remove', 'postrm'],
   ])
-    // prettier-ignore
-    if (values[option]) writeFileSync(path.join(folder, script), readFileSync(values[option]), { mode: 0o755 })
+    if (values[option])
+      writeFileSync(path.join(folder, script), readFileSync(values[option]), { mode: 0o755 })
 }
 
 function filesBelow(folder) {

@@ -33,19 +33,32 @@ export async function packageConsole(options: ConsolePackageOptions): Promise<st
   const system = systemOf(targets)
   await stageAgents(agents, system === 'linux' ? arch : undefined)
   const args = [
-    `--${system}`, ...targets, `--${arch}`, '--publish', 'never', '--config', 'electron-builder.yml',
-    `-c.directories.output=${outDir}`, ...(electron ? [`-c.electronDist=${electron}`] : []),
-  ] // prettier-ignore
+    `--${system}`,
+    ...targets,
+    `--${arch}`,
+    '--publish',
+    'never',
+    '--config',
+    'electron-builder.yml',
+    `-c.directories.output=${outDir}`,
+    ...(electron ? [`-c.electronDist=${electron}`] : []),
+  ]
   const fpm = path.join(import.meta.dirname, 'fpm.js')
   const env = { ...process.env, ...(process.platform === 'linux' ? { CUSTOM_FPM_PATH: fpm } : {}) }
-  const builder = spawn(findNode(), [findScript('electron-builder'), ...args], { cwd: root, env, stdio: ['ignore', 'pipe', 'pipe'] }) // prettier-ignore
+  const builder = spawn(findNode(), [findScript('electron-builder'), ...args], {
+    cwd: root,
+    env,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
   const said: string[] = []
   for (const stream of [builder.stdout, builder.stderr])
     stream.setEncoding('utf8').on('data', (text: string) => said.push(text))
   const [code] = (await once(builder, 'close')) as [number | null]
   if (code !== 0) throw new Error(`electron-builder ended with ${code}:\n${said.join('')}`)
   const made = await readdir(outDir)
-  return made.filter((name) => /\.(deb|AppImage|gz|exe|dmg|zip)$|-unpacked$/.test(name)).map((name) => path.join(outDir, name)) // prettier-ignore
+  return made
+    .filter((name) => /\.(deb|AppImage|gz|exe|dmg|zip)$|-unpacked$/.test(name))
+    .map((name) => path.join(outDir, name))
 }
 
 export function systemOf(targets: readonly string[]): 'win' | 'mac' | 'linux' {

@@ -101,7 +101,11 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
     say(`Three agents are one cluster: ${names.join(', ')}.`)
     const address = `http://localhost:${first.http}`
     return {
-      address, user: 'admin', password, client, demoFile,
+      address,
+      user: 'admin',
+      password,
+      client,
+      demoFile,
       cliHints: [
         `  npm run submarine -- login ${address}`,
         '  npm run submarine -- node list',
@@ -113,7 +117,7 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
         await stopExperiments(client).catch(() => undefined)
         await stopAgents()
       },
-    } // prettier-ignore
+    }
   } catch (error) {
     await stopAgents()
     throw error
@@ -138,12 +142,30 @@ function spawnAgent(options: AgentStart): Agent {
   const cpu = Math.max(1, share(os.availableParallelism(), 0.5, 0.1)).toFixed(1)
   const memory = share(os.totalmem(), Math.max(2 * 1024 ** 3, os.totalmem() / 20), 1024 ** 2)
   const args = [
-    'cli/index.ts', 'agent', 'start', '--data', path.join(data, name), '--name', name, ...how,
-    '--bind', `127.0.0.1:${tls}`, '--advertise', `127.0.0.1:${tls}`, '--http-loopback', String(http),
-    '--share-cpu', cpu, '--share-memory', String(memory),
-    ...(engine ? ['--docker-socket', engine.socket, '--default-image', engine.image] : ['--no-docker', '--process-runtime']),
-    '--log-level', 'info',
-  ] // prettier-ignore
+    'cli/index.ts',
+    'agent',
+    'start',
+    '--data',
+    path.join(data, name),
+    '--name',
+    name,
+    ...how,
+    '--bind',
+    `127.0.0.1:${tls}`,
+    '--advertise',
+    `127.0.0.1:${tls}`,
+    '--http-loopback',
+    String(http),
+    '--share-cpu',
+    cpu,
+    '--share-memory',
+    String(memory),
+    ...(engine
+      ? ['--docker-socket', engine.socket, '--default-image', engine.image]
+      : ['--no-docker', '--process-runtime']),
+    '--log-level',
+    'info',
+  ]
   const log = createWriteStream(path.join(data, `${name}.log`), { flags: 'a' })
   const env = { ...process.env, SUBMARINE_ADMIN_PASSWORD: password, SUBMARINE_DEMO_FILE: demoFile }
   // Its own process group: Ctrl-C reaches the demo alone, which then stops the agents in order.

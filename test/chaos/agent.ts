@@ -74,9 +74,26 @@ export class ChaosAgent {
   start(how: readonly string[] = []): void {
     const listen = `${this.host.address}:7460`
     const line = this.host.command([
-      findNode(), 'cli/index.ts', 'agent', 'start', '--data', this.data, '--name', this.name, '--bind', listen,
-      '--advertise', listen, '--no-docker', '--process-runtime', '--share-cpu', '1', '--share-memory', '1Gi', ...how,
-    ]) // prettier-ignore
+      findNode(),
+      'cli/index.ts',
+      'agent',
+      'start',
+      '--data',
+      this.data,
+      '--name',
+      this.name,
+      '--bind',
+      listen,
+      '--advertise',
+      listen,
+      '--no-docker',
+      '--process-runtime',
+      '--share-cpu',
+      '1',
+      '--share-memory',
+      '1Gi',
+      ...how,
+    ])
     const [program = '', ...args] = line
     const child = spawn(program, args, {
       cwd: root,

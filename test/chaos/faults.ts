@@ -29,7 +29,10 @@ async function oneWay(fleet: Fleet, direction: 'from' | 'to'): Promise<Fault> {
   const leader = await fleet.leader()
   for (const other of fleet.agents)
     if (other !== leader) await (direction === 'from' ? cut(leader, other) : cut(other, leader))
-  const what = direction === 'from' ? `${leader.name}, which leads, is not heard` : `${leader.name}, which leads, hears nobody` // prettier-ignore
+  const what =
+    direction === 'from'
+      ? `${leader.name}, which leads, is not heard`
+      : `${leader.name}, which leads, hears nobody`
   return { what, undo: () => reconnect(fleet.agents) }
 }
 

@@ -58,7 +58,11 @@ describe('a task that fails', () => {
     )
     const { state, tasks } = await here.ended(id)
     expect(state).toBe('Succeeded')
-    expect(tasks.map(({ attempt, retried }) => [attempt, retried])).toEqual([[2, 1], [2, 1], [2, 1]]) // prettier-ignore
+    expect(tasks.map(({ attempt, retried }) => [attempt, retried])).toEqual([
+      [2, 1],
+      [2, 1],
+      [2, 1],
+    ])
     expect(tasks.map(({ past }) => past?.[0]?.reason?.code)).toEqual([
       'peer_retried',
       'exit_code',
@@ -80,8 +84,13 @@ describe('a task array', () => {
     expect(most).toBeLessThanOrEqual(2)
     expect([state, reason?.code]).toEqual(['Failed', 'exit_code'])
     expect(tasks.map((task) => [task.array_index, task.state])).toEqual([
-      [10, 'Succeeded'], [11, 'Succeeded'], [12, 'Failed'], [13, 'Succeeded'], [14, 'Succeeded'], [15, 'Succeeded'],
-    ]) // prettier-ignore
+      [10, 'Succeeded'],
+      [11, 'Succeeded'],
+      [12, 'Failed'],
+      [13, 'Succeeded'],
+      [14, 'Succeeded'],
+      [15, 'Succeeded'],
+    ])
     expect((await here.logOf(id)).toSorted()).toEqual(['10', '11', '12', '13', '14', '15'])
   })
 })
@@ -152,7 +161,12 @@ describe('a higher class', needs.faketime, () => {
   it('takes the place of a lower one, which saves its state on SIGTERM and goes on from it', async () => {
     const clock = join(tmpdir(), `submarine-clock-${process.pid}`)
     await writeFile(clock, '+0')
-    const fake = { LD_PRELOAD: faketime, FAKETIME_TIMESTAMP_FILE: clock, FAKETIME_CACHE_DURATION: '1', FAKETIME_DONT_FAKE_MONOTONIC: '1' } // prettier-ignore
+    const fake = {
+      LD_PRELOAD: faketime,
+      FAKETIME_TIMESTAMP_FILE: clock,
+      FAKETIME_CACHE_DURATION: '1',
+      FAKETIME_DONT_FAKE_MONOTONIC: '1',
+    }
     const here = (lab = await Lab.start({ agents: 1, cpu: 1, env: fake }))
     const script = `echo have $(cat "$SUBMARINE_OUTPUT/step" 2>/dev/null); ${patient('echo 7 > "$SUBMARINE_OUTPUT/step"')}`
     const low = shell('low', script, { resources: 'cpu=1, memory=64Mi', priority: 'low', grace: 20 })

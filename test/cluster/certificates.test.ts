@@ -79,7 +79,11 @@ describe('the certificate authority', () => {
     await here.ready()
     await eventually('it has moved too', async () => (await trusted(away)).join() === only.join())
     for (const agent of here.agents) expect(await isKnownBy(old, agent)).toBe(true)
-    const { id } = await here.submit({ name: 'after', command: 'echo done', resources: 'cpu=0.5, memory=64Mi' }) // prettier-ignore
+    const { id } = await here.submit({
+      name: 'after',
+      command: 'echo done',
+      resources: 'cpu=0.5, memory=64Mi',
+    })
     expect((await here.ended(id)).state).toBe('Succeeded')
     for (const agent of here.agents) await agent.kill()
     for (const agent of here.agents) await agent.start()

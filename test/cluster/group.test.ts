@@ -82,9 +82,18 @@ describe('three agents', () => {
     expect(JSON.parse(log[1] ?? '')).toEqual({ accepted: 6, copies: 2 })
     const { series } = await lab.client().call('experiments.metrics', { params: { experiment: id } })
     expect(series.map(({ key, points }) => [key, points.map(([step, value]) => [step, value])])).toEqual([
-      ['loss', [[0, 1], [1, 1 / 2], [2, 1 / 3], [3, 1 / 4], [4, 1 / 5]]],
+      [
+        'loss',
+        [
+          [0, 1],
+          [1, 1 / 2],
+          [2, 1 / 3],
+          [3, 1 / 4],
+          [4, 1 / 5],
+        ],
+      ],
       ['odd', [[0, 'NaN']]],
-    ]) // prettier-ignore
+    ])
     for (const agent of lab.agents) {
       const params = { experiment: id, task: `${id}-worker-0`, path: 'sub/model.txt' }
       expect(await (await lab.client(agent).raw('experiments.artifact', { params })).text()).toBe('weights')

@@ -84,9 +84,22 @@ export class Agent {
 
   spawn(how: readonly string[] = [], env: NodeJS.ProcessEnv = {}): ChildProcess {
     const args = [
-      'cli/index.ts', 'agent', 'start', '--data', this.data, '--name', this.name, '--bind', `127.0.0.1:${this.tls}`,
-      '--advertise', `127.0.0.1:${this.advertised ?? this.tls}`, '--http-loopback', String(this.http), ...this.#args, ...how,
-    ] // prettier-ignore
+      'cli/index.ts',
+      'agent',
+      'start',
+      '--data',
+      this.data,
+      '--name',
+      this.name,
+      '--bind',
+      `127.0.0.1:${this.tls}`,
+      '--advertise',
+      `127.0.0.1:${this.advertised ?? this.tls}`,
+      '--http-loopback',
+      String(this.http),
+      ...this.#args,
+      ...how,
+    ]
     const child = spawn(findNode(), args, {
       cwd: root,
       env: { ...process.env, SUBMARINE_ADMIN_PASSWORD: password, ...this.#env, ...env },
@@ -159,10 +172,7 @@ export class Lab {
     const folder = options.folder ?? (await mkdtemp(join(tmpdir(), 'submarine-lab-')))
     await mkdir(folder, { recursive: true })
     const { docker, cpu = 2, memory = 1024 ** 3, demoFile } = options
-    const args = [
-      '--share-cpu', String(cpu), '--share-memory', String(memory),
-      ...(options.args ?? []),
-    ] // prettier-ignore
+    const args = ['--share-cpu', String(cpu), '--share-memory', String(memory), ...(options.args ?? [])]
     const engines = docker === undefined ? [] : 'socket' in docker ? [docker] : docker
     const agents = Array.from(
       { length: options.agents ?? 3 },

@@ -116,10 +116,14 @@ describe('a lease', () => {
     const [task] = await dead.processes()
     await dead.kill()
     let overlap = false
-    const moved = await here.until(id, (now) => {
-      overlap ||= now.tasks[0]?.attempt === 2 && task !== undefined && isAlive(task)
-      return running(now) && now.tasks[0]?.attempt === 2
-    }, 120) // prettier-ignore
+    const moved = await here.until(
+      id,
+      (now) => {
+        overlap ||= now.tasks[0]?.attempt === 2 && task !== undefined && isAlive(task)
+        return running(now) && now.tasks[0]?.attempt === 2
+      },
+      120,
+    )
     expect(overlap).toBe(false)
     expect(task && isAlive(task)).toBe(false)
     expect(moved.tasks[0]?.node).not.toBe(dead.node)

@@ -39,7 +39,13 @@ async function answersTo(thief: Agent, at: Agent): Promise<Record<string, string
   const file = (name: string) => readFile(join(thief.data, 'tls', name))
   const shown = { ca: await file('ca.pem'), cert: await file('node.pem'), key: await file('node.key') }
   const said = async (protocol: string, line = '') => {
-    const socket = connect({ port: at.tls, host: '127.0.0.1', ...shown, ALPNProtocols: [protocol], checkServerIdentity: () => undefined }) // prettier-ignore
+    const socket = connect({
+      port: at.tls,
+      host: '127.0.0.1',
+      ...shown,
+      ALPNProtocols: [protocol],
+      checkServerIdentity: () => undefined,
+    })
     await once(socket, 'secureConnect')
     socket.write(line)
     return text(socket).catch((error: unknown) => String((error as NodeJS.ErrnoException).code))

@@ -164,8 +164,11 @@ describe('a backup', () => {
     expect(restored.err).toContain('Never start the old hosts')
     expect(restored.code).toBe(0)
     expect(JSON.parse(restored.out)).toMatchObject({
-      node: 'node-4', lost_nodes: ['host-1', 'host-2', 'host-3'], failed_tasks: expect.arrayContaining([`${running.id}-worker-0`]), same_authority: true,
-    }) // prettier-ignore
+      node: 'node-4',
+      lost_nodes: ['host-1', 'host-2', 'host-3'],
+      failed_tasks: expect.arrayContaining([`${running.id}-worker-0`]),
+      same_authority: true,
+    })
     expect((await submarine(undefined, ...restore, ...pass)).err).toContain('already belongs to a cluster')
 
     await first.start()
@@ -179,8 +182,10 @@ describe('a backup', () => {
       finished_at: done.finished_at,
     })
     expect(await client.call('experiments.get', { params: { experiment: running.id } })).toMatchObject({
-      state: 'Failed', reason: { code: 'node_lost' }, tasks: [{ state: 'Failed' }],
-    }) // prettier-ignore
+      state: 'Failed',
+      reason: { code: 'node_lost' },
+      tasks: [{ state: 'Failed' }],
+    })
     for (const experiment of before) await client.call('experiments.get', { params: { experiment } })
     // By name: under load there are thousands.
     for (const code of ['cluster.created', 'cluster.restored', 'node.lost', 'task.failed']) {

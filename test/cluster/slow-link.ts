@@ -23,7 +23,12 @@ export class SlowLink {
         socket.on('close', () => this.#sockets.delete(socket)).on('error', () => undefined)
       }
       const end = () => [client, host].forEach((socket) => socket.destroy())
-      pipeline(client, into.through((bytes) => (this.received += bytes)), host, end) // prettier-ignore
+      pipeline(
+        client,
+        into.through((bytes) => (this.received += bytes)),
+        host,
+        end,
+      )
       pipeline(
         host,
         out.through((bytes) => (this.sent += bytes)),

@@ -159,9 +159,10 @@ describe('agents on a Docker Engine', needs.engine, () => {
     })
 
     const command = [
-      'python3', '-c',
+      'python3',
+      '-c',
       "import hashlib, os, time; t = lambda x: print(hashlib.sha256(x).hexdigest(), flush=True); t(open('/run/secrets/s3','rb').read()); t(os.environb[b'WANDB']); time.sleep(600)",
-    ] // prettier-ignore
+    ]
     const spec = { command, resources: 'cpu=0.5, memory=64Mi' }
     const both = await lab.submit({ ...spec, name: 'both', secrets: ['s3', { name: 'wandb', env: 'WANDB' }] })
     await eventually('it has told what it was given', async () => (await lab.logOf(both.id)).length >= 2)

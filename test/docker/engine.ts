@@ -92,7 +92,18 @@ export async function startEngine({ root, host }: { root: string; host?: Host })
     await revive()
   }
   const pid = () => dockerd.pid ?? 0
-  return { socket, docker, gateway, stop, crash, revive, restart, get pid() { return pid() } } // prettier-ignore
+  return {
+    socket,
+    docker,
+    gateway,
+    stop,
+    crash,
+    revive,
+    restart,
+    get pid() {
+      return pid()
+    },
+  }
 }
 
 /** Our own file in place of /etc/docker/daemon.json, which would clash with flags. */

@@ -38,8 +38,12 @@ describe('a shell in a running task', needs.engine, () => {
     experiment = await submit('train')
     // Another agent than the one that runs the task, so that all goes over the wire between them.
     const other = lab.agents.find(({ node }) => node !== experiment.tasks[0]?.node)
-    await submarine(config('admin'), ['login', other?.url ?? '', '--user', 'admin', '--password-stdin'], password)
-  }) // prettier-ignore
+    await submarine(
+      config('admin'),
+      ['login', other?.url ?? '', '--user', 'admin', '--password-stdin'],
+      password,
+    )
+  })
   afterAll(async () => {
     await lab?.stop()
     await engine?.stop()
@@ -51,7 +55,11 @@ describe('a shell in a running task', needs.engine, () => {
   const run = async (command: readonly string[], input: string | Buffer = '', name?: string) => {
     const child = start(command, name)
     child.stdin.end(input)
-    const [out, err, [code]] = await Promise.all([buffer(child.stdout), text(child.stderr), once(child, 'close')]) // prettier-ignore
+    const [out, err, [code]] = await Promise.all([
+      buffer(child.stdout),
+      text(child.stderr),
+      once(child, 'close'),
+    ])
     return { code: code as number, out, err }
   }
   const open = (name = 'train', user = 'admin', command: string[] = []): Promise<Screen> =>
@@ -63,9 +71,11 @@ describe('a shell in a running task', needs.engine, () => {
   const processes = async ({ tasks }: Experiment) => {
     const label = [`submarine.task=${tasks[0]?.id}`]
     const [found] = await engine.docker.listContainers({ filters: { label } })
-    const { Processes } = (await engine.docker.getContainer(found?.Id ?? '').top()) as { Processes: string[][] }
+    const { Processes } = (await engine.docker.getContainer(found?.Id ?? '').top()) as {
+      Processes: string[][]
+    }
     return Processes.map((columns) => columns.at(-1) ?? '')
-  } // prettier-ignore
+  }
 
   it('runs a command as its user within its limits: stdout and stderr apart, exit code and all', async () => {
     const { code, out, err } = await run([
@@ -134,7 +144,11 @@ describe('a shell in a running task', needs.engine, () => {
   it('ends with the share that allowed it; the audit log knows who, where and how long, and nothing of what was typed', async () => {
     const client = lab.client()
     await client.call('users.create', { body: { name: 'mia', password: 'a password of mia' } })
-    await submarine(config('mia'), ['login', lab.agents[0]?.url ?? '', '--user', 'mia', '--password-stdin'], 'a password of mia')
+    await submarine(
+      config('mia'),
+      ['login', lab.agents[0]?.url ?? '', '--user', 'mia', '--password-stdin'],
+      'a password of mia',
+    )
     const share = (level?: 'read' | 'write') =>
       client.call('experiments.share', {
         params: { experiment: experiment.id },
@@ -143,7 +157,9 @@ describe('a shell in a running task', needs.engine, () => {
     await share('read')
     const refused = await open('train', 'mia')
     expect(await refused.ended).toBe(4)
-    expect(refused.shown()).toContain('this needs the permission experiment:exec, which user:mia does not have')
+    expect(refused.shown()).toContain(
+      'this needs the permission experiment:exec, which user:mia does not have',
+    )
     await share('write')
     const screen = await open('train', 'mia')
     await screen.sees(/[$#] $/)
@@ -159,12 +175,20 @@ describe('a shell in a running task', needs.engine, () => {
     await eventually('its end is told', async () => (await records()).length === 3)
     expect(await records()).toMatchObject([
       { action: 'experiment.exec', decision: 'refused', code: 'forbidden' },
-      { action: 'experiment.exec', decision: 'allowed', message: 'opens a shell in worker-0', object: { id: experiment.id } },
-      { action: 'experiment.exec_end', message: expect.stringMatching(/in worker-0 ended after \d+ s: You may not/) as string },
+      {
+        action: 'experiment.exec',
+        decision: 'allowed',
+        message: 'opens a shell in worker-0',
+        object: { id: experiment.id },
+      },
+      {
+        action: 'experiment.exec_end',
+        message: expect.stringMatching(/in worker-0 ended after \d+ s: You may not/) as string,
+      },
     ])
     const logs = await Promise.all(lab.agents.map((agent) => agent.log()))
     expect(logs.join('')).not.toContain('my-secret-word')
-  }) // prettier-ignore
+  })
 
   it('says that a program is not in the image', async () => {
     const missing = await run(['no-such-program'])

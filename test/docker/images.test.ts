@@ -135,7 +135,10 @@ describe('images without a registry', needs.engine, () => {
     await send(archive('lab/two:v1', [common, own]))
     for (const name of ['lab/one:v1', 'lab/two:v1']) {
       const before = links.reduce((sum, { sent }) => sum + sent, 0)
-      await pull(name, lab.agents.map((agent) => agent.name)) // prettier-ignore
+      await pull(
+        name,
+        lab.agents.map((agent) => agent.name),
+      )
       await eventually(`${name} is everywhere`, async () =>
         (await get(name)).nodes.every(({ engine, job }) => engine && !job),
       )
@@ -174,8 +177,13 @@ describe('images without a registry', needs.engine, () => {
   it('are removed from engines and freed when nobody uses them; the name of none is forgotten meanwhile', async () => {
     const client = lab.client()
     await send(archive('lab/two:v1', [layerOf(randomBytes(1 * MB))]))
-    await pull('lab/two:v1', lab.agents.map((agent) => agent.name)) // prettier-ignore
-    await eventually('lab/two is everywhere', async () => (await get('lab/two:v1')).nodes.every(({ engine, job }) => engine && !job)) // prettier-ignore
+    await pull(
+      'lab/two:v1',
+      lab.agents.map((agent) => agent.name),
+    )
+    await eventually('lab/two is everywhere', async () =>
+      (await get('lab/two:v1')).nodes.every(({ engine, job }) => engine && !job),
+    )
     const dry = await client.call('images.collect', { query: { unused_seconds: 0, dry_run: '1' } })
     expect(dry.engines.map(({ image }) => image)).not.toContain('lab/base:v1')
     expect(dry.engines.map(({ image }) => image)).toContain('lab/one:v1')
@@ -195,7 +203,12 @@ describe('images without a registry', needs.engine, () => {
 
   it('are for a task what its name meant when it was submitted, on every node', async () => {
     const one = (name: string, cpu: number) =>
-      lab.submit({ name, environment: { image: 'lab/moving:v1' }, command: 'echo ran; sleep 60', resources: `cpu=${cpu}, memory=64Mi` }) // prettier-ignore
+      lab.submit({
+        name,
+        environment: { image: 'lab/moving:v1' },
+        command: 'echo ran; sleep 60',
+        resources: `cpu=${cpu}, memory=64Mi`,
+      })
     const [engine] = engines
     if (!engine) throw new Error('expected an engine')
     /** The base image with one more variable, so that it is another image. */
@@ -209,9 +222,14 @@ describe('images without a registry', needs.engine, () => {
       return image?.id
     }
     for (const { id, state } of (await lab.client().call('experiments.list', {})).items)
-      if (!isFinal(state)) await lab.client().call('experiments.stop', { params: { experiment: id } }).then(() => lab.ended(id)) // prettier-ignore
+      if (!isFinal(state))
+        await lab
+          .client()
+          .call('experiments.stop', { params: { experiment: id } })
+          .then(() => lab.ended(id))
     const first = await another(randomBytes(4).toString('hex'))
-    for (const { name } of lab.agents) await lab.client().call('nodes.cordon', { params: { node: name }, body: { reason: '' } }) // prettier-ignore
+    for (const { name } of lab.agents)
+      await lab.client().call('nodes.cordon', { params: { node: name }, body: { reason: '' } })
     const before = [await one('before-1', 2), await one('before-2', 2)]
     const second = await another(randomBytes(4).toString('hex'))
     expect(second).not.toBe(first)
@@ -224,7 +242,8 @@ describe('images without a registry', needs.engine, () => {
     expect(ids.get('before-2')).toBe(ids.get('before-1'))
     expect(ids.get('after')).not.toBe(ids.get('before-1'))
     expect(await get('lab/moving:v1')).toMatchObject({ id: second, names: ['lab/moving:v1'] })
-    for (const { id } of [...before, after]) await lab.client().call('experiments.stop', { params: { experiment: id } }) // prettier-ignore
+    for (const { id } of [...before, after])
+      await lab.client().call('experiments.stop', { params: { experiment: id } })
     for (const { id } of [...before, after]) await lab.ended(id)
   })
 
@@ -248,7 +267,11 @@ describe('images without a registry', needs.engine, () => {
         await pull(image, elsewhere)
         await eventually('refused without a password', () => refused('could not be pulled'))
         const add = (password: string) =>
-        lab.client().call('registries.add', { body: { host: registry.host, user: 'ana', password, ca: authority.ca } }) // prettier-ignore
+          lab
+            .client()
+            .call('registries.add', {
+              body: { host: registry.host, user: 'ana', password, ca: authority.ca },
+            })
         await add('another password')
         await pull(image, elsewhere)
         await eventually('refused with a wrong one', () => refused('refuses lab/private to the user ana'))
@@ -337,7 +360,12 @@ async function startRegistry(folder: string, { key, cert }: { key: string; cert:
     push: async ({ docker }: Engine, image: string) => {
       const archive = savedArchive([{ layers: [layerOf(randomBytes(3_000_000))], names: [image] }])
       const load = await docker.loadImage(Readable.from([archive]))
-      await eventually('it is loaded', () => docker.getImage(image).inspect().catch(() => load.resume() && undefined)) // prettier-ignore
+      await eventually('it is loaded', () =>
+        docker
+          .getImage(image)
+          .inspect()
+          .catch(() => load.resume() && undefined),
+      )
       const authconfig = { username: 'ana', password, serveraddress: host }
       await eventually('the registry took it', async () => {
         const progress = await docker.getImage(image).push({ authconfig })

@@ -480,7 +480,10 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
 
   test('the lease keeper ends a container whose lease is over, with no agent alive, and leaves others alone', async () => {
     const runtime = newRuntime()
-    const [leased, held] = [await runtime.start(launch('trap "exit 5" TERM; sleep 600 & wait')), await runtime.start(launch('sleep 600', { attempt: 2 }))] // prettier-ignore
+    const [leased, held] = [
+      await runtime.start(launch('trap "exit 5" TERM; sleep 600 & wait')),
+      await runtime.start(launch('sleep 600', { attempt: 2 })),
+    ]
     const dataDir = path.join(folder, 'agent')
     const lease = { task: leased.task, attempt: 1, runtime: 'docker', seconds: 60, graceSeconds: 5 } as const
     const heard = sinceBoot() - 59_000

@@ -20,7 +20,10 @@ const exec = promisify(execFile)
 const MiB = 1024 ** 2
 const never = new AbortController().signal
 const owner = { cluster: 'cluster-1', node: 'node-1' }
-const [ana, ben] = [{ name: 'ana', uid: 20_007 }, { name: 'ben', uid: 20_008 }] as const // prettier-ignore
+const [ana, ben] = [
+  { name: 'ana', uid: 20_007 },
+  { name: 'ben', uid: 20_008 },
+] as const
 
 describe('containers of several people', needs.engine, () => {
   let root: string

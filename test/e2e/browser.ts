@@ -16,11 +16,22 @@ const patience = 20_000
  * window loads hundreds of scripts of the browser's own while the page under test loads.
  */
 const withoutFeatures = [
-  'AvoidUnnecessaryBeforeUnloadCheckSync', 'DestroyProfileOnBrowserClose', 'HttpsUpgrades',
-  'HttpsFirstBalancedModeAutoEnable', 'LensOverlay', 'MediaRouter', 'PaintHolding', 'ThirdPartyStoragePartitioning',
-  'AvoidCorsURLLoaderRestartOnRedirect', 'OptimizationHints', 'NetworkTimeServiceQuerying', 'AimEnabled',
-  'PreconnectToSearch', 'WebUIOmniboxPopup', 'WebUIOmniboxAimPopup',
-] // prettier-ignore
+  'AvoidUnnecessaryBeforeUnloadCheckSync',
+  'DestroyProfileOnBrowserClose',
+  'HttpsUpgrades',
+  'HttpsFirstBalancedModeAutoEnable',
+  'LensOverlay',
+  'MediaRouter',
+  'PaintHolding',
+  'ThirdPartyStoragePartitioning',
+  'AvoidCorsURLLoaderRestartOnRedirect',
+  'OptimizationHints',
+  'NetworkTimeServiceQuerying',
+  'AimEnabled',
+  'PreconnectToSearch',
+  'WebUIOmniboxPopup',
+  'WebUIOmniboxAimPopup',
+]
 
 /** Debian's Chromium without a window. `env` is all of its environment. */
 export function launch(env: NodeJS.ProcessEnv = process.env): Promise<Browser> {
@@ -29,9 +40,15 @@ export function launch(env: NodeJS.ProcessEnv = process.env): Promise<Browser> {
     headless: true,
     env,
     args: [
-      '--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
-      '--disable-component-update', '--disable-sync', `--disable-features=${withoutFeatures.join()}`,
-    ], // prettier-ignore
+      '--no-sandbox',
+      '--disable-gpu',
+      '--disable-quic',
+      '--no-first-run',
+      '--disable-background-networking',
+      '--disable-component-update',
+      '--disable-sync',
+      `--disable-features=${withoutFeatures.join()}`,
+    ],
   })
 }
 

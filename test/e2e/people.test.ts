@@ -196,14 +196,15 @@ describe('people in the console', needs.chromium, () => {
     await press(page, 'Make it')
     const token = (await page.getByRole('dialog').locator('.secret').innerText()).trim().split(/\s/)[0] ?? ''
     const asked = async (path: string) =>
-      (await fetch(`${lab.agents[0]?.url}/api/v2${path}`, { headers: { authorization: `Bearer ${token}` } })).status
+      (await fetch(`${lab.agents[0]?.url}/api/v2${path}`, { headers: { authorization: `Bearer ${token}` } }))
+        .status
     expect([await asked('/nodes'), await asked('/experiments')]).toEqual([200, 403])
     await press(page, 'Done')
     await row(page, 'dashboard').getByRole('button').click()
     await press(page, 'End')
     await row(page, 'dashboard').waitFor({ state: 'detached' })
     expect(await asked('/nodes')).toBe(401)
-  }) // prettier-ignore
+  })
 
   it('keep secrets that nobody reads back, replace them, share them and delete them', async () => {
     await lab.client().call('users.create', { body: { name: 'noa' } })

@@ -152,10 +152,18 @@ async function takeTerminal(): Promise<void> {
   const engine = await startEngine({ root })
   const { tag } = await loadBaseImage(engine.docker)
   const withEngine = await Lab.start({ docker: { socket: engine.socket, image: tag } })
-  const { id } = await withEngine.submit({ name: 'resnet-finetune', command: 'sleep 600', resources: 'cpu=1, memory=512Mi' }) // prettier-ignore
+  const { id } = await withEngine.submit({
+    name: 'resnet-finetune',
+    command: 'sleep 600',
+    resources: 'cpu=1, memory=512Mi',
+  })
   await withEngine.until(id, ({ state }) => state === 'Running')
   const address = withEngine.agents[0]?.url ?? ''
-  const visit = await Visit.open(browser, address, { viewport: size, reducedMotion: 'reduce', token: withEngine.token }) // prettier-ignore
+  const visit = await Visit.open(browser, address, {
+    viewport: size,
+    reducedMotion: 'reduce',
+    token: withEngine.token,
+  })
   await visit.goto(`/experiments/${id}?tab=terminal`)
   await visit.page.getByText('It goes on while this page is open.').waitFor()
   await visit.page.locator('.xterm').click()

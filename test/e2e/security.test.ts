@@ -48,7 +48,9 @@ describe('the security page', needs.chromium, () => {
     await page.getByLabel('Folder of the hosts').fill('/data')
     await press(page, 'Save')
     await row(page, '/data').getByText('team bio, ana').waitFor()
-    expect((await policy()).mounts).toEqual([{ path: '/data', read_only: true, for: ['team:bio', 'user:ana'] }])
+    expect((await policy()).mounts).toEqual([
+      { path: '/data', read_only: true, for: ['team:bio', 'user:ana'] },
+    ])
 
     await press(page, 'Allow something')
     await page.getByLabel('Kind').selectOption('Running as root')
@@ -64,7 +66,7 @@ describe('the security page', needs.chromium, () => {
     await press(page, 'Take back')
     await row(page, 'Running as root').waitFor({ state: 'detached' })
     expect((await policy()).root).toEqual([])
-  }) // prettier-ignore
+  })
 
   it('names Kerberos realms', async () => {
     const page = await at('/security?tab=kerberos')
@@ -105,7 +107,9 @@ describe('the security page', needs.chromium, () => {
       await page.getByLabel('Groups of admins').fill('staff, lab admins')
       await press(page, 'Save')
       await row(page, 'The campus').waitFor()
-      const kept = await lab.client().call('identityProviders.get', { params: { provider: 'campus' }, query: {} })
+      const kept = await lab
+        .client()
+        .call('identityProviders.get', { params: { provider: 'campus' }, query: {} })
       expect(kept).toMatchObject({ secret: true, settings: { admin_groups: ['staff', 'lab admins'] } })
       await press(page, 'Remove campus')
       await press(page, 'Remove')
@@ -113,10 +117,12 @@ describe('the security page', needs.chromium, () => {
     } finally {
       await issuer.stop()
     }
-  }) // prettier-ignore
+  })
 
   it('shows the audit log, finds what was refused, and checks that it is whole', async () => {
-    const { token } = await lab.client().call('session.create', { body: { user: 'ana', password: 'a long password' } })
+    const { token } = await lab
+      .client()
+      .call('session.create', { body: { user: 'ana', password: 'a long password' } })
     const asked = { method: 'DELETE', headers: { authorization: `Bearer ${token}` } }
     expect((await fetch(`${lab.agents[0]?.url}/api/v2/users/admin`, asked)).status).toBe(403)
 
@@ -130,7 +136,10 @@ describe('the security page', needs.chromium, () => {
     await page.getByText('No such record').waitFor()
     await press(page, 'Check the chain')
     await page.getByText(/All \d+ records are there and unaltered/).waitFor()
-    const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('link', { name: 'Export' }).click()])
+    const [file] = await Promise.all([
+      page.waitForEvent('download'),
+      page.getByRole('link', { name: 'Export' }).click(),
+    ])
     expect(file.suggestedFilename()).toBe('audit.jsonl')
 
     // Who is no admin sees what containers may have, and changes nothing.
@@ -139,5 +148,5 @@ describe('the security page', needs.chromium, () => {
     await hers.getByRole('tab', { name: 'Kerberos' }).waitFor()
     expect(await hers.getByRole('tab').allInnerTexts()).toEqual(['Containers', 'Kerberos'])
     expect(await hers.getByRole('button', { name: 'Allow something' }).count()).toBe(0)
-  }) // prettier-ignore
+  })
 })

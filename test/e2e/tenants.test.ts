@@ -34,7 +34,9 @@ describe('attack: the console of one person, opened at the work of another', nee
     })
     const { id } = (await made.json()) as { id: string }
     await lab.ended(id)
-    const { items } = await lab.client().call('experiments.artifacts', { params: { experiment: id }, query: {} })
+    const { items } = await lab
+      .client()
+      .call('experiments.artifacts', { params: { experiment: id }, query: {} })
     const task = items[0]?.task ?? ''
 
     const ana = await Visit.open(browser, lab.agents[0]?.url ?? '', { token: hers })
@@ -45,7 +47,10 @@ describe('attack: the console of one person, opened at the work of another', nee
     const ben = await Visit.open(browser, lab.agents[1]?.url ?? '', { token: his })
     for (const tab of ['', '?tab=log', '?tab=artifacts', '?tab=events', '?tab=spec']) {
       await ben.goto(`/experiments/${id}${tab}`)
-      await ben.page.getByText(/no experiment|No such/i).first().waitFor()
+      await ben.page
+        .getByText(/no experiment|No such/i)
+        .first()
+        .waitFor()
       expect(await ben.page.content()).not.toContain('moonshot')
     }
     for (const path of ['/', '/experiments', '/events', '/queue', '/queue?tab=usage', '/nodes/host-1']) {
@@ -54,15 +59,26 @@ describe('attack: the console of one person, opened at the work of another', nee
       await ben.page.waitForLoadState('load')
       expect(await ben.page.content()).not.toContain('moonshot')
     }
-    const paths = ['', '/logs', '/metrics', '/events', '/artifacts', `/artifacts/${task}/moonshot.txt`, '/explanation']
-    const answers = await ben.page.evaluate(async (all) => {
-      const ask = async (path: string) => {
-        const answer = await fetch(path)
-        return [answer.status, (await answer.text()).includes('moonshot')] as const
-      }
-      return Promise.all(all.map(ask))
-    }, paths.map((path) => `/api/v2/experiments/${id}${path}`))
+    const paths = [
+      '',
+      '/logs',
+      '/metrics',
+      '/events',
+      '/artifacts',
+      `/artifacts/${task}/moonshot.txt`,
+      '/explanation',
+    ]
+    const answers = await ben.page.evaluate(
+      async (all) => {
+        const ask = async (path: string) => {
+          const answer = await fetch(path)
+          return [answer.status, (await answer.text()).includes('moonshot')] as const
+        }
+        return Promise.all(all.map(ask))
+      },
+      paths.map((path) => `/api/v2/experiments/${id}${path}`),
+    )
     expect(answers).toEqual(paths.map(() => [404, false]))
     await Promise.all([ana.close(), ben.close()])
-  }) // prettier-ignore
+  })
 })

@@ -81,7 +81,17 @@ export async function startHost({
     if (docker === 'running')
       await run('timeout 90 sh -c "until docker version >/dev/null 2>&1; do sleep 0.2; done"')
     const shown = await run('ssh-keygen -l -f /etc/ssh/ssh_host_ed25519_key.pub')
-    return { name, address: on.address, target: `lab@${on.address}`, password: 'bare-metal', identity, hostKey: shown.split(' ')[1] ?? '', run, put, close } // prettier-ignore
+    return {
+      name,
+      address: on.address,
+      target: `lab@${on.address}`,
+      password: 'bare-metal',
+      identity,
+      hostKey: shown.split(' ')[1] ?? '',
+      run,
+      put,
+      close,
+    }
   } catch (error) {
     const said = await readFile(path.join(folder, 'console.log'), 'utf8')
     await close()
@@ -90,7 +100,11 @@ export async function startHost({
 }
 
 const makeBase = async (): Promise<string> =>
-  (await exec(path.join(here, 'make-base.sh'), { env: { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin:/sbin` } })).stdout.trim() // prettier-ignore
+  (
+    await exec(path.join(here, 'make-base.sh'), {
+      env: { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin:/sbin` },
+    })
+  ).stdout.trim()
 
 /** What this host has on its disk beyond the others: keys, and whether it has an engine. Returns the path of the private key. */
 async function prepare(folder: string, docker: BareHostOptions['docker'], systemd: boolean): Promise<string> {
@@ -103,7 +117,14 @@ async function prepare(folder: string, docker: BareHostOptions['docker'], system
   // One file for everybody: sshd takes no key that lies in somebody else's home.
   await writeFile(at('upper/etc/ssh/authorized_keys'), await readFile(at('id_ed25519.pub')))
   const config = ['HostKey /etc/ssh/ssh_host_ed25519_key', 'AuthorizedKeysFile /etc/ssh/authorized_keys']
-  const sshd = [...config, 'PasswordAuthentication yes', 'UsePAM yes', 'UseDNS no', 'MaxStartups 100', 'Subsystem sftp internal-sftp'] // prettier-ignore
+  const sshd = [
+    ...config,
+    'PasswordAuthentication yes',
+    'UsePAM yes',
+    'UseDNS no',
+    'MaxStartups 100',
+    'Subsystem sftp internal-sftp',
+  ]
   await writeFile(at('upper/etc/ssh/sshd_config'), `${sshd.join('\n')}\n`)
   if (docker === 'running') await writeFile(at('upper/etc/start-docker'), '')
   await writeFile(at('first-boot'), firstBoot(docker ?? 'running', systemd), { mode: 0o755 })

@@ -99,7 +99,10 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
 
   it('killed after each step and run again, a host founds its cluster once; cleaned, it is bare again', async () => {
     const own = { ...env, SUBMARINE_CONFIG: path.join(folder, 'trial.json') }
-    await killedAfterEachStep(['cluster', 'create', spare.target, '--name', 'trial', ...ways, ...agents, '--ignore', 'docker'], own) // prettier-ignore
+    await killedAfterEachStep(
+      ['cluster', 'create', spare.target, '--name', 'trial', ...ways, ...agents, '--ignore', 'docker'],
+      own,
+    )
     const listed = await runCli(['node', 'list', '-o', 'json'], { env: own, cwd: folder })
     const { items } = JSON.parse(listed.stdout) as { items: { name: string; liveness: string }[] }
     expect(items).toMatchObject([{ name: spare.name, liveness: 'ready' }])
@@ -114,7 +117,12 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     const made = await submarine('cluster', 'create', ...targets(), ...ways, ...agents, '--fix', '-o', 'json')
     expect(made.stderr).toContain('Repairing: service docker start')
     expect(made.code, made.stderr).toBe(0)
-    console.log(`three bare hosts became a cluster in ${((Date.now() - began) / 1000).toFixed(1)} s:\n${made.stderr.split('\n').filter((line) => / s$/.test(line)).join('\n')}`) // prettier-ignore
+    console.log(
+      `three bare hosts became a cluster in ${((Date.now() - began) / 1000).toFixed(1)} s:\n${made.stderr
+        .split('\n')
+        .filter((line) => / s$/.test(line))
+        .join('\n')}`,
+    )
     const { cluster, nodes } = JSON.parse(made.stdout) as {
       cluster: { name: string }
       nodes: { name: string }[]
@@ -143,7 +151,9 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
 
   it('killed after each step and run again, a host ends as the same one node', async () => {
     await killedAfterEachStep(['cluster', 'join', spare.target, ...ways, ...agents, '--ignore', 'docker'])
-    const { items } = JSON.parse((await submarine('node', 'list', '-o', 'json')).stdout) as { items: { name: string; liveness: string }[] } // prettier-ignore
+    const { items } = JSON.parse((await submarine('node', 'list', '-o', 'json')).stdout) as {
+      items: { name: string; liveness: string }[]
+    }
     expect(items.map(({ name, liveness }) => `${name} ${liveness}`).sort()).toEqual(
       [1, 2, 3, 4].map((n) => `gpu-${n} ready`),
     )
@@ -165,8 +175,14 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     await host.put(deb, '/root/agent.deb')
     const install = () => host.run('dpkg --install /root/agent.deb')
     expect(await install()).toContain('nothing was started')
-    const settings = ['FIRST_START="--create --cluster-name packaged"', `OPTIONS="--advertise ${host.address}:7460"`, 'ADMIN_PASSWORD="bare-metal"'] // prettier-ignore
-    await host.run(`printf 'SUBMARINE_%s\\n' ${settings.map((line) => `'${line}'`).join(' ')} >/etc/submarine/agent.env; systemctl enable --now submarine`) // prettier-ignore
+    const settings = [
+      'FIRST_START="--create --cluster-name packaged"',
+      `OPTIONS="--advertise ${host.address}:7460"`,
+      'ADMIN_PASSWORD="bare-metal"',
+    ]
+    await host.run(
+      `printf 'SUBMARINE_%s\\n' ${settings.map((line) => `'${line}'`).join(' ')} >/etc/submarine/agent.env; systemctl enable --now submarine`,
+    )
     const ca = path.join(folder, 'packaged.pem')
     const own = { ...env, SUBMARINE_CONFIG: path.join(folder, 'packaged.json') }
     const login = ['login', `https://${host.address}:7460`, '--ca', ca, '--password-stdin']
@@ -184,6 +200,8 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     await host.run('dpkg --remove submarine-agent')
     expect(await host.run('systemctl is-active submarine; pgrep -f lib/[s]ubmarine; true')).toBe('inactive\n')
     expect(await host.run('dpkg --purge submarine-agent')).toContain('KEPT in /var/lib/submarine')
-    expect(await host.run('ls -d /etc/submarine /var/lib/submarine 2>/dev/null || true')).toBe('/var/lib/submarine\n') // prettier-ignore
+    expect(await host.run('ls -d /etc/submarine /var/lib/submarine 2>/dev/null || true')).toBe(
+      '/var/lib/submarine\n',
+    )
   })
 })

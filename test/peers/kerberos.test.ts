@@ -155,7 +155,10 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
 
 /** Files below a folder that hold the bytes, as they are or in base64. */
 async function placesOf(bytes: Buffer, folder: string): Promise<string[]> {
-  const forms = [bytes, ...[0, 1, 2].map((at) => Buffer.from(bytes.subarray(at).toString('base64').slice(0, 24)))]
+  const forms = [
+    bytes,
+    ...[0, 1, 2].map((at) => Buffer.from(bytes.subarray(at).toString('base64').slice(0, 24))),
+  ]
   const found: string[] = []
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue
@@ -164,4 +167,4 @@ async function placesOf(bytes: Buffer, folder: string): Promise<string[]> {
     if (forms.some((form) => content.includes(form))) found.push(file)
   }
   return found
-} // prettier-ignore
+}

@@ -43,7 +43,11 @@ class Prometheus {
     await writeFile(at('prometheus.yml'), config)
     const [port = 0] = await freePorts(1)
     const address = `127.0.0.1:${port}`
-    const args = [`--config.file=${at('prometheus.yml')}`, `--storage.tsdb.path=${at('tsdb')}`, `--web.listen-address=${address}`] // prettier-ignore
+    const args = [
+      `--config.file=${at('prometheus.yml')}`,
+      `--storage.tsdb.path=${at('tsdb')}`,
+      `--web.listen-address=${address}`,
+    ]
     const child = spawn('prometheus', args, { stdio: ['ignore', 'ignore', 'pipe'] })
     child.stderr.pipe(createWriteStream(at('prometheus.log')))
     const made = new Prometheus(`http://${address}`, child)

@@ -33,11 +33,35 @@ it(
     const [agent] = lab.agents
     const report = join(lab.folder, 'requests.ndjson')
     const args = [
-      'run', `${agent?.url}/api/v2/openapi.json`, '--url', String(agent?.url), '-H', `Authorization: Bearer ${lab.token}`,
-      '--checks', 'not_a_server_error', '--phases', 'fuzzing', '--max-examples', String(each), '--seed', '1',
-      '--exclude-path-regex', left.source, '--continue-on-failure', '--suppress-health-check', 'all', '--warnings', 'off',
-      '--generation-database', 'none', '--no-color', '--report', 'ndjson', '--report-ndjson-path', report,
-    ] // prettier-ignore
+      'run',
+      `${agent?.url}/api/v2/openapi.json`,
+      '--url',
+      String(agent?.url),
+      '-H',
+      `Authorization: Bearer ${lab.token}`,
+      '--checks',
+      'not_a_server_error',
+      '--phases',
+      'fuzzing',
+      '--max-examples',
+      String(each),
+      '--seed',
+      '1',
+      '--exclude-path-regex',
+      left.source,
+      '--continue-on-failure',
+      '--suppress-health-check',
+      'all',
+      '--warnings',
+      'off',
+      '--generation-database',
+      'none',
+      '--no-color',
+      '--report',
+      'ndjson',
+      '--report-ndjson-path',
+      report,
+    ]
     const child = spawn(program ?? '', args, { cwd: lab.folder })
     const [said, wrong] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
     expect(child.exitCode, said + wrong).toBe(0)

@@ -78,15 +78,23 @@ const versions = async () =>
 
 async function settled(): Promise<Upgrade> {
   let now: Upgrade | undefined
-  await eventually('the upgrade is over', async () => {
-    now = await client.call('upgrade.get', {})
-    return now.state !== 'running'
-  }, 180).catch(async (error: unknown) => {
-    const logs = await Promise.all(hosts.map(({ name }) => readFile(path.join(folder, `${name}.log`), 'utf8')))
-    throw new Error(`${String(error)}: ${JSON.stringify(now)}\n${logs.map((log) => log.slice(-3000)).join('\n---\n')}`)
+  await eventually(
+    'the upgrade is over',
+    async () => {
+      now = await client.call('upgrade.get', {})
+      return now.state !== 'running'
+    },
+    180,
+  ).catch(async (error: unknown) => {
+    const logs = await Promise.all(
+      hosts.map(({ name }) => readFile(path.join(folder, `${name}.log`), 'utf8')),
+    )
+    throw new Error(
+      `${String(error)}: ${JSON.stringify(now)}\n${logs.map((log) => log.slice(-3000)).join('\n---\n')}`,
+    )
   })
   return now as Upgrade
-} // prettier-ignore
+}
 
 async function packThis(key: string): Promise<string> {
   const { packed } = await packageAgent(path.join(folder, 'old'), key, () => undefined)
@@ -108,16 +116,21 @@ beforeAll(async () => {
   await startHost('host-1', '--create --cluster-name lab')
   await eventually('signed in', async () => {
     const body = { user: 'admin', password }
-    token = await client.call('session.create', { body }).then((made) => made.token, () => '')
+    token = await client.call('session.create', { body }).then(
+      (made) => made.token,
+      () => '',
+    )
     return token
-  }) // prettier-ignore
+  })
   for (const name of ['host-2', 'host-3'])
     await startHost(name, `--join ${(await client.call('joinTokens.create', {})).token}`)
   await eventually('three nodes vote', async () => {
     const { items } = await client.call('nodes.list', {})
-    const ready = items.filter(({ liveness, role, inventory }) => liveness === 'ready' && role === 'voter' && inventory)
+    const ready = items.filter(
+      ({ liveness, role, inventory }) => liveness === 'ready' && role === 'voter' && inventory,
+    )
     return ready.length === 3
-  }) // prettier-ignore
+  })
 }, 180_000)
 
 afterAll(async () => {
@@ -164,13 +177,19 @@ async function useAll(turn: number): Promise<void> {
   await client.call('quotas.put', { params: { subject: `team:${name}` }, body: { limits: { cpu: 2 } } })
   await client.call('queues.put', { params: { queue: name }, body: { priority: 'low' } })
   await client.call('secrets.put', { params: { secret: name }, body: { value: 'x', kind: 'generic' } })
-  await client.call('nodes.edit', { params: { node: node?.id ?? '' }, body: { labels: { turn: String(turn) } } })
+  await client.call('nodes.edit', {
+    params: { node: node?.id ?? '' },
+    body: { labels: { turn: String(turn) } },
+  })
   await client.raw('blobs.create', {}, Buffer.from(`a file of ${name}`))
   const body = { name, team: name, queue: name, command: 'echo done', resources: 'cpu=0.1, memory=32Mi' }
   const { id } = await client.call('experiments.create', { body })
-  await eventually('it ended', async () => (await client.call('experiments.get', { params: { experiment: id } })).state === 'Succeeded')
+  await eventually(
+    'it ended',
+    async () => (await client.call('experiments.get', { params: { experiment: id } })).state === 'Succeeded',
+  )
   await client.call('experiments.delete', { params: { experiment: id } })
-} // prettier-ignore
+}
 
 /** What the cluster said of replicas that are not as the others'. */
 async function differences(): Promise<string[]> {
@@ -195,14 +214,28 @@ describe('a rolling upgrade', () => {
   it('brings three agents to a newer version; half-way both keep one state, tasks go on in their first attempt, and every write is taken', async () => {
     const response = await client.raw('releases.import', {}, await openAsBlob(releases.get(newer) ?? ''))
     expect(await response.json()).toMatchObject({ version: newer })
-    const roles = { worker: { replicas: 3, command: ['sleep', '600'], resources: { cpu: 0.5, memory: 32 * 2 ** 20, gpu: 0, disk: 0 } } }
+    const roles = {
+      worker: {
+        replicas: 3,
+        command: ['sleep', '600'],
+        resources: { cpu: 0.5, memory: 32 * 2 ** 20, gpu: 0, disk: 0 },
+      },
+    }
     const { id } = await client.call('experiments.create', { body: { name: 'long', roles } })
-    await eventually('all tasks run', async () => (await client.call('experiments.get', { params: { experiment: id } })).tasks.every(({ state }) => state === 'Running'))
+    await eventually('all tasks run', async () =>
+      (await client.call('experiments.get', { params: { experiment: id } })).tasks.every(
+        ({ state }) => state === 'Running',
+      ),
+    )
     const stop = keepWriting(id)
     await client.call('upgrade.start', { body: { version: newer } })
     await eventually('one has changed', async () => (await versions()).includes(newer), 120)
     await client.call('upgrade.pause', {})
-    await eventually('none is changing', async () => (await client.call('upgrade.get', {})).turn === null, 120)
+    await eventually(
+      'none is changing',
+      async () => (await client.call('upgrade.get', {})).turn === null,
+      120,
+    )
     expect(new Set(await versions()).size).toBe(2)
     // The leader compares the replicas every ten seconds; until then there is always something new to compare.
     const end = performance.now() + 25_000
@@ -218,7 +251,7 @@ describe('a rolling upgrade', () => {
     await eventually('all report it', async () => (await versions()).every((version) => version === newer))
     const { tasks } = await client.call('experiments.get', { params: { experiment: id } })
     expect(tasks.map(({ state, attempt }) => [state, attempt])).toEqual(Array(3).fill(['Running', 1]))
-  }, 240_000) // prettier-ignore
+  }, 240_000)
 
   it('has the installer of the desktop app, which an older app is offered, and believes', async () => {
     const releaseKey = await readFile(path.join(folder, 'new/submarine-release.pub'), 'utf8')

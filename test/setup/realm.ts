@@ -22,7 +22,10 @@ export class TestRealm {
   static async start(): Promise<TestRealm> {
     const folder = await mkdtemp(path.join(tmpdir(), 'submarine-realm-'))
     const made = new TestRealm(folder, await freePort())
-    await writeFile(path.join(folder, 'krb5.conf'), `[libdefaults]\n  default_realm = ${realm}\n  dns_lookup_kdc = false\n[realms]\n  ${realm} = {\n    kdc = ${made.kdc}\n  }\n`) // prettier-ignore
+    await writeFile(
+      path.join(folder, 'krb5.conf'),
+      `[libdefaults]\n  default_realm = ${realm}\n  dns_lookup_kdc = false\n[realms]\n  ${realm} = {\n    kdc = ${made.kdc}\n  }\n`,
+    )
     await writeFile(path.join(folder, 'kdc.conf'), made.#configuration())
     made.#run('kdb5_util', ['create', '-s', '-r', realm, '-P', 'master'])
     await made.resume()

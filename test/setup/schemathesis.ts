@@ -12,11 +12,17 @@ const root = path.dirname(path.dirname(import.meta.dirname))
 export function schemathesis(): string | undefined {
   const folder = path.join(root, 'node_modules/.cache', `schemathesis-${version}`)
   const program = path.join(folder, 'bin/schemathesis')
-  const done = (command: string, args: string[]) => spawnSync(command, args, { stdio: 'ignore', timeout: 180_000 }).status === 0 // prettier-ignore
+  const done = (command: string, args: string[]) =>
+    spawnSync(command, args, { stdio: 'ignore', timeout: 180_000 }).status === 0
   const works = () => existsSync(program) && done(program, ['--version'])
   if (works()) return program
   const made =
     done('python3', ['-m', 'venv', '--clear', folder]) &&
-    done(path.join(folder, 'bin/pip'), ['install', '--quiet', '--disable-pip-version-check', `schemathesis==${version}`]) // prettier-ignore
+    done(path.join(folder, 'bin/pip'), [
+      'install',
+      '--quiet',
+      '--disable-pip-version-check',
+      `schemathesis==${version}`,
+    ])
   return made && works() ? program : undefined
 }

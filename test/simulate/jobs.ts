@@ -22,11 +22,15 @@ export interface Job {
 export function specOf(job: Job): ExperimentSpec {
   const resources = { cpu: job.cpus, memory: job.memoryGib * GiB, gpu: job.gpus, disk: 0 }
   return {
-    name: job.id, type: 'script', tags: [], priority: job.priority, grace_seconds: 30,
+    name: job.id,
+    type: 'script',
+    tags: [],
+    priority: job.priority,
+    grace_seconds: 30,
     ...(job.team === null ? {} : { team: job.team }),
     ...(job.limit === null ? {} : { timeout_seconds: job.limit }),
     roles: { worker: { replicas: job.tasks, resources, command: ['train'], env: {} } },
-  } // prettier-ignore
+  }
 }
 
 export interface Mix {
@@ -63,8 +67,13 @@ export function hostsFor(gpus: number, perHost = 8): HostSpec[] {
 const day = 86_400
 /** GPUs of one task, tasks: what labs submit, by how often. */
 const sizes: readonly (readonly [weight: number, gpus: number, tasks: number])[] = [
-  [0.7, 1, 1], [0.09, 2, 1], [0.06, 4, 1], [0.1, 8, 1], [0.03, 8, 2], [0.02, 4, 4],
-] // prettier-ignore
+  [0.7, 1, 1],
+  [0.09, 2, 1],
+  [0.06, 4, 1],
+  [0.1, 8, 1],
+  [0.03, 8, 2],
+  [0.02, 4, 4],
+]
 
 /**
  * What a lab submits: arrivals follow the day, run times are log-normal with many short failures, and limits are

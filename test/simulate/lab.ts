@@ -35,7 +35,15 @@ export class Lab {
     for (const [at, host] of hosts.entries()) {
       const address = `10.0.${at >> 8}.${at & 255}:7460`
       if (at === 0)
-        this.must({ type: 'cluster.create', id: 'c', name: 'lab', ca: '', sealed_ca_key: '', admin, node: { name: host.name, address } }) // prettier-ignore
+        this.must({
+          type: 'cluster.create',
+          id: 'c',
+          name: 'lab',
+          ca: '',
+          sealed_ca_key: '',
+          admin,
+          node: { name: host.name, address },
+        })
       else {
         const expires_at = new Date(this.now + 1e9).toISOString()
         this.must({ type: 'joinToken.create', sha256: `t${at}`, expires_at })
@@ -118,13 +126,27 @@ function inventoryOf(node: string, host: HostSpec): Inventory {
       if (link) links[uuid(to)] = link
     }
     return {
-      uuid: uuid(index), index, vendor: 'nvidia', model: host.model, memory: host.gpuMemoryGib * GiB,
+      uuid: uuid(index),
+      index,
+      vendor: 'nvidia',
+      model: host.model,
+      memory: host.gpuMemoryGib * GiB,
       ...(host.links ? { links } : {}),
-    } // prettier-ignore
+    }
   })
   return {
-    hostname: host.name, os: 'Debian 13', kernel: '6.12.0', arch: 'x64', cpu: { model: 'cpu', cores: host.cpus },
-    memory: host.memoryGib * GiB, disk: { path: '/', total: 5000 * GiB, free: 4000 * GiB }, gpus, docker: null,
-    runtimes: ['docker'], default_image: 'base', agent_version: '0', node_version: '24',
-  } // prettier-ignore
+    hostname: host.name,
+    os: 'Debian 13',
+    kernel: '6.12.0',
+    arch: 'x64',
+    cpu: { model: 'cpu', cores: host.cpus },
+    memory: host.memoryGib * GiB,
+    disk: { path: '/', total: 5000 * GiB, free: 4000 * GiB },
+    gpus,
+    docker: null,
+    runtimes: ['docker'],
+    default_image: 'base',
+    agent_version: '0',
+    node_version: '24',
+  }
 }

@@ -79,7 +79,6 @@ export class Meter {
         [4, 0.08],
         [8, 0.13],
       ] as const)
-        // prettier-ignore
         unusable += weight * (site.gpu < size ? site.gpu : site.gpu % size)
     }
     const waits = [...index.lanes.byKey.values()].some(({ pool }) => pool === 'gpu')

@@ -11,17 +11,28 @@ import { planner } from './policies.ts'
 const hour = 3600_000
 
 const spec = (gpu: number, more: Partial<ExperimentSpec> = {}): ExperimentSpec => ({
-  name: 'work', type: 'script', tags: [],
-  roles: { worker: { replicas: 1, resources: { cpu: 1, memory: GiB, gpu, disk: 0 }, command: ['train'], env: {} } },
+  name: 'work',
+  type: 'script',
+  tags: [],
+  roles: {
+    worker: { replicas: 1, resources: { cpu: 1, memory: GiB, gpu, disk: 0 }, command: ['train'], env: {} },
+  },
   ...more,
-}) // prettier-ignore
+})
 
 function reserve(lab: Lab, from: number, to: number, gpus: number | null = null): void {
   const at = (hours: number) => new Date(lab.now + hours * hour).toISOString()
   lab.must({
-    type: 'reservation.create', id: 'r', name: 'paper', holders: ['user:eve'], nodes: ['node-1'], gpus,
-    over_running: true, starts_at: at(from), ends_at: at(to),
-  }) // prettier-ignore
+    type: 'reservation.create',
+    id: 'r',
+    name: 'paper',
+    holders: ['user:eve'],
+    nodes: ['node-1'],
+    gpus,
+    over_running: true,
+    starts_at: at(from),
+    ends_at: at(to),
+  })
 }
 
 /** What the planner decides now is done, and what is placed begins. */

@@ -140,8 +140,14 @@ export class Simulation {
 /** As the admin's quota would. */
 function setWeight(lab: Lab, team: string, weight: number): void {
   const limits = {
-    gpu: null, cpu: null, memory: null, disk: null, running: null, gpu_hours_month: null, money_month: null,
-  } // prettier-ignore
+    gpu: null,
+    cpu: null,
+    memory: null,
+    disk: null,
+    running: null,
+    gpu_hours_month: null,
+    money_month: null,
+  }
   const row = { limits, guaranteed_gpu: 0, weight, resource_version: 0 }
   lab.state = { ...lab.state, quotas: lab.state.quotas.set(`team:${team}`, row) }
 }

@@ -16,11 +16,17 @@ it.each([5, 6, 7])(
       const seconds = Math.min(job.seconds, 6 * hour)
       return { ...job, seconds, limit: 6 * hour }
     })
-    const whole = [2, 20, 45, 70].map(
-      (at, n): Job => ({
-      ...(jobs[0] as Job), id: `whole-${n}`, at: at * hour, tasks: gpus / 8, gpus: 8, cpus: 8, seconds: hour, limit: hour, priority: 'normal',
-    }), // prettier-ignore
-    )
+    const whole = [2, 20, 45, 70].map((at, n): Job => ({
+      ...(jobs[0] as Job),
+      id: `whole-${n}`,
+      at: at * hour,
+      tasks: gpus / 8,
+      gpus: 8,
+      cpus: 8,
+      seconds: hour,
+      limit: hour,
+      priority: 'normal',
+    }))
     const all = [...jobs, ...whole].toSorted((a, b) => a.at - b.at)
     const begun = new Map<string, number>()
     const simulation: Simulation = new Simulation({
@@ -29,7 +35,13 @@ it.each([5, 6, 7])(
       policy: planner,
       check: ({ state, now }) => {
         for (const { id } of whole)
-        if (!begun.has(id) && state.experiments.get(id)?.tasks.some((task) => holdsResources(state.tasks.get(task)?.state ?? 'Queued'))) begun.set(id, now) // prettier-ignore
+          if (
+            !begun.has(id) &&
+            state.experiments
+              .get(id)
+              ?.tasks.some((task) => holdsResources(state.tasks.get(task)?.state ?? 'Queued'))
+          )
+            begun.set(id, now)
       },
     })
     const start = simulation.lab.now

@@ -34,9 +34,19 @@ async function running(...options: string[]): Promise<{ id: string; tasks: reado
 function fail(task = '', more = {}): void {
   const reason = { code: 'exit_code', message: 'it ended with exit code 3' } as const
   served.world.log.propose(
-    { type: 'task.report', task, attempt: 1, node: 'node-1', state: 'Failed', exit_code: 3, reason, finished_at: '2026-03-01T09:30:00.000Z', ...more },
+    {
+      type: 'task.report',
+      task,
+      attempt: 1,
+      node: 'node-1',
+      state: 'Failed',
+      exit_code: 3,
+      reason,
+      finished_at: '2026-03-01T09:30:00.000Z',
+      ...more,
+    },
     { kind: 'node', node: 'node-1' },
-  ) // prettier-ignore
+  )
 }
 
 test('`experiment get` tells where and why an earlier attempt ended', async () => {

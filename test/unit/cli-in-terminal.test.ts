@@ -12,7 +12,12 @@ const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 it('somebody at a terminal signs in with a password that is not shown, and is asked before something is deleted', async () => {
   const served = await serve()
   const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-terminal-'))
-  const env = { PATH: process.env['PATH'], HOME: folder, SUBMARINE_CONFIG: path.join(folder, 'config.json'), NO_COLOR: '1' } // prettier-ignore
+  const env = {
+    PATH: process.env['PATH'],
+    HOME: folder,
+    SUBMARINE_CONFIG: path.join(folder, 'config.json'),
+    NO_COLOR: '1',
+  }
   const submarine = (...args: string[]) => startInTerminal(folder, [process.execPath, entry, ...args], env)
   const signIn = await submarine('login', served.origin)
   await signIn.sees('Password')
@@ -21,7 +26,10 @@ it('somebody at a terminal signs in with a password that is not shown, and is as
   expect(signIn.shown()).not.toContain(password)
   served.world.log.propose({ type: 'team.put', name: 'vision', change: {} }, admin)
 
-  for (const [answer, code, said] of [['n', 1, 'Nothing was changed'], ['y', 0, 'vision deleted']] as const) {
+  for (const [answer, code, said] of [
+    ['n', 1, 'Nothing was changed'],
+    ['y', 0, 'vision deleted'],
+  ] as const) {
     const asked = await submarine('team', 'delete', 'vision')
     await asked.sees('Delete the team vision? [y/N]')
     asked.type(`${answer}\r`)
@@ -30,4 +38,4 @@ it('somebody at a terminal signs in with a password that is not shown, and is as
   }
   await served.close()
   await rm(folder, { recursive: true })
-}) // prettier-ignore
+})

@@ -19,7 +19,17 @@ const json = async (...args: string[]) => {
 
 describe('the command line sets the order of work', () => {
   it('by queues', async () => {
-    const made = await json('queue', 'set', 'nightly', '--max-runtime', '12h', '--priority', 'low', '--constraint', 'label.pool = batch') // prettier-ignore
+    const made = await json(
+      'queue',
+      'set',
+      'nightly',
+      '--max-runtime',
+      '12h',
+      '--priority',
+      'low',
+      '--constraint',
+      'label.pool = batch',
+    )
     expect(made).toMatchObject({
       max_runtime_seconds: 43_200,
       priority: 'low',
@@ -54,7 +64,17 @@ describe('the command line sets the order of work', () => {
       code: 0,
       stderr: expect.stringContaining('guarantees add up to 4 GPUs, and the cluster has 0') as string,
     })
-    const set = await json('quota', 'set', 'team:vision', '--gpu', '8', '--memory', '512Gi', '--gpu-hours-month', '100.5') // prettier-ignore
+    const set = await json(
+      'quota',
+      'set',
+      'team:vision',
+      '--gpu',
+      '8',
+      '--memory',
+      '512Gi',
+      '--gpu-hours-month',
+      '100.5',
+    )
     expect(set).toMatchObject({
       limits: { gpu: 8, memory: 512 * 1024 ** 3, gpu_hours_month: 100.5 },
       guaranteed_gpu: 4,
@@ -87,7 +107,8 @@ describe('the command line sets the order of work', () => {
   })
 
   it('by reservations', async () => {
-    const make = (...more: string[]) => cli('reservation', 'create', 'course', '--for', 'team:vision', '--node', 'host-2', ...more) // prettier-ignore
+    const make = (...more: string[]) =>
+      cli('reservation', 'create', 'course', '--for', 'team:vision', '--node', 'host-2', ...more)
     expect((await make()).stderr).toContain('expected either --to or --duration')
     expect((await make('--from', '2030-02-30', '--duration', '4h')).stderr).toContain('no day 2030-02-30')
     const made = await make('--from', '2030-01-31T08:00:00Z', '--duration', '4h')
@@ -128,7 +149,9 @@ describe('the command line sets the order of work', () => {
       /USER +ATTEMPTS.*CHF\nadmin +1 +0.00 +0.00 +0.00 +1.00 +1.00 +0.50\nin all +1 /,
     )
     const csv = await cli('usage', '--by', 'detail', '--csv')
-    expect(csv.stdout).toBe('day,user,team,workload,attempts,gpu_hours,cpu_hours,memory_gib_hours,wasted_gpu_hours,idle_gpu_hours,money\r\n2026-03-01,admin,,train,1,0,1,1,0,0,0.5\r\n') // prettier-ignore
+    expect(csv.stdout).toBe(
+      'day,user,team,workload,attempts,gpu_hours,cpu_hours,memory_gib_hours,wasted_gpu_hours,idle_gpu_hours,money\r\n2026-03-01,admin,,train,1,0,1,1,0,0,0.5\r\n',
+    )
     expect(await cli('usage', '--csv', '-o', 'json')).toMatchObject({ code: 2, stdout: '' })
     expect(await cli('usage', '--from', '2026-04-01', '--to', '2026-03-01')).toMatchObject({ code: 2 })
   })
@@ -214,7 +237,19 @@ describe('the command line asks, and says what it waits for', () => {
   })
 
   it('shows what an experiment asked of the scheduler', async () => {
-    const made = await cli('run', '--no-upload', '-d', '--array', '2-5%2', '--retries', '3', '--priority', 'low', '--', 'true') // prettier-ignore
+    const made = await cli(
+      'run',
+      '--no-upload',
+      '-d',
+      '--array',
+      '2-5%2',
+      '--retries',
+      '3',
+      '--priority',
+      'low',
+      '--',
+      'true',
+    )
     const shown = await cli('experiment', 'get', made.stdout.trim())
     expect(shown.stdout).toMatch(
       /queue +default\nclass +low\nretries +3, .*\narray +4 tasks \(2-5\), 2 at once\n/,

@@ -24,7 +24,10 @@ describe('the command line of people', () => {
     expect(made.stdout).toMatch(/One-time password, shown this once: \S{10,}\n/)
     const password = /once: (\S+)/.exec(made.stdout)?.[1] ?? ''
     const ana = as('ana', `${password}\nmy own long password\n`)
-    expect(await ana('experiment', 'list')).toMatchObject({ code: 4, stderr: expect.stringContaining('submarine passwd') as string }) // prettier-ignore
+    expect(await ana('experiment', 'list')).toMatchObject({
+      code: 4,
+      stderr: expect.stringContaining('submarine passwd') as string,
+    })
     const short = await as('ana', `${password}\nshort\n`)('passwd', '--password-stdin')
     expect(short).toMatchObject({
       code: 2,
@@ -53,7 +56,9 @@ describe('the command line of people', () => {
   it('puts them into teams', async () => {
     const admin = as('admin')
     await admin('team', 'put', 'bio', '--description', 'biologists', '--group', 'cn=bio')
-    expect((await admin('team', 'add', 'bio', 'otto', '--rank', 'admin')).stdout).toMatch(/members +otto \(admin\)\ngroups +cn=bio/) // prettier-ignore
+    expect((await admin('team', 'add', 'bio', 'otto', '--rank', 'admin')).stdout).toMatch(
+      /members +otto \(admin\)\ngroups +cn=bio/,
+    )
     expect((await as('otto')('team', 'list')).stdout).toMatch(/bio +1 +otto +biologists/)
     expect(await as('otto')('team', 'remove', 'bio', 'otto')).toMatchObject(ended)
     expect(await admin('team', 'delete', 'bio', '--yes')).toMatchObject(ended)
@@ -67,7 +72,8 @@ describe('the command line of people', () => {
     const env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: made.stdout.trim() }
     expect(await runCli(['node', 'list'], { env })).toMatchObject({ code: 0 })
     expect(await runCli(['experiment', 'list'], { env })).toMatchObject({ code: 4 })
-    const [, id = ''] = /(tok-\w+) +api +otto +dashboard +node:read/.exec((await otto('token', 'list')).stdout) ?? [] // prettier-ignore
+    const [, id = ''] =
+      /(tok-\w+) +api +otto +dashboard +node:read/.exec((await otto('token', 'list')).stdout) ?? []
     expect(await otto('token', 'delete', id)).toMatchObject(ended)
     expect(await runCli(['node', 'list'], { env })).toMatchObject({ code: 4 })
     expect(await otto('token', 'create', 'x', '--scope', 'nodes')).toMatchObject({ code: 2 })
@@ -78,10 +84,20 @@ describe('the command line of people', () => {
     const [admin, otto] = [as('admin'), as('otto')]
     const may = (action: string) => otto('can-i', action, 'experiment', 'exp-1')
     expect(await may('experiment:read')).toMatchObject({ code: 4, stdout: 'no\n' })
-    expect((await admin('experiment', 'share', 'exp-1', '--with', 'user:otto', '--level', 'write')).stdout).toBe('exp-1: private, user:otto (write)\n') // prettier-ignore
+    expect(
+      (await admin('experiment', 'share', 'exp-1', '--with', 'user:otto', '--level', 'write')).stdout,
+    ).toBe('exp-1: private, user:otto (write)\n')
     expect(await may('experiment:stop')).toMatchObject({ code: 0, stdout: 'yes\n' })
     expect(await may('experiment:delete')).toMatchObject({ code: 4 })
-    const less = await admin('experiment', 'share', 'exp-1', '--without', 'user:otto', '--visibility', 'everyone') // prettier-ignore
+    const less = await admin(
+      'experiment',
+      'share',
+      'exp-1',
+      '--without',
+      'user:otto',
+      '--visibility',
+      'everyone',
+    )
     expect(less.stdout).toBe('exp-1: everyone\n')
     expect(await may('experiment:stop')).toMatchObject({ code: 4 })
     expect(await may('experiment:read')).toMatchObject({ code: 0 })

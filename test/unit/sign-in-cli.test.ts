@@ -41,11 +41,18 @@ describe('the command line tells of a directory', needs.slapd, () => {
 
   it('from a file and a secret on stdin, checks it with somebody, and forgets it', async () => {
     const file = await written('lab.yaml', {
-      kind: 'ldap', urls: [server.ldap], ca: server.ca, bind_dn: searcher.dn, user_base: `ou=people,${base}`,
+      kind: 'ldap',
+      urls: [server.ldap],
+      ca: server.ca,
+      bind_dn: searcher.dn,
+      user_base: `ou=people,${base}`,
       group_base: `ou=groups,${base}`,
-    }) // prettier-ignore
+    })
     const set = ['identity-provider', 'set', 'lab', '-f', file]
-    expect(await cli([...set, '--secret-stdin'], `${searcher.password}\n`)).toMatchObject({ code: 0, stdout: expect.stringMatching(/secret +kept, never shown/) as string }) // prettier-ignore
+    expect(await cli([...set, '--secret-stdin'], `${searcher.password}\n`)).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/secret +kept, never shown/) as string,
+    })
     expect((await cli(['identity-provider', 'list'])).stdout).toMatch(/lab +ldap +ldap:\/\/\S+ +yes/)
     const checked = await cli(['identity-provider', 'check', 'lab'])
     expect(checked).toMatchObject({ code: 0, stdout: expect.stringContaining('ok  ') as string })
@@ -58,7 +65,10 @@ describe('the command line tells of a directory', needs.slapd, () => {
 
   it('and says what is wrong with the file', async () => {
     const file = await written('bad.yaml', { kind: 'ldap', urls: ['http://x'], user_base: 'dc=x' })
-    expect(await cli(['identity-provider', 'set', 'lab', '-f', file])).toMatchObject({ code: 2, stderr: expect.stringContaining('urls.0  expected ldap://HOST') as string }) // prettier-ignore
+    expect(await cli(['identity-provider', 'set', 'lab', '-f', file])).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('urls.0  expected ldap://HOST') as string,
+    })
   })
 })
 
@@ -69,8 +79,16 @@ describe('signing in by a browser', () => {
       people: { dana: { preferred_username: 'dana' } },
       redirectUris: [`${served.origin}/api/v2/sign-in/campus/callback`],
     })
-    const file = await written('campus.yaml', { kind: 'oidc', issuer: issuer.url, client_id: client.id, title: 'Campus' }) // prettier-ignore
-    const set = await cli(['identity-provider', 'set', 'campus', '-f', file, '--secret-stdin'], `${client.secret}\n`) // prettier-ignore
+    const file = await written('campus.yaml', {
+      kind: 'oidc',
+      issuer: issuer.url,
+      client_id: client.id,
+      title: 'Campus',
+    })
+    const set = await cli(
+      ['identity-provider', 'set', 'campus', '-f', file, '--secret-stdin'],
+      `${client.secret}\n`,
+    )
     expect(set).toMatchObject({ code: 0 })
   })
   afterAll(() => issuer?.stop())

@@ -31,13 +31,27 @@ async function machine(name = 'a'): Promise<ClusterStateMachine> {
 }
 
 const found: Command = {
-  type: 'cluster.create', id: 'c1', name: 'lab', ca: 'pem', sealed_ca_key: 's',
-  admin: { name: 'admin', password_hash: 'h' }, node: { name: 'host-1', address: 'h1:7460' },
-} // prettier-ignore
+  type: 'cluster.create',
+  id: 'c1',
+  name: 'lab',
+  ca: 'pem',
+  sealed_ca_key: 's',
+  admin: { name: 'admin', password_hash: 'h' },
+  node: { name: 'host-1', address: 'h1:7460' },
+}
 const submit = (id: string): Command => ({
-  type: 'experiment.create', id, owner: 'ana',
-  spec: { name: id, type: 'script', tags: [], roles: { worker: { replicas: 1, resources: { cpu: 1, memory: 1, gpu: 0, disk: 0 }, command: ['x'], env: {} } } },
-}) // prettier-ignore
+  type: 'experiment.create',
+  id,
+  owner: 'ana',
+  spec: {
+    name: id,
+    type: 'script',
+    tags: [],
+    roles: {
+      worker: { replicas: 1, resources: { cpu: 1, memory: 1, gpu: 0, disk: 0 }, command: ['x'], env: {} },
+    },
+  },
+})
 
 function run(on: ClusterStateMachine, command: Command, actor = ana, from: Origin | null = origin): unknown {
   const at = '2026-01-01T00:00:00.000Z'
@@ -66,9 +80,19 @@ describe('the audit log', () => {
     const [created, made, stopped, refused] = await all(log)
     expect(created).toMatchObject({ seq: 1, actor: 'system', action: 'cluster.create' })
     expect(made).toMatchObject({
-      seq: 2, index: 2, actor: 'user:ana', token: 'tok-1', address: '10.0.0.9', request: 'r-1', action: 'experiment.create',
-      object: { kind: 'experiment', id: 'e1' }, decision: 'allowed', code: null, before: null, count: 1,
-    }) // prettier-ignore
+      seq: 2,
+      index: 2,
+      actor: 'user:ana',
+      token: 'tok-1',
+      address: '10.0.0.9',
+      request: 'r-1',
+      action: 'experiment.create',
+      object: { kind: 'experiment', id: 'e1' },
+      decision: 'allowed',
+      code: null,
+      before: null,
+      count: 1,
+    })
     expect(stopped?.before).toBe(made?.after)
     expect(stopped?.after).not.toBe(made?.after)
     expect(refused).toMatchObject({
@@ -93,9 +117,18 @@ describe('the audit log', () => {
   it('keeps a refused call as it was told', async () => {
     const log = await machine()
     const note: AuditNote = {
-      at: '2026-01-01T00:00:01.000Z', actor: 'user:bob', token: null, address: '10.0.0.7', request: 'r-2', action: 'node.admin',
-      object: { kind: 'node', id: 'node-1' }, decision: 'refused', code: 'forbidden', message: 'no', count: 7,
-    } // prettier-ignore
+      at: '2026-01-01T00:00:01.000Z',
+      actor: 'user:bob',
+      token: null,
+      address: '10.0.0.7',
+      request: 'r-2',
+      action: 'node.admin',
+      object: { kind: 'node', id: 'node-1' },
+      decision: 'refused',
+      code: 'forbidden',
+      message: 'no',
+      count: 7,
+    }
     run(log, { type: 'audit.note', notes: [note, { ...note, count: 1 }] }, system, null)
     expect(await all(log)).toMatchObject([
       { ...note, seq: 1, index: 1 },
@@ -169,8 +202,23 @@ describe('the audit log', () => {
 function forged(record: AuditRecord): AuditRecord {
   const { sha256: _, ...rest } = { ...record, actor: 'user:eve' }
   const text = JSON.stringify([
-    rest.seq, rest.at, rest.index, rest.actor, rest.token, rest.address, rest.request, rest.action, rest.object.kind, rest.object.id,
-    rest.decision, rest.code, rest.message, rest.before, rest.after, rest.count, rest.previous,
-  ]) // prettier-ignore
+    rest.seq,
+    rest.at,
+    rest.index,
+    rest.actor,
+    rest.token,
+    rest.address,
+    rest.request,
+    rest.action,
+    rest.object.kind,
+    rest.object.id,
+    rest.decision,
+    rest.code,
+    rest.message,
+    rest.before,
+    rest.after,
+    rest.count,
+    rest.previous,
+  ])
   return { ...rest, sha256: sha256(text) }
 }

@@ -71,10 +71,19 @@ export class Strangers {
       const name = `refused-${at.replaceAll(/[:.]/g, '-')}.jsonl`
       // Told first: without a leader the file goes on, and is sealed an hour later.
       await propose({
-        at, actor: `node:${node}`, token: null, address: null, request: null, action: 'audit.seal',
-        object: { kind: 'node', id: node }, decision: 'allowed', code: null, count: 1, after: sha256,
+        at,
+        actor: `node:${node}`,
+        token: null,
+        address: null,
+        request: null,
+        action: 'audit.seal',
+        object: { kind: 'node', id: node },
+        decision: 'allowed',
+        code: null,
+        count: 1,
+        after: sha256,
         message: `${lines} refused calls of callers who were not signed in stand in ${name} on this node`,
-      }) // prettier-ignore
+      })
       await rename(this.#file, join(folder, name))
       await this.#forgetOld()
     })

@@ -60,7 +60,12 @@ export async function foundCluster({
   }
   await initFolder(data, {
     identity: {
-      cluster: id, cluster_name: clusterName, member: first, node: nodeIdOf(first), name, created_at: new Date().toISOString(),
+      cluster: id,
+      cluster_name: clusterName,
+      member: first,
+      node: nodeIdOf(first),
+      name,
+      created_at: new Date().toISOString(),
     },
     credentials: { ca: ca.cert, cert, key },
     clusterKey,
@@ -69,7 +74,7 @@ export async function foundCluster({
       const conf = { ...EMPTY_CONF, voters: [first] }
       await (await DiskStore.create(levelDisk(folders.log), { id: first, clusterId: id, conf })).close()
     },
-  }) // prettier-ignore
+  })
 }
 
 export async function readFounding(data: string): Promise<Founding | undefined> {

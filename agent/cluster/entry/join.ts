@@ -20,12 +20,23 @@ export async function joinCluster(options: {
   const { cluster, member, node } = reply
   await initFolder(data, {
     identity: {
-      cluster: cluster.id, cluster_name: cluster.name, member, node, name, created_at: new Date().toISOString(),
+      cluster: cluster.id,
+      cluster_name: cluster.name,
+      member,
+      node,
+      name,
+      created_at: new Date().toISOString(),
     },
     credentials: { ca: bundle(reply.ca, reply.former_ca ?? ''), cert: reply.certificate, key },
     prepare: async (folders) => {
-      await (await DiskStore.create(levelDisk(folders.log), { id: member, clusterId: cluster.id, conf: EMPTY_CONF })).close()
+      await (
+        await DiskStore.create(levelDisk(folders.log), {
+          id: member,
+          clusterId: cluster.id,
+          conf: EMPTY_CONF,
+        })
+      ).close()
       await AddressBook.seed(data, reply.peers)
     },
-  }) // prettier-ignore
+  })
 }

@@ -34,8 +34,14 @@ async function agent(
   const { key, request } = await createKeyAndRequest()
   const { now } = more
   const cert = await signNode({
-    ca, request, cluster: 'c1', member: 1, name: 'host-1', hosts: [], ...(now ? { now } : {}),
-  }) // prettier-ignore
+    ca,
+    request,
+    cluster: 'c1',
+    member: 1,
+    name: 'host-1',
+    hosts: [],
+    ...(now ? { now } : {}),
+  })
   const heard: string[] = []
   const handler: RequestListener = (incoming, response) => {
     void (async () => {
@@ -61,8 +67,13 @@ const admitting =
     const { request } = JSON.parse(body) as { request: string }
     const { member = 5, cluster = 'c1', signer = ca } = more
     const certificate = await signNode({
-      ca: signer, request, cluster: 'c1', member: 5, name: 'host-5', hosts: [],
-    }) // prettier-ignore
+      ca: signer,
+      request,
+      cluster: 'c1',
+      member: 5,
+      name: 'host-5',
+      hosts: [],
+    })
     const peers = [{ member: 1, address: '10.0.0.1:7460' }]
     return [
       201,

@@ -93,10 +93,18 @@ function add(tx: Transaction, whose: Whose, amounts: Amounts): void {
   const before = tx.get('ledger', keyOf(whose))
   const sum = (kind: keyof Amounts) => Math.round(((before?.[kind] ?? 0) + amounts[kind]) * 1e6) / 1e6
   tx.put('ledger', keyOf(whose), {
-    day, owner, team, name, attempts: sum('attempts'), cpu_seconds: sum('cpu_seconds'), gpu_seconds: sum('gpu_seconds'),
-    memory_gib_seconds: sum('memory_gib_seconds'), wasted_gpu_seconds: sum('wasted_gpu_seconds'),
-    idle_gpu_seconds: sum('idle_gpu_seconds'), money: sum('money'),
-  }) // prettier-ignore
+    day,
+    owner,
+    team,
+    name,
+    attempts: sum('attempts'),
+    cpu_seconds: sum('cpu_seconds'),
+    gpu_seconds: sum('gpu_seconds'),
+    memory_gib_seconds: sum('memory_gib_seconds'),
+    wasted_gpu_seconds: sum('wasted_gpu_seconds'),
+    idle_gpu_seconds: sum('idle_gpu_seconds'),
+    money: sum('money'),
+  })
 }
 
 function makeRoom(tx: Transaction): void {

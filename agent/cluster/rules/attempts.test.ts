@@ -15,7 +15,15 @@ class Replica {
   #index = 0
 
   constructor() {
-    this.do({ type: 'cluster.create', id: 'c', name: 'lab', ca: 'p', sealed_ca_key: 's', admin: { name: 'admin', password_hash: 'h' }, node: { name: 'host-1', address: 'h1:1' } }) // prettier-ignore
+    this.do({
+      type: 'cluster.create',
+      id: 'c',
+      name: 'lab',
+      ca: 'p',
+      sealed_ca_key: 's',
+      admin: { name: 'admin', password_hash: 'h' },
+      node: { name: 'host-1', address: 'h1:1' },
+    })
     this.do({ type: 'joinToken.create', sha256: 't', expires_at: '2027-01-01T00:00:00.000Z' })
     this.do({ type: 'node.join', token_sha256: 't', name: 'host-2', address: 'h2:1' })
     for (const n of [1, 2]) this.do(nodeReport(n))
@@ -49,23 +57,45 @@ class Replica {
   run(id: string, more: Partial<ExperimentSpec> = {}, replicas = 1, seconds = 0): void {
     this.do(create(id, more, replicas))
     this.do(place(id, [...Array(replicas).keys()]), seconds)
-    for (let n = 0; n < replicas; n++) this.do(report(id, 'Running', { started_at: at(seconds), token_sha256: 't', boot_id: 'b1' }, n)) // prettier-ignore
+    for (let n = 0; n < replicas; n++)
+      this.do(report(id, 'Running', { started_at: at(seconds), token_sha256: 't', boot_id: 'b1' }, n))
   }
 }
 
 const inventory = { runtimes: ['docker'], default_image: 'base', gpus: [] } as unknown as Inventory
 const nodeReport = (n: number, boot_id = 'b1'): Command => ({
-  type: 'node.report', node: `node-${n}`, address: `h${n}:1`, inventory, boot_id, gpus: [],
+  type: 'node.report',
+  node: `node-${n}`,
+  address: `h${n}:1`,
+  inventory,
+  boot_id,
+  gpus: [],
   allocatable: { cpu: 4, memory: 8 * GiB, gpu: 0, disk: 100 * GiB },
-}) // prettier-ignore
+})
 const create = (id: string, more: Partial<ExperimentSpec> = {}, replicas = 1): Command => ({
-  type: 'experiment.create', id, owner: 'ana',
-  spec: { name: id, type: 'script', tags: [], roles: { worker: { replicas, resources: { cpu: 1, memory: GiB, gpu: 0, disk: 0 }, command: ['x'], env: {} } }, ...more },
-}) // prettier-ignore
+  type: 'experiment.create',
+  id,
+  owner: 'ana',
+  spec: {
+    name: id,
+    type: 'script',
+    tags: [],
+    roles: {
+      worker: { replicas, resources: { cpu: 1, memory: GiB, gpu: 0, disk: 0 }, command: ['x'], env: {} },
+    },
+    ...more,
+  },
+})
 const place = (id: string, indices: readonly number[], attempt = 1, node = 'node-1'): Command => ({
   type: 'workload.place',
   id,
-  placements: indices.map((n): Placement => ({ task: `${id}-worker-${n}`, attempt, node, runtime: 'docker', gpus: [] })), // prettier-ignore
+  placements: indices.map((n): Placement => ({
+    task: `${id}-worker-${n}`,
+    attempt,
+    node,
+    runtime: 'docker',
+    gpus: [],
+  })),
 })
 const report = (
   id: string,
@@ -82,8 +112,12 @@ const report = (
 })
 const retries = (limit: number) => ({ retries: { limit, backoff_seconds: 10, max_backoff_seconds: 30 } })
 const lost = (id: string, more: Partial<Extract<Command, { type: 'task.lost' }>> = {}): Command => ({
-  type: 'task.lost', task: `${id}-worker-0`, attempt: 1, reason: { code: 'node_lost', message: 'gone' }, ...more,
-}) // prettier-ignore
+  type: 'task.lost',
+  task: `${id}-worker-0`,
+  attempt: 1,
+  reason: { code: 'node_lost', message: 'gone' },
+  ...more,
+})
 
 it('that something waits is told once for each cause', () => {
   const replica = new Replica()
@@ -106,7 +140,12 @@ describe('a failure', () => {
     for (const [n, pause] of pauses.entries()) {
       const attempt = n + 1
       replica.do(report('e', 'Failed', { attempt, exit_code: attempt }), 100 * attempt)
-      expect(replica.task('e-worker-0')).toMatchObject({ state: 'Queued', node: null, retried: attempt, not_before: at(100 * attempt + pause) }) // prettier-ignore
+      expect(replica.task('e-worker-0')).toMatchObject({
+        state: 'Queued',
+        node: null,
+        retried: attempt,
+        not_before: at(100 * attempt + pause),
+      })
       expect(replica.refused(place('e', [0], attempt + 1), 100 * attempt + pause - 1)).toMatch(
         /not tried again before/,
       )
@@ -124,7 +163,11 @@ describe('a failure', () => {
     replica.run('e', retries(3))
     replica.do(report('e', 'Failed'), 7200)
     expect(replica.refused(place('e', [0], 2), 30)).toMatch(/not tried again before/)
-    const wait = (message: string): Command => ({ type: 'workload.wait', id: 'e', reason: { code: 'not_before', message } }) // prettier-ignore
+    const wait = (message: string): Command => ({
+      type: 'workload.wait',
+      id: 'e',
+      reason: { code: 'not_before', message },
+    })
     replica.do(wait('in two hours'), 1)
     replica.do(wait('soon'), 15)
     expect(replica.refused(place('e', [0], 2), 20)).toMatch(/not tried again before/)
@@ -135,7 +178,11 @@ describe('a failure', () => {
     const replica = new Replica()
     replica.run('s', { restart: 'always' })
     replica.do(report('s', 'Succeeded', { exit_code: 0, finished_at: at(5) }), 5)
-    expect(replica.task('s-worker-0')).toMatchObject({ state: 'Queued', not_before: at(15), reason: { code: 'restarted' } }) // prettier-ignore
+    expect(replica.task('s-worker-0')).toMatchObject({
+      state: 'Queued',
+      not_before: at(15),
+      reason: { code: 'restarted' },
+    })
     const again = (attempt: number, began: number, ended: number) => {
       replica.do(place('s', [0], attempt), began)
       replica.do(report('s', 'Running', { attempt, started_at: at(began) }), began)
@@ -209,9 +256,15 @@ describe('a failure', () => {
     const replica = new Replica()
     replica.run('g', retries(1), 4)
     const lost = (n: number): Command => ({
-      type: 'workload.evict', id: 'g', tasks: [`g-worker-${n}`],
-      eviction: { cause: 'device_lost', reason: { code: 'device_lost', message: 'Its GPU failed.' }, then: 'fail' },
-    }) // prettier-ignore
+      type: 'workload.evict',
+      id: 'g',
+      tasks: [`g-worker-${n}`],
+      eviction: {
+        cause: 'device_lost',
+        reason: { code: 'device_lost', message: 'Its GPU failed.' },
+        then: 'fail',
+      },
+    })
     replica.do(lost(2), 40)
     replica.do(report('g', 'Stopped'), 50)
     replica.do(lost(3), 51)
@@ -237,8 +290,11 @@ it('an array has so many tasks at once, and each fails for itself', () => {
 
 describe('preemption', () => {
   const preempt = (id: string, victim: string): Command => ({
-    type: 'workload.preempt', id, victims: [{ workload: victim }], reason: { code: 'preempted', message: 'needed' },
-  }) // prettier-ignore
+    type: 'workload.preempt',
+    id,
+    victims: [{ workload: victim }],
+    reason: { code: 'preempted', message: 'needed' },
+  })
   const high = { priority: 'high' } as const
   const low = { priority: 'low', grace_seconds: 60 } as const
 

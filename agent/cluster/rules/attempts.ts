@@ -38,10 +38,22 @@ export function requeue(tx: Transaction, task: TaskRow, reason: Reason, failure?
   const past = { ...pastOf(ended), ...(failure ? { failed: true as const } : {}) }
   tx.put('tasks', task.id, {
     ...task,
-    state: 'Queued', reason, node: null, runtime: null, gpus: [], token_sha256: null, boot_id: null, exit_code: null,
-    started_at: null, finished_at: null, artifacts: null, log: null, metrics: null, evict: null,
+    state: 'Queued',
+    reason,
+    node: null,
+    runtime: null,
+    gpus: [],
+    token_sha256: null,
+    boot_id: null,
+    exit_code: null,
+    started_at: null,
+    finished_at: null,
+    artifacts: null,
+    log: null,
+    metrics: null,
+    evict: null,
     past: remembered([...(task.past ?? []), past]),
-  }) // prettier-ignore
+  })
   taskEvent(tx, task, 'Queued', reason)
   attemptEnded(tx, ended)
   settle(tx, task.workload)
@@ -68,9 +80,18 @@ function pastOf(task: TaskRow & { finished_at: string }): PastAttempt {
   const { attempt, node, gpus, reason, exit_code, started_at, finished_at, log, artifacts, metrics, evict } =
     task
   return {
-    attempt, node, gpus, reason, exit_code, started_at, finished_at, log, artifacts, metrics,
+    attempt,
+    node,
+    gpus,
+    reason,
+    exit_code,
+    started_at,
+    finished_at,
+    log,
+    artifacts,
+    metrics,
     ...(evict?.cause === 'preempted' && { preempted: evict.at }),
-  } // prettier-ignore
+  }
 }
 
 /** Every end of every attempt comes by here, with its row as it was when it ended. */

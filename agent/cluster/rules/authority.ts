@@ -24,7 +24,9 @@ export function rotate(tx: Transaction, { from, ca, sealed_ca_key, link }: Of<'a
   const row = tx.need('cluster', theCluster, 'cluster')
   if (row.former_ca !== undefined) throw underWay(tx)
   if (fingerprint(row.ca) !== from)
-    throw new ProblemError('conflict', 'the certificate authority was replaced meanwhile', { hint: 'Nothing else needs to be done.' }) // prettier-ignore
+    throw new ProblemError('conflict', 'the certificate authority was replaced meanwhile', {
+      hint: 'Nothing else needs to be done.',
+    })
   checkKey(tx, sealed_ca_key)
   const ca_links = [link, ...(row.ca_links ?? [])].slice(0, mostLinks)
   tx.put('cluster', theCluster, { ...row, ca, sealed_ca_key, former_ca: row.ca, ca_links })
@@ -69,7 +71,11 @@ function retire(tx: Transaction, row: ClusterRow, late: readonly string[]): void
 
 function underWay(tx: Transaction): ProblemError {
   const late = withoutCertificate(tx.state)
-  return new ProblemError('conflict', `the certificate authority is being replaced: ${late.join(', ')} ${late.length > 1 ? 'have' : 'has'} no new certificate yet`, {
-    hint: 'It ends by itself when all have. `submarine cluster rotate-ca --finish` ends it now; who was away gets its certificate when it is back.',
-  }) // prettier-ignore
+  return new ProblemError(
+    'conflict',
+    `the certificate authority is being replaced: ${late.join(', ')} ${late.length > 1 ? 'have' : 'has'} no new certificate yet`,
+    {
+      hint: 'It ends by itself when all have. `submarine cluster rotate-ca --finish` ends it now; who was away gets its certificate when it is back.',
+    },
+  )
 }

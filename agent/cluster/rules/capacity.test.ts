@@ -6,15 +6,26 @@ import { asked, devicesFor, freeOf, without } from './capacity.ts'
 const GiB = 1024 ** 3
 
 const gpu = (uuid: string, part: Partial<Gpu> = {}): Gpu => ({
-  uuid, index: 0, vendor: 'nvidia', model: 'NVIDIA A100-SXM4-40GB', memory: 40 * GiB, ...part,
-}) // prettier-ignore
+  uuid,
+  index: 0,
+  vendor: 'nvidia',
+  model: 'NVIDIA A100-SXM4-40GB',
+  memory: 40 * GiB,
+  ...part,
+})
 
 function node(...gpus: Gpu[]): NodeRow {
   return {
-    id: 'node-1', name: 'host', member: 1, address: '', joined_at: '', resource_version: 1,
-    gpus: gpus.map(({ uuid }) => uuid), inventory: { gpus } as unknown as Inventory,
+    id: 'node-1',
+    name: 'host',
+    member: 1,
+    address: '',
+    joined_at: '',
+    resource_version: 1,
+    gpus: gpus.map(({ uuid }) => uuid),
+    inventory: { gpus } as unknown as Inventory,
     allocatable: { cpu: 8, memory: 64 * GiB, gpu: gpus.length, disk: 0 },
-  } // prettier-ignore
+  }
 }
 
 const task = (gpus: string[], need?: GpuNeed, count = gpus.length) =>

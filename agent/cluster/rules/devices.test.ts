@@ -6,13 +6,26 @@ import { emptyState, Transaction } from '../transaction.ts'
 import { deviceFaults, ownedOf, tellOfDevices } from './devices.ts'
 
 const gpu = (uuid: string, fault?: string): Gpu => ({
-  uuid, index: 0, vendor: 'nvidia', model: 'L4', memory: 1, ...(fault ? { fault: { code: fault, message: 'it broke' } } : {}),
-}) // prettier-ignore
+  uuid,
+  index: 0,
+  vendor: 'nvidia',
+  model: 'L4',
+  memory: 1,
+  ...(fault ? { fault: { code: fault, message: 'it broke' } } : {}),
+})
 const inventory = (...gpus: Gpu[]) => ({ gpus }) as unknown as Inventory
 const row = (n: number, part: Partial<NodeRow> = {}): NodeRow => ({
-  id: `node-${n}`, name: `host-${n}`, member: n, address: '', joined_at: '', inventory: null, allocatable: null, gpus: [],
-  resource_version: 1, ...part,
-}) // prettier-ignore
+  id: `node-${n}`,
+  name: `host-${n}`,
+  member: n,
+  address: '',
+  joined_at: '',
+  inventory: null,
+  allocatable: null,
+  gpus: [],
+  resource_version: 1,
+  ...part,
+})
 const nodes = (...rows: NodeRow[]) => rows.reduce((all, one) => all.set(one.id, one), emptyState.nodes)
 
 test('a device belongs to the node that reported it first', () => {

@@ -50,10 +50,20 @@ export function create(
   const tasks = tasksOfSpec(spec).map((task) => addTask(tx, id, task))
   const usual = queueOf(tx.state, spec.queue ?? defaultQueue).default_runtime_seconds
   tx.put('experiments', id, {
-    id, name: spec.name, owner, spec, state: 'Accepted', reason: null, stop_requested: false,
-    created_at: tx.at, started_at: null, finished_at: null, tasks,
-    ...(spec.description ? { description: spec.description } : {}), ...(usual === null ? {} : { usual_limit_seconds: usual }),
-  }) // prettier-ignore
+    id,
+    name: spec.name,
+    owner,
+    spec,
+    state: 'Accepted',
+    reason: null,
+    stop_requested: false,
+    created_at: tx.at,
+    started_at: null,
+    finished_at: null,
+    tasks,
+    ...(spec.description ? { description: spec.description } : {}),
+    ...(usual === null ? {} : { usual_limit_seconds: usual }),
+  })
   tx.event('experiment.accepted', { kind: 'experiment', id }, `${owner} submitted ${spec.name}`)
   return { id, made: true }
 }
@@ -61,9 +71,23 @@ export function create(
 function addTask(tx: Transaction, workload: string, task: ReturnType<typeof tasksOfSpec>[number]): string {
   const id = `${workload}-${task.role}-${task.index}`
   tx.put('tasks', id, {
-    id, workload, ...task, state: 'Accepted', reason: null, attempt: 0, node: null, runtime: null, gpus: [],
-    token_sha256: null, exit_code: null, started_at: null, finished_at: null, artifacts: null, log: null, metrics: null,
-  }) // prettier-ignore
+    id,
+    workload,
+    ...task,
+    state: 'Accepted',
+    reason: null,
+    attempt: 0,
+    node: null,
+    runtime: null,
+    gpus: [],
+    token_sha256: null,
+    exit_code: null,
+    started_at: null,
+    finished_at: null,
+    artifacts: null,
+    log: null,
+    metrics: null,
+  })
   return id
 }
 

@@ -12,7 +12,11 @@ const at = (hours: number) => new Date(Date.parse('2026-03-10T00:00:00Z') + hour
 
 it('runs longer, as far as its queue allows, and a repeat gives no more', () => {
   const replica = cluster([1])
-  replica.do({ type: 'queue.put', name: 'day', change: { max_runtime_seconds: 8 * 3600, default_runtime_seconds: 3600 } }) // prettier-ignore
+  replica.do({
+    type: 'queue.put',
+    name: 'day',
+    change: { max_runtime_seconds: 8 * 3600, default_runtime_seconds: 3600 },
+  })
   replica.submit('a', { gpu: 1, queue: 'day' })
   replica.run('a', 'node-1', ['GPU-1-0'])
   replica.do(extend('a', 3))
@@ -29,7 +33,17 @@ it('leaves what is reserved for others to them, and needs no limit that it has n
   const replica = cluster([1])
   replica.submit('a', { gpu: 1, timeout_seconds: 3600 })
   replica.run('a', 'node-1', ['GPU-1-0'])
-  replica.do({ type: 'reservation.create', id: 'course', name: 'course', holders: ['team:vision'], nodes: ['node-1'], gpus: null, starts_at: at(5), ends_at: at(9), over_running: false }) // prettier-ignore
+  replica.do({
+    type: 'reservation.create',
+    id: 'course',
+    name: 'course',
+    holders: ['team:vision'],
+    nodes: ['node-1'],
+    gpus: null,
+    starts_at: at(5),
+    ends_at: at(9),
+    over_running: false,
+  })
   expect(replica.refusal(extend('a', 6))).toContain(`host-1 is reserved (course) from ${at(5)}`)
   replica.do(extend('a', 4))
   replica.submit('endless', {})
@@ -40,7 +54,17 @@ it('is refused once its time is up, not where only other GPUs of its node are re
   const replica = cluster([2])
   replica.submit('a', { gpu: 1, timeout_seconds: 3600 })
   replica.run('a', 'node-1', ['GPU-1-0'])
-  replica.do({ type: 'reservation.create', id: 'course', name: 'course', holders: ['team:vision'], nodes: ['node-1'], gpus: 1, starts_at: at(5), ends_at: at(9), over_running: false }) // prettier-ignore
+  replica.do({
+    type: 'reservation.create',
+    id: 'course',
+    name: 'course',
+    holders: ['team:vision'],
+    nodes: ['node-1'],
+    gpus: 1,
+    starts_at: at(5),
+    ends_at: at(9),
+    over_running: false,
+  })
   replica.do(extend('a', 6))
   replica.submit('b', { gpu: 1, timeout_seconds: 3600 })
   replica.run('b', 'node-1', ['GPU-1-1'])

@@ -100,9 +100,10 @@ function going(holdings: Holdings, task: TaskRow): Holdings {
   const { byNode, leaving } = holdings
   return {
     ...holdings,
-    byNode: task.node === null ? byNode : byNode.update(task.node, ImmutableMap(), (on) => on.set(task.id, task)),
+    byNode:
+      task.node === null ? byNode : byNode.update(task.node, ImmutableMap(), (on) => on.set(task.id, task)),
     leaving: task.evict ? leaving.set(task.id, task) : leaving.delete(task.id),
-  } // prettier-ignore
+  }
 }
 
 function having(holdings: Holdings, state: Tables, task: TaskRow): Holdings {
@@ -113,11 +114,12 @@ function having(holdings: Holdings, state: Tables, task: TaskRow): Holdings {
   const subjects =
     owner?.subjects ?? (row ? subjectsOf({ owner: row.owner, team: row.spec.team ?? null }) : [])
   return {
-    byNode: task.node === null ? byNode : byNode.update(task.node, ImmutableMap(), (on) => on.set(task.id, task)),
+    byNode:
+      task.node === null ? byNode : byNode.update(task.node, ImmutableMap(), (on) => on.set(task.id, task)),
     bySubject: counted(holdings.bySubject, subjects, task, 1, owner ? 0 : 1),
     byWorkload: byWorkload.set(task.workload, { tasks: (owner?.tasks ?? 0) + 1, subjects }),
     leaving: task.evict ? leaving.set(task.id, task) : leaving,
-  } // prettier-ignore
+  }
 }
 
 function without(holdings: Holdings, task: TaskRow): Holdings {
@@ -125,11 +127,15 @@ function without(holdings: Holdings, task: TaskRow): Holdings {
   const { tasks, subjects } = byWorkload.get(task.workload) ?? { tasks: 1, subjects: [] }
   const on = task.node === null ? undefined : byNode.get(task.node)?.delete(task.id)
   return {
-    byNode: task.node === null || !on ? byNode : on.size ? byNode.set(task.node, on) : byNode.delete(task.node),
+    byNode:
+      task.node === null || !on ? byNode : on.size ? byNode.set(task.node, on) : byNode.delete(task.node),
     bySubject: counted(holdings.bySubject, subjects, task, -1, tasks === 1 ? -1 : 0),
-    byWorkload: tasks === 1 ? byWorkload.delete(task.workload) : byWorkload.set(task.workload, { tasks: tasks - 1, subjects }),
+    byWorkload:
+      tasks === 1
+        ? byWorkload.delete(task.workload)
+        : byWorkload.set(task.workload, { tasks: tasks - 1, subjects }),
     leaving: task.evict ? leaving.delete(task.id) : leaving,
-  } // prettier-ignore
+  }
 }
 
 function counted(

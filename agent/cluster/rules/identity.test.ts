@@ -65,11 +65,14 @@ describe('an identity provider', () => {
   it('keeps its secret when its settings change, and loses it when it is told to', () => {
     provider('lab', ldap, { sealed: 'sealed' })
     provider('lab', { ...ldap, title: 'The lab' })
-    expect(state.identityProviders.get('lab')).toMatchObject({ sealed: 'sealed', settings: { title: 'The lab' } })
+    expect(state.identityProviders.get('lab')).toMatchObject({
+      sealed: 'sealed',
+      settings: { title: 'The lab' },
+    })
     provider('lab', ldap, { sealed: null })
     expect(state.identityProviders.get('lab')?.sealed).toBeNull()
     expect(new Set(told)).toEqual(new Set(['identity_provider.changed']))
-  }) // prettier-ignore
+  })
 
   it('is changed only as it was seen', () => {
     const settings = ProviderSettings.parse(ldap)
@@ -171,7 +174,10 @@ describe('somebody for whom a provider vouches', () => {
     come('ana')
     expect([members('vision'), members('guests')]).toEqual([[], ['root', 'ana']])
     expect(told.filter((code) => code.startsWith('team.member'))).toEqual([
-      'team.member_set', 'team.member_set', 'team.member_set', 'team.member_removed',
-    ]) // prettier-ignore
+      'team.member_set',
+      'team.member_set',
+      'team.member_set',
+      'team.member_removed',
+    ])
   })
 })

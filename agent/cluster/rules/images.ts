@@ -117,7 +117,12 @@ export function ask(tx: Transaction, { kind, image: given, nodes }: Of<'image.jo
     })
     const subject = { kind: 'node', id } as const
     if (kind === 'pull') tx.event('image.pull_asked', subject, `${tx.who} asked ${node.name} to get ${image}`)
-    else tx.event('image.remove_asked', subject, `${tx.who} asked ${node.name} to remove ${image} from its engine`) // prettier-ignore
+    else
+      tx.event(
+        'image.remove_asked',
+        subject,
+        `${tx.who} asked ${node.name} to remove ${image} from its engine`,
+      )
   }
 }
 
@@ -151,7 +156,12 @@ export function done(tx: Transaction, { kind, node: id, image, reason }: Of<'ima
   if (reason) {
     tx.put('imageJobs', key, { ...job, reason })
     const what = pull ? `could not get ${image}` : `could not remove ${image}`
-    return tx.event(pull ? 'image.pull_failed' : 'image.remove_failed', subject, `${name} ${what}: ${reason.message}`, reason) // prettier-ignore
+    return tx.event(
+      pull ? 'image.pull_failed' : 'image.remove_failed',
+      subject,
+      `${name} ${what}: ${reason.message}`,
+      reason,
+    )
   }
   tx.delete('imageJobs', key)
   if (pull) tx.event('image.pulled', subject, `${name} has ${image} now`)

@@ -23,7 +23,17 @@ it('a node is meant by its name, also where that is the id of another', () => {
 it('a reserved node is removed by force alone, and its reservation goes on without it', () => {
   const replica = cluster([1, 1])
   const at = (hours: number) => new Date(replica.now + hours * hour).toISOString()
-  replica.do({ type: 'reservation.create', id: 'r', name: 'course', holders: ['user:ana'], nodes: ['node-1', 'node-2'], gpus: null, starts_at: at(5), ends_at: at(9), over_running: false }) // prettier-ignore
+  replica.do({
+    type: 'reservation.create',
+    id: 'r',
+    name: 'course',
+    holders: ['user:ana'],
+    nodes: ['node-1', 'node-2'],
+    gpus: null,
+    starts_at: at(5),
+    ends_at: at(9),
+    over_running: false,
+  })
   const remove = { type: 'node.remove', node: 'node-2', force: false } as const
   expect(replica.refusal(remove)).toContain('host-2 is reserved (course) until')
   replica.do({ ...remove, force: true })

@@ -59,8 +59,15 @@ function addNode(tx: Transaction, name: string, address: string): Results['node.
   const node = nodeIdOf(member)
   tx.put('cluster', theCluster, { ...cluster, next_member: member + 1 })
   tx.put('nodes', node, {
-    id: node, name, member, address, joined_at: tx.at, inventory: null, allocatable: null, gpus: [],
-  }) // prettier-ignore
+    id: node,
+    name,
+    member,
+    address,
+    joined_at: tx.at,
+    inventory: null,
+    allocatable: null,
+    gpus: [],
+  })
   tx.event('node.joined', { kind: 'node', id: node }, `node ${name} joined as ${node}`)
   return { member, node }
 }

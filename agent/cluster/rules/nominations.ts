@@ -43,7 +43,10 @@ export function nominatedAgainst(state: State, workload: Workload, at: string): 
  * when those who were asked to leave have left and the others have come.
  */
 export function besideNominated(node: NodeRow, holders: readonly TaskRow[], free: Free, kept: Kept): Free {
-  const staying = freeOf(node, holders.filter((task) => !task.evict)).resources // prettier-ignore
+  const staying = freeOf(
+    node,
+    holders.filter((task) => !task.evict),
+  ).resources
   const least = (kind: keyof Free['resources']) =>
     Math.min(free.resources[kind], Math.round((staying[kind] - kept.resources[kind]) * 1000) / 1000)
   return {

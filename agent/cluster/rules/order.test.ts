@@ -11,9 +11,15 @@ import { overQuota } from './quota.ts'
 import { decayed, sharesOf } from './shares.ts'
 
 const used = {
-  attempts: 1, cpu_seconds: 0, gpu_seconds: 3600, memory_gib_seconds: 0, wasted_gpu_seconds: 0, idle_gpu_seconds: 0,
-  money: 1, resource_version: 1,
-} // prettier-ignore
+  attempts: 1,
+  cpu_seconds: 0,
+  gpu_seconds: 3600,
+  memory_gib_seconds: 0,
+  wasted_gpu_seconds: 0,
+  idle_gpu_seconds: 0,
+  money: 1,
+  resource_version: 1,
+}
 const gpus = (node: number, ...of: number[]) => of.map((index) => `GPU-${node}-${index}`)
 const why = (replica: Replica, id: string) => {
   const workload = workloadOf(replica.state, id)
@@ -137,20 +143,35 @@ describe('quotas', () => {
     )
     replica.submit('array', { cpu: 0.5, array: { indices: [1, 2, 3], limit: 3 } })
     replica.place('array', [['array-worker-1', 'node-1']])
-    replica.place('array', [['array-worker-2', 'node-1'], ['array-worker-3', 'node-1']]) // prettier-ignore
+    replica.place('array', [
+      ['array-worker-2', 'node-1'],
+      ['array-worker-3', 'node-1'],
+    ])
     expect(usageOf(replica.state, 'user:ana')).toMatchObject({ cpu: 1500, running: 1 })
   })
 
   it('count a share or a slice of a GPU by its part, as its GPU-hours and its fair share do', () => {
     const replica = cluster([1])
-    const gpu = (uuid: string, memory: number, more: Partial<Gpu>): Gpu => ({ uuid, index: 0, vendor: 'nvidia', model: 'A100', memory: memory * GiB, ...more }) // prettier-ignore
-    const slices = ['MIG-0', 'MIG-1'].map((uuid) => gpu(uuid, 10, { mig: { profile: '1g.10gb', parent: 'GPU-a' } })) // prettier-ignore
+    const gpu = (uuid: string, memory: number, more: Partial<Gpu>): Gpu => ({
+      uuid,
+      index: 0,
+      vendor: 'nvidia',
+      model: 'A100',
+      memory: memory * GiB,
+      ...more,
+    })
+    const slices = ['MIG-0', 'MIG-1'].map((uuid) =>
+      gpu(uuid, 10, { mig: { profile: '1g.10gb', parent: 'GPU-a' } }),
+    )
     const gpus = [gpu('GPU-a', 80, {}), ...slices, gpu('GPU-b', 40, { shared: true })]
     replica.do({
-      type: 'node.report', node: 'node-1', address: 'h1:7460', gpus: ['MIG-0', 'MIG-1', 'GPU-b'],
+      type: 'node.report',
+      node: 'node-1',
+      address: 'h1:7460',
+      gpus: ['MIG-0', 'MIG-1', 'GPU-b'],
       inventory: { runtimes: ['docker'], default_image: 'base', gpus } as unknown as Inventory,
       allocatable: { cpu: 64, memory: 256 * GiB, disk: 0, gpu: 3 },
-    }) // prettier-ignore
+    })
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 1 } } })
     const submit = (id: string, count: number, need: GpuNeed) => {
       const resources = { cpu: 1, memory: GiB, gpu: count, disk: 0 }
@@ -293,8 +314,13 @@ describe('what was used', () => {
     expect([...replica.state.ledger.keys()]).toEqual(['2026-01-31/ana/vision/a', '2026-02-01/ana/vision/a'])
     const price = 2 * 3 + 4 * 0.1 + 0.01
     expect(replica.state.ledger.get('2026-01-31/ana/vision/a')).toMatchObject({
-      attempts: 0, gpu_seconds: 4 * 3600, cpu_seconds: 8 * 3600, memory_gib_seconds: 2 * 3600, wasted_gpu_seconds: 4 * 3600, money: expect.closeTo(2 * price, 4),
-    }) // prettier-ignore
+      attempts: 0,
+      gpu_seconds: 4 * 3600,
+      cpu_seconds: 8 * 3600,
+      memory_gib_seconds: 2 * 3600,
+      wasted_gpu_seconds: 4 * 3600,
+      money: expect.closeTo(2 * price, 4),
+    })
     expect(replica.state.ledger.get('2026-02-01/ana/vision/a')).toMatchObject({
       attempts: 1,
       gpu_seconds: 6 * 3600,
@@ -343,8 +369,13 @@ describe('what was used', () => {
   it('forgets the names of the oldest once there are very many, never the sums', () => {
     const replica = cluster([1])
     const row = (name: number): LedgerRow => ({
-      day: name < 300 ? '2026-01-01' : '2026-01-02', owner: 'ana', team: name % 2 ? 'vision' : null, name: `run-${name}`, ...used, cpu_seconds: 0.1,
-    }) // prettier-ignore
+      day: name < 300 ? '2026-01-01' : '2026-01-02',
+      owner: 'ana',
+      team: name % 2 ? 'vision' : null,
+      name: `run-${name}`,
+      ...used,
+      cpu_seconds: 0.1,
+    })
     const rows = Array.from({ length: manyRows }, (_, name): [string, LedgerRow] => [
       `row-${name}`,
       row(name),
@@ -432,7 +463,8 @@ describe('what was used', () => {
     expect(sharesOf(replica.state, replica.now + hour)('team:light')).toBe(3600)
     replica.end('a', hour)
     replica.end('b', 0)
-    const shares = (after: number) => ['team:light', 'team:heavy', 'user:ana', 'user:eve'].map(sharesOf(replica.state, replica.now + after)) // prettier-ignore
+    const shares = (after: number) =>
+      ['team:light', 'team:heavy', 'user:ana', 'user:eve'].map(sharesOf(replica.state, replica.now + after))
     expect(shares(0)).toEqual([3600, 900, 3600, 0])
     expect(shares(7 * day)).toEqual([1800, 450, 1800, 0])
   })
@@ -446,8 +478,18 @@ describe('what was used', () => {
 
 describe('reservations', () => {
   const at = (hours: number) => new Date(Date.parse('2026-03-10T00:00:00Z') + hours * hour).toISOString()
-  const reserve = (id: string, from: number, to: number, more: object = {}) =>
-    ({ type: 'reservation.create' as const, id, name: id, holders: ['team:vision'], nodes: ['node-1'], gpus: null, starts_at: at(from), ends_at: at(to), over_running: false, ...more }) // prettier-ignore
+  const reserve = (id: string, from: number, to: number, more: object = {}) => ({
+    type: 'reservation.create' as const,
+    id,
+    name: id,
+    holders: ['team:vision'],
+    nodes: ['node-1'],
+    gpus: null,
+    starts_at: at(from),
+    ends_at: at(to),
+    over_running: false,
+    ...more,
+  })
 
   it('do not overlap, unless there are GPUs enough for both', () => {
     const replica = cluster([4, 0])

@@ -125,8 +125,13 @@ describe('users', () => {
     run({ type: 'user.edit', name: 'ana', change: { disabled: false } })
     signIn('ana', 'a3')
     expect(told.filter((code) => code.startsWith('user.'))).toEqual([
-      'user.created', 'user.signed_in', 'user.signed_in', 'user.disabled', 'user.enabled', 'user.signed_in',
-    ]) // prettier-ignore
+      'user.created',
+      'user.signed_in',
+      'user.signed_in',
+      'user.disabled',
+      'user.enabled',
+      'user.signed_in',
+    ])
   })
 
   it('end their other sign-ins by a new password, and all of them by a reset; programs go on', () => {
@@ -246,7 +251,10 @@ describe('sharing', () => {
       share({ visibility: 'private', shares: [{ with: 'team:none', level: 'read' }] }),
       'invalid_request',
     )
-    const twice = [{ with: 'user:root', level: 'read' }, { with: 'user:root', level: 'run' }] as Sharing['shares'] // prettier-ignore
+    const twice = [
+      { with: 'user:root', level: 'read' },
+      { with: 'user:root', level: 'run' },
+    ] as Sharing['shares']
     refused(share({ visibility: 'private', shares: twice }), 'invalid_request', /twice/)
     refused(share({ visibility: 'team', shares: [] }), 'invalid_request', /no team/)
     expect(told.filter((code) => code === 'experiment.shared')).toHaveLength(1)

@@ -148,9 +148,27 @@ function start(
   const isPart = task.gpu?.mig !== undefined || task.gpu?.share !== undefined
   const whole = isPart && { whole_gpus: wholeGpus(tx.state, { ...task, node, gpus }) }
   tx.put('tasks', task.id, {
-    ...task, ...whole, state: 'Starting', reason: null, attempt, node, runtime, gpus, token_sha256: null, boot_id: null, exit_code: null,
-    started_at: null, finished_at: null, artifacts: null, log: null, metrics: null, evict: null, not_before: null, idle_seconds: 0, idle_since: null,
-  }) // prettier-ignore
+    ...task,
+    ...whole,
+    state: 'Starting',
+    reason: null,
+    attempt,
+    node,
+    runtime,
+    gpus,
+    token_sha256: null,
+    boot_id: null,
+    exit_code: null,
+    started_at: null,
+    finished_at: null,
+    artifacts: null,
+    log: null,
+    metrics: null,
+    evict: null,
+    not_before: null,
+    idle_seconds: 0,
+    idle_since: null,
+  })
   tx.event(
     'task.placed',
     { kind: 'task', id: task.id },

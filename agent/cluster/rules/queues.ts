@@ -43,9 +43,13 @@ export function deleteQueue(tx: Transaction, { name }: Of<'queue.delete'>): void
     ({ spec, state }) => (spec.queue ?? defaultQueue) === name && !isFinal(state),
   )
   if (inside.length && name !== defaultQueue)
-    throw new ProblemError('conflict', `${inside.length} ${inside.length === 1 ? 'workload waits or runs' : 'workloads wait or run'} in the queue ${name}`, {
-      hint: 'Close it, so that nothing new comes in, and wait until they are done, or stop them.',
-    }) // prettier-ignore
+    throw new ProblemError(
+      'conflict',
+      `${inside.length} ${inside.length === 1 ? 'workload waits or runs' : 'workloads wait or run'} in the queue ${name}`,
+      {
+        hint: 'Close it, so that nothing new comes in, and wait until they are done, or stop them.',
+      },
+    )
   tx.delete('queues', name)
   const back =
     name === defaultQueue ? `set the queue ${name} back to how it was made` : `deleted the queue ${name}`
@@ -79,7 +83,11 @@ export function putQuota(tx: Transaction, { subject, change, if_version }: Of<'q
       'expected none: the cluster shares with nobody',
     )
   tx.put('quotas', subject, { limits, guaranteed_gpu, weight })
-  tx.event('quota.set', { kind: 'quota', id: subject }, `${tx.who} set the quota of ${whose(subject)}: ${inWords({ limits, guaranteed_gpu, weight })}`) // prettier-ignore
+  tx.event(
+    'quota.set',
+    { kind: 'quota', id: subject },
+    `${tx.who} set the quota of ${whose(subject)}: ${inWords({ limits, guaranteed_gpu, weight })}`,
+  )
 }
 
 function inWords({ limits, guaranteed_gpu, weight }: Without<QuotaRow>): string {

@@ -101,7 +101,9 @@ export function roomOf(
 function amount(kind: Kind, value: number): string {
   if (kind === 'memory' || kind === 'disk') return `${formatBytes(value)} of ${kind}`
   const count = kind === 'cpu' ? value / 1000 : Math.round(value * 100) / 100
-  const [one, many] = { gpu: ['GPU', 'GPUs'], cpu: ['core', 'cores'], running: ['workload', 'workloads'] }[kind] as [string, string] // prettier-ignore
+  const [one, many] = { gpu: ['GPU', 'GPUs'], cpu: ['core', 'cores'], running: ['workload', 'workloads'] }[
+    kind
+  ] as [string, string]
   return `${count} ${count === 1 ? one : many}`
 }
 

@@ -45,9 +45,13 @@ function leaveReservations(tx: Transaction, { id, name }: NodeRow): void {
     else tx.delete('reservations', row.id)
     const left = nodes.length ? `has ${name} no more` : `ends, as ${name} was its only node`
     const subject = { kind: 'reservation', id: row.id } as const
-    tx.event(nodes.length ? 'reservation.shrunk' : 'reservation.deleted', subject, `the reservation ${row.name} ${left}`)
+    tx.event(
+      nodes.length ? 'reservation.shrunk' : 'reservation.deleted',
+      subject,
+      `the reservation ${row.name} ${left}`,
+    )
   }
-} // prettier-ignore
+}
 
 /** Nothing runs there, nobody counts on it, and nothing is kept there alone. */
 function checkDispensable(tx: Transaction, { id, name }: NodeRow, running: readonly TaskRow[]): void {
@@ -72,7 +76,13 @@ function checkDispensable(tx: Transaction, { id, name }: NodeRow, running: reado
   const image = tx.state.images.find(isAlone)
   const old = Object.keys(archiveOf(tx.state).holders).some((ids) => isAlone({ holders: ids.split(',') }))
   if (!kept.length && !image && !old && !tx.state.blobs.some(isAlone)) return
-  const what = kept.length ? `what was kept of ${tasks(kept)}` : old ? 'what was kept of old experiments' : image ? `the image ${image.names[0] ?? image.digest}` : 'an uploaded file' // prettier-ignore
+  const what = kept.length
+    ? `what was kept of ${tasks(kept)}`
+    : old
+      ? 'what was kept of old experiments'
+      : image
+        ? `the image ${image.names[0] ?? image.digest}`
+        : 'an uploaded file'
   throw new ProblemError('conflict', `${name} holds the only copy of ${what}`, {
     hint: 'While its agent runs, a second copy is made within a minute. --force gives the only copy up.',
   })

@@ -31,7 +31,11 @@ export function create(
   tx.put('reservations', id, row)
   const names = nodes.map((node) => tx.get('nodes', node)?.name ?? node).join(', ')
   const what = row.gpus === null ? names : `${counted(row.gpus, 'GPU')} on each of ${names}`
-  tx.event('reservation.created', { kind: 'reservation', id }, `${tx.who} reserved ${what} for ${holders.join(', ')} ${during(row)} (${name})`) // prettier-ignore
+  tx.event(
+    'reservation.created',
+    { kind: 'reservation', id },
+    `${tx.who} reserved ${what} for ${holders.join(', ')} ${during(row)} (${name})`,
+  )
 }
 
 const during = ({ starts_at, ends_at }: ReservationRow) =>
@@ -63,9 +67,13 @@ function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunn
   const gpus = new Set(staying.flatMap((task) => task.gpus)).size
   if (row.gpus === null ? staying.length === 0 : gpus + sum <= all) return
   const stays = workloadOf(tx.state, staying.map(({ workload }) => workload).toSorted()[0] ?? '')
-  throw new ProblemError('conflict', `${stays?.name} of ${stays?.owner} may still run on ${node.name} when the reservation begins`, {
-    hint: 'Let it begin later, drain the node, or reserve it over what runs (`--over-running`): that runs on to its time limit, or makes room when it begins if it has none.',
-  }) // prettier-ignore
+  throw new ProblemError(
+    'conflict',
+    `${stays?.name} of ${stays?.owner} may still run on ${node.name} when the reservation begins`,
+    {
+      hint: 'Let it begin later, drain the node, or reserve it over what runs (`--over-running`): that runs on to its time limit, or makes room when it begins if it has none.',
+    },
+  )
 }
 
 export function remove(tx: Transaction, { id }: Of<'reservation.delete'>): void {

@@ -59,7 +59,17 @@ export function reservedFor(
   const [first] = others
   if (!first) return unreserved
   const instants = [now, ...others.map(startOf)].filter((at) => at >= now)
-  const room = instants.map((at) => roomAt(state, node, rows.filter((row) => isAt(row, at)), now, at, holders, mine)) // prettier-ignore
+  const room = instants.map((at) =>
+    roomAt(
+      state,
+      node,
+      rows.filter((row) => isAt(row, at)),
+      now,
+      at,
+      holders,
+      mine,
+    ),
+  )
   return { whole: null, gpus: Math.min(...room), reason: reasonOf(first, node, now) }
 }
 

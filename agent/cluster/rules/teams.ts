@@ -33,8 +33,11 @@ export function remove(tx: Transaction, { name }: Of<'team.delete'>): void {
   )
   if (open.length)
     throw new ProblemError('conflict', `${open.length} experiments of the team ${name} have not ended`, {
-      hint: `Stop them first: ${open.slice(0, 5).map(({ id }) => id).join(', ')}`,
-    }) // prettier-ignore
+      hint: `Stop them first: ${open
+        .slice(0, 5)
+        .map(({ id }) => id)
+        .join(', ')}`,
+    })
   tx.delete('teams', name)
   retire(tx, 'team', name)
   tx.event('team.deleted', subject(name), `${tx.who} deleted the team ${name}`)
@@ -84,9 +87,13 @@ export function checkOwnTeam(tx: Transaction, owner: string, team: string | unde
   const members: TeamRow['members'] = tx.get('teams', team)?.members ?? {}
   const rank = Object.hasOwn(members, owner) ? members[owner] : undefined
   if (rank === 'admin' || rank === 'member') return
-  throw new ProblemError('forbidden', `${owner} is no member of the team ${team}, which this would be charged to`, {
-    hint: 'Leave the team out, or ask an admin of the team to take you in.',
-  }) // prettier-ignore
+  throw new ProblemError(
+    'forbidden',
+    `${owner} is no member of the team ${team}, which this would be charged to`,
+    {
+      hint: 'Leave the team out, or ask an admin of the team to take you in.',
+    },
+  )
 }
 
 const subject = (id: string) => ({ kind: 'team', id }) as const

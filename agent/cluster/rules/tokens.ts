@@ -19,7 +19,9 @@ export function create(tx: Transaction, command: Of<'token.create'>): void {
   const user = tx.need('users', token.user, 'user')
   if (user.disabled) throw new ProblemError('forbidden', `the account of ${user.name} is disabled`)
   for (const [key, other] of tx.state.tokens) if (other.expires_at <= tx.at) tx.delete('tokens', key)
-  const same = [...tx.state.tokens].filter(([, other]) => other.user === token.user && kindOf(other) === kindOf(token))
+  const same = [...tx.state.tokens].filter(
+    ([, other]) => other.user === token.user && kindOf(other) === kindOf(token),
+  )
   if (kindOf(token) === 'api') return createApi(tx, sha256, token, same)
   const oldest = same.toSorted(([, a], [, b]) => a.resource_version - b.resource_version)
   for (const [key] of oldest.slice(0, Math.max(0, same.length + 1 - mostSignIns))) tx.delete('tokens', key)
@@ -27,7 +29,7 @@ export function create(tx: Transaction, command: Of<'token.create'>): void {
   ensureUid(tx, user.name)
   tx.put('users', user.name, { ...tx.need('users', user.name, 'user'), last_sign_in: tx.at })
   tx.event('user.signed_in', { kind: 'user', id: user.name }, `${user.name} signed in`)
-} // prettier-ignore
+}
 
 function createApi(
   tx: Transaction,

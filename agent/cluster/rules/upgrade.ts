@@ -56,10 +56,18 @@ export function start(tx: Transaction, { version }: Of<'upgrade.start'>): void {
   // Where an upgrade stopped half-way, those that went ahead still know what they ran before.
   const from = before?.state === 'failed' && before.version === version ? before.from : {}
   tx.put('upgrade', key, {
-    version, from, level, level_before: level,
-    direction: 'forward', state: 'running', turn: null, message: null,
-    started_at: tx.at, started_by: tx.who, done: done.map(({ id }) => id),
-  }) // prettier-ignore
+    version,
+    from,
+    level,
+    level_before: level,
+    direction: 'forward',
+    state: 'running',
+    turn: null,
+    message: null,
+    started_at: tx.at,
+    started_by: tx.who,
+    done: done.map(({ id }) => id),
+  })
   tx.event('upgrade.started', cluster, `${tx.who} upgrades the agents to ${version}`)
 }
 
@@ -78,14 +86,26 @@ function checkAll(state: State, manifest: ReleaseManifest, level: number): void 
     if (!inventory) return refuse('has not said yet what it runs', 'Wait until it is ready, or remove it.')
     const { agent_version, self_upgrade, arch } = inventory
     if (compareVersions(agent_version, version) > 0)
-      refuse(`runs ${agent_version}, which is newer than ${version}`, 'To go back: `submarine upgrade rollback`.')
+      refuse(
+        `runs ${agent_version}, which is newer than ${version}`,
+        'To go back: `submarine upgrade rollback`.',
+      )
     if (compareVersions(agent_version, upgrades_from) < 0)
-      refuse(`runs ${agent_version}: ${version} follows ${upgrades_from} and newer alone`, `Upgrade to a version in between first.`)
+      refuse(
+        `runs ${agent_version}: ${version} follows ${upgrades_from} and newer alone`,
+        `Upgrade to a version in between first.`,
+      )
     if (!self_upgrade)
-      refuse('cannot install a version by itself: its agent was not started by its service', `Install ${version} there by hand (docs/operations.md), or start it by its service.`)
+      refuse(
+        'cannot install a version by itself: its agent was not started by its service',
+        `Install ${version} there by hand (docs/operations.md), or start it by its service.`,
+      )
     if (!manifest.files.some(({ kind, platform }) => kind === 'agent' && platform === `linux-${arch}`))
-      refuse(`is a machine of ${arch}, and the release has no agent for it`, 'Pack the release with agents for all kinds of machines.')
-  } // prettier-ignore
+      refuse(
+        `is a machine of ${arch}, and the release has no agent for it`,
+        'Pack the release with agents for all kinds of machines.',
+      )
+  }
 }
 
 export function turn(tx: Transaction, { node: id }: Of<'upgrade.turn'>): void {
@@ -159,8 +179,12 @@ export function finish(tx: Transaction): void {
   if (back) tx.event('upgrade.rolled_back', cluster, `the upgrade to ${row.version} is rolled back`)
   else tx.event('upgrade.finished', cluster, `all agents run ${row.version}`)
   if (level > row.level)
-    tx.event('upgrade.level_raised', cluster, `the state is written in form ${level} from now on: there is no way back`)
-} // prettier-ignore
+    tx.event(
+      'upgrade.level_raised',
+      cluster,
+      `the state is written in form ${level} from now on: there is no way back`,
+    )
+}
 
 function running(tx: Transaction): UpgradeRow {
   const row = tx.get('upgrade', key)

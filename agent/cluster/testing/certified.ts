@@ -42,17 +42,24 @@ export async function certified(members: number): Promise<{ log: LogDouble; ca: 
   later(() => log.close())
   log.propose(
     {
-      type: 'cluster.create', id: cluster, name: 'lab', ca: ca.cert,
+      type: 'cluster.create',
+      id: cluster,
+      name: 'lab',
+      ca: ca.cert,
       sealed_ca_key: seal(clusterKey, ca.key, caKeyContext(cluster)),
-      admin: { name: 'admin', password_hash: 'x' }, node: { name: 'host-1', address: '127.0.0.1:1' },
+      admin: { name: 'admin', password_hash: 'x' },
+      node: { name: 'host-1', address: '127.0.0.1:1' },
     },
     { kind: 'system' },
-  ) // prettier-ignore
+  )
   for (let at = 2; at <= members; at++) {
     const { sha256 } = newToken()
     const expires_at = '2030-01-01T00:00:00.000Z'
     log.propose({ type: 'joinToken.create', sha256, expires_at }, { kind: 'system' })
-    log.propose({ type: 'node.join', token_sha256: sha256, name: `host-${at}`, address: '127.0.0.1:1' }, { kind: 'system' }) // prettier-ignore
+    log.propose(
+      { type: 'node.join', token_sha256: sha256, name: `host-${at}`, address: '127.0.0.1:1' },
+      { kind: 'system' },
+    )
   }
   const ports = new Map<number, string>()
   const all: Certified[] = []
@@ -124,10 +131,14 @@ async function start(
   doors.certificates = certificates
   doors.renew = new RenewalDoor({ self: agent.self, state: own, signer, log: agent.lines.log })
   const made: Certified = {
-    member, agent, certificates, cluster: double, behind: undefined,
+    member,
+    agent,
+    certificates,
+    cluster: double,
+    behind: undefined,
     rotation: new CaRotation({ cluster: double, keys }),
     disk: () => held.disk,
-  } // prettier-ignore
+  }
   double.onApplied(({ changed }) => {
     if (changed.has('cluster') && !made.behind) void certificates.look()
   })

@@ -85,9 +85,14 @@ export function cluster(
 ): Replica {
   const replica = new Replica()
   replica.do({
-    type: 'cluster.create', id: 'c1', name: 'lab', ca: 'pem', sealed_ca_key: 'sealed',
-    admin: { name: 'admin', password_hash: 'hash' }, node: { name: 'host-1', address: 'h1:7460' },
-  }) // prettier-ignore
+    type: 'cluster.create',
+    id: 'c1',
+    name: 'lab',
+    ca: 'pem',
+    sealed_ca_key: 'sealed',
+    admin: { name: 'admin', password_hash: 'hash' },
+    node: { name: 'host-1', address: 'h1:7460' },
+  })
   gpus.forEach((count, at) => {
     const n = at + 1
     if (n > 1) {
@@ -95,12 +100,22 @@ export function cluster(
       replica.do({ type: 'node.join', token_sha256: `t${n}`, name: `host-${n}`, address: `h${n}:7460` })
     }
     const { model = 'A100', shared = false, ...resources } = of
-    const devices = Array.from({ length: count }, (_, index): Gpu => ({ uuid: `GPU-${n}-${index}`, index, vendor: 'nvidia', model, memory: 40 * GiB, ...(shared && { shared }) })) // prettier-ignore
+    const devices = Array.from({ length: count }, (_, index): Gpu => ({
+      uuid: `GPU-${n}-${index}`,
+      index,
+      vendor: 'nvidia',
+      model,
+      memory: 40 * GiB,
+      ...(shared && { shared }),
+    }))
     replica.do({
-      type: 'node.report', node: `node-${n}`, address: `h${n}:7460`, gpus: devices.map(({ uuid }) => uuid),
+      type: 'node.report',
+      node: `node-${n}`,
+      address: `h${n}:7460`,
+      gpus: devices.map(({ uuid }) => uuid),
       inventory: { runtimes: ['docker'], default_image: 'base', gpus: devices } as unknown as Inventory,
       allocatable: { cpu: 64, memory: 256 * GiB, disk: 100 * GiB, ...resources, gpu: count },
-    }) // prettier-ignore
+    })
   })
   return replica
 }
@@ -132,7 +147,11 @@ export function placement(
   on: readonly (readonly [task: string, node: string, gpus?: readonly string[]])[],
 ): Command {
   const placements = on.map(([task, node, gpus = []]) => ({
-    task, node, gpus, runtime: 'docker' as const, attempt: (tasks.get(task)?.attempt ?? 0) + 1,
-  })) // prettier-ignore
+    task,
+    node,
+    gpus,
+    runtime: 'docker' as const,
+    attempt: (tasks.get(task)?.attempt ?? 0) + 1,
+  }))
   return { type: 'workload.place', id, placements }
 }

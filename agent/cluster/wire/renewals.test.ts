@@ -8,15 +8,43 @@ import { isMajority, Renewals, Told, vouchedFor } from './renewals.ts'
 test('a majority is one of each configuration', () => {
   expect(isMajority([[1, 2, 3]], new Set([1, 3]))).toBe(true)
   expect(isMajority([[1, 2, 3]], new Set([1, 4, 5]))).toBe(false)
-  expect(isMajority([[1, 2, 3], [2, 3, 4]], new Set([1, 2]))).toBe(false) // prettier-ignore
-  expect(isMajority([[1, 2, 3], [2, 3, 4]], new Set([2, 3]))).toBe(true) // prettier-ignore
+  expect(
+    isMajority(
+      [
+        [1, 2, 3],
+        [2, 3, 4],
+      ],
+      new Set([1, 2]),
+    ),
+  ).toBe(false)
+  expect(
+    isMajority(
+      [
+        [1, 2, 3],
+        [2, 3, 4],
+      ],
+      new Set([2, 3]),
+    ),
+  ).toBe(true)
   expect(isMajority([], new Set([1]))).toBe(false)
 })
 
 test('what a majority vouches for is the longest time that so many agree on', () => {
-  const ages = new Map([[1, 50], [2, 10], [3, 30]]) // prettier-ignore
+  const ages = new Map([
+    [1, 50],
+    [2, 10],
+    [3, 30],
+  ])
   expect(vouchedFor([[1, 2, 3]], ages)).toBe(30)
-  expect(vouchedFor([[1, 2, 3], [2, 4, 5]], ages)).toBe(0) // prettier-ignore
+  expect(
+    vouchedFor(
+      [
+        [1, 2, 3],
+        [2, 4, 5],
+      ],
+      ages,
+    ),
+  ).toBe(0)
   expect(vouchedFor([[1]], ages)).toBe(50)
 })
 
@@ -63,7 +91,16 @@ class World {
   }
 
   #start(member: number): Renewals {
-    const status = { leader: null, isLeader: false, term: 1, commit: 1, applied: 1, voters: [1, 2, 3], learners: [4], leaving: [] } // prettier-ignore
+    const status = {
+      leader: null,
+      isLeader: false,
+      term: 1,
+      commit: 1,
+      applied: 1,
+      voters: [1, 2, 3],
+      learners: [4],
+      leaving: [],
+    }
     this.#statuses.set(member, status)
     return new Renewals({
       cluster: {

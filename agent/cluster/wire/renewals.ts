@@ -146,7 +146,13 @@ export class Renewals {
       if (member === cluster.self.member) return [[member, own()]]
       const signal = AbortSignal.timeout(timeoutMs)
       try {
-        const answer = await cluster.peers.request(nodeIdOf(member), { method: 'POST', path, body, timeoutMs, signal }) // prettier-ignore
+        const answer = await cluster.peers.request(nodeIdOf(member), {
+          method: 'POST',
+          path,
+          body,
+          timeoutMs,
+          signal,
+        })
         return [[member, schema.parse(await json(answer.body))]]
       } catch {
         return []

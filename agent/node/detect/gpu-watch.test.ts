@@ -24,8 +24,14 @@ afterEach(() => rm(folder, { recursive: true }))
 
 function reading(uuid: string, index: number, change: Partial<Gpu> = {}): GpuReading {
   const gpu: Gpu = {
-    uuid, index, vendor: 'nvidia', model: 'NVIDIA L4', memory: 24 * 1024 * MiB, bus_id: `00000000:0${index}:00.0`, ...change,
-  } // prettier-ignore
+    uuid,
+    index,
+    vendor: 'nvidia',
+    model: 'NVIDIA L4',
+    memory: 24 * 1024 * MiB,
+    bus_id: `00000000:0${index}:00.0`,
+    ...change,
+  }
   const figures = { utilization_percent: 0, memory_used: 0, temperature_c: 30, power_w: 20 }
   const fault = change.fault ? { fault: change.fault } : {}
   return { gpu, usage: { uuid, ...figures, ...fault }, processes: [], minor: index }
@@ -235,9 +241,16 @@ describe('processes on the devices', () => {
       proc: folder,
       passwd: path.join(folder, 'passwd'),
     })
-  const raw = (pid: number, memory: number | null = 1024 * MiB, kind: 'compute' | 'graphics' = 'compute') => ({
-    pid, name: 'python', memory, kind,
-  }) // prettier-ignore
+  const raw = (
+    pid: number,
+    memory: number | null = 1024 * MiB,
+    kind: 'compute' | 'graphics' = 'compute',
+  ) => ({
+    pid,
+    name: 'python',
+    memory,
+    kind,
+  })
   const tasks = async (of: ProcessOwners, ...pids: number[]) =>
     (await of.of([pids.map((pid) => raw(pid))]))[0]?.map(({ task }) => task)
 
@@ -258,8 +271,12 @@ describe('processes on the devices', () => {
     const ours = { ...nobody, leaders: new Map([[20, 'task-2']]) }
     await process(20, {})
     expect(await tasks(owners(ours), 20, 21, 22, 23, 24)).toEqual([
-      'task-2', 'task-2', 'task-2', 'task-2', null,
-    ]) // prettier-ignore
+      'task-2',
+      'task-2',
+      'task-2',
+      'task-2',
+      null,
+    ])
   })
 
   test('from outside block when they compute and are not tiny; others are only shown', async () => {
@@ -315,8 +332,13 @@ describe('processes on the devices', () => {
 
 test('devices that are sick or used from outside are blocked, and why is said', () => {
   const gpu = (uuid: string, rest: object) => ({
-    uuid, utilization_percent: 0, memory_used: 0, temperature_c: 0, power_w: 0, ...rest,
-  }) // prettier-ignore
+    uuid,
+    utilization_percent: 0,
+    memory_used: 0,
+    temperature_c: 0,
+    power_w: 0,
+    ...rest,
+  })
   const theirs = {
     pid: 7,
     user: 'eva',

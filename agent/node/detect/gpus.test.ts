@@ -155,8 +155,14 @@ describe('the way between devices', () => {
     const { links, numa } = parseTopology(await fixture('topo-a100.txt'))
     expect(links.size).toBe(8)
     expect(Object.fromEntries(links.get(2) ?? [])).toEqual({
-      0: 'NV12', 1: 'NV12', 3: 'NV12', 4: 'NV12', 5: 'NV12', 6: 'NV12', 7: 'NV12',
-    }) // prettier-ignore
+      0: 'NV12',
+      1: 'NV12',
+      3: 'NV12',
+      4: 'NV12',
+      5: 'NV12',
+      6: 'NV12',
+      7: 'NV12',
+    })
     expect([numa.get(0), numa.get(7)]).toEqual([0, 1])
   })
   test('aligned by spaces, with no NUMA node', async () => {

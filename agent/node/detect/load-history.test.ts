@@ -4,9 +4,22 @@ import { LoadHistory } from './load-history.ts'
 
 const begin = Date.parse('2026-03-01T08:00:00Z')
 const usage = (seconds: number, cpu_percent: number, gpus: readonly (number | null)[] = []): Usage => ({
-  at: new Date(begin + seconds * 1000).toISOString(), cpu_percent, memory_used: 1, memory_total: 4, disk_free: 1, disk_total: 1, load1: 0, disk_low: false,
-  gpus: gpus.map((utilization_percent) => ({ uuid: 'g', utilization_percent, memory_used: null, temperature_c: null, power_w: null })),
-}) // prettier-ignore
+  at: new Date(begin + seconds * 1000).toISOString(),
+  cpu_percent,
+  memory_used: 1,
+  memory_total: 4,
+  disk_free: 1,
+  disk_total: 1,
+  load1: 0,
+  disk_low: false,
+  gpus: gpus.map((utilization_percent) => ({
+    uuid: 'g',
+    utilization_percent,
+    memory_used: null,
+    temperature_c: null,
+    power_w: null,
+  })),
+})
 
 test('each minute is the mean of what was measured in it, of all cards that say how busy they are', () => {
   const history = new LoadHistory()
@@ -15,7 +28,10 @@ test('each minute is the mean of what was measured in it, of all cards that say 
   history.note(usage(59, 30, [100, 100, null]))
   history.note(usage(60, 80))
   const at = begin / 1000
-  expect(history.read('1h').points).toEqual([[at, 20, 25, 75], [at + 60, 80, 25, null]]) // prettier-ignore
+  expect(history.read('1h').points).toEqual([
+    [at, 20, 25, 75],
+    [at + 60, 80, 25, null],
+  ])
   expect(history.read('7d')).toEqual({ every_seconds: 300, points: [[at, 40, 25, 75]] })
 })
 

@@ -10,7 +10,7 @@ const spans: Readonly<Record<LoadSpan, { readonly from: keyof typeof kept; reado
   '1h': { from: 'minutes', seconds: 60 * minute },
   '24h': { from: 'minutes', seconds: kept.minutes.for },
   '7d': { from: 'long', seconds: kept.long.for },
-} // prettier-ignore
+}
 
 /** How busy this host was, since its agent started: in memory alone, and told when somebody asks. */
 export class LoadHistory {

@@ -8,14 +8,25 @@ it('reads what engines tell with control groups of version 2 and 1', () => {
     cpu_stats: { cpu_usage: { total_usage: 2_500_000_000 } },
     memory_stats: { usage: 900, stats: { inactive_file: 400 } },
     networks: { eth0: { rx_bytes: 5, tx_bytes: 6 }, eth1: { rx_bytes: 1, tx_bytes: 0 } },
-    blkio_stats: { io_service_bytes_recursive: [{ op: 'read', value: 7 }, { op: 'write', value: 8 }, { op: 'read', value: 1 }] },
-  } as unknown as Stats // prettier-ignore
+    blkio_stats: {
+      io_service_bytes_recursive: [
+        { op: 'read', value: 7 },
+        { op: 'write', value: 8 },
+        { op: 'read', value: 1 },
+      ],
+    },
+  } as unknown as Stats
   expect(countersOf(two)).toEqual({ cpuSeconds: 2.5, memory: 500, received: 6, sent: 6, read: 8, written: 8 })
   const one = {
     cpu_stats: { cpu_usage: { total_usage: 1e9 } },
     memory_stats: { usage: 900, stats: { total_inactive_file: 100, inactive_file: 1 } },
-    blkio_stats: { io_service_bytes_recursive: [{ op: 'Read', value: 7 }, { op: 'Write', value: 0 }] },
-  } as unknown as Stats // prettier-ignore
+    blkio_stats: {
+      io_service_bytes_recursive: [
+        { op: 'Read', value: 7 },
+        { op: 'Write', value: 0 },
+      ],
+    },
+  } as unknown as Stats
   expect(countersOf(one)).toEqual({ cpuSeconds: 1, memory: 800, read: 7, written: 0 })
 })
 

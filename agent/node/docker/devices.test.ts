@@ -14,12 +14,21 @@ beforeEach(async () => {
 afterEach(() => rm(proc, { recursive: true }))
 
 const gpu = (uuid: string, part: Partial<Gpu> = {}): Gpu => ({
-  uuid, index: 0, vendor: 'nvidia', model: 'L4', memory: 1, ...part,
-}) // prettier-ignore
+  uuid,
+  index: 0,
+  vendor: 'nvidia',
+  model: 'L4',
+  memory: 1,
+  ...part,
+})
 const host = {
   gpus: [gpu('GPU-a'), gpu('GPU-b'), gpu('MIG-1', { mig: { parent: 'GPU-a', profile: '1g.5gb' } })],
-  minors: new Map([['GPU-a', 3], ['GPU-b', 0], ['MIG-1', 3]]),
-} // prettier-ignore
+  minors: new Map([
+    ['GPU-a', 3],
+    ['GPU-b', 0],
+    ['MIG-1', 3],
+  ]),
+}
 
 /** What the first process of the container could open. */
 async function files(...names: string[]) {

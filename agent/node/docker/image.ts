@@ -87,7 +87,11 @@ export class EngineImages {
     const why = messageOf(error.cause ?? error)
       .trim()
       .replace(/\.$/, '')
-    throw new StartFailure('image_not_renewed', `This host keeps the ${name} it had: it could not be pulled again: ${why}.`, error) // prettier-ignore
+    throw new StartFailure(
+      'image_not_renewed',
+      `This host keeps the ${name} it had: it could not be pulled again: ${why}.`,
+      error,
+    )
   }
 
   /** By name that name alone, by id all of them. Not by force: one that a container was made of stays. */

@@ -74,10 +74,13 @@ export async function makePerson(ownFolder: string, person: Person, names: Image
   await mkdir(home, { recursive: true })
   // Where the folder cannot be given to the person; nobody but the agent passes above it.
   await chmod(home, 0o777)
-  for (const [file, text] of [[passwd, withPerson(names.passwd, person)], [group, withGroup(names.group, person)]] as const) {
+  for (const [file, text] of [
+    [passwd, withPerson(names.passwd, person)],
+    [group, withGroup(names.group, person)],
+  ] as const) {
     await writeFile(file, text)
     await chmod(file, 0o644)
-  } // prettier-ignore
+  }
 }
 
 /** Reads an image's names from a container that is made for it and never started; once for each image. */

@@ -106,9 +106,11 @@ export class ReadyNetworks {
     await this.#making
     const label = labelFilter(this.#owner)
     const all = await docker.listContainers({ all: true, filters: { label } })
-    const used = new Set(all.flatMap(({ State, HostConfig }) => (State === 'running' ? HostConfig.NetworkMode : [])))
+    const used = new Set(
+      all.flatMap(({ State, HostConfig }) => (State === 'running' ? HostConfig.NetworkMode : [])),
+    )
     for (const { Id } of all.filter(isHolder)) if (!used.has(joining(Id))) await remove(docker, Id)
-  } // prettier-ignore
+  }
 
   #giveBack(holder: Holder): void {
     holder.freeSince = Date.now()

@@ -6,7 +6,18 @@ import { type Reason, ticketFiles } from '../../../contract/index.ts'
 import type { LogRecord } from '../../store/store.ts'
 import { within } from '../deadline.ts'
 import { absent } from '../files.ts'
-import { type ExecRequest, type Execution, type Exit, type Footprint, type Found, type Launch, type LogResume, type Runtime, StartFailure, type TaskCounters } from '../runtime.ts' // prettier-ignore
+import {
+  type ExecRequest,
+  type Execution,
+  type Exit,
+  type Footprint,
+  type Found,
+  type Launch,
+  type LogResume,
+  type Runtime,
+  StartFailure,
+  type TaskCounters,
+} from '../runtime.ts'
 import { countersOf } from './counters.ts'
 import { deviceGroups, type HostDevices, mismatch } from './devices.ts'
 import { type DockerEngine, type EngineFacts, gone, messageOf, statusOf } from './engine.ts'
@@ -245,7 +256,13 @@ export class DockerRuntime implements Runtime {
       const failure = refused(error)
       if (!(failure instanceof StartFailure)) throw failure
       // It never ran and never will; a repeat begins anew.
-      const removed = await docker.getContainer(id).remove({ force: true, v: true }).then(() => true, () => false) // prettier-ignore
+      const removed = await docker
+        .getContainer(id)
+        .remove({ force: true, v: true })
+        .then(
+          () => true,
+          () => false,
+        )
       this.#ready?.left(id)
       if (!removed || !isAboutHolder(error, id)) throw failure
       await this.#ready?.forget(docker)

@@ -22,7 +22,7 @@ async function end({ events, since, live = false, away = false }: Story) {
     Id: 'c1',
     Image: 'sha256:1',
     Config: { Labels: { [labels.task]: 'e-worker-0', [labels.attempt]: '1' } },
-    State: { Status: 'exited', ExitCode: 0, OOMKilled: false, StartedAt: at(-3600), FinishedAt: finished }, // prettier-ignore
+    State: { Status: 'exited', ExitCode: 0, OOMKilled: false, StartedAt: at(-3600), FinishedAt: finished },
   }
   const lines = events.map(([Action, signal]) =>
     JSON.stringify({ Action, Actor: { Attributes: signal ? { signal: String(signal) } : {} } }),
@@ -49,7 +49,11 @@ const stories: [string, Story, string][] = [
   ['that was asked for a checkpoint only', { events: [['kill', 10], ['die']], since: before }, 'by itself'],
   ['while its engine was down', { events: [], since: after }, 'engine_stopped'],
   ['so long ago that the engine forgot it', { events: [], since: before }, 'by itself'],
-  ['while its engine, which leaves tasks running, was down', { events: [], since: after, live: true }, 'by itself'], // prettier-ignore
+  [
+    'while its engine, which leaves tasks running, was down',
+    { events: [], since: after, live: true },
+    'by itself',
+  ],
   ['while its engine, which has no bridge, did not answer', { events: [], away: true }, 'engine_stopped'],
   ['of which an engine without a bridge tells nothing', { events: [] }, 'by itself'],
 ]

@@ -28,7 +28,9 @@ export async function wasStopped(
   const events = await eventsOf(docker, info)
   if (!events) return false
   if (events.some(({ Action }) => Action === 'die'))
-    return events.some(({ Action, Actor }) => Action === 'kill' && !passing.includes(Number(Actor.Attributes['signal']))) // prettier-ignore
+    return events.some(
+      ({ Action, Actor }) => Action === 'kill' && !passing.includes(Number(Actor.Attributes['signal'])),
+    )
   const finished = Date.parse(info.State.FinishedAt)
   if ((await engine.facts()).LiveRestoreEnabled) return finished < Date.now() - os.uptime() * 1000
   const since = await startOf(docker)

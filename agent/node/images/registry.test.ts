@@ -40,7 +40,11 @@ describe('the registry on loopback', () => {
 
   it('serves the part of a blob that an engine lacks', async () => {
     const part = await ask('/v2/cluster/t/blobs/x', { headers: { range: 'bytes=4-6' } })
-    expect([part.status, part.headers.get('content-range'), await part.text()]).toEqual([206, 'bytes 4-6/10', '456']) // prettier-ignore
+    expect([part.status, part.headers.get('content-range'), await part.text()]).toEqual([
+      206,
+      'bytes 4-6/10',
+      '456',
+    ])
     const rest = await ask('/v2/cluster/t/blobs/x', { headers: { range: 'bytes=7-' } })
     expect(await rest.text()).toBe('789')
     expect((await ask('/v2/cluster/t/blobs/x', { headers: { range: 'bytes=10-' } })).status).toBe(416)

@@ -72,7 +72,15 @@ export class ImageReporter {
       const others = [...new Set(digests)].filter(
         (digest) => digest.startsWith('sha256:') && digest !== info.Id,
       )
-      images.push({ id: info.Id, names: names.toSorted(), ...(others.length ? { digests: others.toSorted() } : {}), bytes: info.Size, ...kind, brought: brought.of(info.Id), since: first }) // prettier-ignore
+      images.push({
+        id: info.Id,
+        names: names.toSorted(),
+        ...(others.length ? { digests: others.toSorted() } : {}),
+        bytes: info.Size,
+        ...kind,
+        brought: brought.of(info.Id),
+        since: first,
+      })
     }
     images.sort((a, b) => (a.id < b.id ? -1 : 1))
     if (isDeepStrictEqual(images, before)) return

@@ -123,7 +123,12 @@ export class Upstream implements Shelf {
   ): Promise<Response> {
     const session = this.#session(host)
     const send = async (authorization: string | undefined) =>
-      this.#send(session, `/v2/${repository}/${what}`, { ...headers, ...(authorization ? { authorization } : {}) }, signal) // prettier-ignore
+      this.#send(
+        session,
+        `/v2/${repository}/${what}`,
+        { ...headers, ...(authorization ? { authorization } : {}) },
+        signal,
+      )
     let response = await send(session.tokens.get(repository))
     if (response.status === 401) {
       const authorization = await this.#prove(session, repository, response)
@@ -227,7 +232,8 @@ export class Upstream implements Shelf {
 function refusal({ host, user }: RegistryRow, repository: string, status: number): ProblemError {
   if (status === 404)
     return new ProblemError('not_found', `the registry ${host} has no such image in ${repository}`)
-  if (status !== 401 && status !== 403) return new ProblemError('node_unreachable', `the registry ${host} answered HTTP ${status}`) // prettier-ignore
+  if (status !== 401 && status !== 403)
+    return new ProblemError('node_unreachable', `the registry ${host} answered HTTP ${status}`)
   const who = user === null ? 'nobody in particular' : `the user ${user}`
   return new ProblemError('forbidden', `the registry ${host} refuses ${repository} to ${who}`, {
     hint: `Give it another user and password: \`submarine registry add ${host} --user NAME --password-stdin\`.`,

@@ -64,11 +64,27 @@ describe('a ticket', () => {
   })
 
   it.each([
-    ["Cannot contact any KDC for realm 'LAB.EXAMPLE' while getting initial credentials", 'kerberos_unreachable', true],
-    ["Cannot find KDC for realm 'LAB.EXAMPLE' while getting initial credentials", 'kerberos_unreachable', true],
+    [
+      "Cannot contact any KDC for realm 'LAB.EXAMPLE' while getting initial credentials",
+      'kerberos_unreachable',
+      true,
+    ],
+    [
+      "Cannot find KDC for realm 'LAB.EXAMPLE' while getting initial credentials",
+      'kerberos_unreachable',
+      true,
+    ],
     ['Clock skew too great while getting initial credentials', 'kerberos_clock', true],
-    ['Keytab contains no suitable keys for ana@LAB.EXAMPLE while getting initial credentials', 'kerberos_principal', false],
-    ['Pre-authentication failed: Unsupported key table format version number while getting', 'kerberos_keytab', false],
+    [
+      'Keytab contains no suitable keys for ana@LAB.EXAMPLE while getting initial credentials',
+      'kerberos_principal',
+      false,
+    ],
+    [
+      'Pre-authentication failed: Unsupported key table format version number while getting',
+      'kerberos_keytab',
+      false,
+    ],
     ['Preauthentication failed while getting initial credentials', 'kerberos_keytab', false],
     ["Client 'ana@LAB.EXAMPLE' not found in Kerberos database while getting", 'kerberos_principal', false],
     ["Client's credentials have been revoked while getting initial credentials", 'kerberos_locked', false],
@@ -78,7 +94,7 @@ describe('a ticket', () => {
     const failure = noTicket(`kinit: ${says}\n`, 'ana@LAB.EXAMPLE')
     expect(failure).toMatchObject({ code, passing })
     expect(failure.message).toMatch(/^There is no Kerberos ticket for ana@LAB\.EXAMPLE[.:] \S/)
-  }) // prettier-ignore
+  })
 
   it('whose end klist does not tell is none', () => {
     expect(() => expiryIn('klist: No credentials cache found', 'ana@LAB.EXAMPLE')).toThrow(/when it ends/)

@@ -82,7 +82,10 @@ async function output(program: string, words: readonly string[], running: Runnin
   const [code, out, err] = await Promise.all([ended, buffer(child.stdout), buffer(child.stderr)]).catch(
     (error: NodeJS.ErrnoException): never => {
       if (error.code === 'ENOENT')
-        throw new NoTicket('kerberos_missing', `This node has no ${program}, so it can get no Kerberos ticket. Install the package krb5-user there.`) // prettier-ignore
+        throw new NoTicket(
+          'kerberos_missing',
+          `This node has no ${program}, so it can get no Kerberos ticket. Install the package krb5-user there.`,
+        )
       if (limit.aborted) throw noTicket('Cannot contact any KDC in time', principal)
       throw error
     },

@@ -9,7 +9,16 @@ import type { LogRecord } from '../../store/store.ts'
 import { absent, readJson, writeJson } from '../files.ts'
 import { attemptKey } from '../key.ts'
 import { skipKept } from '../log/cursor.ts'
-import { type Exit, type Footprint, type Found, type Launch, type LogResume, type Runtime, StartFailure, type TaskCounters } from '../runtime.ts' // prettier-ignore
+import {
+  type Exit,
+  type Footprint,
+  type Found,
+  type Launch,
+  type LogResume,
+  type Runtime,
+  StartFailure,
+  type TaskCounters,
+} from '../runtime.ts'
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
 import { stoppable } from '../task/stoppable.ts'
 import { ticketEnvironment } from '../task/ticket.ts'

@@ -28,7 +28,12 @@ test('a run is as long as it was, though the clock was set in the midst of it', 
       limitSeconds: () => null,
     })
     await attempt.ended(notRun(null))
-    const { started_at = '', finished_at = '' } = attempt.finalReport({ artifacts: null, log: null, metrics: null, rescued: null }) // prettier-ignore
+    const { started_at = '', finished_at = '' } = attempt.finalReport({
+      artifacts: null,
+      log: null,
+      metrics: null,
+      rescued: null,
+    })
     return [started_at, (Date.parse(finished_at) - Date.parse(started_at)) / minute] as const
   }
   expect(await ran()).toEqual([startedAt, expect.closeTo(10, 1)])

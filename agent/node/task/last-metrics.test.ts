@@ -8,8 +8,12 @@ test('the last value of each metric is told, without what the host measured', as
   const point = (k: string, v: number | string, n = 0) => ({ k, v, n, t: '2026-01-31T12:00:00.000Z' })
   expect(await lastMetrics(key, streams)).toBeUndefined()
   await streams.append(key, [
-    point('loss', 3), point('system/cpu_cores', 1), point('loss', 2, 1), point('acc', 'NaN'), point('loss', 'Infinity', 2),
-  ]) // prettier-ignore
+    point('loss', 3),
+    point('system/cpu_cores', 1),
+    point('loss', 2, 1),
+    point('acc', 'NaN'),
+    point('loss', 'Infinity', 2),
+  ])
   expect(await lastMetrics(key, streams)).toEqual({ loss: 2 })
   await streams.append(
     key,

@@ -21,7 +21,12 @@ test('of many metrics and many tasks only some are kept', () => {
   for (let at = 0; at < 30; at++) live.note('t', 1, [point(`m${at}`, at)])
   expect(Object.keys(live.within(1000, [['t', 1]]).get('t') ?? {})).toHaveLength(12)
   for (let at = 0; at < 500; at++) live.note(`t-${at}`, 1, [point('loss', at)])
-  expect(live.within(1000, [['t', 1], ['t-0', 1]])).toEqual(new Map([['t-0', { loss: 0 }]])) // prettier-ignore
+  expect(
+    live.within(1000, [
+      ['t', 1],
+      ['t-0', 1],
+    ]),
+  ).toEqual(new Map([['t-0', { loss: 0 }]]))
 })
 
 test('all nodes together never tell more than travels with a heartbeat', () => {

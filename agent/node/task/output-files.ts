@@ -79,7 +79,11 @@ async function fileBehind(link: Buffer, root: string): Promise<string | undefine
   const inside = target.startsWith(seenAs) ? path.join(root, target.slice(seenAs.length)) : undefined
   const file = await realpath(inside ?? link)
   if (!file.startsWith(`${root}/`) || !(await stat(file)).isFile()) return undefined
-  return file.slice(root.length + 1).split('/').map((name) => spelled(Buffer.from(name))).join('/') // prettier-ignore
+  return file
+    .slice(root.length + 1)
+    .split('/')
+    .map((name) => spelled(Buffer.from(name)))
+    .join('/')
 }
 
 /**

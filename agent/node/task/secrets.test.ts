@@ -29,7 +29,10 @@ const base64 = async (text: string) => Buffer.from(text).toString('base64')
 
 it('asks for its owner’s, and gives files in memory and variables', needsMemory, async () => {
   const asked: Asked[] = []
-  const uses = [{ name: 's3', file: 'key' }, { name: 'ben/git', env: 'GIT' }] // prettier-ignore
+  const uses = [
+    { name: 's3', file: 'key' },
+    { name: 'ben/git', env: 'GIT' },
+  ]
   const found = await given(uses, (one) => (asked.push(one), base64(`of ${one.id}`)))
   expect(found?.env).toEqual({ GIT: 'of ben/git' })
   expect(await readFile(path.join(found?.folder ?? '', 'key'), 'utf8')).toBe('of ana/s3')

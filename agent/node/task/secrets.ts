@@ -40,7 +40,10 @@ async function makeFolder(folder: string): Promise<void> {
   await mkdir(above, { recursive: true, mode: 0o700 })
   await chmod(above, 0o700)
   if ((await statfs(above)).type !== tmpfs)
-    throw new StartFailure('secret_refused', `${path.dirname(above)} of this node is not in memory (tmpfs), so no secret is put there.`) // prettier-ignore
+    throw new StartFailure(
+      'secret_refused',
+      `${path.dirname(above)} of this node is not in memory (tmpfs), so no secret is put there.`,
+    )
   await rm(folder, { recursive: true, force: true })
   await mkdir(folder)
   await chmod(folder, 0o755)
@@ -54,6 +57,9 @@ async function writeSecret(file: string, value: Buffer): Promise<void> {
 function textOf(value: Buffer, name: string): string {
   const text = value.toString('utf8')
   if (text.includes('\0') || !Buffer.from(text).equals(value))
-    throw new StartFailure('secret_refused', `The secret ${name} is no text, which a variable has to be; give it as a file.`) // prettier-ignore
+    throw new StartFailure(
+      'secret_refused',
+      `The secret ${name} is no text, which a variable has to be; give it as a file.`,
+    )
   return text
 }

@@ -9,7 +9,7 @@ import type { SecretRow } from '../../cluster/state.ts'
 import { DoubleBlobs, DoubleSpace, DoubleStreams } from '../testing/store.ts'
 import { DoubleCluster } from '../testing/cluster.ts'
 import { DoubleRuntime } from '../testing/runtime.ts'
-import { experimentRow } from '../testing/rows.ts' // prettier-ignore
+import { experimentRow } from '../testing/rows.ts'
 import { NodeReconciler } from '../reconcile.ts'
 import { AttemptFolders } from './folders.ts'
 
@@ -25,13 +25,18 @@ beforeEach(async () => {
   root = await mkdtemp(path.join(os.tmpdir(), 'ticket-'))
   // The programs run as somebody else.
   await chmod(root, 0o755)
-  await program('kinit', `echo >>${root}/asked; cat ${root}/says >&2 2>/dev/null && exit 1; head -c 16 /dev/urandom >ticket`) // prettier-ignore
+  await program(
+    'kinit',
+    `echo >>${root}/asked; cat ${root}/says >&2 2>/dev/null && exit 1; head -c 16 /dev/urandom >ticket`,
+  )
   await lasting('10 hours')
   await writeFile(path.join(root, 'asked'), '')
   await chmod(path.join(root, 'asked'), 0o666)
   process.env['PATH'] = `${root}:${pathBefore}`
   cluster = new DoubleCluster(experiment())
-  const kerberos = Rows([['self', { resource_version: 1, realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc'], domains: [] }] }]]) // prettier-ignore
+  const kerberos = Rows([
+    ['self', { resource_version: 1, realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc'], domains: [] }] }],
+  ])
   const secret = { id: 'ana/hdfs', principal: 'ana@LAB.EXAMPLE' } as SecretRow
   cluster.change({ state: { kerberos, secrets: Rows([['ana/hdfs', secret]]) } })
   runtime = new DoubleRuntime()
@@ -55,7 +60,10 @@ async function program(name: string, script: string): Promise<void> {
   await chmod(path.join(root, name), 0o755)
 }
 const lasting = (time: string) =>
-  program('klist', `form='+%m/%d/%y %H:%M:%S'; echo "$(date -u "$form")  $(date -u -d '${time}' "$form")  krbtgt/LAB.EXAMPLE@LAB.EXAMPLE"`) // prettier-ignore
+  program(
+    'klist',
+    `form='+%m/%d/%y %H:%M:%S'; echo "$(date -u "$form")  $(date -u -d '${time}' "$form")  krbtgt/LAB.EXAMPLE@LAB.EXAMPLE"`,
+  )
 const kinitSays = (text: string) => writeFile(path.join(root, 'says'), `kinit: ${text}\n`)
 const asked = async () => (await readFile(path.join(root, 'asked'))).length
 const folders = () => new AttemptFolders(path.join(root, 'data')).of('exp-1-worker-0', 1)
@@ -138,7 +146,14 @@ describe('a task with a ticket', { skip: process.platform !== 'linux' }, () => {
     await isAnother(await ticket())
     allowed = false
     await isTold('secret_refused')
-    expect(cluster.task()).toMatchObject({ state: 'Running', reason: { message: expect.stringMatching(/is not renewed: It was not given the secret ana\/hdfs.* Its ticket ends at 20/) as string } }) // prettier-ignore
+    expect(cluster.task()).toMatchObject({
+      state: 'Running',
+      reason: {
+        message: expect.stringMatching(
+          /is not renewed: It was not given the secret ana\/hdfs.* Its ticket ends at 20/,
+        ) as string,
+      },
+    })
     const last = await ticket()
     allowed = true
     await isTold(undefined)

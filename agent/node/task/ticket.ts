@@ -46,7 +46,7 @@ export async function renewTickets(attempt: Attempt, context: Context, signal: A
   if (!use) return
   const { log, timing } = context
   const teller = tellTrouble(attempt, context, signal)
-  for (let failed = false; ; ) {
+  for (let failed = false; ;) {
     await delay(pauseFor(attempt.ticketUntil, failed, timing.retry), undefined, { signal })
     try {
       await renew(attempt, context, use.name)
@@ -56,10 +56,13 @@ export async function renewTickets(attempt: Attempt, context: Context, signal: A
       signal.throwIfAborted()
       failed = true
       const trouble = troubleOf(error, attempt.ticketUntil)
-      log.warn({ err: error, code: trouble.code }, 'a Kerberos ticket could not be renewed just now; trying again')
+      log.warn(
+        { err: error, code: trouble.code },
+        'a Kerberos ticket could not be renewed just now; trying again',
+      )
       teller(trouble)
     }
-  } // prettier-ignore
+  }
 }
 
 const longestRetry = 60_000
@@ -114,7 +117,10 @@ function settingsOf({ experiment }: Attempt, { cluster }: Context, name: string)
   const settings = kerberosOf(state)
   const realm = realmOf(principal)
   if (!settings.realms.some((known) => known.realm === realm))
-    throw new NoTicket('kerberos_realm', `The cluster does not know the realm ${realm} of ${principal} any more; see \`submarine kerberos get\`.`) // prettier-ignore
+    throw new NoTicket(
+      'kerberos_realm',
+      `The cluster does not know the realm ${realm} of ${principal} any more; see \`submarine kerberos get\`.`,
+    )
   return { principal, config: kerberosConfig(settings, realm) }
 }
 

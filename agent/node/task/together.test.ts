@@ -4,8 +4,12 @@ import type { Command, TaskReport } from '../../cluster/commands.ts'
 import { Together } from './together.ts'
 
 const report = (task: string): TaskReport => ({
-  type: 'task.report', task, attempt: 1, node: 'node-1', state: 'Running',
-}) // prettier-ignore
+  type: 'task.report',
+  task,
+  attempt: 1,
+  node: 'node-1',
+  state: 'Running',
+})
 
 /** Answers as the log would: `late` is refused, `half` makes its whole entry refused, and nothing is taken without a leader. */
 function log() {
@@ -39,7 +43,12 @@ test('the first report goes at once, the others soon after it in one entry, each
 
 test('where one makes the entry refused, the others are told all the same', async () => {
   const { together, entries } = log()
-  expect(await codes(['a', 'b', 'half', 'c'].map((task) => together.propose(report(task))))).toEqual([null, null, 'conflict', null]) // prettier-ignore
+  expect(await codes(['a', 'b', 'half', 'c'].map((task) => together.propose(report(task))))).toEqual([
+    null,
+    null,
+    'conflict',
+    null,
+  ])
   expect(entries.slice(2)).toEqual(['b', 'half', 'c'].map(report))
 })
 

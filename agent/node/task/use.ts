@@ -43,14 +43,19 @@ export async function keepUse(
       signal.throwIfAborted()
       const now = counters && { ...counters, at: performance.now() }
       if (now && before) {
-        const points = [...pointsOf(before, now), ...task.gpus.flatMap((uuid, at) => gpuPoints(at, gpuUse?.(uuid)))]
+        const points = [
+          ...pointsOf(before, now),
+          ...task.gpus.flatMap((uuid, at) => gpuPoints(at, gpuUse?.(uuid))),
+        ]
         uses?.set(task.id, { cpu: coresOf(before, now), memory: now.memory })
         const [n, t] = [Math.round(seconds), new Date().toISOString()]
         const records = points.map(([k, v]): MetricRecord => ({ k, v, n, t }))
-        await streams.append({ task: task.id, attempt: task.attempt, kind: 'metrics' }, records, 1).catch((err: unknown) => {
-          if (!told) log.warn({ err }, 'what a task uses could not be kept')
-          told = true
-        })
+        await streams
+          .append({ task: task.id, attempt: task.attempt, kind: 'metrics' }, records, 1)
+          .catch((err: unknown) => {
+            if (!told) log.warn({ err }, 'what a task uses could not be kept')
+            told = true
+          })
       }
       before = now
       await delay(pauseAfter(seconds) * 1000, undefined, { signal })
@@ -58,7 +63,7 @@ export async function keepUse(
   } finally {
     uses?.delete(task.id)
   }
-} // prettier-ignore
+}
 
 /** Every two seconds at first, every ten for an hour, then so that a run of weeks has some thousand points. */
 export const pauseAfter = (seconds: number): number =>

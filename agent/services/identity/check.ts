@@ -1,4 +1,10 @@
-import { type LdapSettings, type OidcSettings, ProblemError, type ProviderCheck, type ProviderCheckInput } from '../../../contract/index.ts' // prettier-ignore
+import {
+  type LdapSettings,
+  type OidcSettings,
+  ProblemError,
+  type ProviderCheck,
+  type ProviderCheckInput,
+} from '../../../contract/index.ts'
 import { membership } from '../../cluster/rules/identity.ts'
 import type { IdentityProviderRow, State } from '../../cluster/state.ts'
 import { checkPassword, lookUp, tryServer } from './ldap.ts'
@@ -44,12 +50,13 @@ async function checkDirectory(
   if (person && user !== undefined && password !== undefined)
     steps.push(
       await step('the password', async () => {
-        if (!(await checkPassword(access, user, password))) throw new Error('the directory says that it is wrong')
+        if (!(await checkPassword(access, user, password)))
+          throw new Error('the directory says that it is wrong')
         return 'it is right'
       }),
     )
   return { ok: steps.every(({ ok }) => ok), steps, person: person ? asWhom(row, state, person) : null }
-} // prettier-ignore
+}
 
 function checkIssuer({ row, secret, clients }: Checked, settings: OidcSettings): Promise<Step[]> {
   clients.forget(row.name)
@@ -88,10 +95,13 @@ const inWords: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED/, 'nothing listens at that address and port'],
   [/ENOTFOUND|EAI_AGAIN/, 'this host knows no machine of that name'],
   [/ETIMEDOUT|EHOSTUNREACH|ENETUNREACH/, 'no way leads there from this host: a firewall, perhaps'],
-  [/self.signed|unable to (get|verify)|UNABLE_TO/i, 'its certificate is of an authority that is not known: give that as ca'],
+  [
+    /self.signed|unable to (get|verify)|UNABLE_TO/i,
+    'its certificate is of an authority that is not known: give that as ca',
+  ],
   [/certificate has expired|CERT_HAS_EXPIRED/, 'its certificate has expired'],
   [/ALTNAME_INVALID|does not match certificate/, 'its certificate is for another name than the address has'],
-] // prettier-ignore
+]
 
 function asWhom(row: IdentityProviderRow, state: State, { name, groups }: Person): Found['person'] {
   const isIn = membership(row, groups)

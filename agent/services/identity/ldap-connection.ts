@@ -128,10 +128,14 @@ async function bindOurselves(client: Client, { settings, secret }: LdapAccess): 
     await client.bind(settings.bind_dn, secret ?? '')
   } catch (error) {
     if (!(error instanceof InvalidCredentialsError)) throw error
-    throw new ProblemError('provider_failed', `the directory refuses the cluster's own account ${settings.bind_dn}`, {
-      hint: 'An admin of the cluster has to give its name and password anew: `submarine identity-provider set`.',
-      cause: error,
-    }) // prettier-ignore
+    throw new ProblemError(
+      'provider_failed',
+      `the directory refuses the cluster's own account ${settings.bind_dn}`,
+      {
+        hint: 'An admin of the cluster has to give its name and password anew: `submarine identity-provider set`.',
+        cause: error,
+      },
+    )
   }
 }
 

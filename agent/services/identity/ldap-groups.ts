@@ -34,7 +34,9 @@ export async function groupsOf(
   }
   add(valuesOf(person, 'memberOf'))
   if (settings.group_base !== undefined) {
-    const direct = await directory.search(settings.group_base, directFilter(settings, person.dn, user), ['1.1']) // prettier-ignore
+    const direct = await directory.search(settings.group_base, directFilter(settings, person.dn, user), [
+      '1.1',
+    ])
     add(direct.map(({ dn }) => dn))
     if (settings.nested && settings.schema === 'posix')
       await climb(directory, settings.group_base, [...found.values()], add)

@@ -14,18 +14,28 @@ export class KeyUnknown extends ProblemError {}
 export function translated(error: unknown): unknown {
   if (error instanceof ProblemError) return error
   if (error instanceof AuthorizationResponseError)
-    return new ProblemError('bad_credentials', `the identity provider did not sign you in: ${clip(error.error)}`, {
-      hint: 'Try again, or ask those who run the identity provider.',
-      cause: error,
-    }) // prettier-ignore
+    return new ProblemError(
+      'bad_credentials',
+      `the identity provider did not sign you in: ${clip(error.error)}`,
+      {
+        hint: 'Try again, or ask those who run the identity provider.',
+        cause: error,
+      },
+    )
   if (error instanceof ResponseBodyError) return refused(error)
   if (error instanceof WWWAuthenticateChallengeError) return stranger(error)
   if (!(error instanceof ClientError))
-    return new ProblemError('provider_unreachable', 'the identity provider does not answer', { cause: withCause(error) }) // prettier-ignore
+    return new ProblemError('provider_unreachable', 'the identity provider does not answer', {
+      cause: withCause(error),
+    })
   if (error.code === 'OAUTH_KEY_SELECTION_FAILED')
-    return new KeyUnknown('provider_failed', 'the identity provider signs with an unknown key', { cause: error }) // prettier-ignore
+    return new KeyUnknown('provider_failed', 'the identity provider signs with an unknown key', {
+      cause: error,
+    })
   if (/TIMEOUT|ABORT/.test(error.code ?? ''))
-    return new ProblemError('provider_unreachable', 'the identity provider does not answer', { cause: withCause(error) }) // prettier-ignore
+    return new ProblemError('provider_unreachable', 'the identity provider does not answer', {
+      cause: withCause(error),
+    })
   const why = clip(deepest(error))
   return new ProblemError('provider_failed', `the identity provider's answer does not hold: ${why}`, {
     cause: error,

@@ -164,11 +164,14 @@ describe('a provider that lies', () => {
     const server = createServer((request, response) => {
       const answers: Record<string, unknown> = {
         '/.well-known/openid-configuration': {
-          issuer: url, authorization_endpoint: `${url}/auth`, token_endpoint: `${url}/token`, jwks_uri: `${url}/keys`,
+          issuer: url,
+          authorization_endpoint: `${url}/auth`,
+          token_endpoint: `${url}/token`,
+          jwks_uri: `${url}/keys`,
         },
         '/keys': { keys: [jwk] },
         '/token': { access_token: 'a', token_type: 'Bearer', id_token: token('n') },
-      } // prettier-ignore
+      }
       response.setHeader('content-type', 'application/json')
       response.end(JSON.stringify(answers[request.url ?? ''] ?? {}))
     }).listen(0, '127.0.0.1')
@@ -181,7 +184,19 @@ describe('a provider that lies', () => {
   const encode = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url')
   function signed(claims: object, key: KeyObject = good.privateKey, header: object = {}): string {
     const now = Math.floor(Date.now() / 1000)
-    const all = { iss: url, sub: 'ana', aud: client.id, iat: now, exp: now + 60, nonce: 'n', preferred_username: 'ana', groups: [], name: 'A', email: 'a@b', ...claims } // prettier-ignore
+    const all = {
+      iss: url,
+      sub: 'ana',
+      aud: client.id,
+      iat: now,
+      exp: now + 60,
+      nonce: 'n',
+      preferred_username: 'ana',
+      groups: [],
+      name: 'A',
+      email: 'a@b',
+      ...claims,
+    }
     const text = `${encode({ alg: 'RS256', kid: 'good', ...header })}.${encode(all)}`
     return `${text}.${sign('sha256', Buffer.from(text), key).toString('base64url')}`
   }

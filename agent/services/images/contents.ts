@@ -206,7 +206,8 @@ async function ofSaved(archive: Archive): Promise<Contained[]> {
     const about = await archive.json(at, Config)
     const config = reference(archive, at, oci.config)
     const { diff_ids } = about.rootfs
-    if (diff_ids.length !== Layers.length) throw notAnArchive(`${at} names ${diff_ids.length} layers, not ${Layers.length}`) // prettier-ignore
+    if (diff_ids.length !== Layers.length)
+      throw notAnArchive(`${at} names ${diff_ids.length} layers, not ${Layers.length}`)
     // A layer is its own digest's content unless whoever saved it has compressed it.
     const layers = Layers.map((layer, i) => {
       const plain = reference(archive, layer, oci.layer)
@@ -215,7 +216,13 @@ async function ofSaved(archive: Archive): Promise<Contained[]> {
     const { digest, bytes } = await archive.put(manifestText(config, layers))
     const manifest = { digest, bytes, media_type: oci.manifest, config, layers, ...platformOf(about) }
     const created_at = timeOf(about)
-    found.push({ digest, media_type: oci.manifest, manifests: [manifest], names: named(RepoTags ?? []), created_at }) // prettier-ignore
+    found.push({
+      digest,
+      media_type: oci.manifest,
+      manifests: [manifest],
+      names: named(RepoTags ?? []),
+      created_at,
+    })
   }
   return found
 }
@@ -228,9 +235,18 @@ function reference(archive: Archive, at: string, media_type: string): BlobRefere
 
 /** The same configuration and layers always make the same text, and so the same digest. */
 function manifestText(config: BlobReference, layers: readonly BlobReference[]): string {
-  const descriptor = ({ media_type: mediaType, digest, bytes: size }: BlobReference) => ({ mediaType, digest, size }) // prettier-ignore
+  const descriptor = ({ media_type: mediaType, digest, bytes: size }: BlobReference) => ({
+    mediaType,
+    digest,
+    size,
+  })
   const mediaType = oci.manifest
-  return JSON.stringify({ schemaVersion: 2, mediaType, config: descriptor(config), layers: layers.map(descriptor) }) // prettier-ignore
+  return JSON.stringify({
+    schemaVersion: 2,
+    mediaType,
+    config: descriptor(config),
+    layers: layers.map(descriptor),
+  })
 }
 
 /** An image that stands in the archive under several names is one image. */

@@ -77,7 +77,12 @@ async function* withBeats(events: AsyncIterable<ShellOutput>): AsyncGenerator<Bu
 /** The shells of another node. */
 export function shellsOf(peers: Peers, node: string): Shells {
   const ask = (id: string, what: string, asked: Asked, more: Partial<PeerRequest> = {}) =>
-    peers.request(node, { method: 'POST', path: `${prefix}${id}/${what}`, body: JSON.stringify(asked), ...more })
+    peers.request(node, {
+      method: 'POST',
+      path: `${prefix}${id}/${what}`,
+      body: JSON.stringify(asked),
+      ...more,
+    })
   return {
     open: async (order) =>
       discard(await ask(order.id, 'open', { actor: order.actor, order }, { timeoutMs: openMs })),
@@ -90,7 +95,7 @@ export function shellsOf(peers: Peers, node: string): Shells {
       return linesOf(Readable.from(chunksOf(body, silentMs, signal)))
     },
   }
-} // prettier-ignore
+}
 
 async function* linesOf(input: Readable): AsyncGenerator<ShellOutput> {
   try {

@@ -27,9 +27,15 @@ function command() {
 }
 
 const order = (id: string, more: Partial<ShellOrder> = {}): ShellOrder => ({
-  id, actor: ana, origin: {}, experiment: 'exp-1', task: 'exp-1-worker-0', attempt: 1,
-  request: { command: [], window: { columns: 80, rows: 24 }, term: 'xterm' }, ...more,
-}) // prettier-ignore
+  id,
+  actor: ana,
+  origin: {},
+  experiment: 'exp-1',
+  task: 'exp-1-worker-0',
+  attempt: 1,
+  request: { command: [], window: { columns: 80, rows: 24 }, term: 'xterm' },
+  ...more,
+})
 
 describe('shells of a node', () => {
   let sessions: ShellSessions
@@ -45,8 +51,12 @@ describe('shells of a node', () => {
     refused = undefined
     ended.mockClear()
     sessions = new ShellSessions({
-      runIn, refusal: () => refused, onEnd: ended, now: () => now, timing: { lookMs: 1e6, ...timing },
-    }) // prettier-ignore
+      runIn,
+      refusal: () => refused,
+      onEnd: ended,
+      now: () => now,
+      timing: { lookMs: 1e6, ...timing },
+    })
     return { ...one, runIn }
   }
   const read = async (from = 0, count = Infinity) => {

@@ -1,4 +1,12 @@
-import { limits, actorName, type Actor, ProblemError, type Reason, type ShellInput, type ShellOutput } from '../../../contract/index.ts' // prettier-ignore
+import {
+  limits,
+  actorName,
+  type Actor,
+  ProblemError,
+  type Reason,
+  type ShellInput,
+  type ShellOutput,
+} from '../../../contract/index.ts'
 import type { ExecRequest, Execution } from '../../node/runtime.ts'
 import { UserSlots } from '../user-slots.ts'
 import { type ShellOrder, ShellSession } from './session.ts'
@@ -72,11 +80,16 @@ export class ShellSessions {
     })
   }
 
-  async output(id: string, actor: Actor, from: number, signal: AbortSignal): Promise<AsyncIterable<ShellOutput>> {
+  async output(
+    id: string,
+    actor: Actor,
+    from: number,
+    signal: AbortSignal,
+  ): Promise<AsyncIterable<ShellOutput>> {
     const events = (await this.#find(id, actor)).output(from, signal)
     if (events) return events
     throw new ProblemError('conflict', 'the connection was broken for too long: part of the output is lost')
-  } // prettier-ignore
+  }
 
   async input(id: string, actor: Actor, input: ShellInput): Promise<void> {
     await (await this.#find(id, actor)).input(input)

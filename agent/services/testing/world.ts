@@ -1,5 +1,16 @@
 import { Readable } from 'node:stream'
-import { type Actor, type ExperimentSpec, type Inventory, type JoinReply, type LossPolicy, ProblemError, type Rank, type Resources, type Sharing, type TeamRank } from '../../../contract/index.ts' // prettier-ignore
+import {
+  type Actor,
+  type ExperimentSpec,
+  type Inventory,
+  type JoinReply,
+  type LossPolicy,
+  ProblemError,
+  type Rank,
+  type Resources,
+  type Sharing,
+  type TeamRank,
+} from '../../../contract/index.ts'
 import { CaRotation } from '../../cluster/ca-rotation.ts'
 import { createCa, type Pair } from '../../cluster/identity/ca.ts'
 import { KeyRing } from '../../cluster/identity/key-ring.ts'
@@ -23,10 +34,22 @@ let ca: Promise<Pair> | undefined
 const caOnce = () => (ca ??= createCa('lab'))
 
 const inventory: Inventory = {
-  hostname: 'host', os: 'Debian 13', kernel: '6.12', arch: 'x64', cpu: { model: 'cpu', cores: 8 }, memory: 16 * GiB,
-  disk: { path: '/', total: 500 * GiB, free: 400 * GiB }, gpus: [], docker: null, runtimes: ['docker'],
-  default_image: 'base', agent_version: '0', node_version: '24', state_level: 1, self_upgrade: true,
-} // prettier-ignore
+  hostname: 'host',
+  os: 'Debian 13',
+  kernel: '6.12',
+  arch: 'x64',
+  cpu: { model: 'cpu', cores: 8 },
+  memory: 16 * GiB,
+  disk: { path: '/', total: 500 * GiB, free: 400 * GiB },
+  gpus: [],
+  docker: null,
+  runtimes: ['docker'],
+  default_image: 'base',
+  agent_version: '0',
+  node_version: '24',
+  state_level: 1,
+  self_upgrade: true,
+}
 
 export interface Report extends Partial<Inventory> {
   readonly allocatable?: Partial<Resources>
@@ -56,11 +79,16 @@ export class World {
     const ca = await caOnce()
     world.log.propose(
       {
-        type: 'cluster.create', id: 'c-1', name: 'lab', ca: ca.cert, sealed_ca_key: seal(world.key, ca.key, caKeyContext('c-1')),
-        admin: { name: 'admin', password_hash: password }, node: { name: 'host-1', address: '10.0.0.1:7460' },
+        type: 'cluster.create',
+        id: 'c-1',
+        name: 'lab',
+        ca: ca.cert,
+        sealed_ca_key: seal(world.key, ca.key, caKeyContext('c-1')),
+        admin: { name: 'admin', password_hash: password },
+        node: { name: 'host-1', address: '10.0.0.1:7460' },
       },
       system,
-    ) // prettier-ignore
+    )
     for (let at = 2; at <= nodes; at++) world.join(`host-${at}`, `10.0.0.${at}:7460`)
     for (let at = 1; at <= nodes; at++) world.report(`node-${at}`)
     return world
@@ -84,21 +112,36 @@ export class World {
       open: async (sealed, context) => open(this.key, sealed, context),
       backup: async () => Readable.from([Buffer.from('a backup')]),
       admit: async ({ name }): Promise<JoinReply> => ({
-        cluster: { id: 'c-1', name: 'lab' }, member: 9, node: name, certificate: 'PEM', ca: 'PEM', peers: [],
+        cluster: { id: 'c-1', name: 'lab' },
+        member: 9,
+        node: name,
+        certificate: 'PEM',
+        ca: 'PEM',
+        peers: [],
       }),
       rotateKey: async () => undefined,
-      authority: new CaRotation({ cluster: agent, keys: new KeyRing([this.key], () => undefined, async () => undefined) }),
+      authority: new CaRotation({
+        cluster: agent,
+        keys: new KeyRing(
+          [this.key],
+          () => undefined,
+          async () => undefined,
+        ),
+      }),
       families: () => [],
       releaseKey: async () => releaseKey,
       load: () => ({ every_seconds: 60, points: [] }),
       agentLog: () => ({ lines: [], next: '' }),
       runIn: () => Promise.reject(new ProblemError('unsupported', 'nothing runs in a double')),
-      openBaseImage: async () => ({ language: 'node', archive: Readable.from([savedArchive([{ layers: [layerOf('node')] }])]) }),
+      openBaseImage: async () => ({
+        language: 'node',
+        archive: Readable.from([savedArchive([{ layers: [layerOf('node')] }])]),
+      }),
       version: '0.1.0',
       demo: false,
       now: () => this.now,
       ...more,
-    } // prettier-ignore
+    }
   }
 
   join(name: string, address: string): void {
@@ -112,9 +155,16 @@ export class World {
     const address = this.log.state.nodes.get(node)?.address ?? ''
     const all = { cpu: 8, memory: 16 * GiB, gpu: gpuIds.length, disk: 100 * GiB, ...allocatable }
     this.log.propose(
-      { type: 'node.report', node, address, inventory: { ...inventory, ...found }, allocatable: all, gpus: gpuIds },
+      {
+        type: 'node.report',
+        node,
+        address,
+        inventory: { ...inventory, ...found },
+        allocatable: all,
+        gpus: gpuIds,
+      },
       { kind: 'node', node },
-    ) // prettier-ignore
+    )
   }
 
   /** A bearer token of the admin. */
@@ -163,8 +213,13 @@ export class World {
     const resources = { cpu: 1, memory: GiB, gpu, disk: 0 }
     const roles = { worker: { replicas, resources, command: ['true'], env: {} } }
     const spec: ExperimentSpec = {
-      name, type: 'script', tags: [], roles, ...(team ? { team } : {}), ...(loss_policy ? { loss_policy } : {}),
-    } // prettier-ignore
+      name,
+      type: 'script',
+      tags: [],
+      roles,
+      ...(team ? { team } : {}),
+      ...(loss_policy ? { loss_policy } : {}),
+    }
     this.log.propose({ type: 'experiment.create', id, spec, owner }, admin)
     if (sharing) this.log.propose({ type: 'experiment.share', id, sharing }, admin)
     return [...(this.log.state.experiments.get(id)?.tasks ?? [])]
@@ -201,11 +256,17 @@ export class World {
     const { attempt = 0, node } = this.log.state.tasks.get(task) ?? {}
     this.log.propose(
       {
-        type: 'task.report', task, attempt, node: node ?? '', state: 'Succeeded', exit_code: 0,
-        finished_at: '2026-03-01T09:30:00.000Z', ...kept,
+        type: 'task.report',
+        task,
+        attempt,
+        node: node ?? '',
+        state: 'Succeeded',
+        exit_code: 0,
+        finished_at: '2026-03-01T09:30:00.000Z',
+        ...kept,
       },
       { kind: 'node', node: node ?? '' },
-    ) // prettier-ignore
+    )
   }
 
   /** Put files into the blob double and answer what a node reports of them. */

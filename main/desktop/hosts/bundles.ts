@@ -34,7 +34,7 @@ export function bundlesIn(folders: readonly string[]): Bundles {
       const platform = await platformOn(host)
       const file = (await findBundles(folders)).get(platform)
       if (file) return open(file)
-      throw new HostError('bundle_unreadable', `there is no agent for ${platform} in this app`) // prettier-ignore
+      throw new HostError('bundle_unreadable', `there is no agent for ${platform} in this app`)
     },
   }
 }

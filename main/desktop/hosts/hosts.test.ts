@@ -15,8 +15,22 @@ import type { HostView } from '../../bridge/hosts.ts'
 import { Hosts } from './hosts.ts'
 import { unfinishedIn } from './unfinished.ts'
 
-const good: Check = { id: 'docker', title: 'Docker Engine', state: 'ok', what: 'Docker 27', why: null, command: null, fixable: false } // prettier-ignore
-const bad: Check = { ...good, state: 'failed', what: 'not running', command: 'service docker start', fixable: true } // prettier-ignore
+const good: Check = {
+  id: 'docker',
+  title: 'Docker Engine',
+  state: 'ok',
+  what: 'Docker 27',
+  why: null,
+  command: null,
+  fixable: false,
+}
+const bad: Check = {
+  ...good,
+  state: 'failed',
+  what: 'not running',
+  command: 'service docker start',
+  fixable: true,
+}
 
 /** A double of onboarding/: hosts that ask for what they are told to ask for, and are installed at once. */
 class DoubleHosts {
@@ -133,7 +147,9 @@ describe('hosts on their way into a cluster', () => {
   it('ask for a password once, and for each host’s own key', async () => {
     double.wants = ({ hostKey, sudoPassword }) =>
       hostKey === undefined
-        ? new HostError('host_key_unknown', 'new', { hostKey: { host: 'a', algorithm: 'x', fingerprint: 'SHA256:a' } }) // prettier-ignore
+        ? new HostError('host_key_unknown', 'new', {
+            hostKey: { host: 'a', algorithm: 'x', fingerprint: 'SHA256:a' },
+          })
         : sudoPassword === undefined
           ? new HostError('sudo_password_needed', 'sudo asks')
           : undefined

@@ -42,7 +42,9 @@ export function membershipOf(store: ProfileStore, cluster: CurrentCluster): Memb
       await store.put({ id, name, addresses: [origin], ca, fingerprint }, true)
       await cluster.show(store.current)
       const signal = AbortSignal.timeout(patienceMs)
-      const { token } = await ask(id, (client) => client.call('session.create', { body: { user, password }, signal })) // prettier-ignore
+      const { token } = await ask(id, (client) =>
+        client.call('session.create', { body: { user, password }, signal }),
+      )
       cluster.signedIn(token, id)
     },
     token: (id) =>

@@ -1,6 +1,14 @@
 const skipped = [
-  'button', 'input', 'select', 'textarea', 'svg', 'canvas', 'dialog', '[role="tablist"]', '.visually-hidden',
-].join() // prettier-ignore
+  'button',
+  'input',
+  'select',
+  'textarea',
+  'svg',
+  'canvas',
+  'dialog',
+  '[role="tablist"]',
+  '.visually-hidden',
+].join()
 
 /** What a page says, for a report or an issue: headings, tables, lists and texts, without what only serves to use it. */
 export function markdownOf(page: Element): string {

@@ -21,8 +21,15 @@ describe('what was set', () => {
       { note: 'good' },
     )
     expect(Object.fromEntries(parameters)).toEqual({
-      'SEED': '1', '--lr': '3e-4', '--name': 'a b', '--amp': '✓', 'optim.eps': '1e-8', '--shift': '-2', '$WORKERS': '4', '#note': 'good',
-    }) // prettier-ignore
+      SEED: '1',
+      '--lr': '3e-4',
+      '--name': 'a b',
+      '--amp': '✓',
+      'optim.eps': '1e-8',
+      '--shift': '-2',
+      $WORKERS: '4',
+      '#note': 'good',
+    })
     expect(rest.get('command')).toBe('… python train.py … data')
   })
 
@@ -59,9 +66,12 @@ describe('their metrics', () => {
         key: 'val/loss',
         lower: true,
         winner: 1,
-        results: [{ best: 1, step: 1, last: 2 }, { best: 2, step: 1, last: null }],
+        results: [
+          { best: 1, step: 1, last: 2 },
+          { best: 2, step: 1, last: null },
+        ],
       },
-    ]) // prettier-ignore
+    ])
     const scores = [run(0, 'f1', [0.5]), run(1, 'f1', [0.7]), run(2, 'other', [1])]
     expect(resultsOf(scores, new Set())[0]).toMatchObject({ winner: 0.7, results: [{}, {}, undefined] })
     expect(resultsOf(scores, new Set(['f1']))[0]?.winner).toBe(0.5)
@@ -70,7 +80,14 @@ describe('their metrics', () => {
   })
 
   test('what is more than the baseline says by how much, also where that is below nothing', () => {
-    const told = [[1.5, 1], [0.5, 1], [-1, -2], [0.1 + 0.2, 0.2], [3, 0], [2, 2]].map(([a = 0, b = 0]) => differenceOf(a, b).text) // prettier-ignore
+    const told = [
+      [1.5, 1],
+      [0.5, 1],
+      [-1, -2],
+      [0.1 + 0.2, 0.2],
+      [3, 0],
+      [2, 2],
+    ].map(([a = 0, b = 0]) => differenceOf(a, b).text)
     expect(told).toEqual(['+0.5 (+50%)', '-0.5 (-50%)', '+1 (+50%)', '+0.1 (+50%)', '+3', '±0'])
   })
 
@@ -78,13 +95,18 @@ describe('their metrics', () => {
     const runs = [run(0, 'f1', [0.5, 0.6]), run(1, 'loss', [1]), run(4, 'f1', [0.7])]
     expect(unitFor(runs)).toBe('minutes')
     expect(curvesOf(runs, 'f1', 'step', 'minutes').map(({ color }) => color)).toEqual([0, 4])
-    expect(curvesOf(runs, 'f1', 'time', 'minutes')[0]?.points).toEqual([[0, 0.5], [10, 0.6]]) // prettier-ignore
+    expect(curvesOf(runs, 'f1', 'time', 'minutes')[0]?.points).toEqual([
+      [0, 0.5],
+      [10, 0.6],
+    ])
   })
 
   test('those of one name are told apart', () => {
     const named = (id: string, name: string) => experiment({ id, name })
     expect(labelsOf([named('exp-1-aa', 'x'), named('exp-2-bb', 'x'), named('exp-3-cc', 'y')])).toEqual([
-      'x aa', 'x bb', 'y',
-    ]) // prettier-ignore
+      'x aa',
+      'x bb',
+      'y',
+    ])
   })
 })

@@ -27,7 +27,7 @@ describe('the list', () => {
   test('shows of what runs how far it is, and of what ended what it came to', () => {
     const ended = task({ id: 't-2', state: 'Succeeded', results: { loss: 1 } })
     const silent = task({ id: 't-3', state: 'Failed' })
-    const live = new Map<string, Record<string, number>>([['exp-1', { loss: 3, acc: 0.5 }]]) // prettier-ignore
+    const live = new Map<string, Record<string, number>>([['exp-1', { loss: 3, acc: 0.5 }]])
     const listed = [
       experiment(),
       experiment({ state: 'Succeeded', tasks: [ended] }),
@@ -89,21 +89,37 @@ describe('charts', () => {
 
   test('phases of one quantity share a chart; NaN is a gap', () => {
     const charts = chartsOf(
-      [series('val_loss', [[1, 2, '']]), series('train/loss', [[1, 'NaN', ''], [2, 1, '']]), series('acc', [[1, 0.5, '']])],
+      [
+        series('val_loss', [[1, 2, '']]),
+        series('train/loss', [
+          [1, 'NaN', ''],
+          [2, 1, ''],
+        ]),
+        series('acc', [[1, 0.5, '']]),
+      ],
       (id) => id,
-    ) // prettier-ignore
+    )
     expect(charts.map(({ title, curves }) => [title, curves.map(({ label }) => label)])).toEqual([
       ['acc', ['acc']],
       ['loss', ['train/loss', 'val_loss']],
     ])
-    expect(charts[1]?.curves[0]?.points).toEqual([[1, null], [2, 1]]) // prettier-ignore
+    expect(charts[1]?.curves[0]?.points).toEqual([
+      [1, null],
+      [2, 1],
+    ])
   })
 
   test('without steps the order of arrival is the axis; several tasks are told apart', () => {
-    const points: MetricSeries['points'] = [[0, 5, ''], [0, 6, '']] // prettier-ignore
+    const points: MetricSeries['points'] = [
+      [0, 5, ''],
+      [0, 6, ''],
+    ]
     const [chart] = chartsOf([series('x', points, 'a'), series('x', points, 'b')], (id) => `worker-${id}`)
     expect(chart?.curves.map(({ label }) => label)).toEqual(['x worker-a', 'x worker-b'])
-    expect(chart?.curves[0]?.points).toEqual([[0, 5], [1, 6]]) // prettier-ignore
+    expect(chart?.curves[0]?.points).toEqual([
+      [0, 5],
+      [1, 6],
+    ])
   })
 })
 

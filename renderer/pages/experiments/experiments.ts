@@ -4,8 +4,15 @@ import type { ExperimentSummary, Task } from '../../../contract/objects.ts'
 import { isFinal, type State, states } from '../../../contract/states.ts'
 
 export const filters = [
-  'all', 'open', 'Running', 'Queued', 'Succeeded', 'Failed', 'FailedToday', 'Stopped',
-] as const // prettier-ignore
+  'all',
+  'open',
+  'Running',
+  'Queued',
+  'Succeeded',
+  'Failed',
+  'FailedToday',
+  'Stopped',
+] as const
 export type Filter = (typeof filters)[number]
 type StateFilter = Exclude<Filter, 'FailedToday'>
 

@@ -87,8 +87,14 @@ describe('from the form to a spec', () => {
     }
     const form = fromInput(input)
     expect(form).toMatchObject({
-      gpus: '2', gpuModel: 'A100', gpuMemory: '40Gi', queue: 'night', priority: 'high', retries: '3', array: '0-30:10,40-42%2',
-    }) // prettier-ignore
+      gpus: '2',
+      gpuModel: 'A100',
+      gpuMemory: '40Gi',
+      queue: 'night',
+      priority: 'high',
+      retries: '3',
+      array: '0-30:10,40-42%2',
+    })
     expect(form && specOf(toInput(form))).toEqual(specOf(input))
     // A clone has the indices alone, which are read as they were written.
     expect(fromSpec(specOf(input)).array).toBe('0-40:10,41,42%2')

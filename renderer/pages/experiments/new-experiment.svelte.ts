@@ -271,7 +271,10 @@ export class NewExperiment {
     const { input, faults } = this.written
     if (input === undefined) {
       const lineOf = (at: number) => this.#text.slice(0, at).split('\n').length
-      this.#errors = { fields: {}, rest: faults.map(({ from, message }) => ({ pointer: t.line(lineOf(from)), message })) } // prettier-ignore
+      this.#errors = {
+        fields: {},
+        rest: faults.map(({ from, message }) => ({ pointer: t.line(lineOf(from)), message })),
+      }
       return false
     }
     const parsed = parseSpec(input)

@@ -3,7 +3,12 @@ import type { Experiment, MetricSeries } from '../../../contract/objects.ts'
 import { advice, useCharts } from './use.ts'
 
 const GiB = 1024 ** 3
-const task = (index: number) => ({ id: `e-worker-${index}`, role: 'worker', index, resources: { cpu: 8, memory: 32 * GiB, gpu: 1 } }) // prettier-ignore
+const task = (index: number) => ({
+  id: `e-worker-${index}`,
+  role: 'worker',
+  index,
+  resources: { cpu: 8, memory: 32 * GiB, gpu: 1 },
+})
 const experiment = (count = 1, finished_at: string | null = '2026-03-01T10:00:00.000Z') =>
   ({
     state: finished_at ? 'Succeeded' : 'Running',
@@ -14,8 +19,11 @@ const experiment = (count = 1, finished_at: string | null = '2026-03-01T10:00:00
 const series = (key: string, value: number, index = 0): MetricSeries => ({
   task: `e-worker-${index}`,
   key,
-  points: [[60, value, 't'], [120, value, 't']],
-}) // prettier-ignore
+  points: [
+    [60, value, 't'],
+    [120, value, 't'],
+  ],
+})
 
 test('draws what belongs together over minutes, and nothing of the command’s own', () => {
   const found = useCharts(experiment(), [
@@ -36,9 +44,22 @@ test('draws what belongs together over minutes, and nothing of the command’s o
 })
 
 test('a short run of little is told in seconds and MiB', () => {
-  const points: MetricSeries['points'] = [[2, 3 * 1024 ** 2, 't'], [12, 4 * 1024 ** 2, 't']] // prettier-ignore
+  const points: MetricSeries['points'] = [
+    [2, 3 * 1024 ** 2, 't'],
+    [12, 4 * 1024 ** 2, 't'],
+  ]
   const [chart] = useCharts(experiment(), [{ ...series('system/memory_bytes', 0), points }])
-  expect(chart).toMatchObject({ title: 'Memory, MiB', curves: [{ points: [[2, 3], [12, 4]] }] }) // prettier-ignore
+  expect(chart).toMatchObject({
+    title: 'Memory, MiB',
+    curves: [
+      {
+        points: [
+          [2, 3],
+          [12, 4],
+        ],
+      },
+    ],
+  })
 })
 
 test('tells tasks apart', () => {
@@ -59,5 +80,12 @@ test('advises to ask for less where it ran long enough and one of all used much'
   ])
   expect(advice(experiment(1, null), idle)).toEqual([])
   expect(advice(experiment(1, '2026-03-01T08:05:00.000Z'), idle)).toEqual([])
-  expect(advice(experiment(2), [...idle, series('system/cpu_cores', 7, 1), series('system/memory_bytes', GiB, 1), series('system/gpu_0_percent', 99, 1)])).toEqual([]) // prettier-ignore
+  expect(
+    advice(experiment(2), [
+      ...idle,
+      series('system/cpu_cores', 7, 1),
+      series('system/memory_bytes', GiB, 1),
+      series('system/gpu_0_percent', 99, 1),
+    ]),
+  ).toEqual([])
 })

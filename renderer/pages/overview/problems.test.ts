@@ -97,13 +97,27 @@ test('a card busy without a task of ours is told apart', () => {
     memory: 100,
   })
   const figures = (index: number, busy: number) => ({
-    uuid: `G${index}`, utilization_percent: busy, memory_used: 1, temperature_c: null, power_w: null,
-  }) // prettier-ignore
+    uuid: `G${index}`,
+    utilization_percent: busy,
+    memory_used: 1,
+    temperature_c: null,
+    power_w: null,
+  })
   const inventory = {
-    hostname: 'h', os: '', kernel: '', arch: 'x64' as const, cpu: { model: '', cores: 1 }, memory: 1,
-    disk: { path: '/', total: 1, free: 1 }, gpus: [gpu(0), gpu(1), gpu(2)], docker: null, runtimes: [],
-    default_image: null, agent_version: '', node_version: '',
-  } // prettier-ignore
+    hostname: 'h',
+    os: '',
+    kernel: '',
+    arch: 'x64' as const,
+    cpu: { model: '', cores: 1 },
+    memory: 1,
+    disk: { path: '/', total: 1, free: 1 },
+    gpus: [gpu(0), gpu(1), gpu(2)],
+    docker: null,
+    runtimes: [],
+    default_image: null,
+    agent_version: '',
+    node_version: '',
+  }
   const views = gpuViews(
     node({
       inventory,
@@ -132,8 +146,13 @@ test('a GPU that is cut into slices is not free, and a process on its slices is 
     blocking: false,
   }
   const figures = (uuid: string) => ({
-    uuid, utilization_percent: null, memory_used: 1, temperature_c: null, power_w: null, processes: [process],
-  }) // prettier-ignore
+    uuid,
+    utilization_percent: null,
+    memory_used: 1,
+    temperature_c: null,
+    power_w: null,
+    processes: [process],
+  })
   const all = [gpu('G', { mig_mode: true }), gpu('S1', slice), gpu('S2', slice)]
   const cut = node({
     inventory: { gpus: all } as unknown as Node['inventory'],
@@ -156,9 +175,16 @@ test('a GPU that is cut into slices is not free, and a process on its slices is 
 test('a node tells of its own reservations, until they are over', () => {
   const own = node({})
   const course = {
-    id: 'r', name: 'course', holders: ['user:ana'], nodes: [own.id], gpus: 1, created_by: 'user:admin', resource_version: 1,
-    starts_at: '2030-01-31T08:00:00Z', ends_at: '2030-01-31T12:00:00Z',
-  } // prettier-ignore
+    id: 'r',
+    name: 'course',
+    holders: ['user:ana'],
+    nodes: [own.id],
+    gpus: 1,
+    created_by: 'user:admin',
+    resource_version: 1,
+    starts_at: '2030-01-31T08:00:00Z',
+    ends_at: '2030-01-31T12:00:00Z',
+  }
   const told = (time: string) =>
     reservationNotices(own, [course, { ...course, nodes: ['other'] }], Date.parse(time)).map(
       ({ text }) => text,

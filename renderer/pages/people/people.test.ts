@@ -2,7 +2,12 @@ import { expect, it } from 'vitest'
 import type { Team, User } from '../../../contract/people.ts'
 import { accountState, leads, scopesFrom, scopesText } from './people.ts'
 
-const person = (more: Partial<User>): User => ({ name: 'ana', rank: 'member', created_at: '2026-03-01T00:00:00Z', ...more }) // prettier-ignore
+const person = (more: Partial<User>): User => ({
+  name: 'ana',
+  rank: 'member',
+  created_at: '2026-03-01T00:00:00Z',
+  ...more,
+})
 
 it('an account is disabled, has a one-time password, or is in use', () => {
   expect(accountState(person({})).text).toBe('active')
@@ -11,7 +16,17 @@ it('an account is disabled, has a one-time password, or is in use', () => {
 })
 
 it('a team is led by its admins and those of the cluster', () => {
-  const team: Team = { name: 'bio', description: '', groups: [], created_at: '', resource_version: 1, members: [{ user: 'ana', rank: 'admin' }, { user: 'mia', rank: 'member' }] } // prettier-ignore
+  const team: Team = {
+    name: 'bio',
+    description: '',
+    groups: [],
+    created_at: '',
+    resource_version: 1,
+    members: [
+      { user: 'ana', rank: 'admin' },
+      { user: 'mia', rank: 'member' },
+    ],
+  }
   expect(leads(person({}), team)).toBe(true)
   expect(leads(person({ name: 'mia' }), team)).toBe(false)
   expect(leads(person({ name: 'root', rank: 'admin' }), team)).toBe(true)

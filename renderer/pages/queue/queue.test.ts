@@ -33,7 +33,10 @@ test('who holds what it waits for is told once, by name where that may be known'
 })
 
 test('GPUs that are free are those of nodes that take work', () => {
-  const gpus = (held: number) => ({ allocatable: { cpu: 1, memory: 1, disk: 0, gpu: 4 }, allocated: { cpu: 0, memory: 0, disk: 0, gpu: held } }) // prettier-ignore
+  const gpus = (held: number) => ({
+    allocatable: { cpu: 1, memory: 1, disk: 0, gpu: 4 },
+    allocated: { cpu: 0, memory: 0, disk: 0, gpu: held },
+  })
   expect(freeGpus([node(gpus(1)), node(gpus(4)), node({ ...gpus(0), liveness: 'unreachable' })])).toEqual({
     free: 3,
     all: 8,

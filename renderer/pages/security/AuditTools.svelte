@@ -22,7 +22,10 @@
       const { records, sha256, fault } = await verifyExport(body, (count) => {
         told = { text: a.verifying(count), isWrong: false }
       })
-      told = fault === undefined ? { text: a.whole(records, sha256), isWrong: false } : { text: a.broken(fault), isWrong: true } // prettier-ignore
+      told =
+        fault === undefined
+          ? { text: a.whole(records, sha256), isWrong: false }
+          : { text: a.broken(fault), isWrong: true }
     } catch (error) {
       notices.bad(t.audit, error)
     } finally {

@@ -6,7 +6,16 @@
   import { policy as p, policyHints, policyKinds, t } from '../../messages/security.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
-  import { isNamed, listFrom, policyOf, type Rule, type RuleKind, ruleKinds, rulesOf, ruleTitle } from './policy.ts' // prettier-ignore
+  import {
+    isNamed,
+    listFrom,
+    policyOf,
+    type Rule,
+    type RuleKind,
+    ruleKinds,
+    rulesOf,
+    ruleTitle,
+  } from './policy.ts'
 
   /** `rule`: the one to change; undefined: a new one. */
   const { rule, close }: { rule: Rule | undefined; close: () => void } = $props()
@@ -16,7 +25,12 @@
   let what = $state(before?.what ?? '')
   let readOnly = $state(before?.readOnly ?? true)
   let subjects = $state(before?.for.join(' ') ?? '')
-  const made = $derived<Rule>({ kind, what: isNamed(kind) ? what.trim() : '', readOnly, for: listFrom(subjects) }) // prettier-ignore
+  const made = $derived<Rule>({
+    kind,
+    what: isNamed(kind) ? what.trim() : '',
+    readOnly,
+    for: listFrom(subjects),
+  })
   const lacking = $derived(made.for.length === 0 || (isNamed(kind) && !made.what))
 
   async function save(): Promise<string | undefined> {

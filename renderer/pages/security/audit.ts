@@ -13,7 +13,13 @@ export interface Wanted {
 
 /** As the address has it. */
 export function wantedIn(query: (name: string) => string): Wanted {
-  const [actor = '', action = '', object = '', from = '', to = ''] = ['actor', 'action', 'object', 'from', 'to'].map(query) // prettier-ignore
+  const [actor = '', action = '', object = '', from = '', to = ''] = [
+    'actor',
+    'action',
+    'object',
+    'from',
+    'to',
+  ].map(query)
   const decision = (['allowed', 'refused'] as const).find((one) => one === query('decision')) ?? ''
   return { actor, action, object, decision, from, to }
 }

@@ -25,11 +25,16 @@ export function rulesOf({ mounts, devices, capabilities, host_network, root }: C
   return [
     ...mounts.map((one): Rule => ({ kind: 'mount', what: one.path, readOnly: one.read_only, for: one.for })),
     ...devices.map((one): Rule => ({ kind: 'device', what: one.path, readOnly: false, for: one.for })),
-    ...capabilities.map((one): Rule => ({ kind: 'capability', what: one.name, readOnly: false, for: one.for })),
+    ...capabilities.map((one): Rule => ({
+      kind: 'capability',
+      what: one.name,
+      readOnly: false,
+      for: one.for,
+    })),
     ...whole('host_network', host_network),
     ...whole('root', root),
   ]
-} // prettier-ignore
+}
 
 const isSame = (a: Pick<Rule, 'kind' | 'what'>, b: Pick<Rule, 'kind' | 'what'>) =>
   a.kind === b.kind && a.what === b.what

@@ -7,10 +7,23 @@ function chain(length: number): AuditRecord[] {
   const all: AuditRecord[] = []
   for (let seq = 1; seq <= length; seq++) {
     const record = {
-      seq, at: '2026-03-01T08:00:00.000Z', index: seq, actor: 'user:ana', token: null, address: null, request: null,
-      action: 'experiment.create', object: { kind: 'experiment', id: `exp-${seq}` }, decision: 'allowed' as const,
-      code: null, message: 'ä – 文', before: null, after: null, count: 1, previous: all.at(-1)?.sha256 ?? auditOrigin,
-    } // prettier-ignore
+      seq,
+      at: '2026-03-01T08:00:00.000Z',
+      index: seq,
+      actor: 'user:ana',
+      token: null,
+      address: null,
+      request: null,
+      action: 'experiment.create',
+      object: { kind: 'experiment', id: `exp-${seq}` },
+      decision: 'allowed' as const,
+      code: null,
+      message: 'ä – 文',
+      before: null,
+      after: null,
+      count: 1,
+      previous: all.at(-1)?.sha256 ?? auditOrigin,
+    }
     all.push({ ...record, sha256: createHash('sha256').update(auditText(record)).digest('hex') })
   }
   return all

@@ -86,7 +86,10 @@ function placeOf(state: EditorState, at: number): string[] {
   return pathAt(state.doc.sliceString(0, line.to).split('\n'), line.number - 1)
 }
 
-function complete({ state, pos, explicit }: CompletionContext, help: Help | undefined): CompletionResult | null {
+function complete(
+  { state, pos, explicit }: CompletionContext,
+  help: Help | undefined,
+): CompletionResult | null {
   if (!help) return null
   const line = state.doc.lineAt(pos)
   const typed = line.text.slice(0, pos - line.from)
@@ -104,7 +107,7 @@ function complete({ state, pos, explicit }: CompletionContext, help: Help | unde
     ...(description ? { info: description } : {}),
   }))
   return { from: pos - key.length, options, validFor: /^[\w.]*$/ }
-} // prettier-ignore
+}
 
 function explain(view: EditorView, at: number, help: Help | undefined) {
   const line = view.state.doc.lineAt(at)
@@ -125,14 +128,41 @@ const colours = HighlightStyle.define([
 ])
 
 const theme = EditorView.theme({
-  '&': { backgroundColor: 'var(--sunken)', color: 'var(--text)', fontSize: '0.78125rem', borderRadius: 'var(--radius-s)' },
-  '&.cm-focused': { outlineWidth: '2px', outlineStyle: 'solid', outlineColor: 'var(--accent)', outlineOffset: '-1px' },
+  '&': {
+    backgroundColor: 'var(--sunken)',
+    color: 'var(--text)',
+    fontSize: '0.78125rem',
+    borderRadius: 'var(--radius-s)',
+  },
+  '&.cm-focused': {
+    outlineWidth: '2px',
+    outlineStyle: 'solid',
+    outlineColor: 'var(--accent)',
+    outlineOffset: '-1px',
+  },
   '.cm-scroller': { fontFamily: 'var(--mono)', lineHeight: '1.6' },
   '.cm-content': { padding: '0.6rem 0', caretColor: 'var(--text)' },
   '.cm-cursor': { borderLeftColor: 'var(--text)' },
   '.cm-gutters': { backgroundColor: 'transparent', color: 'var(--text-3)', border: '0' },
-  '&.cm-focused > .cm-scroller > .cm-selectionLayer .cm-selectionBackground, .cm-selectionBackground': { backgroundColor: 'var(--accent-soft)' },
-  '.cm-tooltip': { backgroundColor: 'var(--surface)', color: 'var(--text)', borderWidth: '1px', borderStyle: 'solid', borderColor: 'var(--line-strong)', borderRadius: 'var(--radius-s)', boxShadow: 'var(--shadow-float)' },
-  '.cm-tooltip.cm-tooltip-autocomplete > ul > li[aria-selected]': { backgroundColor: 'var(--accent-fill)', color: 'var(--on-accent)' },
-  '.cm-help, .cm-completionInfo, .cm-diagnostic': { padding: '0.4rem 0.6rem', maxWidth: '24rem', fontFamily: 'var(--font)' },
-}) // prettier-ignore
+  '&.cm-focused > .cm-scroller > .cm-selectionLayer .cm-selectionBackground, .cm-selectionBackground': {
+    backgroundColor: 'var(--accent-soft)',
+  },
+  '.cm-tooltip': {
+    backgroundColor: 'var(--surface)',
+    color: 'var(--text)',
+    borderWidth: '1px',
+    borderStyle: 'solid',
+    borderColor: 'var(--line-strong)',
+    borderRadius: 'var(--radius-s)',
+    boxShadow: 'var(--shadow-float)',
+  },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul > li[aria-selected]': {
+    backgroundColor: 'var(--accent-fill)',
+    color: 'var(--on-accent)',
+  },
+  '.cm-help, .cm-completionInfo, .cm-diagnostic': {
+    padding: '0.4rem 0.6rem',
+    maxWidth: '24rem',
+    fontFamily: 'var(--font)',
+  },
+})

@@ -29,13 +29,16 @@ describe('without a cluster, the desktop app', allOf(needs.chromium, needs.root)
   async function faultsOf(where: string): Promise<string[]> {
     const { page } = app
     const faults = await axeInThemes(page, where)
-    for (const [width, height] of [[1024, 768], [640, 400]] as const) {
+    for (const [width, height] of [
+      [1024, 768],
+      [640, 400],
+    ] as const) {
       await page.setViewportSize({ width, height })
       faults.push(...(await tooWide(page)).map((what) => `${where}: ${what} is wider than ${width}`))
     }
     await page.setViewportSize({ width: 1280, height: 800 })
     return faults
-  } // prettier-ignore
+  }
 
   it(
     'leads to the checks of a host by the keyboard alone, with no fault that axe knows',

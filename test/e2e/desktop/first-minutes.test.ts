@@ -32,7 +32,9 @@ describe('from bare hosts to a cluster', allOf(needs.engine, needs.chromium), ()
     lan = await startLan(3)
     // The planted fault: the last one's engine is not started.
     const engine = (at: number) => (at === 2 ? 'installed' : 'running')
-    hosts = await Promise.all(lan.hosts.map((on, at) => startHost({ on, name: `gpu-${at + 1}`, docker: engine(at) }))) // prettier-ignore
+    hosts = await Promise.all(
+      lan.hosts.map((on, at) => startHost({ on, name: `gpu-${at + 1}`, docker: engine(at) })),
+    )
     home = await mkdtemp(path.join(os.tmpdir(), 'submarine-desktop-'))
     app = await DesktopApp.start({ home, env: { SSH_AUTH_SOCK: '' } })
     page = app.page
@@ -89,7 +91,9 @@ describe('from bare hosts to a cluster', allOf(needs.engine, needs.chromium), ()
     await button('Fix it for me', card(third)).click(patience)
     await button('Install on 1 host').click(patience)
     await button('See the nodes').click(patience)
-    await expect.poll(() => nodes.states(), patience).toEqual({ 'gpu-1': 'Ready', 'gpu-2': 'Ready', 'gpu-3': 'Ready' }) // prettier-ignore
+    await expect
+      .poll(() => nodes.states(), patience)
+      .toEqual({ 'gpu-1': 'Ready', 'gpu-2': 'Ready', 'gpu-3': 'Ready' })
   })
 
   it('shows a first experiment to its chart, with no network but its own', { timeout: 600_000 }, async () => {

@@ -137,7 +137,11 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
 
   it('leaves no request to the cluster open when sixty logs were opened and closed', async () => {
     await signIn()
-    const { id } = await lab.submit({ name: 'long', command: 'echo here; sleep 600', resources: 'cpu=0.1, memory=64Mi' }) // prettier-ignore
+    const { id } = await lab.submit({
+      name: 'long',
+      command: 'echo here; sleep 600',
+      resources: 'cpu=0.1, memory=64Mi',
+    })
     await lab.until(id, ({ state }) => state === 'Running')
     const connections = () => app.connectionsTo(lab.agents.map(({ tls }) => tls))
     const before = await connections()

@@ -65,11 +65,18 @@ function somePlacement(replica: Replica, random: Random): Command {
   const on = all.map((name) => {
     const node = random.pick(nodes)
     const { gpu = 0 } = replica.state.tasks.get(name)?.resources ?? {}
-    return [name, random.below(60) ? node : 'node-9', malicious ? someGpus(random, gpu) : honestGpus(replica, random, node, gpu)] as const
-  }) // prettier-ignore
+    return [
+      name,
+      random.below(60) ? node : 'node-9',
+      malicious ? someGpus(random, gpu) : honestGpus(replica, random, node, gpu),
+    ] as const
+  })
   const command = placement(replica.state, id, on) as Extract<Command, { type: 'workload.place' }>
   if (!malicious || random.below(3)) return command
-  return { ...command, placements: command.placements.map((each) => ({ ...each, attempt: each.attempt + random.below(3) - 1 })) } // prettier-ignore
+  return {
+    ...command,
+    placements: command.placements.map((each) => ({ ...each, attempt: each.attempt + random.below(3) - 1 })),
+  }
 }
 
 function someSubmission(random: Random, id: string): Command {
@@ -95,20 +102,38 @@ function someReservation(replica: Replica, random: Random, id: string): Command 
   const from = replica.now + random.below(48) * hour
   const time = (at: number) => new Date(at).toISOString()
   return {
-    type: 'reservation.create', id, name: id, holders: [random.below(2) ? `user:${random.pick(users)}` : `team:${random.pick(teams)}`],
-    nodes: [random.pick(nodes)], gpus: random.below(2) ? null : 1 + random.below(4), starts_at: time(from),
-    ends_at: time(from + (random.below(20) - 1) * hour), over_running: false,
-  } // prettier-ignore
+    type: 'reservation.create',
+    id,
+    name: id,
+    holders: [random.below(2) ? `user:${random.pick(users)}` : `team:${random.pick(teams)}`],
+    nodes: [random.pick(nodes)],
+    gpus: random.below(2) ? null : 1 + random.below(4),
+    starts_at: time(from),
+    ends_at: time(from + (random.below(20) - 1) * hour),
+    over_running: false,
+  }
 }
 
 function someQuota(random: Random): Command {
-  const subject = random.pick(['cluster', 'user:*', 'team:*', ...users.map((name) => `user:${name}`), ...teams.map((name) => `team:${name}`)]) // prettier-ignore
+  const subject = random.pick([
+    'cluster',
+    'user:*',
+    'team:*',
+    ...users.map((name) => `user:${name}`),
+    ...teams.map((name) => `team:${name}`),
+  ])
   const limit = (most: number) => (random.below(3) ? random.below(most) : null)
   const size = (most: number) => (random.below(3) ? null : random.below(most) * GiB)
   const budget = (most: number) => (random.below(4) ? null : random.below(most))
   const limits = {
-    gpu: limit(9), cpu: limit(90), running: limit(7), memory: size(30), disk: size(200), gpu_hours_month: budget(400), money_month: budget(600),
-  } // prettier-ignore
+    gpu: limit(9),
+    cpu: limit(90),
+    running: limit(7),
+    memory: size(30),
+    disk: size(200),
+    gpu_hours_month: budget(400),
+    money_month: budget(600),
+  }
   return { type: 'quota.put', subject, change: { limits, guaranteed_gpu: random.below(3) } }
 }
 
@@ -117,15 +142,27 @@ function someReport(replica: Replica, random: Random): Command {
   const states = ['Running', 'Running', 'Succeeded', 'Failed', 'Stopped'] as const
   const state = random.pick(states)
   return {
-    type: 'task.report', task: task.id, attempt: task.attempt - (random.below(20) ? 0 : 1), node: random.below(20) ? (task.node ?? '') : random.pick(nodes), state,
+    type: 'task.report',
+    task: task.id,
+    attempt: task.attempt - (random.below(20) ? 0 : 1),
+    node: random.below(20) ? (task.node ?? '') : random.pick(nodes),
+    state,
     ...(state === 'Running' ? { started_at: replica.at } : { finished_at: replica.at }),
-  } // prettier-ignore
+  }
 }
 
 function somePreemption(replica: Replica, random: Random): Command {
-  const victims = [random.pick(holding(replica)).workload, ...(random.below(2) ? [random.pick(holding(replica)).workload] : [])] // prettier-ignore
+  const victims = [
+    random.pick(holding(replica)).workload,
+    ...(random.below(2) ? [random.pick(holding(replica)).workload] : []),
+  ]
   const id = random.pick(waiting(replica)).workload
-  return { type: 'workload.preempt', id, victims: victims.map((workload) => ({ workload })), reason: { code: 'preempted', message: 'for others' } } // prettier-ignore
+  return {
+    type: 'workload.preempt',
+    id,
+    victims: victims.map((workload) => ({ workload })),
+    reason: { code: 'preempted', message: 'for others' },
+  }
 }
 
 function someCommand(replica: Replica, random: Random, at: number): Command {
@@ -135,7 +172,16 @@ function someCommand(replica: Replica, random: Random, at: number): Command {
   if (kind < 6) return someReservation(replica, random, id)
   if (kind < 7)
     return { type: 'reservation.delete', id: random.pick([...replica.state.reservations.keys(), 'none']) }
-  if (kind < 8) return { type: 'queue.put', name: 'fast', change: { open: random.below(3) > 0, max_runtime_seconds: random.pick([null, 3600]), max_priority: 'normal' } } // prettier-ignore
+  if (kind < 8)
+    return {
+      type: 'queue.put',
+      name: 'fast',
+      change: {
+        open: random.below(3) > 0,
+        max_runtime_seconds: random.pick([null, 3600]),
+        max_priority: 'normal',
+      },
+    }
   if (kind < 10)
     return { type: 'experiment.stop', id: random.pick([...replica.state.experiments.keys(), 'none']) }
   if (kind < 12)
@@ -178,7 +224,9 @@ function overQuotaFaults(replica: Replica, live: readonly TaskRow[], placed: rea
     const row =
       replica.state.quotas.get(subject) ?? (subject ? replica.state.quotas.get(`${kind}:*`) : undefined)
     if (!row) continue
-    const theirs = live.filter((task) => subject === 'cluster' || Object.values(ownerOf(replica, task)).includes(subject)) // prettier-ignore
+    const theirs = live.filter(
+      (task) => subject === 'cluster' || Object.values(ownerOf(replica, task)).includes(subject),
+    )
     const running = new Set(theirs.map(({ workload }) => workload)).size
     const first = live.filter((task) => task.workload === placed[0]?.workload).length === placed.length
     for (const kind of ['gpu', 'cpu', 'memory', 'disk'] as const) {
@@ -186,7 +234,8 @@ function overQuotaFaults(replica: Replica, live: readonly TaskRow[], placed: rea
       if (sum(placed) > 0 && sum(theirs) > (row.limits[kind] ?? Infinity) + 1e-6)
         faults.push(`${kind} over the quota of ${subject}`)
     }
-    if (row.limits.running !== null && first && running > row.limits.running) faults.push(`workloads over the quota of ${subject}`) // prettier-ignore
+    if (row.limits.running !== null && first && running > row.limits.running)
+      faults.push(`workloads over the quota of ${subject}`)
     const { gpu_hours_month: hours, money_month: money } = row.limits
     const used = monthUseOf(replica.state, subject, replica.now)
     if (hours !== null && used.gpu_hours >= hours) faults.push(`hours over the quota of ${subject}`)
@@ -239,7 +288,10 @@ function run(seed: number): number {
       if (command.type === 'workload.place') seen.refused++
       continue
     }
-    const placed = command.type === 'workload.place' ? command.placements.flatMap(({ task }) => replica.state.tasks.get(task) ?? []) : [] // prettier-ignore
+    const placed =
+      command.type === 'workload.place'
+        ? command.placements.flatMap(({ task }) => replica.state.tasks.get(task) ?? [])
+        : []
     if (placed.length) seen.placed++
     const faults = broken(replica, placed)
     if (faults.length) throw new Error(`command ${at} (${JSON.stringify(command)}): ${faults.join('; ')}`)

@@ -57,7 +57,9 @@ function checkNamed(state: State, now: number, first: Explanation): void {
     why = finish(explainSteps(left, calm(now), first.workload))
   }
   if (!why.placeable)
-    throw new Error(`${first.workload} is not placed with all gone that was named: ${first.reason?.message}; then ${why.reason?.message}`) // prettier-ignore
+    throw new Error(
+      `${first.workload} is not placed with all gone that was named: ${first.reason?.message}; then ${why.reason?.message}`,
+    )
 }
 
 /** Refused at submit if and only if it finds no room where nobody is. */
@@ -70,7 +72,12 @@ function checkSubmission({ state, now }: Lab, rng: Rng): void {
     tasks: any.tasks + rng.int(2),
     cpus: any.cpus * (1 + rng.int(3)),
   })
-  const empty = { ...state, tasks: state.tasks.clear(), experiments: state.experiments.clear(), reservations: state.reservations.clear() } // prettier-ignore
+  const empty = {
+    ...state,
+    tasks: state.tasks.clear(),
+    experiments: state.experiments.clear(),
+    reservations: state.reservations.clear(),
+  }
   const fits = plan(withSubmission(empty, 'asked', spec, 'ana', now), calm(now)).place.length > 0
   let refused: string | undefined
   try {
@@ -103,10 +110,16 @@ function restrict(lab: Lab, rng: Rng, gpus: number): void {
     const from = lab.now + rng.int(120) * 60_000
     // The second is refused where it would meet the first.
     lab.propose({
-      type: 'reservation.create', id: name, name, holders: [rng.pick(['user:ana', 'user:eve'])], nodes: [rng.pick(['node-1', 'node-2'])],
-      gpus: rng.chance(0.5) ? null : 1, over_running: true, starts_at: new Date(from).toISOString(),
+      type: 'reservation.create',
+      id: name,
+      name,
+      holders: [rng.pick(['user:ana', 'user:eve'])],
+      nodes: [rng.pick(['node-1', 'node-2'])],
+      gpus: rng.chance(0.5) ? null : 1,
+      over_running: true,
+      starts_at: new Date(from).toISOString(),
       ends_at: new Date(from + (1 + rng.int(120)) * 60_000).toISOString(),
-    }) // prettier-ignore
+    })
   }
 }
 

@@ -16,16 +16,28 @@ export function crowdOf(
   const rng = new Rng(seed)
   const perHost = rng.pick([2, 4, 8])
   const hosts = Array.from({ length: 2 + rng.int(2) }, (_, at) => ({
-    name: `host-${at + 1}`, cpus: 8 * perHost, memoryGib: 64 * perHost, gpus: perHost, model: 'A100', gpuMemoryGib: 40,
-  })) // prettier-ignore
+    name: `host-${at + 1}`,
+    cpus: 8 * perHost,
+    memoryGib: 64 * perHost,
+    gpus: perHost,
+    model: 'A100',
+    gpuMemoryGib: 40,
+  }))
   const job = (_: unknown, at: number): Omit<Job, 'at'> => {
     const gpus = rng.chance(cpuOnly) ? 0 : 1 + rng.int(rng.pick([1, 2, perHost]))
     const seconds = 30 * (1 + rng.int(rng.pick([10, 100, 400])))
     return {
-      id: `job-${String(at).padStart(2, '0')}`, owner: 'ana', team: null, priority: rng.pick(classes), gpus, seconds, limit: seconds,
+      id: `job-${String(at).padStart(2, '0')}`,
+      owner: 'ana',
+      team: null,
+      priority: rng.pick(classes),
+      gpus,
+      seconds,
+      limit: seconds,
       tasks: gpus && rng.chance(0.2) ? 2 + rng.int(hosts.length - 1) : 1,
-      cpus: 1 + rng.int(Math.max(1, gpus) * 8), memoryGib: 4,
-    } // prettier-ignore
+      cpus: 1 + rng.int(Math.max(1, gpus) * 8),
+      memoryGib: 4,
+    }
   }
   const drawn = Array.from({ length: jobs }, job)
   const times = drawn.map(() => 30 * rng.int(jobs * 10)).toSorted((a, b) => a - b)

@@ -29,7 +29,9 @@ function run(seed: number, days: number): number {
   const meter = new Simulation({ hosts: hostsFor(gpus), jobs, policy: planner, weights, untilSeconds }).run()
   const { fairnessError, jain } = meter.figures(weights)
   if (fairnessError > 0.03 || jain < 0.98)
-    throw new Error(`a team has ${(fairnessError * 100).toFixed(1)} points more or less than its part, Jain ${jain.toFixed(3)}`) // prettier-ignore
+    throw new Error(
+      `a team has ${(fairnessError * 100).toFixed(1)} points more or less than its part, Jain ${jain.toFixed(3)}`,
+    )
   const hours = meter.longestAtFront() / 3600
   if (hours > mostHoursAtFront)
     throw new Error(`somebody's oldest job was passed over for ${hours.toFixed(0)} hours`)

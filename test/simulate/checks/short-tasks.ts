@@ -27,7 +27,17 @@ function run(seed: number, seconds: number): number {
   const rng = new Rng(seed)
   const lab = new Lab(hostsFor(160))
   const ends = new Map<number, string[]>()
-  const shape = { owner: 'ana', team: null, priority: 'normal', tasks: 1, gpus: 1, cpus: 4, memoryGib: 16, seconds: most, limit: 60 } as const // prettier-ignore
+  const shape = {
+    owner: 'ana',
+    team: null,
+    priority: 'normal',
+    tasks: 1,
+    gpus: 1,
+    cpus: 4,
+    memoryGib: 16,
+    seconds: most,
+    limit: 60,
+  } as const
   let early = 0
   for (let at = 0; at < seconds; at++) {
     lab.now += 1000
@@ -49,7 +59,9 @@ function run(seed: number, seconds: number): number {
     if (at % 10 === 9) lab.must({ type: 'experiments.archive', ids: surplus(lab.state, keep) })
     if (at === Math.floor(seconds / 4)) early = heap()
   }
-  const waiting = [...lab.state.tasks.values()].filter(({ state }) => state === 'Accepted' || state === 'Queued') // prettier-ignore
+  const waiting = [...lab.state.tasks.values()].filter(
+    ({ state }) => state === 'Accepted' || state === 'Queued',
+  )
   if (waiting.length > 10 * perSecond) throw new Error(`${waiting.length} wait in the end`)
   if (![...lab.state.tasks.values()].some(({ state }) => holdsResources(state)))
     throw new Error('nothing runs')

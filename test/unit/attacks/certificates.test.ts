@@ -6,7 +6,17 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { type Credentials, renewNode } from '../../../agent/cluster/identity/ca.ts'
 import { RenewalDoor } from '../../../agent/cluster/renewal-door.ts'
 import { Roster } from '../../../agent/cluster/roster.ts'
-import { cleanUp, closed, cluster, credentialsOf, Inbox, later, startAgent, type TestAgent, theCa } from '../../../agent/cluster/wire/testing/agent.ts' // prettier-ignore
+import {
+  cleanUp,
+  closed,
+  cluster,
+  credentialsOf,
+  Inbox,
+  later,
+  startAgent,
+  type TestAgent,
+  theCa,
+} from '../../../agent/cluster/wire/testing/agent.ts'
 import { alpn } from '../../../agent/cluster/wire/tls.ts'
 import { createLog } from '../../../agent/http/log.ts'
 import { createHttp } from '../../../agent/http/server.ts'
@@ -60,8 +70,12 @@ afterEach(cleanUp)
 async function doorOf(world: World, { self, lines }: TestAgent): Promise<RenewalDoor> {
   const ca = await theCa()
   const row = world.log.state.cluster.get('self')
-  const state = () => ({ ...world.log.state, cluster: world.log.state.cluster.set('self', { ...row, ca: ca.cert } as NonNullable<typeof row>) }) // prettier-ignore
-  const renew = (cert: string, of: { member: number; name: string }) => renewNode(cert, { ca, cluster, ...of, hosts: [] }) // prettier-ignore
+  const state = () => ({
+    ...world.log.state,
+    cluster: world.log.state.cluster.set('self', { ...row, ca: ca.cert } as NonNullable<typeof row>),
+  })
+  const renew = (cert: string, of: { member: number; name: string }) =>
+    renewNode(cert, { ca, cluster, ...of, hosts: [] })
   return new RenewalDoor({ self, state, signer: { renew }, log: lines.log })
 }
 
@@ -70,7 +84,13 @@ const remove = () =>
 
 async function dialled(protocol: string): Promise<TLSSocket> {
   const { agent, stolen } = scene
-  const socket = connect({ host: '127.0.0.1', port: agent.port, ...stolen, ALPNProtocols: [protocol], checkServerIdentity: () => undefined }) // prettier-ignore
+  const socket = connect({
+    host: '127.0.0.1',
+    port: agent.port,
+    ...stolen,
+    ALPNProtocols: [protocol],
+    checkServerIdentity: () => undefined,
+  })
   socket.on('error', () => undefined)
   later(() => void socket.destroy())
   await once(socket, 'secureConnect')

@@ -8,7 +8,15 @@ import { createImages } from '../../../agent/services/images.ts'
 import { createNodes } from '../../../agent/services/nodes.ts'
 import { createLogs } from '../../../agent/services/logs.ts'
 import { guarded, guardedLookup } from '../../../agent/outgoing.ts'
-import { type Actor, ImageJob, isOfHost, LdapSettings, OidcSettings, parseSpec, RegistryInput } from '../../../contract/index.ts' // prettier-ignore
+import {
+  type Actor,
+  ImageJob,
+  isOfHost,
+  LdapSettings,
+  OidcSettings,
+  parseSpec,
+  RegistryInput,
+} from '../../../contract/index.ts'
 import { Agent, fetch } from 'undici'
 
 let world: World
@@ -79,27 +87,46 @@ describe('attack: reading of what is somebody else’s beside the lists', () => 
 })
 
 describe('attack: an address that leads our requests to the host’s own services', () => {
-  const hosts = ['169.254.169.254', '169.254.170.2:80', '[fe80::1]', '[::ffff:169.254.169.254]', '0xa9.0xfe.0xa9.0xfe', 'metadata.google.internal', '[fd00:ec2::254]'] // prettier-ignore
+  const hosts = [
+    '169.254.169.254',
+    '169.254.170.2:80',
+    '[fe80::1]',
+    '[::ffff:169.254.169.254]',
+    '0xa9.0xfe.0xa9.0xfe',
+    'metadata.google.internal',
+    '[fd00:ec2::254]',
+  ]
 
   it.each(hosts)('%s is no registry, no directory, no provider, and no image comes from it', (host) => {
     expect(isOfHost(host)).toBe(true)
     expect(RegistryInput.safeParse({ host }).success).toBe(false)
-    expect(LdapSettings.safeParse({ kind: 'ldap', urls: [`ldap://${host}`], user_base: 'dc=lab' }).success).toBe(false) // prettier-ignore
-    expect(OidcSettings.safeParse({ kind: 'oidc', issuer: `https://${host}`, client_id: 'c' }).success).toBe(false) // prettier-ignore
+    expect(
+      LdapSettings.safeParse({ kind: 'ldap', urls: [`ldap://${host}`], user_base: 'dc=lab' }).success,
+    ).toBe(false)
+    expect(OidcSettings.safeParse({ kind: 'oidc', issuer: `https://${host}`, client_id: 'c' }).success).toBe(
+      false,
+    )
     const spec = { name: 'x', command: 'true', environment: { image: `${host}/latest/x` } }
     expect('errors' in parseSpec(spec)).toBe(true)
     expect(ImageJob.safeParse({ image: `${host}/latest/x` }).success).toBe(false)
   })
-  it.each(['10.0.0.5:5000', 'registry.lab', '127.0.0.1:5000', 'localhost:5000', '192.168.1.2'])('%s of a lab may be', (host) => {
-    expect(isOfHost(host)).toBe(false)
-    expect(RegistryInput.safeParse({ host }).success).toBe(true)
-    expect(LdapSettings.safeParse({ kind: 'ldap', urls: [`ldap://${host}`], user_base: 'dc=lab' }).success).toBe(true)
-  }) // prettier-ignore
+  it.each(['10.0.0.5:5000', 'registry.lab', '127.0.0.1:5000', 'localhost:5000', '192.168.1.2'])(
+    '%s of a lab may be',
+    (host) => {
+      expect(isOfHost(host)).toBe(false)
+      expect(RegistryInput.safeParse({ host }).success).toBe(true)
+      expect(
+        LdapSettings.safeParse({ kind: 'ldap', urls: [`ldap://${host}`], user_base: 'dc=lab' }).success,
+      ).toBe(true)
+    },
+  )
   it('is refused too where a name or a redirect leads to it', async () => {
     const resolve = resolvingTo('169.254.169.254')
     const refused = await new Promise((done) => resolve('harmless.example', {}, (error) => done(error)))
     expect(refused).toMatchObject({ message: expect.stringContaining('169.254.169.254') })
-    await expect(fetch('http://169.254.169.254/latest', { dispatcher: new Agent({ connect: guarded({}) }) })).rejects.toMatchObject({ cause: { message: expect.stringContaining('not asked') } }) // prettier-ignore
+    await expect(
+      fetch('http://169.254.169.254/latest', { dispatcher: new Agent({ connect: guarded({}) }) }),
+    ).rejects.toMatchObject({ cause: { message: expect.stringContaining('not asked') } })
   })
 })
 

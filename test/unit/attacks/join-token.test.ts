@@ -33,7 +33,7 @@ const post = (path: string, headers: Record<string, string>, body?: unknown) =>
 
 /** As `submarine cluster token` has it made. */
 async function secret(): Promise<string> {
-  const answer = await post('/api/v2/join-tokens', { authorization: `Bearer ${served.world.signIn()}` }) // prettier-ignore
+  const answer = await post('/api/v2/join-tokens', { authorization: `Bearer ${served.world.signIn()}` })
   return parseJoinToken(JoinToken.parse(await answer.json()).token).secret
 }
 const host = async (secret: string, name: string): Promise<JoinRequest> => ({
@@ -73,7 +73,13 @@ describe('attack: a join token that is used again', () => {
     const { log } = served.world
     const [sha256] = log.state.joinTokens.keys()
     // As if the day were over.
-    log.state = { ...log.state, joinTokens: log.state.joinTokens.set(sha256 ?? '', { expires_at: '2026-02-01T00:00:00.000Z', resource_version: 1 }) } // prettier-ignore
+    log.state = {
+      ...log.state,
+      joinTokens: log.state.joinTokens.set(sha256 ?? '', {
+        expires_at: '2026-02-01T00:00:00.000Z',
+        resource_version: 1,
+      }),
+    }
     expect(await codeOf(await join(await host(token, 'host-2')))).toEqual(refused)
   })
 

@@ -32,8 +32,15 @@ const spec = {
 /** A request that whoever may make it makes without a fault in it, by route; `object` is the experiment in question. */
 export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'session.create': () => ({ body: { user: 'ana', password: 'ana' } }),
-  'cluster.join': () => ({ body: { secret: 'none', request: 'PEM', name: 'host-9', address: '10.0.0.9:7460' } }),
-  'cluster.backup': () => ({ body: { key: 'k'.repeat(43), kdf: { name: 'argon2id', salt: 's'.repeat(22), memory: 65_536, passes: 3, parallelism: 1 } } }),
+  'cluster.join': () => ({
+    body: { secret: 'none', request: 'PEM', name: 'host-9', address: '10.0.0.9:7460' },
+  }),
+  'cluster.backup': () => ({
+    body: {
+      key: 'k'.repeat(43),
+      kdf: { name: 'argon2id', salt: 's'.repeat(22), memory: 65_536, passes: 3, parallelism: 1 },
+    },
+  }),
   'nodes.load': () => ({ params: { node: 'node-1' } }),
   'nodes.log': () => ({ params: { node: 'node-1' } }),
   'nodes.edit': () => ({ body: { labels: { zone: 'a' } } }),
@@ -43,7 +50,9 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'experiments.create': () => ({ body: spec }),
   'experiments.edit': () => ({ body: { description: 'mine' } }),
   'experiments.extend': () => ({ body: { by: '2h' } }),
-  'experiments.log_metrics': (object) => ({ body: { points: [{ key: 'loss', value: 1, step: 1 }], task: `${idOf(object)}-worker-1` } }),
+  'experiments.log_metrics': (object) => ({
+    body: { points: [{ key: 'loss', value: 1, step: 1 }], task: `${idOf(object)}-worker-1` },
+  }),
   'experiments.artifact': () => ({ params: { path: 'model.bin' } }),
   'blobs.create': () => ({ bytes: Buffer.from('print(1)') }),
   'images.import': () => ({ bytes: archive }),
@@ -60,7 +69,13 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'quotas.delete': () => ({ params: { subject: 'user:ana' } }),
   'images.remove': () => ({ params: { image: 'lab/tool:v1' } }),
   'reservations.create': () => ({
-    body: { name: 'course', holders: ['user:ana'], nodes: ['host-2'], starts_at: '2026-03-02T08:00:00.000Z', ends_at: '2026-03-02T18:00:00.000Z' },
+    body: {
+      name: 'course',
+      holders: ['user:ana'],
+      nodes: ['host-2'],
+      starts_at: '2026-03-02T08:00:00.000Z',
+      ends_at: '2026-03-02T18:00:00.000Z',
+    },
   }),
   'prices.put': () => ({ body: {} }),
   'users.create': () => ({ body: { name: 'noor' } }),
@@ -80,9 +95,9 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'releases.import': () => ({ bytes: releaseBundle() }),
   'releases.file': () => ({ params: { release: '9.0.0', file: 'agent-x64.tar.gz' } }),
   'upgrade.start': () => ({ body: { version: '9.0.0' } }),
-  'watch': () => ({ query: { kinds: 'experiment' } }),
+  watch: () => ({ query: { kinds: 'experiment' } }),
   'auth.can_i': () => ({ body: { action: 'experiment:read' } }),
-} // prettier-ignore
+}
 
 /** What stands for a parameter of a path where a call does not say. */
 export const usual = (object: Object): Readonly<Record<string, string>> => ({

@@ -48,7 +48,10 @@ function request(here: Scene, name: RouteName, object: Object, token: string | u
   const call = calls[name]?.(object) ?? {}
   if ((body || upload) && !calls[name])
     throw new Error(`say in calls.ts how ${name} is called: '${name}': () => ({ body: … }),`)
-  const json = call.body === undefined ? {} : { 'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json' } // prettier-ignore
+  const json =
+    call.body === undefined
+      ? {}
+      : { 'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json' }
   return here.served.fetch(urlOf(name, object), {
     method,
     redirect: 'manual',
@@ -63,7 +66,8 @@ async function textOf(response: Response, name: RouteName): Promise<string> {
   if (name !== 'watch') return response.text()
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
   let text = ''
-  while (reader && !/"kind":"(bookmark|usage)".*\n\n[^]*"kind":"(bookmark|usage)".*\n\n/.test(text)) text += (await reader.read()).value ?? '' // prettier-ignore
+  while (reader && !/"kind":"(bookmark|usage)".*\n\n[^]*"kind":"(bookmark|usage)".*\n\n/.test(text))
+    text += (await reader.read()).value ?? ''
   await reader?.cancel()
   return text
 }
@@ -74,18 +78,21 @@ interface Answer {
   readonly text: string
 }
 
-async function answered(name: RouteName, object: Object, token: (scene: Scene) => string | undefined): Promise<Answer> {
+async function answered(
+  name: RouteName,
+  object: Object,
+  token: (scene: Scene) => string | undefined,
+): Promise<Answer> {
   const here = await unchanged()
   const response = await request(here, name, object, token(here))
   const { status } = response
-  if (status === 400 || status >= 500)
-    throw new Error(`${name} answered ${status}: ${await response.text()}`)
+  if (status === 400 || status >= 500) throw new Error(`${name} answered ${status}: ${await response.text()}`)
   const text = status < 300 ? await textOf(response, name) : await response.text()
   const isRefused = [401, 403, 404].includes(status) && !text.includes('"bad_credentials"')
   // Who was refused has changed nothing.
   if (!isRefused && routes[name].method !== 'GET') await changed()
   return { cell: isRefused ? String(status) : '+', text: isRefused ? '' : text }
-} // prettier-ignore
+}
 
 /** What this answer tells somebody of who may not know that there is such a thing. */
 const betrayed = (text: string, caller: Caller): string[] =>
@@ -114,7 +121,9 @@ describe('permission matrix', () => {
         found[object] = await rowOf(name, object)
       const now = isAboutOne ? found : found['own']
       if (row === undefined)
-      throw new Error(`expected.ts has no row for ${name}. Decide who may, and write it: today it is\n'${name}': ${JSON.stringify(now)},\n${columns}`) // prettier-ignore
+        throw new Error(
+          `expected.ts has no row for ${name}. Decide who may, and write it: today it is\n'${name}': ${JSON.stringify(now)},\n${columns}`,
+        )
       expect(now, columns).toEqual(row)
     },
     60_000,
@@ -165,10 +174,12 @@ describe('permission matrix of lists', () => {
     for (const caller of people) {
       const { text } = await answered(name, 'own', ({ tokens }) => tokens[caller])
       found[caller] =
-        name === 'quotas.list' ? ['user:ana', 'team:nlp'].filter((one) => text.includes(one)).join(' ') : named(text)
+        name === 'quotas.list'
+          ? ['user:ana', 'team:nlp'].filter((one) => text.includes(one)).join(' ')
+          : named(text)
     }
     expect(found).toEqual(expectedLists[name])
-  }) // prettier-ignore
+  })
 
   it('watch', async () => {
     const here = await unchanged()
@@ -182,7 +193,10 @@ describe('permission matrix of lists', () => {
       // The last is one that everybody sees. A node changes with what its tasks hold, and is told with it.
       for (const object of objects) {
         const id = idOf(object)
-        here.served.world.log.propose({ type: 'experiment.edit', id, patch: { description: `for ${caller}` } }, { kind: 'system' }) // prettier-ignore
+        here.served.world.log.propose(
+          { type: 'experiment.edit', id, patch: { description: `for ${caller}` } },
+          { kind: 'system' },
+        )
       }
       here.served.world.report('node-1', { gpuIds })
       while (reader && !(text.includes(`"id":"${idOf('shared')}"`) && text.includes('"gpus_held":[{')))

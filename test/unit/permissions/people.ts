@@ -115,9 +115,23 @@ export async function openScene(): Promise<Scene> {
 /** On each GPU a process of the task that holds it. */
 function usageOf(gpuIds: readonly string[]): Usage {
   const gpus = gpuIds.map((uuid) => ({
-    uuid, utilization_percent: 90, memory_used: 1, temperature_c: 60, power_w: 200,
-    processes: [{ pid: 7, name: 'python', memory: 1, kind: 'compute' as const, blocking: false, user: null, task: uuid.replace(/^GPU-(\w+)-/, 'exp-$1-worker-') }],
-  })) // prettier-ignore
+    uuid,
+    utilization_percent: 90,
+    memory_used: 1,
+    temperature_c: 60,
+    power_w: 200,
+    processes: [
+      {
+        pid: 7,
+        name: 'python',
+        memory: 1,
+        kind: 'compute' as const,
+        blocking: false,
+        user: null,
+        task: uuid.replace(/^GPU-(\w+)-/, 'exp-$1-worker-'),
+      },
+    ],
+  }))
   const host = { cpu_percent: 1, memory_used: 1, memory_total: 2, disk_free: 1, disk_total: 2, load1: 0 }
   return { at: '2026-03-01T08:00:00.000Z', ...host, gpus, disk_low: false }
 }

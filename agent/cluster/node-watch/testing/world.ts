@@ -82,9 +82,14 @@ export class World {
     this.faults = faults
     this.#planning = planning
     this.propose({
-      type: 'cluster.create', id: 'c', name: 'lab', ca: 'pem', sealed_ca_key: 'x',
-      admin: { name: 'admin', password_hash: 'x' }, node: { name: 'host-1', address: 'h1:1' },
-    }) // prettier-ignore
+      type: 'cluster.create',
+      id: 'c',
+      name: 'lab',
+      ca: 'pem',
+      sealed_ca_key: 'x',
+      admin: { name: 'admin', password_hash: 'x' },
+      node: { name: 'host-1', address: 'h1:1' },
+    })
     for (const n of [2, 3]) {
       this.propose({ type: 'joinToken.create', sha256: `t${n}`, expires_at: '2099-01-01T00:00:00.000Z' })
       this.propose({ type: 'node.join', token_sha256: `t${n}`, name: `host-${n}`, address: `h${n}:1` })
@@ -113,15 +118,25 @@ export class World {
   }
 
   submit(): void {
-    const policies: LossPolicy[] = [{ kind: 'hold' }, { kind: 'lease', seconds: 10 + Math.floor(this.random() * 10) }, { kind: 'replace-now' }] // prettier-ignore
+    const policies: LossPolicy[] = [
+      { kind: 'hold' },
+      { kind: 'lease', seconds: 10 + Math.floor(this.random() * 10) },
+      { kind: 'replace-now' },
+    ]
     const replicas = 1 + Math.floor(this.random() * 3)
     const role = { replicas, command: ['x'], env: {}, resources: { cpu: 1, memory: 1, gpu: 0, disk: 0 } }
     const spec: ExperimentSpec = {
-      name: 'x', type: 'script', tags: [], roles: { worker: role }, grace_seconds: Math.floor(this.random() * 5),
+      name: 'x',
+      type: 'script',
+      tags: [],
+      roles: { worker: role },
+      grace_seconds: Math.floor(this.random() * 5),
       loss_policy: this.pick(policies) ?? { kind: 'hold' },
       retries: { limit: Math.floor(this.random() * 4), backoff_seconds: 1, max_backoff_seconds: 5 },
-      ...(this.chance(0.3) ? { roles: { worker: { ...role, replicas: 1 } }, array: { indices: [1, 2, 3], limit: 2 } } : {}),
-    } // prettier-ignore
+      ...(this.chance(0.3)
+        ? { roles: { worker: { ...role, replicas: 1 } }, array: { indices: [1, 2, 3], limit: 2 } }
+        : {}),
+    }
     this.propose({ type: 'experiment.create', id: `e${++this.#submitted}`, spec, owner: 'admin' })
   }
 
@@ -185,8 +200,12 @@ export class World {
       for (const gang of gangsOf(workload, tasks)) {
         const waiting = gang.filter(waits)
         const placements = waiting.map(({ id: task, attempt }) => ({
-          task, attempt: attempt + 1, node: this.#anyNode(), runtime: 'process' as const, gpus: [],
-        })) // prettier-ignore
+          task,
+          attempt: attempt + 1,
+          node: this.#anyNode(),
+          runtime: 'process' as const,
+          gpus: [],
+        }))
         if (waiting.length) this.propose({ type: 'workload.place', id, placements })
       }
     }
@@ -248,9 +267,13 @@ export class World {
 
   reportOf(node: string, boot: string): Command {
     return {
-      type: 'node.report', node, address: `${node}:1`, boot_id: boot, gpus: [],
+      type: 'node.report',
+      node,
+      address: `${node}:1`,
+      boot_id: boot,
+      gpus: [],
       inventory: { runtimes: ['process'], default_image: null, gpus: [] } as unknown as Inventory,
       allocatable: { cpu: 6, memory: GiB, gpu: 0, disk: GiB },
-    } // prettier-ignore
+    }
   }
 }

@@ -81,8 +81,12 @@ export const safeStorage = {
 
 const ignored = () => undefined
 export const session = {
-  defaultSession: { setPermissionRequestHandler: ignored, setPermissionCheckHandler: ignored, setDevicePermissionHandler: ignored },
-} // prettier-ignore
+  defaultSession: {
+    setPermissionRequestHandler: ignored,
+    setPermissionCheckHandler: ignored,
+    setDevicePermissionHandler: ignored,
+  },
+}
 
 /** A call that blocks cannot wait for a message: the person has decided before. */
 const decided: string[] = []
