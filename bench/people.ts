@@ -1,7 +1,7 @@
-import { TokenReader } from '../agent/services/actors.ts'
-import { askedOf, mayRead } from '../agent/services/access.ts'
-import { World } from '../agent/services/testing/world.ts'
-import { permits } from '../contract/permission.ts'
+import { TokenReader } from '../agent/api/access/actors.ts'
+import { askedOf, mayRead } from '../agent/api/access/authorize.ts'
+import { World } from '../agent/api/testing/world.ts'
+import { permits } from '../contract/api/permission.ts'
 import { Lab, password } from '../test/cluster/lab.ts'
 import { type Row, row } from './report.ts'
 

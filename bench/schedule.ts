@@ -1,6 +1,6 @@
 import { PerformanceObserver } from 'node:perf_hooks'
 import { setImmediate, setTimeout as pause } from 'node:timers/promises'
-import { holdingsOf } from '../agent/cluster/rules/holdings.ts'
+import { holdingsOf } from '../agent/state/rules/allocations.ts'
 import { ClusterIndex, finish } from '../agent/scheduler/cluster-index.ts'
 import { type Plan, planSteps } from '../agent/scheduler/plan.ts'
 import { sliceMs } from '../agent/scheduler/slices.ts'

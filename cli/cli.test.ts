@@ -1,8 +1,8 @@
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { Experiment } from '../contract/objects.ts'
-import { ProblemError } from '../contract/problem.ts'
+import type { Experiment } from '../contract/api/objects.ts'
+import { ProblemError } from '../contract/api/problem.ts'
 import { formatFingerprint } from './connection/trust.ts'
 import { runCli, signedInCluster, startCli } from './testing/run-cli.ts'
 

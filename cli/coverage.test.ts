@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, it } from 'vitest'
-import { type RouteId, routes } from '../contract/routes.ts'
+import { type RouteId, routes } from '../contract/api/routes.ts'
 
 /** Whom else than a person at a terminal a route is for. */
 const forOthers: Partial<Record<RouteId, string>> = {
@@ -18,7 +18,7 @@ it('every route of the API has a verb, or a reason to have none', async () => {
   const names = await readdir(import.meta.dirname, { recursive: true })
   const files = names.filter((name) => /\.ts$/.test(name) && !/\.test\.ts$|^testing/.test(name))
   // `experiment exec` asks by way of the client that the console has, too.
-  const texts = [...files, '../contract/shell-client.ts'].map((name) =>
+  const texts = [...files, '../contract/api/shell-client.ts'].map((name) =>
     readFile(path.join(import.meta.dirname, name), 'utf8'),
   )
   const source = (await Promise.all(texts)).join('\n')

@@ -1,4 +1,4 @@
-import { ProblemError, type ProblemCode, problems } from '../contract/problem.ts'
+import { ProblemError, type ProblemCode, problems } from '../contract/api/problem.ts'
 import { HostError, type HostErrorCode } from '../onboarding/host-error.ts'
 import { fieldLine, fieldName } from './field.ts'
 

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { FieldError } from '../contract/problem-schema.ts'
+import type { FieldError } from '../contract/api/problem-schema.ts'
 
 /** Options that are called otherwise than the field that they fill. */
 const otherNames: Readonly<Record<string, string>> = {

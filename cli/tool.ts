@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { formatDuration } from '../contract/duration.ts'
+import { formatDuration } from '../contract/grammar/duration.ts'
 import { followAuthority } from './connection/follow-authority.ts'
 import { followMembers } from './connection/follow-members.ts'
 import { type Connection, openConnection } from './connection/open.ts'

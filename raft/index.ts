@@ -1,10 +1,10 @@
-export * from './types.ts'
-export { applyConfChange, confEqual, isJoint, isVoter, members } from './confchange.ts'
-export { decodeConfChange, decodeMessage, encodeConfChange, encodeMessage } from './codec.ts'
-export { crc32c } from './crc32c.ts'
-export type { TraceEvent } from './core.ts'
-export type { Proposed } from './leader.ts'
-export { RaftNode, type PeerStatus, type Ready, type Status } from './node.ts'
+export * from './core/types.ts'
+export { applyConfChange, confEqual, isJoint, isVoter, members } from './core/confchange.ts'
+export { decodeConfChange, decodeMessage, encodeConfChange, encodeMessage } from './core/codec.ts'
+export { crc32c } from './core/crc32c.ts'
+export type { TraceEvent } from './core/core.ts'
+export type { Proposed } from './core/leader.ts'
+export { RaftNode, type PeerStatus, type Ready, type Status } from './core/node.ts'
 export {
   StoreError,
   type HeldSnapshot,
@@ -13,18 +13,18 @@ export {
   type SnapshotPoint,
   type SnapshotSource,
   type StoreErrorCode,
-} from './store.ts'
-export { MemoryStore } from './memory-store.ts'
-export type { Disk, FileWriter, KeyValue, KvOp } from './disk.ts'
-export { DiskStore } from './disk-store.ts'
-export type { StoreIdentity } from './disk-load.ts'
-export { levelDisk } from './level-disk.ts'
-export { findLevelDamage } from './leveldb-check.ts'
-export { FrameParser, MAX_FRAME, frame } from './frames.ts'
-export { PeerStream } from './peer-stream.ts'
-export { receiveSnapshot, writeSnapshot } from './snapshot-stream.ts'
-export { systemEnv, type Env } from './env.ts'
-export { splitRows, type SessionRow } from './sessions.ts'
+} from './storage/store.ts'
+export { MemoryStore } from './storage/memory-store.ts'
+export type { Disk, FileWriter, KeyValue, KvOp } from './storage/disk.ts'
+export { DiskStore } from './storage/disk-store.ts'
+export type { StoreIdentity } from './storage/disk-load.ts'
+export { levelDisk } from './storage/level-disk.ts'
+export { findLevelDamage } from './storage/leveldb-check.ts'
+export { FrameParser, MAX_FRAME, frame } from './wire/frames.ts'
+export { PeerStream } from './wire/peer-stream.ts'
+export { receiveSnapshot, writeSnapshot } from './wire/snapshot-stream.ts'
+export { systemEnv, type Env } from './driver/env.ts'
+export { splitRows, type SessionRow } from './driver/sessions.ts'
 export {
   defaultDriverOptions,
   type Applied,
@@ -33,7 +33,7 @@ export {
   type OpenOptions,
   type StateMachine,
   type Transport,
-} from './driver-api.ts'
-export { RaftDriver } from './driver.ts'
-export { beginWith, replayAll, type Replayed } from './recovery.ts'
-export { describeConf, describeEntry, describeMessage, describeReady, describeStatus } from './describe.ts'
+} from './driver/driver-api.ts'
+export { RaftDriver } from './driver/driver.ts'
+export { beginWith, replayAll, type Replayed } from './driver/recovery.ts'
+export { describeConf, describeEntry, describeMessage, describeReady, describeStatus } from './core/describe.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { routes } from '../contract/routes.ts'
+import { routes } from '../contract/api/routes.ts'
 import { routeTable } from './route-table.ts'
 
 it('leaves the console all that it asks of a route', () => {

@@ -1,5 +1,5 @@
 import type { Plugin } from 'vite'
-import { routes } from '../contract/routes.ts'
+import { routes } from '../contract/api/routes.ts'
 
 /**
  * The console calls the API's routes and leaves it to the agent to check what they take: here they come without their

@@ -1,10 +1,10 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Readable } from 'node:stream'
 import type { Actor, AuditRecord, Event, Liveness, Usage } from '../../contract/index.ts'
-import type { Archive } from './archive.ts'
+import type { Archive } from '../store/archive.ts'
 import type { AuditPage, AuditRead } from './audit/read.ts'
-import type { Applied, Command, ResultOf } from './commands.ts'
-import type { State } from './state.ts'
+import type { Applied, Command, ResultOf } from '../state/commands.ts'
+import type { State } from '../state/state.ts'
 
 /** The cluster as services, the planner and the node see it: one log, one state, the other agents. */
 export interface Cluster {

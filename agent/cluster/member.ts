@@ -7,15 +7,15 @@ import {
 } from '../../contract/index.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import { NONE, type RaftDriver, RaftError, type Status } from '../../raft/index.ts'
-import type { Archive } from './archive.ts'
+import type { Archive } from '../store/archive.ts'
 import type { Cluster, ClusterStatus, EventQuery, Peers } from './cluster.ts'
 import { actorInLog, originOf } from './audit/origin.ts'
 import type { AuditPage, AuditRead } from './audit/read.ts'
-import type { Applied, Command, ResultOf } from './commands.ts'
+import type { Applied, Command, ResultOf } from '../state/commands.ts'
 import { Freshness } from './freshness.ts'
-import { nodeIdOf } from './rules/members.ts'
+import { nodeIdOf } from '../state/rules/nodes.ts'
 import { type ClusterStateMachine, encodeEntry, readAnswer } from './state-machine.ts'
-import type { State } from './state.ts'
+import type { State } from '../state/state.ts'
 
 const proposeTimeoutMs = 10_000
 const barrierTimeoutMs = 5_000

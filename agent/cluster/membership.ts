@@ -1,8 +1,8 @@
 import type { RaftDriver } from '../../raft/index.ts'
 import type { Cluster } from './cluster.ts'
-import { nodeIdOf } from './rules/members.ts'
-import { Silence } from './silence.ts'
-import { theCluster } from './state.ts'
+import { nodeIdOf } from '../state/rules/nodes.ts'
+import { Silence } from './last-contact.ts'
+import { theCluster } from '../state/state.ts'
 import { type Candidate, nextStep, type Step } from './voters.ts'
 import { every } from '../every.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest'
-import { World } from '../services/testing/world.ts'
+import { World } from '../api/testing/world.ts'
 import { DigestHistory } from './digests.ts'
 import { ReplicaCheck, verdictOf } from './replica-check.ts'
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { World } from '../services/testing/world.ts'
+import { World } from '../api/testing/world.ts'
 import { Roster } from './roster.ts'
 
 it('admits nodes, members of raft, and ids not handed out yet, and tells of who is gone once', async () => {

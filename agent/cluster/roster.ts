@@ -1,6 +1,6 @@
 import type { Cluster } from './cluster.ts'
-import { nodeIdOf } from './rules/members.ts'
-import { theCluster } from './state.ts'
+import { nodeIdOf } from '../state/rules/nodes.ts'
+import { theCluster } from '../state/state.ts'
 
 /**
  * Who belongs to the cluster. A certificate outlives its owner's removal; ids are never used again, so one that was

@@ -5,9 +5,9 @@ import { Level } from 'level'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Actor } from '../../contract/index.ts'
 import { StateDb } from '../store/state-db.ts'
-import type { Command } from './commands.ts'
+import type { Command } from '../state/commands.ts'
 import { ClusterStateMachine, encodeEntry, readAnswer } from './state-machine.ts'
-import type { Archived } from './state.ts'
+import type { Archived } from '../state/state.ts'
 
 const actor: Actor = { kind: 'user', name: 'admin', rank: 'admin' }
 let folder: string

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { password } from '../services/testing/world.ts'
+import { password } from '../api/testing/world.ts'
 import { serve, type Served } from './testing/served.ts'
 
 let agent: Served

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import type { FastifyRequest } from 'fastify'
 import { type AuditRecord, type auditRoutes, type ProblemError, SignIn } from '../../contract/index.ts'
-import type { Services } from '../services/index.ts'
+import type { Services } from '../api/index.ts'
 import type { Handlers } from './handlers.ts'
 
 export function auditHandlers({ audit }: Services): Pick<Handlers, keyof typeof auditRoutes> {

@@ -10,15 +10,15 @@ import type {
   shellRoutes,
   upgradeRoutes,
 } from '../../contract/index.ts'
-import type { Services } from '../services/index.ts'
-import { UserSlots } from '../services/user-slots.ts'
+import type { Services } from '../api/index.ts'
+import { UserSlots } from '../api/access/user-slots.ts'
 import type { EventReply } from './events.ts'
 import type { FileReply } from './files.ts'
 import { auditHandlers } from './audit.ts'
 import { identityHandlers } from './identity-handlers.ts'
 import { ifMatch, lastEventId } from './headers.ts'
-import { originOf, peopleHandlers } from './people-handlers.ts'
-import { type Credential, endedCookie, sessionCookie } from './session.ts'
+import { originOf, peopleHandlers } from './user-handlers.ts'
+import { type Credential, endedCookie, sessionCookie } from './login-cookie.ts'
 
 type ParamNames<P extends string> = P extends `${string}{${infer Name}}${infer Rest}`
   ? (Name extends `${infer Bare}*` ? Bare : Name) | ParamNames<Rest>

@@ -1,11 +1,11 @@
 import type { FastifyReply } from 'fastify'
 import { type identityRoutes, ProblemError, type SignedIn } from '../../contract/index.ts'
-import type { Begun } from '../services/browser-sign-in.ts'
-import type { Services } from '../services/index.ts'
+import type { Begun } from '../api/users/browser-login.ts'
+import type { Services } from '../api/index.ts'
 import type { Call, Handlers } from './handlers.ts'
 import { ifMatch } from './headers.ts'
-import { originOf } from './people-handlers.ts'
-import { sessionCookie, signInCookie, signInEnded, signInKept, signInProblem } from './session.ts'
+import { originOf } from './user-handlers.ts'
+import { sessionCookie, signInCookie, signInEnded, signInKept, signInProblem } from './login-cookie.ts'
 
 type BrowserCall = Pick<Call<'signIn.begin'>, 'request' | 'reply' | 'encrypted'>
 

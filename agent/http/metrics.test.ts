@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { Usage } from '../../contract/index.ts'
 import { createMonitor, type Monitor } from '../monitoring/monitor.ts'
 import { serve, type Served } from './testing/served.ts'
-import { createCa } from '../cluster/identity/ca.ts'
-import type { World } from '../services/testing/world.ts'
+import { createCa } from '../pki/crypto/ca.ts'
+import type { World } from '../api/testing/world.ts'
 
 let served: Served
 let world: World

@@ -2,8 +2,8 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
 import type { Answered } from '../monitoring/monitor.ts'
 import { contentTypes, expose, formatFor } from '../monitoring/exposition.ts'
-import type { Services } from '../services/index.ts'
-import { credentialOf } from './session.ts'
+import type { Services } from '../api/index.ts'
+import { credentialOf } from './login-cookie.ts'
 
 /** The metrics under the path at which Prometheus looks, for a bearer token or a signed-in person. */
 export function serveMetrics(app: FastifyInstance, { people, monitoring }: Services): void {

@@ -11,13 +11,13 @@ import {
   routes,
 } from '../../contract/index.ts'
 import { withOrigin } from '../cluster/audit/origin.ts'
-import type { Services } from '../services/index.ts'
-import { UserSlots } from '../services/user-slots.ts'
+import type { Services } from '../api/index.ts'
+import { UserSlots } from '../api/access/user-slots.ts'
 import { type EventReply, sendEvents } from './events.ts'
 import { type FileReply, sendFile } from './files.ts'
 import { type Call, createHandlers } from './handlers.ts'
 import { idempotencyKey } from './headers.ts'
-import { type Credential, credentialOf } from './session.ts'
+import { type Credential, credentialOf } from './login-cookie.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {

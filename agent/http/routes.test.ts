@@ -9,9 +9,9 @@ import {
   routes,
   urlOf,
 } from '../../contract/index.ts'
-import { layerOf, savedArchive } from '../services/testing/image-archives.ts'
-import { releaseBundle } from '../services/testing/releases.ts'
-import { admin } from '../services/testing/world.ts'
+import { layerOf, savedArchive } from '../api/testing/image-archives.ts'
+import { releaseBundle } from '../api/testing/releases.ts'
+import { admin } from '../api/testing/world.ts'
 import { fetch2, serve, type Served } from './testing/served.ts'
 
 let served: Served

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { base, type DirectoryServer, searcher, startDirectory } from '../../test/setup/directory.ts'
 import { client, type Issuer, startIssuer, Visitor } from '../../test/setup/issuer.ts'
 import { needs } from '../../test/setup/needs.ts'
-import { password } from '../services/testing/world.ts'
+import { password } from '../api/testing/world.ts'
 import { serve, type Served } from './testing/served.ts'
 
 let agent: Served

@@ -1,8 +1,8 @@
 import { holdsResources, isFinal, priorityClasses, states } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { add, nothing } from '../cluster/rules/capacity.ts'
-import type { State } from '../cluster/state.ts'
-import { queueOf, type Workload, workloads } from '../cluster/workloads.ts'
+import { add, nothing } from '../state/rules/capacity.ts'
+import type { State } from '../state/state.ts'
+import { queueOf, type Workload, workloads } from '../state/workloads.ts'
 import { type Family, family, type Labels } from './family.ts'
 
 const lives = ['ready', 'suspect', 'unreachable', 'unknown'] as const

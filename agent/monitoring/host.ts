@@ -1,7 +1,7 @@
 import type { Gpu, Resources, Usage } from '../../contract/index.ts'
-import { freeOf, subtract } from '../cluster/rules/capacity.ts'
-import { holdersOf } from '../cluster/rules/holdings.ts'
-import type { NodeRow, State, TaskRow } from '../cluster/state.ts'
+import { freeOf, subtract } from '../state/rules/capacity.ts'
+import { holdersOf } from '../state/rules/allocations.ts'
+import type { NodeRow, State, TaskRow } from '../state/state.ts'
 import { type Family, family, type Labels } from './family.ts'
 
 /** This node's host, its GPUs, and what tasks hold here. Every agent tells of its own node only. */

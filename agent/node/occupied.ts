@@ -1,4 +1,4 @@
-import type { TaskRow } from '../cluster/state.ts'
+import type { TaskRow } from '../state/state.ts'
 import { attemptKey } from './key.ts'
 import type { Observed } from './reconcile.ts'
 import type { AttemptRecord, AttemptRecords } from './task/records.ts'

@@ -9,7 +9,7 @@ import { finish } from './task/finish.ts'
 import { renewTickets } from './task/ticket.ts'
 import { launched, Unwanted } from './task/launch.ts'
 import { deviceVariables } from './task/visible.ts'
-import { LogKeeper } from './task/log-keeper.ts'
+import { LogKeeper } from './task/log-collector.ts'
 import { beganAt, type StopOrder, stopWhenDue } from './task/stopper.ts'
 import { keepUse } from './task/use.ts'
 

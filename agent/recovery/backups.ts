@@ -1,9 +1,9 @@
 import { buffer } from 'node:stream/consumers'
 import { ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { keyId } from '../cluster/identity/envelope.ts'
-import { open, seal } from '../cluster/identity/seal.ts'
-import { theCluster } from '../cluster/state.ts'
+import { keyId } from '../pki/crypto/envelope.ts'
+import { open, seal } from '../pki/crypto/seal.ts'
+import { theCluster } from '../state/state.ts'
 import { type Kdf, newNonce, writeBackup } from './backup-file.ts'
 import { keyForClusterKey } from './passphrase.ts'
 

@@ -6,12 +6,12 @@ import {
   type Credentials,
   type Pair,
   signNode,
-} from '../cluster/identity/ca.ts'
-import { keyId, sealEnvelope } from '../cluster/identity/envelope.ts'
-import { imageLines } from '../cluster/image.ts'
-import { caKeyContext, hostsOf } from '../cluster/signer.ts'
-import { archiveOf } from '../cluster/rules/archive.ts'
-import type { State } from '../cluster/state.ts'
+} from '../pki/crypto/ca.ts'
+import { keyId, sealEnvelope } from '../pki/crypto/envelope.ts'
+import { imageLines } from '../store/snapshot.ts'
+import { caKeyContext, hostsOf } from '../pki/signer.ts'
+import { archiveOf } from '../state/rules/archive.ts'
+import type { State } from '../state/state.ts'
 import type { History, StoredEvent } from '../store/state-db.ts'
 import type { Regrouped } from './regroup.ts'
 

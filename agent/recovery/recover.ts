@@ -16,14 +16,14 @@ import {
   writeClusterKeys,
   writeCredentials,
   writeIdentity,
-} from '../cluster/identity/data-folder.ts'
-import { keyId, openEnvelope } from '../cluster/identity/envelope.ts'
-import { isHistory, readImage } from '../cluster/image.ts'
-import { nodeIdOf } from '../cluster/rules/members.ts'
-import { sealedIn, type SealedPlace } from '../cluster/sealed.ts'
-import { caKeyContext } from '../cluster/signer.ts'
+} from '../store/identity/data-folder.ts'
+import { keyId, openEnvelope } from '../pki/crypto/envelope.ts'
+import { isHistory, readImage } from '../store/snapshot.ts'
+import { nodeIdOf } from '../state/rules/nodes.ts'
+import { sealedIn, type SealedPlace } from '../state/sealed.ts'
+import { caKeyContext } from '../pki/signer.ts'
 import { ClusterStateMachine } from '../cluster/state-machine.ts'
-import { type ClusterRow, type State, theCluster } from '../cluster/state.ts'
+import { type ClusterRow, type State, theCluster } from '../state/state.ts'
 import { type History, StateDamaged, StateDb } from '../store/state-db.ts'
 import {
   type Authority,

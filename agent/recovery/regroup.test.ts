@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { recall } from '../cluster/rules/archive.ts'
-import type { Archived, Kept } from '../cluster/state.ts'
+import { recall } from '../state/rules/archive.ts'
+import type { Archived, Kept } from '../state/state.ts'
 import { type Replica, cluster, hour } from '../cluster/testing/replica.ts'
-import { Transaction } from '../cluster/transaction.ts'
-import { imageBlobs } from '../store/keeping.ts'
+import { Transaction } from '../state/transaction.ts'
+import { imageBlobs } from '../store/repair-plan.ts'
 import { type NewGroup, regroup } from './regroup.ts'
 
 const at = '2026-03-11T00:00:00.000Z'

@@ -1,7 +1,7 @@
 import { holdsResources, isFinal, type Reason } from '../../contract/index.ts'
-import { archiveOf, theArchive } from '../cluster/rules/archive.ts'
-import { nodeIdOf } from '../cluster/rules/members.ts'
-import { settle, taskEvent } from '../cluster/rules/settle.ts'
+import { archiveOf, theArchive } from '../state/rules/archive.ts'
+import { nodeIdOf } from '../state/rules/nodes.ts'
+import { settle, taskEvent } from '../state/rules/status.ts'
 import {
   type Archived,
   type Kept,
@@ -9,8 +9,8 @@ import {
   type State,
   type TaskRow,
   theCluster,
-} from '../cluster/state.ts'
-import { Transaction } from '../cluster/transaction.ts'
+} from '../state/state.ts'
+import { Transaction } from '../state/transaction.ts'
 import type { StoredEvent } from '../store/state-db.ts'
 
 /** A cluster that goes on from a state that is known, with one member, whoever else it had. */

@@ -1,6 +1,6 @@
 import { addressesOf, defaultName } from '../address.ts'
-import { checkUnused, initFolder } from '../cluster/identity/data-folder.ts'
-import { theCluster } from '../cluster/state.ts'
+import { checkUnused, initFolder } from '../store/identity/data-folder.ts'
+import { theCluster } from '../state/state.ts'
 import { openBackup } from './content.ts'
 import {
   credentialsOf,

@@ -1,4 +1,4 @@
-import { tableNames } from '../cluster/transaction.ts'
+import { tableNames } from '../state/transaction.ts'
 import { type BackupHeader, checkBackup } from './backup-file.ts'
 import { type OpenedBackup, openBackup } from './content.ts'
 import { sizes } from './new-group.ts'

@@ -1,13 +1,13 @@
-import { unlimitedMs } from '../cluster/rules/reserved.ts'
-import type { TaskRow } from '../cluster/state.ts'
-import type { Board, Take } from './board.ts'
+import { unlimitedMs } from '../state/rules/reserved.ts'
+import type { TaskRow } from '../state/state.ts'
+import type { Board, Take } from './capacity-view.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { type Gang, leastGpus } from './gang.ts'
 import { type Hold, within } from './holds.ts'
 import { type Bounds, type PlaceContext, placeGang } from './place.ts'
 import type { Calendar } from './reservations.ts'
-import { RoomWatch } from './room-watch.ts'
-import type { Bound, Site } from './site.ts'
+import { RoomWatch } from './capacity-watch.ts'
+import type { Bound, Site } from './node-capacity.ts'
 
 /** What stands in a gang's way beside those who run. */
 export interface Kept {

@@ -1,4 +1,4 @@
-import type { Workload } from '../cluster/workloads.ts'
+import type { Workload } from '../state/workloads.ts'
 
 type Owned = Pick<Workload, 'owner' | 'team'>
 

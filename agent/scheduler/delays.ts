@@ -1,5 +1,5 @@
-import type { State } from '../cluster/state.ts'
-import type { Workload } from '../cluster/workloads.ts'
+import type { State } from '../state/state.ts'
+import type { Workload } from '../state/workloads.ts'
 import { ClusterIndex } from './cluster-index.ts'
 import type { Hold } from './holds.ts'
 import { rankOf } from './lanes.ts'

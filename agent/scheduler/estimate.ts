@@ -1,6 +1,6 @@
 import type { Explanation, Reason } from '../../contract/index.ts'
-import type { State } from '../cluster/state.ts'
-import type { Take } from './board.ts'
+import type { State } from '../state/state.ts'
+import type { Take } from './capacity-view.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { endOf, type Gang } from './gang.ts'
 import { boundsFor, type Hold, within } from './holds.ts'

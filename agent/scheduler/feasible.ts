@@ -7,21 +7,21 @@ import {
   ProblemError,
   type Resources,
 } from '../../contract/index.ts'
-import { tried } from '../cluster/apply.ts'
-import { add, lacking, nothing } from '../cluster/rules/capacity.ts'
-import { meets } from '../cluster/rules/constraints.ts'
-import { nothingUsed } from '../cluster/rules/holdings.ts'
-import { askOf, overLimits } from '../cluster/rules/quota.ts'
-import type { NodeRow, State } from '../cluster/state.ts'
-import { queueOf, workloadOf } from '../cluster/workloads.ts'
+import { tried } from '../state/apply.ts'
+import { add, lacking, nothing } from '../state/rules/capacity.ts'
+import { meets } from '../state/rules/constraints.ts'
+import { nothingUsed } from '../state/rules/allocations.ts'
+import { askOf, overLimits } from '../state/rules/quota.ts'
+import type { NodeRow, State } from '../state/state.ts'
+import { queueOf, workloadOf } from '../state/workloads.ts'
 import { ClusterIndex } from './cluster-index.ts'
 import { amount, runtimeFor, whyNoRuntime } from './fit.ts'
 import { type Gang, gangOf, gpusOf, type Part, waitingGangs } from './gang.ts'
 import { placeGang } from './place.ts'
 import type { Shape } from './shape.ts'
-import type { Site } from './site.ts'
+import type { Site } from './node-capacity.ts'
 import { calm } from './surroundings.ts'
-import { gpuWords, listed, reasonsOn } from './words.ts'
+import { gpuWords, listed, reasonsOn } from './pending-reasons.ts'
 
 /** The state as it would be with this submitted. Throws the problem it would be refused with. */
 export function withSubmission(

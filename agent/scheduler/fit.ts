@@ -1,6 +1,6 @@
 import { formatBytes, type Resources, type RuntimeName } from '../../contract/index.ts'
-import type { NodeRow } from '../cluster/state.ts'
-import type { WorkloadRole } from '../cluster/workloads.ts'
+import type { NodeRow } from '../state/state.ts'
+import type { WorkloadRole } from '../state/workloads.ts'
 
 type Image = Pick<WorkloadRole, 'image' | 'image_arch'>
 

@@ -1,18 +1,18 @@
-import type { Command } from '../cluster/commands.ts'
-import type { State } from '../cluster/state.ts'
+import type { Command } from '../state/commands.ts'
+import type { State } from '../state/state.ts'
 import { keepFor, type Placed } from './backfill.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import type { Gang } from './gang.ts'
 import { type Hold, lastingBounds } from './holds.ts'
-import type { KeptRoom } from './kept-room.ts'
-import { Leavers } from './leavers.ts'
+import type { KeptRoom } from './held-capacity.ts'
+import { Leavers } from './victims.ts'
 import type { Leaving } from './leaving.ts'
 import type { QuotaCheck } from './limits.ts'
 import type { PlaceContext } from './place.ts'
 import type { Preemption } from './plan.ts'
 import { findVictims } from './preemption.ts'
 import type { Calendar } from './reservations.ts'
-import { type Why, why } from './words.ts'
+import { type Why, why } from './pending-reasons.ts'
 
 /** So many blocked heads have room kept for them; the first of each pool is always among them. */
 const mostHeads = 3

@@ -1,10 +1,10 @@
-import type { Take } from './board.ts'
+import type { Take } from './capacity-view.ts'
 import { type Bounds, less, noBounds } from './place.ts'
-import type { ReservationRow } from '../cluster/state.ts'
-import type { Workload } from '../cluster/workloads.ts'
+import type { ReservationRow } from '../state/state.ts'
+import type { Workload } from '../state/workloads.ts'
 import type { Leaving } from './leaving.ts'
 import { besideNominated, type Promised } from './nominations.ts'
-import type { Bound, Site } from './site.ts'
+import type { Bound, Site } from './node-capacity.ts'
 
 /** Room that is kept for somebody from some time on. */
 export interface Hold {

@@ -1,6 +1,6 @@
 import { priorityClasses, type Reason } from '../../contract/index.ts'
-import { sharersOf } from '../cluster/rules/shares.ts'
-import type { Workload } from '../cluster/workloads.ts'
+import { sharersOf } from '../state/rules/fair-share.ts'
+import type { Workload } from '../state/workloads.ts'
 import type { Gang } from './gang.ts'
 
 /** A workload of which something waits. */

@@ -1,9 +1,9 @@
-import { holdingsOf } from '../cluster/rules/holdings.ts'
-import { gpusOf, subjectsOf } from '../cluster/rules/shares.ts'
-import type { State, TaskRow } from '../cluster/state.ts'
-import { type Workload, workloadOf } from '../cluster/workloads.ts'
+import { holdingsOf } from '../state/rules/allocations.ts'
+import { gpusOf, subjectsOf } from '../state/rules/fair-share.ts'
+import type { State, TaskRow } from '../state/state.ts'
+import { type Workload, workloadOf } from '../state/workloads.ts'
 import { ByOwner } from './by-owner.ts'
-import type { Site } from './site.ts'
+import type { Site } from './node-capacity.ts'
 
 /** What a site has more of when all have left who are to. */
 export interface Left {

@@ -1,11 +1,11 @@
 import type { Resources } from '../../contract/index.ts'
-import { mayTake } from '../cluster/rules/nominations.ts'
-import type { State } from '../cluster/state.ts'
-import { type Workload, workloadOf } from '../cluster/workloads.ts'
+import { mayTake } from '../state/rules/nominations.ts'
+import type { State } from '../state/state.ts'
+import { type Workload, workloadOf } from '../state/workloads.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import type { Hold } from './holds.ts'
 import type { Leaving } from './leaving.ts'
-import type { Bound, Site } from './site.ts'
+import type { Bound, Site } from './node-capacity.ts'
 
 /** Where others leave for somebody: what it takes of each site. */
 export type Promised = Map<Site, Bound>

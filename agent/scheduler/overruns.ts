@@ -1,9 +1,9 @@
 import { formatUtc } from '../../contract/index.ts'
-import type { Command } from '../cluster/commands.ts'
-import { isHolder } from '../cluster/rules/reserved.ts'
-import { billOf } from '../cluster/rules/shares.ts'
-import type { ReservationRow, State, TaskRow } from '../cluster/state.ts'
-import { type Workload, workloadOf } from '../cluster/workloads.ts'
+import type { Command } from '../state/commands.ts'
+import { isHolder } from '../state/rules/reserved.ts'
+import { billOf } from '../state/rules/fair-share.ts'
+import type { ReservationRow, State, TaskRow } from '../state/state.ts'
+import { type Workload, workloadOf } from '../state/workloads.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 
 export type Eviction = Omit<Extract<Command, { type: 'workload.evict' }>, 'type'>

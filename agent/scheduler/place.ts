@@ -1,9 +1,9 @@
-import { continuedFrom } from '../cluster/rules/attempts.ts'
-import { meets } from '../cluster/rules/constraints.ts'
-import type { Board, Take } from './board.ts'
+import { continuedFrom } from '../state/rules/attempts.ts'
+import { meets } from '../state/rules/constraints.ts'
+import type { Board, Take } from './capacity-view.ts'
 import { type Gang, gpusOf, type Part } from './gang.ts'
 import type { Shape } from './shape.ts'
-import type { Bound, Site } from './site.ts'
+import type { Bound, Site } from './node-capacity.ts'
 import type { Surroundings } from './surroundings.ts'
 
 /** What of each site a gang may use where some of it is kept for others, by the site's index. */

@@ -1,5 +1,5 @@
-import type { Placement } from '../cluster/commands.ts'
-import type { Take } from './board.ts'
+import type { Placement } from '../state/commands.ts'
+import type { Take } from './capacity-view.ts'
 import { runtimeFor } from './fit.ts'
 import type { Gang } from './gang.ts'
 

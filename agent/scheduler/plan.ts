@@ -1,6 +1,6 @@
 import type { Reason } from '../../contract/index.ts'
-import type { Command, Placement } from '../cluster/commands.ts'
-import type { State } from '../cluster/state.ts'
+import type { Command, Placement } from '../state/commands.ts'
+import type { State } from '../state/state.ts'
 import { ClusterIndex, finish } from './cluster-index.ts'
 import { Pass, type PassOptions } from './pass.ts'
 import type { Hold } from './holds.ts'

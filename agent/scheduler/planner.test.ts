@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { admin, World } from '../services/testing/world.ts'
+import { admin, World } from '../api/testing/world.ts'
 import { Planner } from './planner.ts'
 import { calm } from './surroundings.ts'
 

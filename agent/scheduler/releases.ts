@@ -1,6 +1,6 @@
-import type { TaskRow } from '../cluster/state.ts'
-import type { Workload } from '../cluster/workloads.ts'
-import { unlimitedMs } from '../cluster/rules/reserved.ts'
+import type { TaskRow } from '../state/state.ts'
+import type { Workload } from '../state/workloads.ts'
+import { unlimitedMs } from '../state/rules/reserved.ts'
 import { endOf } from './gang.ts'
 
 /** When a running task gives back what it holds, at the latest. */

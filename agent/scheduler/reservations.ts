@@ -1,10 +1,10 @@
-import type { ReservationRow, State, TaskRow } from '../cluster/state.ts'
-import { endOf, isHolder, type Reserved, reservedFor } from '../cluster/rules/reserved.ts'
-import type { Workload } from '../cluster/workloads.ts'
-import type { Board } from './board.ts'
+import type { ReservationRow, State, TaskRow } from '../state/state.ts'
+import { endOf, isHolder, type Reserved, reservedFor } from '../state/rules/reserved.ts'
+import type { Workload } from '../state/workloads.ts'
+import type { Board } from './capacity-view.ts'
 import { ByOwner } from './by-owner.ts'
 import { type Bounds, noBounds } from './place.ts'
-import type { Bound, Site } from './site.ts'
+import type { Bound, Site } from './node-capacity.ts'
 
 interface Span {
   readonly row: ReservationRow

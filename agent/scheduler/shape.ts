@@ -6,8 +6,8 @@ import {
   normalImage,
   type Resources,
 } from '../../contract/index.ts'
-import type { TaskRow } from '../cluster/state.ts'
-import type { Workload } from '../cluster/workloads.ts'
+import type { TaskRow } from '../state/state.ts'
+import type { Workload } from '../state/workloads.ts'
 
 /** What one task needs of a node. Tasks of one shape fit the same places, so what is learnt of one holds for all. */
 export interface Shape {

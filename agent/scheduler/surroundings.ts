@@ -1,7 +1,7 @@
 import type { Liveness, Reason } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { imagesOn } from '../cluster/images.ts'
-import type { BlobRow } from '../cluster/state.ts'
+import { imagesOn } from '../state/images.ts'
+import type { BlobRow } from '../state/state.ts'
 import { blockedGpus } from './blocked.ts'
 
 /** What the planner knows beside the replicated state. */

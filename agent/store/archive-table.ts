@@ -1,6 +1,6 @@
 import type { Level } from 'level'
-import type { Archived, ExperimentRow } from '../cluster/state.ts'
-import type { ArchiveChange } from '../cluster/transaction.ts'
+import type { Archived, ExperimentRow } from '../state/state.ts'
+import type { ArchiveChange } from '../state/transaction.ts'
 import { safe } from './audit-table.ts'
 import { decode, encode, keyOnly } from './checked.ts'
 

@@ -1,6 +1,6 @@
 import type { Cluster } from '../cluster/cluster.ts'
-import type { TaskRow } from '../cluster/state.ts'
-import { type KeptStream, streamsHeldBy } from './keeping.ts'
+import type { TaskRow } from '../state/state.ts'
+import { type KeptStream, streamsHeldBy } from './repair-plan.ts'
 import type { ReplicatedStreams } from './replicated-streams.ts'
 import { streamName } from './streams.ts'
 

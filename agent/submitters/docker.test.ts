@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { parseSpec, ProblemError } from '../../contract/index.ts'
-import { admin, GiB, World } from '../services/testing/world.ts'
+import { admin, GiB, World } from '../api/testing/world.ts'
 import { createDockerSubmitter } from './docker.ts'
 import type { Submitter } from './submitter.ts'
 

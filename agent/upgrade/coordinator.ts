@@ -1,8 +1,8 @@
 import type { Logger } from 'pino'
 import { ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { upgradeOf, waitingOf } from '../cluster/rules/upgrade.ts'
-import type { NodeRow, State, UpgradeRow } from '../cluster/state.ts'
+import { upgradeOf, waitingOf } from '../state/rules/upgrade.ts'
+import type { NodeRow, State, UpgradeRow } from '../state/state.ts'
 import { every } from '../every.ts'
 
 type View = Pick<Cluster, 'state' | 'status' | 'self'> & {

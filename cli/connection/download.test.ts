@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:
 import os from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { createClient } from '../../contract/client.ts'
+import { createClient } from '../../contract/api/client.ts'
 import { DoubleAgent } from '../testing/double-agent.ts'
 import { DoubleCluster } from '../testing/double-cluster.ts'
 import { runCli } from '../testing/run-cli.ts'

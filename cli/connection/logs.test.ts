@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import type { Client } from '../../contract/client.ts'
-import type { LogLine } from '../../contract/objects.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import type { Client } from '../../contract/api/client.ts'
+import type { LogLine } from '../../contract/api/objects.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { DoubleCluster } from '../testing/double-cluster.ts'
 import { readLogs, type LogQuery } from './logs.ts'
 

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { CallInput, Client } from '../../contract/client.ts'
-import type { Experiment, LogLine } from '../../contract/objects.ts'
-import { ProblemError } from '../../contract/problem.ts'
-import { isFinal } from '../../contract/states.ts'
+import type { CallInput, Client } from '../../contract/api/client.ts'
+import type { Experiment, LogLine } from '../../contract/api/objects.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import { isFinal } from '../../contract/workload/states.ts'
 
 export interface LogQuery {
   /** Id of one task; default: all of them. */

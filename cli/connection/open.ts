@@ -1,5 +1,5 @@
-import { type Client, createClient } from '../../contract/client.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import { type Client, createClient } from '../../contract/api/client.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { UsageError } from '../failure.ts'
 import { readGiven } from '../given-file.ts'
 import type { Terminal } from '../terminal.ts'

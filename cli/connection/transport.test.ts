@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { createClient } from '../../contract/client.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import { createClient } from '../../contract/api/client.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { DoubleAgent } from '../testing/double-agent.ts'
 import { DoubleCluster } from '../testing/double-cluster.ts'
 import { Transport, type TransportOptions } from './transport.ts'

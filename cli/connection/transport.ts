@@ -2,8 +2,8 @@ import { randomInt, randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Agent, fetch } from 'undici'
-import type { Send } from '../../contract/client.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import type { Send } from '../../contract/api/client.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 
 export interface TransportOptions {
   addresses: readonly string[]

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Client } from '../../contract/client.ts'
-import type { Event, Experiment } from '../../contract/objects.ts'
-import { ProblemError } from '../../contract/problem.ts'
-import { isFinal } from '../../contract/states.ts'
+import type { Client } from '../../contract/api/client.ts'
+import type { Event, Experiment } from '../../contract/api/objects.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import { isFinal } from '../../contract/workload/states.ts'
 
 /** Events after a resource version, each once, through any number of agents; expired versions are read up by list. */
 export async function* watchEvents(client: Client, from: number, seen: Set<string>): AsyncGenerator<Event> {

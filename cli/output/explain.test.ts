@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { Explanation } from '../../contract/scheduling.ts'
+import type { Explanation } from '../../contract/workload/scheduling.ts'
 import type { Terminal } from '../terminal.ts'
 import { explanationText } from './explain.ts'
 

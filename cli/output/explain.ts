@@ -1,5 +1,5 @@
-import { counted } from '../../contract/counted.ts'
-import type { Explanation } from '../../contract/scheduling.ts'
+import { counted } from '../../contract/grammar/counted.ts'
+import type { Explanation } from '../../contract/workload/scheduling.ts'
 import type { Terminal } from '../terminal.ts'
 import { localTime } from './time.ts'
 import { type Column, plain, table } from './table.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Gpu, GpuProcess, Node } from '../../contract/nodes.ts'
+import type { Gpu, GpuProcess, Node } from '../../contract/cluster/nodes.ts'
 import type { Terminal } from '../terminal.ts'
 import { nodeGpus } from './gpus.ts'
 

@@ -1,5 +1,5 @@
-import type { Gpu, GpuProcess, Node } from '../../contract/nodes.ts'
-import { formatBytes } from '../../contract/bytes.ts'
+import type { Gpu, GpuProcess, Node } from '../../contract/cluster/nodes.ts'
+import { formatBytes } from '../../contract/grammar/bytes.ts'
 import type { Terminal } from '../terminal.ts'
 import { type Column, plain, table } from './table.ts'
 

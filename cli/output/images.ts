@@ -1,5 +1,5 @@
-import type { Image } from '../../contract/images.ts'
-import { formatBytes } from '../../contract/bytes.ts'
+import type { Image } from '../../contract/cluster/images.ts'
+import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { type Column, plain, properties, table } from './table.ts'
 
 type OnNode = Image['nodes'][number]

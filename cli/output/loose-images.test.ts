@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import type { Experiment } from '../../contract/objects.ts'
-import { parseSpec } from '../../contract/spec.ts'
+import type { Experiment } from '../../contract/api/objects.ts'
+import { parseSpec } from '../../contract/workload/spec.ts'
 import { looseImagesNote } from './loose-images.ts'
 
 /** What is said of so many tasks of an image; `image_digest` is what the cluster keeps under its name. */

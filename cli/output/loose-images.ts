@@ -1,4 +1,4 @@
-import type { Experiment } from '../../contract/objects.ts'
+import type { Experiment } from '../../contract/api/objects.ts'
 import { plain } from './table.ts'
 
 /**

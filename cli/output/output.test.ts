@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { ProblemError } from '../../contract/problem.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { describeFailure, exitCodeOf, UsageError } from '../failure.ts'
 import { wantsColour, writerTo } from '../terminal.ts'
 import { plain, table } from './table.ts'

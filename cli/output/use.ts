@@ -1,7 +1,7 @@
-import type { Experiment } from '../../contract/objects.ts'
-import { formatBytes } from '../../contract/bytes.ts'
-import type { Measured, UseSummary } from '../../contract/task-use.ts'
-import { taskName } from '../../contract/tasks.ts'
+import type { Experiment } from '../../contract/api/objects.ts'
+import { formatBytes } from '../../contract/grammar/bytes.ts'
+import type { Measured, UseSummary } from '../../contract/workload/task-use.ts'
+import { taskName } from '../../contract/workload/tasks.ts'
 import { type Column, plain, table } from './table.ts'
 
 const cores = (value: number) => String(Math.round(value * 10) / 10)

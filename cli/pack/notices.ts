@@ -1,5 +1,5 @@
-import { formatBytes } from '../../contract/bytes.ts'
-import { counted } from '../../contract/counted.ts'
+import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { counted } from '../../contract/grammar/counted.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 import type { Listing } from './listing.ts'

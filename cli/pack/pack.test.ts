@@ -3,7 +3,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { list } from 'tar'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { UploadRules } from '../../contract/upload-rules.ts'
+import { UploadRules } from '../../contract/workload/upload-rules.ts'
 import { packFolder } from './folder.ts'
 import { listFolder } from './listing.ts'
 

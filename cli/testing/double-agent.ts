@@ -5,9 +5,9 @@ import http, { type IncomingMessage, type ServerResponse } from 'node:http'
 import https from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
-import { type ProblemCode, ProblemError } from '../../contract/problem.ts'
-import { type RouteId, routes } from '../../contract/routes.ts'
-import { isFinal } from '../../contract/states.ts'
+import { type ProblemCode, ProblemError } from '../../contract/api/problem.ts'
+import { type RouteId, routes } from '../../contract/api/routes.ts'
+import { isFinal } from '../../contract/workload/states.ts'
 import type { DoubleCluster } from './double-cluster.ts'
 
 export interface Asked {

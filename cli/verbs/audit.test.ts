@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { auditOrigin, type AuditRecord, auditText } from '../../contract/audit.ts'
+import { auditOrigin, type AuditRecord, auditText } from '../../contract/api/audit.ts'
 import { runCli } from '../testing/run-cli.ts'
 
 let folder: string

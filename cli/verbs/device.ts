@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Client } from '../../contract/client.ts'
-import type { SignedIn } from '../../contract/objects.ts'
-import { passesByItself, ProblemError } from '../../contract/problem.ts'
+import type { Client } from '../../contract/api/client.ts'
+import type { SignedIn } from '../../contract/api/objects.ts'
+import { passesByItself, ProblemError } from '../../contract/api/problem.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 

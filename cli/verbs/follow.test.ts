@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { Experiment } from '../../contract/objects.ts'
+import type { Experiment } from '../../contract/api/objects.ts'
 import { stateLine } from './follow.ts'
 
 const reason = { code: 'exit_code', message: 'It ended with exit code 1.' }

@@ -1,5 +1,5 @@
-import type { Experiment, LogLine } from '../../contract/objects.ts'
-import { taskName } from '../../contract/tasks.ts'
+import type { Experiment, LogLine } from '../../contract/api/objects.ts'
+import { taskName } from '../../contract/workload/tasks.ts'
 import { readLogs, type LogQuery } from '../connection/logs.ts'
 import { type Connection, learnMembers } from '../connection/open.ts'
 import { waitUntilFinal } from '../connection/watch.ts'

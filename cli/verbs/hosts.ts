@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
-import { counted } from '../../contract/counted.ts'
+import { counted } from '../../contract/grammar/counted.ts'
 import type { Check, Installed } from '../../onboarding/index.ts'
 import { Exit, exitCode } from '../failure.ts'
-import type { CrewOptions } from '../hosts/crew.ts'
+import type { CrewOptions } from '../hosts/host-batch.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
 import { agree, confirm } from '../prompt.ts'
@@ -12,7 +12,7 @@ import { nameOption, repeated } from './options.ts'
 type HostOptions = CrewOptions & CommonOptions
 
 /** It brings an SSH client and more, which no other verb needs. */
-const load = () => import('../hosts/crew.ts')
+const load = () => import('../hosts/host-batch.ts')
 
 /** From bare hosts to a cluster over SSH. */
 export function hostVerbs(program: Command, cluster: Command, tool: Tool): void {

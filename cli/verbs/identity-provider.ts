@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { type IdentityProvider, type ProviderCheck, ProviderSettings } from '../../contract/identity.ts'
-import { fieldErrors } from '../../contract/problem-schema.ts'
+import { type IdentityProvider, type ProviderCheck, ProviderSettings } from '../../contract/cluster/identity.ts'
+import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { fieldLine } from '../field.ts'
 import { SpecError, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { KerberosSettings } from '../../contract/kerberos.ts'
-import { fieldErrors } from '../../contract/problem-schema.ts'
+import { KerberosSettings } from '../../contract/cluster/kerberos.ts'
+import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { fieldLine } from '../field.ts'
 import { SpecError, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'

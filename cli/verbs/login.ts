@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import type { Client } from '../../contract/client.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import type { Client } from '../../contract/api/client.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { isLoopback, originOf } from '../connection/address.ts'
 import {
   type Context,

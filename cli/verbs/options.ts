@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from 'commander'
-import { parseDuration } from '../../contract/duration.ts'
-import { parseSize } from '../../contract/bytes.ts'
-import { parseCpu, parseGpu } from '../../contract/resources.ts'
-import { Name } from '../../contract/text.ts'
+import { parseDuration } from '../../contract/grammar/duration.ts'
+import { parseSize } from '../../contract/grammar/bytes.ts'
+import { parseCpu, parseGpu } from '../../contract/grammar/resources.ts'
+import { Name } from '../../contract/grammar/text.ts'
 import { isHostPort } from '../connection/address.ts'
 
 // Readers of option values: commander turns what they throw into a usage error that names the option.

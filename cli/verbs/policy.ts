@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { ContainerPolicy } from '../../contract/policy.ts'
-import { fieldErrors } from '../../contract/problem-schema.ts'
+import { ContainerPolicy } from '../../contract/cluster/policy.ts'
+import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { fieldLine } from '../field.ts'
 import { SpecError } from '../failure.ts'
 import { print } from '../output/print.ts'

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import path from 'node:path'
-import { counted } from '../../contract/counted.ts'
+import { counted } from '../../contract/grammar/counted.ts'
 import type { Recovered, RecoveryPlan, Restored } from '../agent-module.ts'
 import { print } from '../output/print.ts'
 import { plain, properties, table } from '../output/table.ts'

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { Registry } from '../../contract/images.ts'
+import type { Registry } from '../../contract/cluster/images.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { UsageError } from '../failure.ts'

@@ -1,7 +1,7 @@
-import type { Client } from '../../contract/client.ts'
-import type { Experiment, Task } from '../../contract/objects.ts'
-import { ProblemError } from '../../contract/problem.ts'
-import { taskName } from '../../contract/tasks.ts'
+import type { Client } from '../../contract/api/client.ts'
+import type { Experiment, Task } from '../../contract/api/objects.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import { taskName } from '../../contract/workload/tasks.ts'
 import { UsageError } from '../failure.ts'
 
 /** An experiment by id or name: the newest that is called so. */

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { priorityClasses, restartPolicies, type RestartPolicy } from '../../contract/scheduling.ts'
-import type { ExperimentInput } from '../../contract/spec.ts'
+import { priorityClasses, restartPolicies, type RestartPolicy } from '../../contract/workload/scheduling.ts'
+import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import { durationOption, graceOption, repeated } from './options.ts'
 
 /** What `run` and `submit` say to the scheduler. */

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { Secret, SecretInput } from '../../contract/secrets.ts'
+import type { Secret, SecretInput } from '../../contract/kinds/secret.ts'
 import { UsageError } from '../failure.ts'
 import { readGiven } from '../given-file.ts'
 import { print } from '../output/print.ts'

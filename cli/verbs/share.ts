@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander'
-import type { Sharing } from '../../contract/people.ts'
-import { type Level, levels, visibilities, type Visibility } from '../../contract/permission.ts'
+import type { Sharing } from '../../contract/cluster/users.ts'
+import { type Level, levels, visibilities, type Visibility } from '../../contract/api/permission.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain } from '../output/table.ts'

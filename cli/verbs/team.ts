@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander'
-import type { Team } from '../../contract/people.ts'
-import { type TeamRank, teamRanks } from '../../contract/permission.ts'
+import type { Team } from '../../contract/cluster/users.ts'
+import { type TeamRank, teamRanks } from '../../contract/api/permission.ts'
 import { print } from '../output/print.ts'
 import { agree, confirm } from '../prompt.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'

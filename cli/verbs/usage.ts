@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { usageGroups, type UsageReport, type UsageRow } from '../../contract/order.ts'
+import { usageGroups, type UsageReport, type UsageRow } from '../../contract/cluster/queues.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain, properties, table } from '../output/table.ts'

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander'
-import type { User, UserPatch } from '../../contract/people.ts'
-import { ranks } from '../../contract/permission.ts'
+import type { User, UserPatch } from '../../contract/cluster/users.ts'
+import { ranks } from '../../contract/api/permission.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { Name } from '../../contract/text.ts'
+import { Name } from '../../contract/grammar/text.ts'
 
 /** `user@host` or `user@host:port`, by which a host is known here. */
 const target = z.string().min(1).max(300)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { ProblemError } from '../../contract/problem.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { channelNames } from './names.ts'
 import { makeDesktopApi } from './preload.ts'
 import { type Handlers, type IpcEvent, serveBridge } from './serve.ts'

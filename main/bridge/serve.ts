@@ -1,4 +1,4 @@
-import { ProblemError } from '../../contract/problem.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { type Answer, type BridgeError, channels, type In, type Out } from './contract.ts'
 import { channelNames, type ChannelName } from './names.ts'
 

@@ -1,5 +1,5 @@
 import net from 'node:net'
-import { ProblemError } from '../../contract/problem.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 
 const defaultPort = 7460
 

@@ -7,7 +7,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { makeAuthority, type TestAuthority } from '../../cli/testing/certificates.ts'
 import { DoubleAgent } from '../../cli/testing/double-agent.ts'
 import { DoubleCluster } from '../../cli/testing/double-cluster.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { type ApiProxy, createApiProxy, type PageRequest } from './api-proxy.ts'
 import { CurrentCluster } from './current-cluster.ts'
 

@@ -1,4 +1,4 @@
-import { type Client, createClient } from '../../contract/client.ts'
+import { type Client, createClient } from '../../contract/api/client.ts'
 import type { Upstream } from './upstream.ts'
 
 /** The contract's client over the way to a cluster, for what the app asks by itself; answers within 10 s, unless a signal says otherwise. */

@@ -1,8 +1,8 @@
 import { open } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
-import { isInside } from '../../contract/text.ts'
-import { securityHeaders } from '../../contract/csp.ts'
+import { isInside } from '../../contract/grammar/text.ts'
+import { securityHeaders } from '../../contract/api/csp.ts'
 
 const types: Record<string, string> = {
   '.html': 'text/html; charset=utf-8',

@@ -3,8 +3,8 @@ import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promise
 import os from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { createClient } from '../../contract/client.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import { createClient } from '../../contract/api/client.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { fetchOffer, findOffer, type Installed } from './installer.ts'
 
 const keys = generateKeyPairSync('ed25519')

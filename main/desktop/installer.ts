@@ -1,9 +1,9 @@
 import { createHash, verify } from 'node:crypto'
 import { chmod, mkdir, open, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
-import type { Client } from '../../contract/client.ts'
-import { ProblemError } from '../../contract/problem.ts'
-import { compareVersions, ReleaseManifest } from '../../contract/upgrade.ts'
+import type { Client } from '../../contract/api/client.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import { compareVersions, ReleaseManifest } from '../../contract/cluster/upgrade.ts'
 
 /** The app as it is installed here. */
 export interface Installed {

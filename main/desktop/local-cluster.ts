@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ProblemError } from '../../contract/problem.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import type { LocalState } from '../bridge/contract.ts'
 import type { HandlersOf } from '../bridge/serve.ts'
 import { clientOf } from './client.ts'

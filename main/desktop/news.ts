@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Client } from '../../contract/client.ts'
-import type { Event } from '../../contract/objects.ts'
-import type { User } from '../../contract/people.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import type { Client } from '../../contract/api/client.ts'
+import type { Event } from '../../contract/api/objects.ts'
+import type { User } from '../../contract/cluster/users.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { clientOf } from './client.ts'
 import type { CurrentCluster } from './current-cluster.ts'
 

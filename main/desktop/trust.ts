@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { Agent, request } from 'undici'
-import { ProblemError } from '../../contract/problem.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 
 export interface Authority {
   pem: string

@@ -1,4 +1,4 @@
-import { ProblemError } from '../../contract/problem.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import type { HandlersOf } from '../bridge/serve.ts'
 import { clientOf } from './client.ts'
 import type { CurrentCluster } from './current-cluster.ts'

@@ -1,6 +1,6 @@
 import { readFile, rm } from 'node:fs/promises'
 import { z } from 'zod'
-import { ProblemError } from '../../contract/problem.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import type { Protection } from '../bridge/contract.ts'
 import type { HandlersOf } from '../bridge/serve.ts'
 import { writePrivately } from './private-file.ts'

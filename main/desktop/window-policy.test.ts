@@ -3,7 +3,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createConsoleHandler } from './console-handler.ts'
-import { csp } from '../../contract/csp.ts'
+import { csp } from '../../contract/api/csp.ts'
 import { menuTemplate } from './menu.ts'
 import {
   allowsPermission,

@@ -1,7 +1,7 @@
-import { decodeMessage, encodeMessage } from '../codec.ts'
-import type { Transport } from '../driver-api.ts'
-import type { SnapshotBytes } from '../store.ts'
-import type { Message, NodeId, SnapshotMessage } from '../types.ts'
+import { decodeMessage, encodeMessage } from '../core/codec.ts'
+import type { Transport } from '../driver/driver-api.ts'
+import type { SnapshotBytes } from '../storage/store.ts'
+import type { Message, NodeId, SnapshotMessage } from '../core/types.ts'
 
 interface Port {
   message: (m: Message) => void

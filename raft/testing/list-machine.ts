@@ -1,6 +1,6 @@
-import type { Applied, StateMachine } from '../driver-api.ts'
-import type { SessionRow } from '../sessions.ts'
-import type { Index } from '../types.ts'
+import type { Applied, StateMachine } from '../driver/driver-api.ts'
+import type { SessionRow } from '../driver/sessions.ts'
+import type { Index } from '../core/types.ts'
 
 export interface Durable {
   applied: Index

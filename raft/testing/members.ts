@@ -1,8 +1,8 @@
-import { RaftDriver } from '../driver.ts'
-import type { DriverOptions } from '../driver-api.ts'
-import { MemoryStore } from '../memory-store.ts'
-import type { LogStore } from '../store.ts'
-import { EMPTY_CONF, type ConfState, type NodeId } from '../types.ts'
+import { RaftDriver } from '../driver/driver.ts'
+import type { DriverOptions } from '../driver/driver-api.ts'
+import { MemoryStore } from '../storage/memory-store.ts'
+import type { LogStore } from '../storage/store.ts'
+import { EMPTY_CONF, type ConfState, type NodeId } from '../core/types.ts'
 import { Hub } from './hub.ts'
 import { ListMachine } from './list-machine.ts'
 

@@ -1,6 +1,6 @@
-import { decodeConfChange } from '../codec.ts'
-import { MemoryStore } from '../memory-store.ts'
-import { RaftNode, type Ready } from '../node.ts'
+import { decodeConfChange } from '../core/codec.ts'
+import { MemoryStore } from '../storage/memory-store.ts'
+import { RaftNode, type Ready } from '../core/node.ts'
 import {
   EMPTY_CONF,
   defaultRaftConfig,
@@ -11,7 +11,7 @@ import {
   type NodeId,
   type RaftConfig,
   type Term,
-} from '../types.ts'
+} from '../core/types.ts'
 
 export const TICKS = 10
 const BASE = 1

@@ -1,7 +1,7 @@
-import { decodeConfChange } from '../codec.ts'
-import { describeConf, describeEntry, describeMessage, describePeer, describeReady } from '../describe.ts'
-import { MemoryStore } from '../memory-store.ts'
-import { RaftNode, type Ready } from '../node.ts'
+import { decodeConfChange } from '../core/codec.ts'
+import { describeConf, describeEntry, describeMessage, describePeer, describeReady } from '../core/describe.ts'
+import { MemoryStore } from '../storage/memory-store.ts'
+import { RaftNode, type Ready } from '../core/node.ts'
 import {
   EMPTY_CONF,
   RaftError,
@@ -12,7 +12,7 @@ import {
   type Message,
   type NodeId,
   type RaftConfig,
-} from '../types.ts'
+} from '../core/types.ts'
 
 interface Member {
   readonly id: NodeId

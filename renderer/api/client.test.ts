@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { type ProblemCode, ProblemError } from '../../contract/problem.ts'
+import { type ProblemCode, ProblemError } from '../../contract/api/problem.ts'
 import { createApi, problemFrom, problemText } from './client.ts'
 
 const problem = (code: ProblemCode) => {

@@ -4,11 +4,11 @@ import {
   type Client,
   createClient,
   type Send,
-} from '../../contract/client.ts'
-import { ProblemError } from '../../contract/problem.ts'
-import type { FieldError } from '../../contract/problem-schema.ts'
-import type { Route } from '../../contract/route.ts'
-import { type RouteId, routes } from '../../contract/routes.ts'
+} from '../../contract/api/client.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import type { FieldError } from '../../contract/api/problem-schema.ts'
+import type { Route } from '../../contract/api/route.ts'
+import { type RouteId, routes } from '../../contract/api/routes.ts'
 import { t } from '../messages/api.ts'
 import { language } from '../messages/language.ts'
 import { translated } from '../messages/problems.ts'

@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../main/bridge/names.ts'
 import type { DesktopApi, In, Out } from '../../main/bridge/contract.ts'
-import { type ProblemCode, ProblemError, problems } from '../../contract/problem.ts'
+import { type ProblemCode, ProblemError, problems } from '../../contract/api/problem.ts'
 
 declare global {
   interface Window {

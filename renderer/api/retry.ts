@@ -1,4 +1,4 @@
-import { passesByItself, ProblemError } from '../../contract/problem.ts'
+import { passesByItself, ProblemError } from '../../contract/api/problem.ts'
 
 export type Sleep = (ms: number, signal?: AbortSignal) => Promise<void>
 

@@ -1,5 +1,5 @@
-import type { Send } from '../../contract/client.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import type { Send } from '../../contract/api/client.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { t } from '../messages/api.ts'
 
 /** A `Send` that tells how much of a body is sent: `fetch` does not. `signal` aborts it. */

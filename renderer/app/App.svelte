@@ -6,7 +6,7 @@
   import { ClusterState } from '../state/cluster.svelte.ts'
   import { Notices } from '../state/notices.svelte.ts'
   import { Preferences } from '../state/preferences.svelte.ts'
-  import { Session } from '../state/session.svelte.ts'
+  import { Session } from '../state/login.svelte.ts'
   import { Uploads } from '../state/uploads.svelte.ts'
   import Toasts from '../ui/Toasts.svelte'
   import { setConsole } from './context.ts'

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { ProblemError } from '../../contract/problem.ts'
+  import type { ProblemError } from '../../contract/api/problem.ts'
   import { t } from '../messages/app.ts'
   import ProblemView from '../ui/ProblemView.svelte'
   import Mark from './Mark.svelte'

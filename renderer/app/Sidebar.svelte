@@ -17,7 +17,7 @@
   import ShieldCheck from '@lucide/svelte/icons/shield-check'
   import Sun from '@lucide/svelte/icons/sun'
   import Users from '@lucide/svelte/icons/users'
-  import { isFinal } from '../../contract/states.ts'
+  import { isFinal } from '../../contract/workload/states.ts'
   import { looks, pages, t } from '../messages/app.ts'
   import { t as palette } from '../messages/palette.ts'
   import { words } from '../messages/words.ts'

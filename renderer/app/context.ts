@@ -4,7 +4,7 @@ import type { Batches } from '../state/batches.svelte.ts'
 import type { ClusterState } from '../state/cluster.svelte.ts'
 import type { Notices } from '../state/notices.svelte.ts'
 import type { Preferences } from '../state/preferences.svelte.ts'
-import type { Session } from '../state/session.svelte.ts'
+import type { Session } from '../state/login.svelte.ts'
 import type { Uploads } from '../state/uploads.svelte.ts'
 import type { Router } from './router.svelte.ts'
 

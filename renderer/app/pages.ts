@@ -1,6 +1,6 @@
 import type { Component } from 'svelte'
 import Overview from '../pages/overview/Overview.svelte'
-import type { RouteId } from '../../contract/routes.ts'
+import type { RouteId } from '../../contract/api/routes.ts'
 import type { PageName } from './routes.ts'
 
 type Page = Component<{ params: Readonly<Record<string, string>> }>
@@ -18,7 +18,7 @@ const loaders: Record<PageName, () => Promise<{ default: Component<never> }>> = 
   queue: () => import('../pages/queue/QueuePage.svelte'),
   images: () => import('../pages/images/ImagesPage.svelte'),
   secrets: () => import('../pages/secrets/SecretsPage.svelte'),
-  people: () => import('../pages/people/PeoplePage.svelte'),
+  people: () => import('../pages/users/UsersPage.svelte'),
   security: () => import('../pages/security/SecurityPage.svelte'),
   events: () => import('../pages/events/EventsPage.svelte'),
   settings: () => import('../pages/settings/Settings.svelte'),

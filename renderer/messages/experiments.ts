@@ -1,4 +1,4 @@
-import { eventsKeptDays } from '../../contract/events.ts'
+import { eventsKeptDays } from '../../contract/api/events.ts'
 import { count } from '../ui/format.ts'
 import { texts } from './language.ts'
 

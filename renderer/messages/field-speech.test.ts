@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
-import { ProblemError } from '../../contract/problem.ts'
-import { parseSpec } from '../../contract/spec.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import { parseSpec } from '../../contract/workload/spec.ts'
 import { fieldFault, yamlFault } from './field-speech.ts'
 import { translated } from './problems.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { type ProblemCode, ProblemError, problems } from '../../contract/problem.ts'
+import { type ProblemCode, ProblemError, problems } from '../../contract/api/problem.ts'
 import { translated } from './problems.ts'
 
 vi.mock(import('./language.ts'), async (original) => ({ ...(await original()), language: 'zh' as const }))

@@ -1,4 +1,4 @@
-import { type ProblemCode, ProblemError, problems } from '../../contract/problem.ts'
+import { type ProblemCode, ProblemError, problems } from '../../contract/api/problem.ts'
 import { fieldFault } from './field-speech.ts'
 import { language } from './language.ts'
 

@@ -1,6 +1,6 @@
 import { untrack } from 'svelte'
-import type { Experiment, ExperimentSummary } from '../../contract/objects.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import type { Experiment, ExperimentSummary } from '../../contract/api/objects.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { type Api, problemFrom } from '../api/client.ts'
 import { sleep } from '../api/retry.ts'
 import type { ClusterState } from './cluster.svelte.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Event, WatchEvent } from '../../contract/objects.ts'
+import type { Event, WatchEvent } from '../../contract/api/objects.ts'
 import { experiment, node, usage } from '../testing/objects.ts'
 import { applied, emptySnapshot, listed } from './snapshot.ts'
 

@@ -1,5 +1,5 @@
-import type { Event, ExperimentSummary, WatchEvent } from '../../contract/objects.ts'
-import type { Node } from '../../contract/nodes.ts'
+import type { Event, ExperimentSummary, WatchEvent } from '../../contract/api/objects.ts'
+import type { Node } from '../../contract/cluster/nodes.ts'
 
 /** What the console knows of the cluster. Replaced whole on every change, never mutated. */
 export interface Snapshot {

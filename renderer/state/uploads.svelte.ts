@@ -1,4 +1,4 @@
-import { type Client, createClient } from '../../contract/client.ts'
+import { type Client, createClient } from '../../contract/api/client.ts'
 import { sendingWith } from '../api/upload.ts'
 import { askBeforeLeaving } from './leaving.ts'
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import type { ServerEvent } from '../../contract/client.ts'
-import type { WatchEvent } from '../../contract/objects.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import type { ServerEvent } from '../../contract/api/client.ts'
+import type { WatchEvent } from '../../contract/api/objects.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { experiment } from '../testing/objects.ts'
 import { type Connection, watchCluster } from './watch.ts'
 

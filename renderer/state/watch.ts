@@ -1,6 +1,6 @@
-import type { ServerEvent } from '../../contract/client.ts'
-import type { WatchEvent } from '../../contract/objects.ts'
-import { ProblemError } from '../../contract/problem.ts'
+import type { ServerEvent } from '../../contract/api/client.ts'
+import type { WatchEvent } from '../../contract/api/objects.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { backOff, type Sleep } from '../api/retry.ts'
 
 /** connecting: nothing known yet; live: changes flow; lost: the agent does not answer, retrying. */

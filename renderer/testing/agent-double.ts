@@ -8,10 +8,10 @@ import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import http from 'node:http'
 import path from 'node:path'
-import type { Experiment } from '../../contract/objects.ts'
-import { type ProblemCode, ProblemError } from '../../contract/problem.ts'
-import { parseSpec } from '../../contract/spec.ts'
-import { isFinal } from '../../contract/states.ts'
+import type { Experiment } from '../../contract/api/objects.ts'
+import { type ProblemCode, ProblemError } from '../../contract/api/problem.ts'
+import { parseSpec } from '../../contract/workload/spec.ts'
+import { isFinal } from '../../contract/workload/states.ts'
 import {
   changes,
   events,
@@ -27,7 +27,7 @@ import {
   watchers,
   world,
 } from './double-cluster.ts'
-import type { ShellInput } from '../../contract/shells.ts'
+import type { ShellInput } from '../../contract/workload/shells.ts'
 import { flood, grow } from './double-load.ts'
 import { authority, backup, releases, upgrade } from './double-upgrade.ts'
 import { endShell, openShell, showShell, typeInShell } from './double-shell.ts'

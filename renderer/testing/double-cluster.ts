@@ -1,9 +1,9 @@
 /** The agent double's small world: what exists, what happens in it by itself, and who is told. */
 import type http from 'node:http'
-import type { Event, Experiment, LogLine, Task, WatchEvent } from '../../contract/objects.ts'
-import type { Node } from '../../contract/nodes.ts'
-import { isFinal, type State } from '../../contract/states.ts'
-import { summarizeTasks, summaryOf } from '../../contract/tasks.ts'
+import type { Event, Experiment, LogLine, Task, WatchEvent } from '../../contract/api/objects.ts'
+import type { Node } from '../../contract/cluster/nodes.ts'
+import { isFinal, type State } from '../../contract/workload/states.ts'
+import { summarizeTasks, summaryOf } from '../../contract/workload/tasks.ts'
 import { gpu, nodeOf, pastExperiments } from './double-data.ts'
 
 /** What POST /double changes, and the version of everything. */

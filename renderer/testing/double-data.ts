@@ -1,11 +1,11 @@
 /** What the agent double knows at its start. Invented. */
 import { createHash } from 'node:crypto'
-import type { Image } from '../../contract/images.ts'
-import type { Experiment, MetricSeries } from '../../contract/objects.ts'
-import type { Gpu, Node, NodeLoad, Usage } from '../../contract/nodes.ts'
-import { parseSpec } from '../../contract/spec.ts'
-import { isFinal, type State } from '../../contract/states.ts'
-import { summarizeTasks } from '../../contract/tasks.ts'
+import type { Image } from '../../contract/cluster/images.ts'
+import type { Experiment, MetricSeries } from '../../contract/api/objects.ts'
+import type { Gpu, Node, NodeLoad, Usage } from '../../contract/cluster/nodes.ts'
+import { parseSpec } from '../../contract/workload/spec.ts'
+import { isFinal, type State } from '../../contract/workload/states.ts'
+import { summarizeTasks } from '../../contract/workload/tasks.ts'
 
 const GiB = 1024 ** 3
 const ago = (minutes: number) => new Date(Date.now() - minutes * 60_000).toISOString()

@@ -1,7 +1,7 @@
 /** DOUBLE of a shell in a task: a real one on this machine, in a terminal made by `script`. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import type http from 'node:http'
-import type { ShellInput, ShellOutput } from '../../contract/shells.ts'
+import type { ShellInput, ShellOutput } from '../../contract/workload/shells.ts'
 import { send } from './double-cluster.ts'
 
 interface Shell {

@@ -1,9 +1,9 @@
 /** What the agent double says of versions, backups and certificates: an upgrade that has come half-way. */
 import { createHash } from 'node:crypto'
-import type { AuditRecord } from '../../contract/audit.ts'
-import type { Node } from '../../contract/nodes.ts'
-import type { Authority } from '../../contract/objects.ts'
-import type { Release, Upgrade } from '../../contract/upgrade.ts'
+import type { AuditRecord } from '../../contract/api/audit.ts'
+import type { Node } from '../../contract/cluster/nodes.ts'
+import type { Authority } from '../../contract/api/objects.ts'
+import type { Release, Upgrade } from '../../contract/cluster/upgrade.ts'
 
 const digest = (text: string) => createHash('sha256').update(text).digest('hex')
 const ago = (hours: number) => new Date(Date.now() - hours * 3600_000).toISOString()

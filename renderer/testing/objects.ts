@@ -1,8 +1,8 @@
 /** Small objects of the contract for unit tests. */
-import type { Experiment, Task } from '../../contract/objects.ts'
-import type { Node, Usage } from '../../contract/nodes.ts'
-import { parseSpec } from '../../contract/spec.ts'
-import { summarizeTasks } from '../../contract/tasks.ts'
+import type { Experiment, Task } from '../../contract/api/objects.ts'
+import type { Node, Usage } from '../../contract/cluster/nodes.ts'
+import { parseSpec } from '../../contract/workload/spec.ts'
+import { summarizeTasks } from '../../contract/workload/tasks.ts'
 
 const time = '2026-01-31T12:00:00.000Z'
 

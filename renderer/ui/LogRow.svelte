@@ -2,7 +2,7 @@
   import './log-colors.css'
   import { t } from '../messages/ui.ts'
   import { marked, pieces } from './ansi.ts'
-  import { formatUtc } from '../../contract/duration.ts'
+  import { formatUtc } from '../../contract/grammar/duration.ts'
   import { clockTime } from './format.ts'
   import type { KeptLine } from './log-buffer.ts'
 

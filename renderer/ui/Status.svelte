@@ -9,8 +9,8 @@
   import CircleX from '@lucide/svelte/icons/circle-x'
   import Clock from '@lucide/svelte/icons/clock'
   import Rocket from '@lucide/svelte/icons/loader'
-  import type { Liveness } from '../../contract/nodes.ts'
-  import type { State } from '../../contract/states.ts'
+  import type { Liveness } from '../../contract/cluster/nodes.ts'
+  import type { State } from '../../contract/workload/states.ts'
   import { states } from '../messages/ui.ts'
 
   interface Props {

@@ -1,6 +1,6 @@
 <script lang="ts">
   import { clock } from '../state/clock.svelte.ts'
-  import { formatUtc } from '../../contract/duration.ts'
+  import { formatUtc } from '../../contract/grammar/duration.ts'
   import { ago, localTime, unknown } from './format.ts'
 
   interface Props {

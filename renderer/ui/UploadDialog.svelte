@@ -1,7 +1,7 @@
 <script lang="ts">
   import { onDestroy, type Snippet } from 'svelte'
-  import type { Client } from '../../contract/client.ts'
-  import type { ProblemError } from '../../contract/problem.ts'
+  import type { Client } from '../../contract/api/client.ts'
+  import type { ProblemError } from '../../contract/api/problem.ts'
   import { problemFrom } from '../api/client.ts'
   import { getConsole } from '../app/context.ts'
   import { t } from '../messages/ui.ts'

@@ -1,5 +1,5 @@
 import { getContext, setContext } from 'svelte'
-import type { FieldError } from '../../contract/problem-schema.ts'
+import type { FieldError } from '../../contract/api/problem-schema.ts'
 
 const key = Symbol('fieldErrors')
 

@@ -1,5 +1,5 @@
-import { formatBytes } from '../../contract/bytes.ts'
-import { formatDuration } from '../../contract/duration.ts'
+import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { formatDuration } from '../../contract/grammar/duration.ts'
 import { language, locale, texts } from '../messages/language.ts'
 
 /** What stands where a figure is not known: never a reassuring zero. */

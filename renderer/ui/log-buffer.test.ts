@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { LogLine } from '../../contract/objects.ts'
+import type { LogLine } from '../../contract/api/objects.ts'
 import { marked, pieces } from './ansi.ts'
 import { Finder, LogBuffer, plainText } from './log-buffer.ts'
 

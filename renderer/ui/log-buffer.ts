@@ -1,4 +1,4 @@
-import type { LogLine } from '../../contract/objects.ts'
+import type { LogLine } from '../../contract/api/objects.ts'
 
 /** A line as the viewer keeps it. */
 export interface KeptLine {

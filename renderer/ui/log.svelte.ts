@@ -1,4 +1,4 @@
-import type { LogLine } from '../../contract/objects.ts'
+import type { LogLine } from '../../contract/api/objects.ts'
 import { Finder, type KeptLine, LogBuffer } from './log-buffer.ts'
 
 const flushMs = 80

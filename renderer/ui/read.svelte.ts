@@ -1,4 +1,4 @@
-import type { ProblemError } from '../../contract/problem.ts'
+import type { ProblemError } from '../../contract/api/problem.ts'
 import { problemFrom } from '../api/client.ts'
 
 /** One thing read from the API and read again on demand: the last answer stays visible meanwhile. */

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { chmod, copyFile, cp, mkdir, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
-import { demoFiles } from '../../agent/services/demo.ts'
+import { demoFiles } from '../../agent/api/workloads/demo.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import { namesBelow, writeAr, writeTar } from './archive.ts'
 import { bundleCode, bundleConsole, modules, root } from './code.ts'

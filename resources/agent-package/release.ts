@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util'
 import { create } from 'tar'
 import manifest from '../../package.json' with { type: 'json' }
 import { stateLevel } from '../../agent/version.ts'
-import { ReleaseManifest } from '../../contract/upgrade.ts'
+import { ReleaseManifest } from '../../contract/cluster/upgrade.ts'
 import { root } from './code.ts'
 import { packageAgent } from './package.ts'
 

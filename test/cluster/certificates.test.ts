@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { connect } from 'node:tls'
 import { afterEach, describe, expect, it } from 'vitest'
 import { runCli } from '../../cli/testing/run-cli.ts'
-import { certificatesIn, fingerprint } from '../../agent/cluster/identity/ca.ts'
+import { certificatesIn, fingerprint } from '../../agent/pki/crypto/ca.ts'
 import { faketime, needs } from '../setup/needs.ts'
 import { type Agent, eventually, Lab, password } from './lab.ts'
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { connect } from 'node:tls'
 import { afterEach, describe, expect, it } from 'vitest'
-import { alpn } from '../../agent/cluster/wire/tls.ts'
+import { alpn } from '../../agent/peers/tls.ts'
 import { isAlive } from '../../agent/node/process/proc.ts'
 import { type Agent, eventually, Lab } from './lab.ts'
 

@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { DockerEngine } from '../../agent/node/docker/engine.ts'
 import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
-import { baseImageTag, loadBaseImage } from '../../agent/services/base-image.ts'
+import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.ts'
 import { needs } from '../setup/needs.ts'
 import { type Engine, startEngine } from './engine.ts'
 

@@ -2,7 +2,7 @@
 import type { Browser, Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { verifyBackup } from '../../agent/recovery/verify.ts'
-import { releaseBundle } from '../../agent/services/testing/releases.ts'
+import { releaseBundle } from '../../agent/api/testing/releases.ts'
 import { type Lab, password } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
 import { launch, notSignedIn, Visit, type VisitOptions } from './browser.ts'

@@ -1,4 +1,4 @@
-import type { Entry, NodeId, Term } from '../../raft/types.ts'
+import type { Entry, NodeId, Term } from '../../raft/core/types.ts'
 import { BASE, ELECTION_TICKS, type Member } from './member.ts'
 
 /** What the invariants need to know of one member. */

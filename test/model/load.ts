@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import path from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import type * as describe from '../../raft/describe.ts'
-import type * as node from '../../raft/node.ts'
-import type * as types from '../../raft/types.ts'
+import type * as describe from '../../raft/core/describe.ts'
+import type * as node from '../../raft/core/node.ts'
+import type * as types from '../../raft/core/types.ts'
 
 /** A line of the core to replace while loading it: how the search is shown to find what it should. */
 export interface Edit {

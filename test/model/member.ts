@@ -1,5 +1,5 @@
-import type { Ready, RaftNode } from '../../raft/node.ts'
-import type { Entry, HardState, LogView, Message, NodeId, SnapshotMeta, Term } from '../../raft/types.ts'
+import type { Ready, RaftNode } from '../../raft/core/node.ts'
+import type { Entry, HardState, LogView, Message, NodeId, SnapshotMeta, Term } from '../../raft/core/types.ts'
 import { copy, freeze } from './graph.ts'
 import type { Core } from './load.ts'
 

@@ -1,4 +1,4 @@
-import type { Message } from '../../raft/types.ts'
+import type { Message } from '../../raft/core/types.ts'
 import {
   INNOCENT,
   Violation,

@@ -1,5 +1,5 @@
-import { isJoint } from '../../raft/confchange.ts'
-import type { NodeId } from '../../raft/types.ts'
+import { isJoint } from '../../raft/core/confchange.ts'
+import type { NodeId } from '../../raft/core/types.ts'
 import type { Machine } from './machine.ts'
 import type { Nemesis } from './nemesis.ts'
 

@@ -1,4 +1,4 @@
-import { RaftError, type NodeId } from '../../raft/types.ts'
+import { RaftError, type NodeId } from '../../raft/core/types.ts'
 import type { KeyValueInput, KeyValueOutput } from '../history/key-value.ts'
 import { recordHistory, type UnderWay } from '../history/record.ts'
 import type { Invariants } from './invariants.ts'

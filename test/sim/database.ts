@@ -1,4 +1,4 @@
-import type { KeyValue, KvOp } from '../../raft/disk.ts'
+import type { KeyValue, KvOp } from '../../raft/storage/disk.ts'
 import { never } from './life.ts'
 import type { Mount } from './disk.ts'
 import type { Rng } from '../../raft/testing/rng.ts'

@@ -1,5 +1,5 @@
-import type { Disk, FileWriter, KvOp } from '../../raft/disk.ts'
-import { StoreError } from '../../raft/store.ts'
+import type { Disk, FileWriter, KvOp } from '../../raft/storage/disk.ts'
+import { StoreError } from '../../raft/storage/store.ts'
 import { Database } from './database.ts'
 import { never, type Life } from './life.ts'
 import type { Rng } from '../../raft/testing/rng.ts'

@@ -1,4 +1,4 @@
-import type { Env } from '../../raft/env.ts'
+import type { Env } from '../../raft/driver/env.ts'
 import type { World } from './world.ts'
 
 /** Never settles: what a promise of a dead process does. One each, since what waits for it is kept as long as it is. */

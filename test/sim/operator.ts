@@ -1,6 +1,6 @@
-import { members } from '../../raft/confchange.ts'
-import type { RaftDriver } from '../../raft/driver.ts'
-import { EMPTY_CONF, RaftError, type ConfChangeItem, type NodeId } from '../../raft/types.ts'
+import { members } from '../../raft/core/confchange.ts'
+import type { RaftDriver } from '../../raft/driver/driver.ts'
+import { EMPTY_CONF, RaftError, type ConfChangeItem, type NodeId } from '../../raft/core/types.ts'
 import type { Machine } from './machine.ts'
 import type { World } from './world.ts'
 

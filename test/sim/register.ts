@@ -1,8 +1,8 @@
-import { crc32c } from '../../raft/crc32c.ts'
-import type { KeyValue, KvOp } from '../../raft/disk.ts'
-import type { Applied, StateMachine } from '../../raft/driver-api.ts'
-import type { SessionRow } from '../../raft/sessions.ts'
-import type { Index } from '../../raft/types.ts'
+import { crc32c } from '../../raft/core/crc32c.ts'
+import type { KeyValue, KvOp } from '../../raft/storage/disk.ts'
+import type { Applied, StateMachine } from '../../raft/driver/driver-api.ts'
+import type { SessionRow } from '../../raft/driver/sessions.ts'
+import type { Index } from '../../raft/core/types.ts'
 
 /** A command of a client's. `cas` with null writes only where nothing is. */
 export type Command =

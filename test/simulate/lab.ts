@@ -1,7 +1,7 @@
-import { apply } from '../../agent/cluster/apply.ts'
-import type { Applied, Command } from '../../agent/cluster/commands.ts'
-import type { State } from '../../agent/cluster/state.ts'
-import { emptyState } from '../../agent/cluster/transaction.ts'
+import { apply } from '../../agent/state/apply.ts'
+import type { Applied, Command } from '../../agent/state/commands.ts'
+import type { State } from '../../agent/state/state.ts'
+import { emptyState } from '../../agent/state/transaction.ts'
 import { ClusterIndex } from '../../agent/scheduler/cluster-index.ts'
 import type { Actor, ExperimentSpec, Gpu, Inventory } from '../../contract/index.ts'
 

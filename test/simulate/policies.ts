@@ -1,5 +1,5 @@
-import type { Command } from '../../agent/cluster/commands.ts'
-import type { Take } from '../../agent/scheduler/board.ts'
+import type { Command } from '../../agent/state/commands.ts'
+import type { Take } from '../../agent/scheduler/capacity-view.ts'
 import { finish } from '../../agent/scheduler/cluster-index.ts'
 import type { Gang } from '../../agent/scheduler/gang.ts'
 import { placementsOf } from '../../agent/scheduler/placements.ts'

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { holdingsOf } from '../../agent/cluster/rules/holdings.ts'
-import { workloadOf } from '../../agent/cluster/workloads.ts'
+import { holdingsOf } from '../../agent/state/rules/allocations.ts'
+import { workloadOf } from '../../agent/state/workloads.ts'
 import { holdsResources } from '../../contract/index.ts'
 import { Rng } from '../../raft/testing/rng.ts'
 import { generate, hostsFor, usualMix } from './jobs.ts'

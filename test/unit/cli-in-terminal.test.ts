@@ -4,7 +4,7 @@ import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { serve } from '../../agent/http/testing/served.ts'
-import { admin, password } from '../../agent/services/testing/world.ts'
+import { admin, password } from '../../agent/api/testing/world.ts'
 import { startInTerminal } from '../docker/terminal.ts'
 
 const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))

@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type Actor, type AuditRecord, chainFault } from '../../../contract/index.ts'
 import { StateDb } from '../../store/state-db.ts'
-import type { Command } from '../commands.ts'
+import type { Command } from '../../state/commands.ts'
 import { ClusterStateMachine, encodeEntry, readAnswer } from '../state-machine.ts'
-import type { AuditNote } from '../commands/audit.ts'
+import type { AuditNote } from '../../state/commands/audit.ts'
 import type { Origin } from './origin.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', rank: 'member', token: 'tok-1' }

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { z } from 'zod'
 import type { Actor } from '../../../contract/index.ts'
-import type { Command } from '../commands.ts'
+import type { Command } from '../../state/commands.ts'
 
 /** Where a command came from: kept in its entry for the audit log, and of no other use. */
 export const Origin = z.object({

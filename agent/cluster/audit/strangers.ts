@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { appendFile, mkdir, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { AuditNote } from '../commands/audit.ts'
-import { hasCode } from '../identity/files.ts'
+import type { AuditNote } from '../../state/commands/audit.ts'
+import { hasCode } from '../../store/identity/files.ts'
 
 /** Lines that may come at once, and how many more each second. */
 const burst = 200

@@ -1,7 +1,7 @@
 import type { TLSSocket } from 'node:tls'
-import { type ClusterDouble, LogDouble } from '../../services/testing/cluster-double.ts'
-import { CaRotation } from '../ca-rotation.ts'
-import { Certificates } from '../certificates.ts'
+import { type ClusterDouble, LogDouble } from '../../api/testing/cluster-double.ts'
+import { CaRotation } from '../../pki/ca-rotation.ts'
+import { Certificates } from '../../pki/certificates.ts'
 import {
   bundle,
   createKeyAndRequest,
@@ -9,16 +9,16 @@ import {
   type Pair,
   renewNode,
   signNode,
-} from '../identity/ca.ts'
-import { KeyRing } from '../identity/key-ring.ts'
-import { newClusterKey, newToken, seal } from '../identity/seal.ts'
-import { RenewalDoor } from '../renewal-door.ts'
-import { nodeIdOf } from '../rules/members.ts'
-import { caKeyContext } from '../sealed.ts'
-import { ClusterSigner } from '../signer.ts'
-import type { State } from '../state.ts'
-import { cluster, later, startAgent, type TestAgent, theCa } from '../wire/testing/agent.ts'
-import { dropDistrusted } from '../wire/tls.ts'
+} from '../../pki/crypto/ca.ts'
+import { KeyRing } from '../../pki/crypto/key-ring.ts'
+import { newClusterKey, newToken, seal } from '../../pki/crypto/seal.ts'
+import { RenewalDoor } from '../../pki/renewal-gate.ts'
+import { nodeIdOf } from '../../state/rules/nodes.ts'
+import { caKeyContext } from '../../state/sealed.ts'
+import { ClusterSigner } from '../../pki/signer.ts'
+import type { State } from '../../state/state.ts'
+import { cluster, later, startAgent, type TestAgent, theCa } from '../../peers/testing/agent.ts'
+import { dropDistrusted } from '../../peers/tls.ts'
 
 /** A member with its port and its certificate, as an agent puts them together, on a log without Raft. */
 export interface Certified {

@@ -7,10 +7,10 @@ import type {
   ProblemError,
   Resources,
 } from '../../../contract/index.ts'
-import { apply } from '../apply.ts'
-import type { Command, TaskReport } from '../commands.ts'
-import type { State } from '../state.ts'
-import { emptyState } from '../transaction.ts'
+import { apply } from '../../state/apply.ts'
+import type { Command, TaskReport } from '../../state/commands.ts'
+import type { State } from '../../state/state.ts'
+import { emptyState } from '../../state/transaction.ts'
 
 export const GiB = 1024 ** 3
 export const hour = 3600_000

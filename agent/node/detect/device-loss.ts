@@ -1,6 +1,6 @@
 import { type Gpu, holdsResources, type Reason } from '../../../contract/index.ts'
-import type { Command } from '../../cluster/commands.ts'
-import type { State, TaskRow } from '../../cluster/state.ts'
+import type { Command } from '../../state/commands.ts'
+import type { State, TaskRow } from '../../state/state.ts'
 import { endsTasks } from './nvidia-health.ts'
 
 type Evict = Extract<Command, { type: 'workload.evict' }>

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { beforeEach, expect, test } from 'vitest'
-import { emptyState } from '../../cluster/transaction.ts'
+import { emptyState } from '../../state/transaction.ts'
 import { Pulls } from '../images/pulls.ts'
 import type { DockerEngine } from './engine.ts'
 import { EngineImages, type ImagesOptions } from './image.ts'

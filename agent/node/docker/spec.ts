@@ -1,7 +1,7 @@
 import type { ContainerCreateOptions, HostConfig } from 'dockerode'
 import type { Gpu } from '../../../contract/index.ts'
 import type { Launch } from '../runtime.ts'
-import { homeOf, personEnvironment, personFiles } from './person.ts'
+import { homeOf, personEnvironment, personFiles } from './task-user.ts'
 import { stoppable } from '../task/stoppable.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'

@@ -3,10 +3,10 @@ import type Docker from 'dockerode'
 import type { Logger } from 'pino'
 import { normalImage } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { EngineImage } from '../../cluster/state.ts'
+import type { EngineImage } from '../../state/state.ts'
 import { type DockerEngine, gone } from '../docker/engine.ts'
 import { idleImage } from '../docker/idle-image.ts'
-import type { Brought } from './brought.ts'
+import type { Brought } from './pulled.ts'
 
 export interface ImageReporterOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose'>

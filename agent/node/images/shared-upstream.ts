@@ -1,4 +1,4 @@
-import { hexOf } from '../../cluster/images.ts'
+import { hexOf } from '../../state/images.ts'
 import type { Incoming } from '../../store/incoming.ts'
 import type { Shelf } from './registry.ts'
 

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream'
 import { Agent, fetch, type Response } from 'undici'
 import { z } from 'zod'
 import { type ImageReference, ProblemError } from '../../../contract/index.ts'
-import type { RegistryRow, State } from '../../cluster/state.ts'
+import type { RegistryRow, State } from '../../state/state.ts'
 import { guarded } from '../../outgoing.ts'
 import type { Manifest, Range, Shelf } from './registry.ts'
 

@@ -1,13 +1,13 @@
 import type { Logger } from 'pino'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { holdersOf } from '../../cluster/rules/holdings.ts'
-import type { TaskRow } from '../../cluster/state.ts'
-import { workloadOf } from '../../cluster/workloads.ts'
+import { holdersOf } from '../../state/rules/allocations.ts'
+import type { TaskRow } from '../../state/state.ts'
+import { workloadOf } from '../../state/workloads.ts'
 import { attemptKey } from '../key.ts'
 import { isOver, type Lease, readDeadlines, sinceBoot, writeDeadlines } from './deadlines.ts'
 import type { Leases } from '../task/context.ts'
 import { forgetStopped, wasStopped } from './stopped.ts'
-import { ensureKeeper } from './keeper-process.ts'
+import { ensureKeeper } from './watchdog-process.ts'
 import { every } from '../../every.ts'
 
 export interface LeaseGuardOptions {

@@ -1,6 +1,6 @@
 import os from 'node:os'
-import type { TaskReport } from '../../cluster/commands.ts'
-import type { ExperimentRow, TaskRow } from '../../cluster/state.ts'
+import type { TaskReport } from '../../state/commands.ts'
+import type { ExperimentRow, TaskRow } from '../../state/state.ts'
 import { sinceBoot } from '../lease/deadlines.ts'
 import { milliseconds } from '../log/time.ts'
 import { bootId } from '../process/proc.ts'

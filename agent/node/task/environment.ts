@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import type { ExperimentRow, TaskRow } from '../../cluster/state.ts'
+import type { ExperimentRow, TaskRow } from '../../state/state.ts'
 
 /** With which a task's attempt calls the API, and nothing else may. */
 export function newToken(): string {

@@ -7,8 +7,8 @@ import {
   type Reason,
   type RoleSpec,
 } from '../../../contract/index.ts'
-import { uidOf } from '../../cluster/people-ids.ts'
-import { checkContainer } from '../../cluster/rules/policy.ts'
+import { uidOf } from '../../state/user-ids.ts'
+import { checkContainer } from '../../state/rules/policy.ts'
 import { waitForSpace } from '../../store/space.ts'
 import { baselineOf } from '../disk/usage.ts'
 import { NoTicket } from '../kerberos/failure.ts'
@@ -19,7 +19,7 @@ import type { RunnerContext } from './context.ts'
 import { taskEnvironment, tokenDigest } from './environment.ts'
 import { fetchCode } from './prepare.ts'
 import { secretsOf } from './secrets.ts'
-import { pullTeller } from './pull-teller.ts'
+import { pullTeller } from './pull-progress.ts'
 import { restoreOutput } from './restore.ts'
 
 /** The cluster has no use for this attempt any more. */

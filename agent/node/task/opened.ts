@@ -1,5 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { secretId } from '../../cluster/secret-access.ts'
+import { secretId } from '../../state/secret-access.ts'
 import { StartFailure } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'

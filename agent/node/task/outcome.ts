@@ -1,6 +1,6 @@
 import os from 'node:os'
 import { counted, formatBytes, type Reason, type Resources } from '../../../contract/index.ts'
-import type { TaskReport } from '../../cluster/commands.ts'
+import type { TaskReport } from '../../state/commands.ts'
 import type { Exit } from '../runtime.ts'
 import type { StopCause } from './records.ts'
 

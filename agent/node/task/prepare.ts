@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { ProblemError } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { ExperimentRow } from '../../cluster/state.ts'
+import type { ExperimentRow } from '../../state/state.ts'
 import type { Blobs, Space } from '../../store/store.ts'
 import { StartFailure } from '../runtime.ts'
 import { BadArchive, unpack } from './unpack.ts'

@@ -2,9 +2,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { isFinal, ProblemError } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { TaskReport } from '../../cluster/commands.ts'
-import type { TaskRow } from '../../cluster/state.ts'
-import { isRefusal, Together } from './together.ts'
+import type { TaskReport } from '../../state/commands.ts'
+import type { TaskRow } from '../../state/state.ts'
+import { isRefusal, Together } from './report-batcher.ts'
 
 /** The cluster took the report, or has no use for it: a newer attempt, a final state, a deleted experiment. */
 export type Reported = 'applied' | 'refused'

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { ExperimentRow } from '../../cluster/state.ts'
+import type { ExperimentRow } from '../../state/state.ts'
 import { sinceBoot } from '../lease/deadlines.ts'
 import { bootId } from '../process/proc.ts'
 import type { Found } from '../runtime.ts'

@@ -1,6 +1,6 @@
 import { pino } from 'pino'
 import { expect, it } from 'vitest'
-import { StreamsDouble } from '../../services/testing/store-double.ts'
+import { StreamsDouble } from '../../api/testing/store-double.ts'
 import type { Found, Runtime, TaskCounters } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import { keepUse, pauseAfter, type TaskUses } from './use.ts'

@@ -1,9 +1,9 @@
 import { Map as Rows } from 'immutable'
 import { isFinal, isLegal, ProblemError } from '../../../contract/index.ts'
 import type { Cluster, ClusterStatus } from '../../cluster/cluster.ts'
-import type { Applied, Command, ResultOf, TaskReport } from '../../cluster/commands.ts'
-import type { ExperimentRow, State, TaskRow } from '../../cluster/state.ts'
-import { emptyState } from '../../cluster/transaction.ts'
+import type { Applied, Command, ResultOf, TaskReport } from '../../state/commands.ts'
+import type { ExperimentRow, State, TaskRow } from '../../state/state.ts'
+import { emptyState } from '../../state/transaction.ts'
 import { experimentRow, taskRow } from './rows.ts'
 
 type Listener = (applied: Applied) => void

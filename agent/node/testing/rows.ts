@@ -1,5 +1,5 @@
 import type { Resources } from '../../../contract/index.ts'
-import type { ExperimentRow, TaskRow } from '../../cluster/state.ts'
+import type { ExperimentRow, TaskRow } from '../../state/state.ts'
 
 export const resources: Resources = { cpu: 1, memory: 1024 ** 3, gpu: 0, disk: 0 }
 

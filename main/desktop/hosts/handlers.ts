@@ -1,6 +1,6 @@
 import os from 'node:os'
 import path from 'node:path'
-import { ProblemError } from '../../../contract/problem.ts'
+import { ProblemError } from '../../../contract/api/problem.ts'
 import type { HandlersOf } from '../../bridge/serve.ts'
 import type { Hosts } from './hosts.ts'
 

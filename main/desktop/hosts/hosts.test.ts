@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { ProblemError } from '../../../contract/problem.ts'
+import { ProblemError } from '../../../contract/api/problem.ts'
 import {
   type Check,
   type Host,

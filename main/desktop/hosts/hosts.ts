@@ -1,4 +1,4 @@
-import { ProblemError } from '../../../contract/problem.ts'
+import { ProblemError } from '../../../contract/api/problem.ts'
 import * as onboarding from '../../../onboarding/index.ts'
 import type { Founded, Login, Role } from '../../../onboarding/index.ts'
 import type { HostsView, HostView } from '../../bridge/hosts.ts'

@@ -1,5 +1,5 @@
-import type { Client } from '../../../contract/client.ts'
-import { ProblemError } from '../../../contract/problem.ts'
+import type { Client } from '../../../contract/api/client.ts'
+import { ProblemError } from '../../../contract/api/problem.ts'
 import type { Founded } from '../../../onboarding/index.ts'
 import { clientOf } from '../client.ts'
 import type { CurrentCluster } from '../current-cluster.ts'

@@ -1,4 +1,4 @@
-import { ProblemError } from '../../../contract/problem.ts'
+import { ProblemError } from '../../../contract/api/problem.ts'
 import { HostError } from '../../../onboarding/index.ts'
 import type { HostQuestion, HostTrouble } from '../../bridge/hosts.ts'
 

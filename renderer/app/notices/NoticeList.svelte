@@ -1,7 +1,7 @@
 <script lang="ts">
   import CircleCheck from '@lucide/svelte/icons/circle-check'
   import CircleX from '@lucide/svelte/icons/circle-x'
-  import type { ExperimentSummary } from '../../../contract/objects.ts'
+  import type { ExperimentSummary } from '../../../contract/api/objects.ts'
   import { t } from '../../messages/notices.ts'
   import { words } from '../../messages/words.ts'
   import Problems from '../../pages/overview/Problems.svelte'

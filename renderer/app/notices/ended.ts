@@ -1,6 +1,6 @@
-import type { ExperimentSummary } from '../../../contract/objects.ts'
-import { isFinal } from '../../../contract/states.ts'
-import type { Session } from '../../state/session.svelte.ts'
+import type { ExperimentSummary } from '../../../contract/api/objects.ts'
+import { isFinal } from '../../../contract/workload/states.ts'
+import type { Session } from '../../state/login.svelte.ts'
 
 /** One's own experiments that ended after that time, ms. */
 export const endedOf = (

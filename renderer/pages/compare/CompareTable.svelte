@@ -8,7 +8,7 @@
   import type { MetricRow, Run } from './results.ts'
   import RunHead from './RunHead.svelte'
   import SettingRows from './SettingRows.svelte'
-  import { compareSettings, settingsOf } from '../../../contract/settings.ts'
+  import { compareSettings, settingsOf } from '../../../contract/cluster/settings.ts'
 
   interface Props {
     runs: readonly Run[]

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { t } from '../../messages/compare.ts'
   import { unknown } from '../../ui/format.ts'
-  import type { Setting } from '../../../contract/settings.ts'
+  import type { Setting } from '../../../contract/cluster/settings.ts'
 
   interface Props {
     settings: readonly Setting[]

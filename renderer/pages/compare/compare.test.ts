@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import type { MetricSeries } from '../../../contract/objects.ts'
-import { parseSpec } from '../../../contract/spec.ts'
+import type { MetricSeries } from '../../../contract/api/objects.ts'
+import { parseSpec } from '../../../contract/workload/spec.ts'
 import { experiment, task } from '../../testing/objects.ts'
 import { curvesOf, differenceOf, labelsOf, resultsOf, type Run, unitFor } from './results.ts'
-import { compareSettings, settingsOf } from '../../../contract/settings.ts'
+import { compareSettings, settingsOf } from '../../../contract/cluster/settings.ts'
 
 const of = (input: object, tags = {}) => {
   const parsed = parseSpec({ name: 'a', ...input })

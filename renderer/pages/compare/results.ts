@@ -1,4 +1,4 @@
-import type { Experiment, MetricSeries } from '../../../contract/objects.ts'
+import type { Experiment, MetricSeries } from '../../../contract/api/objects.ts'
 import type { Curve } from '../../ui/chart-data.ts'
 import { figure } from '../../ui/format.ts'
 import { inOrder } from '../../ui/order.ts'

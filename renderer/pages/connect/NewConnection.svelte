@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { Out } from '../../../main/bridge/contract.ts'
-  import type { ProblemError } from '../../../contract/problem.ts'
+  import type { ProblemError } from '../../../contract/api/problem.ts'
   import { problemFrom } from '../../api/client.ts'
   import { askDesktop } from '../../api/desktop.ts'
   import { t } from '../../messages/connect.ts'

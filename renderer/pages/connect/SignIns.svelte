@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { ProblemError } from '../../../contract/problem.ts'
+  import type { ProblemError } from '../../../contract/api/problem.ts'
   import type { Protection } from '../../../main/bridge/contract.ts'
   import { problemFrom } from '../../api/client.ts'
   import { askDesktop } from '../../api/desktop.ts'

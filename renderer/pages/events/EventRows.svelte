@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { Event } from '../../../contract/objects.ts'
+  import type { Event } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { spoken } from '../../messages/spoken.ts'
   import { clock } from '../../state/clock.svelte.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Event } from '../../../contract/objects.ts'
+import type { Event } from '../../../contract/api/objects.ts'
 import { experiment, task } from '../../testing/objects.ts'
 import { withoutEchoes } from './events.ts'
 

@@ -1,5 +1,5 @@
-import type { Event, ExperimentSummary } from '../../../contract/objects.ts'
-import { experimentOfTask } from '../../../contract/tasks.ts'
+import type { Event, ExperimentSummary } from '../../../contract/api/objects.ts'
+import { experimentOfTask } from '../../../contract/workload/tasks.ts'
 import { href } from '../../app/routes.ts'
 import { spoken } from '../../messages/spoken.ts'
 import { localTime } from '../../ui/format.ts'

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { slide } from 'svelte/transition'
   import GitCompare from '@lucide/svelte/icons/git-compare'
-  import type { ExperimentSummary } from '../../../contract/objects.ts'
+  import type { ExperimentSummary } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'

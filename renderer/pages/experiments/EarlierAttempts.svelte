@@ -1,7 +1,7 @@
 <script lang="ts">
-  import type { Experiment } from '../../../contract/objects.ts'
-  import { type EarlierAttempt, earlierAttempts, mostEarlier } from '../../../contract/tasks.ts'
-  import { taskName } from '../../../contract/tasks.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
+  import { type EarlierAttempt, earlierAttempts, mostEarlier } from '../../../contract/workload/tasks.ts'
+  import { taskName } from '../../../contract/workload/tasks.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/tasks.ts'
   import { words } from '../../messages/words.ts'

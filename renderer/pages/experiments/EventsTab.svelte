@@ -1,7 +1,7 @@
 <script lang="ts">
   import { onMount } from 'svelte'
-  import { eventsKeptDays } from '../../../contract/events.ts'
-  import type { Event, Experiment } from '../../../contract/objects.ts'
+  import { eventsKeptDays } from '../../../contract/api/events.ts'
+  import type { Event, Experiment } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
   import Card from '../../ui/Card.svelte'

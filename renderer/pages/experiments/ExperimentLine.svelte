@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { Experiment } from '../../../contract/objects.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'

@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { tagsOf } from '../../../contract/experiment-search.ts'
-  import type { ExperimentSummary } from '../../../contract/objects.ts'
+  import { tagsOf } from '../../../contract/workload/experiment-search.ts'
+  import type { ExperimentSummary } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'

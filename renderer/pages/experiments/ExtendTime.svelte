@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { parseDuration } from '../../../contract/duration.ts'
-  import type { Experiment } from '../../../contract/objects.ts'
+  import { parseDuration } from '../../../contract/grammar/duration.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
   import Field from '../../ui/Field.svelte'

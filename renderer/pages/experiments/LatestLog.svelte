@@ -1,8 +1,8 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { ProblemError } from '../../../contract/problem.ts'
-  import type { Experiment } from '../../../contract/objects.ts'
-  import { taskName } from '../../../contract/tasks.ts'
+  import { ProblemError } from '../../../contract/api/problem.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
+  import { taskName } from '../../../contract/workload/tasks.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'

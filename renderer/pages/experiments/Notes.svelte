@@ -1,6 +1,6 @@
 <script lang="ts">
   import Pencil from '@lucide/svelte/icons/pencil'
-  import type { Experiment } from '../../../contract/objects.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
   import Badge from '../../ui/Badge.svelte'

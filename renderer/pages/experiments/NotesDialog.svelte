@@ -1,6 +1,6 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import type { Experiment } from '../../../contract/objects.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
   import { words } from '../../messages/words.ts'

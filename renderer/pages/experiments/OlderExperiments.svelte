@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import type { ExperimentSummary } from '../../../contract/objects.ts'
-  import type { ProblemError } from '../../../contract/problem.ts'
+  import type { ExperimentSummary } from '../../../contract/api/objects.ts'
+  import type { ProblemError } from '../../../contract/api/problem.ts'
   import { problemFrom } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'

@@ -1,8 +1,8 @@
 <script lang="ts">
-  import type { Experiment } from '../../../contract/objects.ts'
-  import { isFinal } from '../../../contract/states.ts'
-  import { isUse } from '../../../contract/task-use.ts'
-  import { taskName } from '../../../contract/tasks.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
+  import { isFinal } from '../../../contract/workload/states.ts'
+  import { isUse } from '../../../contract/workload/task-use.ts'
+  import { taskName } from '../../../contract/workload/tasks.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
   import Card from '../../ui/Card.svelte'

@@ -1,6 +1,6 @@
 <script lang="ts">
-  import type { Experiment } from '../../../contract/objects.ts'
-  import { respell } from '../../../contract/respell.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
+  import { respell } from '../../../contract/workload/spec-to-input.ts'
   import { t } from '../../messages/experiments.ts'
   import Card from '../../ui/Card.svelte'
   import Choice from '../../ui/Choice.svelte'

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import type { Experiment } from '../../../contract/objects.ts'
-  import { ProblemError } from '../../../contract/problem.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
+  import { ProblemError } from '../../../contract/api/problem.ts'
   import { getConsole } from '../../app/context.ts'
   import LogView from '../../ui/LogView.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'

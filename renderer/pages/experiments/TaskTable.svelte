@@ -1,8 +1,8 @@
 <script lang="ts">
   import ShieldOff from '@lucide/svelte/icons/shield-off'
   import Unplug from '@lucide/svelte/icons/unplug'
-  import type { Task } from '../../../contract/objects.ts'
-  import { taskName } from '../../../contract/tasks.ts'
+  import type { Task } from '../../../contract/api/objects.ts'
+  import { taskName } from '../../../contract/workload/tasks.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/tasks.ts'

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { Experiment, MetricSeries } from '../../../contract/objects.ts'
+  import type { Experiment, MetricSeries } from '../../../contract/api/objects.ts'
   import { t } from '../../messages/use.ts'
   import Card from '../../ui/Card.svelte'
   import Chart from '../../ui/Chart.svelte'

@@ -1,6 +1,6 @@
 <script lang="ts">
   import Info from '@lucide/svelte/icons/info'
-  import type { Experiment } from '../../../contract/objects.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
   import { explain } from './explain.ts'
 
   const { experiment }: { experiment: Experiment } = $props()

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import type { Experiment } from '../../../contract/objects.ts'
-  import type { Explanation } from '../../../contract/scheduling.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
+  import type { Explanation } from '../../../contract/workload/scheduling.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/tasks.ts'

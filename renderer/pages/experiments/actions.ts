@@ -1,9 +1,9 @@
-import type { ExperimentSummary } from '../../../contract/objects.ts'
-import type { Asked } from '../../../contract/permission.ts'
-import { isFinal } from '../../../contract/states.ts'
+import type { ExperimentSummary } from '../../../contract/api/objects.ts'
+import type { Asked } from '../../../contract/api/permission.ts'
+import { isFinal } from '../../../contract/workload/states.ts'
 import type { Console } from '../../app/context.ts'
 import { t } from '../../messages/experiments.ts'
-import type { Session } from '../../state/session.svelte.ts'
+import type { Session } from '../../state/login.svelte.ts'
 import { countTasks } from './experiments.ts'
 
 /** The object that a right is asked for. */

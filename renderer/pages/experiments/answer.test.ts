@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Explanation } from '../../../contract/scheduling.ts'
+import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import { answerOf } from './answer.ts'
 
 const plan: Explanation = {

@@ -1,4 +1,4 @@
-import type { Explanation } from '../../../contract/scheduling.ts'
+import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import { t } from '../../messages/editor.ts'
 import { sentence } from '../../ui/sentence.ts'
 

@@ -1,4 +1,4 @@
-import type { Artifact } from '../../../contract/objects.ts'
+import type { Artifact } from '../../../contract/api/objects.ts'
 import type { Api } from '../../api/client.ts'
 
 export async function artifactsOf(api: Api, experiment: string): Promise<readonly Artifact[]> {

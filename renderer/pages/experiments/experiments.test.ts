@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import type { LogLine, MetricSeries } from '../../../contract/objects.ts'
-import { ProblemError } from '../../../contract/problem.ts'
+import type { LogLine, MetricSeries } from '../../../contract/api/objects.ts'
+import { ProblemError } from '../../../contract/api/problem.ts'
 import { experiment, task } from '../../testing/objects.ts'
 import { explain, explainExit } from './explain.ts'
 import { filterOf, matches, metricsOf, resultOf, search } from './experiments.ts'

@@ -1,7 +1,7 @@
-import { experimentSearch } from '../../../contract/experiment-search.ts'
-import type { Node } from '../../../contract/nodes.ts'
-import type { ExperimentSummary, Task } from '../../../contract/objects.ts'
-import { isFinal, type State, states } from '../../../contract/states.ts'
+import { experimentSearch } from '../../../contract/workload/experiment-search.ts'
+import type { Node } from '../../../contract/cluster/nodes.ts'
+import type { ExperimentSummary, Task } from '../../../contract/api/objects.ts'
+import { isFinal, type State, states } from '../../../contract/workload/states.ts'
 
 export const filters = [
   'all',

@@ -1,7 +1,7 @@
-import type { Experiment, Task } from '../../../contract/objects.ts'
-import type { Reason } from '../../../contract/reason.ts'
-import { isFinal } from '../../../contract/states.ts'
-import { taskName } from '../../../contract/tasks.ts'
+import type { Experiment, Task } from '../../../contract/api/objects.ts'
+import type { Reason } from '../../../contract/api/reason.ts'
+import { isFinal } from '../../../contract/workload/states.ts'
+import { taskName } from '../../../contract/workload/tasks.ts'
 import { exitAdvice, t } from '../../messages/tasks.ts'
 import { sentence } from '../../ui/sentence.ts'
 

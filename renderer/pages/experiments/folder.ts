@@ -1,4 +1,4 @@
-import { holdsKey, largestKeyFile, UploadRules } from '../../../contract/upload-rules.ts'
+import { holdsKey, largestKeyFile, UploadRules } from '../../../contract/workload/upload-rules.ts'
 import { t } from '../../messages/new-experiment.ts'
 import type { TarEntry } from './tar.ts'
 

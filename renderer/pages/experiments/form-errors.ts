@@ -1,4 +1,4 @@
-import type { FieldError } from '../../../contract/problem-schema.ts'
+import type { FieldError } from '../../../contract/api/problem-schema.ts'
 import { fieldFault } from '../../messages/field-speech.ts'
 import type { FormValues } from './form.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { type ExperimentInput, parseSpec } from '../../../contract/spec.ts'
+import { type ExperimentInput, parseSpec } from '../../../contract/workload/spec.ts'
 import { commandText, emptyForm, fromInput, fromPartial, fromSpec, toInput } from './form.ts'
 import { placeErrors } from './form-errors.ts'
 

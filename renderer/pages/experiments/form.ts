@@ -1,12 +1,12 @@
-import type { RestartPolicy } from '../../../contract/scheduling.ts'
-import { arrayText, bytesText, respell, scriptOf, secondsText } from '../../../contract/respell.ts'
-import { defaultBackoff } from '../../../contract/scheduling-input.ts'
+import type { RestartPolicy } from '../../../contract/workload/scheduling.ts'
+import { arrayText, bytesText, respell, scriptOf, secondsText } from '../../../contract/workload/spec-to-input.ts'
+import { defaultBackoff } from '../../../contract/workload/scheduling-input.ts'
 import {
   type ExperimentInput,
   type ExperimentSpec,
   parseSpec,
   type RoleSpec,
-} from '../../../contract/spec.ts'
+} from '../../../contract/workload/spec.ts'
 
 /** What the form holds: texts as typed. */
 export interface FormValues {

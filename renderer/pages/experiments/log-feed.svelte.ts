@@ -1,5 +1,5 @@
-import type { Experiment, LogLine } from '../../../contract/objects.ts'
-import { isFinal } from '../../../contract/states.ts'
+import type { Experiment, LogLine } from '../../../contract/api/objects.ts'
+import { isFinal } from '../../../contract/workload/states.ts'
 import type { Api } from '../../api/client.ts'
 import { sleep } from '../../api/retry.ts'
 import { t } from '../../messages/tasks.ts'

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import type { LogLine } from '../../../contract/objects.ts'
+import type { LogLine } from '../../../contract/api/objects.ts'
 import type { Api } from '../../api/client.ts'
 import { experiment } from '../../testing/objects.ts'
 import { LogFeed } from './log-feed.svelte.ts'

@@ -1,6 +1,6 @@
-import type { ServerEvent } from '../../../contract/client.ts'
-import type { LogLine } from '../../../contract/objects.ts'
-import type { ProblemError } from '../../../contract/problem.ts'
+import type { ServerEvent } from '../../../contract/api/client.ts'
+import type { LogLine } from '../../../contract/api/objects.ts'
+import type { ProblemError } from '../../../contract/api/problem.ts'
 import { problemFrom } from '../../api/client.ts'
 import { backOff, type Sleep } from '../../api/retry.ts'
 

@@ -1,5 +1,5 @@
-import type { MetricSeries } from '../../../contract/objects.ts'
-import type { ProblemError } from '../../../contract/problem.ts'
+import type { MetricSeries } from '../../../contract/api/objects.ts'
+import type { ProblemError } from '../../../contract/api/problem.ts'
 import { type Api, problemFrom } from '../../api/client.ts'
 import { sleep } from '../../api/retry.ts'
 

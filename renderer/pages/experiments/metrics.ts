@@ -1,4 +1,4 @@
-import type { MetricSeries } from '../../../contract/objects.ts'
+import type { MetricSeries } from '../../../contract/api/objects.ts'
 import type { Curve } from '../../ui/chart-data.ts'
 import { inOrder } from '../../ui/order.ts'
 

@@ -1,4 +1,4 @@
-import type { Experiment, ExperimentPatch } from '../../../contract/objects.ts'
+import type { Experiment, ExperimentPatch } from '../../../contract/api/objects.ts'
 import { t } from '../../messages/experiments.ts'
 
 /** A tag may be a word alone, as in a spec. */

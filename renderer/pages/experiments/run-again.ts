@@ -1,5 +1,5 @@
-import type { Experiment } from '../../../contract/objects.ts'
-import { respell } from '../../../contract/respell.ts'
+import type { Experiment } from '../../../contract/api/objects.ts'
+import { respell } from '../../../contract/workload/spec-to-input.ts'
 import type { Console } from '../../app/context.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/experiments.ts'

@@ -1,7 +1,7 @@
 import { type Document, isMap, isNode, isPair, isScalar, parseDocument } from 'yaml'
-import { keepEnvText } from '../../../contract/env-text.ts'
-import { resourceOf } from '../../../contract/resources.ts'
-import { parseSpec } from '../../../contract/spec.ts'
+import { keepEnvText } from '../../../contract/grammar/env-text.ts'
+import { resourceOf } from '../../../contract/grammar/resources.ts'
+import { parseSpec } from '../../../contract/workload/spec.ts'
 import { fieldFault, yamlFault } from '../../messages/field-speech.ts'
 
 /** Something wrong in a text, and where: offsets of its first character and of the one after its last. */

@@ -1,4 +1,4 @@
-import type { ExperimentInput } from '../../../contract/spec.ts'
+import type { ExperimentInput } from '../../../contract/workload/spec.ts'
 
 const environment = { image: 'pytorch/pytorch:2.6.0-cuda12.6-cudnn9-runtime' }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Experiment, MetricSeries } from '../../../contract/objects.ts'
+import type { Experiment, MetricSeries } from '../../../contract/api/objects.ts'
 import { advice, useCharts } from './use.ts'
 
 const GiB = 1024 ** 3

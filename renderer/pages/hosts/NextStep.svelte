@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { Name } from '../../../contract/text.ts'
+  import { Name } from '../../../contract/grammar/text.ts'
   import type { HostsView } from '../../../main/bridge/hosts.ts'
   import { askDesktop } from '../../api/desktop.ts'
   import { t } from '../../messages/hosts.ts'

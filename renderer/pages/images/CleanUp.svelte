@@ -1,6 +1,6 @@
 <script lang="ts">
   import { onMount } from 'svelte'
-  import type { CallOutput } from '../../../contract/client.ts'
+  import type { CallOutput } from '../../../contract/api/client.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/images.ts'
   import { words } from '../../messages/words.ts'

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { Image } from '../../../contract/images.ts'
+  import type { Image } from '../../../contract/cluster/images.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/images.ts'
   import { words } from '../../messages/words.ts'

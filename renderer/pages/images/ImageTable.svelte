@@ -1,7 +1,7 @@
 <script lang="ts">
   import { onDestroy } from 'svelte'
   import Package from '@lucide/svelte/icons/package'
-  import type { Image } from '../../../contract/images.ts'
+  import type { Image } from '../../../contract/cluster/images.ts'
   import { whenAsked } from '../../app/asked.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/images.ts'

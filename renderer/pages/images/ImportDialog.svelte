@@ -1,6 +1,6 @@
 <script lang="ts">
-  import type { CallOutput, Client } from '../../../contract/client.ts'
-  import { ImageName } from '../../../contract/images.ts'
+  import type { CallOutput, Client } from '../../../contract/api/client.ts'
+  import { ImageName } from '../../../contract/cluster/images.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/images.ts'
   import { words } from '../../messages/words.ts'

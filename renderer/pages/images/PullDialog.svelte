@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { parseImage } from '../../../contract/images.ts'
+  import { parseImage } from '../../../contract/cluster/images.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/images.ts'
   import Field from '../../ui/Field.svelte'

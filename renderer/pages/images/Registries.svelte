@@ -1,6 +1,6 @@
 <script lang="ts">
   import KeyRound from '@lucide/svelte/icons/key-round'
-  import type { Registry } from '../../../contract/images.ts'
+  import type { Registry } from '../../../contract/cluster/images.ts'
   import { whenAsked } from '../../app/asked.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { registries, t } from '../../messages/images.ts'

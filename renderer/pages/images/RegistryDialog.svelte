@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { RegistryInput } from '../../../contract/images.ts'
-  import { fieldErrors } from '../../../contract/problem-schema.ts'
+  import { RegistryInput } from '../../../contract/cluster/images.ts'
+  import { fieldErrors } from '../../../contract/api/problem-schema.ts'
   import { getConsole } from '../../app/context.ts'
   import { registries } from '../../messages/images.ts'
   import { words } from '../../messages/words.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Image } from '../../../contract/images.ts'
+import type { Image } from '../../../contract/cluster/images.ts'
 import { type Api } from '../../api/client.ts'
 import { allImages, daysOf, isBusy, type OnNode, placeOf, secondsOf, summary } from './images.ts'
 

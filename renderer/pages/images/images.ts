@@ -1,5 +1,5 @@
-import type { CallOutput } from '../../../contract/client.ts'
-import type { Image } from '../../../contract/images.ts'
+import type { CallOutput } from '../../../contract/api/client.ts'
+import type { Image } from '../../../contract/cluster/images.ts'
 import type { Api } from '../../api/client.ts'
 import { t } from '../../messages/images.ts'
 import { bytes, share, unknown } from '../../ui/format.ts'

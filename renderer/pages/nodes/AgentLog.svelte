@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { type AgentLogLine, type LogLevel, logLevels } from '../../../contract/agent-log.ts'
-  import type { Node } from '../../../contract/nodes.ts'
+  import { type AgentLogLine, type LogLevel, logLevels } from '../../../contract/cluster/agent-log.ts'
+  import type { Node } from '../../../contract/cluster/nodes.ts'
   import { getConsole } from '../../app/context.ts'
   import { levels, t } from '../../messages/nodes.ts'
   import Choice from '../../ui/Choice.svelte'

@@ -1,6 +1,6 @@
 <script lang="ts">
-  import type { Node } from '../../../contract/nodes.ts'
-  import { parseDuration } from '../../../contract/duration.ts'
+  import type { Node } from '../../../contract/cluster/nodes.ts'
+  import { parseDuration } from '../../../contract/grammar/duration.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/nodes.ts'
   import Field from '../../ui/Field.svelte'

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { Node } from '../../../contract/nodes.ts'
+  import type { Node } from '../../../contract/cluster/nodes.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { cards, gpuStates, gpuWords } from '../../messages/nodes.ts'

@@ -4,7 +4,7 @@
   import LogOut from '@lucide/svelte/icons/log-out'
   import Pencil from '@lucide/svelte/icons/pencil'
   import PowerOff from '@lucide/svelte/icons/power-off'
-  import type { Node } from '../../../contract/nodes.ts'
+  import type { Node } from '../../../contract/cluster/nodes.ts'
   import { whenAsked } from '../../app/asked.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/nodes.ts'

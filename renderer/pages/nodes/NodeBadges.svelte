@@ -1,7 +1,7 @@
 <script lang="ts">
   import Crown from '@lucide/svelte/icons/crown'
   import ShieldOff from '@lucide/svelte/icons/shield-off'
-  import type { Node } from '../../../contract/nodes.ts'
+  import type { Node } from '../../../contract/cluster/nodes.ts'
   import { roles, t } from '../../messages/nodes.ts'
   import Badge from '../../ui/Badge.svelte'
   import { withoutIsolation } from './nodes.ts'

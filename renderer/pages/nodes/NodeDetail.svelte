@@ -12,7 +12,7 @@
   import Status from '../../ui/Status.svelte'
   import { timeSpan } from '../../ui/format.ts'
   import TaskTable from '../experiments/TaskTable.svelte'
-  import { isFinal } from '../../../contract/states.ts'
+  import { isFinal } from '../../../contract/workload/states.ts'
   import AgentLog from './AgentLog.svelte'
   import GpuTable from './GpuTable.svelte'
   import NodeBadges from './NodeBadges.svelte'

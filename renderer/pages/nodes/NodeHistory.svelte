@@ -1,6 +1,6 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import type { LoadSpan, Node } from '../../../contract/nodes.ts'
+  import type { LoadSpan, Node } from '../../../contract/cluster/nodes.ts'
   import { getConsole } from '../../app/context.ts'
   import { spans, t } from '../../messages/nodes.ts'
   import { words } from '../../messages/words.ts'

@@ -1,7 +1,7 @@
 <script lang="ts">
   import Plus from '@lucide/svelte/icons/plus'
   import Server from '@lucide/svelte/icons/server'
-  import type { Node } from '../../../contract/nodes.ts'
+  import type { Node } from '../../../contract/cluster/nodes.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t as hosts } from '../../messages/hosts.ts'

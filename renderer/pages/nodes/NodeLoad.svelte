@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { Node } from '../../../contract/nodes.ts'
+  import type { Node } from '../../../contract/cluster/nodes.ts'
   import { t } from '../../messages/nodes.ts'
   import { words } from '../../messages/words.ts'
   import Card from '../../ui/Card.svelte'

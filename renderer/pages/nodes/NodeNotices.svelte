@@ -1,6 +1,6 @@
 <script lang="ts">
   import Info from '@lucide/svelte/icons/info'
-  import type { Node } from '../../../contract/nodes.ts'
+  import type { Node } from '../../../contract/cluster/nodes.ts'
   import { getConsole } from '../../app/context.ts'
   import { Reading } from '../../ui/read.svelte.ts'
   import { localTime } from '../../ui/format.ts'

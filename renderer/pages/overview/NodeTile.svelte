@@ -1,6 +1,6 @@
 <script lang="ts">
   import Crown from '@lucide/svelte/icons/crown'
-  import type { Node } from '../../../contract/nodes.ts'
+  import type { Node } from '../../../contract/cluster/nodes.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/overview.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Node } from '../../../contract/nodes.ts'
-import type { Cluster } from '../../../contract/objects.ts'
+import type { Node } from '../../../contract/cluster/nodes.ts'
+import type { Cluster } from '../../../contract/api/objects.ts'
 import { experiment, node, usage } from '../../testing/objects.ts'
 import {
   cpuLevel,

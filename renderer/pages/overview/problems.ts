@@ -1,5 +1,5 @@
-import type { Cluster, ExperimentSummary } from '../../../contract/objects.ts'
-import type { Node } from '../../../contract/nodes.ts'
+import type { Cluster, ExperimentSummary } from '../../../contract/api/objects.ts'
+import type { Node } from '../../../contract/cluster/nodes.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/overview.ts'
 import { spoken } from '../../messages/spoken.ts'

@@ -1,4 +1,4 @@
-import type { Node } from '../../../contract/nodes.ts'
+import type { Node } from '../../../contract/cluster/nodes.ts'
 import { t } from '../../messages/overview.ts'
 import { words } from '../../messages/words.ts'
 import { bytes, cores, share, unknown } from '../../ui/format.ts'

@@ -1,8 +1,8 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { formatConstraint } from '../../../contract/constraint.ts'
-  import { formatDuration } from '../../../contract/duration.ts'
-  import type { Queue } from '../../../contract/scheduling.ts'
+  import { formatConstraint } from '../../../contract/grammar/constraint.ts'
+  import { formatDuration } from '../../../contract/grammar/duration.ts'
+  import type { Queue } from '../../../contract/workload/scheduling.ts'
   import { getConsole } from '../../app/context.ts'
   import { classes, t } from '../../messages/queue.ts'
   import { words } from '../../messages/words.ts'

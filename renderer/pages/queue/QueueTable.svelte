@@ -1,7 +1,7 @@
 <script lang="ts">
   import ListOrdered from '@lucide/svelte/icons/list-ordered'
-  import { formatConstraint } from '../../../contract/constraint.ts'
-  import type { Queue } from '../../../contract/scheduling.ts'
+  import { formatConstraint } from '../../../contract/grammar/constraint.ts'
+  import type { Queue } from '../../../contract/workload/scheduling.ts'
   import { whenAsked } from '../../app/asked.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { classes, t } from '../../messages/queue.ts'

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import type { QuotaUse } from '../../../contract/order.ts'
-  import { bytesText } from '../../../contract/respell.ts'
+  import type { QuotaUse } from '../../../contract/cluster/queues.ts'
+  import { bytesText } from '../../../contract/workload/spec-to-input.ts'
   import { getConsole } from '../../app/context.ts'
   import { bounds, t } from '../../messages/queue.ts'
   import Field from '../../ui/Field.svelte'

@@ -1,6 +1,6 @@
 <script lang="ts">
   import Scale from '@lucide/svelte/icons/scale'
-  import type { QuotaUse } from '../../../contract/order.ts'
+  import type { QuotaUse } from '../../../contract/cluster/queues.ts'
   import { whenAsked } from '../../app/asked.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/queue.ts'

@@ -1,6 +1,6 @@
 <script lang="ts">
   import CalendarClock from '@lucide/svelte/icons/calendar-clock'
-  import type { Reservation } from '../../../contract/scheduling.ts'
+  import type { Reservation } from '../../../contract/workload/scheduling.ts'
   import { whenAsked } from '../../app/asked.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/queue.ts'

@@ -1,9 +1,9 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import Download from '@lucide/svelte/icons/download'
-  import { urlOf } from '../../../contract/client.ts'
-  import type { UsageRow } from '../../../contract/order.ts'
-  import { routes } from '../../../contract/routes.ts'
+  import { urlOf } from '../../../contract/api/client.ts'
+  import type { UsageRow } from '../../../contract/cluster/queues.ts'
+  import { routes } from '../../../contract/api/routes.ts'
   import { whenAsked } from '../../app/asked.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { parts, t } from '../../messages/queue.ts'

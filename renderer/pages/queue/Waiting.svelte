@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import Hourglass from '@lucide/svelte/icons/hourglass'
-  import type { ExperimentSummary } from '../../../contract/objects.ts'
+  import type { ExperimentSummary } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { classes, t } from '../../messages/queue.ts'

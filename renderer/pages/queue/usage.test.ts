@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { UsageRow } from '../../../contract/order.ts'
+import type { UsageRow } from '../../../contract/cluster/queues.ts'
 import { daysOf, keyOf, modelPrices, monthsUntil, partOf, priceLines } from './usage.ts'
 
 const row = (more: Partial<UsageRow>) =>

@@ -1,4 +1,4 @@
-import type { UsageRow } from '../../../contract/order.ts'
+import type { UsageRow } from '../../../contract/cluster/queues.ts'
 import { t } from '../../messages/queue.ts'
 import { locale } from '../../messages/language.ts'
 

@@ -1,5 +1,5 @@
-import type { ExperimentSummary } from '../../../contract/objects.ts'
-import type { Explanation } from '../../../contract/scheduling.ts'
+import type { ExperimentSummary } from '../../../contract/api/objects.ts'
+import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import type { Api } from '../../api/client.ts'
 import { sleep } from '../../api/retry.ts'
 

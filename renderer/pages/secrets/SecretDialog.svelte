@@ -1,6 +1,6 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { mostSecretBytes, type Secret, secretKinds } from '../../../contract/secrets.ts'
+  import { mostSecretBytes, type Secret, secretKinds } from '../../../contract/kinds/secret.ts'
   import { getConsole } from '../../app/context.ts'
   import { secretKinds as kinds, t } from '../../messages/secrets.ts'
   import { words } from '../../messages/words.ts'

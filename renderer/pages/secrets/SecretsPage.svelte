@@ -1,7 +1,7 @@
 <script lang="ts">
   import KeyRound from '@lucide/svelte/icons/key-round'
-  import type { Sharing } from '../../../contract/people.ts'
-  import type { Secret } from '../../../contract/secrets.ts'
+  import type { Sharing } from '../../../contract/cluster/users.ts'
+  import type { Secret } from '../../../contract/kinds/secret.ts'
   import { problemText } from '../../api/client.ts'
   import { whenAsked } from '../../app/asked.svelte.ts'
   import { getConsole } from '../../app/context.ts'

@@ -1,5 +1,5 @@
-import type { secretKinds } from '../../../contract/secrets.ts'
-import { type SecretInput } from '../../../contract/secrets.ts'
+import type { secretKinds } from '../../../contract/kinds/secret.ts'
+import { type SecretInput } from '../../../contract/kinds/secret.ts'
 
 export type SecretKind = (typeof secretKinds)[number]
 

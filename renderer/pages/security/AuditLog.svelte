@@ -1,8 +1,8 @@
 <script lang="ts">
   import { onMount } from 'svelte'
   import ScrollText from '@lucide/svelte/icons/scroll-text'
-  import type { AuditRecord } from '../../../contract/audit.ts'
-  import type { ProblemError } from '../../../contract/problem.ts'
+  import type { AuditRecord } from '../../../contract/api/audit.ts'
+  import type { ProblemError } from '../../../contract/api/problem.ts'
   import { problemFrom } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
   import { auditLog as a, t } from '../../messages/security.ts'

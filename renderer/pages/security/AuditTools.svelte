@@ -1,8 +1,8 @@
 <script lang="ts">
   import Download from '@lucide/svelte/icons/download'
   import Link2 from '@lucide/svelte/icons/link-2'
-  import { urlOf } from '../../../contract/client.ts'
-  import { routes } from '../../../contract/routes.ts'
+  import { urlOf } from '../../../contract/api/client.ts'
+  import { routes } from '../../../contract/api/routes.ts'
   import { getConsole } from '../../app/context.ts'
   import { auditLog as a } from '../../messages/security.ts'
   import { t } from '../../messages/security.ts'

@@ -1,6 +1,6 @@
 <script lang="ts">
   import ShieldCheck from '@lucide/svelte/icons/shield-check'
-  import { ContainerPolicy } from '../../../contract/policy.ts'
+  import { ContainerPolicy } from '../../../contract/cluster/policy.ts'
   import { getConsole } from '../../app/context.ts'
   import { policy as p, policyKinds, t } from '../../messages/security.ts'
   import { words } from '../../messages/words.ts'

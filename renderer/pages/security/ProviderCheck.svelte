@@ -1,7 +1,7 @@
 <script lang="ts">
   import CircleCheck from '@lucide/svelte/icons/circle-check'
   import CircleX from '@lucide/svelte/icons/circle-x'
-  import type { IdentityProvider, ProviderCheck } from '../../../contract/identity.ts'
+  import type { IdentityProvider, ProviderCheck } from '../../../contract/cluster/identity.ts'
   import { problemText } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
   import { providers as p } from '../../messages/security.ts'

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import type { IdentityProvider } from '../../../contract/identity.ts'
-  import type { FieldError } from '../../../contract/problem-schema.ts'
+  import type { IdentityProvider } from '../../../contract/cluster/identity.ts'
+  import type { FieldError } from '../../../contract/api/problem-schema.ts'
   import { getConsole } from '../../app/context.ts'
   import { providerFields as f, providers as p } from '../../messages/security.ts'
   import Field from '../../ui/Field.svelte'

@@ -1,6 +1,6 @@
 <script lang="ts">
   import Contact from '@lucide/svelte/icons/contact'
-  import type { IdentityProvider } from '../../../contract/identity.ts'
+  import type { IdentityProvider } from '../../../contract/cluster/identity.ts'
   import { getConsole } from '../../app/context.ts'
   import { providers as p, removal, t } from '../../messages/security.ts'
   import { words } from '../../messages/words.ts'

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { KerberosSettings } from '../../../contract/kerberos.ts'
-  import { fieldErrors } from '../../../contract/problem-schema.ts'
+  import { KerberosSettings } from '../../../contract/cluster/kerberos.ts'
+  import { fieldErrors } from '../../../contract/api/problem-schema.ts'
   import { getConsole } from '../../app/context.ts'
   import { kerberos as k, policy as p } from '../../messages/security.ts'
   import Field from '../../ui/Field.svelte'

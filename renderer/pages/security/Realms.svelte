@@ -1,6 +1,6 @@
 <script lang="ts">
   import Ticket from '@lucide/svelte/icons/ticket'
-  import type { KerberosSettings } from '../../../contract/kerberos.ts'
+  import type { KerberosSettings } from '../../../contract/cluster/kerberos.ts'
   import { getConsole } from '../../app/context.ts'
   import { kerberos as k, policy as p, removal, t } from '../../messages/security.ts'
   import { words } from '../../messages/words.ts'

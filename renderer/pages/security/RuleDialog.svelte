@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { ContainerPolicy } from '../../../contract/policy.ts'
-  import { fieldErrors } from '../../../contract/problem-schema.ts'
+  import { ContainerPolicy } from '../../../contract/cluster/policy.ts'
+  import { fieldErrors } from '../../../contract/api/problem-schema.ts'
   import { getConsole } from '../../app/context.ts'
   import { policy as p, policyHints, policyKinds, t } from '../../messages/security.ts'
   import Field from '../../ui/Field.svelte'

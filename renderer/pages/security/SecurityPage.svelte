@@ -5,7 +5,7 @@
   import Loading from '../../ui/Loading.svelte'
   import PageHead from '../../ui/PageHead.svelte'
   import Tabs from '../../ui/Tabs.svelte'
-  import { isAdmin } from '../people/people.ts'
+  import { isAdmin } from '../users/users.ts'
   import AuditLog from './AuditLog.svelte'
   import Policy from './Policy.svelte'
   import Providers from './Providers.svelte'

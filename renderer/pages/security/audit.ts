@@ -1,4 +1,4 @@
-import type { AuditQuery, AuditRecord } from '../../../contract/audit.ts'
+import type { AuditQuery, AuditRecord } from '../../../contract/api/audit.ts'
 
 /** What was written into the fields above the log. */
 export interface Wanted {

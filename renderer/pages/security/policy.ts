@@ -1,4 +1,4 @@
-import type { ContainerPolicy } from '../../../contract/policy.ts'
+import type { ContainerPolicy } from '../../../contract/cluster/policy.ts'
 import { policyKinds, t } from '../../messages/security.ts'
 import { named } from '../sharing/sharing.ts'
 

@@ -1,5 +1,5 @@
-import { type IdentityProvider, ProviderSettings } from '../../../contract/identity.ts'
-import { type FieldError, fieldErrors } from '../../../contract/problem-schema.ts'
+import { type IdentityProvider, ProviderSettings } from '../../../contract/cluster/identity.ts'
+import { type FieldError, fieldErrors } from '../../../contract/api/problem-schema.ts'
 import { providerFields } from '../../messages/security.ts'
 import { listFrom } from './policy.ts'
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { expect, it } from 'vitest'
-import { auditOrigin, type AuditRecord, auditText } from '../../../contract/audit.ts'
+import { auditOrigin, type AuditRecord, auditText } from '../../../contract/api/audit.ts'
 import { verifyExport } from './verify.ts'
 
 function chain(length: number): AuditRecord[] {

@@ -1,4 +1,4 @@
-import { AuditRecord, auditText, chainFault } from '../../../contract/audit.ts'
+import { AuditRecord, auditText, chainFault } from '../../../contract/api/audit.ts'
 import { auditLog } from '../../messages/security.ts'
 
 export interface Verified {

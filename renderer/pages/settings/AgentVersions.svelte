@@ -3,7 +3,7 @@
   import Clock from '@lucide/svelte/icons/clock'
   import Hand from '@lucide/svelte/icons/hand'
   import Loader from '@lucide/svelte/icons/loader'
-  import type { Upgrade } from '../../../contract/upgrade.ts'
+  import type { Upgrade } from '../../../contract/cluster/upgrade.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/upgrade.ts'
   import { words } from '../../messages/words.ts'

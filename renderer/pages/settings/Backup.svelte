@@ -1,6 +1,6 @@
 <script lang="ts">
   import Download from '@lucide/svelte/icons/download'
-  import type { AuditRecord } from '../../../contract/audit.ts'
+  import type { AuditRecord } from '../../../contract/api/audit.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/backup.ts'
   import Button from '../../ui/Button.svelte'

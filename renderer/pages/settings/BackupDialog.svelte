@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { shortestPassphrase } from '../../../contract/passphrase.ts'
+  import { shortestPassphrase } from '../../../contract/cluster/passphrase.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/backup.ts'
   import Field from '../../ui/Field.svelte'

@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { urlOf } from '../../../contract/client.ts'
-  import { routes } from '../../../contract/routes.ts'
+  import { urlOf } from '../../../contract/api/client.ts'
+  import { routes } from '../../../contract/api/routes.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/settings.ts'

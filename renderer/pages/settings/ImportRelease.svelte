@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { CallOutput, Client } from '../../../contract/client.ts'
+  import type { CallOutput, Client } from '../../../contract/api/client.ts'
   import { t } from '../../messages/upgrade.ts'
   import UploadDialog from '../../ui/UploadDialog.svelte'
 

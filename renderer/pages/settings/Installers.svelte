@@ -1,7 +1,7 @@
 <script lang="ts">
   import Download from '@lucide/svelte/icons/download'
-  import { urlOf } from '../../../contract/client.ts'
-  import { routes } from '../../../contract/routes.ts'
+  import { urlOf } from '../../../contract/api/client.ts'
+  import { routes } from '../../../contract/api/routes.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/upgrade.ts'
   import Card from '../../ui/Card.svelte'

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { Cluster } from '../../../contract/objects.ts'
+  import type { Cluster } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { roles } from '../../messages/nodes.ts'

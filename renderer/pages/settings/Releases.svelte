@@ -1,6 +1,6 @@
 <script lang="ts">
   import Package from '@lucide/svelte/icons/package'
-  import { compareVersions, type Release, type Upgrade } from '../../../contract/upgrade.ts'
+  import { compareVersions, type Release, type Upgrade } from '../../../contract/cluster/upgrade.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/upgrade.ts'
   import { words } from '../../messages/words.ts'

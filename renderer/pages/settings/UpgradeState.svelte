@@ -1,8 +1,8 @@
 <script lang="ts">
   import Pause from '@lucide/svelte/icons/pause'
   import Play from '@lucide/svelte/icons/play'
-  import type { RouteId } from '../../../contract/routes.ts'
-  import type { Upgrade } from '../../../contract/upgrade.ts'
+  import type { RouteId } from '../../../contract/api/routes.ts'
+  import type { Upgrade } from '../../../contract/cluster/upgrade.ts'
   import { inDesktop } from '../../api/desktop.ts'
   import { getConsole } from '../../app/context.ts'
   import { t as app } from '../../messages/app.ts'

@@ -1,6 +1,6 @@
 import { argon2idAsync } from '@noble/hashes/argon2.js'
-import type { BackupRequest } from '../../../contract/objects.ts'
-import { passphraseCost } from '../../../contract/passphrase.ts'
+import type { BackupRequest } from '../../../contract/api/objects.ts'
+import { passphraseCost } from '../../../contract/cluster/passphrase.ts'
 
 const base64url = (bytes: Uint8Array) =>
   btoa(String.fromCharCode(...bytes))

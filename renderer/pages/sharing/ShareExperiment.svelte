@@ -1,8 +1,8 @@
 <script lang="ts">
   import Share2 from '@lucide/svelte/icons/share-2'
-  import type { Experiment } from '../../../contract/objects.ts'
-  import type { Sharing } from '../../../contract/people.ts'
-  import { levels } from '../../../contract/permission.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
+  import type { Sharing } from '../../../contract/cluster/users.ts'
+  import { levels } from '../../../contract/api/permission.ts'
   import { problemText } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/sharing.ts'

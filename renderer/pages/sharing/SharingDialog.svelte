@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import type { Sharing } from '../../../contract/people.ts'
-  import { type Level, visibilities, type Visibility } from '../../../contract/permission.ts'
+  import type { Sharing } from '../../../contract/cluster/users.ts'
+  import { type Level, visibilities, type Visibility } from '../../../contract/api/permission.ts'
   import { levels as levelWords, t, visibilities as seenBy } from '../../messages/sharing.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'

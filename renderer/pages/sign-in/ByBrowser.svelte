@@ -1,7 +1,7 @@
 <script lang="ts">
   import { onMount } from 'svelte'
-  import type { DeviceSignIn } from '../../../contract/identity.ts'
-  import type { ProblemError } from '../../../contract/problem.ts'
+  import type { DeviceSignIn } from '../../../contract/cluster/identity.ts'
+  import type { ProblemError } from '../../../contract/api/problem.ts'
   import { problemFrom } from '../../api/client.ts'
   import { askDesktop } from '../../api/desktop.ts'
   import { getConsole } from '../../app/context.ts'

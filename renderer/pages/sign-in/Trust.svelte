@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { routes } from '../../../contract/routes.ts'
-  import { urlOf } from '../../../contract/client.ts'
+  import { routes } from '../../../contract/api/routes.ts'
+  import { urlOf } from '../../../contract/api/client.ts'
   import { t } from '../../messages/sign-in.ts'
   import CopyButton from '../../ui/CopyButton.svelte'
   import RichText from '../../ui/RichText.svelte'

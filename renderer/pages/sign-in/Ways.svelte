@@ -1,7 +1,7 @@
 <script lang="ts">
   import { onMount } from 'svelte'
-  import { routes } from '../../../contract/routes.ts'
-  import { urlOf } from '../../../contract/client.ts'
+  import { routes } from '../../../contract/api/routes.ts'
+  import { urlOf } from '../../../contract/api/client.ts'
   import { inDesktop } from '../../api/desktop.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/sign-in.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ProblemError } from '../../../contract/problem.ts'
+import { ProblemError } from '../../../contract/api/problem.ts'
 import type { Api } from '../../api/client.ts'
 import { signInByBrowser } from './by-browser.ts'
 

@@ -1,4 +1,4 @@
-import type { ProblemError } from '../../../contract/problem.ts'
+import type { ProblemError } from '../../../contract/api/problem.ts'
 import { translated } from '../../messages/problems.ts'
 import { problemIn } from './problem.ts'
 

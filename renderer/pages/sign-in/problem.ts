@@ -1,4 +1,4 @@
-import { ProblemError, type ProblemCode, problems } from '../../../contract/problem.ts'
+import { ProblemError, type ProblemCode, problems } from '../../../contract/api/problem.ts'
 
 /** Anything of this host may have set the cookie. */
 export function problemIn(text: string): ProblemError | undefined {

@@ -5,8 +5,8 @@
 
 <script lang="ts">
   import SquareTerminal from '@lucide/svelte/icons/square-terminal'
-  import type { Experiment } from '../../../contract/objects.ts'
-  import { taskName } from '../../../contract/tasks.ts'
+  import type { Experiment } from '../../../contract/api/objects.ts'
+  import { taskName } from '../../../contract/workload/tasks.ts'
   import { problemFrom } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/terminal.ts'

@@ -1,7 +1,7 @@
 import { FitAddon } from '@xterm/addon-fit'
 import { Terminal } from '@xterm/xterm'
-import type { ProblemError } from '../../../contract/problem.ts'
-import { ShellConnection, type ShellEnd } from '../../../contract/shell-client.ts'
+import type { ProblemError } from '../../../contract/api/problem.ts'
+import { ShellConnection, type ShellEnd } from '../../../contract/api/shell-client.ts'
 import { type Api, problemFrom } from '../../api/client.ts'
 import { themeOf } from './theme.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { openApi } from '../../../contract/openapi.ts'
+import { openApi } from '../../../contract/api/openapi.ts'
 import { describe as describeAt, fieldsAt, type Help, pathAt, type Schema, valuesAt } from './schema.ts'
 
 const named = (openApi('0') as unknown as { components: { schemas: Record<string, Schema> } }).components

@@ -1,4 +1,4 @@
-import type { State } from '../../../agent/cluster/state.ts'
+import type { State } from '../../../agent/state/state.ts'
 import { plan } from '../../../agent/scheduler/plan.ts'
 import { calm } from '../../../agent/scheduler/surroundings.ts'
 import { type ExperimentSpec, type Explanation, parseDuration } from '../../../contract/index.ts'

@@ -1,7 +1,7 @@
 import { holdsResources, ProblemError } from '../../../contract/index.ts'
-import type { Command } from '../../../agent/cluster/commands.ts'
-import { monthUseOf } from '../../../agent/cluster/rules/budget.ts'
-import type { TaskRow } from '../../../agent/cluster/state.ts'
+import type { Command } from '../../../agent/state/commands.ts'
+import { monthUseOf } from '../../../agent/state/rules/budget.ts'
+import type { TaskRow } from '../../../agent/state/state.ts'
 import {
   cluster,
   day,
@@ -11,7 +11,7 @@ import {
   type Replica,
   submission,
 } from '../../../agent/cluster/testing/replica.ts'
-import { workloadOf } from '../../../agent/cluster/workloads.ts'
+import { workloadOf } from '../../../agent/state/workloads.ts'
 import type { Check } from './check.ts'
 
 const perSeed = 1000

@@ -1,10 +1,10 @@
-import type { State } from '../../../agent/cluster/state.ts'
+import type { State } from '../../../agent/state/state.ts'
 import { ClusterIndex, finish } from '../../../agent/scheduler/cluster-index.ts'
 import { explainSteps } from '../../../agent/scheduler/explain.ts'
 import { checkFeasible, withSubmission } from '../../../agent/scheduler/feasible.ts'
 import { plan } from '../../../agent/scheduler/plan.ts'
 import { calm } from '../../../agent/scheduler/surroundings.ts'
-import { whose } from '../../../agent/cluster/rules/shares.ts'
+import { whose } from '../../../agent/state/rules/fair-share.ts'
 import {
   type Constraint,
   type ExperimentSpec,

@@ -1,5 +1,5 @@
-import { checkNeverTwice } from '../../../agent/cluster/node-watch/testing/story.ts'
-import type { Planning } from '../../../agent/cluster/node-watch/testing/world.ts'
+import { checkNeverTwice } from '../../../agent/controllers/node-watch/testing/story.ts'
+import type { Planning } from '../../../agent/controllers/node-watch/testing/world.ts'
 import { plan } from '../../../agent/scheduler/plan.ts'
 import { calm } from '../../../agent/scheduler/surroundings.ts'
 import type { Check } from './check.ts'

@@ -1,4 +1,4 @@
-import type { State, TaskRow } from '../../../agent/cluster/state.ts'
+import type { State, TaskRow } from '../../../agent/state/state.ts'
 import { finish } from '../../../agent/scheduler/cluster-index.ts'
 import type { Hold } from '../../../agent/scheduler/holds.ts'
 import { plan, planSteps } from '../../../agent/scheduler/plan.ts'

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { surplus } from '../../../agent/cluster/archivist.ts'
+import { surplus } from '../../../agent/controllers/archivist.ts'
 import { holdsResources } from '../../../contract/index.ts'
 import { Rng } from '../../../raft/testing/rng.ts'
 import { hostsFor, specOf } from '../jobs.ts'

@@ -3,8 +3,8 @@ import { type IncomingMessage, request as httpRequest } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { connect, type TLSSocket } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { type Credentials, renewNode } from '../../../agent/cluster/identity/ca.ts'
-import { RenewalDoor } from '../../../agent/cluster/renewal-door.ts'
+import { type Credentials, renewNode } from '../../../agent/pki/crypto/ca.ts'
+import { RenewalDoor } from '../../../agent/pki/renewal-gate.ts'
 import { Roster } from '../../../agent/cluster/roster.ts'
 import {
   cleanUp,
@@ -16,12 +16,12 @@ import {
   startAgent,
   type TestAgent,
   theCa,
-} from '../../../agent/cluster/wire/testing/agent.ts'
-import { alpn } from '../../../agent/cluster/wire/tls.ts'
+} from '../../../agent/peers/testing/agent.ts'
+import { alpn } from '../../../agent/peers/tls.ts'
 import { createLog } from '../../../agent/http/log.ts'
 import { createHttp } from '../../../agent/http/server.ts'
-import { createServices } from '../../../agent/services/index.ts'
-import { World } from '../../../agent/services/testing/world.ts'
+import { createServices } from '../../../agent/api/index.ts'
+import { World } from '../../../agent/api/testing/world.ts'
 import { encodeMessage, frame, type Message } from '../../../raft/index.ts'
 
 /** An agent's port as it is put together in earnest, and the certificate that lies on the third node's disk. */

@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream'
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { storeArchive } from '../../../agent/services/images/archive.ts'
-import { savedArchive, tarOf } from '../../../agent/services/testing/image-archives.ts'
-import { admin, GiB, World } from '../../../agent/services/testing/world.ts'
-import { createImages } from '../../../agent/services/images.ts'
-import { createNodes } from '../../../agent/services/nodes.ts'
-import { createLogs } from '../../../agent/services/logs.ts'
+import { storeArchive } from '../../../agent/api/images/archive.ts'
+import { savedArchive, tarOf } from '../../../agent/api/testing/image-archives.ts'
+import { admin, GiB, World } from '../../../agent/api/testing/world.ts'
+import { createImages } from '../../../agent/api/images/images.ts'
+import { createNodes } from '../../../agent/api/cluster/nodes.ts'
+import { createLogs } from '../../../agent/api/workloads/logs.ts'
 import { guarded, guardedLookup } from '../../../agent/outgoing.ts'
 import {
   type Actor,

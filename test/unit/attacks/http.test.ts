@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { checkAddress } from '../../../agent/http/address.ts'
 import { disposition } from '../../../agent/http/files.ts'
 import { serve, type Served } from '../../../agent/http/testing/served.ts'
-import { routes } from '../../../contract/routes.ts'
+import { routes } from '../../../contract/api/routes.ts'
 
 let served: Served
 let token: string

@@ -3,7 +3,7 @@ import { connect as connectHttp2 } from 'node:http2'
 import { type AddressInfo, connect, type Server, type Socket } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
 import { serve, type Served } from '../../../agent/http/testing/served.ts'
-import { httpServers } from '../../../agent/listeners.ts'
+import { httpServers } from '../../../agent/http/listeners.ts'
 
 const ends: (() => unknown)[] = []
 afterEach(async () => {

@@ -4,7 +4,7 @@ import {
   layoutArchive,
   type Made,
   manifestDigest,
-} from '../../../agent/services/testing/image-archives.ts'
+} from '../../../agent/api/testing/image-archives.ts'
 import type { Client } from '../../../contract/index.ts'
 import { memberOf, withMembers } from './members.ts'
 

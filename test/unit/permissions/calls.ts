@@ -1,8 +1,8 @@
-import { layerOf, savedArchive } from '../../../agent/services/testing/image-archives.ts'
-import { releaseBundle } from '../../../agent/services/testing/releases.ts'
-import { LdapSettings } from '../../../contract/identity.ts'
-import type { routes } from '../../../contract/routes.ts'
-import { idOf, type Object } from './people.ts'
+import { layerOf, savedArchive } from '../../../agent/api/testing/image-archives.ts'
+import { releaseBundle } from '../../../agent/api/testing/releases.ts'
+import { LdapSettings } from '../../../contract/cluster/identity.ts'
+import type { routes } from '../../../contract/api/routes.ts'
+import { idOf, type Object } from './users.ts'
 
 export type RouteName = keyof typeof routes
 

@@ -1,6 +1,6 @@
-import type { Action } from '../../../contract/permission.ts'
+import type { Action } from '../../../contract/api/permission.ts'
 import type { RouteName } from './calls.ts'
-import type { Caller, Object } from './people.ts'
+import type { Caller, Object } from './users.ts'
 
 /**
  * Who may call what: `+`, or the status of the refusal. Columns: anonymous, expired token, viewer, member of another team,

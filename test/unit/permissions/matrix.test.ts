@@ -1,8 +1,8 @@
 import { afterAll, describe, expect, it } from 'vitest'
-import { actions } from '../../../contract/permission.ts'
-import type { Route } from '../../../contract/route.ts'
+import { actions } from '../../../contract/api/permission.ts'
+import type { Route } from '../../../contract/api/route.ts'
 
-import { routes } from '../../../contract/routes.ts'
+import { routes } from '../../../contract/api/routes.ts'
 import { calls, type RouteName, usual } from './calls.ts'
 import { alsoNeeded, expected, expectedLists } from './expected.ts'
 import {
@@ -15,7 +15,7 @@ import {
   objects,
   openScene,
   type Scene,
-} from './people.ts'
+} from './users.ts'
 
 let scene: Scene | undefined
 afterAll(() => scene?.served.close())

@@ -1,0 +1,201 @@
+import {
+  type Action,
+  type Actor,
+  actorName,
+  type Asked,
+  type askedKinds,
+  isFinal,
+  levelOf,
+  permits,
+  ProblemError,
+  type UserActor,
+} from '../../../contract/index.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { recall } from '../../cluster/recall.ts'
+import type { ExperimentRow, State, TaskRow } from '../../state/state.ts'
+import { askedOfSecret, secretId } from '../../state/secret-access.ts'
+import { sharingOf } from '../../state/visibility.ts'
+import { withArchived } from '../workloads/archive.ts'
+import { type Consistency, settled } from '../context.ts'
+
+/** Every service call begins here, so no door into the agent can forget to ask. */
+export function demand(actor: Actor, action: Action, asked: Asked = {}): void {
+  if (!permits(actor, action, asked)) throw refusal(actor, action)
+}
+
+function refusal(actor: Actor, action: Action): ProblemError {
+  if (actor.kind === 'anonymous') return new ProblemError('unauthenticated')
+  if (actor.kind === 'user' && actor.must_change)
+    return new ProblemError('forbidden', 'your password is a one-time one', {
+      hint: 'Choose one of your own first: `submarine passwd`, or in the console.',
+    })
+  if (actor.kind === 'user' && actor.scopes && permits(unscoped(actor), action, ownOf(actor)))
+    return new ProblemError(
+      'forbidden',
+      `this token does not allow ${action}, only ${actor.scopes.join(', ')}`,
+      {
+        hint: 'Use a token of a wider scope, or sign in.',
+      },
+    )
+  return new ProblemError(
+    'forbidden',
+    `this needs the permission ${action}, which ${actorName(actor)} does not have`,
+  )
+}
+
+/** For lists, which are filtered: may they do it with what is their own? */
+export function demandOfOwn(actor: Actor, action: Action): void {
+  demand(actor, action, ownOf(actor))
+}
+
+/** What is the actor's own. */
+export function ownOf(actor: Actor): Asked {
+  if (actor.kind === 'user') return { owner: actor.name }
+  return actor.kind === 'task' ? { workload: actor.workload } : {}
+}
+
+/** The person behind a token, whatever it is for. */
+const unscoped = ({ scopes: _, ...actor }: UserActor): Actor => actor
+
+export const askedOf = (row: ExperimentRow): Asked => ({
+  owner: row.owner,
+  team: row.spec.team ?? null,
+  sharing: sharingOf(row),
+  workload: row.id,
+})
+
+export const mayRead = (actor: Actor, row: ExperimentRow): boolean =>
+  permits(actor, 'experiment:read', askedOf(row))
+
+/**
+ * Whether the actor may run code that they name by its digest alone. Its uploaders may, and so may users with at least the
+ * level `run` on an experiment that uses it. The level `read` is not enough: a command of one's own can print the files.
+ */
+export async function mayUseUpload(cluster: Cluster, actor: Actor, sha256: string): Promise<boolean> {
+  const state = cluster.state()
+  const row = state.blobs.get(sha256)
+  if (!row) return false
+  if (row.uploaders?.includes(actorName(actor)) || (actor.kind === 'user' && actor.rank === 'admin'))
+    return true
+  const mayRun = (each: ExperimentRow) =>
+    actor.kind === 'user' && mayRead(actor, each) && levelOf(actor, askedOf(each)) !== 'read'
+  if (state.experiments.some((each) => each.spec.code?.upload === sha256 && mayRun(each))) return true
+  const old = await cluster.archive().find('code', sha256, 50)
+  return old.some(({ experiment }) => mayRun(experiment))
+}
+
+/** May they know of it at all? Then what their token does not allow is forbidden, not hidden. */
+const mayKnow = (actor: Actor, row: ExperimentRow): boolean =>
+  mayRead(actor.kind === 'user' ? unscoped(actor) : actor, row)
+
+/** An object that somebody asks about: `submarine can-i experiment:stop experiment ID`. */
+export interface AskedObject {
+  readonly kind: (typeof askedKinds)[number]
+  readonly id: string
+}
+
+/** Undefined: there is none. */
+export function askedFor(state: State, { kind, id }: AskedObject, actor: Actor): Asked | undefined {
+  if (kind === 'team') return state.teams.has(id) ? { team: id } : undefined
+  if (kind === 'secret') {
+    const secret = state.secrets.get(secretId(actor.kind === 'user' ? actor.name : actor.kind, id))
+    return secret && askedOfSecret(secret)
+  }
+  const row = state.experiments.get(id)
+  return row && askedOf(row)
+}
+
+/**
+ * The experiment an id or a name means (`ofOneName`), brought back from the archive if it lay there: then the state has it and
+ * its tasks. Who may not know it gets the same `not_found` as for none.
+ * Without `local` a miss is looked up once more after a barrier: it may have been made through another agent just now.
+ */
+export async function experimentFor(
+  cluster: Cluster,
+  actor: Actor,
+  action: Action,
+  ref: string,
+  consistency: Consistency = 'strong',
+): Promise<ExperimentRow> {
+  const { row } = await findExperiment(cluster, actor, action, ref, consistency)
+  await recall(cluster, row.id)
+  return cluster.state().experiments.get(row.id) ?? row
+}
+
+/** Like `experimentFor`, for a look alone: with a state that has it, wherever it lies. */
+export async function findExperiment(
+  cluster: Cluster,
+  actor: Actor,
+  action: Action,
+  ref: string,
+  consistency: Consistency,
+): Promise<{ row: ExperimentRow; state: State }> {
+  checkPresent(actor)
+  const first = await lookUp(cluster, actor, ref)
+  if (!first.rows.length) await settled(cluster, consistency)
+  const { rows, state } = first.rows.length ? first : await lookUp(cluster, actor, ref)
+  const meant = ofOneName(actor, action, rows)
+  const [row] = meant
+  if (!row) throw new ProblemError('not_found', `there is no experiment ${ref}`)
+  if (meant.length > 1) {
+    const ids = meant.slice(0, 5).map(({ id }) => id)
+    throw new ProblemError('conflict', `${meant.length} experiments are named ${ref}`, {
+      hint: `Give an id, the newest first: ${ids.join(', ')}`,
+    })
+  }
+  demand(actor, action, askedOf(row))
+  return { row, state }
+}
+
+/**
+ * Those that a name may mean, the newest first. One's own come before others'. To look at, it is the newest; to enter or
+ * to stop, what has not ended yet, else the newest, of which that is told; what else changes one must not guess.
+ */
+function ofOneName(actor: Actor, action: Action, rows: readonly ExperimentRow[]): ExperimentRow[] {
+  const own = rows.filter(({ owner }) => actor.kind === 'user' && owner === actor.name)
+  const found = [...(own.length ? own : rows)].sort((a, b) => (a.created_at < b.created_at ? 1 : -1))
+  if (action.endsWith(':read')) return found.slice(0, 1)
+  if (!['experiment:exec', 'experiment:stop'].includes(action)) return found
+  const live = found.filter(({ state }) => !isFinal(state))
+  return live.length ? live : found.slice(0, 1)
+}
+
+/** Somebody who is nobody, or must first choose a password, is told so, whatever they ask for. */
+function checkPresent(actor: Actor): void {
+  if (actor.kind !== 'system' && actor.kind !== 'node') demand(actor, 'self:read')
+  if (actor.kind === 'user' && actor.must_change) throw refusal(actor, 'experiment:read')
+}
+
+async function lookUp(
+  cluster: Cluster,
+  actor: Actor,
+  ref: string,
+): Promise<{ rows: ExperimentRow[]; state: State }> {
+  const live = cluster.state()
+  const byId = live.experiments.get(ref)
+  if (byId) return { rows: mayKnow(actor, byId) ? [byId] : [], state: live }
+  const archive = cluster.archive()
+  const [withId, named] = await Promise.all([archive.find('id', ref), archive.find('name', ref)])
+  const state = withArchived(live, withId.length ? withId : named)
+  const rows = withId.length
+    ? withId.map(({ experiment }) => experiment)
+    : [...state.experiments.values()].filter((row) => row.name === ref)
+  return { rows: rows.filter((row) => mayKnow(actor, row)), state }
+}
+
+/** Tasks of the experiment, in rank order. */
+export function tasksOf(state: State, experiment: ExperimentRow): TaskRow[] {
+  return experiment.tasks.flatMap((id) => state.tasks.get(id) ?? [])
+}
+
+/** The task an id, or `role-index` within the experiment, means. */
+export function taskOf(state: State, experiment: ExperimentRow, ref: string): TaskRow {
+  const found = tasksOf(state, experiment).find((row) => row.id === ref || `${row.role}-${row.index}` === ref)
+  if (!found) throw new ProblemError('not_found', `${experiment.name} has no task ${ref}`)
+  return found
+}
+
+/** Where a task's kept files may be: on the node that ran it, on known holders, then anywhere. */
+export function nodesToAsk(state: State, task: Pick<TaskRow, 'node'>, holders: readonly string[]): string[] {
+  return [...new Set([...(task.node ? [task.node] : []), ...holders, ...state.nodes.keys()])]
+}

@@ -1,0 +1,44 @@
+import type { Actor, ContainerPolicy } from '../../../contract/index.ts'
+import { policyOf } from '../../state/rules/policy.ts'
+import type { State } from '../../state/state.ts'
+import { demand } from '../access/authorize.ts'
+import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { demandKnown } from '../users/subjects.ts'
+
+export interface PolicyService {
+  get(actor: Actor, query: { consistency: Consistency }): Promise<ContainerPolicy>
+  /** What is left out is allowed to nobody. */
+  set(actor: Actor, policy: ContainerPolicy): Promise<ContainerPolicy>
+}
+
+export function createPolicy({ cluster }: ServiceDeps): PolicyService {
+  return {
+    async get(actor, { consistency }) {
+      demand(actor, 'policy:read')
+      await settled(cluster, consistency)
+      return policyOf(cluster.state())
+    },
+    async set(actor, policy) {
+      demand(actor, 'policy:admin')
+      await cluster.barrier()
+      demandHolders(cluster.state(), policy)
+      await cluster.propose({ type: 'policy.set', policy }, actor)
+      return policy
+    },
+  }
+}
+
+/** Whom it names anew must exist; one who has left since stands in no other change's way. */
+function demandHolders(state: State, policy: ContainerPolicy): void {
+  const before = new Set([...holdersOf(policyOf(state))].map(([subject]) => subject))
+  for (const [subject, pointer] of holdersOf(policy))
+    if (!before.has(subject)) demandKnown(state, subject, pointer)
+}
+
+function* holdersOf(policy: ContainerPolicy): Generator<[subject: string, pointer: string]> {
+  for (const part of ['host_network', 'root'] as const)
+    for (const [at, subject] of policy[part].entries()) yield [subject, `/${part}/${at}`]
+  for (const part of ['mounts', 'devices', 'capabilities'] as const)
+    for (const [row, allowed] of policy[part].entries())
+      for (const [at, subject] of allowed.for.entries()) yield [subject, `/${part}/${row}/for/${at}`]
+}

@@ -1,0 +1,251 @@
+import { randomBytes } from 'node:crypto'
+import type { QueueInput, QuotaInput, ReservationInput } from '../../../contract/index.ts'
+import {
+  type Actor,
+  isFinal,
+  levelOf,
+  Name,
+  type Prices,
+  type PricesInput,
+  ProblemError,
+  type Queue,
+  type QuotaUse,
+  type Reservation,
+  Subject,
+} from '../../../contract/index.ts'
+import type { z } from 'zod'
+import { free, thePrices } from '../../state/rules/prices.ts'
+import { monthUseOf } from '../../state/rules/budget.ts'
+import { usageOf } from '../../state/rules/allocations.ts'
+import { quotaOf } from '../../state/rules/fair-share.ts'
+import type { QueueRow, QuotaRow, State } from '../../state/state.ts'
+import { defaultQueue, queueOf } from '../../state/workloads.ts'
+import { demand } from '../access/authorize.ts'
+import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { nodeFor } from './nodes.ts'
+import { type Page, pageOf, type PageQuery } from '../paging.ts'
+import { present } from '../present.ts'
+import { ofSubject } from '../access/redact.ts'
+import { demandKnown } from '../users/subjects.ts'
+
+type Query = PageQuery & { consistency: Consistency }
+
+/** Who is served when and of how much: queues, quotas, reservations, prices. */
+export interface OrderService {
+  queues(actor: Actor, query: Query): Promise<Page<Queue>>
+  putQueue(actor: Actor, name: string, input: z.output<typeof QueueInput>, ifVersion?: number): Promise<Queue>
+  deleteQueue(actor: Actor, name: string): Promise<void>
+  quotas(actor: Actor, query: Query): Promise<Page<QuotaUse>>
+  putQuota(
+    actor: Actor,
+    subject: string,
+    input: z.output<typeof QuotaInput>,
+    ifVersion?: number,
+  ): Promise<QuotaUse>
+  deleteQuota(actor: Actor, subject: string): Promise<void>
+  reservations(actor: Actor, query: Query): Promise<Page<Reservation>>
+  reserve(actor: Actor, input: z.output<typeof ReservationInput>): Promise<Reservation>
+  /** By id, or by name where only one has it. */
+  unreserve(actor: Actor, ref: string): Promise<void>
+  prices(actor: Actor, query: { consistency: Consistency }): Promise<Prices>
+  putPrices(actor: Actor, change: PricesInput): Promise<Prices>
+}
+
+export function createOrder(deps: ServiceDeps): OrderService {
+  const { cluster } = deps
+  const now = deps.now ?? Date.now
+  const pageBy = <R, T>(rows: readonly R[], query: Query, keyOf: (row: R) => string, view: (row: R) => T) => {
+    const sorted = rows.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
+    return pageOf(sorted, query, 'ascending', keyOf, view, cluster.status().applied)
+  }
+  return {
+    ...queuesAndQuotas(deps, now, pageBy),
+    async reservations(actor, query) {
+      demand(actor, 'queue:read')
+      await settled(cluster, query.consistency)
+      const rows = [...cluster.state().reservations.values()]
+      return pageBy(rows, query, ({ starts_at, id }) => `${starts_at} ${id}`, reservationView)
+    },
+    async reserve(actor, input) {
+      demand(actor, 'queue:admin')
+      await cluster.barrier()
+      const id = `res-${now().toString(36)}-${randomBytes(3).toString('hex')}`
+      const nodes = input.nodes.map((ref) => nodeFor(cluster.state(), ref).id)
+      const starts_at = input.starts_at ?? new Date(now()).toISOString()
+      const { name, holders, gpus = null, ends_at, over_running } = input
+      for (const [at, holder] of holders.entries()) demandKnown(cluster.state(), holder, `/holders/${at}`)
+      const command = { id, name, holders, nodes, gpus, starts_at, ends_at, over_running }
+      await cluster.propose({ type: 'reservation.create', ...command }, actor)
+      const made = cluster.state().reservations.get(id)
+      if (!made) throw new ProblemError('not_found', `the reservation ${name} was made, and taken back since`)
+      return reservationView(made)
+    },
+    async unreserve(actor, ref) {
+      demand(actor, 'queue:admin')
+      await cluster.barrier()
+      const rows = cluster.state().reservations
+      const named = rows.has(ref)
+        ? [ref]
+        : [...rows.values()].filter(({ name }) => name === ref).map(({ id }) => id)
+      const [id] = named
+      if (named.length > 1)
+        throw new ProblemError('conflict', `${named.length} reservations are named ${ref}`, {
+          hint: `Give an id: ${named.slice(0, 5).join(', ')}`,
+        })
+      if (id === undefined) throw new ProblemError('not_found', `there is no reservation ${ref}`)
+      await cluster.propose({ type: 'reservation.delete', id }, actor)
+    },
+    async prices(actor, { consistency }) {
+      demand(actor, 'usage:read')
+      await settled(cluster, consistency)
+      return pricesView(cluster.state())
+    },
+    async putPrices(actor, given) {
+      demand(actor, 'quota:admin')
+      await cluster.propose({ type: 'prices.put', change: present(given) }, actor)
+      return pricesView(cluster.state())
+    },
+  }
+}
+
+type PageBy = <R, T>(
+  rows: readonly R[],
+  query: Query,
+  keyOf: (row: R) => string,
+  view: (row: R) => T,
+) => Page<T>
+type QueueMethods = Pick<
+  OrderService,
+  'queues' | 'putQueue' | 'deleteQueue' | 'quotas' | 'putQuota' | 'deleteQuota'
+>
+
+function queuesAndQuotas({ cluster }: ServiceDeps, now: () => number, pageBy: PageBy): QueueMethods {
+  return {
+    async queues(actor, query) {
+      demand(actor, 'queue:read')
+      await settled(cluster, query.consistency)
+      const state = cluster.state()
+      const names = new Set([defaultQueue, ...state.queues.keys()])
+      return pageBy(
+        [...names],
+        query,
+        (name) => (name === defaultQueue ? ' ' : name),
+        (name) => queueView(state, name),
+      )
+    },
+    async putQueue(actor, given, input, ifVersion) {
+      demand(actor, 'queue:admin')
+      const name = checked(Name, given, 'queue')
+      const { max_runtime, default_runtime, ...rest } = input
+      const change = { ...rest, max_runtime_seconds: max_runtime, default_runtime_seconds: default_runtime }
+      await cluster.propose(
+        { type: 'queue.put', name, change: present(change), ...versioned(ifVersion) },
+        actor,
+      )
+      return queueView(cluster.state(), name)
+    },
+    async deleteQueue(actor, name) {
+      demand(actor, 'queue:admin')
+      await cluster.propose({ type: 'queue.delete', name }, actor)
+    },
+    async quotas(actor, query) {
+      demand(actor, 'quota:read')
+      await settled(cluster, query.consistency)
+      const state = cluster.state()
+      const view = ([subject, row]: [string, QuotaRow]) => quotaView(state, subject, row, now())
+      const rows = [...state.quotas].filter(([subject]) => concerns(actor, subject))
+      return pageBy(rows, query, ([subject]) => subject, view)
+    },
+    async putQuota(actor, given, { limits = {}, ...rest }, ifVersion) {
+      demand(actor, 'quota:admin')
+      const subject = checked(Subject, given, 'subject')
+      await cluster.barrier()
+      demandKnown(cluster.state(), subject, '/path/subject')
+      const change = {
+        ...inherited(cluster.state(), subject, limits.gpu),
+        ...present({ ...rest, limits: present(limits) }),
+      }
+      await cluster.propose({ type: 'quota.put', subject, change, ...versioned(ifVersion) }, actor)
+      const row = cluster.state().quotas.get(subject)
+      if (!row) throw new ProblemError('not_found', `the quota of ${subject} was set, and taken away since`)
+      return quotaView(cluster.state(), subject, row, now())
+    },
+    async deleteQuota(actor, subject) {
+      demand(actor, 'quota:admin')
+      await cluster.propose({ type: 'quota.delete', subject }, actor)
+    },
+  }
+}
+
+/** Everybody's, and their own. */
+const concerns = (actor: Actor, subject: string): boolean =>
+  actor.kind !== 'user' || levelOf(actor, ofSubject(actor, subject)) !== null
+
+function checked<T extends z.ZodType>(type: T, given: string, name: string): z.output<T> {
+  const parsed = type.safeParse(given)
+  if (parsed.success) return parsed.data
+  const message =
+    name === 'subject'
+      ? 'expected cluster, user:NAME, team:NAME, user:* or team:*'
+      : (parsed.error.issues[0]?.message ?? 'expected a name')
+  throw new ProblemError('invalid_request', undefined, { errors: [{ pointer: `/path/${name}`, message }] })
+}
+
+const versioned = (version: number | undefined) => (version === undefined ? {} : { if_version: version })
+
+function queueView(state: State, name: string): Queue {
+  const row: Omit<QueueRow, 'resource_version'> = queueOf(state, name)
+  const resource_version = state.queues.get(name)?.resource_version ?? 0
+  const { waiting = 0, running = 0 } = countsOf(state).get(name) ?? {}
+  return { ...row, constraints: [...row.constraints], waiting, running, resource_version }
+}
+
+type Counts = Record<'waiting' | 'running', number>
+const known = new WeakMap<State['experiments'], ReadonlyMap<string, Counts>>()
+
+/** What is in each queue, in numbers: whose it is need not be known. */
+function countsOf({ experiments }: State): ReadonlyMap<string, Counts> {
+  const before = known.get(experiments)
+  if (before) return before
+  const counts = new Map<string, Counts>()
+  for (const { state, spec } of experiments.values()) {
+    if (isFinal(state)) continue
+    const name = spec.queue ?? defaultQueue
+    const { waiting, running } = counts.get(name) ?? { waiting: 0, running: 0 }
+    const waits = state === 'Accepted' || state === 'Queued'
+    counts.set(name, { waiting: waiting + Number(waits), running: running + Number(!waits) })
+  }
+  known.set(experiments, counts)
+  return counts
+}
+
+const reservationView = (
+  row: Omit<Reservation, 'holders' | 'nodes'> & {
+    readonly holders: readonly string[]
+    readonly nodes: readonly string[]
+  },
+): Reservation => ({ ...row, holders: [...row.holders], nodes: [...row.nodes] })
+
+const hundredths = (value: number) => Math.round(value * 100) / 100
+
+function quotaView(state: State, subject: string, row: QuotaRow, now: number): QuotaUse {
+  const many = subject.endsWith(':*')
+  const { gpu: held, cpu, memory, disk, running } = usageOf(state, subject)
+  const gpu = hundredths(held)
+  const { gpu_hours, money } = monthUseOf(state, subject, now)
+  const use = { gpu, cpu: cpu / 1000, memory, disk, running, gpu_hours_month: gpu_hours, money_month: money }
+  const borrowed_gpu = many || subject === 'cluster' ? 0 : Math.max(0, hundredths(held - row.guaranteed_gpu))
+  return { subject, ...row, use: many ? null : use, borrowed_gpu }
+}
+
+function pricesView(state: State): Prices {
+  const { currency, gpu, gpu_models, cpu, memory_gib } = state.prices.get(thePrices) ?? free
+  return { currency, gpu, gpu_models, cpu, memory_gib }
+}
+
+/** A first quota of one's own keeps the guarantee and the weight that all others have, as `apply` keeps their limits. */
+function inherited(state: State, subject: string, gpuLimit: number | null | undefined) {
+  const shared = state.quotas.has(subject) ? undefined : quotaOf(state, subject)
+  if (!shared) return {}
+  return { weight: shared.weight, guaranteed_gpu: Math.min(shared.guaranteed_gpu, gpuLimit ?? Infinity) }
+}

@@ -1,0 +1,182 @@
+import { createHash } from 'node:crypto'
+import { Readable } from 'node:stream'
+import {
+  type Actor,
+  compareVersions,
+  ProblemError,
+  type Release,
+  type Upgrade,
+} from '../../../contract/index.ts'
+import { levelOf, manifestOf, noWayBack, upgradeOf, waitingOf, wantedOf } from '../../state/rules/upgrade.ts'
+import type { UpgradeCommand } from '../../state/commands/upgrade.ts'
+import type { ReleaseRow, State } from '../../state/state.ts'
+import { nextStep } from '../../upgrade/coordinator.ts'
+import { readBundle } from '../../upgrade/bundle.ts'
+import { demand } from '../access/authorize.ts'
+import { copiedTogether, limited, tooLarge, type Upload } from '../blobs.ts'
+import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+
+type Reading = { consistency: Consistency }
+
+export interface ReleaseFileView {
+  readonly name: string
+  readonly bytes: number
+  readonly sha256: string
+  open(range?: { readonly start: number; readonly end: number }): Promise<Readable>
+}
+
+export interface UpgradeService {
+  /** Durable on two nodes (one where only one exists) when it resolves. */
+  import(actor: Actor, body: Readable, upload: Pick<Upload, 'bytes'>): Promise<Release>
+  releases(actor: Actor, query: Reading): Promise<{ items: Release[] }>
+  file(actor: Actor, release: string, name: string): Promise<ReleaseFileView>
+  get(actor: Actor, query: Reading): Promise<Upgrade>
+  start(actor: Actor, request: { version: string }): Promise<Upgrade>
+  pause(actor: Actor): Promise<Upgrade>
+  resume(actor: Actor): Promise<Upgrade>
+  rollback(actor: Actor): Promise<Upgrade>
+}
+
+export function createUpgrade(deps: ServiceDeps): UpgradeService {
+  const { cluster, blobs, space, maxUpload = 8 * 1024 ** 3 } = deps
+  let importing = false
+  const change = async (actor: Actor, command: UpgradeCommand): Promise<Upgrade> => {
+    demand(actor, 'cluster:admin')
+    checkKnown(cluster.state())
+    await cluster.barrier()
+    await cluster.propose(command, actor)
+    return upgradeView(deps)
+  }
+
+  return {
+    async import(actor, body, { bytes = 0 }) {
+      demand(actor, 'cluster:admin')
+      await cluster.barrier()
+      checkKnown(cluster.state())
+      if (bytes > maxUpload) throw tooLarge(maxUpload)
+      if (importing) throw new ProblemError('busy', 'a release is being imported already')
+      space.check()
+      importing = true
+      try {
+        const { text, signature, manifest } = await readBundle(
+          limited(body, maxUpload),
+          blobs,
+          await deps.releaseKey(),
+        )
+        const holders = await copiedTogether(deps, manifest.files, text)
+        for (const { sha256, bytes } of manifest.files)
+          await cluster.propose({ type: 'blob.create', sha256, bytes, holders }, actor)
+        const { version: id } = manifest
+        await cluster.propose({ type: 'release.import', id, manifest: text, signature, holders }, actor)
+        return releaseView(cluster.state(), needRelease(cluster.state(), id))
+      } finally {
+        importing = false
+      }
+    },
+    async releases(actor, { consistency }) {
+      demand(actor, 'cluster:read')
+      await settled(cluster, consistency)
+      const state = cluster.state()
+      const items = [...state.releases.values()].map((row) => releaseView(state, row))
+      return { items: items.toSorted((a, b) => compareVersions(b.version, a.version)) }
+    },
+    async file(actor, release, name) {
+      demand(actor, 'cluster:read')
+      await cluster.barrier()
+      const row = needRelease(cluster.state(), release)
+      const signed = signedText(row, name)
+      if (signed) return signed
+      const file = manifestOf(row).files.find((one) => one.name === name)
+      if (!file) throw new ProblemError('not_found', `release ${release} has no file ${name}`)
+      return { ...file, open: async (range) => (await blobs.open(file.sha256, row.holders, range)).body }
+    },
+    async get(actor, { consistency }) {
+      demand(actor, 'cluster:admin')
+      await settled(cluster, consistency)
+      return upgradeView(deps)
+    },
+    start: (actor, { version }) => change(actor, { type: 'upgrade.start', version }),
+    pause: (actor) => change(actor, { type: 'upgrade.pause' }),
+    resume: (actor) => change(actor, { type: 'upgrade.resume' }),
+    rollback: (actor) => change(actor, { type: 'upgrade.rollback' }),
+  }
+}
+
+/** With these two, whoever takes a file can check by itself who signed it. */
+function signedText({ manifest, signature }: ReleaseRow, name: string): ReleaseFileView | undefined {
+  const text = { 'manifest.json': manifest, 'manifest.json.sig': signature }[name]
+  if (text === undefined) return undefined
+  const bytes = Buffer.from(text)
+  const sha256 = createHash('sha256').update(bytes).digest('hex')
+  const open: ReleaseFileView['open'] = async ({ start, end } = { start: 0, end: bytes.length - 1 }) =>
+    Readable.from([bytes.subarray(start, end + 1)])
+  return { name, bytes: bytes.length, sha256, open }
+}
+
+/** An agent that does not know a command stops when it meets it: none is proposed while one runs that is too old. */
+function checkKnown({ nodes }: State): void {
+  const old = [...nodes.values()].filter(({ inventory }) => inventory && inventory.state_level === undefined)
+  if (!old.length) return
+  const names = old.map(({ name }) => name).join(', ')
+  throw new ProblemError('conflict', `the agent of ${names} is of before rolling upgrades`, {
+    hint: 'Install this version there by hand, one host after the other: docs/operations.md.',
+  })
+}
+
+function needRelease(state: State, version: string): ReleaseRow {
+  const row = state.releases.get(version)
+  if (row) return row
+  throw new ProblemError('not_found', `the cluster keeps no release ${version}`, {
+    hint: 'See `submarine upgrade list`.',
+  })
+}
+
+function releaseView(state: State, row: ReleaseRow): Release {
+  const { version, upgrades_from, state_level, files } = manifestOf(row)
+  return {
+    version,
+    upgrades_from,
+    state_level,
+    files,
+    bytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
+    copies: row.holders.filter((node) => state.nodes.has(node)).length,
+    imported_at: row.imported_at,
+    imported_by: row.imported_by,
+    resource_version: row.resource_version,
+  }
+}
+
+function upgradeView({ cluster }: ServiceDeps): Upgrade {
+  const state = cluster.state()
+  const row = upgradeOf(state)
+  const waiting = new Set(row && row.state !== 'done' ? waitingOf(state, row).map(({ id }) => id) : [])
+  const next = nextStep(cluster)
+  return {
+    state: row?.state ?? 'none',
+    direction: row?.direction ?? 'forward',
+    version: row?.version ?? null,
+    started_at: row?.started_at ?? null,
+    started_by: row?.started_by ?? null,
+    turn: row?.turn ?? null,
+    message: row?.message ?? (next && 'wait' in next ? next.wait : null),
+    no_way_back: noWayBack(row) ?? null,
+    state_level: levelOf(state),
+    nodes: [...state.nodes.values()]
+      .toSorted((a, b) => a.member - b.member)
+      .map(({ id, name, inventory }) => ({
+        node: id,
+        name,
+        version: inventory?.agent_version ?? null,
+        before: row?.from[id] ?? null,
+        state:
+          !row || wantedOf(row, id) === undefined
+            ? null
+            : row.turn === id
+              ? 'upgrading'
+              : waiting.has(id)
+                ? 'waiting'
+                : 'done',
+        by_itself: inventory?.self_upgrade ?? false,
+      })),
+  }
+}

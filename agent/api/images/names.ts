@@ -1,0 +1,110 @@
+import {
+  type Actor,
+  actorName,
+  isFinal,
+  limits,
+  normalImage,
+  parseImage,
+  permits,
+  ProblemError,
+} from '../../../contract/index.ts'
+import { idsOf, isWanted } from '../../state/images.ts'
+import type { ImageRow, State } from '../../state/state.ts'
+import { mayRead } from '../access/authorize.ts'
+import type { Contained } from './contents.ts'
+import { checkPrefix, controlsPrefix } from './prefixes.ts'
+
+export const ownerOf = ({ imported_by }: ImageRow): string => imported_by.replace(/^user:/, '')
+
+/** Whether the actor may remove this name from the image, or give it to another image. */
+export const controlsName = (state: State, actor: Actor, row: ImageRow, name: string): boolean =>
+  controlsPrefix(state, actor, name, {
+    asImporter: (row.named_by?.[name] ?? row.imported_by) === actorName(actor),
+  })
+
+/** Whether the actor may change the image itself, and not only add a name to it. */
+export const ownsImage = (actor: Actor, row: ImageRow): boolean =>
+  actor.kind !== 'user' || actor.rank === 'admin' || ownerOf(row) === actor.name
+
+/**
+ * Checks that the actor may give these names to this image, and returns whether the import changes anything. Whoever
+ * controls a name runs code with the secrets of every user of that name. Throws ProblemError `forbidden` or
+ * `limit_exceeded`.
+ */
+export function mayName(state: State, actor: Actor, image: Contained): boolean {
+  const same = state.images.get(image.digest)
+  const added = image.names.map(normalImage).filter((name) => !same?.names.includes(name))
+  if (same && !added.length) return ownsImage(actor, same)
+  for (const name of added) {
+    checkPrefix(state, actor, name)
+    const holder = state.images.find((row) => row.names.includes(name))
+    if (holder && !controlsName(state, actor, holder, name))
+      throw taken(`${name} is already the name of an image that ${ownerOf(holder)} imported.`)
+    if (!holder && !isAdmin(actor) && isOnEngines(state, name, image))
+      throw taken(`${name} is already the name of a different image on the cluster's nodes.`)
+  }
+  if (!isAdmin(actor)) checkCounts(state, actor, same, added.length)
+  return true
+}
+
+const isAdmin = (actor: Actor) => permits(actor, 'image:delete')
+
+function checkCounts(state: State, actor: Actor, same: ImageRow | undefined, added: number): void {
+  const hint = 'Remove images that you no longer need with `submarine image remove NAME`.'
+  if ((same?.names.length ?? 0) + added > limits.imageParts)
+    throw new ProblemError('limit_exceeded', `An image can have at most ${limits.imageParts} names.`, {
+      hint,
+    })
+  if (!same && state.images.count((row) => row.imported_by === actorName(actor)) >= limits.imagesPerUser)
+    throw new ProblemError('limit_exceeded', `You already have ${limits.imagesPerUser} imported images.`, {
+      hint,
+    })
+}
+
+/** What importing it would change: the image itself where it is known, and others that have its names. */
+export function namesakesOf({ images }: Pick<State, 'images'>, { digest, names }: Contained): ImageRow[] {
+  const wanted = new Set(names.map(normalImage))
+  return [...images.values()].filter(
+    (row) => row.digest === digest || row.names.some((name) => wanted.has(name)),
+  )
+}
+
+const taken = (detail: string) =>
+  new ProblemError('forbidden', detail, { hint: 'Choose another name or tag with --name, or ask an admin.' })
+
+/** Whether a node has a different image under this name, loaded by hand or pulled from a registry. */
+const isOnEngines = ({ engineImages }: State, name: string, { digest, manifests }: Contained): boolean =>
+  engineImages.some(({ images }) =>
+    images.some(
+      ({ brought, names, id }) =>
+        brought !== 'cluster' &&
+        names.includes(name) &&
+        id !== digest &&
+        manifests.some(({ config }) => config.digest !== id),
+    ),
+  )
+
+/** Describes what still uses the image's names, without naming experiments that the actor may not see. */
+export function neededBy(state: State, actor: Actor, row: ImageRow): string | undefined {
+  if (!isWanted(state, row)) return undefined
+  const ids = idsOf(row)
+  const means = (name: string) =>
+    row.names.includes(normalImage(name)) || ids.includes(parseImage(name)?.digest ?? name)
+  const experiments = state.experiments
+    .valueSeq()
+    .filter((one) => !isFinal(one.state))
+    .filter(({ spec, tasks }) => {
+      const named = Object.values(spec.roles).some(({ image }) => image !== undefined && means(image))
+      return named || tasks.some((id) => ids.includes(state.tasks.get(id)?.image_id ?? ''))
+    })
+    .map((one) => (mayRead(actor, one) ? one.name : `an experiment of ${one.owner}`))
+    .take(4)
+    .toArray()
+  const nodes = [...state.nodes.values()]
+    .filter(({ inventory }) => inventory?.default_image && means(inventory.default_image))
+    .map(({ name }) => `${name}, whose default image it is`)
+  const asked = [...state.imageJobs.values()]
+    .filter(({ kind, image, reason }) => kind === 'pull' && !reason && means(image))
+    .map(({ node }) => `${state.nodes.get(node)?.name ?? node}, which was asked to get it`)
+  return [...new Set(experiments), ...nodes, ...asked].join(', ') || undefined
+}

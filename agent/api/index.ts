@@ -1,0 +1,117 @@
+import { type ArtifactService, createArtifacts } from './workloads/artifacts.ts'
+import { type AuditService, createAudit } from './cluster/audit.ts'
+import { type BrowserSignInService, createBrowserSignIn } from './users/browser-login.ts'
+import { type BlobService, createBlobs } from './blobs.ts'
+import { type ClusterService, createClusterService } from './cluster/cluster.ts'
+import type { ServiceDeps } from './context.ts'
+import { createExplanations, type ExplanationService } from './workloads/explanations.ts'
+import { createEvents, type EventService } from './events.ts'
+import { createExperiments, type ExperimentService } from './workloads/experiments.ts'
+import { createDemo, type DemoService } from './workloads/demo.ts'
+import { createDirectories } from './users/directories.ts'
+import { OidcClients } from './identity/oidc.ts'
+import { ProviderSecrets } from './identity/secrets.ts'
+import { createIdentityProviders, type IdentityProviderService } from './users/identity-providers.ts'
+import { createImages, type ImageService } from './images/images.ts'
+import { createLogs, type LogService } from './workloads/logs.ts'
+import { createMetrics, type MetricService } from './workloads/metrics.ts'
+import { createMonitoring, type MonitoringService } from './cluster/monitoring.ts'
+import { createNodes, type NodeService } from './cluster/nodes.ts'
+import { createOrder, type OrderService } from './cluster/queues.ts'
+import { createPeople, type PeopleService } from './users/account.ts'
+import { createSecrets, type SecretService } from './secrets.ts'
+import { createKerberos, type KerberosService } from './cluster/kerberos.ts'
+import { createPolicy, type PolicyService } from './cluster/policy.ts'
+import { createRegistries, type RegistryService } from './images/registries.ts'
+import { createShells, type ShellService } from './shells/shells.ts'
+import { createSharing, type SharingService } from './workloads/sharing.ts'
+import { createTeams, type TeamService } from './users/teams.ts'
+import { TokenUse } from './access/token-use.ts'
+import { createTokens, type TokenService } from './users/tokens.ts'
+import { createUpgrade, type UpgradeService } from './cluster/upgrade.ts'
+import { createUsage, type UsageService } from './cluster/usage.ts'
+import { createUsers, type UserService } from './users/users.ts'
+import { Watch, type WatchService } from './watch.ts'
+
+export type { Consistency, ServiceDeps } from './context.ts'
+
+/** The cluster's rules for people and programs, whatever protocol they speak. Every call takes who asks. */
+export interface Services {
+  readonly people: PeopleService
+  readonly users: UserService
+  readonly teams: TeamService
+  readonly tokens: TokenService
+  readonly sharing: SharingService
+  readonly identityProviders: IdentityProviderService
+  readonly browserSignIn: BrowserSignInService
+  readonly cluster: ClusterService
+  readonly nodes: NodeService
+  readonly experiments: ExperimentService
+  readonly demo: DemoService
+  readonly explanations: ExplanationService
+  readonly events: EventService
+  readonly logs: LogService
+  readonly metrics: MetricService
+  readonly artifacts: ArtifactService
+  readonly audit: AuditService
+  readonly monitoring: MonitoringService
+  readonly blobs: BlobService
+  readonly images: ImageService
+  readonly registries: RegistryService
+  readonly policy: PolicyService
+  readonly kerberos: KerberosService
+  readonly secrets: SecretService
+  readonly shells: ShellService
+  readonly order: OrderService
+  readonly usage: UsageService
+  readonly upgrade: UpgradeService
+  readonly watch: WatchService
+  close(): Promise<void>
+}
+
+export function createServices(deps: ServiceDeps): Services {
+  const watch = new Watch(deps)
+  const audit = createAudit(deps)
+  const shells = createShells(deps, audit)
+  const use = new TokenUse(deps.cluster, deps.now ?? Date.now)
+  const secrets = new ProviderSecrets(deps)
+  const clients = new OidcClients(deps.now ?? Date.now)
+  const [images, blobs, experiments] = [createImages(deps), createBlobs(deps), createExperiments(deps)]
+  return {
+    people: createPeople(deps, use, createDirectories(deps, secrets)),
+    identityProviders: createIdentityProviders(deps, secrets, clients),
+    browserSignIn: createBrowserSignIn(deps, secrets, clients),
+    users: createUsers(deps),
+    teams: createTeams(deps),
+    tokens: createTokens(deps, use),
+    sharing: createSharing(deps),
+    cluster: createClusterService(deps),
+    audit,
+    nodes: createNodes(deps),
+    experiments,
+    demo: createDemo(deps, { images, blobs, experiments }),
+    explanations: createExplanations(deps),
+    events: createEvents(deps),
+    logs: createLogs(deps),
+    metrics: createMetrics(deps),
+    artifacts: createArtifacts(deps),
+    monitoring: createMonitoring(deps),
+    blobs,
+    images,
+    registries: createRegistries(deps),
+    policy: createPolicy(deps),
+    kerberos: createKerberos(deps),
+    secrets: createSecrets(deps),
+    shells,
+    order: createOrder(deps),
+    upgrade: createUpgrade(deps),
+    usage: createUsage(deps),
+    watch,
+    close: async () => {
+      await shells.stop()
+      watch.close()
+      use.close()
+      audit.close()
+    },
+  }
+}

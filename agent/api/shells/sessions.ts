@@ -1,0 +1,153 @@
+import {
+  limits,
+  actorName,
+  type Actor,
+  ProblemError,
+  type Reason,
+  type ShellInput,
+  type ShellOutput,
+} from '../../../contract/index.ts'
+import type { ExecRequest, Execution } from '../../node/runtime.ts'
+import { UserSlots } from '../access/user-slots.ts'
+import { type ShellOrder, ShellSession } from './session.ts'
+
+export interface ShellTiming {
+  /** A session that nobody listens to ends after so long: time to come back after a broken connection. */
+  readonly unheardMs: number
+  /** A terminal in which nothing is typed or printed. */
+  readonly idleMs: number
+  readonly lookMs: number
+}
+export const usualTiming: ShellTiming = { unheardMs: 60_000, idleMs: 60 * 60_000, lookMs: 5_000 }
+
+/** Runs a command in a running attempt of this node. */
+export type RunIn = (where: Pick<ShellOrder, 'task' | 'attempt'>, asked: ExecRequest) => Promise<Execution>
+
+export interface SessionsOptions {
+  readonly runIn: RunIn
+  /** May they still? Undefined, or why not. */
+  readonly refusal: (order: ShellOrder) => Reason | undefined
+  /** It has ended, after so many seconds. */
+  readonly onEnd: (order: ShellOrder, seconds: number, why: Reason | null) => void
+  readonly now: () => number
+  readonly timing?: Partial<ShellTiming>
+}
+
+const mostSessions = 200
+const gone = () =>
+  new ProblemError('conflict', 'this shell has ended', { hint: 'Open another one, if the task still runs.' })
+
+/** The commands that people run in the tasks of this node. */
+export class ShellSessions {
+  readonly #options: SessionsOptions
+  readonly #timing: ShellTiming
+  readonly #sessions = new Map<string, Promise<ShellSession>>()
+  readonly #perUser = new UserSlots(limits.shellsPerUser, 'shells open on one node')
+  /** Ids of the sessions that have ended, the oldest first. */
+  readonly #ended = new Set<string>()
+  readonly #timer: NodeJS.Timeout
+
+  constructor(options: SessionsOptions) {
+    this.#options = options
+    this.#timing = { ...usualTiming, ...options.timing }
+    this.#timer = setInterval(() => void this.look(), this.#timing.lookMs).unref()
+  }
+
+  async open(order: ShellOrder): Promise<void> {
+    const known = this.#sessions.get(order.id)
+    if (known) return void this.#own(await known, order.actor)
+    // Ended sessions make way, or one user could fill the node with them.
+    for (const id of this.#ended) if (this.#sessions.size >= mostSessions) this.#forget(id)
+    if (this.#sessions.size >= mostSessions)
+      throw new ProblemError('busy', `${mostSessions} shells are open on this node`)
+    const refused = this.#options.refusal(order)
+    if (refused) throw new ProblemError('conflict', refused.message)
+    const release = this.#perUser.take(order.actor)
+    const { command, window, term } = order.request
+    const began = this.#options.now()
+    const opening = this.#options
+      .runIn(order, { id: order.id, command, window, term })
+      .then((execution) => new ShellSession(order, execution, this.#options.now))
+    this.#sessions.set(order.id, opening)
+    const session = await opening.catch((error: unknown) => {
+      this.#sessions.delete(order.id)
+      release()
+      throw error
+    })
+    void session.ended.then(() => {
+      release()
+      this.#over(session, began)
+    })
+  }
+
+  async output(
+    id: string,
+    actor: Actor,
+    from: number,
+    signal: AbortSignal,
+  ): Promise<AsyncIterable<ShellOutput>> {
+    const events = (await this.#find(id, actor)).output(from, signal)
+    if (events) return events
+    throw new ProblemError('conflict', 'the connection was broken for too long: part of the output is lost')
+  }
+
+  async input(id: string, actor: Actor, input: ShellInput): Promise<void> {
+    await (await this.#find(id, actor)).input(input)
+  }
+
+  async close(id: string, actor: Actor): Promise<void> {
+    await (await this.#find(id, actor)).end(null)
+  }
+
+  /** Ends what nobody uses, and what is not allowed any more. */
+  async look(): Promise<void> {
+    const looks = [...this.#sessions.values()].map(async (opening) => {
+      const session = await opening
+      const why = session.isOver ? undefined : this.#whyEnd(session)
+      if (why) await session.end(why)
+    })
+    await Promise.allSettled(looks)
+  }
+
+  /** All that run end with the agent: nobody could reach them any more. */
+  async stop(): Promise<void> {
+    clearInterval(this.#timer)
+    const why = { code: 'agent_stopped', message: 'The agent of this node was stopped or restarted.' }
+    const ends = [...this.#sessions.values()].map(async (opening) => (await opening).end(why))
+    await Promise.allSettled(ends)
+  }
+
+  #whyEnd(session: ShellSession): Reason | undefined {
+    const { unheardMs, idleMs } = this.#timing
+    if (session.unheardMs > unheardMs) return { code: 'left', message: 'Nobody was connected any more.' }
+    const minutes = Math.round(idleMs / 60_000)
+    if (session.order.request.window && session.idleMs > idleMs)
+      return { code: 'idle', message: `Nothing was typed or printed for ${minutes} minutes.` }
+    return this.#options.refusal(session.order)
+  }
+
+  /** Its last words and its exit code stay for a reader whose connection broke. */
+  #over(session: ShellSession, began: number): void {
+    const { onEnd, now } = this.#options
+    onEnd(session.order, Math.round((now() - began) / 1000), session.why)
+    this.#ended.add(session.order.id)
+    setTimeout(() => this.#forget(session.order.id), this.#timing.unheardMs).unref()
+  }
+
+  #forget(id: string): void {
+    this.#sessions.delete(id)
+    this.#ended.delete(id)
+  }
+
+  async #find(id: string, actor: Actor): Promise<ShellSession> {
+    const opening = this.#sessions.get(id)
+    if (!opening) throw gone()
+    return this.#own(await opening, actor)
+  }
+
+  /** A shell is its opener's alone, whoever else may open one. */
+  #own(session: ShellSession, actor: Actor): ShellSession {
+    if (actorName(session.order.actor) !== actorName(actor)) throw gone()
+    return session
+  }
+}

@@ -1,0 +1,147 @@
+import {
+  type Actor,
+  actorName,
+  permits,
+  ProblemError,
+  type Reason,
+  type Shell,
+  type ShellInput,
+  type ShellOutput,
+  type ShellRequest,
+} from '../../../contract/index.ts'
+import { currentOrigin, withOrigin } from '../../cluster/audit/origin.ts'
+import type { State, TaskRow } from '../../state/state.ts'
+import { askedOf, experimentFor, taskOf } from '../access/authorize.ts'
+import { asOfNow } from '../access/actors.ts'
+import type { AuditService } from '../cluster/audit.ts'
+import type { ServiceDeps } from '../context.ts'
+import { serveShells, type Shells, shellsOf } from './peer.ts'
+import type { ShellOrder } from './session.ts'
+import { ShellSessions } from './sessions.ts'
+
+/** Which shell: of a task, by an id that its opener chose. */
+export interface ShellRef {
+  readonly experiment: string
+  readonly task: string
+  readonly shell: string
+}
+
+export interface ShellService {
+  open(actor: Actor, ref: ShellRef, request: ShellRequest): Promise<Shell>
+  output(
+    actor: Actor,
+    ref: ShellRef,
+    from: number,
+    signal: AbortSignal,
+  ): Promise<AsyncIterable<{ data: ShellOutput }>>
+  input(actor: Actor, ref: ShellRef, input: ShellInput): Promise<void>
+  close(actor: Actor, ref: ShellRef): Promise<void>
+  /** Ends those of this node. */
+  stop(): Promise<void>
+}
+
+type Wanted = Pick<ShellOrder, 'actor' | 'experiment' | 'task' | 'attempt'>
+
+export function createShells(deps: ServiceDeps, audit: AuditService): ShellService {
+  const { cluster, now = Date.now } = deps
+  const own = new ShellSessions({
+    runIn: deps.runIn,
+    refusal: (order) => refusalOf(cluster.state(), order),
+    onEnd: (order, seconds, why) => void tellEnd(audit, order, seconds, why),
+    now,
+  })
+  serveShells(cluster.peers, own)
+  const off = cluster.onApplied(({ changed, restored }) => {
+    const touched = ['tasks', 'experiments', 'users', 'teams', 'tokens'] as const
+    if (restored || touched.some((table) => changed.has(table))) void own.look()
+  })
+  const at = (node: string): Shells => (node === cluster.self.node ? own : shellsOf(cluster.peers, node))
+  const find = async (actor: Actor, { experiment, task }: ShellRef) => {
+    const row = await experimentFor(cluster, actor, 'experiment:exec', experiment)
+    return { row, task: taskOf(cluster.state(), row, task) }
+  }
+  const shellsFor = async (actor: Actor, ref: ShellRef) => {
+    const { task } = await find(actor, ref)
+    if (task.node === null) throw notRunning(task)
+    return at(task.node)
+  }
+  return {
+    async open(actor, ref, request) {
+      const { row, task } = await find(actor, ref)
+      if (!goodId.test(ref.shell)) throw badId()
+      const node = task.node
+      if (task.state !== 'Running' || node === null) throw notRunning(task)
+      if (task.runtime === 'process') throw uncontained(task)
+      const object = { kind: 'experiment', id: row.id }
+      const what = request.command.length ? 'runs a command' : 'opens a shell'
+      // First: what nobody could be told of is not done.
+      await audit.note(actor, { action: 'experiment.exec', object, message: `${what} in ${nameOf(task)}` })
+      const { id, attempt } = task
+      const origin = currentOrigin() ?? {}
+      await at(node).open({ id: ref.shell, actor, origin, experiment: row.id, task: id, attempt, request })
+      return { id: ref.shell, task: id, attempt, node }
+    },
+    async output(actor, ref, from, signal) {
+      return asData(await (await shellsFor(actor, ref)).output(ref.shell, actor, from, signal))
+    },
+    input: async (actor, ref, input) => (await shellsFor(actor, ref)).input(ref.shell, actor, input),
+    close: async (actor, ref) => (await shellsFor(actor, ref)).close(ref.shell, actor),
+    stop: async () => {
+      off()
+      await own.stop()
+    },
+  }
+}
+
+async function* asData(events: AsyncIterable<ShellOutput>) {
+  for await (const data of events) yield { data }
+}
+
+const nameOf = ({ role, index }: Pick<TaskRow, 'role' | 'index'>) => `${role}-${index}`
+
+/** By it a command is found among all that run in the container. */
+const goodId = /^[A-Za-z0-9-]{32,64}$/
+const badId = () =>
+  new ProblemError('invalid_request', undefined, {
+    errors: [{ pointer: '/path/shell', message: 'expected a new random id, such as a UUID' }],
+  })
+
+const notRunning = (task: TaskRow) =>
+  new ProblemError('conflict', `${nameOf(task)} does not run: it is ${task.state}`, {
+    hint: 'Commands can be run in a task while it is Running.',
+  })
+
+const uncontained = (task: TaskRow) =>
+  new ProblemError(
+    'unsupported',
+    `${nameOf(task)} runs as a plain process of its host, without a container, so there is nothing to open a shell in`,
+    {
+      hint: 'On nodes with a Docker Engine tasks have containers. A shell on the host itself is given by its own sign-in.',
+    },
+  )
+
+/** Why a shell that is open, or about to be, must not be; undefined: it may. */
+function refusalOf(state: State, { actor, experiment, task, attempt }: Wanted): Reason | undefined {
+  const row = state.experiments.get(experiment)
+  const now = state.tasks.get(task)
+  if (!row || now?.attempt !== attempt || now.state !== 'Running')
+    return { code: 'task_ended', message: 'The task has ended, and all that ran in it.' }
+  if (permits(asOfNow(state, actor), 'experiment:exec', askedOf(row))) return undefined
+  return { code: 'forbidden', message: 'You may not run commands in this experiment any more.' }
+}
+
+/** How long it was open. Without a leader it waits: whoever looks must find the end beside the beginning. */
+async function tellEnd(audit: AuditService, order: ShellOrder, seconds: number, why: Reason | null) {
+  const { actor, origin, experiment, task } = order
+  const short = task.startsWith(`${experiment}-`) ? task.slice(experiment.length + 1) : task
+  const message = `a shell of ${actorName(actor)} in ${short} ended after ${seconds} s${why ? `: ${why.message}` : ''}`
+  const object = { kind: 'experiment', id: experiment }
+  for (let tries = 0; tries < 20; tries++)
+    try {
+      return await withOrigin(origin, () =>
+        audit.note(actor, { action: 'experiment.exec_end', object, message }),
+      )
+    } catch {
+      await new Promise((resolve) => setTimeout(resolve, 3000).unref())
+    }
+}

@@ -1,0 +1,82 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { Readable } from 'node:stream'
+import { create } from 'tar'
+import type { Actor, Experiment } from '../../../contract/index.ts'
+import { imageFor } from '../../state/images.ts'
+import { shippedFiles } from '../../shipped-files.ts'
+import { demand } from '../access/authorize.ts'
+import type { BlobService } from '../blobs.ts'
+import type { ServiceDeps } from '../context.ts'
+import type { ExperimentService } from './experiments.ts'
+import type { ImageService } from '../images/images.ts'
+
+export interface DemoService {
+  /** Submits an experiment that needs nothing from outside; its image comes to the cluster with the first one. */
+  run(actor: Actor, idempotencyKey?: string): Promise<Experiment>
+}
+
+interface Parts {
+  readonly images: Pick<ImageService, 'import'>
+  readonly blobs: Pick<BlobService, 'create'>
+  readonly experiments: Pick<ExperimentService, 'create'>
+}
+
+/** The same experiment twice: an image has one of the two languages. */
+const scripts = { python: 'train.py', node: 'train.mjs' } as const
+type Language = keyof typeof scripts
+const imageOf = (language: Language) => `submarine-demo:${language}`
+export const demoFiles = [...Object.values(scripts), 'penguins.csv']
+
+export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Parts): DemoService {
+  const { cluster, openBaseImage } = deps
+  /** Two who ask at once wait for the same image. */
+  let making: Promise<Language> | undefined
+
+  async function makeImage(): Promise<Language> {
+    const folder = await mkdtemp(path.join(tmpdir(), 'submarine-image-'))
+    try {
+      const { language, archive } = await openBaseImage(folder)
+      await images.import({ kind: 'system' }, archive, { name: imageOf(language) })
+      return language
+    } finally {
+      await rm(folder, { recursive: true, force: true })
+    }
+  }
+
+  async function findImage(): Promise<Language> {
+    const present = (['python', 'node'] as const).find((one) => imageFor(cluster.state(), imageOf(one)))
+    if (present) return present
+    making ??= makeImage().finally(() => (making = undefined))
+    return making
+  }
+
+  return {
+    async run(actor, idempotencyKey) {
+      for (const action of ['experiment:create', 'image:create', 'blob:create'] as const)
+        demand(actor, action)
+      await cluster.barrier()
+      const inContainers = [...cluster.state().nodes.values()].some(({ inventory }) =>
+        inventory?.runtimes.includes('docker'),
+      )
+      const language = inContainers ? await findImage() : 'node'
+      const script = scripts[language]
+      const { sha256 } = await blobs.create(actor, pack(script), {})
+      const program = { python: 'python3', node: inContainers ? 'node' : process.execPath }[language]
+      const spec = {
+        name: 'penguins',
+        tags: ['demo'],
+        code: { upload: sha256 },
+        command: [program, script],
+        ...(inContainers ? { environment: { image: imageOf(language) } } : {}),
+        resources: 'cpu=0.5, memory=256Mi',
+        timeout: '10 mins',
+      }
+      return experiments.create(actor, spec, { dryRun: false, idempotencyKey })
+    },
+  }
+}
+
+const pack = (script: string): Readable =>
+  Readable.from(create({ cwd: shippedFiles.demo, gzip: true, portable: true }, [script, 'penguins.csv']))

@@ -1,0 +1,334 @@
+import { createHash, randomBytes } from 'node:crypto'
+import {
+  experimentSearch,
+  isFinal,
+  limits,
+  parseSpec,
+  permits,
+  ProblemError,
+  summarizeTasks,
+} from '../../../contract/index.ts'
+import type {
+  Actor,
+  Experiment,
+  ExperimentPatch,
+  ExperimentSpec,
+  ExperimentSummary,
+  State as RunState,
+} from '../../../contract/index.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { archOf, imageToRun, isMadeOnHost } from '../../state/images.ts'
+import { tasksOfSpec } from '../../state/spec-tasks.ts'
+import type { ExperimentRow, State } from '../../state/state.ts'
+import { checkActive, sizeOfSpec } from '../../state/rules/limits.ts'
+import { checkQueue } from '../../state/rules/admission.ts'
+import { checkSecrets, placedSecrets } from '../../state/secret-access.ts'
+import { checkContainer } from '../../state/rules/policy.ts'
+import { experimentVersion } from '../../state/rules/status.ts'
+import { waitForSpace } from '../../store/space.ts'
+import {
+  demand,
+  demandOfOwn,
+  experimentFor,
+  findExperiment,
+  mayRead,
+  mayUseUpload,
+  tasksOf,
+} from '../access/authorize.ts'
+import { stateWith } from './archive.ts'
+import { type Consistency, type ServiceDeps, settled, spacePatienceMs } from '../context.ts'
+import { explainSpec } from './explanations.ts'
+import { extend } from './extension.ts'
+import { listExperiments } from './list.ts'
+import type { Page, PageQuery } from '../paging.ts'
+import { UserSlots } from '../access/user-slots.ts'
+import { experimentView } from '../views.ts'
+
+export interface ExperimentFilter {
+  readonly state?: RunState | undefined
+  readonly owner?: string | undefined
+  readonly name?: string | undefined
+  readonly search?: string | undefined
+}
+
+export interface ExperimentService {
+  /** `input` is the body as it came: `parseSpec` reads both spellings. */
+  create(
+    actor: Actor,
+    input: unknown,
+    options: { dryRun: boolean; idempotencyKey?: string | undefined },
+  ): Promise<Experiment>
+  list(
+    actor: Actor,
+    query: PageQuery & ExperimentFilter & { consistency: Consistency },
+  ): Promise<Page<ExperimentSummary>>
+  get(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<Experiment>
+  edit(actor: Actor, ref: string, patch: ExperimentPatch, ifVersion?: number): Promise<Experiment>
+  /** By so many seconds more. */
+  extend(actor: Actor, ref: string, seconds: number): Promise<Experiment>
+  stop(actor: Actor, ref: string, options?: { force: boolean }): Promise<Experiment>
+  delete(actor: Actor, ref: string, ifVersion?: number): Promise<void>
+}
+
+export function createExperiments(deps: ServiceDeps): ExperimentService {
+  const { cluster, submitter } = deps
+  const costly = new UserSlots(
+    1,
+    'large submissions and dry runs in progress on one agent',
+    limits.requestsPerUser,
+  )
+  return {
+    async create(actor, input, options) {
+      demand(actor, 'experiment:create')
+      const spec = await readSpec(cluster, actor, input)
+      const { tasks, bytes } = sizeOfSpec(spec)
+      const submit = () => create(deps, actor, spec, options)
+      // These take long to plan, apply or copy. One at a time, they leave time for heartbeats and for other users.
+      return options.dryRun || tasks > 16 || bytes > 16 * 1024 ? costly.run(actor, submit) : submit()
+    },
+    async list(actor, query) {
+      demandOfOwn(actor, 'experiment:read')
+      await settled(cluster, query.consistency)
+      const found = experimentSearch(query.search ?? '')
+      return listExperiments(
+        cluster,
+        query,
+        (row) => mayRead(actor, row) && matches(row, query) && found(row),
+      )
+    },
+    async get(actor, ref, { consistency }) {
+      await settled(cluster, consistency)
+      const { row, state } = await findExperiment(cluster, actor, 'experiment:read', ref, consistency)
+      return experimentView(state, row)
+    },
+    async edit(actor, ref, patch, ifVersion) {
+      const { id } = await experimentFor(cluster, actor, 'experiment:edit', ref)
+      const if_version = ifVersion === undefined ? {} : { if_version: ifVersion }
+      await cluster.propose({ type: 'experiment.edit', id, patch, ...if_version }, actor)
+      return viewOf(cluster.state(), id)
+    },
+    async extend(actor, ref, seconds) {
+      // An old copy would name a time that it has already, which changes nothing.
+      await cluster.barrier()
+      const row = await experimentFor(cluster, actor, 'experiment:edit', ref)
+      await extend(deps, actor, row, seconds)
+      return viewOf(cluster.state(), row.id)
+    },
+    async stop(actor, ref, { force } = { force: false }) {
+      const { id, state, stop_requested } = await experimentFor(cluster, actor, 'experiment:stop', ref)
+      // A repeat of a stop that was acknowledged to nobody, perhaps: it is stopping, or has.
+      if (!stop_requested || (force && !isFinal(state))) await submitter.stop(id, actor, force)
+      return viewOf(cluster.state(), id)
+    },
+    async delete(actor, ref, ifVersion) {
+      // The version may come from an agent that is ahead of this one; an old copy would refuse it for no reason.
+      if (ifVersion !== undefined) await cluster.barrier()
+      const row = await experimentFor(cluster, actor, 'experiment:delete', ref)
+      const shown = experimentVersion(row, tasksOf(cluster.state(), row))
+      if (ifVersion !== undefined && ifVersion !== shown)
+        throw new ProblemError('precondition_failed', `${row.id} is at version ${shown}`)
+      const if_version = ifVersion === undefined ? {} : { if_version: row.resource_version }
+      await cluster.propose({ type: 'experiment.delete', id: row.id, ...if_version }, actor)
+    },
+  }
+}
+
+async function create(
+  deps: ServiceDeps,
+  actor: Actor,
+  asked: ExperimentSpec,
+  { dryRun, idempotencyKey }: { dryRun: boolean; idempotencyKey?: string | undefined },
+): Promise<Experiment> {
+  const { cluster, submitter, space } = deps
+  await checkTeam(cluster, actor, asked)
+  const spec = await withSecrets(cluster, actor, await pinned(cluster, asked))
+  const owner = actor.kind === 'user' ? actor.name : actor.kind
+  if (dryRun) {
+    // Without a leader nobody knows how the nodes are: that no node answers would be no answer.
+    await cluster.barrier()
+    checkQueue(cluster.state(), spec)
+    checkActive(cluster.state(), owner, sizeOfSpec(spec))
+    checkContainer(cluster.state(), spec, owner)
+    submitter.validate(spec, owner)
+    return {
+      ...preview(spec, owner, deps),
+      plan: await explainSpec(deps, actor, { id: 'dry-run', spec, owner }),
+    }
+  }
+  const idempotency = idempotencyKey
+    ? { key: `${owner}:${idempotencyKey}`, request_sha256: digestOf(asked) }
+    : undefined
+  // A repeat is answered even if the cluster could not take the work again by now.
+  const earlier = idempotency && cluster.state().idempotency.get(idempotency.key)
+  if (earlier) {
+    if (earlier.request_sha256 !== idempotency.request_sha256) throw new ProblemError('idempotency_mismatch')
+    return viewOf(await stateWith(cluster, [earlier.made]), earlier.made)
+  }
+  await waitForSpace(space, spacePatienceMs)
+  submitter.validate(spec, owner)
+  const id = newId((deps.now ?? Date.now)())
+  const exact = await pinnedTogether(deps, spec)
+  const made = await submitter.submit(
+    { id, spec: exact, owner, ...(idempotency ? { idempotency } : {}) },
+    actor,
+  )
+  return viewOf(cluster.state(), made.id)
+}
+
+async function readSpec(cluster: Cluster, actor: Actor, input: unknown): Promise<ExperimentSpec> {
+  const parsed = parseSpec(input)
+  if ('errors' in parsed) throw new ProblemError('invalid_spec', undefined, { errors: parsed.errors })
+  const upload = parsed.spec.code?.upload
+  const known = async () => upload === undefined || (await mayUseUpload(cluster, actor, upload))
+  // It may have been uploaded to another agent a moment ago.
+  if (!(await known())) await cluster.barrier()
+  if (!(await known()))
+    throw new ProblemError('invalid_spec', undefined, {
+      errors: [
+        {
+          pointer: '/code/upload',
+          message:
+            'this code does not exist, or you may not run it. Upload your own code, or ask its owner to share the experiment with the level "run"',
+        },
+      ],
+    })
+  return parsed.spec
+}
+
+/** Its token may allow less than the person may; what they may is asked once more where the log decides. */
+async function withSecrets(cluster: Cluster, actor: Actor, spec: ExperimentSpec): Promise<ExperimentSpec> {
+  if (!spec.secrets) return spec
+  await cluster.barrier()
+  const owner = actor.kind === 'user' ? actor.name : actor.kind
+  // Access comes first, because placing a secret reveals its kind.
+  checkSecrets(cluster.state(), spec.secrets, owner, actor)
+  const secrets = placedSecrets(cluster.state(), spec.secrets, owner)
+  checkSecrets(cluster.state(), secrets, owner, actor)
+  return { ...spec, secrets }
+}
+
+/** Work is charged to a team by its members alone. */
+async function checkTeam(cluster: Cluster, actor: Actor, { team }: ExperimentSpec): Promise<void> {
+  if (team === undefined) return
+  // It may have been made, or joined, through another agent a moment ago: the answer is as new as that.
+  if (!cluster.state().teams.has(team)) await cluster.barrier()
+  if (!cluster.state().teams.has(team))
+    throw new ProblemError('invalid_spec', undefined, {
+      errors: [{ pointer: '/team', message: `there is no team ${team}` }],
+      hint: 'See `submarine team list`, or leave the team out.',
+    })
+  if (!permits(actor, 'experiment:create', { team }))
+    throw new ProblemError('forbidden', `you are no member of the team ${team}`, {
+      hint: 'An admin of the team can add you: `submarine team add`.',
+    })
+}
+
+/**
+ * Its imported images by digest: a name may be given to another image while it waits, between two tasks or before a
+ * retry. As new as every import that was acknowledged, also by another agent.
+ */
+async function pinned(cluster: Cluster, spec: ExperimentSpec): Promise<ExperimentSpec> {
+  if (!Object.values(spec.roles).some(({ image }) => image !== undefined)) return spec
+  await cluster.barrier()
+  const state = cluster.state()
+  const roles = Object.entries(spec.roles).map(([name, role]) => {
+    const found = role.image === undefined ? undefined : imageToRun(state, role.image)
+    return [name, found ? { ...role, image_digest: found.digest, ...archOf(found) } : role] as const
+  })
+  return { ...spec, roles: Object.fromEntries(roles) }
+}
+
+/**
+ * Tasks that work together run the same program: a tag may move between two of their hosts, or mean an older copy on one.
+ * Where nobody tells its digest in a moment, each host looks it up by itself.
+ */
+async function pinnedTogether(
+  { cluster, digestNow }: ServiceDeps,
+  spec: ExperimentSpec,
+): Promise<ExperimentSpec> {
+  if (!digestNow || spec.array || tasksOfSpec(spec).length < 2) return spec
+  const loose = Object.values(spec.roles).flatMap(({ image, image_digest }) =>
+    image === undefined || image_digest !== undefined || isMadeOnHost(cluster.state(), image) ? [] : [image],
+  )
+  const ask = async (image: string) => [image, await digestNow(image)] as const
+  const digests = new Map(await Promise.all([...new Set(loose)].map(ask)))
+  const roles = Object.entries(spec.roles).map(([name, role]) => {
+    const image_digest = digests.get(role.image ?? '')
+    return [name, image_digest ? { ...role, image_digest } : role] as const
+  })
+  return { ...spec, roles: Object.fromEntries(roles) }
+}
+
+function viewOf(state: State, id: string): Experiment {
+  const row = state.experiments.get(id)
+  if (!row) throw new ProblemError('not_found', `experiment ${id} was made, and deleted since`)
+  return experimentView(state, row)
+}
+
+/** What a submit would make; nothing is kept. */
+function preview(spec: ExperimentSpec, owner: string, { now = Date.now }: ServiceDeps): Experiment {
+  const id = 'dry-run'
+  const tasks = tasksOfSpec(spec).map(({ role, index, resources }) => ({
+    id: `${id}-${role}-${index}`,
+    workload: id,
+    role,
+    index,
+    state: 'Accepted' as const,
+    reason: null,
+    attempt: 0,
+    node: null,
+    node_name: null,
+    node_unreachable_since: null,
+    runtime: null,
+    isolation: null,
+    resources,
+    gpus: [],
+    exit_code: null,
+    started_at: null,
+    finished_at: null,
+    artifacts: null,
+    log: null,
+    resource_version: 0,
+  }))
+  return {
+    id,
+    name: spec.name,
+    owner,
+    description: spec.description ?? '',
+    tags: {},
+    spec,
+    state: 'Accepted',
+    reason: null,
+    stop_requested: false,
+    created_at: new Date(now()).toISOString(),
+    started_at: null,
+    finished_at: null,
+    ...summarizeTasks(tasks),
+    tasks,
+    resource_version: 0,
+  }
+}
+
+/** Grows with time and fits a host name, a container name and a file name: `exp-mh2k9c3x-7f3a1c`. */
+const newId = (now: number) => `exp-${now.toString(36)}-${randomBytes(3).toString('hex')}`
+
+function matches(row: ExperimentRow, { state, owner, name }: ExperimentFilter): boolean {
+  return (
+    (state === undefined || row.state === state) &&
+    (owner === undefined || row.owner === owner) &&
+    (name === undefined || row.name === name)
+  )
+}
+
+/** Digest of what a request means: two spellings of one spec are one request. */
+function digestOf(spec: ExperimentSpec): string {
+  return createHash('sha256').update(canonical(spec)).digest('hex')
+}
+
+/** JSON with sorted keys. Only read specs come here, so the depth is known and small. */
+function canonical(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(canonical).join(',')}]`
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null'
+  const entries = Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1))
+  return `{${entries.map(([key, inner]) => `${JSON.stringify(key)}:${canonical(inner)}`).join(',')}}`
+}

@@ -1,0 +1,36 @@
+import { type Actor, formatUtc, permits, ProblemError } from '../../../contract/index.ts'
+import { tried } from '../../state/apply.ts'
+import type { ExperimentRow } from '../../state/state.ts'
+import { limitOf, workloadOf } from '../../state/workloads.ts'
+import { delayedBy } from '../../scheduler/delays.ts'
+import { inSlices } from '../../scheduler/slices.ts'
+import { surroundingsOf } from '../../scheduler/surroundings.ts'
+import type { ServiceDeps } from '../context.ts'
+import { namesFor } from '../access/redact.ts'
+
+/** So many seconds more. Only an admin may give them where others then start later than they were told: `conflict`. */
+export async function extend(
+  { cluster, now }: ServiceDeps,
+  actor: Actor,
+  row: ExperimentRow,
+  seconds: number,
+): Promise<void> {
+  const state = cluster.state()
+  const timeout_seconds = (limitOf(state, row) ?? 0) + seconds
+  const command = { type: 'experiment.extend', id: row.id, timeout_seconds } as const
+  const workload = workloadOf(state, row.id)
+  if (workload && !permits(actor, 'queue:admin')) {
+    const surroundings = surroundingsOf(cluster, now)
+    const longer = tried(state, command, surroundings.now)
+    const hold = await inSlices(delayedBy(workload, { state, longer }, surroundings))
+    if (hold) {
+      const { name } = namesFor(actor, state)({ workload: hold.owner.id, name: hold.owner.name })
+      throw new ProblemError(
+        'conflict',
+        `${name} waits for the place of ${row.name}, and was told that it starts by ${formatUtc(hold.at)}`,
+        { hint: 'Ask for a time that ends before then, or have an admin extend it.' },
+      )
+    }
+  }
+  await cluster.propose(command, actor)
+}

@@ -1,0 +1,97 @@
+// A host that was cut off goes on with what was given up there: nothing of it may reach the attempt that took its place.
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import type { Actor } from '../../../contract/index.ts'
+import type { Command } from '../../state/commands.ts'
+import { TokenReader } from '../access/actors.ts'
+import { createServices, type Services } from '../index.ts'
+import { admin, World } from '../testing/world.ts'
+
+let world: World
+let services: Services[]
+let task: string
+/** Of the first attempt, on node-2. */
+let token: string
+beforeEach(async () => {
+  world = await World.create()
+  services = world.agents.map((agent) => createServices(world.deps(agent)))
+  ;[task = ''] = world.submit('exp-1', { loss_policy: { kind: 'replace-now' } })
+  ;[token = ''] = world.run('exp-1', 'node-2')
+})
+afterEach(async () => {
+  for (const each of services) await each.close()
+  await world.close()
+})
+
+function replace(): void {
+  const reason = { code: 'node_lost', message: 'host-2 does not answer' }
+  world.log.propose({ type: 'task.lost', task, attempt: 1, reason }, { kind: 'system' })
+  world.run('exp-1', 'node-3')
+  expect(world.log.state.tasks.get(task)).toMatchObject({ attempt: 2, node: 'node-3', state: 'Running' })
+}
+
+const points = [{ key: 'loss', value: 666, step: 1 }]
+
+test('its token opens nothing any more', () => {
+  const reader = new TokenReader(
+    () => world.now,
+    () => undefined,
+  )
+  expect(reader.read(world.log.state, token)).toMatchObject({ kind: 'task', task, attempt: 1 })
+  replace()
+  expect(reader.read(world.log.state, token)).toBeUndefined()
+})
+
+test('its metrics are refused by every agent, also those on their way, and what its host kept of them is not shown', async () => {
+  const zombie: Actor = { kind: 'task', task, workload: 'exp-1', attempt: 1 }
+  const [first] = services as [Services]
+  await first.metrics.log(zombie, 'exp-1', { points })
+  replace()
+  for (const each of services)
+    await expect(each.metrics.log(zombie, 'exp-1', { points })).rejects.toMatchObject({
+      code: 'stale_attempt',
+    })
+  const body = JSON.stringify({
+    task,
+    attempt: 1,
+    points: [{ k: 'loss', v: 666, n: 2, t: '2026-03-01T08:00:00Z' }],
+  })
+  for (const node of ['node-2', 'node-3'])
+    await expect(
+      world.cluster.peers.request(node, { method: 'POST', path: '/metrics-append', body }),
+    ).rejects.toMatchObject({ code: 'stale_attempt' })
+  // Before its host hears of the next attempt it takes them still: into a stream of their own.
+  await world.streams.append({ task, attempt: 1, kind: 'metrics' }, [
+    { k: 'loss', v: 666, n: 3, t: '2026-03-01T08:00:00Z' },
+  ])
+  await first.metrics.log(admin, 'exp-1', { points: [{ key: 'loss', value: 1, step: 1 }] })
+  const { series } = await first.metrics.read(admin, 'exp-1', { max_points: 100 })
+  expect(series.map((each) => each.points.map(([step, value]) => [step, value]))).toEqual([[[1, 1]]])
+})
+
+test('how it ended, what it left and who copied that change nothing', () => {
+  replace()
+  const before = world.log.state
+  const kept = world.keep({ 'model.bin': 'of the first attempt' })
+  const of = { task, attempt: 1, node: 'node-2' } as const
+  const late: Command[] = [
+    { type: 'task.report', ...of, state: 'Running' },
+    {
+      type: 'task.report',
+      ...of,
+      state: 'Succeeded',
+      exit_code: 0,
+      artifacts: kept,
+      log: kept,
+      metrics: kept,
+    },
+    { type: 'task.report', ...of, state: 'Failed', reason: { code: 'exit_code', message: 'it failed' } },
+    { type: 'task.copied', task, attempt: 1, kind: 'artifacts', holders: ['node-1'] },
+    { type: 'task.idle', task, attempt: 1, idle_seconds: 600 },
+  ]
+  for (const command of late)
+    expect(
+      () => world.log.propose(command, { kind: 'node', node: 'node-2' }),
+      JSON.stringify(command),
+    ).toThrow(expect.objectContaining({ code: 'stale_attempt' }))
+  expect(world.log.state).toBe(before)
+})

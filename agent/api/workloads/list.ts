@@ -1,0 +1,78 @@
+import { setImmediate as othersFirst } from 'node:timers/promises'
+import { type ExperimentSummary, jsonBytes, limits, summaryOf } from '../../../contract/index.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import type { ExperimentRow, State } from '../../state/state.ts'
+import { archiveOrder } from '../../store/archive-table.ts'
+import { withArchived } from './archive.ts'
+import { type Page, type PageQuery, Position, readToken, writeToken } from '../paging.ts'
+import { experimentView } from '../views.ts'
+
+/** Archived tasks that are read for one page. If few of them match, the page is short and has a next token. */
+const mostLooks = 20_000
+/** Tasks between pauses, so that nothing else waits for a list. */
+const atOnce = 100
+
+/** A page of the experiments that are `meant`, the newest first, from the live tables and the archive as if they were one. */
+export async function listExperiments(
+  cluster: Cluster,
+  query: PageQuery,
+  meant: (row: ExperimentRow) => boolean,
+): Promise<Page<ExperimentSummary>> {
+  const position = readToken(Position, query.page_token)
+  const resource_version = position?.version ?? cluster.status().applied
+  const items: ExperimentSummary[] = []
+  const pageUntil = (after?: string) => ({
+    items,
+    next_page_token: after === undefined ? null : writeToken({ version: resource_version, after }),
+    resource_version,
+  })
+  let [bytes, looks, sincePause, lastSeen] = [0, 0, 0, '']
+  for await (const { row, state, isArchived } of allRows(cluster, position?.after)) {
+    // The token holds a time alone, because the row that the search stopped at may be private.
+    if (looks >= mostLooks && row.created_at !== lastSeen) return pageUntil(lastSeen)
+    lastSeen = row.created_at
+    const isMeant = meant(row)
+    if (isMeant) {
+      const last = items.at(-1)
+      if (last && (items.length >= query.page_size || bytes >= limits.pageBytes))
+        return pageUntil(archiveOrder(last))
+      const summary = summaryOf(experimentView(state(), row))
+      items.push(summary)
+      bytes += jsonBytes(summary)
+    }
+    if (isArchived) looks += row.tasks.length
+    if ((isMeant || isArchived) && (sincePause += row.tasks.length) >= atOnce) {
+      sincePause = 0
+      await othersFirst()
+    }
+  }
+  return pageUntil()
+}
+
+/** Live and archived rows, the newest first. Archived ones are read one at a time, because each can be megabytes. */
+async function* allRows(cluster: Cluster, after: string | undefined) {
+  const state = cluster.state()
+  const old = cluster.archive().newestFirst(after)
+  const live = newestFirst(state)
+    .filter((row) => after === undefined || archiveOrder(row) < after)
+    .values()
+  const ofLive = (row: ExperimentRow) => ({ row, state: () => state, isArchived: false })
+  let next = live.next().value
+  for await (const record of old) {
+    const row = record.experiment
+    for (; next && archiveOrder(next) > archiveOrder(row); next = live.next().value) yield ofLive(next)
+    yield { row, state: () => withArchived(state, [record]), isArchived: true }
+  }
+  for (; next; next = live.next().value) yield ofLive(next)
+}
+
+const sorted = new WeakMap<State['experiments'], ExperimentRow[]>()
+function newestFirst({ experiments }: State): ExperimentRow[] {
+  const known = sorted.get(experiments)
+  if (known) return known
+  const rows = Array.from(experiments.values(), (row) => ({ row, order: archiveOrder(row) }))
+    .sort((a, b) => (a.order > b.order ? -1 : 1))
+    .map(({ row }) => row)
+  sorted.set(experiments, rows)
+  return rows
+}

@@ -1,0 +1,144 @@
+import { isUse, limits, type MetricSeries, type MetricSource, ProblemError } from '../../../contract/index.ts'
+import type { MetricRecord, StreamKey, Streams } from '../../store/store.ts'
+import { fewAtOnce } from '../../store/few-at-once.ts'
+import { Thinner } from './downsampler.ts'
+
+export interface SeriesQuery {
+  readonly key?: string | undefined
+  readonly source?: MetricSource
+  readonly max_points: number
+}
+
+/** Nobody looks at more; a command that puts the step into the key makes one for each. */
+export const mostSeries = 1000
+/** Of all that is remembered together: some tens of MB. */
+const mostRemembered = 500_000
+/** A reading takes memory even when it has no points. */
+const leastWeight = 100
+/** Series per task that a response of many tasks leaves space for. */
+const usualSeries = 10
+
+const tooManyPoints = () =>
+  new ProblemError('too_large', `The response would have more than ${limits.metricPoints} metric points.`, {
+    hint: 'Ask for one metric with `key`, or for fewer points with `max_points`.',
+  })
+
+/** What was read of one stream so far, thinned. */
+class Reading {
+  readonly series = new Map<string, Thinner>()
+  /** Where the stream goes on. */
+  next = 0
+  /** One after the other: who comes while it is read gets what came meanwhile. */
+  last: Promise<unknown> = Promise.resolve()
+
+  get points(): number {
+    return [...this.series.values()].reduce((sum, { size }) => sum + size, 0)
+  }
+}
+
+/**
+ * Thinned series of attempts. Pages ask for them every other second, for weeks: each time only what is new is read, not
+ * gigabytes from the beginning, perhaps from another node.
+ */
+export class SeriesReader {
+  readonly #streams: Pick<Streams, 'read'>
+  /** Who was asked for last stands last. */
+  readonly #readings = new Map<string, Reading>()
+
+  constructor(streams: Pick<Streams, 'read'>) {
+    this.#streams = streams
+  }
+
+  /** The series of several streams, downsampled further when there are many. Throws ProblemError `too_large`. */
+  async readAll(
+    streams: readonly { stream: StreamKey; nodes: readonly string[] }[],
+    query: SeriesQuery,
+  ): Promise<MetricSeries[]> {
+    const share = Math.floor(
+      limits.metricPoints / streams.length / (query.key === undefined ? usualSeries : 1),
+    )
+    const thinned = { ...query, max_points: Math.min(query.max_points, share) }
+    const found = new Map<StreamKey, MetricSeries[]>()
+    let points = 0
+    try {
+      const inTurn = fewAtOnce(4)
+      const readOne = async ({ stream, nodes }: (typeof streams)[number]) => {
+        if (points > limits.metricPoints) return
+        const series = await this.#read(stream, thinned, nodes)
+        points += series.reduce((sum, one) => sum + one.points.length, 0)
+        found.set(stream, series)
+      }
+      await Promise.all(streams.map((one) => inTurn(() => readOne(one))))
+    } finally {
+      this.#forget()
+    }
+    if (points > limits.metricPoints) throw tooManyPoints()
+    return streams.flatMap(({ stream }) => found.get(stream) ?? [])
+  }
+
+  async #read(stream: StreamKey, query: SeriesQuery, nodes: readonly string[]): Promise<MetricSeries[]> {
+    const { key, source = 'command', max_points } = query
+    const name = JSON.stringify([stream.task, stream.attempt, key ?? null, source, max_points])
+    const reading = this.#readings.get(name) ?? new Reading()
+    this.#readings.delete(name)
+    this.#readings.set(name, reading)
+    const done = reading.last.then(() => this.#goOn(reading, stream, query, nodes))
+    reading.last = done.catch(() => undefined)
+    await done
+    return [...reading.series].map(([each, thinner]) => ({
+      key: each,
+      task: stream.task,
+      points: thinner.points(),
+    }))
+  }
+
+  async #goOn(
+    reading: Reading,
+    stream: StreamKey,
+    query: SeriesQuery,
+    nodes: readonly string[],
+  ): Promise<void> {
+    try {
+      await this.#readOn(reading, stream, query, nodes)
+    } catch (error) {
+      const code = error instanceof ProblemError ? error.code : undefined
+      // Nothing was logged yet; or what is known already is all that can be had just now.
+      if (code === 'not_found' || (code === 'node_unreachable' && reading.next > 0)) return
+      // A host that lost its power wrote its last points anew.
+      if (code !== 'invalid_request' || reading.next === 0) throw error
+      reading.series.clear()
+      reading.next = 0
+      await this.#readOn(reading, stream, query, nodes)
+    }
+  }
+
+  async #readOn(
+    reading: Reading,
+    stream: StreamKey,
+    { key, source = 'command', max_points }: SeriesQuery,
+    nodes: readonly string[],
+  ): Promise<void> {
+    const { series } = reading
+    let added = 0
+    for await (const { next, value } of this.#streams.read(stream, {
+      from: reading.next,
+      follow: false,
+      nodes,
+    })) {
+      reading.next = next
+      const { k, v, n, t } = value as MetricRecord
+      if (key !== undefined ? k !== key : source !== 'all' && isUse(k) !== (source === 'node')) continue
+      let thinner = series.get(k)
+      if (!thinner && series.size >= mostSeries) continue
+      if (!thinner) series.set(k, (thinner = new Thinner(max_points)))
+      thinner.add([n, v, t])
+      if (++added % 10_000 === 0 && reading.points > mostRemembered) throw tooManyPoints()
+    }
+  }
+
+  #forget(): void {
+    let points = 0
+    for (const [name, reading] of [...this.#readings].toReversed())
+      if ((points += Math.max(leastWeight, reading.points)) > mostRemembered) this.#readings.delete(name)
+  }
+}

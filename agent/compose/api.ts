@@ -1,0 +1,103 @@
+import { join } from 'node:path'
+import { Strangers } from '../cluster/audit/strangers.ts'
+import { hashPassword, verifyPassword } from '../pki/crypto/seal.ts'
+import { createHttp } from '../http/server.ts'
+import { listenLoopback } from '../http/listeners.ts'
+import { createMonitor, type Monitor } from '../monitoring/monitor.ts'
+import { taskHost } from '../node/docker/spec.ts'
+import { runIn } from '../node/run-in.ts'
+import { openBaseImage } from '../api/images/base-image.ts'
+import { createServices } from '../api/index.ts'
+import { shippedFiles } from '../shipped-files.ts'
+import { createDockerSubmitter } from '../submitters/docker.ts'
+import { agentVersion } from '../version.ts'
+import type { Basis } from './context.ts'
+import type { Core } from './cluster.ts'
+import type { Host } from './node.ts'
+import type { Kept } from './blob-stores.ts'
+import type { Stores } from './stores.ts'
+import { releaseKey } from './upgrade.ts'
+import type { Wire } from './peers.ts'
+
+/** What this agent counts, for whoever watches it. */
+export function openMonitor(
+  { started }: Basis,
+  { held }: Wire,
+  { cluster, raft }: Core,
+  { usage }: Pick<Host, 'usage'>,
+): Monitor {
+  return started.add(
+    createMonitor({
+      cluster,
+      raftMetrics: () => raft.metrics(),
+      usage,
+      certificate: () => held.credentials.cert,
+      version: agentVersion,
+    }),
+    (it) => it.stop(),
+  )
+}
+
+/** Open the doors to people and programs; answers the address on loopback, where that was asked for. */
+export async function openDoors(
+  { folder, options, log, recent, started, address }: Basis,
+  { space }: Stores,
+  { http, listener }: Wire,
+  { cluster, admission, backups, sealer, rotation, authority }: Core,
+  kept: Kept,
+  { runtimes, load, results, images }: Pick<Host, 'runtimes' | 'load' | 'results' | 'images'>,
+  monitor: Monitor,
+): Promise<string | undefined> {
+  const { demoFile, httpLoopback } = options
+  const strangers = started.add(
+    new Strangers({
+      folder: join(folder.folders.node, 'refused'),
+      node: cluster.self.node,
+      propose: (note) => cluster.propose({ type: 'audit.note', notes: [note] }, { kind: 'system' }),
+      log,
+    }),
+    (it) => it.close(),
+  )
+  const services = createServices({
+    cluster,
+    ...kept,
+    space,
+    submitter: createDockerSubmitter(cluster),
+    verifyPassword,
+    hashPassword,
+    admit: (request) => admission.admit(request),
+    seal: (text, context) => sealer.seal(text, context),
+    open: (sealed, context) => sealer.open(sealed, context),
+    backup: ({ key, kdf }) => backups.make({ key: Buffer.from(key, 'base64url'), kdf }),
+    rotateKey: (actor) => rotation.rotate(actor),
+    authority,
+    families: () => monitor.families(),
+    releaseKey: () => releaseKey,
+    load: (span) => load.read(span),
+    logged: (task, attempt, points) => results.note(task, attempt, points),
+    agentLog: (query) => recent.read(query),
+    runIn: (where, asked) => runIn(runtimes, where, asked),
+    strangers: (note) => strangers.add(note),
+    openBaseImage,
+    ...(images ? { digestNow: images.digestNow } : {}),
+    version: agentVersion,
+    demo: demoFile !== undefined,
+  })
+  started.add(services, (it) => it.close())
+  const hosts = [address.advertise, `${taskHost}:${address.port}`]
+  const api = await createHttp({
+    services,
+    log,
+    hosts,
+    consoleFolder: shippedFiles.console,
+    demoFile,
+    answered: monitor.answered,
+  })
+  started.add(api, (it) => it.close())
+  http.handle(api.handler)
+  started.add(listener, (it) => it.close())
+  await listener.listen(address.host, address.port)
+  if (httpLoopback === undefined) return undefined
+  const { port } = started.add(await listenLoopback(httpLoopback, api.handler), (it) => it.close())
+  return `http://localhost:${port}`
+}

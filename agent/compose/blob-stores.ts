@@ -1,0 +1,29 @@
+import type { Member } from '../cluster/member.ts'
+import { LocalBlobs } from '../store/blobs.ts'
+import { Incoming } from '../store/incoming.ts'
+import { ReplicatedBlobs } from '../store/replicated-blobs.ts'
+import { ReplicatedStreams } from '../store/replicated-streams.ts'
+import { LocalStreams } from '../store/streams.ts'
+import type { Basis } from './context.ts'
+import type { Stores } from './stores.ts'
+import type { Wire } from './peers.ts'
+
+/** What is kept beside the log: files and streams, here and on a second node. */
+export async function openKept(
+  { folder, log, started }: Basis,
+  { space, nodes }: Stores,
+  { peers }: Wire,
+  cluster: Member,
+) {
+  const group = { peers, self: cluster.self.node, nodes: () => [...nodes().keys()] }
+  const local = await LocalBlobs.open(folder.path, space)
+  const blobs = new ReplicatedBlobs({ ...group, local })
+  started.add(blobs, (it) => it.close())
+  const streams = new ReplicatedStreams({ ...group, local: await LocalStreams.open(folder.path, space), log })
+  started.add(streams, (it) => it.close())
+  const incoming = await Incoming.open({ ...group, local, data: folder.path, space })
+  started.add(incoming, (it) => it.close())
+  return { blobs, streams, incoming }
+}
+
+export type Kept = Awaited<ReturnType<typeof openKept>>

@@ -1,0 +1,133 @@
+import { ProblemError } from '../../contract/index.ts'
+import { RaftDriver } from '../../raft/index.ts'
+import { Admission } from '../pki/admission.ts'
+import { CaRotation } from '../pki/ca-rotation.ts'
+import { Certificates } from '../pki/certificates.ts'
+import { writeClusterKeys, writeCredentials } from '../store/identity/data-folder.ts'
+import { KeyRing } from '../pki/crypto/key-ring.ts'
+import { KeyHandover } from '../pki/key-handover.ts'
+import { keepCurrent, KeyRotation } from '../pki/key-rotation.ts'
+import { Member } from '../cluster/member.ts'
+import type { Membership } from '../cluster/membership.ts'
+import { RenewalDoor } from '../pki/renewal-gate.ts'
+import { Roster } from '../cluster/roster.ts'
+import { Sealer } from '../pki/sealer.ts'
+import { ClusterSigner } from '../pki/signer.ts'
+import { type State, theCluster } from '../state/state.ts'
+import { dropDistrusted } from '../peers/tls.ts'
+import { Backups } from '../recovery/backups.ts'
+import { agentVersion } from '../version.ts'
+import type { Basis } from './context.ts'
+import type { Stores } from './stores.ts'
+import type { Wire } from './peers.ts'
+
+/** An idle agent does little but wake up for heartbeats, each of which costs it a millisecond with cold caches. */
+const pace = { tickMs: 100, heartbeatMs: 300, electionMs: 800 }
+
+/**
+ * Raft keeps its log in memory, up to four times this for a large state. A task makes five entries of 350 bytes, each of
+ * which takes as much again as an object.
+ */
+const snapshotBytes = 2 << 20
+
+/** Raft, and the member of the cluster that stands on it. */
+export async function openCluster(basis: Basis, { machine, raftLog }: Stores, wire: Wire) {
+  const { folder, log, onFatal, started } = basis
+  const { member } = folder.identity
+  const raft = await RaftDriver.open({
+    id: member,
+    store: raftLog,
+    transport: wire.transport,
+    stateMachine: machine,
+    options: { ...pace, snapshotBytes },
+    onFatal,
+    log: {
+      info: (message, fields) => log.info(fields ?? {}, message),
+      warn: (message, fields) => log.warn(fields ?? {}, message),
+    },
+  })
+  started.add(raft, (it) => it.close())
+  const cluster = new Member(member, raft, machine, wire.peers)
+  const roster = new Roster(cluster)
+  wire.gate.admits = (other) => roster.admits(other)
+  roster.onGone((other) => {
+    wire.transport.forget(other)
+    wire.peers.forget(other)
+    wire.listener.forget(other)
+  })
+  const inUse = () => machine.state.cluster.get(theCluster)?.key
+  const keys = new KeyRing(folder.clusterKeys, inUse, (all) => writeClusterKeys(folder.path, all))
+  keepCurrent(cluster, keys, log)
+  const handover = new KeyHandover(cluster, keys)
+  // Who makes voters begins later, when everything can be asked.
+  const voters: { membership?: Membership } = {}
+  const rotation = new KeyRotation({
+    cluster,
+    keys,
+    handover,
+    alone: (work) => {
+      if (!voters.membership) throw new ProblemError('busy', 'this agent is just starting')
+      return voters.membership.alone(work)
+    },
+  })
+  const signer = new ClusterSigner(() => machine.state, keys.current)
+  await keepCertified(basis, wire, raft, cluster, signer)
+  const authority = new CaRotation({ cluster, keys })
+  const backups = new Backups({
+    cluster,
+    image: () => machine.snapshot(),
+    clusterKey: keys.current,
+    version: agentVersion,
+  })
+  const sealer = new Sealer(cluster, keys)
+  const admission = new Admission(cluster, signer)
+  return { raft, cluster, roster, handover, rotation, authority, voters, backups, sealer, admission }
+}
+
+/** Before anybody is dialled a voter that was off for long has a new certificate; all others ask for theirs. */
+async function keepCertified(
+  { folder, log, started }: Basis,
+  { self, addresses, listener, gate, held }: Wire,
+  raft: RaftDriver,
+  cluster: Member,
+  signer: ClusterSigner,
+): Promise<void> {
+  const state = () => cluster.state()
+  const { node } = cluster.self
+  const certificates = new Certificates({
+    credentials: held.credentials,
+    self,
+    state,
+    voters: () => votersOf(raft, state()),
+    addresses,
+    signer,
+    report: (held) => cluster.propose({ type: 'node.certificate', node, ...held }, { kind: 'node', node }),
+    keep: (credentials) => writeCredentials(folder.path, credentials),
+    log,
+  })
+  certificates.onRenewed((credentials, distrusts) => {
+    held.credentials = credentials
+    listener.reload(credentials)
+    if (!distrusts) return
+    listener.distrust(credentials)
+    dropDistrusted(self.dialled, credentials)
+  })
+  const door = new RenewalDoor({ self, state, signer, log })
+  gate.renew = (socket) => door.answer(socket)
+  gate.metNewer = () => certificates.metNewer()
+  cluster.onApplied(({ changed, restored }) => {
+    if (restored || changed.has('cluster') || changed.get('nodes')?.has(node)) void certificates.look()
+  })
+  const looked = certificates.look()
+  if (folder.clusterKeys.length > 0) await looked
+  started.add(certificates, (it) => it.stop()).start()
+}
+
+/** The leader first, if one is known; then whoever else votes, or is a member at all. */
+function votersOf(raft: RaftDriver, { nodes }: Pick<State, 'nodes'>): number[] {
+  const { leader, conf } = raft.status()
+  const all = [...nodes.values()].map(({ member }) => member)
+  return [...new Set([...(leader ? [leader] : []), ...conf.voters, ...all])]
+}
+
+export type Core = Awaited<ReturnType<typeof openCluster>>

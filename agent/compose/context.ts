@@ -1,0 +1,47 @@
+import type { Logger } from 'pino'
+import type { addressesOf } from '../address.ts'
+import type { DataFolder } from '../store/identity/data-folder.ts'
+import type { RecentLog } from '../http/recent-log.ts'
+import type { Runtime } from '../node/runtime.ts'
+import type { AgentOptions } from '../options.ts'
+import type { Versions } from '../upgrade/versions.ts'
+
+/** What was started, so that it ends in the opposite order, also when a later part fails to start. */
+export class Started {
+  readonly #ends: (() => unknown)[] = []
+  add<T>(part: T, end: (part: T) => unknown): T {
+    this.#ends.push(() => end(part))
+    return part
+  }
+  async stop(): Promise<void> {
+    // A part that fails to stop, as on a full disk, must not keep the others open.
+    const errors: unknown[] = []
+    for (const end of this.#ends.splice(0).reverse())
+      try {
+        await end()
+      } catch (error) {
+        errors.push(error)
+      }
+    if (errors.length) throw errors[0]
+  }
+}
+
+/** What of a host may be brought along: an agent is measured without engines by giving it some that only pretend. */
+export interface HostParts {
+  readonly runtimes: readonly Runtime[]
+}
+
+/** What every part is made of. */
+export interface Basis {
+  readonly folder: DataFolder
+  readonly options: AgentOptions
+  readonly log: Logger
+  /** The newest lines of `log`. */
+  readonly recent: RecentLog
+  readonly onFatal: (error: Error) => void
+  readonly host: Partial<HostParts>
+  readonly started: Started
+  readonly address: ReturnType<typeof addressesOf>
+  /** Where other versions of the agent go; undefined: its service starts none. */
+  readonly versions: Versions | undefined
+}

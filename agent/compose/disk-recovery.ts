@@ -1,0 +1,22 @@
+import { join } from 'node:path'
+import type { Logger } from 'pino'
+import { identityIn } from '../store/identity/data-folder.ts'
+import { recoverDisk } from '../node/disk/recovery.ts'
+import { DockerEngine } from '../node/docker/engine.ts'
+import { DockerRuntime } from '../node/docker/runtime.ts'
+import { ProcessRuntime } from '../node/process/runtime.ts'
+import type { AgentOptions } from '../options.ts'
+
+/** Resolves when the agent can write to its data directory. Runs before any other part, because they all write. */
+export function awaitWritableDisk(options: AgentOptions, log: Logger, signal: AbortSignal): Promise<void> {
+  const { data, docker, dockerSocket, processRuntime, diskFloor } = options
+  const runtimes = async () => {
+    const { cluster, node, formerly = [] } = await identityIn(data)
+    const containers = { owner: { cluster, node }, formerly, defaultImage: null }
+    return [
+      ...(docker ? [new DockerRuntime({ engine: new DockerEngine(dockerSocket), ...containers })] : []),
+      ...(processRuntime ? [new ProcessRuntime({ folder: join(data, 'processes') })] : []),
+    ]
+  }
+  return recoverDisk({ dataDir: data, runtimes, floor: diskFloor, log, signal })
+}

@@ -1,0 +1,199 @@
+import { join } from 'node:path'
+import type { Usage } from '../../contract/index.ts'
+import { isLoopback } from '../address.ts'
+import { nodeIdOf } from '../state/rules/nodes.ts'
+import { Heartbeat } from '../peers/heartbeat.ts'
+import { Renewals } from '../peers/renewals.ts'
+import { GpuWatch } from '../node/detect/gpu-watch.ts'
+import { amd, nvidia } from '../node/detect/gpus.ts'
+import { detectInventory } from '../node/detect/inventory.ts'
+import { KernelLog } from '../node/detect/kernel-log.ts'
+import { LoadHistory } from '../node/detect/load-history.ts'
+import { defaultThreshold, ProcessOwners } from '../node/detect/processes.ts'
+import { NodeReporter } from '../node/detect/reporter.ts'
+import { UsageReader } from '../node/detect/usage.ts'
+import { defaultDockerSocket, DockerEngine } from '../node/docker/engine.ts'
+import { DockerRuntime } from '../node/docker/runtime.ts'
+import { openImages } from '../node/images/open.ts'
+import { sinceBoot } from '../node/lease/deadlines.ts'
+import { LeaseGuard } from '../node/lease/guard.ts'
+import { oursOn } from '../node/ours.ts'
+import { ProcessRuntime } from '../node/process/runtime.ts'
+import type { NodeReconciler } from '../node/reconcile.ts'
+import type { Runtime } from '../node/runtime.ts'
+import { LiveResults } from '../node/task/live-results.ts'
+import type { TaskUses } from '../node/task/use.ts'
+import type { AgentOptions } from '../options.ts'
+import { agentVersion, stateLevel } from '../version.ts'
+import type { Basis } from './context.ts'
+import type { Core } from './cluster.ts'
+import type { Kept } from './blob-stores.ts'
+import type { Stores } from './stores.ts'
+import type { Wire } from './peers.ts'
+
+/** After so long without an answer to its heartbeats an agent asks by itself how old its copy of the state is. */
+const heartbeatSilenceMs = 3_000
+/** Bytes that the metrics of all running tasks take of a heartbeat's answer, which tells every node of all others. */
+const mostResultBytes = 2 ** 20
+
+/** What this host is, how loaded it is, and what runs tasks on it. */
+export async function openHost(
+  { folder, options, log, started, address, host: brought, versions }: Basis,
+  { space, nodes }: Stores,
+  { peers, addresses }: Wire,
+  { cluster, sealer }: Core,
+  { blobs, incoming }: Kept,
+) {
+  const { docker, dockerSocket, processRuntime, defaultImage = null, share } = options
+  const engine = docker ? new DockerEngine(dockerSocket) : null
+  const dataDir = folder.path
+  const images =
+    engine &&
+    started.add(await openImages({ engine, cluster, blobs, incoming, sealer, dataDir, log }), (it) =>
+      it.close(),
+    )
+  const runtimes: Runtime[] = []
+  const uses: TaskUses = new Map()
+  const results = new LiveResults()
+  const gpus = gpuWatch(options, runtimes, () => void reporter.check())
+  const detect = () =>
+    detectInventory({
+      dataDir,
+      engine,
+      processRuntime,
+      defaultImage,
+      agentVersion,
+      stateLevel,
+      selfUpgrade: versions !== undefined,
+      gpus: async () => (await gpus.read()).gpus,
+    })
+  const advertised = () => address.advertise
+  const reporter = new NodeReporter({
+    cluster,
+    detect,
+    address: advertised,
+    answered: (vendor) => gpus.state.answered.has(vendor),
+    log,
+    ...(share ? { share } : {}),
+  })
+  const usage = new UsageReader({
+    gpus,
+    space,
+    pulls: () => images?.pulls.list() ?? [],
+    tasks: () => {
+      const { nodes, tasks } = cluster.state()
+      const attempts = [...uses.keys()].map((task) => [task, tasks.get(task)?.attempt ?? 0] as const)
+      const last = results.within(mostResultBytes / Math.max(nodes.size, 64), attempts)
+      return [...uses].map(([task, use]) => {
+        const own = last.get(task)
+        return { task, ...use, ...(own ? { results: own } : {}) }
+      })
+    },
+  })
+  let measured: Usage | null = null
+  const load = new LoadHistory()
+  const measure = () => {
+    measured = usage.read()
+    load.note(measured)
+    return measured
+  }
+  const gpuUse = (uuid: string) => measured?.gpus.find((gpu) => gpu.uuid === uuid)
+  // The reconciler, which can end attempts, comes later.
+  const host: { reconciler?: NodeReconciler } = {}
+  const leases = new LeaseGuard({
+    cluster,
+    dataDir,
+    dockerSocket: docker ? (dockerSocket ?? defaultDockerSocket) : null,
+    expire: (task, attempt, graceSeconds) => host.reconciler?.expire(task, attempt, graceSeconds),
+    log,
+  })
+  const renewals = started.add(new Renewals({ cluster, clock: sinceBoot }), (it) => it.stop())
+  const renew = async () => {
+    const asked = leases.hasLeases() ? await renewals.ask() : undefined
+    if (asked !== undefined) leases.heard(asked)
+  }
+  let confirmed: { readonly at: number; readonly index: number } | undefined
+  const confirm = async () => {
+    const { isLeader } = cluster.status()
+    // Those who follow hear it with the answers to their heartbeats, and ask themselves only when they do not.
+    if (!isLeader && (cluster.staleMs() ?? Infinity) < heartbeatSilenceMs) return
+    const asked = sinceBoot()
+    await cluster.barrier()
+    if (isLeader && cluster.status().isLeader) confirmed = { at: asked, index: cluster.status().applied }
+  }
+  const heartbeat = new Heartbeat({
+    peers,
+    addresses,
+    self: cluster.self.node,
+    leader: () => cluster.status().leader,
+    nodes: () => [...nodes().keys()],
+    voters: () => [...cluster.status().voters, ...cluster.status().leaving].map(nodeIdOf),
+    usage: measure,
+    clock: () => performance.now(),
+    lease: {
+      office: () => (confirmed ? { ageMs: sinceBoot() - confirmed.at, index: confirmed.index } : null),
+      told: (ageMs, index) => cluster.told(ageMs, index),
+      heard: (at) => leases.heard(at),
+      unheard: () => void renew(),
+      sinceBoot,
+    },
+    log,
+  })
+  const owner = { cluster: folder.identity.cluster, node: cluster.self.node }
+  const { formerly = [] } = folder.identity
+  const network = isLoopback(address.host) ? 'host' : 'auto'
+  if (engine && images) {
+    const devices = () => gpus.state
+    const options = {
+      engine,
+      owner,
+      formerly,
+      defaultImage,
+      network,
+      images: images.engine,
+      devices,
+    } as const
+    const docker = new DockerRuntime(options)
+    runtimes.push(started.add(docker, (it) => it.close()))
+    void docker.prepare()
+  }
+  if (brought.runtimes) runtimes.push(...brought.runtimes)
+  else if (processRuntime)
+    runtimes.push(new ProcessRuntime({ folder: join(dataDir, 'processes'), gpu: (uuid) => gpus.gpu(uuid) }))
+  return {
+    reporter,
+    heartbeat,
+    runtimes,
+    images,
+    leases,
+    renewals,
+    confirm,
+    host,
+    uses,
+    results,
+    gpuUse,
+    usage: () => measured,
+    load,
+  }
+}
+
+function gpuWatch(
+  { sharedGpus, foreignGpuMemory }: AgentOptions,
+  runtimes: readonly Runtime[],
+  onChange: () => void,
+): GpuWatch {
+  const owners = new ProcessOwners({
+    ours: () => oursOn(runtimes),
+    threshold: foreignGpuMemory ?? defaultThreshold,
+  })
+  const kernel = new KernelLog()
+  return new GpuWatch({
+    vendors: { nvidia: nvidia(), amd: amd() },
+    owners: (devices) => owners.of(devices),
+    kernelFaults: () => kernel.faults(),
+    ...(sharedGpus ? { shared: sharedGpus } : {}),
+    onChange,
+  })
+}
+
+export type Host = Awaited<ReturnType<typeof openHost>>

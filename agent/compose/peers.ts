@@ -1,0 +1,76 @@
+import type { TLSSocket } from 'node:tls'
+import { systemEnv } from '../../raft/index.ts'
+import { memberIn, nodeIdOf } from '../state/rules/nodes.ts'
+import { AddressBook } from '../peers/address-book.ts'
+import { Listener } from '../peers/listener.ts'
+import { PeerWire } from '../peers/peers.ts'
+import { RaftTransport } from '../peers/raft-transport.ts'
+import { alpn } from '../peers/tls.ts'
+import { httpServers } from '../http/listeners.ts'
+import type { Basis } from './context.ts'
+import type { Stores } from './stores.ts'
+
+/** Asked for every address in every heartbeat, and seldom another: made anew when a node's row changes. */
+function addressesIn(nodes: Stores['nodes']): () => ReadonlyMap<number, string> {
+  let known: { of: ReturnType<Stores['nodes']>; addresses: ReadonlyMap<number, string> } | undefined
+  return () => {
+    const of = nodes()
+    if (known?.of !== of)
+      known = { of, addresses: new Map([...of.values()].map((node) => [node.member, node.address])) }
+    return known.addresses
+  }
+}
+
+/** The one port and the connections to the other agents. It opens when there is something to answer. */
+export async function openWire({ folder, log, started, address }: Basis, { nodes }: Stores) {
+  const { identity } = folder
+  // Renewed while the agent runs.
+  const held = { credentials: folder.credentials }
+  const addresses = await AddressBook.open({
+    data: folder.path,
+    state: addressesIn(nodes),
+    log,
+  })
+  const self = {
+    cluster: identity.cluster,
+    member: identity.member,
+    credentials: () => held.credentials,
+    advertised: () => address.advertise,
+    dialled: new Set<TLSSocket>(),
+    metNewer: () => gate.metNewer(),
+  }
+  // A member that has just joined knows the others by their ids alone.
+  const memberOf = (node: string) => nodes().get(node)?.member ?? memberIn(node)
+  const nameOf = (node: string) => nodes().get(node)?.name
+  // Asked from the first connection on, and that is after the cluster is open.
+  const gate = {
+    admits: (_member: number): boolean => false,
+    renew: (socket: TLSSocket): void => void socket.destroy(),
+    metNewer: (): void => undefined,
+  }
+  const admits = (member: number) => gate.admits(member)
+  const peers = started.add(
+    new PeerWire({ self, addresses, nodeOf: nodeIdOf, memberOf, nameOf, admits, log }),
+    (it) => it.close(),
+  )
+  const transport = new RaftTransport({ self, addresses, random: () => systemEnv.random(), log })
+  started.add(transport, (it) => it.close())
+  const http = started.add(httpServers(), (it) => it.close())
+  const listener = new Listener({
+    credentials: held.credentials,
+    cluster: identity.cluster,
+    http1: http.http1,
+    http2: http.http2,
+    wire: {
+      [alpn.raft]: (socket, member) => transport.accept(socket, member),
+      [alpn.snapshot]: (socket, member) => transport.acceptSnapshot(socket, member),
+      [alpn.peer]: (socket, member) => peers.accept(socket, member),
+    },
+    renew: (socket) => gate.renew(socket),
+    admits,
+    log,
+  })
+  return { self, addresses, peers, transport, http, listener, gate, held }
+}
+
+export type Wire = Awaited<ReturnType<typeof openWire>>

@@ -1,0 +1,52 @@
+import type { Logger } from 'pino'
+import type { RaftDriver } from '../../raft/index.ts'
+import type { Member } from '../cluster/member.ts'
+import { fetchImage, serveImage } from '../cluster/rebuild.ts'
+import { ReplicaCheck } from '../cluster/replica-check.ts'
+import { memberIn } from '../state/rules/nodes.ts'
+import type { Basis } from './context.ts'
+import type { Core } from './cluster.ts'
+import type { Stores } from './stores.ts'
+
+/** Compares this replica's state with the others'; resolves when it has to be made anew. */
+export function watchReplicas(
+  { folder, log, started }: Basis,
+  { machine, damage }: Stores,
+  { cluster, raft }: Core,
+): Promise<void> {
+  const digestAt = (index: number) => machine.digestAt(index)
+  serveImage(cluster, raft, digestAt)
+  if (damage) void tellOfDamage(cluster, damage, log)
+  return new Promise((outdated) => {
+    const check = new ReplicaCheck({
+      cluster,
+      digestAt,
+      handOver: (nodes) => giveLeadership(raft, nodes),
+      rebuild: async (right) => {
+        await fetchImage(folder.path, cluster, raft, right)
+        outdated()
+      },
+      log,
+    })
+    started.add(check, (it) => it.stop())
+  })
+}
+
+async function giveLeadership(raft: RaftDriver, nodes: readonly string[]): Promise<boolean> {
+  const { id, conf } = raft.status()
+  const to = nodes.map(memberIn).find((member) => member && member !== id && conf.voters.includes(member))
+  if (to) await raft.transferLeadership(to)
+  return to !== undefined
+}
+
+async function tellOfDamage(cluster: Member, damage: string, log: Logger): Promise<void> {
+  const message = `its state was damaged on disk and was made again from its log: ${damage}`
+  const { node } = cluster.self
+  await cluster
+    .propose(
+      { type: 'node.replica', node, differs: false, message },
+      { kind: 'node', node },
+      { timeoutMs: 60_000 },
+    )
+    .catch((error: unknown) => log.warn({ err: error }, 'the damage could not be told'))
+}

@@ -1,0 +1,134 @@
+import { join } from 'node:path'
+import type { Logger } from 'pino'
+import type { RuntimeName } from '../../contract/index.ts'
+import { isLoopback } from '../address.ts'
+import { Archivist } from '../controllers/archivist.ts'
+import { forgetFounding, readFounding } from '../cluster/join/create-cluster.ts'
+import { keepFresh } from '../cluster/freshness.ts'
+import { HealthLog } from '../cluster/liveness-log.ts'
+import type { DataFolder } from '../store/identity/data-folder.ts'
+import type { Member } from '../cluster/member.ts'
+import { Membership } from '../cluster/membership.ts'
+import { NodeWatch } from '../controllers/node-watch/watch.ts'
+import { theCluster } from '../state/state.ts'
+import { departure } from '../cluster/departure.ts'
+import type { Monitor } from '../monitoring/monitor.ts'
+import { NodeReconciler } from '../node/reconcile.ts'
+import { Planner } from '../scheduler/planner.ts'
+import { surroundingsOf } from '../scheduler/surroundings.ts'
+import { Keeper } from '../store/repair-and-gc.ts'
+import { formatAddress } from '../peers/identity/address.ts'
+import { taskHost } from '../node/docker/spec.ts'
+import type { Basis } from './context.ts'
+import type { Core } from './cluster.ts'
+import type { Host } from './node.ts'
+import type { Kept } from './blob-stores.ts'
+import type { Stores } from './stores.ts'
+import { openUpgrade } from './upgrade.ts'
+import type { Wire } from './peers.ts'
+
+/** Everything can be asked; now it begins to act. */
+export async function begin(
+  basis: Basis,
+  { space }: Stores,
+  { peers }: Wire,
+  core: Core,
+  kept: Kept,
+  { reporter, heartbeat, runtimes, images, leases, renewals, confirm, host, uses, gpuUse }: Host,
+  monitor: Monitor,
+  loopback: string | undefined,
+) {
+  const { folder, options, log, onFatal, started, address } = basis
+  const { cluster, raft, roster, handover, voters, sealer } = core
+  started.add(heartbeat, (it) => it.stop()).start()
+  started.add(
+    onLeader(cluster, () => void heartbeat.leaderChanged()),
+    (off) => off(),
+  )
+  const founded = found(folder, cluster)
+  founded.catch(onFatal)
+  started.add(keepFresh(confirm), (it) => it.stop())
+  const { replaceVoterAfterMs: replaceAfterMs } = options
+  const membership = { cluster, raft, handOverKey: (node: string) => handover.give(node), log }
+  voters.membership = started.add(
+    new Membership({ ...membership, ...(replaceAfterMs ? { replaceAfterMs } : {}) }),
+    (it) => it.stop(),
+  )
+  started.add(new HealthLog(cluster, log), (it) => it.stop())
+  started.add(new Archivist({ cluster, log }), (it) => it.stop())
+  const sinceRenewed = (node: string) => renewals.sinceRenewed(node)
+  started.add(new NodeWatch({ cluster, log, sinceRenewed }), (it) => it.stop())
+  const surroundings = () => surroundingsOf(cluster)
+  started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
+  started.add(new Keeper({ cluster, ...kept, log }), (it) => it.stop()).start()
+  started.add(reporter, (it) => it.stop())
+  void founded.then(() => reporter.start())
+  if (images) started.add(images, (it) => it.stop()).start()
+  const reconciler = new NodeReconciler({
+    cluster,
+    ...kept,
+    space,
+    diskFloor: options.diskFloor,
+    runtimes,
+    dataDir: folder.path,
+    api: { url: (runtime) => apiFor(runtime, address, loopback), caFile: join(folder.path, 'tls', 'ca.pem') },
+    clusterId: folder.identity.cluster,
+    nodeId: cluster.self.node,
+    leases,
+    secretFor: (asked) => sealer.forTask(asked),
+    uses,
+    gpuUse,
+    log,
+  })
+  host.reconciler = reconciler
+  started.add(reconciler, (it) => it.stop())
+  started.add(leases, (it) => it.stop()).start()
+  await reconciler.start()
+  const { replaced } = await openUpgrade(basis, core, kept)
+  started.add(cluster, (it) => handOver(it, log))
+  started.add(heartbeat, (it) => it.announceRestart())
+  const removed = departure({ folder, roster, peers, endTasks: () => reconciler.endAll(), log })
+  removed.catch(onFatal)
+  return { founded, removed, replaced }
+}
+
+/** Called when another node leads, or none. Returns the way to stop. */
+function onLeader(cluster: Pick<Member, 'status' | 'onStatus'>, changed: () => void): () => void {
+  let known = cluster.status().leader
+  return cluster.onStatus(({ leader }) => {
+    if (leader === known) return
+    known = leader
+    changed()
+  })
+}
+
+/** Best effort: without it the others elect a leader when they miss this one. */
+async function handOver(cluster: Member, log: Logger): Promise<void> {
+  const node = await cluster.handOver().catch((err: unknown) => {
+    log.warn({ err }, 'leadership could not be handed over; the others elect a leader in a moment')
+  })
+  const name = node && cluster.state().nodes.get(node)?.name
+  if (node) log.info({ node }, `leadership was handed over to ${name ?? node}`)
+}
+
+/** How a task reaches the API of its agent: by the name its container has for the host, or on this host itself. */
+function apiFor(
+  runtime: RuntimeName,
+  { host, port }: Basis['address'],
+  loopback: string | undefined,
+): string {
+  if (runtime === 'docker' && !isLoopback(host)) return `https://${taskHost}:${port}`
+  if (loopback) return loopback.replace('localhost', '127.0.0.1')
+  const here = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host
+  return `https://${formatAddress(here, port)}`
+}
+
+/** The founder puts the cluster into the log, once; a kill -9 before that is made good at the next start. */
+async function found(folder: DataFolder, cluster: Member): Promise<string | undefined> {
+  const founding = await readFounding(folder.path)
+  if (!founding) return undefined
+  if (!cluster.state().cluster.has(theCluster))
+    await cluster.propose(founding.command, { kind: 'system' }, { timeoutMs: 60_000 })
+  await forgetFounding(folder.path)
+  return founding.password
+}

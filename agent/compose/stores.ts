@@ -1,0 +1,44 @@
+import { rename, rm } from 'node:fs/promises'
+import type { Logger } from 'pino'
+import { DiskStore, levelDisk } from '../../raft/index.ts'
+import { useImage } from '../cluster/rebuild.ts'
+import { ClusterStateMachine } from '../cluster/state-machine.ts'
+import { DiskSpace, isDiskFull } from '../store/space.ts'
+import { StateDamaged, StateDb } from '../store/state-db.ts'
+import type { Basis } from './context.ts'
+
+/** The log and the state, as this member left them. */
+export async function openStores({ folder, options, log, started }: Basis) {
+  const { folders, identity, path } = folder
+  const floor = options.diskFloor === undefined ? {} : { floor: options.diskFloor }
+  const space = started.add(await DiskSpace.open(path, floor), (it) => it.close())
+  const raftLog = await DiskStore.open(levelDisk(folders.log), {
+    id: identity.member,
+    clusterId: identity.cluster,
+  })
+  // The Raft driver closes it too, but a start can fail before there is a driver.
+  started.add(raftLog, (it) => it.close())
+  await useImage(path, folders.state, raftLog, log)
+  const { machine, damage } = await openMachine(folders.state, log)
+  started.add(machine, (it) => it.close())
+  return { space, machine, damage, raftLog, nodes: () => machine.state.nodes }
+}
+
+/** A state that was damaged on disk is set aside: the log, which was not, has everything it was made of. */
+async function openMachine(
+  folder: string,
+  log: Logger,
+): Promise<{ machine: ClusterStateMachine; damage?: string }> {
+  const open = async () => ClusterStateMachine.open(await StateDb.open(folder))
+  try {
+    return { machine: await open() }
+  } catch (error) {
+    if (!(error instanceof StateDamaged) || isDiskFull(error)) throw error
+    log.error({ err: error }, 'the state is damaged on disk: it is made again from the log')
+    await rm(`${folder}.damaged`, { recursive: true, force: true })
+    await rename(folder, `${folder}.damaged`)
+    return { machine: await open(), damage: error.message }
+  }
+}
+
+export type Stores = Awaited<ReturnType<typeof openStores>>

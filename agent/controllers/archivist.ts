@@ -1,0 +1,163 @@
+import { type Actor, isFinal, ProblemError } from '../../contract/index.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { recall } from '../cluster/recall.ts'
+import { archiveOf, holdersIn } from '../state/rules/archive.ts'
+import { unusedUploads } from '../state/rules/blobs.ts'
+import { isNextDay } from '../state/rules/event-days.ts'
+import { bytesOfRow, keptFinished } from '../state/rules/limits.ts'
+import type { Archived, ExperimentRow, State } from '../state/state.ts'
+
+const system: Actor = { kind: 'system' }
+
+interface Log {
+  warn(fields: object, message: string): void
+}
+
+export interface ArchivistOptions {
+  readonly cluster: Cluster
+  readonly log: Log
+  /** So many tasks that are over stay in memory, the newest. */
+  readonly keep?: number
+  readonly everyMs?: number
+  /** How often uploads are looked for that nobody uses. */
+  readonly uploadsEveryMs?: number
+  /** Wall clock, ms. */
+  readonly now?: () => number
+}
+
+/** Experiments of one command: applying it holds nothing up. */
+const atOnce = 50
+/** Uploads of one command. */
+const mostUploads = 1000
+/** What comes back comes in one command, which has its limit. */
+const mostTasks = 2000
+/** An upload that nobody used for so long goes, unless something still refers to it. */
+const uploadsKeptMs = 24 * 3600_000
+
+/**
+ * On the leader: moves what ended long ago out of every agent's memory, and counts the days by which events grow old, so
+ * that neither grows over the years. Takes back what has lost copies, so that it gets new ones.
+ */
+export class Archivist {
+  readonly #options: Required<ArchivistOptions>
+  readonly #timer: NodeJS.Timeout
+  #busy = false
+  #uploadsLooked = -Infinity
+
+  constructor(options: ArchivistOptions) {
+    this.#options = {
+      keep: keptFinished.tasks,
+      everyMs: 10_000,
+      uploadsEveryMs: 3600_000,
+      now: Date.now,
+      ...options,
+    }
+    this.#timer = setInterval(() => void this.look(), this.#options.everyMs).unref()
+  }
+
+  stop(): void {
+    clearInterval(this.#timer)
+  }
+
+  /** Never throws. */
+  async look(): Promise<void> {
+    const { cluster, log, keep, now } = this.#options
+    if (this.#busy || !cluster.status().isLeader) return
+    this.#busy = true
+    try {
+      if (isNextDay(cluster.state(), now())) await cluster.propose({ type: 'events.day' }, system)
+      for (const ids of inBatches(cluster.state(), surplus(cluster.state(), keep)))
+        await cluster.propose({ type: 'experiments.archive', ids }, system)
+      const state = cluster.state()
+      if (state.tasks.size < 1.2 * keep && lacksCopies(state)) await this.#takeBack()
+      await this.#forgetUploads()
+    } catch (error) {
+      // Whoever leads then goes on.
+      if (!(error instanceof ProblemError)) log.warn({ err: error }, 'what is old stays for now')
+    } finally {
+      this.#busy = false
+    }
+  }
+
+  /**
+   * Rows are looked at before the archive: an experiment that moves there meanwhile had its upload named, and one that
+   * comes back, or is submitted, is seen when the command is applied.
+   */
+  async #forgetUploads(): Promise<void> {
+    const { cluster, now, uploadsEveryMs } = this.#options
+    if (performance.now() - this.#uploadsLooked < uploadsEveryMs) return
+    const unused_since = new Date(now() - uploadsKeptMs).toISOString()
+    const sha256s: string[] = []
+    for (const sha256 of unusedUploads(cluster.state(), unused_since))
+      if (!(await cluster.archive().find('code', sha256, 1)).length) sha256s.push(sha256)
+    for (let at = 0; at < sha256s.length; at += mostUploads)
+      await cluster.propose(
+        { type: 'blobs.forget', sha256s: sha256s.slice(at, at + mostUploads), unused_since },
+        system,
+      )
+    this.#uploadsLooked = performance.now()
+  }
+
+  /** Those with too few copies, as many at a time as there is room for: in the live tables they get new ones. */
+  async #takeBack(): Promise<void> {
+    const { cluster, keep } = this.#options
+    const archive = cluster.archive()
+    const { nodes } = cluster.state()
+    const lonely: Archived[] = []
+    let tasks = 0
+    for await (const record of archive.newestFirst()) {
+      if (!holdersIn(record).some((key) => isLonely(nodes, key.split(',')))) continue
+      lonely.push(record)
+      if ((tasks += record.tasks.length) >= keep / 10) break
+    }
+    for (const { experiment } of lonely) await recall(cluster, experiment.id)
+  }
+}
+
+/** What is to go, so that few more than `keep` tasks that are over remain: first what nobody touched for the longest. */
+export function surplus(state: State, keep: number): string[] {
+  const over = [...state.experiments.values()].filter((row) => isFinal(row.state))
+  let many = over.reduce((sum, { tasks }) => sum + tasks.length, 0)
+  // A few at once: each command is an entry of the log.
+  let bytes = over.reduce((sum, row) => sum + bytesOfRow(row), 0)
+  if (many <= keep + atOnce && bytes <= keptFinished.bytes) return []
+  const ids: string[] = []
+  for (const row of over.toSorted((a, b) => touched(a) - touched(b))) {
+    if (many <= keep && bytes <= keptFinished.bytes) break
+    if (!mayGo(state, row)) continue
+    ids.push(row.id)
+    many -= row.tasks.length
+    bytes -= bytesOfRow(row)
+  }
+  return ids
+}
+
+/** Splits ids into commands that are quick to apply, also when the experiments are large arrays. */
+function* inBatches({ experiments }: State, ids: readonly string[]): Generator<string[]> {
+  let batch: string[] = []
+  let tasks = 0
+  for (const id of ids) {
+    tasks += experiments.get(id)?.tasks.length ?? 0
+    if (batch.push(id) < atOnce && tasks < mostTasks) continue
+    yield batch
+    ;[batch, tasks] = [[], 0]
+  }
+  if (batch.length) yield batch
+}
+
+const touched = ({ resource_version, recalled = 0 }: ExperimentRow) => Math.max(resource_version, recalled)
+
+/** Only what is where it belongs: in the archive nobody makes second copies. */
+function mayGo(state: State, experiment: ExperimentRow): boolean {
+  const tasks = experiment.tasks.flatMap((id) => state.tasks.get(id) ?? [])
+  if (tasks.length > mostTasks || !tasks.every((task) => isFinal(task.state))) return false
+  return !holdersIn({ experiment, tasks }).some((key) => isLonely(state.nodes, key.split(',')))
+}
+
+const lacksCopies = (state: State) =>
+  Object.keys(archiveOf(state).holders).some((key) => isLonely(state.nodes, key.split(',')))
+
+/** One copy is left although there could be two. Of what nobody has any more none can be made. */
+function isLonely(nodes: State['nodes'], holders: readonly string[]): boolean {
+  return nodes.size > 1 && holders.filter((node) => nodes.has(node)).length === 1
+}

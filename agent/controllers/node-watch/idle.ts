@@ -1,0 +1,93 @@
+import type { NodeLiveness } from '../../cluster/cluster.ts'
+import type { Command } from '../../state/commands.ts'
+import { holdingsOf } from '../../state/rules/allocations.ts'
+import { decidersOf } from '../../state/rules/idle.ts'
+import type { State, TaskRow } from '../../state/state.ts'
+import { gangsOf, workloadOf } from '../../state/workloads.ts'
+
+type Idle = Extract<Command, { type: 'task.idle' }>
+
+/** A GPU that is used no more than this, percent, does nothing: drivers show a little for a mere context. */
+const idlePercent = 2
+/** So many cores are busy with waiting alone. */
+const idleCores = 0.01
+/** People are told after so long. */
+export const idleNoticeSeconds = 600
+
+/**
+ * Since when running tasks, or the GPUs of those that have some, do nothing, on this leader's clock; a new leader counts
+ * anew. What was told stands in the state: what the log did not take is told again.
+ */
+export class IdleWatch {
+  /** `at`: since when, moved on by the time in which nothing was measured; `seen`: the last look. */
+  readonly #since = new Map<string, { at: number; seen: number }>()
+
+  /** `now`: milliseconds on a clock that never jumps. */
+  look(state: State, liveness: ReadonlyMap<string, NodeLiveness>, now: number): Idle[] {
+    const held = [...holdingsOf(state).byNode.values()].flatMap((on) => [...on.values()])
+    const running = held.filter(({ state: is }) => is === 'Running')
+    const keys = new Set(running.map(keyOf))
+    for (const key of this.#since.keys()) if (!keys.has(key)) this.#since.delete(key)
+    const busy = running.filter((task) => this.#measure(task, liveness.get(task.node ?? ''), now) === false)
+    return [
+      ...busy.flatMap((task) => (task.idle_since ? [told(task, 0)] : [])),
+      ...running.flatMap((task) =>
+        this.#isDue(state, task, now) ? [told(task, this.#seconds(task, now))] : [],
+      ),
+    ]
+  }
+
+  #measure(task: TaskRow, node: NodeLiveness | undefined, now: number): boolean | undefined {
+    const key = keyOf(task)
+    const idle = isIdle(task, node)
+    const known = this.#since.get(key)
+    if (idle === false) this.#since.delete(key)
+    else if (known) {
+      // Nothing measured is neither idle nor busy: what a node did in silence is not held against its tasks.
+      if (idle === undefined) known.at += now - known.seen
+      known.seen = now
+    } else if (idle) this.#since.set(key, { at: now, seen: now })
+    return idle
+  }
+
+  #seconds(task: TaskRow, now: number): number {
+    const { at } = this.#since.get(keyOf(task)) ?? { at: now }
+    return Math.floor((now - at) / 1000)
+  }
+
+  /** People have to be told of it, or its gang is to be stopped: then one of the gang says so for all. */
+  #isDue(state: State, task: TaskRow, now: number): boolean {
+    const seconds = this.#seconds(task, now)
+    const stop = state.experiments.get(task.workload)?.spec.idle_stop_seconds ?? Infinity
+    if (!task.idle_since && seconds >= Math.min(idleNoticeSeconds, stop)) return true
+    if (seconds < stop || task.evict) return false
+    const deciders = decidersOf(gangOf(state, task))
+    return deciders[0]?.id === task.id && deciders.every((one) => this.#seconds(one, now) >= stop)
+  }
+}
+
+const keyOf = ({ id, attempt }: TaskRow) => `${id} ${attempt}`
+
+const told = ({ id: task, attempt }: TaskRow, idle_seconds: number): Idle => ({
+  type: 'task.idle',
+  task,
+  attempt,
+  idle_seconds,
+})
+
+function gangOf(state: State, task: TaskRow): TaskRow[] {
+  const workload = workloadOf(state, task.workload)
+  const tasks = workload?.tasks.flatMap((id) => state.tasks.get(id) ?? []) ?? []
+  return (workload && gangsOf(workload, tasks).find((gang) => gang.includes(task))) ?? [task]
+}
+
+/** What measures no load of a GPU, as of a slice, leaves its task's cores: a program without them gives it no work. */
+function isIdle(task: TaskRow, node: NodeLiveness | undefined): boolean | undefined {
+  if (!node?.usage || node.liveness !== 'ready') return undefined
+  const { gpus, tasks } = node.usage
+  const loads = task.gpus.map((uuid) => gpus.find((gpu) => gpu.uuid === uuid)?.utilization_percent ?? null)
+  if (loads.some((percent) => percent !== null && percent > idlePercent)) return false
+  if (loads.length && !loads.includes(null)) return true
+  const use = tasks?.find((one) => one.task === task.id)
+  return use && use.cpu <= idleCores
+}

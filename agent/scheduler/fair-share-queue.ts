@@ -1,0 +1,145 @@
+import { priorityClasses } from '../../contract/index.ts'
+import { Elders, liftAfterMs } from './aging.ts'
+import { before, type Entry, type Lane, type Turn } from './lanes.ts'
+
+/** What was used so far, by weight. Subjects are `team:NAME` and `user:NAME`. */
+export interface Shares {
+  readonly of: (subject: string) => number
+  /** Has it had more than its part of what all had? Then age lifts nothing: it waits because it was served. */
+  readonly overserved: (team: string, user: string) => boolean
+}
+
+/** By how much something raises a subject's. */
+export interface Charge {
+  readonly subject: string
+  readonly share: number
+}
+
+interface Served {
+  readonly name: string
+  share: number
+}
+type UserTurns = Served & { turns: Turn[] }
+type TeamTurns = Served & { readonly users: Map<string, UserTurns> }
+
+/**
+ * Whose turn it is: the higher class; in it who has waited long (`Elders`); then the team that
+ * had least by its share; in that the user; then the oldest. After 48 h of waiting a workload counts as one class higher.
+ */
+export class Turns {
+  readonly #classes: Map<string, TeamTurns>[] = []
+  readonly #shares: Shares
+  readonly #now: number
+  readonly #elders: Elders
+  /** What was placed in this pass, by subject. */
+  readonly #charged = new Map<string, number>()
+
+  constructor(lanes: Iterable<Lane>, shares: Shares, now: number) {
+    this.#shares = shares
+    this.#now = now
+    const turns: Turn[] = []
+    for (const lane of lanes) {
+      const head = lane.members[0]
+      if (head) turns.push({ lane, at: 0, head })
+    }
+    for (const turn of turns) this.#enter(turn)
+    this.#elders = new Elders(turns, now)
+  }
+
+  /** The turn stays until it is skipped or ended. */
+  next(): Turn | undefined {
+    for (let rank = priorityClasses.length; rank >= 0; rank--) {
+      const eldest = this.#elders.first(rank)
+      if (eldest) return eldest
+      const teams = this.#classes[rank]
+      if (!teams?.size) continue
+      const user = least(least(teams.values())?.users.values() ?? [])
+      return user?.turns.reduce((first, turn) => (before(turn.head, first.head) ? turn : first))
+    }
+    return undefined
+  }
+
+  /** To go first is of no use to it, as when it waits for a quota or for a node that is away: another may. */
+  waive(turn: Turn): void {
+    this.#elders.remove(turn)
+  }
+
+  /** On to the next of the lane, or to the next that is not passed over. */
+  skip(turn: Turn, isPassed?: (entry: Entry) => boolean): void {
+    this.#elders.hadTurn(turn)
+    const { lane } = turn
+    let at = turn.at + 1
+    let next = lane.members[at]
+    while (next && isPassed?.(next)) next = lane.members[++at]
+    if (next && this.#rankOf(next, lane) === this.#rankOf(turn.head, lane)) {
+      turn.at = at
+      turn.head = next
+      return
+    }
+    this.end(turn)
+    if (next) this.#enter({ lane, at, head: next })
+  }
+
+  /** Nothing more of this lane. */
+  end(turn: Turn): void {
+    this.#elders.hadTurn(turn)
+    const teams = this.#classes[this.#rankOf(turn.head, turn.lane)]
+    const team = teams?.get(turn.lane.team)
+    const user = team?.users.get(turn.lane.user)
+    if (!teams || !team || !user) return
+    // Their order says nothing: the last one fills the gap.
+    const last = user.turns.pop()
+    if (last && last !== turn) user.turns[user.turns.indexOf(turn)] = last
+    if (!user.turns.length) team.users.delete(user.name)
+    if (!team.users.size) teams.delete(team.name)
+  }
+
+  /** Nothing more of these lanes, none of which has waited long. */
+  endAll(isOver: (turn: Turn) => boolean): void {
+    for (const teams of this.#classes)
+      teams?.forEach((team) => {
+        team.users.forEach((user) => {
+          user.turns = user.turns.filter((turn) => !isOver(turn))
+          if (!user.turns.length) team.users.delete(user.name)
+        })
+        if (!team.users.size) teams.delete(team.name)
+      })
+  }
+
+  /** What was placed counts at once, or whoever is behind would get everything that is free. */
+  charge({ subject, share }: Charge): void {
+    this.#charged.set(subject, (this.#charged.get(subject) ?? 0) + share)
+    for (const teams of this.#classes)
+      for (const team of teams?.values() ?? []) {
+        if (team.name === subject) team.share += share
+        const user = team.users.get(subject)
+        if (user) user.share += share
+      }
+  }
+
+  #shareOf(subject: string): number {
+    return this.#shares.of(subject) + (this.#charged.get(subject) ?? 0)
+  }
+
+  #rankOf({ waitingSince }: Entry, { team, user, rank }: Lane): number {
+    const old = this.#now - waitingSince >= liftAfterMs
+    return old && !this.#shares.overserved(team, user) ? rank + 1 : rank
+  }
+
+  #enter(turn: Turn): void {
+    const { team, user } = turn.lane
+    const teams = (this.#classes[this.#rankOf(turn.head, turn.lane)] ??= new Map<string, TeamTurns>())
+    let inTeam = teams.get(team)
+    if (!inTeam) teams.set(team, (inTeam = { name: team, share: this.#shareOf(team), users: new Map() }))
+    let ofUser = inTeam.users.get(user)
+    if (!ofUser) inTeam.users.set(user, (ofUser = { name: user, share: this.#shareOf(user), turns: [] }))
+    ofUser.turns.push(turn)
+  }
+}
+
+function least<T extends Served>(all: Iterable<T>): T | undefined {
+  let first: T | undefined
+  for (const one of all)
+    if (!first || one.share < first.share || (one.share === first.share && one.name < first.name)) first = one
+  return first
+}

@@ -1,0 +1,43 @@
+import { wholeGpusAsked } from '../state/rules/prices.ts'
+import { billOf, sharersOf, sharesOf, weightOf } from '../state/rules/fair-share.ts'
+import type { State } from '../state/state.ts'
+import type { Gang } from './gang.ts'
+import type { Lanes } from './lanes.ts'
+import type { Charge, Shares } from './fair-share-queue.ts'
+
+/** What everybody who waits has had so far, by weight. */
+export function shareTable(state: State, lanes: Lanes, now: number): Shares {
+  const shares = sharesOf(state, now)
+  const known = new Map<string, number>()
+  const of = (subject: string) => {
+    const before = known.get(subject) ?? shares(subject)
+    known.set(subject, before)
+    return before
+  }
+  // Asked only of who has waited for days.
+  let overserved: Shares['overserved'] | undefined
+  return { of, overserved: (team, user) => (overserved ??= overservedAmong(lanes, of))(team, user) }
+}
+
+function overservedAmong(lanes: Lanes, of: Shares['of']): Shares['overserved'] {
+  const usersOf = new Map<string, Set<string>>()
+  for (const { team, user } of lanes.byKey.values())
+    usersOf.set(team, (usersOf.get(team) ?? new Set<string>()).add(user))
+  const teamsDue = mostDue([...usersOf.keys()].map(of))
+  // Beside their own team only: all people of a team with a larger weight have more than others, and rightly.
+  const usersDue = new Map([...usersOf].map(([team, users]) => [team, mostDue([...users].map(of))]))
+  return (team, user) => of(team) > teamsDue || of(user) > (usersDue.get(team) ?? Infinity)
+}
+
+/** Shares are by weight, so all of them are equal when everybody has had what is due. */
+const mostDue = (shares: readonly number[]): number =>
+  (1.02 * shares.reduce((sum, share) => sum + share, 0)) / shares.length
+
+/** What is placed is charged as if it ran so long, seconds: whoever is behind does not get all that is free. */
+const chargedSeconds = 3600
+
+export function chargesFor(state: State, { workload, tasks }: Gang): Charge[] {
+  const bills = tasks.map((task) => billOf({ ...task, whole_gpus: wholeGpusAsked(state, task) }))
+  const bill = bills.reduce((sum, one) => sum + one, 0) * chargedSeconds
+  return sharersOf(workload).map((subject) => ({ subject, share: bill / weightOf(state, subject) }))
+}

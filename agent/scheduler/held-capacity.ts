@@ -1,0 +1,123 @@
+import type { Reason } from '../../contract/index.ts'
+import type { Workload } from '../state/workloads.ts'
+import type { Board, Take } from './capacity-view.ts'
+import { endOf, type Gang, hasGpus } from './gang.ts'
+import { applyingTo, beginsOf, boundsFor, charge, type Hold, type Keepers, within } from './holds.ts'
+import type { Leaving } from './leaving.ts'
+import type { Bounds } from './place.ts'
+import type { Calendar } from './reservations.ts'
+import type { Shape } from './shape.ts'
+import type { Site } from './node-capacity.ts'
+import { keptReasons, type Why, why } from './pending-reasons.ts'
+
+/** Room that one pass keeps: for those who are ahead, for whom others leave, and for reservations. */
+export class KeptRoom {
+  readonly holds: Hold[] = []
+  readonly #board: Board
+  readonly #calendar: Calendar
+  readonly #leaving: Leaving
+  readonly #bounds = new Map<string, Bounds>()
+  readonly #reserved = new Map<string, Bounds>()
+
+  constructor(board: Board, calendar: Calendar, leaving: Leaving) {
+    this.#board = board
+    this.#calendar = calendar
+    this.#leaving = leaving
+  }
+
+  add(hold: Hold): void {
+    this.holds.push(hold)
+    this.#bounds.clear()
+  }
+
+  /** What a workload that ends at `end` may use beside it. Stands until something is placed or kept. */
+  boundsFor(workload: Workload, end: number): Bounds {
+    const key = `${this.#against(workload, end)} ${this.#calendar.key(workload)}`
+    let known = this.#bounds.get(key)
+    if (!known) {
+      const beside = boundsFor(this.holds, workload, end, this.#leaving)
+      this.#bounds.set(key, (known = within(beside, this.reserved(workload))))
+    }
+    return known
+  }
+
+  /** What it may use beside reservations alone. Stands until something is placed. */
+  reserved(workload: Workload): Bounds {
+    const key = this.#calendar.key(workload)
+    let known = this.#reserved.get(key)
+    if (!known) this.#reserved.set(key, (known = this.#calendar.boundsFor(workload)))
+    return known
+  }
+
+  /** Equal for gangs that fit the same places and from which the same is kept, whenever they end. */
+  signature({ family, workload }: Gang): string {
+    return `${family} | ${this.#against(workload, Infinity)} ${this.#calendar.signature(workload)}`
+  }
+
+  placed(workload: Workload, end: number, takes: readonly Take[]): void {
+    for (const known of [this.#bounds, this.#reserved])
+      for (const [key, bounds] of known)
+        if (takes.some(({ site }) => bounds.has(site.index))) known.delete(key)
+    charge(this.holds, workload, end, takes)
+  }
+
+  /** Why a gang finds no room beside it; `from`: in so many ms begins the last of what is kept. */
+  why({ workload, parts }: Gang, now: number): Why & { readonly from: number } {
+    const holds = applyingTo(this.holds, workload, endOf(workload, now))
+    const all = { holds, reservations: this.#calendar.against(workload) }
+    const rooms = parts.map(({ shape }) => this.#board.capacity(shape).of)
+    // What is kept of nodes that are full anyway is not in its way.
+    const inWay = this.#where(all, (index) => rooms.some((of) => of[index]))
+    const named = inWay.holds.length || inWay.reservations.length ? inWay : all
+    return { ...why.kept(named, now), from: Math.max(...beginsOf(all)) - now }
+  }
+
+  /** What keeps a task of the workload off a site that has room for it; nothing where enough is left beside. */
+  reasonsOn(workload: Workload, shape: Shape, site: Site, now: number): Reason[] {
+    const end = endOf(workload, now)
+    const bound = this.boundsFor(workload, end).get(site.index)
+    if (!bound || this.#board.capacityWithin(shape, site, bound) > 0) return []
+    const all = {
+      holds: applyingTo(this.holds, workload, end),
+      reservations: this.#calendar.against(workload),
+    }
+    return keptReasons(
+      this.#where(all, (index) => index === site.index),
+      now,
+    )
+  }
+
+  /** Those that keep something of certain sites. */
+  #where({ holds, reservations }: Keepers, isMeant: (site: number) => boolean): Keepers {
+    return {
+      holds: holds.filter(
+        ({ kept, promised }) =>
+          promised?.keys().some(({ index }) => isMeant(index)) ?? kept.keys().some(isMeant),
+      ),
+      reservations: reservations.filter(({ nodes }) =>
+        nodes.some((node) => isMeant(this.#board.site(node)?.index ?? -1)),
+      ),
+    }
+  }
+
+  /** What was kept ahead since the first `from` holds is only told, not kept, from work without GPUs. */
+  openToOthers(from: number): void {
+    for (const [at, hold] of this.holds.entries())
+      if (at >= from && hold.kind === 'ahead')
+        this.holds[at] = { ...hold, isFor: (workload) => hold.isFor(workload) || !hasGpus(workload) }
+    this.#bounds.clear()
+  }
+
+  /** Which holds are in the way of what ends at `end`: a digit each, some written as one number since every lane asks. */
+  #against(workload: Workload, end: number): string {
+    let against = ''
+    let digits = 1
+    for (const hold of this.holds) {
+      digits = 2 * digits + (end > hold.at && !hold.isFor(workload) ? 1 : 0)
+      if (digits < 2 ** 29) continue
+      against += `${digits} `
+      digits = 1
+    }
+    return `${against}${digits}`
+  }
+}

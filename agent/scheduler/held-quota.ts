@@ -1,0 +1,121 @@
+import { overBudget } from '../state/rules/budget.ts'
+import { isGuaranteed } from '../state/rules/guarantees.ts'
+import { nothingUsed, type Use } from '../state/rules/allocations.ts'
+import { askOf, overLimitsOf, plus } from '../state/rules/quota.ts'
+import { gpusOf, sharersOf, subjectsOf } from '../state/rules/fair-share.ts'
+import type { State, TaskRow } from '../state/state.ts'
+import type { Board } from './capacity-view.ts'
+import type { ClusterIndex } from './cluster-index.ts'
+import { endOf, type Gang, type Part } from './gang.ts'
+import { type Blocked, type Why, why } from './pending-reasons.ts'
+
+interface Claim extends Blocked {
+  readonly ask: Use
+  /** It has no room before, ms. */
+  readonly earliest: number
+  /** Worked out only when somebody wants what is kept. */
+  start?: Start
+}
+
+interface Start {
+  /** ms: whoever is gone by then may use what is kept. */
+  readonly at: number
+  /** How the use of the quota has changed then, with the claimant in it. */
+  readonly change: Use
+}
+
+/**
+ * What one pass keeps of quotas for those who have waited long, as `KeptRoom` does of nodes: otherwise small work takes
+ * each GPU of a quota as it comes free, and what needs several never starts.
+ */
+export class KeptQuota {
+  /** Those for whom somebody had to wait. */
+  readonly awaited = new Set<Blocked>()
+  /** By subject, for the first who waits for it. */
+  readonly #claims = new Map<string, Claim>()
+  readonly #index: ClusterIndex
+  readonly #state: State
+  readonly #useOf: (subject: string) => Use
+  readonly #now: number
+
+  constructor(index: ClusterIndex, state: State, useOf: (subject: string) => Use, now: number) {
+    this.#index = index
+    this.#state = state
+    this.#useOf = useOf
+    this.#now = now
+  }
+
+  /** Of the narrowest quota that it waits for: who is at their own bound keeps nothing from their team. */
+  keepFor(blocked: Blocked): void {
+    const { workload, tasks, parts } = blocked.gang
+    const ask = askOf(this.#state, tasks, false)
+    const subjects = [...sharersOf(workload), 'cluster']
+    const subject = subjects.find((one) => this.#isOver(one, ask, this.#useOf(one)))
+    if (!subject || this.#claims.has(subject)) return
+    const isHopeless =
+      subjects.some((one) => this.#isOver(one, ask, nothingUsed)) ||
+      overBudget(this.#state, workload, this.#now) !== null ||
+      !parts.every((part) => hasNodes(this.#index.board, part))
+    if (!isHopeless) this.#claims.set(subject, { ...blocked, ask, earliest: this.#now })
+  }
+
+  /** Of all its quotas, for one that has room kept from `earliest` on, ms. */
+  keepFrom(blocked: Blocked, earliest: number): void {
+    if (!this.#state.quotas.size) return
+    const ask = askOf(this.#state, blocked.gang.tasks, false)
+    for (const subject of subjectsOf(blocked.gang.workload))
+      if (!this.#claims.has(subject)) this.#claims.set(subject, { ...blocked, ask, earliest })
+  }
+
+  /** Why a gang that is within its quotas has to wait all the same. */
+  why({ workload, tasks }: Gang): Why | undefined {
+    if (!this.#claims.size) return undefined
+    for (const subject of subjectsOf(workload)) {
+      const claim = this.#claims.get(subject)
+      if (!claim || claim.gang.workload.id === workload.id) continue
+      const [ask, use] = [askOf(this.#state, tasks, false), this.#useOf(subject)]
+      if (!this.#isOver(subject, ask, plus(use, claim.ask))) continue
+      if (subject === 'cluster' && ask.gpu && isGuaranteed(this.#state, workload, ask.gpu, this.#useOf))
+        continue
+      const { at, change } = (claim.start ??= this.#startOf(subject, claim))
+      if (endOf(workload, this.#now) <= at || !this.#isOver(subject, ask, plus(use, change))) continue
+      this.awaited.add(claim)
+      return why.quotaKept(subject, claim.gang.workload, at - this.#now)
+    }
+    return undefined
+  }
+
+  /** If everything ends at its limit. What this pass placed is taken to stay: the next one knows better. */
+  #startOf(subject: string, { ask, earliest }: Claim): Start {
+    let [at, change] = [earliest, nothingUsed]
+    for (const { task, at: end } of this.#index.releases.from(this.#now)) {
+      const workload = this.#index.live.get(task.workload)?.workload
+      if (!workload || !subjectsOf(workload).includes(subject)) continue
+      if (end > at && !this.#isOver(subject, ask, plus(this.#useOf(subject), change))) break
+      at = Math.max(at, end)
+      change = plus(change, givenBack(task))
+    }
+    return { at, change: plus(change, ask) }
+  }
+
+  #isOver(subject: string, ask: Use, use: Use): boolean {
+    return overLimitsOf(this.#state, subject, ask, () => use) !== null
+  }
+}
+
+function givenBack(task: TaskRow): Use {
+  const { cpu, memory, disk } = task.resources
+  return { gpu: -gpusOf(task), cpu: -Math.round(cpu * 1000), memory: -memory, disk: -disk, running: 0 }
+}
+
+/** Could the nodes that take work have these tasks, if they had nothing else? */
+function hasNodes(board: Board, { shape, tasks }: Part): boolean {
+  const kinds = (['gpu', 'cpu', 'memory', 'disk'] as const).filter((kind) => shape.resources[kind] > 0)
+  let room = 0
+  return board.sites.some((site) => {
+    const { allocatable } = site.row
+    if (allocatable && !site.closed && board.able(shape, site))
+      room += Math.floor(Math.min(...kinds.map((kind) => allocatable[kind] / shape.resources[kind])))
+    return room >= tasks.length
+  })
+}

@@ -1,0 +1,201 @@
+import { formatConstraint, formatDuration, normalImage, type Reason } from '../../contract/index.ts'
+import { imageFor } from '../state/images.ts'
+import { teamsOf } from '../state/user-ids.ts'
+import { nothingUsed } from '../state/rules/allocations.ts'
+import { askOf, overLimits } from '../state/rules/quota.ts'
+import type { State, TaskRow } from '../state/state.ts'
+import type { Workload } from '../state/workloads.ts'
+import type { ClusterIndex } from './cluster-index.ts'
+import { endOf, type Gang, gangOf } from './gang.ts'
+import { beginsOf, boundsFor, within } from './holds.ts'
+import type { Entry } from './lanes.ts'
+import { Leaving } from './leaving.ts'
+import { type Bounds, hasRoom, placeGang } from './place.ts'
+import type { Plan } from './plan.ts'
+import { Calendar } from './reservations.ts'
+import { ofTheSpared } from './protected.ts'
+import type { Surroundings } from './surroundings.ts'
+import { listed, type Why } from './pending-reasons.ts'
+
+interface Asked {
+  readonly state: State
+  readonly entry: Entry
+  readonly plan: Plan
+  readonly rules: readonly Reason[]
+  readonly quotaAgainst: (gang: Gang) => Why | undefined
+}
+
+/** What would let it start sooner, each tried out on what is free now. */
+export function helpFor(
+  index: ClusterIndex,
+  surroundings: Surroundings,
+  { state, entry, plan, rules, quotaAgainst }: Asked,
+): string[] {
+  const gang = entry.gangs[0]
+  if (!gang) return []
+  const leaving = new Leaving(state)
+  for (const { tasks } of plan.evict) leaving.add(tasks)
+  const { now } = surroundings
+  const calendar = new Calendar(state, index.board, index.calendar, now)
+  const boundsOf = ({ workload }: Gang) =>
+    within(boundsFor(plan.holds, workload, endOf(workload, now), leaving), calendar.boundsFor(workload))
+  // In the pause before another try, or with as many of an array running as may, no other shape starts either.
+  const isPaused = rules.some(({ code }) => code === 'not_before' || code === 'array_limit')
+  const fits = (other: Gang) =>
+    !isPaused && !quotaAgainst(other) && fitsNow(index, surroundings, other, boundsOf(other))
+  const holds = plan.holds.filter(({ owner }) => owner.id !== gang.workload.id)
+  const keptIn = beginsOf({ holds, reservations: calendar.against(gang.workload) }).map((at) => at - now)
+  const spared = { state, gang, holds: plan.holds, leaving, calendar }
+  return [
+    ...inTeam(index, state, gang, fits),
+    ...shorter(index, gang, [...keptIn, quotaAgainst(gang)?.from ?? Infinity], fits),
+    ...fewerGpus(index, gang, fits),
+    ...fewerTasks(index, gang, fits),
+    ...without(index, gang, fits),
+    ...ofNodes(index, gang),
+    ...(isPaused || quotaAgainst(gang) ? [] : ofTheSpared(index, surroundings, spared)),
+    ...ofQuotas(state, gang, rules),
+  ]
+}
+
+function ofQuotas(state: State, { workload, tasks }: Gang, rules: readonly Reason[]): string[] {
+  // A quota may have been lowered since it was submitted.
+  if (overLimits(state, workload, askOf(state, tasks, true), () => nothingUsed))
+    return ['it alone is over the quota: submit it with less, or have an admin raise the quota']
+  return rules.flatMap(({ code }) => quotaHelp[code] ?? [])
+}
+
+const quotaHelp: Readonly<Record<string, string>> = {
+  over_quota: 'an admin could raise the quota, or other work that counts to it could end',
+  quota_kept: 'an admin could raise the quota: `submarine quota set`',
+  budget_used: 'an admin could raise what may be used in a month: `submarine quota set`',
+}
+
+/** Of images that no node has and nobody imported: what runs in them begins with a pull, if a registry answers. */
+export function imagesToPull(
+  { board }: ClusterIndex,
+  state: State,
+  { images }: Surroundings,
+  { gangs }: Entry,
+): string[] {
+  const named = new Set(gangs.flatMap(({ parts }) => parts.flatMap(({ shape }) => shape.image ?? [])))
+  const isThere = (image: string) =>
+    imageFor(state, image) || board.sites.some(({ row }) => images(row.id).has(normalImage(image)))
+  return [...named]
+    .filter((image) => !isThere(image))
+    .map((image) => `no node has ${image}: it is pulled first, or \`submarine image import\` brings it`)
+}
+
+function fitsNow({ board }: ClusterIndex, surroundings: Surroundings, gang: Gang, bounds: Bounds): boolean {
+  if (!hasRoom(board, gang, bounds)) return false
+  const mark = board.mark()
+  const takes = placeGang({ ...surroundings, board }, gang, bounds)
+  for (const take of takes?.toReversed() ?? []) board.giveBack(take)
+  board.rewind(mark)
+  return takes !== undefined
+}
+
+/** What is reserved for a team is for work that names it, not for all that its people submit. */
+function inTeam(index: ClusterIndex, state: State, gang: Gang, fits: (gang: Gang) => boolean): string[] {
+  const { workload, tasks } = gang
+  return teamsOf(state, workload.owner)
+    .filter(
+      (team) =>
+        team !== workload.team && state.reservations.some(({ holders }) => holders.includes(`team:${team}`)),
+    )
+    .filter((team) => fits(gangOf({ ...workload, team }, tasks, index.shapes)))
+    .map((team) => `as work of the team ${team} it would start now: \`--team ${team}\``)
+}
+
+/** The longest time limit with which it starts now. `keptIn`: in so many ms something that is kept for others is needed. */
+function shorter(
+  index: ClusterIndex,
+  { workload, tasks }: Gang,
+  keptIn: readonly number[],
+  fits: (gang: Gang) => boolean,
+): string[] {
+  const seconds = keptIn
+    .map((ms) => Math.floor(ms / 1000) - workload.grace_seconds)
+    .filter((limit) => limit >= 60 && limit < (workload.limit_seconds ?? Infinity))
+    .toSorted((a, b) => b - a)
+    .find((limit_seconds) => fits(gangOf({ ...workload, limit_seconds }, tasks, index.shapes)))
+  if (seconds === undefined) return []
+  return [
+    `a time limit of at most ${formatDuration(seconds)} would let it use what is kept for others until then`,
+  ]
+}
+
+const changed = (
+  index: ClusterIndex,
+  gang: Gang,
+  change: (task: TaskRow) => TaskRow,
+  more: Partial<Workload> = {},
+): Gang => gangOf({ ...gang.workload, ...more }, gang.tasks.map(change), index.shapes)
+
+function fewerGpus(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): string[] {
+  const most = Math.max(...gang.tasks.map(({ resources }) => resources.gpu))
+  for (let gpu = most - 1; gpu > 0; gpu--) {
+    const less = (task: TaskRow) =>
+      task.resources.gpu > gpu ? { ...task, resources: { ...task.resources, gpu } } : task
+    if (fits(changed(index, gang, less)))
+      return [
+        `with ${gpu} ${gpu === 1 ? 'GPU' : 'GPUs'} ${gang.tasks.length > 1 ? 'a task ' : ''}instead of ${most} it would start now`,
+      ]
+  }
+  return []
+}
+
+function fewerTasks(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): string[] {
+  if (gang.tasks.length < 2 || gang.parts.length > 1) return []
+  const room = Math.min(gang.tasks.length - 1, index.board.capacity(gang.parts[0]?.shape ?? raise()).total)
+  if (room < 1) return []
+  const less = gangOf(gang.workload, gang.tasks.slice(0, room), index.shapes)
+  return fits(less) ? [`with ${room} instead of ${gang.tasks.length} tasks it would start now`] : []
+}
+
+/** Each thing it insists on, left out. */
+function without(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): string[] {
+  const same = (task: TaskRow) => task
+  const help: string[] = []
+  const { constraints } = gang.workload
+  for (const one of constraints)
+    if (fits(changed(index, gang, same, { constraints: constraints.filter((other) => other !== one) })))
+      help.push(`without ${formatConstraint(one)} it would start now`)
+  const model = gang.tasks.find(({ gpu }) => gpu?.model)?.gpu?.model
+  const anyModel = ({ gpu, ...task }: TaskRow): TaskRow => {
+    const { model: _, ...rest } = gpu ?? {}
+    return { ...task, ...(Object.keys(rest).length ? { gpu: rest } : {}) }
+  }
+  if (model && fits(changed(index, gang, anyModel)))
+    help.push(`on GPUs other than ${model} it would start now`)
+  return help
+}
+
+/** Nodes that could take it, were they not kept from work. */
+function ofNodes({ board }: ClusterIndex, gang: Gang): string[] {
+  const able = board.sites.filter((site) => gang.parts.some(({ shape }) => board.able(shape, site)))
+  const cordoned = able
+    .filter((site) => site.row.cordon && gang.parts.some(({ shape }) => board.roomIfOpen(shape, site) > 0))
+    .map(({ row }) => row.name)
+  const silent = able.filter(({ closed }) => closed?.code === 'node_silent').map(({ row }) => row.name)
+  const foreign = gang.gpus
+    ? able
+        .filter(({ devices }) => devices.some(({ blocked }) => blocked?.code === 'gpu_in_use'))
+        .map(({ row }) => row.name)
+    : []
+  return [
+    ...(cordoned.length
+      ? [`an admin could let ${listed(cordoned)} take work again: \`submarine node uncordon ${cordoned[0]}\``]
+      : []),
+    ...(silent.length
+      ? [`no answer comes from ${listed(silent)}; see to ${silent.length > 1 ? 'them' : 'it'}`]
+      : []),
+    ...(foreign.length
+      ? [`processes outside the cluster use GPUs of ${listed(foreign)}; see \`submarine node get\``]
+      : []),
+  ]
+}
+
+function raise(): never {
+  throw new Error('a gang without parts')
+}

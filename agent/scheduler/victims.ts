@@ -1,0 +1,112 @@
+import { preemptionBounds, preemptionsOf } from '../state/rules/preemption.ts'
+import { billOf } from '../state/rules/fair-share.ts'
+import type { TaskRow } from '../state/state.ts'
+import { gangsOf, type Workload } from '../state/workloads.ts'
+import type { ClusterIndex, Live } from './cluster-index.ts'
+import { rankOf } from './lanes.ts'
+
+/** A gang that could be made to leave. */
+export interface Leaver {
+  readonly workload: Workload
+  readonly rank: number
+  readonly tasks: readonly TaskRow[]
+  /** When the last of it began, ms; Infinity when some of it has not, or was asked to leave. */
+  readonly youngest: number
+  /** What it is billed a second, in GPUs; and that times its begin. */
+  readonly billed: number
+  readonly billedSince: number
+  /** When it made room for others. */
+  readonly preempted: readonly string[]
+}
+
+export interface Candidate extends Pick<Leaver, 'workload' | 'rank' | 'tasks'> {
+  /** Billed GPU-seconds that would be lost. */
+  readonly loss: number
+  /** Not of a lower class: it may only have to give back what its owner or team borrowed. */
+  readonly lender: boolean
+}
+
+/** The gangs of what runs, but not of what is stopped already. */
+export const leaversOf = (workload: Workload, tasks: readonly TaskRow[], preempted: Preempted): Leaver[] =>
+  workload.stop_requested
+    ? []
+    : gangsOf(workload, tasks)
+        .filter((gang) => gang.length)
+        .map((gang) => leaver(workload, gang, preempted))
+
+type Preempted = readonly string[]
+
+function leaver(workload: Workload, tasks: readonly TaskRow[], preempted: Preempted): Leaver {
+  let [youngest, billed, billedSince] = [0, 0, 0]
+  for (const task of tasks) {
+    const since = task.started_at === null || task.evict ? Infinity : Date.parse(task.started_at)
+    youngest = Math.max(youngest, since)
+    billed += billOf(task)
+    billedSince += (billOf(task) * since) / 1000
+  }
+  return {
+    workload,
+    rank: rankOf(workload),
+    tasks,
+    youngest,
+    billed,
+    billedSince,
+    preempted: preemptionsOf(workload, preempted, tasks),
+  }
+}
+
+/** Workloads looked at between two steps. */
+const mostAtOnce = 64
+/** Whoever had to leave after this counts it, RFC 3339. */
+const countedSince = (now: number) => new Date(now - preemptionBounds.withinMs).toISOString()
+const wasOften = ({ preempted }: Leaver, since: string): boolean =>
+  preempted.length > 0 && preempted.filter((at) => at > since).length >= preemptionBounds.most
+
+/** Who could leave for whom, for one pass: those who lose least first, classes from below. */
+export class Leavers {
+  readonly #index: ClusterIndex
+  readonly #now: number
+  readonly #since: string
+  readonly #known = new Map<string, readonly Candidate[]>()
+
+  constructor(index: ClusterIndex, now: number) {
+    this.#index = index
+    this.#now = now
+    this.#since = countedSince(now)
+  }
+
+  /** Of classes below `rank`; with `reclaims` all others too, who may have borrowed. */
+  *below(rank: number, reclaims: boolean): Generator<void, readonly Candidate[], void> {
+    const key = `${rank} ${reclaims}`
+    const before = this.#known.get(key)
+    if (before) return before
+    const found: Candidate[] = []
+    const all = (reclaims ? this.#index.live : this.#index.preemptible).values()
+    while (this.#lookAtSome(all, rank, reclaims, found)) yield
+    yield
+    found.sort(order)
+    yield
+    this.#known.set(key, found)
+    return found
+  }
+
+  /** Answers whether there are more. Apart from the generator, whose loops leave much garbage. */
+  #lookAtSome(all: MapIterator<Live>, rank: number, reclaims: boolean, found: Candidate[]): boolean {
+    let looked = 0
+    for (const { leavers } of all) {
+      for (const one of leavers) {
+        if (this.#now - one.youngest <= preemptionBounds.youngestMs) continue
+        const { workload, rank: own, tasks } = one
+        const lender = own >= rank || !workload.preemptible
+        if ((lender && !reclaims) || wasOften(one, this.#since)) continue
+        const loss = one.billed * (this.#now / 1000) - one.billedSince
+        found.push({ workload, rank: own, tasks, loss, lender })
+      }
+      if (++looked === mostAtOnce) return true
+    }
+    return false
+  }
+}
+
+const order = (a: Candidate, b: Candidate): number =>
+  a.rank - b.rank || a.loss - b.loss || ((a.tasks[0]?.id ?? '') < (b.tasks[0]?.id ?? '') ? -1 : 1)

@@ -1,0 +1,127 @@
+import type { LedgerRow, State, TaskRow } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import { type Workload, workloadOf } from '../workloads.ts'
+import { idledUntil } from './idle.ts'
+import { moneyPerSecond } from './prices.ts'
+import { billOf, chargeShares, gpusOf, sharersOf } from './fair-share.ts'
+
+const dayMs = 24 * 3600_000
+const GiB = 1024 ** 3
+/** So many days are kept, once there are many rows. */
+const keepDays = 400
+/** A lab that names each of its runs would fill every agent's memory: beyond so many the oldest tell no names. */
+export const manyRows = 20_000
+/** Rows that lose their names at once: applying it holds nothing up. */
+const atOnce = 500
+
+/**
+ * Every end of an attempt comes by here once, with its row as it was when it ended: what it used goes to the days it
+ * ran on (UTC, so that a month's end parts it too), and to the shares of its owner and team.
+ */
+export function accountFor(tx: Transaction, task: TaskRow): void {
+  const workload = workloadOf(tx.state, task.workload)
+  if (!workload) return
+  const parts = usedBy(tx.state, workload, task, Date.parse(tx.at))
+  const seconds = parts.reduce((sum, part) => sum + part.seconds, 0)
+  chargeShares(tx, sharersOf(workload), billOf(task) * seconds)
+  for (const { day, amounts } of parts) enter(tx, workload, day, amounts)
+}
+
+type Amounts = Omit<LedgerRow, 'day' | 'owner' | 'team' | 'name' | 'resource_version'>
+
+interface DayPart {
+  readonly day: string
+  readonly seconds: number
+  readonly amounts: Amounts
+}
+
+/** What an attempt used on each day it ran on, up to its end or, while it runs, up to `now` (ms). */
+export function usedBy(state: State, workload: Workload, task: TaskRow, now: number): DayPart[] {
+  const days = daysOf(workload, task, now)
+  const ran = days.reduce((sum, { seconds }) => sum + seconds, 0)
+  const gpus = gpusOf(task)
+  const idle = ran > 0 ? Math.min(idledUntil(task, task.finished_at ?? now), ran) / ran : 0
+  const price = moneyPerSecond(state, task)
+  return days.map(({ day, seconds }, at) => {
+    const gpu_seconds = gpus * seconds
+    const amounts = {
+      attempts: task.finished_at !== null && at === days.length - 1 ? 1 : 0,
+      cpu_seconds: task.resources.cpu * seconds,
+      gpu_seconds,
+      memory_gib_seconds: (task.resources.memory / GiB) * seconds,
+      wasted_gpu_seconds: isWasted(task) ? gpu_seconds : 0,
+      idle_gpu_seconds: gpu_seconds * idle,
+      money: price * seconds,
+    }
+    return { day, seconds, amounts }
+  })
+}
+
+/** Nothing came of it: it failed, was lost, or has to begin anew. Who stops something had it for what it was. */
+function isWasted({ state, reason, finished_at }: TaskRow): boolean {
+  if (finished_at === null) return false
+  return state !== 'Succeeded' && (state !== 'Stopped' || reason?.code === 'peer_failed')
+}
+
+/** How long it ran on each day it ran on; at least the day it ended on. */
+function daysOf(workload: Workload, task: TaskRow, now: number): { day: string; seconds: number }[] {
+  const end = task.finished_at === null ? now : Date.parse(task.finished_at)
+  // A host's clock may jump while it runs: no attempt is older than its workload.
+  const most = Math.max(0, now - Date.parse(workload.created_at)) + dayMs
+  const began = task.started_at === null ? end : Date.parse(task.started_at)
+  const ran = Math.min(Math.max(0, end - began), most)
+  const days: { day: string; seconds: number }[] = []
+  let from = end - ran
+  do {
+    const until = Math.min(end, (Math.floor(from / dayMs) + 1) * dayMs)
+    days.push({ day: new Date(from).toISOString().slice(0, 10), seconds: (until - from) / 1000 })
+    from = until
+  } while (from < end)
+  return days
+}
+
+function enter(tx: Transaction, { owner, team, name }: Workload, day: string, amounts: Amounts): void {
+  if (!tx.get('ledger', keyOf({ day, owner, team, name }))) makeRoom(tx)
+  add(tx, { day, owner, team, name }, amounts)
+}
+
+type Whose = Pick<LedgerRow, 'day' | 'owner' | 'team' | 'name'>
+const keyOf = ({ day, owner, team, name }: Whose) => `${day}/${owner}/${team ?? ''}/${name}`
+
+function add(tx: Transaction, whose: Whose, amounts: Amounts): void {
+  const { day, owner, team, name } = whose
+  const before = tx.get('ledger', keyOf(whose))
+  const sum = (kind: keyof Amounts) => Math.round(((before?.[kind] ?? 0) + amounts[kind]) * 1e6) / 1e6
+  tx.put('ledger', keyOf(whose), {
+    day,
+    owner,
+    team,
+    name,
+    attempts: sum('attempts'),
+    cpu_seconds: sum('cpu_seconds'),
+    gpu_seconds: sum('gpu_seconds'),
+    memory_gib_seconds: sum('memory_gib_seconds'),
+    wasted_gpu_seconds: sum('wasted_gpu_seconds'),
+    idle_gpu_seconds: sum('idle_gpu_seconds'),
+    money: sum('money'),
+  })
+}
+
+function makeRoom(tx: Transaction): void {
+  const { ledger } = tx.state
+  // Looking through all of them for each new row would cost more than they do.
+  if (ledger.size < manyRows || ledger.size % 100 !== 0) return
+  // By the days there are: a host whose clock is years ahead makes one of its own, not all others old.
+  const days = new Set(ledger.valueSeq().map(({ day }) => day))
+  const oldest = [...days].toSorted().at(-keepDays) ?? ''
+  let first: string | undefined
+  for (const [key, { day, name }] of ledger)
+    if (day < oldest) tx.delete('ledger', key)
+    else if (name !== '' && (first === undefined || day < first)) first = day
+  const named = [...ledger].filter(([, { day, name }]) => name !== '' && day === first)
+  // Every member must come to the same sums: fractions add up to the same in the same order only.
+  for (const [key, row] of named.toSorted(([a], [b]) => (a < b ? -1 : 1)).slice(0, atOnce)) {
+    tx.delete('ledger', key)
+    add(tx, { ...row, name: '' }, row)
+  }
+}

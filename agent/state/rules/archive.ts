@@ -1,0 +1,85 @@
+import { isFinal, ProblemError } from '../../../contract/index.ts'
+import type { Command } from '../commands.ts'
+import type { Archived, ArchiveRow, State } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import { tasksOf } from './status.ts'
+
+type Of<T extends Command['type']> = Extract<Command, { type: T }>
+
+/** The key of the only row of `archive`. */
+export const theArchive = 'self'
+const empty = { experiments: 0, recalled_at: 0, holders: {}, images: {} }
+
+export const archiveOf = (state: Pick<State, 'archive'>): Omit<ArchiveRow, 'resource_version'> =>
+  state.archive.get(theArchive) ?? empty
+
+/** Those that are over leave the live tables as they are. Who was deleted meanwhile is left out. */
+export function archive(tx: Transaction, { ids }: Of<'experiments.archive'>): void {
+  const records: Archived[] = []
+  for (const id of ids) {
+    const experiment = tx.get('experiments', id)
+    const tasks = experiment ? tasksOf(tx, experiment) : []
+    if (!experiment || ![experiment, ...tasks].every(({ state }) => isFinal(state))) continue
+    const record = { experiment, tasks }
+    tx.archive({ record, kept: true })
+    for (const task of experiment.tasks) tx.delete('tasks', task)
+    tx.delete('experiments', id)
+    records.push(record)
+  }
+  if (records.length) count(tx, records, 1)
+}
+
+/** Back among the living, as if it had never left. */
+export function recall(tx: Transaction, { record, read_at }: Of<'experiment.recall'>): void {
+  const { experiment, tasks } = record
+  if (tx.get('experiments', experiment.id)) return
+  // Somebody may have brought it back since, and changed or deleted it.
+  if (read_at < archiveOf(tx.state).recalled_at)
+    throw new ProblemError('busy', `${experiment.name} comes from the archive`, { hint: 'Try again.' })
+  tx.archive({ record, kept: false })
+  for (const task of tasks) tx.bringBack('tasks', task.id, task)
+  tx.bringBack('experiments', experiment.id, { ...experiment, recalled: tx.index })
+  count(tx, [record], -1)
+}
+
+function count(tx: Transaction, records: readonly Archived[], sign: 1 | -1): void {
+  const before = archiveOf(tx.state)
+  const holders = new Map(Object.entries(before.holders))
+  for (const key of records.flatMap(holdersIn)) {
+    const left = (holders.get(key) ?? 0) + sign
+    if (left > 0) holders.set(key, left)
+    else holders.delete(key)
+  }
+  tx.put('archive', theArchive, {
+    experiments: before.experiments + sign * records.length,
+    recalled_at: sign < 0 ? tx.index : before.recalled_at,
+    holders: Object.fromEntries(holders),
+    images: sign < 0 ? before.images : usedImages(tx.state, before.images, records),
+  })
+}
+
+/** For each thing that is kept of it the nodes that keep it. */
+export function holdersIn({ tasks }: Archived): string[] {
+  return tasks
+    .flatMap((task) => [task, ...(task.past ?? [])])
+    .flatMap(({ log, metrics, artifacts }) => [log, metrics, artifacts])
+    .flatMap((kept) => (kept?.holders.length ? [kept.holders.toSorted().join(',')] : []))
+}
+
+/** Images that left their engine are forgotten: nobody asks when they were used. */
+function usedImages(
+  { engineImages }: State,
+  before: ArchiveRow['images'],
+  records: readonly Archived[],
+): ArchiveRow['images'] {
+  const used = new Map(Object.entries(before))
+  for (const { node, image_id, started_at, finished_at } of records.flatMap(({ tasks }) => tasks)) {
+    const [key, at] = [`${node}/${image_id}`, finished_at ?? started_at]
+    if (node && image_id && at && at > (used.get(key) ?? '')) used.set(key, at)
+  }
+  const isThere = (key: string) => {
+    const [node = '', id = ''] = key.split('/')
+    return engineImages.get(node)?.images.some((image) => image.id === id)
+  }
+  return Object.fromEntries([...used].filter(([key]) => isThere(key)))
+}

@@ -1,0 +1,101 @@
+import type { Reason, State } from '../../../contract/index.ts'
+import type { PastAttempt, TaskRow } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import { accountFor } from './accounting.ts'
+import { noticeDrained } from './drained.ts'
+import { settle, taskEvent } from './status.ts'
+
+/** So many earlier attempts of a task are remembered. */
+const mostPast = 20
+
+export interface End {
+  readonly state: Extract<State, 'Succeeded' | 'Failed' | 'Stopped'>
+  readonly reason: Reason | null
+}
+
+/** An attempt ended, and with it the task. */
+export function finish(tx: Transaction, task: TaskRow, { state, reason }: End): void {
+  const ended = {
+    ...task,
+    state,
+    reason,
+    token_sha256: null,
+    evict: null,
+    finished_at: task.finished_at ?? tx.at,
+  }
+  tx.put('tasks', task.id, ended)
+  taskEvent(tx, task, state, reason)
+  attemptEnded(tx, ended)
+  settle(tx, task.workload)
+}
+
+/**
+ * An attempt ended, and its task waits for the next: nothing of the node it was on stays with it. `failure`: why, where
+ * it failed by itself.
+ */
+export function requeue(tx: Transaction, task: TaskRow, reason: Reason, failure?: Reason): void {
+  const ended = { ...task, reason: failure ?? reason, finished_at: task.finished_at ?? tx.at }
+  const past = { ...pastOf(ended), ...(failure ? { failed: true as const } : {}) }
+  tx.put('tasks', task.id, {
+    ...task,
+    state: 'Queued',
+    reason,
+    node: null,
+    runtime: null,
+    gpus: [],
+    token_sha256: null,
+    boot_id: null,
+    exit_code: null,
+    started_at: null,
+    finished_at: null,
+    artifacts: null,
+    log: null,
+    metrics: null,
+    evict: null,
+    past: remembered([...(task.past ?? []), past]),
+  })
+  taskEvent(tx, task, 'Queued', reason)
+  attemptEnded(tx, ended)
+  settle(tx, task.workload)
+}
+
+/**
+ * In whose output the next attempt goes on: the newest that ran and whose files were kept. One that never began may
+ * have left a part of what it was given, one that was lost nothing at all.
+ */
+export const continuedFrom = (past: readonly PastAttempt[] = []): PastAttempt | undefined =>
+  past.findLast(({ started_at, artifacts }) => started_at !== null && artifacts)
+
+/** The attempt whose files are the task's: its own, or until that has left any, the one that it goes on from. */
+export const withFiles = (task: TaskRow): Pick<PastAttempt, 'attempt' | 'artifacts'> =>
+  task.artifacts ? task : (continuedFrom(task.past) ?? task)
+
+/** However many came to nothing since: its files are there only as long as it is remembered. */
+function remembered(past: readonly PastAttempt[]): PastAttempt[] {
+  const [kept, newest] = [continuedFrom(past), past.slice(-mostPast)]
+  return !kept || newest.includes(kept) ? newest : [kept, ...newest.slice(1)]
+}
+
+function pastOf(task: TaskRow & { finished_at: string }): PastAttempt {
+  const { attempt, node, gpus, reason, exit_code, started_at, finished_at, log, artifacts, metrics, evict } =
+    task
+  return {
+    attempt,
+    node,
+    gpus,
+    reason,
+    exit_code,
+    started_at,
+    finished_at,
+    log,
+    artifacts,
+    metrics,
+    ...(evict?.cause === 'preempted' && { preempted: evict.at }),
+  }
+}
+
+/** Every end of every attempt comes by here, with its row as it was when it ended. */
+function attemptEnded(tx: Transaction, task: TaskRow): void {
+  accountFor(tx, task)
+  if (task.node !== null) noticeDrained(tx, task.node)
+}

@@ -1,0 +1,113 @@
+import type { Reason } from '../../../contract/index.ts'
+import type { QuotaRow, State, TaskRow } from '../state.ts'
+import type { Workload } from '../workloads.ts'
+import { holdingsOf } from './allocations.ts'
+import { moneyPerSecond, thePrices } from './prices.ts'
+import { gpusOf, quotaOf, subjectsOf, whose } from './fair-share.ts'
+
+export interface MonthUse {
+  readonly gpu_hours: number
+  readonly money: number
+}
+
+const monthOf = (now: number) => new Date(now).toISOString().slice(0, 7)
+
+const ledgers = new WeakMap<State['ledger'], Map<string, MonthUse>>()
+/** Of what ended, by month and subject. */
+function ledgerByMonth({ ledger }: Pick<State, 'ledger'>): Map<string, MonthUse> {
+  const known = ledgers.get(ledger)
+  if (known) return known
+  const made = new Map<string, MonthUse>()
+  for (const { day, owner, team, gpu_seconds, money } of ledger.values())
+    for (const subject of subjectsOf({ owner, team })) {
+      const key = `${day.slice(0, 7)} ${subject}`
+      const before = made.get(key) ?? { gpu_hours: 0, money: 0 }
+      made.set(key, { gpu_hours: before.gpu_hours + gpu_seconds / 3600, money: before.money + money })
+    }
+  ledgers.set(ledger, made)
+  return made
+}
+
+/** What somebody used in the calendar month of `now` (UTC), with what runs now up to `now`. */
+export function monthUseOf(state: State, subject: string, now: number): MonthUse {
+  const past = ledgerByMonth(state).get(`${monthOf(now)} ${subject}`) ?? noUse
+  const running = runningThisMonth(state, subject, now)
+  return { gpu_hours: past.gpu_hours + running.gpu_hours, money: past.money + running.money }
+}
+
+const noUse: MonthUse = { gpu_hours: 0, money: 0 }
+
+/** The last answers: a planner asks for thousands of workloads at the same time of the same state. */
+const running = new WeakMap<
+  State['tasks'],
+  { now: number; nodes: State['nodes']; prices: State['prices']; made: Map<string, MonthUse> }
+>()
+function runningThisMonth(state: State, subject: string, now: number): MonthUse {
+  let known = running.get(state.tasks)
+  // Every member must come to the same answer, whatever it was asked before.
+  if (known?.now !== now || known.nodes !== state.nodes || known.prices !== state.prices)
+    running.set(state.tasks, (known = { now, nodes: state.nodes, prices: state.prices, made: new Map() }))
+  let use = known.made.get(subject)
+  if (!use) known.made.set(subject, (use = useOfRunning(state, subject, now)))
+  return use
+}
+
+function useOfRunning(state: State, subject: string, now: number): MonthUse {
+  const begin = Date.parse(`${monthOf(now)}-01T00:00:00Z`)
+  return begunBy(state, subject).reduce((sum, task) => {
+    const seconds = Math.max(0, now - Math.max(begin, Date.parse(task.started_at ?? ''))) / 1000
+    return {
+      gpu_hours: sum.gpu_hours + (gpusOf(task) * seconds) / 3600,
+      money: sum.money + moneyPerSecond(state, task) * seconds,
+    }
+  }, noUse)
+}
+
+/** What somebody has begun and still holds, by id: fractions add up to the same in the same order only. */
+function begunBy(state: State, subject: string): TaskRow[] {
+  const { byNode, byWorkload } = holdingsOf(state)
+  const found: TaskRow[] = []
+  for (const on of byNode.values())
+    for (const task of on.values())
+      if (task.started_at !== null && byWorkload.get(task.workload)?.subjects.includes(subject))
+        found.push(task)
+  return found.sort((a, b) => (a.id < b.id ? -1 : 1))
+}
+
+export const hasBudget = ({ gpu_hours_month, money_month }: QuotaRow['limits']): boolean =>
+  gpu_hours_month !== null || money_month !== null
+
+/** Nothing new begins once the month's GPU-hours or money are used up; what runs then goes on. */
+export function overBudget(
+  state: State,
+  workload: Pick<Workload, 'owner' | 'team'>,
+  now: number,
+): Reason | null {
+  for (const subject of subjectsOf(workload)) {
+    const limits = quotaOf(state, subject)?.limits
+    if (!limits || !hasBudget(limits)) continue
+    const use = monthUseOf(state, subject, now)
+    const next = `it begins anew on ${nextMonth(now)}`
+    if (limits.gpu_hours_month !== null && use.gpu_hours >= limits.gpu_hours_month)
+      return {
+        code: 'budget_used',
+        message: `${whose(subject)} has used ${hours(use.gpu_hours)} of its ${hours(limits.gpu_hours_month)} of this month; ${next}`,
+      }
+    if (limits.money_month !== null && use.money >= limits.money_month) {
+      const { currency = '' } = state.prices.get(thePrices) ?? {}
+      const sum = (value: number) => `${Math.round(value * 100) / 100} ${currency}`.trim()
+      return {
+        code: 'budget_used',
+        message: `${whose(subject)} has spent ${sum(use.money)} of its ${sum(limits.money_month)} of this month; ${next}`,
+      }
+    }
+  }
+  return null
+}
+
+const hours = (value: number) => `${Math.round(value * 10) / 10} GPU-hours`
+
+function nextMonth(now: number): string {
+  const date = new Date(now)
+  return new Date(Date.UTC(date.getUTCFullYear(), date.getUTCMonth() + 1)).toISOString().slice(0, 10)
+}

@@ -1,0 +1,71 @@
+import { formatDuration, isFinal, ProblemError } from '../../../contract/index.ts'
+import type { Command } from '../commands.ts'
+import type { TaskRow } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import { queueOf, type Workload, workloadOf } from '../workloads.ts'
+import { holdersOf } from './allocations.ts'
+import { reservedFor } from './reserved.ts'
+import { tasksOf } from './status.ts'
+
+/** A later end for what runs or waits. It names the whole time, so that a repeat gives no more. */
+export function extend(
+  tx: Transaction,
+  { id, timeout_seconds }: Extract<Command, { type: 'experiment.extend' }>,
+): void {
+  const row = tx.need('experiments', id, 'experiment')
+  const workload = workloadOf(tx.state, id)
+  const refuse = (why: string, hint?: string) =>
+    new ProblemError('conflict', `${row.name} ${why}`, hint === undefined ? {} : { hint })
+  if (!workload || isFinal(row.state))
+    throw refuse(`has ended already: ${row.state}`, 'Submit it again with a longer time limit.')
+  if (row.stop_requested) throw refuse('is being stopped')
+  if (workload.limit_seconds === null)
+    throw refuse('has no time limit: it may run as long as it needs', 'There is nothing to extend.')
+  if (timeout_seconds <= workload.limit_seconds) return
+  const { name, max_runtime_seconds: most } = queueOf(tx.state, workload.queue)
+  if (most !== null && timeout_seconds > most)
+    throw refuse(`may run for ${formatDuration(most)} in all: more the queue ${name} does not give`)
+  const open = tasksOf(tx, row).filter((task) => !isFinal(task.state))
+  const isOver = ({ started_at }: TaskRow) =>
+    started_at !== null && Date.parse(started_at) + (workload.limit_seconds ?? 0) * 1000 <= Date.parse(tx.at)
+  if (open.every(isOver))
+    throw refuse('has used its time up and is being ended', 'Submit it again with a longer time limit.')
+  for (const node of new Set(open.map((task) => task.node)))
+    if (node)
+      checkReservations(
+        tx,
+        workload,
+        timeout_seconds,
+        open.filter((task) => task.node === node),
+      )
+  tx.put('experiments', id, { ...row, spec: { ...row.spec, timeout_seconds } })
+  tx.event(
+    'experiment.extended',
+    { kind: 'experiment', id },
+    `${tx.who} gave ${row.name} more time: ${formatDuration(timeout_seconds)} in all`,
+  )
+}
+
+/** Others count on its place from when their reservation begins: what has a time limit is not sent away for it. */
+function checkReservations(
+  tx: Transaction,
+  workload: Workload,
+  seconds: number,
+  own: readonly TaskRow[],
+): void {
+  const [first] = own
+  const node = tx.get('nodes', first?.node ?? '')
+  const started = own.flatMap(({ started_at }) => started_at ?? [])
+  if (!node || !started.length) return
+  const now = Date.parse(tx.at)
+  const until = Math.max(...started.map((at) => Date.parse(at))) + seconds * 1000
+  const longer = { ...workload, limit_seconds: (until - now) / 1000 }
+  const others = holdersOf(tx.state, node.id).filter((task) => task.workload !== workload.id)
+  const { whole, gpus, reason } = reservedFor(tx.state, longer, node, now, others)
+  const needed = new Set(own.flatMap((task) => task.gpus)).size
+  const refusal = whole ?? (needed > 0 && needed > gpus ? reason : null)
+  if (refusal)
+    throw new ProblemError('conflict', `${refusal.message}: it must have ended by then`, {
+      hint: 'Ask for a time that ends before the reservation begins; see `submarine reservation list`.',
+    })
+}

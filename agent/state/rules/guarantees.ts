@@ -1,0 +1,92 @@
+import type { QuotaRow, State, TaskRow } from '../state.ts'
+import { type Workload, workloadOf } from '../workloads.ts'
+import { holdingsOf, type Use, usageOf } from './allocations.ts'
+import { askOf } from './quota.ts'
+import { gpusOf, quotaOf, subjectsOf } from './fair-share.ts'
+
+const guaranteedOf = (quota: QuotaRow | undefined) => quota?.guaranteed_gpu ?? 0
+
+/** Would its owner or team, with these GPUs more, still be within what it is guaranteed? */
+export function isGuaranteed(
+  state: Pick<State, 'quotas'>,
+  workload: Pick<Workload, 'owner' | 'team'>,
+  gpus: number,
+  useOf: (subject: string) => Use,
+): boolean {
+  return subjectsOf(workload).some((subject) => {
+    const guaranteed = guaranteedOf(quotaOf(state, subject))
+    return guaranteed > 0 && useOf(subject).gpu + gpus <= guaranteed
+  })
+}
+
+/** Do its owner and team keep all they are guaranteed when what `lost` tells is gone? */
+export function isBorrowed(
+  state: Pick<State, 'quotas'>,
+  workload: Pick<Workload, 'owner' | 'team'>,
+  lost: (subject: string) => number,
+  useOf: (subject: string) => Use,
+): boolean {
+  return subjectsOf(workload).every((subject) => {
+    const guaranteed = guaranteedOf(quotaOf(state, subject))
+    return guaranteed === 0 || useOf(subject).gpu - lost(subject) >= guaranteed
+  })
+}
+
+/** Of the same team, or owner where `a` has no team: there nobody borrows from the other. */
+export const isSameTeam = (
+  a: Pick<Workload, 'owner' | 'team'>,
+  b: Pick<Workload, 'owner' | 'team'>,
+): boolean => (a.team === null ? a.owner === b.owner : a.team === b.team)
+
+/** Are the GPUs that these waiting tasks ask for guaranteed to their owner or team? */
+export function isWithinGuarantee(state: State, workload: Workload, waiting: readonly TaskRow[]): boolean {
+  if (!state.quotas.size) return false
+  const asked = askOf(state, waiting, false).gpu
+  return asked > 0 && isGuaranteed(state, workload, asked, (subject) => usageOf(state, subject))
+}
+
+/**
+ * May these waiting tasks have back what the victim borrowed? Only up to what their owner or team is guaranteed, and
+ * never from the same owner or team. `leaving`: the victim's tasks, and all others that are to leave with them.
+ */
+export function mayReclaim(
+  state: State,
+  workload: Workload,
+  waiting: readonly TaskRow[],
+  victim: Workload,
+  leaving: readonly TaskRow[],
+): boolean {
+  if (isSameTeam(workload, victim) || !isWithinGuarantee(state, workload, waiting)) return false
+  return isToSpare(state, victim, leaving)
+}
+
+/** A higher class takes no GPUs that another team is guaranteed; within a team the class decides alone. */
+export function mayTakeFrom(
+  state: State,
+  workload: Workload,
+  victim: Workload,
+  leaving: readonly TaskRow[],
+): boolean {
+  const losesGpus = leaving.some((task) => task.workload === victim.id && task.resources.gpu > 0)
+  return !losesGpus || isSameTeam(victim, workload) || isToSpare(state, victim, leaving)
+}
+
+/** Is the victim left with all it is guaranteed when these are gone, and all who were asked to leave already? */
+function isToSpare(state: State, victim: Workload, leaving: readonly TaskRow[]): boolean {
+  if (!state.quotas.size) return true
+  const lost = lostBy(state, leaving)
+  const useOf = (subject: string) => usageOf(state, subject)
+  return isBorrowed(state, victim, (subject) => lost.get(subject) ?? 0, useOf)
+}
+
+/** GPUs that each subject loses by those who leave, and by those who were asked to already. */
+function lostBy(state: State, leaving: readonly TaskRow[]): ReadonlyMap<string, number> {
+  const lost = new Map<string, number>()
+  const all = new Map([...leaving, ...holdingsOf(state).leaving.values()].map((task) => [task.id, task]))
+  for (const task of all.values()) {
+    const workload = workloadOf(state, task.workload)
+    for (const subject of workload ? subjectsOf(workload) : [])
+      lost.set(subject, (lost.get(subject) ?? 0) + gpusOf(task))
+  }
+  return lost
+}

@@ -1,0 +1,49 @@
+import { formatDuration, isFinal, ProblemError } from '../../../contract/index.ts'
+import type { Command } from '../commands.ts'
+import type { TaskRow } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import { evictGang } from './eviction.ts'
+import { peersOf, workloadFor } from './gangs.ts'
+import { settle } from './status.ts'
+
+/** What a task holds does nothing, or works again: people are told, and its gang is stopped where its spec says so. */
+export function idle(
+  tx: Transaction,
+  { task: id, attempt, idle_seconds }: Extract<Command, { type: 'task.idle' }>,
+): void {
+  const task = tx.need('tasks', id, 'task')
+  if (task.attempt !== attempt || task.state !== 'Running')
+    throw new ProblemError('stale_attempt', `attempt ${attempt} of ${id} does not run`)
+  if (idle_seconds === 0) {
+    tx.put('tasks', id, { ...task, idle_seconds: idledUntil(task, tx.at), idle_since: null })
+    return
+  }
+  const what = task.gpus.length ? 'its GPUs have' : 'it has'
+  const reason = { code: 'idle', message: `${what} done nothing for ${formatDuration(idle_seconds)}` }
+  tx.event('task.idle', { kind: 'task', id }, `${id}: ${reason.message}`, reason)
+  const since = new Date(Date.parse(tx.at) - idle_seconds * 1000).toISOString()
+  // A new leader counts anew: what was known before is the longer time.
+  tx.put('tasks', id, { ...task, idle_since: task.idle_since ?? since })
+  const bound = tx.get('experiments', task.workload)?.spec.idle_stop_seconds
+  if (bound === undefined || idle_seconds < bound || task.evict) return
+  if (!decidersOf([task, ...peersOf(tx, task)]).every((one) => one.id === id || one.idle_since)) return
+  const { grace_seconds } = workloadFor(tx, task)
+  evictGang(tx, task, { cause: 'idle', reason, grace_seconds, then: 'stop' })
+  settle(tx, task.workload)
+}
+
+/**
+ * Those of a gang by which it is judged: as long as one of them works it is not idle. Who starts the others, or waits
+ * for them, without a GPU of its own, says nothing of the GPUs.
+ */
+export function decidersOf(gang: readonly TaskRow[]): TaskRow[] {
+  const left = gang.filter(({ state }) => !isFinal(state))
+  const withGpus = left.filter(({ resources }) => resources.gpu > 0)
+  return withGpus.length ? withGpus : left
+}
+
+/** For how long, in seconds, an attempt had done nothing by then. */
+export function idledUntil({ idle_seconds = 0, idle_since }: TaskRow, then: string | number): number {
+  const now = idle_since ? (new Date(then).getTime() - Date.parse(idle_since)) / 1000 : 0
+  return idle_seconds + Math.max(0, now)
+}

@@ -1,0 +1,74 @@
+import { holdsResources, ProblemError, type Reason } from '../../../contract/index.ts'
+import type { Command, TaskReport } from '../commands.ts'
+import type { TaskRow } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import { finish } from './attempts.ts'
+import { conclude, requeueGang, retryOrFail } from './end-attempt.ts'
+import { workloadFor } from './gangs.ts'
+
+type Of<T extends Command['type']> = Extract<Command, { type: T }>
+
+/** Something that takes its node down each time must not go through the whole cluster. */
+const mostLosses = 5
+const withinMs = 24 * 3600_000
+/** Ends that a node tells of, and that were its host's doing. */
+const hostEnds: ReadonlyMap<string, (host: string) => string> = new Map([
+  [
+    'engine_stopped',
+    (host) => `the Docker Engine of ${host} was stopped while it ran, or somebody stopped its container`,
+  ],
+  ['host_restarted', (host) => `${host} was restarted while it ran there`],
+])
+const lossCodes: ReadonlySet<string> = new Set(['node_lost', 'node_down', 'node_removed', ...hostEnds.keys()])
+
+export function taskLost(tx: Transaction, command: Of<'task.lost'>): void {
+  const task = tx.need('tasks', command.task, 'task')
+  if (command.attempt !== task.attempt || !holdsResources(task.state))
+    throw new ProblemError('stale_attempt', `attempt ${command.attempt} of ${task.id} is over`)
+  if (command.unstarted && hasBegun(task))
+    throw new ProblemError('conflict', `${task.id} has begun on its node meanwhile`)
+  lose(tx, task, command.reason)
+}
+
+/** A node says so through the log before it starts anything, so what it did not announce it never started. */
+export const hasBegun = (task: TaskRow): boolean => task.state !== 'Starting' || task.token_sha256 !== null
+
+/** Why a reported end is no failure of the program; undefined where it is its own end. */
+export function lossOf(tx: Transaction, { node, reason }: TaskReport): Reason | undefined {
+  const told = reason && hostEnds.get(reason.code)
+  return told && { code: reason.code, message: told(tx.get('nodes', node)?.name ?? node) }
+}
+
+/** An attempt ends by no fault of its own, most often without its node's word: its own reports come too late from here on. */
+export function lose(tx: Transaction, task: TaskRow, reason: Reason): void {
+  const workload = workloadFor(tx, task)
+  tx.event('task.lost', { kind: 'task', id: task.id }, `${task.id} is lost: ${reason.message}`, reason)
+  if (workload.stop_requested) return finish(tx, task, { state: 'Stopped', reason })
+  if (task.evict) return conclude(tx, task, { state: 'Failed', reason })
+  if (!hasBegun(task)) return requeueGang(tx, task, reason)
+  if (workload.loss_policy.kind === 'hold') return retryOrFail(tx, task, workload, reason)
+  const since = new Date(Date.parse(tx.at) - withinMs).toISOString()
+  const recent = (task.past ?? []).filter(({ finished_at }) => finished_at > since)
+  const losses = recent.filter((past) => lossCodes.has(past.reason?.code ?? '')).length + 1
+  if (losses < mostLosses) return requeueGang(tx, task, reason)
+  const message = `${reason.message}; it lost its node ${losses} times within a day`
+  finish(tx, task, { state: 'Failed', reason: { ...reason, message } })
+}
+
+/** Everything placed on a node is lost. */
+export function loseAllOn(tx: Transaction, node: string, reason: Reason): number {
+  let count = 0
+  for (const task of heldOn(tx, node)) {
+    lose(tx, task, reason)
+    count++
+  }
+  return count
+}
+
+/** Tasks that a node holds, each as it is when its turn comes. */
+function* heldOn(tx: Transaction, node: string): Generator<TaskRow> {
+  for (const { id, node: at } of tx.state.tasks.values()) {
+    const task = at === node ? tx.get('tasks', id) : undefined
+    if (task && task.node === node && holdsResources(task.state)) yield task
+  }
+}

@@ -1,0 +1,64 @@
+import { expect, it } from 'vitest'
+import { nodeFor } from '../../api/cluster/nodes.ts'
+import { cluster, hour } from '../../cluster/testing/replica.ts'
+
+it('a node is meant by its name, also where that is the id of another', () => {
+  const replica = cluster([0])
+  const join = (name: string) => {
+    replica.do({ type: 'joinToken.create', sha256: name, expires_at: '2027-01-01T00:00:00.000Z' })
+    return replica.do({ type: 'node.join', token_sha256: name, name, address: `${name}:7460` })
+  }
+  expect(join('node-3')).toEqual({ member: 2, node: 'node-2' })
+  // Nobody gets an id that another goes by.
+  expect(join('gpu')).toEqual({ member: 4, node: 'node-4' })
+  join('node-2')
+  expect(['node-2', 'node-3', 'gpu', 'node-4'].map((ref) => nodeFor(replica.state, ref).name)).toEqual([
+    'node-2',
+    'node-3',
+    'gpu',
+    'gpu',
+  ])
+})
+
+it('a reserved node is removed by force alone, and its reservation goes on without it', () => {
+  const replica = cluster([1, 1])
+  const at = (hours: number) => new Date(replica.now + hours * hour).toISOString()
+  replica.do({
+    type: 'reservation.create',
+    id: 'r',
+    name: 'course',
+    holders: ['user:ana'],
+    nodes: ['node-1', 'node-2'],
+    gpus: null,
+    starts_at: at(5),
+    ends_at: at(9),
+    over_running: false,
+  })
+  const remove = { type: 'node.remove', node: 'node-2', force: false } as const
+  expect(replica.refusal(remove)).toContain('host-2 is reserved (course) until')
+  replica.do({ ...remove, force: true })
+  expect(replica.state.reservations.get('r')?.nodes).toEqual(['node-1'])
+  expect(replica.events).toContain('reservation.shrunk')
+})
+
+it('who removes a node is not told to stop what is being stopped', () => {
+  const replica = cluster([1, 1])
+  replica.submit('a', { gpu: 1 })
+  replica.run('a', 'node-2', ['GPU-2-0'])
+  const remove = () => replica.do({ type: 'node.remove', node: 'node-2', force: false })
+  const withHint = (hint: RegExp) =>
+    expect.objectContaining({ hint: expect.stringMatching(hint) as string }) as Error
+  expect(remove).toThrow(withHint(/^Stop them first/))
+  replica.do({ type: 'experiment.stop', id: 'a' })
+  expect(remove).toThrow(withHint(/^They were asked to stop/))
+})
+
+it('what ran on a removed node is billed as its GPUs cost', () => {
+  const replica = cluster([1, 1])
+  replica.do({ type: 'prices.put', change: { gpu: 1, gpu_models: { a100: 3 } } })
+  replica.submit('a', { gpu: 1 })
+  replica.run('a', 'node-2', ['GPU-2-0'])
+  replica.now += hour
+  replica.do({ type: 'node.remove', node: 'node-2', force: true })
+  expect([...replica.state.ledger.values()]).toMatchObject([{ gpu_seconds: 3600, money: 3 }])
+})

@@ -1,0 +1,149 @@
+import { holdsResources, isFinal, ProblemError } from '../../../contract/index.ts'
+import type { Command } from '../commands.ts'
+import type { Victim } from '../commands/attempt.ts'
+import type { Nomination, TaskRow } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import { publicName } from '../public-name.ts'
+import { gangsOf, type Workload, workloadOf } from '../workloads.ts'
+import { evictGang } from './eviction.ts'
+import { tasksFor, waits } from './gangs.ts'
+import { rankOf } from './nominations.ts'
+import { isWithinGuarantee, mayReclaim, mayTakeFrom } from './guarantees.ts'
+import { settle } from './status.ts'
+
+/** Nothing is taken from what began only now, nor from the same workload again and again. */
+export const preemptionBounds = {
+  youngestMs: 10 * 60_000,
+  most: 2,
+  withinMs: 24 * 3600_000,
+  /** What was freed waits so long for those it was freed for, after the last grace. */
+  nominatedMs: 5 * 60_000,
+} as const
+
+type Nominees = NonNullable<Extract<Command, { type: 'workload.preempt' }>['nominate']>
+
+export function preempt(
+  tx: Transaction,
+  { id, victims, reason, nominate }: Extract<Command, { type: 'workload.preempt' }>,
+): void {
+  const preemptor = workloadOf(tx.state, id)
+  if (!preemptor || preemptor.stop_requested || isFinal(preemptor.state))
+    throw new ProblemError('conflict', `${id} does not wait for a place`)
+  const waiting = waitingOf(tx, preemptor, nominate)
+  if (!waiting.length || !victims.length)
+    throw new ProblemError('conflict', `${id} does not wait for the place of others`)
+  const leaving: TaskRow[] = []
+  const chosen = victims.map((victim) => {
+    const checked = checkVictim(tx, preemptor, victim)
+    leaving.push(...checked.tasks)
+    // What is borrowed is told of all victims together: each alone might leave its team enough.
+    checkReason(tx, preemptor, waiting, checked.workload, leaving)
+    return checked
+  })
+  for (const { workload, tasks } of chosen) yieldPlace(tx, preemptor, workload, tasks, reason)
+  const graceMs = Math.max(...chosen.map(({ workload }) => workload.grace_seconds)) * 1000
+  const until = new Date(Date.parse(tx.at) + graceMs + preemptionBounds.nominatedMs).toISOString()
+  const row = tx.need('experiments', id, 'experiment')
+  const places = nominate ? namedPlaces(waiting, nominate) : placesOf(leaving)
+  const guaranteed = isWithinGuarantee(tx.state, preemptor, waiting) && { guaranteed: true as const }
+  tx.put('experiments', id, { ...row, nominated: { until, places, ...guaranteed } })
+}
+
+/** Those who are to have the place. Each task of an array asks for itself: what the others ask for does not count. */
+function waitingOf(tx: Transaction, preemptor: Workload, nominate: Nominees | undefined): TaskRow[] {
+  const named = nominate && new Set(nominate.map(({ task }) => task))
+  return gangsOf(preemptor, tasksFor(tx, preemptor))
+    .filter((gang) => !named || gang.some(({ id }) => named.has(id)))
+    .flatMap((gang) => gang.filter(waits))
+}
+
+function checkVictim(
+  tx: Transaction,
+  preemptor: Workload,
+  victim: Victim,
+): { workload: Workload; tasks: TaskRow[] } {
+  const workload = workloadOf(tx.state, victim.workload)
+  if (!workload || workload.id === preemptor.id)
+    throw new ProblemError('conflict', `${victim.workload} is nothing that could give way`)
+  const refuse = (why: string) => refusal(workload, why)
+  const named = victim.tasks && new Set(victim.tasks)
+  const tasks = tasksFor(tx, workload).filter(
+    (task) => holdsResources(task.state) && !task.evict && (!named || named.has(task.id)),
+  )
+  if (!tasks.length) throw refuse('none of it runs')
+  const now = Date.parse(tx.at)
+  const { youngestMs, most, withinMs } = preemptionBounds
+  const young = tasks.some(({ started_at }) => !started_at || now - Date.parse(started_at) <= youngestMs)
+  if (young) throw refuse('it runs for less than 10 minutes')
+  const since = new Date(now - withinMs).toISOString()
+  const { preempted } = tx.need('experiments', workload.id, 'experiment')
+  const gangs = gangsOf(workload, tasks).map((gang) => preemptionsOf(workload, preempted, gang))
+  const times = Math.max(...gangs.map((all) => all.filter((at) => at > since).length))
+  if (times >= most) throw refuse(`it was ${times} times within a day already`)
+  return { workload, tasks }
+}
+
+/** When a gang made room for others. `preempted`: when any of its workload did, which of an array says little. */
+export const preemptionsOf = (
+  { array_limit }: Workload,
+  preempted: readonly string[] = [],
+  gang: readonly TaskRow[],
+): readonly string[] =>
+  array_limit === null
+    ? preempted
+    : gang.flatMap(({ past = [] }) => past.flatMap((attempt) => attempt.preempted ?? []))
+
+/**
+ * A higher class takes from a lower one, but not what another team is guaranteed; and whoever is guaranteed GPUs gets
+ * back what others borrowed of them.
+ */
+function checkReason(
+  tx: Transaction,
+  preemptor: Workload,
+  waiting: readonly TaskRow[],
+  victim: Workload,
+  leaving: readonly TaskRow[],
+): void {
+  if (mayReclaim(tx.state, preemptor, waiting, victim, leaving)) return
+  if (!victim.preemptible) throw refusal(victim, 'it is not preemptible')
+  if (rankOf(preemptor.priority) <= rankOf(victim.priority))
+    throw refusal(victim, `it is of class ${victim.priority}`)
+  if (!mayTakeFrom(tx.state, preemptor, victim, leaving)) throw refusal(victim, 'it has what is guaranteed')
+}
+
+const refusal = (workload: Workload, why: string) =>
+  new ProblemError('conflict', `${workload.name} is not made to give way: ${why}`)
+
+function yieldPlace(
+  tx: Transaction,
+  preemptor: Workload,
+  workload: Workload,
+  tasks: readonly TaskRow[],
+  reason: { code: string; message: string },
+): void {
+  const { id, name, grace_seconds } = workload
+  const row = tx.need('experiments', id, 'experiment')
+  const preempted = [...(row.preempted ?? []), tx.at].slice(-preemptionBounds.most)
+  tx.put('experiments', id, { ...row, preempted })
+  tx.event(
+    'experiment.preempted',
+    { kind: 'experiment', id },
+    `${name} gives way to ${publicName(preemptor)}: ${reason.message}`,
+    reason,
+  )
+  for (const task of tasks) evictGang(tx, task, { cause: 'preempted', reason, grace_seconds, then: 'queue' })
+  settle(tx, id)
+}
+
+const placesOf = (leaving: readonly TaskRow[]): Nomination['places'] =>
+  leaving.flatMap(({ node, gpus, resources }) => (node === null ? [] : [{ node, gpus, resources }]))
+
+/** The planner's own choice, which may be made of what was free and of what is freed. */
+function namedPlaces(waiting: readonly TaskRow[], nominate: Nominees): Nomination['places'] {
+  const byId = new Map(waiting.map((task) => [task.id, task]))
+  return nominate.map(({ task, node, gpus }) => {
+    const resources = byId.get(task)?.resources
+    if (!resources) throw new ProblemError('conflict', `${task} does not wait for a place`)
+    return { node, gpus, resources }
+  })
+}

@@ -1,0 +1,113 @@
+import { formatBytes, holdsResources, type Reason } from '../../../contract/index.ts'
+import type { QuotaRow, State, TaskRow } from '../state.ts'
+import type { Workload } from '../workloads.ts'
+import { overBudget } from './budget.ts'
+import { nothingUsed, type Use, usageOf } from './allocations.ts'
+import { wholeGpusAsked } from './prices.ts'
+import { quotaOf, subjectsOf, whose } from './fair-share.ts'
+
+const kinds = ['gpu', 'cpu', 'memory', 'disk', 'running'] as const
+type Kind = (typeof kinds)[number]
+
+export function plus(a: Use, b: Use): Use {
+  return {
+    gpu: a.gpu + b.gpu,
+    cpu: a.cpu + b.cpu,
+    memory: a.memory + b.memory,
+    disk: a.disk + b.disk,
+    running: a.running + b.running,
+  }
+}
+
+/** What these tasks would hold; `first`: none of their workload does yet. */
+export function askOf(
+  state: Pick<State, 'nodes'>,
+  tasks: readonly Pick<TaskRow, 'resources' | 'gpu'>[],
+  first: boolean,
+): Use {
+  return tasks.reduce(
+    (sum, task) => {
+      const { cpu, memory, disk } = task.resources
+      const gpu = wholeGpusAsked(state, task)
+      return plus(sum, { gpu, cpu: Math.round(cpu * 1000), memory, disk, running: 0 })
+    },
+    { ...nothingUsed, running: first ? 1 : 0 },
+  )
+}
+
+/** Which quota these waiting tasks of a workload would break, in words; null when none. `now` in ms. */
+export function overQuota(
+  state: State,
+  workload: Workload,
+  tasks: readonly TaskRow[],
+  now: number,
+): Reason | null {
+  if (!state.quotas.size) return null
+  const first = !workload.tasks.some((id) => holdsResources(state.tasks.get(id)?.state ?? 'Accepted'))
+  const ask = askOf(state, tasks, first)
+  const useOf = (subject: string) => usageOf(state, subject)
+  return overLimits(state, workload, ask, useOf) ?? overBudget(state, workload, now)
+}
+
+/** The same rule for whoever keeps count of what is held, as the planner does within a pass. */
+export function overLimits(
+  state: Pick<State, 'quotas'>,
+  workload: Pick<Workload, 'owner' | 'team'>,
+  ask: Use,
+  useOf: (subject: string) => Use,
+): Reason | null {
+  for (const subject of subjectsOf(workload)) {
+    const over = overLimitsOf(state, subject, ask, useOf)
+    if (over) return over
+  }
+  return null
+}
+
+/** The same for one subject. */
+export function overLimitsOf(
+  state: Pick<State, 'quotas'>,
+  subject: string,
+  ask: Use,
+  useOf: (subject: string) => Use,
+): Reason | null {
+  const limits = quotaOf(state, subject)?.limits
+  if (!limits) return null
+  const use = useOf(subject)
+  const over = kinds.find((kind) => ask[kind] > 0 && use[kind] + ask[kind] > limitOf(limits, kind))
+  return over ? refusal(subject, over, limitOf(limits, over), use[over], ask[over]) : null
+}
+
+function limitOf(limits: QuotaRow['limits'], kind: Kind): number {
+  const limit = limits[kind]
+  return limit === null ? Infinity : kind === 'cpu' ? Math.round(limit * 1000) : limit
+}
+
+/** Whatever asks for no more than this of each kind breaks none of the limits that bind the workload. */
+export function roomOf(
+  state: Pick<State, 'quotas'>,
+  workload: Pick<Workload, 'owner' | 'team'>,
+  useOf: (subject: string) => Use,
+): Use {
+  const room = { gpu: Infinity, cpu: Infinity, memory: Infinity, disk: Infinity, running: Infinity }
+  for (const subject of subjectsOf(workload)) {
+    const limits = quotaOf(state, subject)?.limits
+    if (!limits) continue
+    const use = useOf(subject)
+    for (const kind of kinds) room[kind] = Math.min(room[kind], limitOf(limits, kind) - use[kind])
+  }
+  return room
+}
+
+function amount(kind: Kind, value: number): string {
+  if (kind === 'memory' || kind === 'disk') return `${formatBytes(value)} of ${kind}`
+  const count = kind === 'cpu' ? value / 1000 : Math.round(value * 100) / 100
+  const [one, many] = { gpu: ['GPU', 'GPUs'], cpu: ['core', 'cores'], running: ['workload', 'workloads'] }[
+    kind
+  ] as [string, string]
+  return `${count} ${count === 1 ? one : many}`
+}
+
+function refusal(subject: string, kind: Kind, limit: number, used: number, asked: number): Reason {
+  const message = `the quota of ${whose(subject)} is ${amount(kind, limit)} at once: ${amount(kind, used)} in use, ${amount(kind, asked)} asked`
+  return { code: 'over_quota', message }
+}

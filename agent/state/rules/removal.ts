@@ -1,0 +1,94 @@
+import { holdsResources, ProblemError, type Reason } from '../../../contract/index.ts'
+import type { Command } from '../commands.ts'
+import type { NodeRow, TaskRow } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import { archiveOf } from './archive.ts'
+import { retireIfDone } from './ca.ts'
+import { workloadFor } from './gangs.ts'
+import { forgetNode } from './images.ts'
+import { loseAllOn } from './loss.ts'
+import { reservationsOf } from './reserved.ts'
+
+/** An admin takes a node out for good. Its member follows: the leader makes raft's membership as the nodes are. */
+export function removeNode(
+  tx: Transaction,
+  { node: id, force }: Extract<Command, { type: 'node.remove' }>,
+): void {
+  const node = tx.need('nodes', id, 'node')
+  if (tx.state.nodes.size === 1)
+    throw new ProblemError('conflict', `${node.name} is the only node of the cluster`, {
+      hint: 'Let another host join first. To end the cluster, stop the agent and delete its data folder.',
+    })
+  const running = [...tx.state.tasks.values()].filter(
+    (task) => task.node === id && holdsResources(task.state),
+  )
+  if (!force) checkDispensable(tx, node, running)
+  const reason: Reason = {
+    code: 'node_removed',
+    message: `${tx.who} removed node ${node.name} while it ran there`,
+  }
+  // While its row is there, which says what its GPUs cost.
+  loseAllOn(tx, id, reason)
+  leaveReservations(tx, node)
+  tx.delete('nodes', id)
+  forgetNode(tx, id)
+  tx.event('node.removed', { kind: 'node', id }, `${tx.who} removed node ${node.name}`)
+  retireIfDone(tx)
+}
+
+/** A host that comes back does so as another node: whoever counts on it has to be told now. */
+function leaveReservations(tx: Transaction, { id, name }: NodeRow): void {
+  for (const row of reservationsOf(tx.state)) {
+    if (!row.nodes.includes(id) || row.ends_at <= tx.at) continue
+    const nodes = row.nodes.filter((node) => node !== id)
+    if (nodes.length) tx.put('reservations', row.id, { ...row, nodes })
+    else tx.delete('reservations', row.id)
+    const left = nodes.length ? `has ${name} no more` : `ends, as ${name} was its only node`
+    const subject = { kind: 'reservation', id: row.id } as const
+    tx.event(
+      nodes.length ? 'reservation.shrunk' : 'reservation.deleted',
+      subject,
+      `the reservation ${row.name} ${left}`,
+    )
+  }
+}
+
+/** Nothing runs there, nobody counts on it, and nothing is kept there alone. */
+function checkDispensable(tx: Transaction, { id, name }: NodeRow, running: readonly TaskRow[]): void {
+  const isStopping = (task: TaskRow) => task.evict || workloadFor(tx, task).stop_requested
+  const first = running.every(isStopping)
+    ? 'They were asked to stop: wait until they have'
+    : 'Stop them first'
+  if (running.length)
+    throw new ProblemError('conflict', `${name} runs ${tasks(running)}`, {
+      hint: `${first}. If the host is gone for good, --force counts them as failed.`,
+    })
+  const reserved = reservationsOf(tx.state).find((row) => row.nodes.includes(id) && row.ends_at > tx.at)
+  if (reserved)
+    throw new ProblemError('conflict', `${name} is reserved (${reserved.name}) until ${reserved.ends_at}`, {
+      hint: 'Delete that reservation first, or use --force: it then goes on without the node.',
+    })
+  const isAlone = (kept: { readonly holders: readonly string[] } | null) =>
+    !!kept?.holders.includes(id) && kept.holders.every((holder) => holder === id || !tx.get('nodes', holder))
+  const kept = [...tx.state.tasks.values()].filter((task) =>
+    [task.log, task.metrics, task.artifacts].some(isAlone),
+  )
+  const image = tx.state.images.find(isAlone)
+  const old = Object.keys(archiveOf(tx.state).holders).some((ids) => isAlone({ holders: ids.split(',') }))
+  if (!kept.length && !image && !old && !tx.state.blobs.some(isAlone)) return
+  const what = kept.length
+    ? `what was kept of ${tasks(kept)}`
+    : old
+      ? 'what was kept of old experiments'
+      : image
+        ? `the image ${image.names[0] ?? image.digest}`
+        : 'an uploaded file'
+  throw new ProblemError('conflict', `${name} holds the only copy of ${what}`, {
+    hint: 'While its agent runs, a second copy is made within a minute. --force gives the only copy up.',
+  })
+}
+
+function tasks(rows: readonly TaskRow[]): string {
+  const names = rows.slice(0, 3).map((task) => task.id)
+  return names.join(', ') + (rows.length > 3 ? ` and ${rows.length - 3} more` : '')
+}

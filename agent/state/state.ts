@@ -1,0 +1,65 @@
+import type { Map } from 'immutable'
+import type { ClusterRow, JoinTokenRow, NodeRow, ReleaseRow, UpgradeRow } from './rows/cluster.ts'
+import type { UserRow, TeamRow, FormerNameRow, TokenRow, IdentityProviderRow } from './rows/users.ts'
+import type { PolicyRow, KerberosRow, SecretRow, AuditHeadRow } from './rows/security.ts'
+import type {
+  ExperimentRow,
+  TaskRow,
+  ArchiveRow,
+  EventDaysRow,
+  BlobRow,
+  IdempotencyRow,
+} from './rows/workloads.ts'
+import type { QueueRow, QuotaRow, ReservationRow, ShareRow, LedgerRow, PricesRow } from './rows/queues.ts'
+import type { ImageRow, EngineImagesRow, ImageJobRow, ImagePolicyRow, RegistryRow } from './rows/images.ts'
+
+export type * from './rows/cluster.ts'
+export type * from './rows/users.ts'
+export type * from './rows/security.ts'
+export type * from './rows/workloads.ts'
+export type * from './rows/queues.ts'
+export type * from './rows/images.ts'
+
+/**
+ * The replicated state: live tables of immutable rows. `apply` makes a new State and shares everything unchanged,
+ * so a snapshot for the planner, a request or a watch is the reference itself.
+ */
+export type State = { readonly [T in TableName]: Map<string, Rows[T]> }
+
+export interface Rows {
+  cluster: ClusterRow
+  users: UserRow
+  teams: TeamRow
+  formerNames: FormerNameRow
+  tokens: TokenRow
+  joinTokens: JoinTokenRow
+  nodes: NodeRow
+  experiments: ExperimentRow
+  tasks: TaskRow
+  archive: ArchiveRow
+  eventDays: EventDaysRow
+  blobs: BlobRow
+  idempotency: IdempotencyRow
+  queues: QueueRow
+  quotas: QuotaRow
+  reservations: ReservationRow
+  shares: ShareRow
+  ledger: LedgerRow
+  prices: PricesRow
+  images: ImageRow
+  engineImages: EngineImagesRow
+  imageJobs: ImageJobRow
+  imagePolicy: ImagePolicyRow
+  registries: RegistryRow
+  auditHead: AuditHeadRow
+  policy: PolicyRow
+  identityProviders: IdentityProviderRow
+  secrets: SecretRow
+  kerberos: KerberosRow
+  releases: ReleaseRow
+  upgrade: UpgradeRow
+}
+export type TableName = keyof Rows
+
+/** Key of the only row of the `cluster` table. */
+export const theCluster = 'self'

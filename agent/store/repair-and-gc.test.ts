@@ -1,0 +1,470 @@
+import { utimes } from 'node:fs/promises'
+import path from 'node:path'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { setTimeout as delay } from 'node:timers/promises'
+import { Map as ImmutableMap } from 'immutable'
+import { pino } from 'pino'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import type { Cluster } from '../cluster/cluster.ts'
+import type { Command } from '../state/commands.ts'
+import type {
+  Archived,
+  BlobRow,
+  ExperimentRow,
+  ImageRow,
+  Kept,
+  NodeRow,
+  State,
+  TaskRow,
+} from '../state/state.ts'
+import { emptyState } from '../state/transaction.ts'
+import { archiveDouble } from '../api/testing/cluster-double.ts'
+import { Keeper } from './repair-and-gc.ts'
+import { grace } from './repair-plan.ts'
+import type { StreamKey } from './store.ts'
+import { Rig, until } from './testing/rig.ts'
+
+const log: StreamKey = { task: 't', attempt: 1, kind: 'log' }
+
+/** TEST DOUBLE of the replicated state: what the test lays into it; proposals are only noted. */
+class StateDouble {
+  state: State = emptyState
+  behind = false
+  readonly proposed: Command[] = []
+  readonly archived: Archived[] = []
+
+  nodes(...ids: string[]) {
+    this.state = { ...this.state, nodes: ImmutableMap(ids.map((id) => [id, {} as NodeRow])) }
+  }
+
+  task(row: Partial<TaskRow>) {
+    const whole = {
+      id: 't',
+      state: 'Succeeded',
+      attempt: 1,
+      log: null,
+      metrics: null,
+      artifacts: null,
+      ...row,
+    }
+    this.state = { ...this.state, tasks: this.state.tasks.set(whole.id, whole as TaskRow) }
+  }
+
+  drop(task: string) {
+    this.state = { ...this.state, tasks: this.state.tasks.delete(task) }
+  }
+
+  upload(sha256: string, ...holders: string[]) {
+    this.state = {
+      ...this.state,
+      blobs: this.state.blobs.set(sha256, { bytes: 1, holders } as unknown as BlobRow),
+    }
+  }
+
+  image([manifest = '', config = '', ...layers]: readonly string[], ...holders: string[]) {
+    const blob = (sha256: string) => ({ digest: `sha256:${sha256}`, media_type: '', bytes: 1 })
+    const about = { os: 'linux', architecture: 'amd64', config: blob(config), layers: layers.map(blob) }
+    const { digest } = blob(manifest)
+    const row = { digest, media_type: '', manifests: [{ ...blob(manifest), ...about }], names: [], holders }
+    this.state = { ...this.state, images: this.state.images.set(digest, row as unknown as ImageRow) }
+  }
+
+  /** Out of the live tables, into the archive. */
+  archive(task: string) {
+    const row = this.state.tasks.get(task)
+    const [id = ''] = task.split('-')
+    const experiment = { id, name: id, created_at: '2026', spec: {} } as unknown as ExperimentRow
+    if (row) this.archived.push({ experiment, tasks: [row] })
+    this.drop(task)
+  }
+
+  as(node: string): Pick<Cluster, 'self' | 'state' | 'archive' | 'propose' | 'barrier'> {
+    return {
+      self: { node, member: 1 },
+      state: () => this.state,
+      archive: () => archiveDouble(this.archived),
+      propose: async (command: Command) => {
+        this.proposed.push(command)
+        return null as never
+      },
+      barrier: async () => {
+        if (this.behind) throw new Error('no leader')
+      },
+    }
+  }
+}
+
+let rig: Rig
+let cluster: StateDouble
+let now: number
+beforeEach(() => {
+  cluster = new StateDouble()
+  now = Date.now()
+})
+afterEach(() => rig.stop())
+
+function keeperOf(node: string, patienceMs = 10_000, steady = () => now): Keeper {
+  const { blobs, streams } = rig.agent(node)
+  const quiet = pino({ level: 'silent' })
+  return new Keeper({
+    cluster: cluster.as(node),
+    blobs,
+    streams,
+    log: quiet,
+    now: () => now,
+    steady,
+    patienceMs,
+  })
+}
+
+const put = async (node: string, content: string) =>
+  (await rig.agent(node).blobs.put(Readable.from([content]))).sha256
+
+/** A stream that is on this node alone. */
+async function sealedOn(node: string, key: StreamKey): Promise<Kept> {
+  const { local } = rig.agent(node).streams
+  await local.append(key, Buffer.from(`{"of":"${key.task}"}\n`), true)
+  const sealed = await (await local.file(key)).seal()
+  return { files: 1, bytes: 0, sha256: '', ...sealed, holders: [node] }
+}
+
+/** Files and their manifest on one node, as an attempt leaves them. */
+async function collected(node: string, ...contents: string[]): Promise<{ kept: Kept; files: string[] }> {
+  const files = await Promise.all(contents.map((content) => put(node, content)))
+  const lines = files.map((sha256, n) => JSON.stringify({ path: `f${n}`, bytes: 1, sha256 }) + '\n')
+  const sha256 = await put(node, lines.join(''))
+  return { kept: { files: files.length, bytes: 1, sha256, holders: [node] }, files }
+}
+
+describe('repair', () => {
+  test('a sealed stream with one copy gets a second, and the cluster hears of it', async () => {
+    rig = await Rig.start('a')
+    const { streams } = rig.agent('a')
+    await streams.append(log, [{ n: 1 }], 1)
+    const { sha256, bytes, holders } = await streams.seal(log)
+    expect(holders).toEqual(['a'])
+    await rig.add('b')
+    cluster.nodes('a', 'b')
+    cluster.task({ log: { files: 1, bytes, sha256, holders } })
+    await keeperOf('a').repair()
+    expect(cluster.proposed).toEqual([
+      { type: 'task.copied', task: 't', attempt: 1, kind: 'log', holders: ['a', 'b'] },
+    ])
+    expect((await rig.agent('b').streams.local.find(log))?.sealed).toEqual({ sha256, bytes })
+  })
+
+  test('a copy that is missing is no empty stream', async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    cluster.task({ log: { files: 1, bytes: 9, sha256: 'd', holders: ['a'] } })
+    await keeperOf('a').repair()
+    expect(cluster.proposed).toEqual([])
+    expect(await rig.agent('a').streams.size(log)).toBeUndefined()
+  })
+
+  test('a stream that the last holder has lost it first gets from whoever is left with it', async () => {
+    rig = await Rig.start('a', 'b', 'c')
+    cluster.nodes('a', 'b', 'c')
+    const sealed = await sealedOn('b', log)
+    cluster.task({ log: { ...sealed, holders: ['a'] } })
+    await keeperOf('a').repair()
+    expect(cluster.proposed).toMatchObject([{ type: 'task.copied', kind: 'log' }])
+    expect((await rig.agent('a').streams.local.find(log))?.sealed?.sha256).toBe(sealed.sha256)
+  })
+
+  test('artifacts go to one node, every file of them', async () => {
+    rig = await Rig.start('a', 'b', 'c', 'd')
+    cluster.nodes('a', 'b', 'c', 'd')
+    const { kept, files } = await collected('a', ...Array.from({ length: 30 }, (_, n) => `file ${n}`))
+    cluster.task({ artifacts: kept })
+    await keeperOf('a').repair()
+    expect(cluster.proposed).toMatchObject([{ type: 'task.copied', kind: 'artifacts' }])
+    const [command] = cluster.proposed as Extract<Command, { type: 'task.copied' }>[]
+    const { blobs } = rig.agent(command!.holders[1]!)
+    for (const sha256 of [kept.sha256, ...files]) expect(await blobs.size(sha256)).toBeDefined()
+  })
+
+  test('what the last holder lacks itself, it first gets from whoever has it', async () => {
+    rig = await Rig.start('a', 'b', 'c')
+    cluster.nodes('a', 'b', 'c')
+    const { kept, files } = await collected('a', 'x', 'y')
+    await put('c', 'x')
+    await rig.agent('a').blobs.delete(files[0]!)
+    cluster.task({ artifacts: kept })
+    await keeperOf('a').repair()
+    expect(cluster.proposed).toHaveLength(1)
+    expect(await buffer(rig.agent('a').blobs.read(files[0]!))).toEqual(Buffer.from('x'))
+  })
+
+  test('nothing is claimed while no other node takes a copy', async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    cluster.task({ artifacts: (await collected('a', 'x')).kept })
+    cluster.upload(await put('a', 'u'), 'a')
+    await rig.agent('b').peers.kill()
+    await keeperOf('a', 50).repair()
+    expect(cluster.proposed).toEqual([])
+  })
+
+  test('an upload with one copy gets a second', async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    const sha256 = await put('a', 'u')
+    cluster.upload(sha256, 'a')
+    await keeperOf('a').repair()
+    expect(cluster.proposed).toMatchObject([{ type: 'blob.create', sha256, holders: ['a', 'b'] }])
+  })
+})
+
+test('a large file has the time that it takes', async () => {
+  rig = await Rig.start('a', 'b')
+  cluster.nodes('a', 'b')
+  const sha256 = await put('a', 'x'.repeat(8 * 1024 ** 2))
+  cluster.upload(sha256, 'a')
+  rig.agent('b').peers.before = async ({ method }) => {
+    if (method === 'PUT') await delay(200)
+  }
+  await keeperOf('a', 50).repair()
+  expect(cluster.proposed).toMatchObject([{ type: 'blob.create', sha256, holders: ['a', 'b'] }])
+})
+
+describe('images', () => {
+  const putAll = (node: string) => Promise.all(['m', 'c', 'l1', 'l2'].map((text) => put(node, text)))
+
+  test('one that a single node keeps gets a second copy of every blob, on one node', async () => {
+    rig = await Rig.start('a', 'b', 'c')
+    cluster.nodes('a', 'b', 'c')
+    const blobs = await putAll('a')
+    cluster.image(blobs, 'a')
+    await keeperOf('a').repair()
+    const [command] = cluster.proposed as Extract<Command, { type: 'image.hold' }>[]
+    expect(command).toMatchObject({ type: 'image.hold', digest: `sha256:${blobs[0]}` })
+    const second = rig.agent(command?.holders.find((node) => node !== 'a') ?? '')
+    for (const blob of blobs) expect(await second.blobs.size(blob)).toBeDefined()
+  })
+
+  test('its blobs stay where they are kept; what only passed through goes after an hour', async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    const blobs = await putAll('a')
+    await putAll('b')
+    cluster.image(blobs, 'a')
+    const there = async (node: string) => {
+      const sizes = await Promise.all(blobs.map((blob) => rig.agent(node).blobs.size(blob)))
+      return sizes.filter((size) => size !== undefined).length
+    }
+    const [keeper, passer] = [keeperOf('a'), keeperOf('b')]
+    await passer.collect()
+    expect(await there('b')).toBe(4)
+    now += grace.released + 1000
+    await keeper.collect()
+    await passer.collect()
+    expect([await there('a'), await there('b')]).toEqual([4, 0])
+  })
+})
+
+describe('collect', () => {
+  const kept = async (node: string, digests: string[]) => {
+    const sizes = await Promise.all(digests.map((digest) => rig.agent(node).blobs.size(digest)))
+    return sizes.map((size) => size !== undefined)
+  }
+
+  test('frees what no row refers to any more, after the grace', async () => {
+    rig = await Rig.start('a')
+    cluster.nodes('a')
+    const { kept: artifacts, files } = await collected('a', 'x', 'y')
+    const upload = await put('a', 'u')
+    cluster.upload(upload, 'a')
+    cluster.task({ artifacts })
+    const keeper = keeperOf('a')
+    now += 2 * grace.unknown
+    await keeper.collect()
+    expect(await kept('a', [artifacts.sha256, ...files, upload])).toEqual([true, true, true, true])
+    cluster.drop('t')
+    await keeper.collect()
+    expect(await kept('a', [artifacts.sha256, ...files, upload])).toEqual([false, false, false, true])
+  })
+
+  test('gets back what this host is said to keep and its disk has lost', async () => {
+    rig = await Rig.start('a', 'b', 'c')
+    cluster.nodes('a', 'b', 'c')
+    const { kept: artifacts, files } = await collected('b', 'x', 'y')
+    const upload = await put('b', 'u')
+    const layers = await Promise.all(['m', 'c', 'l'].map((text) => put('b', text)))
+    cluster.task({ artifacts: { ...artifacts, holders: ['a', 'b'] } })
+    cluster.upload(upload, 'a', 'b')
+    cluster.image(layers, 'b', 'a')
+    const all = [artifacts.sha256, ...files, upload, ...layers]
+    for (const node of ['a', 'c']) await keeperOf(node).collect()
+    expect(await kept('a', all)).toEqual(all.map(() => true))
+    expect(await kept('c', all)).toEqual(all.map(() => false))
+  })
+
+  test('gets back logs and metrics, too, of live and archived tasks, and does not wait for what nobody has', async () => {
+    rig = await Rig.start('a', 'b', 'c')
+    cluster.nodes('a', 'b', 'c')
+    const holders = ['a', 'b']
+    const metrics: StreamKey = { task: 'e-worker-0', attempt: 2, kind: 'metrics' }
+    const lost = { files: 1, bytes: 1, sha256: 'd', holders }
+    cluster.task({ id: 'lost', log: lost, metrics: lost })
+    cluster.task({ log: { ...(await sealedOn('b', log)), holders } })
+    cluster.task({ id: metrics.task, attempt: 2, metrics: { ...(await sealedOn('b', metrics)), holders } })
+    cluster.archive(metrics.task)
+    for (const node of ['a', 'c']) await keeperOf(node).collect()
+    for (const key of [log, metrics]) {
+      const there = await rig.agent('b').streams.local.find(key)
+      expect((await rig.agent('a').streams.local.find(key))?.sealed).toEqual(there?.sealed)
+      expect(await rig.agent('c').streams.size(key)).toBeUndefined()
+    }
+    expect(await rig.agent('a').streams.size({ ...log, task: 'lost' })).toBeUndefined()
+  })
+
+  test('keeps what is on its way when the clock is set ahead, for as long as it might be', async () => {
+    rig = await Rig.start('a')
+    cluster.nodes('a')
+    const upload = await put('a', 'u')
+    let steady = 0
+    const keeper = keeperOf('a', 10_000, () => steady)
+    now += 5000 * grace.unknown
+    for (const [after, left] of [
+      [0, true],
+      [grace.released, true],
+      [grace.unknown, false],
+    ] as const) {
+      steady += after
+      now += after
+      await keeper.collect()
+      expect(await kept('a', [upload])).toEqual([left])
+    }
+  })
+
+  test('frees nothing of what lies in the archive', async () => {
+    rig = await Rig.start('a')
+    cluster.nodes('a')
+    const { kept: artifacts, files } = await collected('a', 'x', 'y')
+    const key: StreamKey = { task: 'e-worker-0', attempt: 1, kind: 'log' }
+    await rig.agent('a').streams.append(key, [{ n: 1 }], 1)
+    const { sha256, bytes, holders } = await rig.agent('a').streams.seal(key)
+    cluster.task({ id: key.task, artifacts, log: { files: 1, bytes, sha256, holders } })
+    cluster.archive(key.task)
+    const keeper = keeperOf('a')
+    now += 2 * grace.unknown
+    await keeper.collect()
+    expect(await kept('a', [artifacts.sha256, ...files])).toEqual([true, true, true])
+    expect(await rig.agent('a').streams.size(key)).toBeDefined()
+    cluster.archived.length = 0
+    await keeper.collect()
+    expect(await kept('a', [artifacts.sha256, ...files])).toEqual([false, false, false])
+    expect(await rig.agent('a').streams.size(key)).toBeUndefined()
+  })
+
+  test('leaves alone what is young: its attempt may still be collecting', async () => {
+    rig = await Rig.start('a')
+    const sha256 = await put('a', 'x')
+    const keeper = keeperOf('a')
+    now += grace.released
+    await keeper.collect()
+    expect(await kept('a', [sha256])).toEqual([true])
+    now += grace.unknown
+    await keeper.collect()
+    expect(await kept('a', [sha256])).toEqual([false])
+  })
+
+  test('reads the manifests that other nodes hold, but does not wait for hosts that are off', async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    const { kept: artifacts, files } = await collected('b', 'x')
+    cluster.task({ artifacts })
+    await put('a', 'x')
+    now += 2 * grace.unknown
+    await keeperOf('a').collect()
+    expect(await kept('a', files)).toEqual([true])
+    const unused = await put('a', 'nobody needs it')
+    await rig.agent('b').peers.kill()
+    now += 2 * grace.unknown
+    await keeperOf('a').collect()
+    expect(await kept('a', [unused])).toEqual([false])
+  })
+
+  test('frees nothing while what this host keeps is not known', async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    const { kept: artifacts, files } = await collected('a', 'x')
+    cluster.task({ artifacts: { ...artifacts, holders: ['a', 'b'] } })
+    await rig.agent('a').blobs.delete(artifacts.sha256)
+    await rig.agent('b').peers.kill()
+    now += 2 * grace.unknown
+    await expect(keeperOf('a').collect()).rejects.toMatchObject({ code: 'node_unreachable' })
+    expect(await kept('a', files)).toEqual([true])
+  })
+
+  test('a replica that may lag behind judges nothing', async () => {
+    rig = await Rig.start('a')
+    const sha256 = await put('a', 'x')
+    now += 2 * grace.unknown
+    cluster.behind = true
+    await expect(keeperOf('a').collect()).rejects.toThrow('no leader')
+    expect(await kept('a', [sha256])).toEqual([true])
+  })
+
+  test('streams of deleted tasks go, others stay', async () => {
+    rig = await Rig.start('a')
+    const { streams, data } = rig.agent('a')
+    cluster.task({ state: 'Running' })
+    const gone = { ...log, task: 'deleted' }
+    for (const key of [log, gone]) await streams.append(key, [{ n: 1 }], 1)
+    const old = new Date(now - grace.released)
+    for (const { task } of [log, gone])
+      await utimes(path.join(data, 'streams', task, '1.log.jsonl'), old, old)
+    await keeperOf('a').collect()
+    expect(await streams.size(log)).toBeDefined()
+    expect(await streams.size(gone)).toBeUndefined()
+  })
+})
+
+test('runs by itself once started, and stop waits for what is under way', async () => {
+  rig = await Rig.start('a', 'b')
+  cluster.nodes('a', 'b')
+  const sha256 = await put('a', 'u')
+  cluster.upload(sha256, 'a')
+  const { blobs, streams } = rig.agent('a')
+  let done: () => void
+  const copied = new Promise<void>((resolve) => (done = resolve))
+  const view = cluster.as('a')
+  const keeper = new Keeper({
+    cluster: { ...view, propose: async () => (done(), null as never) },
+    blobs,
+    streams,
+    log: pino({ level: 'silent' }),
+    repairEveryMs: 1,
+  })
+  keeper.start()
+  await copied
+  await keeper.stop()
+  expect(await rig.agent('b').blobs.size(sha256)).toBe(1)
+})
+
+test('frees what nobody needs although no other host takes the copies that are lacking', async () => {
+  rig = await Rig.start('a', 'b')
+  cluster.nodes('a', 'b')
+  cluster.upload(await put('a', 'u'), 'a')
+  const unused = await put('a', 'nobody needs it')
+  await rig.agent('b').peers.kill()
+  const { blobs, streams } = rig.agent('a')
+  const clock = () => now + 2 * grace.unknown
+  const keeper = new Keeper({
+    cluster: cluster.as('a'),
+    blobs,
+    streams,
+    log: pino({ level: 'silent' }),
+    now: clock,
+    steady: clock,
+    repairEveryMs: 1,
+    collectEveryMs: 1,
+    patienceMs: 3600_000,
+  })
+  keeper.start()
+  await until(async () => (await blobs.size(unused)) === undefined)
+  await keeper.stop()
+})

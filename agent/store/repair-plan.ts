@@ -1,0 +1,153 @@
+import { isFinal } from '../../contract/index.ts'
+import { blobsOf, hexOf } from '../state/images.ts'
+import type { ImageRow, State, TaskRow } from '../state/state.ts'
+import type { HeldBlob } from './blobs.ts'
+import type { StreamKey } from './store.ts'
+import type { HeldStream } from './streams.ts'
+
+/** What has too few copies, and is this agent's to copy. */
+export interface Repair {
+  readonly task: string
+  readonly attempt: number
+  readonly kind: 'log' | 'metrics' | 'artifacts'
+  readonly sha256: string
+  /** Holders that are still in the cluster. */
+  readonly holders: readonly string[]
+}
+
+const kinds = ['log', 'metrics', 'artifacts'] as const
+const hour = 60 * 60_000
+
+/** How long what nobody refers to is left alone, ms. */
+export const grace = {
+  /** A stream, or a file that was referred to and no longer is. */
+  released: hour,
+  /** A file that was never seen referred to: its attempt may still be collecting, its upload still copying. */
+  unknown: 24 * hour,
+}
+
+/** The holders whose copies exist: a node that was removed took its copies along. */
+function present(state: State, holders: readonly string[]): string[] {
+  return holders.filter((node) => state.nodes.has(node))
+}
+
+/** Only the last holder repairs, so no two nodes do it at once. */
+function isLastHolder(state: State, self: string, holders: readonly string[]): boolean {
+  return state.nodes.size > 1 && holders.length === 1 && holders[0] === self
+}
+
+/** Thousands of tasks are looked at, and of nearly all there is nothing to do: for those nothing is made. */
+export function repairs(state: State, self: string): Repair[] {
+  const found: Repair[] = []
+  const look = (task: string, ended: Ended) => {
+    for (const kind of kinds) {
+      const kept = ended[kind]
+      if (!kept?.holders.includes(self)) continue
+      const holders = present(state, kept.holders)
+      if (isLastHolder(state, self, holders))
+        found.push({ task, attempt: ended.attempt, kind, sha256: kept.sha256, holders })
+    }
+  }
+  state.tasks.forEach((row) => {
+    if (row.past) for (const ended of row.past) look(row.id, ended)
+    if (isFinal(row.state)) look(row.id, row)
+  })
+  return found
+}
+
+type Ended = Pick<TaskRow, 'attempt'> & Partial<Pick<TaskRow, (typeof kinds)[number]>>
+
+/** What was kept of each attempt that is over. */
+function endedOf(row: TaskRow): Ended[] {
+  return [...(row.past ?? []), ...(isFinal(row.state) ? [row] : [])]
+}
+
+/** A sealed log or the sealed metrics of an attempt that is over. */
+export interface KeptStream {
+  readonly key: StreamKey
+  readonly sha256: string
+  readonly holders: readonly string[]
+}
+
+/** Those that this agent is one of several to keep. */
+export function* streamsHeldBy(tasks: Iterable<TaskRow>, self: string): Generator<KeptStream> {
+  for (const row of tasks)
+    for (const ended of endedOf(row))
+      for (const kind of ['log', 'metrics'] as const) {
+        const { sha256, holders = [] } = ended[kind] ?? {}
+        if (sha256 !== undefined && holders.length > 1 && holders.includes(self))
+          yield { key: { task: row.id, attempt: ended.attempt, kind }, sha256, holders }
+      }
+}
+
+/** Uploads of which this agent has the only copy. */
+export function lonelyUploads(state: State, self: string): { sha256: string; bytes: number }[] {
+  return [...state.blobs]
+    .filter(([, row]) => isLastHolder(state, self, present(state, row.holders)))
+    .map(([sha256, row]) => ({ sha256, bytes: row.bytes }))
+}
+
+/** Imported images of which this agent has the only copy. */
+export function lonelyImages(state: State, self: string): ImageRow[] {
+  return [...state.images.values()].filter((row) => isLastHolder(state, self, present(state, row.holders)))
+}
+
+/** Uploads and images' blobs that this agent is said to keep, with all who are. */
+export function* heldBy(state: State, self: string): Generator<[string, readonly string[]]> {
+  for (const [sha256, { holders }] of state.blobs) if (holders.includes(self)) yield [sha256, holders]
+  for (const row of state.images.values())
+    if (row.holders.includes(self)) for (const { digest } of blobsOf(row)) yield [hexOf(digest), row.holders]
+}
+
+/** Digests of images' blobs: those that this agent keeps for the cluster, and those it only had to pass on. */
+export function imageBlobs(state: State, self: string): { kept: Set<string>; passing: Set<string> } {
+  const kept = new Set<string>()
+  const passing = new Set<string>()
+  for (const row of state.images.values())
+    for (const { digest } of blobsOf(row)) (row.holders.includes(self) ? kept : passing).add(hexOf(digest))
+  return { kept, passing }
+}
+
+/**
+ * May this copy of a stream go? Its task was deleted, or its attempt is over and its two counted copies are
+ * elsewhere: this one is left of a follower that was replaced. `archived`: its task, where that is in no table any more.
+ */
+export function isUselessStream(
+  state: State,
+  self: string,
+  held: HeldStream,
+  now: number,
+  archived?: TaskRow,
+): boolean {
+  if (now - held.touched < grace.released) return false
+  const row: TaskRow | undefined = state.tasks.get(held.task) ?? archived
+  if (!row) return true
+  const kept = endedOf(row).find(({ attempt }) => attempt === held.attempt)?.[held.kind]
+  if (!kept) return isForgotten(row, held.attempt)
+  const holders = present(state, kept.holders)
+  return holders.length >= 2 && !holders.includes(self)
+}
+
+/** Of a task that is started again and again only the newest attempts are remembered, and the one that it goes on from. */
+const isForgotten = ({ past = [] }: TaskRow, attempt: number): boolean =>
+  attempt < (past.at(1)?.attempt ?? 0) && past.every((one) => one.attempt !== attempt)
+
+/** Digests that rows name themselves; what manifests name has to be read from them. */
+export function isNamed(state: State, manifests: ReadonlySet<string>, sha256: string): boolean {
+  return state.blobs.has(sha256) || manifests.has(sha256)
+}
+
+/** Each manifest with its holders. */
+export function manifestsOf(tasks: Iterable<TaskRow>): Map<string, readonly string[]> {
+  const manifests = new Map<string, readonly string[]>()
+  for (const row of tasks)
+    for (const { artifacts } of [row, ...(row.past ?? [])])
+      if (artifacts) manifests.set(artifacts.sha256, artifacts.holders)
+  return manifests
+}
+
+/** `released` has the time of the last touch when a file was last seen referred to: touched since, it is new again. */
+export function mayBeSwept(blob: HeldBlob, released: ReadonlyMap<string, number>, now: number): boolean {
+  const wait = released.get(blob.sha256) === blob.touched ? grace.released : grace.unknown
+  return now - blob.touched >= wait
+}

@@ -1,0 +1,81 @@
+import type { Client } from '../../contract/api/client.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import {
+  type Bundle,
+  type Host,
+  HostError,
+  install,
+  type Installed,
+  platformOn,
+  type Progress,
+  type Role,
+  stepTitles,
+} from '../../onboarding/index.ts'
+import { plain } from '../output/table.ts'
+import type { Terminal } from '../terminal.ts'
+
+export interface Bringing {
+  readonly bundles: ReadonlyMap<string, Bundle>
+  readonly role: Role
+  readonly name?: string
+}
+
+/** Makes a host a node, and tells of each step. */
+export async function bring(
+  terminal: Terminal,
+  host: Host,
+  { bundles, role, name }: Bringing,
+): Promise<Installed> {
+  const platform = await platformOn(host)
+  const bundle = bundles.get(platform)
+  if (!bundle)
+    throw new HostError('bundle_unreadable', `there is no agent for ${platform} at hand`, {
+      hint: `Give it: --bundle submarine-agent-VERSION-${platform}.tar.gz`,
+    })
+  return install(
+    host,
+    { bundle, role, ...(name === undefined ? {} : { name }) },
+    progressLines(terminal, host.target),
+  )
+}
+
+/** A line for each step that ended or takes long, and on a terminal how much was sent. */
+function progressLines(terminal: Terminal, target: string): (event: Progress) => void {
+  const begun = new Map<string, number>()
+  let percent = -1
+  return (event) => {
+    const head = `  ${plain(target)}  ${stepTitles[event.step]}`
+    if (event.type === 'bytes') {
+      const now = Math.floor((event.done / event.total) * 100)
+      if (!terminal.interactive || now === percent) return
+      percent = now
+      terminal.err(`\r${head} ${now} %`)
+    } else if (event.type === 'step' && event.state === 'running') {
+      if (!begun.has(event.step)) begun.set(event.step, Date.now())
+      if (event.detail !== null) terminal.err(`${head}: ${event.detail}\n`)
+    } else if (event.type === 'step' && event.state === 'done') {
+      const seconds = ((Date.now() - (begun.get(event.step) ?? 0)) / 1000).toFixed(1)
+      terminal.err(`${percent >= 0 ? '\r' : ''}${head}: ${event.detail ?? `${seconds} s`}\n`)
+      percent = -1
+    }
+  }
+}
+
+/** Lets a host join the cluster that this client is signed in to. */
+export async function joinRole(client: Client): Promise<Role> {
+  const { id } = await client.call('cluster.get', { query: {} })
+  return {
+    kind: 'join',
+    cluster: id,
+    token: async () => (await client.call('joinTokens.create', {})).token,
+    ready: async (node) => {
+      const found = await client
+        .call('nodes.get', { params: { node }, query: {} })
+        .catch((error: unknown) => {
+          if (error instanceof ProblemError && error.code === 'not_found') return undefined
+          throw error
+        })
+      return found?.liveness === 'ready'
+    },
+  }
+}

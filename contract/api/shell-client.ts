@@ -1,0 +1,170 @@
+import type { Client } from './client.ts'
+import { type ProblemCode, ProblemError } from './problem.ts'
+import type { Shell, ShellInput, ShellOutput, ShellRequest, WindowSize } from '../workload/shells.ts'
+
+type Output = Extract<ShellOutput, { kind: 'output' }>
+export type ShellEnd = Extract<ShellOutput, { kind: 'end' }>
+
+export interface ShellOptions {
+  readonly client: Pick<Client, 'call' | 'events'>
+  readonly experiment: string
+  readonly task: string
+  /** The connection is broken, and tried again; or there again. */
+  readonly onConnected?: (connected: boolean) => void
+}
+
+/** The node ends a shell that nobody listens to after a minute. */
+const patienceMs = 50_000
+const pauseMs = 500
+/** Bytes of one request: a key pressed, or a part of a file. */
+const mostAtOnce = 512 * 1024
+const passing: ReadonlySet<ProblemCode> = new Set([
+  'no_leader',
+  'node_unreachable',
+  'outcome_unknown',
+  'busy',
+])
+
+/** A command in a running task, held through broken connections: nothing is printed, typed or run twice. */
+export class ShellConnection {
+  readonly #options: ShellOptions
+  readonly #params: { experiment: string; task: string; shell: string }
+  readonly #over = new AbortController()
+  #typed: Uint8Array[] = []
+  #window: WindowSize | undefined
+  #endsInput = false
+  #sequence = 0
+  #sending: Promise<void> | undefined
+
+  constructor(options: ShellOptions) {
+    this.#options = options
+    const random = crypto.getRandomValues(new Uint8Array(16))
+    const shell = Array.from(random, (byte) => byte.toString(16).padStart(2, '0')).join('')
+    this.#params = { experiment: options.experiment, task: options.task, shell }
+  }
+
+  /** Start it. */
+  open(body: Partial<ShellRequest>): Promise<Shell> {
+    return this.#persist(() => this.#options.client.call('shells.open', { params: this.#params, body }))
+  }
+
+  /** Hand on what it prints, in order; resolves to how it ended. */
+  async follow(print: (stream: Output['stream'], bytes: Uint8Array) => unknown): Promise<ShellEnd> {
+    let from = 0
+    for (;;) {
+      const before = from
+      const end = await this.#persist(async () => {
+        const input = { params: this.#params, query: { from }, signal: this.#over.signal }
+        for await (const { data } of this.#options.client.events('shells.output', input)) {
+          from++
+          if (data.kind === 'end') return data
+          await print(data.stream, fromBase64(data.data))
+        }
+        return undefined
+      })
+      if (end) return end
+      if (from === before) await pause(pauseMs, this.#over.signal)
+    }
+  }
+
+  /** What is typed meanwhile goes together. Resolves when all was taken. */
+  send(bytes: Uint8Array): Promise<void> {
+    this.#typed.push(bytes)
+    return this.#flush()
+  }
+
+  resize(window: WindowSize): Promise<void> {
+    this.#window = window
+    return this.#flush()
+  }
+
+  endInput(): Promise<void> {
+    this.#endsInput = true
+    return this.#flush()
+  }
+
+  /** End what runs, if it does. */
+  async close(): Promise<void> {
+    await this.#options.client.call('shells.close', { params: this.#params }).catch(() => undefined)
+    this.leave()
+  }
+
+  /** Let go of it: it ends by itself in a moment. */
+  leave(): void {
+    this.#over.abort()
+  }
+
+  #flush(): Promise<void> {
+    return (this.#sending ??= this.#sendAll())
+  }
+
+  /** One request at a time, so that the order is theirs. */
+  async #sendAll(): Promise<void> {
+    try {
+      for (let body = this.#next(); body; body = this.#next()) {
+        const input = { params: this.#params, body }
+        await this.#persist(() => this.#options.client.call('shells.input', input))
+      }
+    } finally {
+      this.#sending = undefined
+    }
+  }
+
+  #next(): ShellInput | undefined {
+    const window = this.#window
+    this.#window = undefined
+    const bytes = this.#take()
+    const end = this.#endsInput && this.#typed.length === 0
+    if (end) this.#endsInput = false
+    if (!window && !bytes.length && !end) return undefined
+    const data = bytes.length ? { data: toBase64(bytes) } : {}
+    return { sequence: ++this.#sequence, ...data, ...(window ? { window } : {}), end }
+  }
+
+  #take(): Uint8Array {
+    const all = new Uint8Array(this.#typed.reduce((sum, { length }) => sum + length, 0))
+    let at = 0
+    for (const part of this.#typed) all.set(part, (at += part.length) - part.length)
+    this.#typed = all.length > mostAtOnce ? [all.subarray(mostAtOnce)] : []
+    return all.subarray(0, mostAtOnce)
+  }
+
+  /** Through elections, restarted agents and lost connections, for as long as the shell waits. */
+  async #persist<T>(ask: () => Promise<T>): Promise<T> {
+    const { onConnected } = this.#options
+    for (let since: number | undefined; ;)
+      try {
+        const answer = await ask()
+        if (since !== undefined) onConnected?.(true)
+        return answer
+      } catch (error) {
+        if (this.#over.signal.aborted || !mayPass(error)) throw error
+        if (since === undefined) onConnected?.(false)
+        since ??= Date.now()
+        if (Date.now() - since > patienceMs) throw error
+        await pause(pauseMs, this.#over.signal)
+      }
+  }
+}
+
+const mayPass = (error: unknown) => !(error instanceof ProblemError) || passing.has(error.code)
+
+const pause = (ms: number, signal: AbortSignal) =>
+  new Promise<void>((resolve, reject) => {
+    const over = () => reject(signal.reason as Error)
+    if (signal.aborted) return over()
+    signal.addEventListener('abort', over, { once: true })
+    setTimeout(() => {
+      signal.removeEventListener('abort', over)
+      resolve()
+    }, ms)
+  })
+
+function toBase64(bytes: Uint8Array): string {
+  let text = ''
+  for (let at = 0; at < bytes.length; at += 8192)
+    text += String.fromCharCode(...bytes.subarray(at, at + 8192))
+  return btoa(text)
+}
+
+const fromBase64 = (text: string): Uint8Array => Uint8Array.from(atob(text), (char) => char.charCodeAt(0))

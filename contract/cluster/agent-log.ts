@@ -1,0 +1,37 @@
+import { z } from 'zod'
+import { Time } from '../grammar/text.ts'
+
+/** How bad it is, least first. */
+export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal'] as const
+export const LogLevel = z.enum(logLevels)
+export type LogLevel = z.infer<typeof LogLevel>
+
+export const AgentLogLine = z
+  .object({
+    time: Time,
+    level: LogLevel,
+    message: z.string(),
+    about: z.string().describe('What it is about, as `name=value`; may be empty.'),
+    stack: z.string().optional().describe('Where an error came from.'),
+  })
+  .meta({ id: 'AgentLogLine' })
+export type AgentLogLine = z.infer<typeof AgentLogLine>
+
+/** So many lines an agent keeps in memory at most. */
+export const mostAgentLines = 2000
+
+/** What an agent wrote of late, oldest first. */
+export const AgentLog = z
+  .object({
+    lines: z.array(AgentLogLine),
+    next: z.string().describe('Give it as `after`, and only what is written from now on is answered.'),
+  })
+  .meta({ id: 'AgentLog' })
+export type AgentLog = z.infer<typeof AgentLog>
+
+export const AgentLogQuery = z.object({
+  after: z.string().max(100).optional().describe('The `next` of an earlier answer.'),
+  level: LogLevel.default('trace').describe('Only lines that are at least so bad.'),
+  tail: z.coerce.number().int().min(0).max(mostAgentLines).optional().describe('Only the last N lines.'),
+})
+export type AgentLogQuery = z.infer<typeof AgentLogQuery>

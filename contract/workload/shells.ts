@@ -1,0 +1,59 @@
+import { z } from 'zod'
+import { Reason } from '../api/reason.ts'
+import { line } from '../grammar/text.ts'
+
+/** Characters of the terminal that shows it. */
+export const WindowSize = z
+  .strictObject({ columns: z.int().min(1).max(1000), rows: z.int().min(1).max(1000) })
+  .meta({ id: 'WindowSize' })
+export type WindowSize = z.infer<typeof WindowSize>
+
+export const ShellRequest = z
+  .strictObject({
+    command: z
+      .array(
+        z
+          .string()
+          .max(131_072)
+          .regex(/^[^\0]*$/, 'expected no NUL'),
+      )
+      .max(1000)
+      .default([])
+      .describe('Program and arguments; none: a shell, bash where the image has it.'),
+    window: WindowSize.nullable()
+      .default(null)
+      .describe('The size of the terminal it gets; null: none, and stdout and stderr apart.'),
+    term: line(100).default('xterm-256color').describe('Kind of the terminal ($TERM).'),
+  })
+  .meta({ id: 'ShellRequest' })
+export type ShellRequest = z.infer<typeof ShellRequest>
+
+export const Shell = z
+  .object({ id: z.string(), task: z.string(), attempt: z.int(), node: z.string() })
+  .meta({ id: 'Shell' })
+export type Shell = z.infer<typeof Shell>
+
+/** Bytes as base64: what is typed or printed may be no text, or cut within a character. */
+const Bytes = z.base64().max(1_400_000)
+
+export const ShellInput = z
+  .strictObject({
+    sequence: z.int().min(1).describe('1, 2, 3 …: one that came already is not taken again.'),
+    data: Bytes.optional(),
+    window: WindowSize.optional().describe('The terminal has another size now.'),
+    end: z.boolean().default(false).describe('Nothing more follows: stdin ends.'),
+  })
+  .meta({ id: 'ShellInput' })
+export type ShellInput = z.infer<typeof ShellInput>
+
+export const ShellOutput = z
+  .discriminatedUnion('kind', [
+    z.object({ kind: z.literal('output'), stream: z.enum(['stdout', 'stderr']), data: Bytes }),
+    z.object({
+      kind: z.literal('end'),
+      exit_code: z.int().nullable(),
+      reason: Reason.nullable().describe('Why it ended, unless by itself.'),
+    }),
+  ])
+  .meta({ id: 'ShellOutput' })
+export type ShellOutput = z.infer<typeof ShellOutput>

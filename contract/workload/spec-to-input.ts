@@ -1,0 +1,115 @@
+import { formatConstraint, parseConstraint } from '../grammar/constraint.ts'
+import { parseArray } from './scheduling-input.ts'
+import type { Constraint, TaskArray } from './scheduling.ts'
+import type { ExperimentInput, ExperimentSpec } from './spec.ts'
+
+type RoleSpec = ExperimentSpec['roles'][string]
+
+/**
+ * A stored spec as people would write it, to submit it again or to change it: `parseSpec` reads it back into the same,
+ * except that the name of an image means what it means then.
+ */
+export function respell(spec: ExperimentSpec): ExperimentInput {
+  const {
+    name,
+    type: _,
+    tags,
+    timeout_seconds,
+    grace_seconds,
+    idle_stop_seconds,
+    constraints,
+    array,
+    roles,
+    ...rest
+  } = spec
+  const { worker, ...others } = roles
+  const alone = worker && !Object.keys(others).length
+  const whole = Object.entries(roles).map(
+    ([role, of]) => [role, { ...countOf(of), ...roleText(of) }] as const,
+  )
+  return {
+    name,
+    ...(alone ? roleText(worker) : {}),
+    ...(tags.length ? { tags } : {}),
+    ...(timeout_seconds === undefined ? {} : { timeout: secondsText(timeout_seconds) }),
+    ...(grace_seconds === undefined ? {} : { grace: secondsText(grace_seconds) }),
+    ...(idle_stop_seconds === undefined ? {} : { idle_stop: secondsText(idle_stop_seconds) }),
+    ...(constraints ? { constraints: constraints.map(constraintText) } : {}),
+    ...(array ? { array: arrayText(array) } : {}),
+    ...rest,
+    ...(alone
+      ? worker.replicas === 1
+        ? {}
+        : { roles: { worker: countOf(worker) } }
+      : { roles: Object.fromEntries(whole) }),
+  }
+}
+
+const countOf = ({ replicas }: RoleSpec) => (replicas === 1 ? {} : { replicas })
+
+function roleText({ image, command, resources, gpu, env }: RoleSpec) {
+  const { cpu, memory, disk } = resources
+  const { memory: each, share, ...of } = gpu ?? {}
+  const gpus = {
+    count: resources.gpu,
+    ...of,
+    ...(each ? { memory: bytesText(each) } : {}),
+    ...(share ? { share: bytesText(share) } : {}),
+  }
+  return {
+    ...(image ? { environment: { image } } : {}),
+    command: scriptOf(command) ?? [...command],
+    resources: {
+      cpu,
+      memory: bytesText(memory),
+      gpu: gpu ? gpus : resources.gpu,
+      ...(disk ? { disk: bytesText(disk) } : {}),
+    },
+    ...(Object.keys(env).length ? { env } : {}),
+  }
+}
+
+/** The text of a command that `sh -c` runs. */
+export const scriptOf = ([shell, option, script, ...more]: readonly string[]): string | undefined =>
+  shell === '/bin/sh' && option === '-c' && !more.length ? script : undefined
+
+/** Values may have brackets and commas, which the text has not. */
+function constraintText(constraint: Constraint): string | Constraint {
+  const text = formatConstraint(constraint)
+  return JSON.stringify(parseConstraint(text)) === JSON.stringify(constraint) ? text : constraint
+}
+
+/** `1-100%4`; indices that make a text too long stay as they are. */
+export function arrayText(array: TaskArray): string | TaskArray {
+  const { indices, limit } = array
+  const parts: string[] = []
+  for (let at = 0; at < indices.length;) {
+    const from = indices[at]!
+    const by = (indices[at + 1] ?? from) - from
+    let end = at
+    while (indices[end + 1] === indices[end]! + by) end++
+    const isRow = end - at > 1
+    parts.push(isRow ? `${from}-${indices[end]}${by === 1 ? '' : `:${by}`}` : String(from))
+    at = isRow ? end + 1 : at + 1
+  }
+  const text = parts.join(',') + (limit === undefined ? '' : `%${limit}`)
+  return text.length <= 4096 && JSON.stringify(parseArray(text)) === JSON.stringify(array) ? text : array
+}
+
+/** The shortest exact spelling: 2Gi, 512Mi, 1000. */
+export function bytesText(bytes: number): string {
+  for (const [unit, size] of [
+    ['Gi', 1024 ** 3],
+    ['Mi', 1024 ** 2],
+    ['Ki', 1024],
+  ] as const)
+    if (bytes % size === 0) return `${bytes / size}${unit}`
+  return String(bytes)
+}
+
+/** The shortest exact spelling: 10 mins, 1 min, 90s. */
+export function secondsText(seconds: number): string {
+  if (seconds === 0) return '0'
+  if (seconds % 60) return `${seconds}s`
+  return seconds === 60 ? '1 min' : `${seconds / 60} mins`
+}

@@ -1,0 +1,64 @@
+import type { Experiment, ExperimentSummary, Task } from '../api/objects.ts'
+
+/** Within its experiment: `worker-0`. */
+export const taskName = (task: Pick<Task, 'role' | 'index'>): string => `${task.role}-${task.index}`
+
+export type EarlierAttempt = NonNullable<Task['past']>[number] & { readonly task: Task }
+
+/** So many are shown of an experiment: an array may have thousands. */
+export const mostEarlier = 20
+
+/** Those that another followed, of all these tasks, the newest last. */
+export const earlierAttempts = (tasks: readonly Task[]): EarlierAttempt[] =>
+  tasks
+    .flatMap((task) => (task.past ?? []).map((past) => ({ ...past, task })))
+    .toSorted((a, b) => Date.parse(a.finished_at) - Date.parse(b.finished_at))
+
+/** The id of the experiment that a task id belongs to. A task's id is `EXPERIMENT-ROLE-INDEX`. */
+export const experimentOfTask = (task: string): string => task.replace(/-[^-]+-\d+$/, '')
+
+/** The fields of an experiment that summarise its tasks. */
+export function summarizeTasks(tasks: readonly Task[]) {
+  const task_counts: ExperimentSummary['task_counts'] = {}
+  const nodes = new Map<string, ExperimentSummary['nodes'][number]>()
+  for (const { state, node: id, node_name, node_unreachable_since } of tasks) {
+    task_counts[state] = (task_counts[state] ?? 0) + 1
+    if (id && !nodes.get(id)?.unreachable)
+      nodes.set(id, { id, name: node_name ?? id, unreachable: node_unreachable_since !== null })
+  }
+  const pending = tasks.filter(({ state }) => state === 'Accepted' || state === 'Queued')
+  const idle = tasks.filter(({ state, gpus, idle_since }) => state === 'Running' && gpus.length && idle_since)
+  const [since] = idle.flatMap(({ idle_since }) => idle_since ?? []).toSorted()
+  return {
+    task_counts,
+    pending: {
+      cpu: total(pending, 'cpu'),
+      memory: total(pending, 'memory'),
+      gpu: total(pending, 'gpu'),
+      disk: total(pending, 'disk'),
+    },
+    idle: since ? { since, gpus: idle.reduce((sum, { gpus }) => sum + gpus.length, 0) } : null,
+    gpus: total(tasks, 'gpu'),
+    nodes: [...nodes.values()],
+    runtimes: [...new Set(tasks.flatMap(({ runtime }) => runtime ?? []))],
+    results: tasks.find(({ results }) => results)?.results ?? {},
+  }
+}
+
+const total = (tasks: readonly Task[], kind: keyof Task['resources']) =>
+  tasks.reduce((sum, { resources }) => sum + resources[kind], 0)
+
+/** Drops the parts of an experiment that can be large. */
+export function summaryOf({
+  spec,
+  tasks: _,
+  description: __,
+  plan: ___,
+  ...summary
+}: Experiment): ExperimentSummary {
+  const { type, tags, team, queue, priority } = spec
+  return {
+    ...summary,
+    spec: { type, tags, ...(team && { team }), ...(queue && { queue }), ...(priority && { priority }) },
+  }
+}

@@ -1,0 +1,96 @@
+import type { Member } from './member.ts'
+import type { Message } from '../core/types.ts'
+
+/** More ticks than this are not made up for: after a stall the world is asked first, not the clock. */
+const MAX_TICKS_AT_ONCE = 2
+
+export interface ClockHost {
+  /** About once in a heartbeat's time, for whatever else waits for time to pass. */
+  timePassed(): void
+  /** Does what came of a timer's ticks, at once: most lead to nothing, which is not worth another turn of the loop. */
+  pump(): void
+}
+
+/**
+ * Turns time into ticks. Waking up is most of what an idle member costs, so it sleeps through ticks that lead to nothing
+ * and counts them when it wakes: a leader wakes for its heartbeats, a follower only by them.
+ */
+export class Clock {
+  readonly #m: Member
+  readonly #host: ClockHost
+  /** Tick n is due n ticks' time after this: members stay out of step, which keeps their elections apart. */
+  readonly #origin: number
+  /** The last tick that was counted or dropped, and the last of which the host was told. */
+  #counted = 0
+  #told = 0
+  #timer: { readonly tick: number; readonly cancel: () => void } | undefined
+
+  constructor(m: Member, host: ClockHost) {
+    this.#m = m
+    this.#host = host
+    this.#origin = m.env.now()
+    this.#setTimer()
+  }
+
+  /** Gives the core a message, after the ticks that were slept through before it came. */
+  step(message: Message): void {
+    const [due, wake] = [this.#due(), this.#timer?.tick ?? 0]
+    this.#countQuiet(Math.min(due, wake - 1))
+    this.#m.node.step(message)
+    // A timer that is overdue stays: it alone drops the ticks of a stall.
+    if (due < wake) this.#setTimer()
+    this.#tell()
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+  }
+
+  #due(): number {
+    return Math.floor((this.#m.env.now() - this.#origin) / this.#m.options.tickMs)
+  }
+
+  #countQuiet(upTo: number): void {
+    const { node } = this.#m
+    for (; this.#counted < upTo && node.quietTicks > 0; this.#counted++) node.tick()
+  }
+
+  #tell(): void {
+    const { tickMs, heartbeatMs } = this.#m.options
+    if ((this.#counted - this.#told) * tickMs < heartbeatMs) return
+    this.#told = this.#counted
+    this.#host.timePassed()
+  }
+
+  #setTimer(): void {
+    const { env, node, options, stopped } = this.#m
+    const tick = this.#counted + node.quietTicks + 1
+    if (stopped || this.#timer?.tick === tick) return
+    this.#timer?.cancel()
+    const ms = Math.max(0, this.#origin + tick * options.tickMs - env.now())
+    this.#timer = { tick, cancel: env.after(ms, () => this.#onTimer(tick)) }
+  }
+
+  /** Ticks that matter wait for input that has already arrived: a heartbeat in the socket must count before the timeout does. */
+  #onTimer(tick: number): void {
+    const { env, metrics, node, options } = this.#m
+    this.#timer = undefined
+    this.#countQuiet(tick - 1)
+    // A timer may fire a moment early.
+    const left = Math.max(tick, this.#due()) - this.#counted
+    // A leader that stood still owes a heartbeat now.
+    const owed = node.role === 'leader' ? Math.round(options.heartbeatMs / options.tickMs) : 0
+    const ticks = Math.min(left, Math.max(owed, MAX_TICKS_AT_ONCE))
+    this.#counted += left
+    metrics.ticksDropped += left - ticks
+    env.defer(() => {
+      if (this.#m.stopped) return
+      this.#m.guard(() => {
+        for (let i = 0; i < ticks; i++) node.tick()
+        this.#tell()
+        this.#host.pump()
+        this.#setTimer()
+      })
+    })
+  }
+}

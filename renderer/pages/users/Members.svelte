@@ -1,0 +1,81 @@
+<script lang="ts">
+  import type { Team } from '../../../contract/cluster/users.ts'
+  import { type TeamRank, teamRanks } from '../../../contract/api/permission.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { t } from '../../messages/users.ts'
+  import { ranks as rankWords, words } from '../../messages/words.ts'
+  import Button from '../../ui/Button.svelte'
+  import Field from '../../ui/Field.svelte'
+
+  const { team, changed }: { team: Team; changed: () => void } = $props()
+  const { api, notices } = getConsole()
+  let added = $state('')
+
+  /** Enter adds, and does not send the form around. */
+  function enter(event: KeyboardEvent) {
+    if (event.key !== 'Enter') return
+    event.preventDefault()
+    if (added.trim()) void set(added.trim(), 'member')
+  }
+
+  async function set(user: string, rank: TeamRank | null) {
+    const params = { team: team.name, user }
+    try {
+      if (rank === null) await api.call('teams.remove_member', { params })
+      else await api.call('teams.set_member', { params, body: { rank } })
+      added = ''
+    } catch (error) {
+      notices.bad(t.notChanged(user), error)
+    }
+    changed()
+  }
+</script>
+
+<ul>
+  {#each team.members as { user, rank } (user)}
+    <li>
+      <span>{user}</span>
+      <select
+        aria-label={t.rankOf(user)}
+        value={rank}
+        onchange={(event) => void set(user, event.currentTarget.value as TeamRank)}
+      >
+        {#each teamRanks as one (one)}<option value={one}>{rankWords[one]}</option>{/each}
+      </select>
+      <Button small label={t.takeOutOne(user)} onclick={() => void set(user, null)}>{t.takeOut}</Button>
+    </li>
+  {/each}
+</ul>
+<div class="add">
+  <Field label={t.addMember} hint={t.addHint}>
+    {#snippet children(control)}<input
+        {...control}
+        bind:value={added}
+        onkeydown={enter}
+        autocapitalize="none"
+      />{/snippet}
+  </Field>
+  <Button disabled={!added} onclick={() => void set(added.trim(), 'member')}>{words.add}</Button>
+</div>
+
+<style>
+  ul {
+    display: grid;
+    gap: 0.375rem;
+    margin: 0;
+    padding: 0;
+    list-style: none;
+  }
+  li {
+    display: grid;
+    grid-template-columns: 1fr 7rem auto;
+    align-items: center;
+    gap: 0.5rem;
+    color: var(--text);
+  }
+  .add {
+    display: grid;
+    gap: 0.5rem;
+    justify-items: start;
+  }
+</style>

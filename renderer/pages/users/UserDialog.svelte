@@ -1,0 +1,65 @@
+<script lang="ts">
+  import { untrack } from 'svelte'
+  import type { User } from '../../../contract/cluster/users.ts'
+  import { ranks } from '../../../contract/api/permission.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { t } from '../../messages/users.ts'
+  import { ranks as rankWords, words } from '../../messages/words.ts'
+  import Field from '../../ui/Field.svelte'
+  import FormDialog from '../../ui/FormDialog.svelte'
+
+  interface Props {
+    /** undefined: a new one. */
+    user: User | undefined
+    /** The one-time password of a new account. */
+    made: (name: string, password: string) => void
+    close: () => void
+  }
+  const { user, made, close }: Props = $props()
+  const { api, notices } = getConsole()
+  const before = untrack(() => user)
+  let name = $state(before?.name ?? '')
+  let display = $state(before?.display_name ?? '')
+  let email = $state(before?.email ?? '')
+  let rank = $state(before?.rank ?? 'member')
+
+  async function save(): Promise<string | undefined> {
+    const profile = { ...(display ? { display_name: display } : {}), ...(email ? { email } : {}) }
+    if (before) {
+      await api.call('users.edit', { params: { user: name }, body: { rank, ...profile } })
+      notices.good(t.saved(name))
+      return undefined
+    }
+    const { one_time_password } = await api.call('users.create', { body: { name, rank, ...profile } })
+    close()
+    if (one_time_password !== null) made(name, one_time_password)
+    return undefined
+  }
+</script>
+
+<FormDialog
+  title={before ? t.accountOf(before.name) : t.newAccount}
+  {close}
+  {save}
+  verb={before ? words.save : t.create}
+  lacking={!name}
+>
+  {#if !before}
+    <Field label={t.userName} at="/name" hint={t.userNameHint}>
+      {#snippet children(control)}<input {...control} bind:value={name} autocapitalize="none" />{/snippet}
+    </Field>
+  {/if}
+  <Field label={t.displayName} at="/display_name" optional>
+    {#snippet children(control)}<input {...control} bind:value={display} />{/snippet}
+  </Field>
+  <Field label={t.email} at="/email" optional>
+    {#snippet children(control)}<input {...control} bind:value={email} type="email" />{/snippet}
+  </Field>
+  <Field label={t.rank} hint={t.rankHint}>
+    {#snippet children(control)}
+      <select {...control} bind:value={rank}>
+        {#each ranks as one (one)}<option value={one}>{rankWords[one]}</option>{/each}
+      </select>
+    {/snippet}
+  </Field>
+</FormDialog>

@@ -1,0 +1,34 @@
+<script lang="ts">
+  import { onMount } from 'svelte'
+  import { getConsole } from '../../app/context.ts'
+  import { t } from '../../messages/users.ts'
+  import PageHead from '../../ui/PageHead.svelte'
+  import Tabs from '../../ui/Tabs.svelte'
+  import Teams from './Teams.svelte'
+  import Tokens from './Tokens.svelte'
+  import Users from './Users.svelte'
+
+  const { session, router } = getConsole()
+  const tabs = [
+    { key: 'people', title: t.people },
+    { key: 'teams', title: t.teams },
+    { key: 'tokens', title: t.yourTokens },
+  ] as const
+  const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? 'people')
+  const panels = { people: Users, teams: Teams, tokens: Tokens }
+  const Panel = $derived(panels[current])
+
+  onMount(() => void session.readMe())
+</script>
+
+<PageHead title={t.people} />
+<Tabs
+  label={t.parts}
+  {tabs}
+  {current}
+  panel="people-panel"
+  select={(key) => router.turnTo({ tab: key === 'people' ? undefined : key })}
+/>
+<div id="people-panel" role="tabpanel" aria-label={tabs.find(({ key }) => key === current)?.title}>
+  <Panel me={session.me} />
+</div>

@@ -1,0 +1,151 @@
+import { urlOf } from '../../contract/api/client.ts'
+import type { SignedIn, Version } from '../../contract/api/objects.ts'
+import type { User } from '../../contract/cluster/users.ts'
+import { type Action, type Asked, permits } from '../../contract/api/permission.ts'
+import type { Access } from '../../contract/api/route.ts'
+import type { ProblemError } from '../../contract/api/problem.ts'
+import { type RouteId, routes } from '../../contract/api/routes.ts'
+import { type Api, problemFrom } from '../api/client.ts'
+import { inDesktop } from '../api/desktop.ts'
+import { backOff, sleep } from '../api/retry.ts'
+import { forgetDrafts } from './drafts.ts'
+
+/** must-change: signed in with a one-time password, and good for nothing before another one is chosen. */
+export type SessionStatus = 'asking' | 'signed-out' | 'must-change' | 'signed-in'
+
+/** Not one of the doors that are there before anybody is signed in. */
+const isAction = (access: Access): access is Action => access.includes(':')
+
+/** Who is signed in. The token lives in a cookie that scripts cannot read; nothing of it is kept here. */
+export class Session {
+  readonly #api: Api
+  #status = $state<SessionStatus>('asking')
+  #user = $state<string | undefined>(undefined)
+  #me = $state.raw<User | undefined>(undefined)
+  /** Who vouched for them: a provider's name, or local. */
+  #source: string | undefined
+  #version = $state.raw<Version | undefined>(undefined)
+  /** Set while the very first question goes unanswered. */
+  #trouble = $state.raw<ProblemError | undefined>(undefined)
+
+  readonly #leaveTo: (url: string) => void
+
+  constructor(api: Api, leaveTo = (url: string) => location.assign(url)) {
+    this.#api = api
+    this.#leaveTo = leaveTo
+  }
+
+  get status(): SessionStatus {
+    return this.#status
+  }
+  get user(): string | undefined {
+    return this.#user
+  }
+  /** Their account, as it was last read. */
+  get me(): User | undefined {
+    return this.#me
+  }
+  get version(): Version | undefined {
+    return this.#version
+  }
+  get trouble(): ProblemError | undefined {
+    return this.#trouble
+  }
+
+  /** It is their own work. */
+  owns({ owner }: { readonly owner: string }): boolean {
+    return owner.replace(/^user:/, '') === this.#user
+  }
+
+  /** What they may not do is not offered; nothing is before it is known who they are. */
+  may(route: RouteId, asked?: Asked): boolean {
+    if (!this.#me) return false
+    const { name, rank, teams = [] } = this.#me
+    const actor = {
+      kind: 'user',
+      name,
+      rank,
+      teams: Object.fromEntries(teams.map((one) => [one.team, one.rank])),
+    } as const
+    const { access } = routes[route]
+    return isAction(access) && permits(actor, access, asked)
+  }
+
+  /** What they are may have changed. */
+  async readMe(): Promise<void> {
+    this.#me = await this.#api.call('me.get', {}).catch(() => this.#me)
+  }
+
+  async open(): Promise<void> {
+    void this.#readVersion()
+    for (let failures = 0; this.#status === 'asking'; failures++)
+      try {
+        const me = await this.#api.call('me.get', {})
+        this.#me = me
+        this.#source = me.source
+        this.#signedIn(me.name, me.must_change)
+      } catch (error) {
+        const problem = problemFrom(error)
+        if (problem.code === 'unauthenticated') this.#status = 'signed-out'
+        else {
+          this.#trouble = problem
+          await sleep(backOff(failures))
+        }
+      }
+  }
+
+  async signIn(user: string, password: string): Promise<void> {
+    this.entered(await this.#api.call('session.create', { body: { user, password } }))
+  }
+
+  /** The cluster let them in, by whatever way. */
+  entered({ user, must_change }: SignedIn): void {
+    this.#signedIn(user, must_change)
+    void this.readMe()
+  }
+
+  /** In place of a one-time password. */
+  async choosePassword(old: string, chosen: string): Promise<void> {
+    await this.#api.call('me.set_password', { body: { old, new: chosen } })
+    this.#status = 'signed-in'
+  }
+
+  async signOut(): Promise<void> {
+    const provider = await this.#providerWithPages()
+    await this.#api.call('session.delete', {}).catch(() => undefined)
+    this.ended()
+    forgetDrafts()
+    // Else the next click on its button would let anybody at this screen in again, without a word. The app has no page of it open.
+    if (provider && !inDesktop()) this.#leaveTo(urlOf(routes['signIn.end'], { params: { provider } }))
+  }
+
+  async #providerWithPages(): Promise<string | undefined> {
+    const name = this.#source
+    if (name === undefined || name === 'local') return undefined
+    const known = await this.#api.call('identityProviders.public', {}).catch(() => ({ items: [] }))
+    return known.items.some((one) => one.name === name && one.kind === 'oidc') ? name : undefined
+  }
+
+  /** The server no longer knows us. */
+  ended(): void {
+    this.#status = 'signed-out'
+    this.#user = undefined
+    this.#me = undefined
+    this.#source = undefined
+  }
+
+  #signedIn(user: string, mustChange = false): void {
+    this.#trouble = undefined
+    this.#user = user
+    this.#status = mustChange ? 'must-change' : 'signed-in'
+  }
+
+  async #readVersion(): Promise<void> {
+    for (let failures = 0; !this.#version; failures++)
+      try {
+        this.#version = await this.#api.call('version.get', {})
+      } catch {
+        await sleep(backOff(failures))
+      }
+  }
+}

@@ -1,0 +1,143 @@
+import { Readable } from 'node:stream'
+import type { Usage } from '../../../contract/index.ts'
+import { type Served, serve } from '../../../agent/http/testing/served.ts'
+
+import { admin } from '../../../agent/api/testing/world.ts'
+import { releaseBundle } from '../../../agent/api/testing/releases.ts'
+import { archive, directory } from './calls.ts'
+
+/** Who calls, in the order of the columns of `expected.ts`. */
+export const callers = [
+  'anonymous',
+  'expired token',
+  'viewer',
+  'member of another team',
+  'member',
+  'owner',
+  'team admin',
+  'admin',
+  'token of narrower scope',
+  'task token',
+] as const
+export type Caller = (typeof callers)[number]
+
+/** Whose experiments are asked for: ana's own, ana's for her team, another team's, and one that everyone may see. */
+export const objects = ['own', 'team', 'other', 'shared'] as const
+export type Object = (typeof objects)[number]
+
+/** What it is called in the cluster; found in an answer, it tells that there is such an experiment. */
+export const idOf = (object: Object): string => `exp-${object}`
+
+/** Of the first node; each is held by a task. */
+export const gpuIds = objects.flatMap((object) => [`GPU-${object}-0`, `GPU-${object}-1`])
+
+/** Who may know of what, by a text that gives it away. Everybody else's answers, whatever they ask, are free of it. */
+export const known: Readonly<Record<string, readonly Caller[]>> = {
+  [idOf('own')]: ['owner', 'admin', 'task token'],
+  [idOf('team')]: ['viewer', 'member', 'owner', 'team admin', 'admin'],
+  [idOf('other')]: ['member of another team', 'admin'],
+  'ana/s3': ['owner', 'admin'],
+  'tok-old': ['owner', 'admin'],
+  'tok-narrow': ['owner', 'admin', 'token of narrower scope'],
+}
+
+export interface Scene {
+  readonly served: Served
+  /** The bearer token of each; undefined: none. */
+  readonly tokens: Readonly<Record<Caller, string | undefined>>
+  /** A task of each experiment. */
+  readonly tasks: Readonly<Record<Object, string>>
+}
+
+/**
+ * A cluster in which ana (owner), mia (member), tess (team admin) and vic (viewer) are in the team bio, and otto is in nlp.
+ * Every experiment is named as its kind.
+ */
+export async function openScene(): Promise<Scene> {
+  const served = await serve({ nodes: 2 })
+  const { world } = served
+  for (const name of ['ana', 'mia', 'tess', 'otto']) world.addUser(name)
+  world.addUser('vic', 'viewer')
+  world.addTeam('bio', { ana: 'member', mia: 'member', tess: 'admin', vic: 'viewer' })
+  world.addTeam('nlp', { otto: 'member' })
+  world.report('node-1', { gpuIds })
+  const submit = (object: Object, more: Parameters<typeof world.submit>[1]) =>
+    first(world.submit(idOf(object), { replicas: 2, gpu: 1, ...more }))
+  const tasks = {
+    own: submit('own', { owner: 'ana' }),
+    team: submit('team', { owner: 'ana', team: 'bio' }),
+    other: submit('other', { owner: 'otto', team: 'nlp' }),
+    shared: submit('shared', { owner: 'otto', sharing: { visibility: 'everyone', shares: [] } }),
+  }
+  world.log.propose({ type: 'quota.put', subject: 'user:ana', change: {} }, { kind: 'system' })
+  world.log.propose({ type: 'quota.put', subject: 'team:nlp', change: {} }, { kind: 'system' })
+  world.log.propose({ type: 'queue.put', name: 'night', change: {} }, { kind: 'system' })
+  world.log.propose({ type: 'identityProvider.put', name: 'lab', settings: directory }, { kind: 'system' })
+  await served.services.secrets.put({ kind: 'user', name: 'ana', rank: 'member' }, 's3', {
+    value: 'key',
+    encoding: 'text',
+  })
+  await served.services.registries.add(admin, { host: 'registry.example', insecure: false })
+  await served.services.order.reserve(admin, {
+    name: 'res-1',
+    holders: ['user:ana'],
+    nodes: ['host-2'],
+    starts_at: '2026-03-02T08:00:00.000Z',
+    ends_at: '2026-03-02T18:00:00.000Z',
+    over_running: false,
+  })
+  await served.services.upgrade.import(admin, Readable.from([releaseBundle()]), {})
+  await served.services.images.import(admin, Readable.from([archive]), {})
+  // Of each the second task runs, and the first has left a file.
+  const artifacts = world.keep({ 'model.bin': 'weights' })
+  const running = objects.map((object) => world.run(idOf(object))[1])
+  for (const task of Object.values(tasks)) world.finish(task, { artifacts })
+  world.log.liveness.set('node-1', { liveness: 'ready', silent_ms: 0, usage: usageOf(gpuIds) })
+  const expired = world.apiToken('ana', { id: 'tok-old', hours: -1 })
+  return {
+    served,
+    tasks,
+    tokens: {
+      anonymous: undefined,
+      'expired token': expired,
+      viewer: world.signIn('vic'),
+      'member of another team': world.signIn('otto'),
+      member: world.signIn('mia'),
+      owner: world.signIn('ana'),
+      'team admin': world.signIn('tess'),
+      admin: world.signIn(),
+      'token of narrower scope': world.apiToken('ana', { id: 'tok-narrow', scopes: ['node:read'] }),
+      'task token': running[0],
+    },
+  }
+}
+
+/** On each GPU a process of the task that holds it. */
+function usageOf(gpuIds: readonly string[]): Usage {
+  const gpus = gpuIds.map((uuid) => ({
+    uuid,
+    utilization_percent: 90,
+    memory_used: 1,
+    temperature_c: 60,
+    power_w: 200,
+    processes: [
+      {
+        pid: 7,
+        name: 'python',
+        memory: 1,
+        kind: 'compute' as const,
+        blocking: false,
+        user: null,
+        task: uuid.replace(/^GPU-(\w+)-/, 'exp-$1-worker-'),
+      },
+    ],
+  }))
+  const host = { cpu_percent: 1, memory_used: 1, memory_total: 2, disk_free: 1, disk_total: 2, load1: 0 }
+  return { at: '2026-03-01T08:00:00.000Z', ...host, gpus, disk_low: false }
+}
+
+function first(all: readonly string[]): string {
+  const [one] = all
+  if (one === undefined) throw new Error('expected one at least')
+  return one
+}
