@@ -78,9 +78,7 @@ export default ts.config(
     },
   },
   {
-    files: [
-      'raft/{types,quorum,confchange,progress,log,tail,core,election,replication,read-index,leadership,leader,follower,node,describe,codec,bytes,crc32c}.ts',
-    ],
+    files: ['raft/core/!(*.test).ts'],
     rules: { 'no-restricted-globals': ['error', ...impure] },
   },
   {

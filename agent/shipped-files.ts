@@ -5,7 +5,7 @@ const here = (file: string): string => fileURLToPath(new URL(file, import.meta.u
 /** Programs and files that come with the agent's code. Packaging puts its own answer in place of this module. */
 export const shippedFiles = {
   console: here('../renderer/dist'),
-  keeper: here('./node/lease/watchdog.ts'),
+  watchdog: here('./node/lease/watchdog.ts'),
   shim: here('./node/process/shim.ts'),
   /** A first experiment, with its data. */
   demo: here('../resources/demo'),

@@ -47,7 +47,7 @@ export async function consoleSpeed({ quick }: { quick: boolean }): Promise<Row[]
   }
 }
 
-const sessionCookie = (url: string) => ({ name: 'submarine_session', value: 'double', url })
+const sessionCookie = (url: string) => ({ name: 'submarine_login', value: 'double', url })
 
 async function signedIn(browser: Browser, origin: string): Promise<Page> {
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: 'en-GB' })

@@ -1,5 +1,5 @@
 import { TokenReader } from '../agent/api/access/actors.ts'
-import { askedOf, mayRead } from '../agent/api/access/authorize.ts'
+import { workloadTarget, mayRead } from '../agent/api/access/authorize.ts'
 import { World } from '../agent/api/testing/world.ts'
 import { permits } from '../contract/api/permission.ts'
 import { Lab, password } from '../test/cluster/lab.ts'
@@ -32,7 +32,7 @@ async function signInRows({ signIns }: PeopleOptions): Promise<Row[]> {
   const lab = await Lab.start()
   try {
     const client = lab.client()
-    const one = () => timed(() => client.call('session.create', { body: { user: 'admin', password } }))
+    const one = () => timed(() => client.call('login.create', { body: { user: 'admin', password } }))
     for (let at = 0; at < 5; at++) await one()
     const alone: number[] = []
     for (let at = 0; at < signIns; at++) alone.push(await one())
@@ -72,7 +72,7 @@ export async function checkRows({ people, teams, experiments, checks }: PeopleOp
     world.now += 24 * 3600_000
     const tokens = Array.from({ length: 100 }, (_, at) => world.signIn(`user-${at * 3}`))
     const state = world.log.state
-    const rows = [...state.experiments.values()]
+    const rows = [...state.workloads.values()]
     const reader = new TokenReader(
       () => world.now,
       () => {},
@@ -80,7 +80,7 @@ export async function checkRows({ people, teams, experiments, checks }: PeopleOp
     const check = (at: number) => {
       const actor = reader.read(state, tokens[at % tokens.length] ?? '')
       const asked = rows[(at * 31) % rows.length]
-      return actor && asked ? permits(actor, 'experiment:stop', askedOf(asked)) : false
+      return actor && asked ? permits(actor, 'experiment:stop', workloadTarget(asked)) : false
     }
     for (let at = 0; at < 10_000; at++) check(at)
     // Of the processor's time, which other work on the machine does not change.

@@ -1,6 +1,6 @@
 import { PerformanceObserver } from 'node:perf_hooks'
 import { setImmediate, setTimeout as pause } from 'node:timers/promises'
-import { holdingsOf } from '../agent/state/rules/allocations.ts'
+import { allocationsOf } from '../agent/state/rules/allocations.ts'
 import { ClusterIndex, finish } from '../agent/scheduler/cluster-index.ts'
 import { type Plan, planSteps } from '../agent/scheduler/plan.ts'
 import { sliceMs } from '../agent/scheduler/slices.ts'
@@ -142,7 +142,7 @@ async function timed(count: number, work: () => Promise<unknown>): Promise<numbe
 
 /** Tasks that were asked to leave, and whose time to do so is over. */
 const leavers = ({ state, now }: Lab): string[] =>
-  [...holdingsOf(state).leaving.values()]
+  [...allocationsOf(state).leaving.values()]
     .filter(({ evict }) => evict && Date.parse(evict.at) + evict.grace_seconds * 1000 <= now)
     .map(({ id }) => id)
 

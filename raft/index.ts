@@ -36,4 +36,10 @@ export {
 } from './driver/driver-api.ts'
 export { RaftDriver } from './driver/driver.ts'
 export { beginWith, replayAll, type Replayed } from './driver/recovery.ts'
-export { describeConf, describeEntry, describeMessage, describeReady, describeStatus } from './core/describe.ts'
+export {
+  describeConf,
+  describeEntry,
+  describeMessage,
+  describeReady,
+  describeStatus,
+} from './core/describe.ts'

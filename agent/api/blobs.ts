@@ -1,7 +1,7 @@
 import { type Readable, Transform } from 'node:stream'
 import { type Actor, actorName, type Blob, formatBytes, limits, ProblemError } from '../../contract/index.ts'
 import { waitForSpace } from '../store/space.ts'
-import { demand } from './access/authorize.ts'
+import { authorize } from './access/authorize.ts'
 import { type ServiceDeps, spacePatienceMs } from './context.ts'
 import { UserSlots } from './access/user-slots.ts'
 
@@ -37,7 +37,7 @@ export function createBlobs(deps: ServiceDeps): BlobService {
 
   return {
     async create(actor, body, upload) {
-      demand(actor, 'blob:create')
+      authorize(actor, 'blob:create')
       if ((upload.bytes ?? 0) > maxUpload) throw tooLarge(maxUpload)
       checkDailyUploads(deps, actor)
       return slots.run(actor, async () => {

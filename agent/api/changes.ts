@@ -1,10 +1,10 @@
 import { type Event, holdsResources } from '../../contract/index.ts'
 import type { Applied } from '../state/commands.ts'
-import type { ExperimentRow, NodeRow, State, TaskRow } from '../state/state.ts'
+import type { WorkloadRow, NodeRow, State, TaskRow } from '../state/state.ts'
 
 /** One object's change, with the state to show it from: states share what did not change, so keeping one is cheap. */
 export type Change =
-  | (Base & { readonly kind: 'experiment'; readonly row: ExperimentRow; readonly was?: ExperimentRow })
+  | (Base & { readonly kind: 'experiment'; readonly row: WorkloadRow; readonly was?: WorkloadRow })
   | (Base & { readonly kind: 'node'; readonly row: NodeRow })
   | (Base & { readonly kind: 'event'; readonly event: Event })
 export type ChangeKind = Change['kind']
@@ -26,7 +26,7 @@ export function changesOf(
   before: State,
   after: State,
 ): Change[] {
-  const experiments = new Set(changed.get('experiments'))
+  const experiments = new Set(changed.get('workloads'))
   const nodes = new Set(changed.get('nodes'))
   for (const id of changed.get('tasks') ?? []) {
     const [was, is] = [before.tasks.get(id), after.tasks.get(id)]
@@ -40,9 +40,11 @@ export function changesOf(
   for (const workload of silenced(changed.get('nodes'), before, after)) experiments.add(workload)
   return [
     ...[...experiments].flatMap((id) => {
-      const was = before.experiments.get(id)
-      const found = compared(was, after.experiments.get(id), before, after)
-      return found ? [{ kind: 'experiment' as const, index, ...found, ...(was ? { was } : {}) }] : []
+      const was = before.workloads.get(id)
+      const found = compared(was, after.workloads.get(id), before, after)
+      return found?.row.kind === 'experiment'
+        ? [{ kind: 'experiment' as const, index, ...found, ...(was ? { was } : {}) }]
+        : []
     }),
     ...[...nodes].flatMap((id) => {
       const found = compared(before.nodes.get(id), after.nodes.get(id), before, after)

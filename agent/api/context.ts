@@ -68,7 +68,7 @@ export interface ServiceDeps {
 /** strong: as new as every acknowledged write. local: this agent's own copy, which may be old. */
 export type Consistency = 'strong' | 'local'
 
-export async function settled(cluster: Cluster, consistency: Consistency): Promise<void> {
+export async function awaitConsistency(cluster: Cluster, consistency: Consistency): Promise<void> {
   if (consistency === 'strong') await cluster.barrier()
 }
 

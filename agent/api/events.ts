@@ -4,9 +4,9 @@ import { eventSearch } from '../../contract/grammar/word-search.ts'
 import { ownersOf } from '../store/archive.ts'
 import type { EventQuery } from '../cluster/cluster.ts'
 import type { Archived, State } from '../state/state.ts'
-import { demandOfOwn, experimentFor } from './access/authorize.ts'
+import { authorizeOwn, experimentFor } from './access/authorize.ts'
 import { withArchived } from './workloads/archive.ts'
-import { type Consistency, type ServiceDeps, settled } from './context.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from './context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from './paging.ts'
 import { mayReadEvent } from './access/redact.ts'
 
@@ -52,10 +52,10 @@ export function createEvents({ cluster }: ServiceDeps): EventService {
     const subjects = new Set(events.map(({ subject }) => subject.id))
     const records: Archived[] = []
     // One at a time, and only what decides access: a whole record can be megabytes.
-    for (const id of new Set(ids.filter((one) => !state.experiments.has(one))))
-      for (const { experiment, tasks: all } of await cluster.archive().find('id', id))
+    for (const id of new Set(ids.filter((one) => !state.workloads.has(one))))
+      for (const { workload, tasks: all } of await cluster.archive().find('id', id))
         records.push({
-          experiment: { ...experiment, spec: { ...experiment.spec, roles: {} }, tags: {}, tasks: [] },
+          workload: { ...workload, spec: { ...workload.spec, roles: {} }, tags: {}, tasks: [] },
           tasks: all.filter((task) => subjects.has(task.id)),
         })
     return withArchived(state, records)
@@ -73,12 +73,12 @@ export function createEvents({ cluster }: ServiceDeps): EventService {
   }
   return {
     async list(actor, query) {
-      demandOfOwn(actor, 'event:read')
-      await settled(cluster, query.consistency)
+      authorizeOwn(actor, 'event:read')
+      await awaitConsistency(cluster, query.consistency)
       return seenBy(actor, query)
     },
     async ofExperiment(actor, ref, query) {
-      await settled(cluster, query.consistency)
+      await awaitConsistency(cluster, query.consistency)
       const row = await experimentFor(cluster, actor, 'event:read', ref, query.consistency)
       return page(query, { order: 'oldest', subject: { kind: 'experiment', id: row.id } })
     },

@@ -17,8 +17,8 @@ import { createLogs, type LogService } from './workloads/logs.ts'
 import { createMetrics, type MetricService } from './workloads/metrics.ts'
 import { createMonitoring, type MonitoringService } from './cluster/monitoring.ts'
 import { createNodes, type NodeService } from './cluster/nodes.ts'
-import { createOrder, type OrderService } from './cluster/queues.ts'
-import { createPeople, type PeopleService } from './users/account.ts'
+import { createQueues, type QueueService } from './cluster/queues.ts'
+import { createAccount, type AccountService } from './users/account.ts'
 import { createSecrets, type SecretService } from './secrets.ts'
 import { createKerberos, type KerberosService } from './cluster/kerberos.ts'
 import { createPolicy, type PolicyService } from './cluster/policy.ts'
@@ -37,7 +37,7 @@ export type { Consistency, ServiceDeps } from './context.ts'
 
 /** The cluster's rules for people and programs, whatever protocol they speak. Every call takes who asks. */
 export interface Services {
-  readonly people: PeopleService
+  readonly people: AccountService
   readonly users: UserService
   readonly teams: TeamService
   readonly tokens: TokenService
@@ -62,7 +62,7 @@ export interface Services {
   readonly kerberos: KerberosService
   readonly secrets: SecretService
   readonly shells: ShellService
-  readonly order: OrderService
+  readonly order: QueueService
   readonly usage: UsageService
   readonly upgrade: UpgradeService
   readonly watch: WatchService
@@ -78,7 +78,7 @@ export function createServices(deps: ServiceDeps): Services {
   const clients = new OidcClients(deps.now ?? Date.now)
   const [images, blobs, experiments] = [createImages(deps), createBlobs(deps), createExperiments(deps)]
   return {
-    people: createPeople(deps, use, createDirectories(deps, secrets)),
+    people: createAccount(deps, use, createDirectories(deps, secrets)),
     identityProviders: createIdentityProviders(deps, secrets, clients),
     browserSignIn: createBrowserSignIn(deps, secrets, clients),
     users: createUsers(deps),
@@ -103,7 +103,7 @@ export function createServices(deps: ServiceDeps): Services {
     kerberos: createKerberos(deps),
     secrets: createSecrets(deps),
     shells,
-    order: createOrder(deps),
+    order: createQueues(deps),
     upgrade: createUpgrade(deps),
     usage: createUsage(deps),
     watch,

@@ -12,8 +12,8 @@ import { admin, World } from './testing/world.ts'
 
 const key = newClusterKey()
 const value = 'hunter2-hunter2'
-const ana: Actor = { kind: 'user', name: 'ana', rank: 'member' }
-const ben: Actor = { kind: 'user', name: 'ben', rank: 'member' }
+const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
+const ben: Actor = { kind: 'user', name: 'ben', role: 'member' }
 let world: World
 beforeEach(async () => {
   world = await World.create(2)

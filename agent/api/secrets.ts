@@ -10,8 +10,8 @@ import {
 } from '../../contract/index.ts'
 import { askedOfSecret, secretContext, secretId } from '../state/secret-access.ts'
 import type { SecretRow, State } from '../state/state.ts'
-import { demand, demandOfOwn, ownOf } from './access/authorize.ts'
-import { type Consistency, type ServiceDeps, settled } from './context.ts'
+import { authorize, authorizeOwn, ownTarget } from './access/authorize.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from './context.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
 import { namesFor } from './access/redact.ts'
 
@@ -33,10 +33,10 @@ export function createSecrets({ cluster, seal }: ServiceDeps): SecretService {
   }
   const editable = async (actor: Actor, ref: string): Promise<SecretRow> => {
     // Whoever may change none of their own is told so only of those that they know of.
-    if (!permits(actor, 'secret:edit', ownOf(actor))) demandOfOwn(actor, 'secret:read')
+    if (!permits(actor, 'secret:edit', ownTarget(actor))) authorizeOwn(actor, 'secret:read')
     await cluster.barrier()
     const row = known(actor, ref)
-    demand(actor, 'secret:edit', askedOfSecret(row))
+    authorize(actor, 'secret:edit', askedOfSecret(row))
     return row
   }
   const shown = (actor: Actor, id: string): Secret => {
@@ -46,8 +46,8 @@ export function createSecrets({ cluster, seal }: ServiceDeps): SecretService {
   }
   return {
     async list(actor, query) {
-      demandOfOwn(actor, 'secret:read')
-      await settled(cluster, query.consistency)
+      authorizeOwn(actor, 'secret:read')
+      await awaitConsistency(cluster, query.consistency)
       const rows = [...cluster.state().secrets.values()]
         .filter((row) => permits(actor, 'secret:read', askedOfSecret(row)))
         .toSorted((a, b) => (a.id < b.id ? -1 : 1))
@@ -61,17 +61,17 @@ export function createSecrets({ cluster, seal }: ServiceDeps): SecretService {
       )
     },
     async get(actor, ref, { consistency }) {
-      demandOfOwn(actor, 'secret:read')
-      await settled(cluster, consistency)
+      authorizeOwn(actor, 'secret:read')
+      await awaitConsistency(cluster, consistency)
       return viewFor(actor, cluster.state())(known(actor, ref))
     },
     async put(actor, ref, input) {
       const value = bytesOf(input)
-      demand(actor, 'secret:create', { team: input.team ?? null })
+      authorize(actor, 'secret:create', { team: input.team ?? null })
       await cluster.barrier()
       const id = idOf(actor, ref)
       const before = cluster.state().secrets.get(id)
-      if (before) demand(actor, 'secret:edit', askedOfSecret(known(actor, ref)))
+      if (before) authorize(actor, 'secret:edit', askedOfSecret(known(actor, ref)))
       else if (actor.kind !== 'user' || !id.startsWith(`${actor.name}/`)) throw unknown(ref)
       const { kind = before?.kind ?? 'generic', description = before?.description ?? '' } = input
       const principal = principalOf(kind, input, before, value)
@@ -165,7 +165,7 @@ function principalOf(
 function viewFor(actor: Actor, state: State): (row: SecretRow) => Secret {
   const named = namesFor(actor, state)
   const users = new Map<string, { workload: string; name: string }[]>()
-  for (const { id: workload, name, owner, spec, state: now } of state.experiments.values())
+  for (const { id: workload, name, owner, spec, state: now } of state.workloads.values())
     for (const use of isFinal(now) ? [] : (spec.secrets ?? [])) {
       const id = secretId(owner, use.name)
       users.set(id, [...(users.get(id) ?? []), named({ workload, name })])

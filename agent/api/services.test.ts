@@ -132,7 +132,7 @@ describe('nodes', () => {
     const query = { after: 'a:0', level: 'info', tail: 5 } as const
     expect(await services.nodes.log(admin, 'host-2', query)).toEqual({ lines: [line], next: 'a:1' })
     expect(asked).toEqual([query])
-    const member = { kind: 'user', name: 'ana', rank: 'member' } as const
+    const member = { kind: 'user', name: 'ana', role: 'member' } as const
     expect((await services.nodes.log(admin, 'host-1', query)).lines).toEqual([])
     await expect(services.nodes.log(member, 'host-2', query)).rejects.toThrow(ProblemError)
     await second.close()

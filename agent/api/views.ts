@@ -12,9 +12,9 @@ import type { Cluster, NodeLiveness } from '../cluster/cluster.ts'
 import { withFiles } from '../state/rules/attempts.ts'
 import { deviceFaults } from '../state/rules/devices.ts'
 import { add, nothing } from '../state/rules/capacity.ts'
-import { holdersOf } from '../state/rules/allocations.ts'
-import { experimentVersion } from '../state/rules/status.ts'
-import type { ExperimentRow, Kept, NodeRow, State, TaskRow } from '../state/state.ts'
+import { occupantsOf } from '../state/rules/allocations.ts'
+import { workloadVersion } from '../state/rules/status.ts'
+import type { WorkloadRow, StoredOutput, NodeRow, State, TaskRow } from '../state/state.ts'
 import { sharingOf } from '../state/visibility.ts'
 import { limitOf } from '../state/workloads.ts'
 import { tasksOf } from './access/authorize.ts'
@@ -65,9 +65,9 @@ export function taskView(state: State, row: TaskRow): Task {
   }
 }
 
-const keptView = ({ bytes, holders }: Kept) => ({ bytes, copies: holders.length })
+const keptView = ({ bytes, holders }: StoredOutput) => ({ bytes, copies: holders.length })
 
-export function experimentView(state: State, row: ExperimentRow): Experiment {
+export function experimentView(state: State, row: WorkloadRow): Experiment {
   const tasks = tasksOf(state, row)
   const views = tasks.map((task) => taskView(state, task))
   return {
@@ -87,14 +87,14 @@ export function experimentView(state: State, row: ExperimentRow): Experiment {
     sharing: sharingOf(row),
     ...summarizeTasks(views),
     tasks: views,
-    resource_version: experimentVersion(row, tasks),
+    resource_version: workloadVersion(row, tasks),
   }
 }
 
 const silent: NodeLiveness = { liveness: 'unknown', silent_ms: null, usage: null }
 
 export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
-  const holders = holdersOf(state, row.id)
+  const holders = occupantsOf(state, row.id)
   const live = livenessOf(cluster, row.id, state)
   return {
     id: row.id,

@@ -23,7 +23,7 @@ function reader(kinds = 'experiment', after?: number) {
   }
   return { next, control }
 }
-const stop = (id: string) => world.log.propose({ type: 'experiment.stop', id }, admin)
+const stop = (id: string) => world.log.propose({ type: 'workload.stop', id }, admin)
 const shown = (item: WatchItem | undefined): [string, string] | undefined => {
   const data: WatchEvent | undefined = item?.data
   return data?.kind === 'experiment' ? [data.type, data.object.state] : undefined

@@ -9,11 +9,11 @@ import {
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Applied } from '../state/commands.ts'
 import { bytesOfRow } from '../state/rules/limits.ts'
-import type { ExperimentRow, State } from '../state/state.ts'
+import type { WorkloadRow, State } from '../state/state.ts'
 import type { ServiceDeps } from './context.ts'
 import { type Change, type ChangeKind, changesOf, keyOf } from './changes.ts'
 import { experimentView, livenessOf, nodeView } from './views.ts'
-import { demand, mayRead } from './access/authorize.ts'
+import { authorize, mayRead } from './access/authorize.ts'
 import { teamsOf } from './access/actors.ts'
 import { liveSeenBy, mayReadEvent, nodeSeenBy } from './access/redact.ts'
 
@@ -102,7 +102,7 @@ export class Watch implements WatchService {
   }
 
   open(actor: Actor, query: WatchQuery, signal: AbortSignal): AsyncIterable<WatchItem> {
-    demand(actor, 'self:read')
+    authorize(actor, 'self:read')
     const wanted = readKinds(query.kinds)
     const now = Math.max(this.#cluster.status().applied, this.#ring.at(-1)?.applied.index ?? 0)
     const after = query.after ?? now
@@ -202,11 +202,11 @@ export class Watch implements WatchService {
 
 /** Weighs an entry by its changes, and by the replaced rows that the ring would keep alive. */
 function countOf({ changed, events }: Applied, before: State): number {
-  const size = (table: 'experiments' | 'nodes' | 'tasks') => changed.get(table)?.size ?? 0
-  const replaced = [...(changed.get('experiments') ?? [])].flatMap((id) => before.experiments.get(id) ?? [])
+  const size = (table: 'workloads' | 'nodes' | 'tasks') => changed.get(table)?.size ?? 0
+  const replaced = [...(changed.get('workloads') ?? [])].flatMap((id) => before.workloads.get(id) ?? [])
   const bytes = replaced.reduce((sum, row) => sum + bytesOfRow(row), 0) + 1024 * size('tasks')
   // Nearly every change of a task is one of its experiment's row too.
-  const changes = events.length + size('nodes') + Math.max(size('experiments'), changed.has('tasks') ? 1 : 0)
+  const changes = events.length + size('nodes') + Math.max(size('workloads'), changed.has('tasks') ? 1 : 0)
   return changes + Math.floor(bytes / bytesPerChange)
 }
 
@@ -358,11 +358,11 @@ function seenBy(actor: Actor, change: Change): Change | undefined {
   return saw ? { ...change, type: 'DELETED', row: was } : undefined
 }
 
-/** Who belongs to other teams, or has another rank, than before. */
+/** Who belongs to other teams, or has another role, than before. */
 function moved(before: State, after: State): string[] {
   if (before.teams === after.teams && before.users === after.users) return []
   const standing = (state: State, name: string) =>
-    JSON.stringify([state.users.get(name)?.rank, teamsOf(state, name)])
+    JSON.stringify([state.users.get(name)?.role, teamsOf(state, name)])
   return [...after.users.keys()].filter((name) => standing(before, name) !== standing(after, name))
 }
 
@@ -377,9 +377,9 @@ function eventOf(cluster: Cluster, actor: Actor, change: Change): WatchEvent {
 }
 
 /** Summarising reads every task, so all readers of one change share the result. */
-const summaries = new WeakMap<State, Map<ExperimentRow, ExperimentSummary>>()
-function sharedSummary(state: State, row: ExperimentRow): ExperimentSummary {
-  const known = summaries.get(state) ?? new Map<ExperimentRow, ExperimentSummary>()
+const summaries = new WeakMap<State, Map<WorkloadRow, ExperimentSummary>>()
+function sharedSummary(state: State, row: WorkloadRow): ExperimentSummary {
+  const known = summaries.get(state) ?? new Map<WorkloadRow, ExperimentSummary>()
   const summary = known.get(row) ?? summaryOf(experimentView(state, row))
   summaries.set(state, known.set(row, summary))
   return summary

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
-import { Silence } from './last-contact.ts'
+import { LastContact } from './last-contact.ts'
 
 const active = { recentActive: true }
 const silent = { recentActive: false }
 
 it('silence is added up over looks, ends with a word, and begins anew with each leadership', () => {
   let now = 0
-  const silence = new Silence(() => now, { lostMs: 2000, lookEveryMs: 500 })
+  const silence = new LastContact(() => now, { lostMs: 2000, lookEveryMs: 500 })
   const look = (two: typeof active, times = 1) => {
     for (let n = 0; n < times; n++) {
       now += 500
@@ -34,7 +34,7 @@ it('silence is added up over looks, ends with a word, and begins anew with each 
 
 it('a leader that stood still blames nobody', () => {
   let now = 0
-  const silence = new Silence(() => now, { lostMs: 10_000, lookEveryMs: 500 })
+  const silence = new LastContact(() => now, { lostMs: 10_000, lookEveryMs: 500 })
   silence.look(new Map([[2, active]]))
   now += 3_600_000
   silence.look(new Map([[2, silent]]))

@@ -4,7 +4,7 @@ import type { NodeId } from '../../raft/index.ts'
  * For how long the leader has heard nothing of each member. Time is added up look by look, so that a leader that was
  * stopped, or whose host slept, blames nobody for it.
  */
-export class Silence {
+export class LastContact {
   readonly #clock: () => number
   readonly #limits: { readonly lostMs: number; readonly lookEveryMs: number }
   readonly #silent = new Map<NodeId, number>()

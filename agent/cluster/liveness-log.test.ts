@@ -1,14 +1,14 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { World } from '../api/testing/world.ts'
-import { HealthLog } from './liveness-log.ts'
+import { LivenessLog } from './liveness-log.ts'
 
 let world: World
 let now: number
-let log: HealthLog
+let log: LivenessLog
 beforeEach(async () => {
   world = await World.create(3)
   now = 0
-  log = new HealthLog(world.cluster, { warn: () => undefined }, () => now)
+  log = new LivenessLog(world.cluster, { warn: () => undefined }, () => now)
 })
 afterEach(async () => {
   log.stop()
@@ -19,7 +19,7 @@ const judged = (node: string, liveness: 'ready' | 'suspect' | 'unreachable', sil
   world.log.liveness.set(node, { liveness, silent_ms, usage: null })
 async function after(ms: number): Promise<void> {
   now += ms
-  await log.look()
+  await log.reconcile()
 }
 const told = () =>
   world.log.events
@@ -68,15 +68,15 @@ it('a leader is told of when it lasts, and when it is another than before', asyn
   expect(world.cluster.state().cluster.get('self')?.leader).toBe('node-1')
   const second = world.agents[1]
   if (!second) throw new Error('expected a second agent')
-  const other = new HealthLog(second, { warn: () => undefined }, () => now)
+  const other = new LivenessLog(second, { warn: () => undefined }, () => now)
   world.log.setLeader('node-2')
-  await other.look()
+  await other.reconcile()
   now += 1_999
-  await other.look()
+  await other.reconcile()
   expect(told()).toEqual([])
   for (let n = 0; n < 3; n++) {
     now += 1_000
-    await other.look()
+    await other.reconcile()
   }
   expect(told()).toEqual(['host-2 leads now, before it host-1'])
   other.stop()

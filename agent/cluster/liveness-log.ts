@@ -17,7 +17,7 @@ interface Log {
 }
 
 /** On the leader: writes into the log who leads, which node fell silent and which is back. Nothing but changes. */
-export class HealthLog {
+export class LivenessLog {
   readonly #cluster: Cluster
   readonly #log: Log
   readonly #clock: () => number
@@ -31,7 +31,7 @@ export class HealthLog {
     this.#cluster = cluster
     this.#log = log
     this.#clock = clock
-    this.#unsubscribe = cluster.peers.onLiveness(() => void this.look())
+    this.#unsubscribe = cluster.peers.onLiveness(() => void this.reconcile())
   }
 
   stop(): void {
@@ -39,7 +39,7 @@ export class HealthLog {
   }
 
   /** Woken by every heartbeat; never throws. */
-  async look(): Promise<void> {
+  async reconcile(): Promise<void> {
     if (!this.#cluster.status().isLeader) this.#leadsSince = undefined
     else this.#leadsSince ??= this.#clock()
     if (this.#busy || this.#leadsSince === undefined) return

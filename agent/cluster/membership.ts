@@ -1,7 +1,7 @@
 import type { RaftDriver } from '../../raft/index.ts'
 import type { Cluster } from './cluster.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
-import { Silence } from './last-contact.ts'
+import { LastContact } from './last-contact.ts'
 import { theCluster } from '../state/state.ts'
 import { type Candidate, nextStep, type Step } from './voters.ts'
 import { every } from '../every.ts'
@@ -30,7 +30,7 @@ export interface MembershipOptions {
 /** On the leader: makes raft's membership follow the nodes of the cluster, one change at a time. */
 export class Membership {
   readonly #options: MembershipOptions
-  readonly #silence: Silence
+  readonly #silence: LastContact
   readonly #unsubscribe: () => void
   /** Only while this agent leads: the others would wake up for nothing. */
   #stopTimer: (() => void) | undefined
@@ -42,7 +42,7 @@ export class Membership {
   constructor(options: MembershipOptions) {
     this.#options = options
     const { replaceAfterMs = 10 * 60_000, clock = () => performance.now() } = options
-    this.#silence = new Silence(clock, { lostMs: replaceAfterMs, lookEveryMs })
+    this.#silence = new LastContact(clock, { lostMs: replaceAfterMs, lookEveryMs })
     this.#unsubscribe = options.cluster.onStatus(({ isLeader }) => this.#lookWhile(isLeader))
     this.#lookWhile(options.cluster.status().isLeader)
   }
@@ -54,7 +54,7 @@ export class Membership {
 
   #lookWhile(leads: boolean): void {
     if (leads) {
-      this.#stopTimer ??= every(lookEveryMs, () => void this.#look())
+      this.#stopTimer ??= every(lookEveryMs, () => void this.#reconcile())
       return
     }
     this.#stopTimer?.()
@@ -78,7 +78,7 @@ export class Membership {
     }
   }
 
-  async #look(): Promise<void> {
+  async #reconcile(): Promise<void> {
     const status = this.#options.raft.status()
     if (status.role !== 'leader') return
     this.#silence.look(status.progress)

@@ -6,12 +6,12 @@ const mostTries = 5
 
 /** Brings an experiment back from the archive, for whatever is more than a look at it. Nothing to do when it is there. */
 export async function recall(cluster: Cluster, id: string): Promise<void> {
-  for (let tries = 1; !cluster.state().experiments.has(id); tries++) {
+  for (let tries = 1; !cluster.state().workloads.has(id); tries++) {
     const archive = cluster.archive()
     const [record] = await archive.find('id', id)
     if (!record) return
     try {
-      await cluster.propose({ type: 'experiment.recall', record, read_at: archive.applied }, system)
+      await cluster.propose({ type: 'workload.recall', record, read_at: archive.applied }, system)
     } catch (error) {
       // Another one came back meanwhile, so this one has to be read again.
       const again = error instanceof ProblemError && error.code === 'busy' && tries < mostTries

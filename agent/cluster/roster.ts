@@ -14,10 +14,10 @@ export class Roster {
   constructor(cluster: Pick<Cluster, 'state' | 'status' | 'onApplied' | 'onStatus'>) {
     this.#cluster = cluster
     cluster.onApplied(({ changed }) => {
-      if (changed.has('nodes')) this.#look()
+      if (changed.has('nodes')) this.#reconcile()
     })
-    cluster.onStatus(() => this.#look())
-    this.#look()
+    cluster.onStatus(() => this.#reconcile())
+    this.#reconcile()
   }
 
   /**
@@ -37,7 +37,7 @@ export class Roster {
     for (const member of this.#gone) listener(member)
   }
 
-  #look(): void {
+  #reconcile(): void {
     const next = this.#cluster.state().cluster.get(theCluster)?.next_member ?? 0
     for (let member = 1; member < next; member++) {
       if (this.#gone.has(member) || this.admits(member)) continue

@@ -9,7 +9,7 @@ import type { Command } from '../state/commands.ts'
 import { ClusterStateMachine, encodeEntry, readAnswer } from './state-machine.ts'
 import type { Archived } from '../state/state.ts'
 
-const actor: Actor = { kind: 'user', name: 'admin', rank: 'admin' }
+const actor: Actor = { kind: 'user', name: 'admin', role: 'admin' }
 let folder: string
 const open: ClusterStateMachine[] = []
 
@@ -42,7 +42,8 @@ const found: Command = {
   node: { name: 'host-1', address: 'h1:7460' },
 }
 const submit = (id: string): Command => ({
-  type: 'experiment.create',
+  type: 'workload.create',
+  kind: 'experiment',
   id,
   owner: 'admin',
   spec: {
@@ -98,8 +99,8 @@ describe('the state machine on LevelDB', () => {
     await close(first)
     const second = await machine('a')
     expect(second.applied).toBe(2)
-    expect([...second.state.experiments.keys()]).toEqual(['e1'])
-    expect(second.state.experiments.get('e1')?.resource_version).toBe(2)
+    expect([...second.state.workloads.keys()]).toEqual(['e1'])
+    expect(second.state.workloads.get('e1')?.resource_version).toBe(2)
     expect(await second.sessions()).toEqual([{ key: 'client', value: Buffer.from([1, 2, 3]) }])
   })
 
@@ -107,7 +108,7 @@ describe('the state machine on LevelDB', () => {
     const one = await machine()
     run(one, found)
     const before = one.state
-    expect(() => run(one, { type: 'experiment.stop', id: 'nobody' })).toThrow('there is no experiment nobody')
+    expect(() => run(one, { type: 'workload.stop', id: 'nobody' })).toThrow('there is no workload nobody')
     expect(one.state).toBe(before)
   })
 
@@ -115,7 +116,7 @@ describe('the state machine on LevelDB', () => {
     const one = await machine()
     run(one, found)
     await one.flush(one.applied, [], false)
-    run(one, submit('e1'), submit('e2'), { type: 'experiment.stop', id: 'e1' })
+    run(one, submit('e1'), submit('e2'), { type: 'workload.stop', id: 'e1' })
     const expected = [
       'experiment.accepted',
       'experiment.stop_requested',
@@ -143,11 +144,11 @@ describe('the state machine on LevelDB', () => {
     await other.flush(other.applied, [], false)
     await other.restore(index, [{ key: 'c', value: Buffer.from('s') }], data)
     expect(other.applied).toBe(3)
-    expect(other.state.experiments.toJS()).toEqual(one.state.experiments.delete('after-the-snapshot').toJS())
+    expect(other.state.workloads.toJS()).toEqual(one.state.workloads.delete('after-the-snapshot').toJS())
     expect(await codes(other)).toEqual((await codes(one)).slice(0, 4))
     await close(other)
     const again = await machine('b')
-    expect([...again.state.experiments.keys()]).toEqual(['e1', 'e2'])
+    expect([...again.state.workloads.keys()]).toEqual(['e1', 'e2'])
     expect(await codes(again, 'e2')).toEqual(['experiment.accepted'])
   })
 
@@ -165,10 +166,10 @@ describe('the state machine on LevelDB', () => {
     for (const size of [7, 4099, whole.length]) {
       const other = await machine(`b${size}`)
       await other.restore(index, [], cut(whole, size))
-      expect(other.state.experiments.toJS()).toEqual(one.state.experiments.toJS())
+      expect(other.state.workloads.toJS()).toEqual(one.state.workloads.toJS())
       await close(other)
       const again = await machine(`b${size}`)
-      expect(again.state.experiments.toJS()).toEqual(one.state.experiments.toJS())
+      expect(again.state.workloads.toJS()).toEqual(one.state.workloads.toJS())
     }
   })
 
@@ -192,14 +193,14 @@ describe('the state machine on LevelDB', () => {
 })
 
 describe('the archive', () => {
-  const ids = (records: readonly Archived[]) => records.map(({ experiment }) => experiment.id)
+  const ids = (records: readonly Archived[]) => records.map(({ workload }) => workload.id)
   const all = async (of: ClusterStateMachine, before?: string) =>
     ids(await Array.fromAsync(of.archive.newestFirst(before)))
-  const archive = (...which: string[]): Command => ({ type: 'experiments.archive', ids: which })
-  const stop = (id: string): Command => ({ type: 'experiment.stop', id })
+  const archive = (...which: string[]): Command => ({ type: 'workloads.archive', ids: which })
+  const stop = (id: string): Command => ({ type: 'workload.stop', id })
   async function recall(on: ClusterStateMachine, id: string, read_at = on.applied): Promise<void> {
     const [record] = await on.archive.find('id', id)
-    if (record) run(on, { type: 'experiment.recall', record, read_at })
+    if (record) run(on, { type: 'workload.recall', record, read_at })
   }
 
   it('takes only what is over, with its tasks, and gives it back as it was', async () => {
@@ -207,17 +208,17 @@ describe('the archive', () => {
     run(one, found, submit('e1'), submit('e2'), stop('e1'))
     const before = one.state
     run(one, archive('e1', 'e2', 'nobody'))
-    expect([...one.state.experiments.keys(), ...one.state.tasks.keys()]).toEqual(['e2', 'e2-worker-0'])
+    expect([...one.state.workloads.keys(), ...one.state.tasks.keys()]).toEqual(['e2', 'e2-worker-0'])
     const [record] = await one.archive.find('id', 'e1')
-    expect(record?.experiment).toEqual(before.experiments.get('e1'))
+    expect(record?.workload).toEqual(before.workloads.get('e1'))
     await recall(one, 'e1')
     expect(one.state.tasks.get('e1-worker-0')).toEqual(before.tasks.get('e1-worker-0'))
-    expect(one.state.experiments.get('e1')).toEqual({
-      ...before.experiments.get('e1'),
+    expect(one.state.workloads.get('e1')).toEqual({
+      ...before.workloads.get('e1'),
       recalled: one.applied,
     })
     expect(await all(one)).toEqual([])
-    expect(one.state.archive.get('self')?.experiments).toBe(0)
+    expect(one.state.archive.get('self')?.workloads).toBe(0)
   })
 
   it('is found before and after it is written, in order, also when a part of it is on its way', async () => {
@@ -264,11 +265,11 @@ describe('the archive', () => {
     const [record] = await one.archive.find('id', 'e1')
     const read_at = one.applied
     await recall(one, 'e1')
-    run(one, { type: 'experiment.delete', id: 'e1' })
-    expect(() => run(one, { type: 'experiment.recall', record: record as Archived, read_at })).toThrow(
+    run(one, { type: 'workload.delete', id: 'e1' })
+    expect(() => run(one, { type: 'workload.recall', record: record as Archived, read_at })).toThrow(
       'comes from the archive',
     )
-    expect(one.state.experiments.size).toBe(0)
+    expect(one.state.workloads.size).toBe(0)
   })
 
   it('outlives a restart and goes along with a snapshot', async () => {
@@ -292,10 +293,10 @@ describe('the archive', () => {
     await one.flush(one.applied, [], false)
     const other = await machine('b')
     await other.restore(index, [], data)
-    expect([await all(other), [...other.state.experiments.keys()]]).toEqual([['e2', 'e1'], ['e3']])
+    expect([await all(other), [...other.state.workloads.keys()]]).toEqual([['e2', 'e1'], ['e3']])
     await close(one)
     const again = await machine('a')
-    expect([await all(again), [...again.state.experiments.keys()]]).toEqual([['e3', 'e2'], ['e1']])
+    expect([await all(again), [...again.state.workloads.keys()]]).toEqual([['e3', 'e2'], ['e1']])
   })
 })
 

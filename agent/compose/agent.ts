@@ -1,15 +1,15 @@
 import { addressesOf } from '../address.ts'
 import type { DataFolder } from '../store/identity/data-folder.ts'
 import type { AgentOptions } from '../options.ts'
-import { type Basis, type HostParts, Started } from './context.ts'
-import { begin } from './start.ts'
+import { type AgentContext, type HostParts, Started } from './context.ts'
+import { start } from './start.ts'
 import { openCluster } from './cluster.ts'
-import { openDoors, openMonitor } from './api.ts'
+import { openApi, openMonitor } from './api.ts'
 import { openHost } from './node.ts'
-import { openKept } from './blob-stores.ts'
+import { openBlobStores } from './blob-stores.ts'
 import { watchReplicas } from './replicas.ts'
 import { openStores } from './stores.ts'
-import { openWire } from './peers.ts'
+import { openPeers } from './peers.ts'
 import { Versions } from '../upgrade/versions.ts'
 
 export interface RunningAgent {
@@ -32,7 +32,7 @@ export interface RunningAgent {
 export async function compose(
   folder: DataFolder,
   options: AgentOptions,
-  { log, recent }: Pick<Basis, 'log' | 'recent'>,
+  { log, recent }: Pick<AgentContext, 'log' | 'recent'>,
   onFatal: (error: Error) => void,
   host: Partial<HostParts> = {},
 ): Promise<RunningAgent> {
@@ -40,16 +40,16 @@ export async function compose(
   started.add(folder, (it) => it.close())
   const versions = await Versions.open(process.env)
   const address = addressesOf(options)
-  const basis: Basis = { folder, options, log, recent, onFatal, host, started, address, versions }
+  const basis: AgentContext = { folder, options, log, recent, onFatal, host, started, address, versions }
   try {
     const stores = await openStores(basis)
-    const wire = await openWire(basis, stores)
+    const wire = await openPeers(basis, stores)
     const core = await openCluster(basis, stores, wire)
-    const kept = await openKept(basis, stores, wire, core.cluster)
+    const kept = await openBlobStores(basis, stores, wire, core.cluster)
     const host = await openHost(basis, stores, wire, core, kept)
     const monitor = openMonitor(basis, wire, core, host)
-    const loopback = await openDoors(basis, stores, wire, core, kept, host, monitor)
-    const begun = await begin(basis, stores, wire, core, kept, host, monitor, loopback)
+    const loopback = await openApi(basis, stores, wire, core, kept, host, monitor)
+    const begun = await start(basis, stores, wire, core, kept, host, monitor, loopback)
     const outdated = watchReplicas(basis, stores, core)
     return {
       folder,

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { Strangers } from '../cluster/audit/strangers.ts'
+import { AnonymousDenials } from '../cluster/audit/strangers.ts'
 import { hashPassword, verifyPassword } from '../pki/crypto/seal.ts'
 import { createHttp } from '../http/server.ts'
 import { listenLoopback } from '../http/listeners.ts'
@@ -11,17 +11,17 @@ import { createServices } from '../api/index.ts'
 import { shippedFiles } from '../shipped-files.ts'
 import { createDockerSubmitter } from '../submitters/docker.ts'
 import { agentVersion } from '../version.ts'
-import type { Basis } from './context.ts'
+import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
 import type { Host } from './node.ts'
-import type { Kept } from './blob-stores.ts'
+import type { BlobStores } from './blob-stores.ts'
 import type { Stores } from './stores.ts'
 import { releaseKey } from './upgrade.ts'
 import type { Wire } from './peers.ts'
 
 /** What this agent counts, for whoever watches it. */
 export function openMonitor(
-  { started }: Basis,
+  { started }: AgentContext,
   { held }: Wire,
   { cluster, raft }: Core,
   { usage }: Pick<Host, 'usage'>,
@@ -39,18 +39,18 @@ export function openMonitor(
 }
 
 /** Open the doors to people and programs; answers the address on loopback, where that was asked for. */
-export async function openDoors(
-  { folder, options, log, recent, started, address }: Basis,
+export async function openApi(
+  { folder, options, log, recent, started, address }: AgentContext,
   { space }: Stores,
   { http, listener }: Wire,
   { cluster, admission, backups, sealer, rotation, authority }: Core,
-  kept: Kept,
+  kept: BlobStores,
   { runtimes, load, results, images }: Pick<Host, 'runtimes' | 'load' | 'results' | 'images'>,
   monitor: Monitor,
 ): Promise<string | undefined> {
   const { demoFile, httpLoopback } = options
   const strangers = started.add(
-    new Strangers({
+    new AnonymousDenials({
       folder: join(folder.folders.node, 'refused'),
       node: cluster.self.node,
       propose: (note) => cluster.propose({ type: 'audit.note', notes: [note] }, { kind: 'system' }),

@@ -4,13 +4,13 @@ import { Incoming } from '../store/incoming.ts'
 import { ReplicatedBlobs } from '../store/replicated-blobs.ts'
 import { ReplicatedStreams } from '../store/replicated-streams.ts'
 import { LocalStreams } from '../store/streams.ts'
-import type { Basis } from './context.ts'
+import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
 
 /** What is kept beside the log: files and streams, here and on a second node. */
-export async function openKept(
-  { folder, log, started }: Basis,
+export async function openBlobStores(
+  { folder, log, started }: AgentContext,
   { space, nodes }: Stores,
   { peers }: Wire,
   cluster: Member,
@@ -26,4 +26,4 @@ export async function openKept(
   return { blobs, streams, incoming }
 }
 
-export type Kept = Awaited<ReturnType<typeof openKept>>
+export type BlobStores = Awaited<ReturnType<typeof openBlobStores>>

@@ -9,7 +9,7 @@ import { KeyHandover } from '../pki/key-handover.ts'
 import { keepCurrent, KeyRotation } from '../pki/key-rotation.ts'
 import { Member } from '../cluster/member.ts'
 import type { Membership } from '../cluster/membership.ts'
-import { RenewalDoor } from '../pki/renewal-gate.ts'
+import { RenewalGate } from '../pki/renewal-gate.ts'
 import { Roster } from '../cluster/roster.ts'
 import { Sealer } from '../pki/sealer.ts'
 import { ClusterSigner } from '../pki/signer.ts'
@@ -17,7 +17,7 @@ import { type State, theCluster } from '../state/state.ts'
 import { dropDistrusted } from '../peers/tls.ts'
 import { Backups } from '../recovery/backups.ts'
 import { agentVersion } from '../version.ts'
-import type { Basis } from './context.ts'
+import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
 
@@ -31,7 +31,7 @@ const pace = { tickMs: 100, heartbeatMs: 300, electionMs: 800 }
 const snapshotBytes = 2 << 20
 
 /** Raft, and the member of the cluster that stands on it. */
-export async function openCluster(basis: Basis, { machine, raftLog }: Stores, wire: Wire) {
+export async function openCluster(basis: AgentContext, { machine, raftLog }: Stores, wire: Wire) {
   const { folder, log, onFatal, started } = basis
   const { member } = folder.identity
   const raft = await RaftDriver.open({
@@ -86,7 +86,7 @@ export async function openCluster(basis: Basis, { machine, raftLog }: Stores, wi
 
 /** Before anybody is dialled a voter that was off for long has a new certificate; all others ask for theirs. */
 async function keepCertified(
-  { folder, log, started }: Basis,
+  { folder, log, started }: AgentContext,
   { self, addresses, listener, gate, held }: Wire,
   raft: RaftDriver,
   cluster: Member,
@@ -112,7 +112,7 @@ async function keepCertified(
     listener.distrust(credentials)
     dropDistrusted(self.dialled, credentials)
   })
-  const door = new RenewalDoor({ self, state, signer, log })
+  const door = new RenewalGate({ self, state, signer, log })
   gate.renew = (socket) => door.answer(socket)
   gate.metNewer = () => certificates.metNewer()
   cluster.onApplied(({ changed, restored }) => {

@@ -32,7 +32,7 @@ export interface HostParts {
 }
 
 /** What every part is made of. */
-export interface Basis {
+export interface AgentContext {
   readonly folder: DataFolder
   readonly options: AgentOptions
   readonly log: Logger

@@ -25,9 +25,9 @@ import { LiveResults } from '../node/task/live-results.ts'
 import type { TaskUses } from '../node/task/use.ts'
 import type { AgentOptions } from '../options.ts'
 import { agentVersion, stateLevel } from '../version.ts'
-import type { Basis } from './context.ts'
+import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
-import type { Kept } from './blob-stores.ts'
+import type { BlobStores } from './blob-stores.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
 
@@ -38,11 +38,11 @@ const mostResultBytes = 2 ** 20
 
 /** What this host is, how loaded it is, and what runs tasks on it. */
 export async function openHost(
-  { folder, options, log, started, address, host: brought, versions }: Basis,
+  { folder, options, log, started, address, host: brought, versions }: AgentContext,
   { space, nodes }: Stores,
   { peers, addresses }: Wire,
   { cluster, sealer }: Core,
-  { blobs, incoming }: Kept,
+  { blobs, incoming }: BlobStores,
 ) {
   const { docker, dockerSocket, processRuntime, defaultImage = null, share } = options
   const engine = docker ? new DockerEngine(dockerSocket) : null

@@ -7,7 +7,7 @@ import { PeerWire } from '../peers/peers.ts'
 import { RaftTransport } from '../peers/raft-transport.ts'
 import { alpn } from '../peers/tls.ts'
 import { httpServers } from '../http/listeners.ts'
-import type { Basis } from './context.ts'
+import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
 
 /** Asked for every address in every heartbeat, and seldom another: made anew when a node's row changes. */
@@ -22,7 +22,7 @@ function addressesIn(nodes: Stores['nodes']): () => ReadonlyMap<number, string> 
 }
 
 /** The one port and the connections to the other agents. It opens when there is something to answer. */
-export async function openWire({ folder, log, started, address }: Basis, { nodes }: Stores) {
+export async function openPeers({ folder, log, started, address }: AgentContext, { nodes }: Stores) {
   const { identity } = folder
   // Renewed while the agent runs.
   const held = { credentials: folder.credentials }
@@ -73,4 +73,4 @@ export async function openWire({ folder, log, started, address }: Basis, { nodes
   return { self, addresses, peers, transport, http, listener, gate, held }
 }
 
-export type Wire = Awaited<ReturnType<typeof openWire>>
+export type Wire = Awaited<ReturnType<typeof openPeers>>

@@ -4,13 +4,13 @@ import type { Member } from '../cluster/member.ts'
 import { fetchImage, serveImage } from '../cluster/rebuild.ts'
 import { ReplicaCheck } from '../cluster/replica-check.ts'
 import { memberIn } from '../state/rules/nodes.ts'
-import type { Basis } from './context.ts'
+import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
 import type { Stores } from './stores.ts'
 
 /** Compares this replica's state with the others'; resolves when it has to be made anew. */
 export function watchReplicas(
-  { folder, log, started }: Basis,
+  { folder, log, started }: AgentContext,
   { machine, damage }: Stores,
   { cluster, raft }: Core,
 ): Promise<void> {

@@ -5,7 +5,7 @@ import { isLoopback } from '../address.ts'
 import { Archivist } from '../controllers/archivist.ts'
 import { forgetFounding, readFounding } from '../cluster/join/create-cluster.ts'
 import { keepFresh } from '../cluster/freshness.ts'
-import { HealthLog } from '../cluster/liveness-log.ts'
+import { LivenessLog } from '../cluster/liveness-log.ts'
 import type { DataFolder } from '../store/identity/data-folder.ts'
 import type { Member } from '../cluster/member.ts'
 import { Membership } from '../cluster/membership.ts'
@@ -16,24 +16,24 @@ import type { Monitor } from '../monitoring/monitor.ts'
 import { NodeReconciler } from '../node/reconcile.ts'
 import { Planner } from '../scheduler/planner.ts'
 import { surroundingsOf } from '../scheduler/surroundings.ts'
-import { Keeper } from '../store/repair-and-gc.ts'
+import { RepairAndGc } from '../store/repair-and-gc.ts'
 import { formatAddress } from '../peers/identity/address.ts'
 import { taskHost } from '../node/docker/spec.ts'
-import type { Basis } from './context.ts'
+import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
 import type { Host } from './node.ts'
-import type { Kept } from './blob-stores.ts'
+import type { BlobStores } from './blob-stores.ts'
 import type { Stores } from './stores.ts'
 import { openUpgrade } from './upgrade.ts'
 import type { Wire } from './peers.ts'
 
 /** Everything can be asked; now it begins to act. */
-export async function begin(
-  basis: Basis,
+export async function start(
+  basis: AgentContext,
   { space }: Stores,
   { peers }: Wire,
   core: Core,
-  kept: Kept,
+  kept: BlobStores,
   { reporter, heartbeat, runtimes, images, leases, renewals, confirm, host, uses, gpuUse }: Host,
   monitor: Monitor,
   loopback: string | undefined,
@@ -54,13 +54,13 @@ export async function begin(
     new Membership({ ...membership, ...(replaceAfterMs ? { replaceAfterMs } : {}) }),
     (it) => it.stop(),
   )
-  started.add(new HealthLog(cluster, log), (it) => it.stop())
+  started.add(new LivenessLog(cluster, log), (it) => it.stop())
   started.add(new Archivist({ cluster, log }), (it) => it.stop())
   const sinceRenewed = (node: string) => renewals.sinceRenewed(node)
   started.add(new NodeWatch({ cluster, log, sinceRenewed }), (it) => it.stop())
   const surroundings = () => surroundingsOf(cluster)
   started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
-  started.add(new Keeper({ cluster, ...kept, log }), (it) => it.stop()).start()
+  started.add(new RepairAndGc({ cluster, ...kept, log }), (it) => it.stop()).start()
   started.add(reporter, (it) => it.stop())
   void founded.then(() => reporter.start())
   if (images) started.add(images, (it) => it.stop()).start()
@@ -114,7 +114,7 @@ async function handOver(cluster: Member, log: Logger): Promise<void> {
 /** How a task reaches the API of its agent: by the name its container has for the host, or on this host itself. */
 function apiFor(
   runtime: RuntimeName,
-  { host, port }: Basis['address'],
+  { host, port }: AgentContext['address'],
   loopback: string | undefined,
 ): string {
   if (runtime === 'docker' && !isLoopback(host)) return `https://${taskHost}:${port}`

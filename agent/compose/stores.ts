@@ -5,10 +5,10 @@ import { useImage } from '../cluster/rebuild.ts'
 import { ClusterStateMachine } from '../cluster/state-machine.ts'
 import { DiskSpace, isDiskFull } from '../store/space.ts'
 import { StateDamaged, StateDb } from '../store/state-db.ts'
-import type { Basis } from './context.ts'
+import type { AgentContext } from './context.ts'
 
 /** The log and the state, as this member left them. */
-export async function openStores({ folder, options, log, started }: Basis) {
+export async function openStores({ folder, options, log, started }: AgentContext) {
   const { folders, identity, path } = folder
   const floor = options.diskFloor === undefined ? {} : { floor: options.diskFloor }
   const space = started.add(await DiskSpace.open(path, floor), (it) => it.close())

@@ -3,18 +3,18 @@ import { shippedFiles } from '../shipped-files.ts'
 import { UpgradeCoordinator } from '../upgrade/coordinator.ts'
 import { NodeUpgrade } from '../upgrade/node.ts'
 import { agentVersion } from '../version.ts'
-import type { Basis } from './context.ts'
+import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
-import type { Kept } from './blob-stores.ts'
+import type { BlobStores } from './blob-stores.ts'
 
 /** Absent where the agent runs from a checkout that packed nothing yet. */
 export const releaseKey = readFile(shippedFiles.releaseKey, 'utf8').catch(() => undefined)
 
 /** Other versions of the agent, in their turn; resolves when one is to take this one's place. */
 export async function openUpgrade(
-  { log, started, versions }: Basis,
+  { log, started, versions }: AgentContext,
   { cluster }: Core,
-  { blobs }: Kept,
+  { blobs }: BlobStores,
 ): Promise<{ replaced: Promise<void> }> {
   const { promise, resolve } = Promise.withResolvers<void>()
   started.add(new UpgradeCoordinator({ cluster, log }), (it) => it.stop())

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { World } from '../api/testing/world.ts'
 import { Archivist } from './archivist.ts'
-import type { Kept } from '../state/state.ts'
+import type { StoredOutput } from '../state/state.ts'
 
 let world: World
 let archivist: Archivist
@@ -14,7 +14,7 @@ afterEach(async () => {
   await world.close()
 })
 
-const log = (...holders: string[]): Kept => ({ files: 1, bytes: 1, sha256: 'd', holders })
+const log = (...holders: string[]): StoredOutput => ({ files: 1, bytes: 1, sha256: 'd', holders })
 function ended(id: string, kept = log('node-1', 'node-2')): void {
   const [task = ''] = world.submit(id)
   world.run(id)
@@ -28,13 +28,13 @@ describe('the days by which events grow old', () => {
     const now = () => Date.parse(world.log.events.at(-1)?.at ?? '')
     const one = new Archivist({ cluster: world.cluster, now, log: { warn: () => undefined } })
     world.log.setLeader('node-2')
-    await one.look()
+    await one.reconcile()
     expect(world.log.state.eventDays.size).toBe(0)
     world.log.setLeader('node-1')
-    await one.look()
+    await one.reconcile()
     const { index } = world.log
     expect(world.log.state.eventDays.get('self')?.entries).toEqual([index])
-    await one.look()
+    await one.reconcile()
     one.stop()
     expect(world.log.index).toBe(index)
   })
@@ -58,12 +58,12 @@ describe('an upload', () => {
       roles: { worker: role },
       code: { upload: sha256 },
     }
-    world.log.propose({ type: 'experiment.create', id, spec, owner: 'admin' }, system)
+    world.log.propose({ type: 'workload.create', kind: 'experiment', id, spec, owner: 'admin' }, system)
   }
   const after = async (hours: number) => {
     const now = () => Date.parse('2026-03-01T08:00:00.000Z') + hours * 3600_000
     const one = new Archivist({ cluster: world.cluster, now, keep: 100, log: { warn: () => undefined } })
-    await one.look()
+    await one.reconcile()
     one.stop()
     return [...world.log.state.blobs.keys()].toSorted()
   }
@@ -73,13 +73,13 @@ describe('an upload', () => {
     submit('old', 'archived')
     world.run('old')
     world.finish('old-worker-0', { log: log('node-1', 'node-2') })
-    world.log.propose({ type: 'experiments.archive', ids: ['old'] }, system)
+    world.log.propose({ type: 'workloads.archive', ids: ['old'] }, system)
     submit('waits', 'live')
     expect(await after(23)).toEqual(['archived', 'live', 'unused'])
     expect(await after(25)).toEqual(['archived', 'live'])
     expect(() => submit('late', 'unused')).toThrow(/spec/)
-    world.log.propose({ type: 'experiment.stop', id: 'waits' }, system)
-    world.log.propose({ type: 'experiment.delete', id: 'waits' }, system)
+    world.log.propose({ type: 'workload.stop', id: 'waits' }, system)
+    world.log.propose({ type: 'workload.delete', id: 'waits' }, system)
     expect(await after(25)).toEqual(['archived'])
   })
 
@@ -103,39 +103,39 @@ describe('what ended long ago', () => {
     world.submit('runs')
     world.run('runs')
     for (const id of names(300)) ended(id)
-    await archivist.look()
-    const { experiments, tasks, archive } = world.log.state
-    expect([...experiments.keys()].toSorted()).toEqual([...names(300).slice(200), 'runs', 'waits'])
+    await archivist.reconcile()
+    const { workloads, tasks, archive } = world.log.state
+    expect([...workloads.keys()].toSorted()).toEqual([...names(300).slice(200), 'runs', 'waits'])
     expect(tasks.size).toBe(102)
-    expect(archive.get('self')).toMatchObject({ experiments: 200, holders: { 'node-1,node-2': 200 } })
+    expect(archive.get('self')).toMatchObject({ workloads: 200, holders: { 'node-1,node-2': 200 } })
   })
 
   it('is left to whoever leads', async () => {
     for (const id of names(300)) ended(id)
     world.log.setLeader('node-2')
-    await archivist.look()
-    expect(world.log.state.experiments.size).toBe(300)
+    await archivist.reconcile()
+    expect(world.log.state.workloads.size).toBe(300)
   })
 
   it('stays until all that is kept of it has two copies', async () => {
     ended('lonely', log('node-1'))
     for (const id of names(200)) ended(id)
-    await archivist.look()
-    expect(world.log.state.experiments.has('lonely')).toBe(true)
+    await archivist.reconcile()
+    expect(world.log.state.workloads.has('lonely')).toBe(true)
     expect(world.log.archived.size).toBe(101)
   })
 
   it('comes back when a node with a copy left, and is why the last one may not leave', async () => {
     for (const id of names(3, 'lost')) ended(id, log('node-2', 'node-3'))
     for (const id of names(200)) ended(id)
-    await archivist.look()
+    await archivist.reconcile()
     expect(world.log.archived.has('lost-0000')).toBe(true)
     const leave = (node: string) =>
       world.log.propose({ type: 'node.remove', node, force: false }, { kind: 'system' })
     leave('node-3')
     expect(() => leave('node-2')).toThrow('host-2 holds the only copy of what was kept of old experiments')
-    await archivist.look()
-    expect(names(3, 'lost').map((id) => world.log.state.experiments.has(id))).toEqual([true, true, true])
+    await archivist.reconcile()
+    expect(names(3, 'lost').map((id) => world.log.state.workloads.has(id))).toEqual([true, true, true])
     // Where they are seen by whoever makes copies.
     expect(() => leave('node-2')).toThrow('host-2 holds the only copy of what was kept of lost-')
   })

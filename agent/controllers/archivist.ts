@@ -5,7 +5,7 @@ import { archiveOf, holdersIn } from '../state/rules/archive.ts'
 import { unusedUploads } from '../state/rules/blobs.ts'
 import { isNextDay } from '../state/rules/event-days.ts'
 import { bytesOfRow, keptFinished } from '../state/rules/limits.ts'
-import type { Archived, ExperimentRow, State } from '../state/state.ts'
+import type { Archived, WorkloadRow, State } from '../state/state.ts'
 
 const system: Actor = { kind: 'system' }
 
@@ -25,7 +25,7 @@ export interface ArchivistOptions {
   readonly now?: () => number
 }
 
-/** Experiments of one command: applying it holds nothing up. */
+/** Workloads of one command: applying it holds nothing up. */
 const atOnce = 50
 /** Uploads of one command. */
 const mostUploads = 1000
@@ -52,7 +52,7 @@ export class Archivist {
       now: Date.now,
       ...options,
     }
-    this.#timer = setInterval(() => void this.look(), this.#options.everyMs).unref()
+    this.#timer = setInterval(() => void this.reconcile(), this.#options.everyMs).unref()
   }
 
   stop(): void {
@@ -60,14 +60,14 @@ export class Archivist {
   }
 
   /** Never throws. */
-  async look(): Promise<void> {
+  async reconcile(): Promise<void> {
     const { cluster, log, keep, now } = this.#options
     if (this.#busy || !cluster.status().isLeader) return
     this.#busy = true
     try {
       if (isNextDay(cluster.state(), now())) await cluster.propose({ type: 'events.day' }, system)
       for (const ids of inBatches(cluster.state(), surplus(cluster.state(), keep)))
-        await cluster.propose({ type: 'experiments.archive', ids }, system)
+        await cluster.propose({ type: 'workloads.archive', ids }, system)
       const state = cluster.state()
       if (state.tasks.size < 1.2 * keep && lacksCopies(state)) await this.#takeBack()
       await this.#forgetUploads()
@@ -80,7 +80,7 @@ export class Archivist {
   }
 
   /**
-   * Rows are looked at before the archive: an experiment that moves there meanwhile had its upload named, and one that
+   * Rows are looked at before the archive: a workload that moves there meanwhile had its upload named, and one that
    * comes back, or is submitted, is seen when the command is applied.
    */
   async #forgetUploads(): Promise<void> {
@@ -110,13 +110,13 @@ export class Archivist {
       lonely.push(record)
       if ((tasks += record.tasks.length) >= keep / 10) break
     }
-    for (const { experiment } of lonely) await recall(cluster, experiment.id)
+    for (const { workload } of lonely) await recall(cluster, workload.id)
   }
 }
 
 /** What is to go, so that few more than `keep` tasks that are over remain: first what nobody touched for the longest. */
 export function surplus(state: State, keep: number): string[] {
-  const over = [...state.experiments.values()].filter((row) => isFinal(row.state))
+  const over = [...state.workloads.values()].filter((row) => isFinal(row.state))
   let many = over.reduce((sum, { tasks }) => sum + tasks.length, 0)
   // A few at once: each command is an entry of the log.
   let bytes = over.reduce((sum, row) => sum + bytesOfRow(row), 0)
@@ -132,12 +132,12 @@ export function surplus(state: State, keep: number): string[] {
   return ids
 }
 
-/** Splits ids into commands that are quick to apply, also when the experiments are large arrays. */
-function* inBatches({ experiments }: State, ids: readonly string[]): Generator<string[]> {
+/** Splits ids into commands that are quick to apply, also when the workloads are large arrays. */
+function* inBatches({ workloads }: State, ids: readonly string[]): Generator<string[]> {
   let batch: string[] = []
   let tasks = 0
   for (const id of ids) {
-    tasks += experiments.get(id)?.tasks.length ?? 0
+    tasks += workloads.get(id)?.tasks.length ?? 0
     if (batch.push(id) < atOnce && tasks < mostTasks) continue
     yield batch
     ;[batch, tasks] = [[], 0]
@@ -145,13 +145,13 @@ function* inBatches({ experiments }: State, ids: readonly string[]): Generator<s
   if (batch.length) yield batch
 }
 
-const touched = ({ resource_version, recalled = 0 }: ExperimentRow) => Math.max(resource_version, recalled)
+const touched = ({ resource_version, recalled = 0 }: WorkloadRow) => Math.max(resource_version, recalled)
 
 /** Only what is where it belongs: in the archive nobody makes second copies. */
-function mayGo(state: State, experiment: ExperimentRow): boolean {
-  const tasks = experiment.tasks.flatMap((id) => state.tasks.get(id) ?? [])
+function mayGo(state: State, workload: WorkloadRow): boolean {
+  const tasks = workload.tasks.flatMap((id) => state.tasks.get(id) ?? [])
   if (tasks.length > mostTasks || !tasks.every((task) => isFinal(task.state))) return false
-  return !holdersIn({ experiment, tasks }).some((key) => isLonely(state.nodes, key.split(',')))
+  return !holdersIn({ workload, tasks }).some((key) => isLonely(state.nodes, key.split(',')))
 }
 
 const lacksCopies = (state: State) =>

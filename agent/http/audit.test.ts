@@ -15,7 +15,7 @@ afterEach(async () => {
 async function signIn(user = 'admin'): Promise<Record<string, string>> {
   const body = JSON.stringify({ user, password })
   const headers = { 'content-type': 'application/json' }
-  const answer = await agent.fetch('/api/v2/session', { method: 'POST', headers, body })
+  const answer = await agent.fetch('/api/v2/login', { method: 'POST', headers, body })
   const { token } = (await answer.json()) as { token: string }
   return { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
 }
@@ -60,7 +60,7 @@ describe('the audit log over HTTP', () => {
     const headers = { 'content-type': 'application/json' }
     for (const user of ['admin', 'nobody']) {
       const body = JSON.stringify({ user, password: 'wrong password' })
-      expect((await agent.fetch('/api/v2/session', { method: 'POST', headers, body })).status).toBe(401)
+      expect((await agent.fetch('/api/v2/login', { method: 'POST', headers, body })).status).toBe(401)
     }
     const failed = await told(await signIn(), '?decision=refused')
     expect(failed).toMatchObject([

@@ -76,7 +76,7 @@ describe('the Host a request names', () => {
 
 describe('what changes something', () => {
   const bearer = () => ({ authorization: `Bearer ${token}` })
-  const cookie = () => ({ cookie: `submarine_session=${token}` })
+  const cookie = () => ({ cookie: `submarine_login=${token}` })
   const own = () => `http://127.0.0.1:${port}`
 
   it('is done for programs with a token, which say no origin', async () => {
@@ -111,7 +111,7 @@ describe('what changes something', () => {
     expect(await send('POST', { ...bearer(), 'sec-fetch-site': site })).toBe('foreign_origin')
   })
   it('is refused before sign-in too', async () => {
-    expect(await send('POST', { origin: 'http://evil.example' }, '/api/v2/session')).toBe('foreign_origin')
+    expect(await send('POST', { origin: 'http://evil.example' }, '/api/v2/login')).toBe('foreign_origin')
   })
   it('is not reading', async () => {
     expect(await send('GET', cookie(), '/api/v2/me')).toBe('200')

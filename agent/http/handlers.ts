@@ -17,8 +17,8 @@ import type { FileReply } from './files.ts'
 import { auditHandlers } from './audit.ts'
 import { identityHandlers } from './identity-handlers.ts'
 import { ifMatch, lastEventId } from './headers.ts'
-import { originOf, peopleHandlers } from './user-handlers.ts'
-import { type Credential, endedCookie, sessionCookie } from './login-cookie.ts'
+import { originOf, userHandlers } from './user-handlers.ts'
+import { type Credential, endedCookie, loginCookie } from './login-cookie.ts'
 
 type ParamNames<P extends string> = P extends `${string}{${infer Name}}${infer Rest}`
   ? (Name extends `${infer Bare}*` ? Bare : Name) | ParamNames<Rest>
@@ -67,12 +67,12 @@ export function createHandlers(services: Services): Handlers {
     'openapi.get': () => cluster.openApi(),
     'ca.get': () => pemFile(cluster.ca()),
 
-    'session.create': async ({ body, request, reply, encrypted }) => {
+    'login.create': async ({ body, request, reply, encrypted }) => {
       const session = await passwordChecks.run(request.ip, () => people.signIn(body, originOf(request)))
-      reply.header('set-cookie', sessionCookie(session.token, session.expires_at, encrypted))
+      reply.header('set-cookie', loginCookie(session.token, session.expires_at, encrypted))
       return session
     },
-    'session.delete': async ({ actor, credential, reply, encrypted }) => {
+    'login.delete': async ({ actor, credential, reply, encrypted }) => {
       await people.signOut(actor, credential?.token ?? '')
       reply.header('set-cookie', endedCookie(encrypted))
     },
@@ -190,7 +190,7 @@ export function createHandlers(services: Services): Handlers {
     ...orderHandlers(services),
     ...upgradeHandlers(services),
     ...auditHandlers(services),
-    ...peopleHandlers(services, passwordChecks),
+    ...userHandlers(services, passwordChecks),
     ...identityHandlers(services),
 
     watch: ({ actor, query, request, signal }) => {

@@ -5,7 +5,7 @@ import type { Services } from '../api/index.ts'
 import type { Call, Handlers } from './handlers.ts'
 import { ifMatch } from './headers.ts'
 import { originOf } from './user-handlers.ts'
-import { sessionCookie, signInCookie, signInEnded, signInKept, signInProblem } from './login-cookie.ts'
+import { loginCookie, signInCookie, signInEnded, signInKept, signInProblem } from './login-cookie.ts'
 
 type BrowserCall = Pick<Call<'signIn.begin'>, 'request' | 'reply' | 'encrypted'>
 
@@ -40,7 +40,7 @@ export function identityHandlers({
         const back = { kept: signInKept(request) ?? '', returned: queryOf(request.url) }
         const done = await browserSignIn.finish(call.params.provider, back, originOf(request))
         if (isBegun(done)) return sendThere(call, done)
-        setCookies(reply, sessionCookie(done.token, done.expires_at, encrypted), signInEnded(encrypted))
+        setCookies(reply, loginCookie(done.token, done.expires_at, encrypted), signInEnded(encrypted))
         reply.header('location', '/')
       }),
     'signIn.end': (call) =>

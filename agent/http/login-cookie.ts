@@ -2,7 +2,7 @@ import type { FastifyRequest } from 'fastify'
 import type { Problem } from '../../contract/index.ts'
 
 /** The console's session. Scripts cannot read it, other sites cannot send it. */
-const cookieName = 'submarine_session'
+const cookieName = 'submarine_login'
 /** What ties the answer of an identity provider to the browser that asked; sealed. */
 const signInName = 'submarine_sign_in'
 /** What came of a sign-in, for the console to show once: in an address, anybody could write it. */
@@ -32,7 +32,7 @@ function cookieIn({ headers }: WithHeaders, name: string): string | undefined {
   return parts?.find((part) => part.startsWith(`${name}=`))?.slice(name.length + 1)
 }
 
-export function sessionCookie(token: string, expires: string, encrypted: boolean): string {
+export function loginCookie(token: string, expires: string, encrypted: boolean): string {
   return cookie(cookieName, token, `Expires=${new Date(expires).toUTCString()}`, encrypted)
 }
 

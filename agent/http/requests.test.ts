@@ -38,7 +38,7 @@ describe('a request that cannot be read', () => {
     ['no JSON', 'name=x', { 'content-type': 'application/x-www-form-urlencoded' }, 400, 'invalid_request'],
     ['a text', '{}', { 'content-type': 'text/plain' }, 400, 'invalid_request'],
     ['a nameless type', '{}', { 'content-type': 'nonsense' }, 400, 'invalid_request'],
-    ['a poisoned prototype', '{"__proto__":{"rank":"admin"}}', json, 400, 'invalid_request'],
+    ['a poisoned prototype', '{"__proto__":{"role":"admin"}}', json, 400, 'invalid_request'],
     ['nothing', '', json, 400, 'invalid_spec'],
     ['a body of 10 MB', JSON.stringify({ name: 'a'.repeat(10_000_000) }), json, 413, 'too_large'],
     [
@@ -157,7 +157,7 @@ describe('every answer', () => {
   it('never brings a secret into the log, and a failure of ours brings its id', async () => {
     const secret = 'sdc_this-must-stay-out-of-the-log'
     await served.fetch('/api/v2/me', { headers: { authorization: `Bearer ${secret}` } })
-    await post('/api/v2/session', JSON.stringify({ user: 'admin', password: secret }), json)
+    await post('/api/v2/login', JSON.stringify({ user: 'admin', password: secret }), json)
     served.world.cluster.events = () => Promise.reject(new Error('disk gone'))
     const failed = await served.fetch('/api/v2/events', { headers: bearer })
     const found = await problem(failed)

@@ -51,7 +51,7 @@ const directory = LdapSettings.parse({ kind: 'ldap', urls: ['ldap://127.0.0.1:1'
 
 /** A well-formed request to every route, at objects that exist. */
 const bodies: Partial<Record<RouteId, unknown>> = {
-  'session.create': { user: 'admin', password: 'wrong' },
+  'login.create': { user: 'admin', password: 'wrong' },
   'cluster.join': { secret: 's', request: 'PEM', name: 'host-9', address: '10.0.0.9:7460' },
   'cluster.backup': {
     key: 'A'.repeat(43),
@@ -66,11 +66,11 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'nodes.drain': { deadline_seconds: 3600 },
   'nodes.reboot_notice': { deadline_seconds: 60, grace_seconds: 5 },
   'auth.can_i': { action: 'node:read' },
-  'users.create': { name: 'cleo', rank: 'viewer' },
-  'users.edit': { display_name: 'Bea', rank: 'admin' },
+  'users.create': { name: 'cleo', role: 'viewer' },
+  'users.edit': { display_name: 'Bea', role: 'admin' },
   'me.set_password': { old: 'not this one', new: 'a long new one' },
   'teams.put': { description: 'sees', groups: ['cn=vision'] },
-  'teams.set_member': { rank: 'viewer' },
+  'teams.set_member': { role: 'viewer' },
   'tokens.create': { name: 'ci', scopes: ['experiment:*'] },
   'experiments.share': { visibility: 'everyone', shares: [{ with: 'user:bea', level: 'run' }] },
   'queues.put': { max_runtime: '12h', priority: 'low' },
@@ -157,10 +157,10 @@ const isOpen = (access: Access) => access === 'public' || access === 'join token
 
 describe('every route of the table', () => {
   it.each(all)('%s is mounted and answers as the table says', async (id, route) => {
-    if (id === 'experiments.delete' || id === 'session.delete') return // tried below: they end what others need
+    if (id === 'experiments.delete' || id === 'login.delete') return // tried below: they end what others need
     const experiment = id.startsWith('experiments.artifact') ? 'exp-done' : 'exp-own'
     const response = await ask(id, route, userToken, experiment)
-    if (id === 'session.create' || id === 'me.set_password') {
+    if (id === 'login.create' || id === 'me.set_password') {
       expect(await codeOf(response)).toBe('bad_credentials')
       return
     }
@@ -213,7 +213,7 @@ describe('every route of the table', () => {
   it.each(all.filter(([, route]) => !isOpen(route.access)))(
     '%s lets a task do what the evaluator permits a task, on its own experiment only',
     async (id, route) => {
-      if (['session.delete', 'me.get', 'me.set_password'].includes(id)) {
+      if (['login.delete', 'me.get', 'me.set_password'].includes(id)) {
         expect(await codeOf(await ask(id, route, taskToken, 'exp-own'))).toBe('forbidden')
         return
       }
@@ -248,21 +248,21 @@ describe('every route of the table', () => {
   })
 
   it('signs in, shows who I am, signs out', async () => {
-    const signedIn = await served.fetch('/api/v2/session', {
+    const signedIn = await served.fetch('/api/v2/login', {
       method: 'POST',
       headers: { 'content-type': 'application/json', origin: served.origin },
       body: JSON.stringify({ user: 'admin', password: 'correct horse' }),
     })
     expect(signedIn.status).toBe(201)
     const cookie = signedIn.headers.get('set-cookie') ?? ''
-    expect(cookie).toMatch(/^submarine_session=sdc_[\w-]+; Path=\/; HttpOnly; SameSite=Strict; Expires=/)
+    expect(cookie).toMatch(/^submarine_login=sdc_[\w-]+; Path=\/; HttpOnly; SameSite=Strict; Expires=/)
     expect(cookie).not.toContain('Secure')
     const headers = { cookie: cookie.split(';')[0] ?? '', origin: served.origin }
     expect(await (await served.fetch('/api/v2/me', { headers })).json()).toMatchObject({ name: 'admin' })
-    const out = await served.fetch('/api/v2/session', { method: 'DELETE', headers })
+    const out = await served.fetch('/api/v2/login', { method: 'DELETE', headers })
     expect([out.status, out.headers.get('set-cookie')]).toEqual([
       204,
-      'submarine_session=; Path=/; HttpOnly; SameSite=Strict; Max-Age=0',
+      'submarine_login=; Path=/; HttpOnly; SameSite=Strict; Max-Age=0',
     ])
     expect((await served.fetch('/api/v2/me', { headers })).status).toBe(401)
   })

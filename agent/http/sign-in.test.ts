@@ -32,7 +32,7 @@ async function send(method: string, path: string, body?: unknown, headers: Recor
 }
 const connect = (name: string, settings: object, secret?: string) =>
   send('PUT', `/identity-providers/${name}`, { settings, ...(secret === undefined ? {} : { secret }) })
-const signIn = (user: string, given: string) => send('POST', '/session', { user, password: given }, {})
+const signIn = (user: string, given: string) => send('POST', '/login', { user, password: given }, {})
 const me = async (token: string) =>
   (await send('GET', '/me', undefined, { authorization: `Bearer ${token}` })).body
 
@@ -101,11 +101,11 @@ describe('sign-in by a directory', needs.slapd, () => {
   it('uses the normal form; groups make teams and admins; a server that is down is passed over', async () => {
     const { status, body } = await signIn('ana', "ana's password")
     expect(status).toBe(201)
-    expect(body).toMatchObject({ user: 'ana', rank: 'admin' })
+    expect(body).toMatchObject({ user: 'ana', role: 'admin' })
     expect(await me(body['token'] ?? '')).toMatchObject({
       source: 'lab',
       display_name: 'Ana Müller',
-      teams: [{ team: 'vision', rank: 'member' }],
+      teams: [{ team: 'vision', role: 'member' }],
     })
   })
 
@@ -149,7 +149,7 @@ describe('sign-in by a directory', needs.slapd, () => {
     await connect('lab', { ...settings(), urls: [server.ldap] })
     const asked = { user: 'ana', password: "ana's password" }
     const { body, text } = await send('POST', '/identity-providers/lab/check', asked)
-    expect(body).toMatchObject({ ok: true, person: { name: 'ana', teams: ['vision'], rank: 'admin' } })
+    expect(body).toMatchObject({ ok: true, person: { name: 'ana', teams: ['vision'], role: 'admin' } })
     expect(text).not.toContain(searcher.password)
     expect(
       (await send('POST', '/identity-providers/lab/check', { ...asked, password: 'x' })).body,
@@ -219,8 +219,8 @@ describe('sign-in by OpenID Connect', () => {
   it('gives the cookie of a sign-in to the browser that began, and no token to any address or log', async () => {
     const { status, location, cookies } = await get(await come('dana'))
     expect([status, location]).toEqual([302, '/'])
-    expect(cookies.find((one) => one.startsWith('submarine_session='))).toMatch(/HttpOnly; SameSite=Strict/)
-    const token = valueOf(cookies, 'submarine_session')
+    expect(cookies.find((one) => one.startsWith('submarine_login='))).toMatch(/HttpOnly; SameSite=Strict/)
+    const token = valueOf(cookies, 'submarine_login')
     expect(await me(token)).toMatchObject({ name: 'dana', source: 'campus', teams: [{ team: 'vision' }] })
     expect(valueOf(cookies, 'submarine_sign_in')).toBe('')
     expect(agent.logged.join('')).not.toMatch(/[?&]code=/)
@@ -248,7 +248,7 @@ describe('sign-in by OpenID Connect', () => {
     const { cookies, location } = await get(await come('ben'))
     expect(location).toBe('/')
     expect(problemIn(cookies)).toMatchObject({ code: 'conflict' })
-    expect(valueOf(cookies, 'submarine_session')).toBe('')
+    expect(valueOf(cookies, 'submarine_login')).toBe('')
   })
 
   it('is begun anew by itself, once, when the provider has changed its keys', async () => {
@@ -259,11 +259,11 @@ describe('sign-in by OpenID Connect', () => {
     expect(again.location).toContain(`${issuer.url}/auth`)
     cookie = `submarine_sign_in=${valueOf(again.cookies, 'submarine_sign_in')}`
     const { pathname, search } = await new Visitor('dana').walk(again.location, callback())
-    expect(valueOf((await get(pathname + search)).cookies, 'submarine_session')).not.toBe('')
+    expect(valueOf((await get(pathname + search)).cookies, 'submarine_login')).not.toBe('')
   })
 
   it('ends at the provider too, and nowhere for strangers', async () => {
-    expect((await get('/api/v2/sign-in/campus/end')).location).toContain(`${issuer.url}/session/end?`)
+    expect((await get('/api/v2/sign-in/campus/end')).location).toContain(`${issuer.url}/login/end?`)
     expect((await get('/api/v2/sign-in/none/end')).location).toBe('/')
     expect(problemIn((await get('/api/v2/sign-in/none')).cookies)).toMatchObject({ code: 'not_found' })
   })

@@ -41,7 +41,7 @@ async function signIn1(origin: string): Promise<[number, string]> {
   const sent = httpsRequest({
     host: '127.0.0.1',
     port,
-    path: '/api/v2/session',
+    path: '/api/v2/login',
     method: 'POST',
     headers,
     rejectUnauthorized,
@@ -54,7 +54,7 @@ async function signIn1(origin: string): Promise<[number, string]> {
 async function signIn2(origin: string): Promise<[number, string]> {
   const session = connectHttp2(`https://127.0.0.1:${port}`, { rejectUnauthorized })
   const stream = session.request({
-    ':path': '/api/v2/session',
+    ':path': '/api/v2/login',
     ':method': 'POST',
     'content-type': 'application/json',
     origin,
@@ -72,7 +72,7 @@ describe.each([
   it('the console’s origin is https, and its cookie travels nowhere else', async () => {
     const [status, cookie] = await signIn(`https://127.0.0.1:${port}`)
     expect(status).toBe(201)
-    expect(cookie).toMatch(/^submarine_session=.*; HttpOnly; SameSite=Strict; Expires=.*; Secure$/)
+    expect(cookie).toMatch(/^submarine_login=.*; HttpOnly; SameSite=Strict; Expires=.*; Secure$/)
   })
   it('the same host in plain HTTP is another origin', async () => {
     expect((await signIn(`http://127.0.0.1:${port}`))[0]).toBe(403)

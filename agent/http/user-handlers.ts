@@ -1,15 +1,15 @@
 import type { FastifyRequest } from 'fastify'
-import type { peopleRoutes } from '../../contract/index.ts'
+import type { userRoutes } from '../../contract/index.ts'
 import type { Services } from '../api/index.ts'
 import type { Origin } from '../api/users/login.ts'
 import type { UserSlots } from '../api/access/user-slots.ts'
 import type { Handlers } from './handlers.ts'
 import { ifMatch } from './headers.ts'
 
-type PeopleRoute = keyof typeof peopleRoutes
+type PeopleRoute = keyof typeof userRoutes
 
 /** Routes of people, teams, tokens and sharing. */
-export function peopleHandlers(
+export function userHandlers(
   { people, users, teams, tokens, sharing }: Services,
   passwordChecks: UserSlots,
 ): Pick<Handlers, PeopleRoute> {

@@ -120,7 +120,7 @@ describe('watching', () => {
     const start = world.log.index
     world.submit('exp-other')
     served.services.people.stillThere(taskToken)
-    world.log.propose({ type: 'experiment.stop', id: 'exp-own' }, { kind: 'system' })
+    world.log.propose({ type: 'workload.stop', id: 'exp-own' }, { kind: 'system' })
     const told = await watch({ resource_version: start }, has('bookmark'), {}, taskToken)
     expect(told.map(nameOf)).toEqual(['MODIFIED exp-own', 'bookmark'])
   })
@@ -131,7 +131,7 @@ describe('watching', () => {
     world.run('exp-gone')
     world.finish(task)
     const start = world.log.index
-    world.log.propose({ type: 'experiment.delete', id: 'exp-gone' }, { kind: 'system' })
+    world.log.propose({ type: 'workload.delete', id: 'exp-gone' }, { kind: 'system' })
     const [gone] = await watch({ resource_version: start, kinds: 'experiment' }, (told) => told.length === 1)
     expect(gone?.data).toMatchObject({
       type: 'DELETED',
@@ -200,7 +200,7 @@ describe('a quiet stream', () => {
   it('ends with a problem when the session does', async () => {
     const watching = watch({}, (told) => {
       if (told.length === 1)
-        void served.services.people.signOut({ kind: 'user', name: 'admin', rank: 'admin' }, token)
+        void served.services.people.signOut({ kind: 'user', name: 'admin', role: 'admin' }, token)
       return false
     })
     await expect(watching).rejects.toMatchObject({ code: 'unauthenticated' })

@@ -1,4 +1,4 @@
-import { holdsResources, isFinal, priorityClasses, states } from '../../contract/index.ts'
+import { holdsResources, isFinal, priorityClasses, runStates } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { add, nothing } from '../state/rules/capacity.ts'
 import type { State } from '../state/state.ts'
@@ -40,7 +40,7 @@ function queueFamilies(state: State, now: number): Family[] {
       'gauge',
       'submarine_cluster_tasks',
       'Tasks by state; of those that ended the newest few thousand.',
-      states.map((each) => ({ labels: { state: each }, value: tasks.get(each) ?? 0 })),
+      runStates.map((each) => ({ labels: { state: each }, value: tasks.get(each) ?? 0 })),
     ),
     family(
       'gauge',
@@ -63,7 +63,7 @@ function countWorkloads(state: State, all: readonly Workload[]): { labels: Label
     return known
   }
   for (const queue of queuesOf(state))
-    for (const run of states)
+    for (const run of runStates)
       for (const priority of priorityClasses)
         if (priority === queueOf(state, queue).priority) at(run, queue, priority)
   for (const workload of all) at(workload.state, workload.queue, workload.priority).value++

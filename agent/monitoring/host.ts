@@ -1,13 +1,13 @@
 import type { Gpu, Resources, Usage } from '../../contract/index.ts'
 import { freeOf, subtract } from '../state/rules/capacity.ts'
-import { holdersOf } from '../state/rules/allocations.ts'
+import { occupantsOf } from '../state/rules/allocations.ts'
 import type { NodeRow, State, TaskRow } from '../state/state.ts'
 import { type Family, family, type Labels } from './family.ts'
 
 /** This node's host, its GPUs, and what tasks hold here. Every agent tells of its own node only. */
 export function hostFamilies(state: State, node: string, usage: Usage | null): Family[] {
   const row = state.nodes.get(node)
-  const holders = holdersOf(state, node)
+  const holders = occupantsOf(state, node)
   return [
     ...(usage ? usageFamilies(usage) : []),
     ...(row?.inventory ? gpuFamilies(state, row.inventory.gpus, row, holders, usage) : []),
@@ -50,7 +50,7 @@ function taskFamilies(state: State, holders: readonly TaskRow[], usage: Usage | 
   const labels = (task: TaskRow): Labels => ({
     task: task.id,
     workload: task.workload,
-    owner: state.experiments.get(task.workload)?.owner ?? '',
+    owner: state.workloads.get(task.workload)?.owner ?? '',
   })
   const uses = new Map(usage?.tasks?.map((use) => [use.task, use]))
   const used = (name: string, help: string, kind: 'cpu' | 'memory') =>
@@ -151,7 +151,7 @@ function gpuFamilies(
             gpu,
             task: task.id,
             workload: task.workload,
-            owner: state.experiments.get(task.workload)?.owner ?? '',
+            owner: state.workloads.get(task.workload)?.owner ?? '',
           },
           value: 1,
         })),

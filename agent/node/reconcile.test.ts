@@ -7,11 +7,11 @@ import pino from 'pino'
 import { create } from 'tar'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { isFinal } from '../../contract/index.ts'
-import type { Kept, PastAttempt } from '../state/state.ts'
+import type { StoredOutput, PastAttempt } from '../state/state.ts'
 import { DoubleBlobs, DoubleSpace, DoubleStreams } from './testing/store.ts'
 import { DoubleCluster } from './testing/cluster.ts'
 import { DoubleRuntime } from './testing/runtime.ts'
-import { experimentRow, resources, taskRow } from './testing/rows.ts'
+import { workloadRow, resources, taskRow } from './testing/rows.ts'
 import { NodeReconciler } from './reconcile.ts'
 import { type Exit, StartFailure } from './runtime.ts'
 
@@ -182,7 +182,7 @@ test('a start that fails for the moment is tried again', async () => {
 })
 
 test('a task for a runtime that this agent does not have fails and says so', async () => {
-  cluster = new DoubleCluster(experimentRow(), taskRow({ runtime: 'docker' }))
+  cluster = new DoubleCluster(workloadRow(), taskRow({ runtime: 'docker' }))
   await agent()
   await isOver()
   expect(cluster.task()?.reason).toMatchObject({ code: 'runtime_missing' })
@@ -198,7 +198,7 @@ test('nothing is started on a disk that is nearly full', async () => {
 
 test('code that fills the disk while it is unpacked fails the task, and says so', async () => {
   const { sha256 } = await blobs.put(Readable.from(create({ cwd: import.meta.dirname }, ['runtime.ts'])))
-  const experiment = experimentRow()
+  const experiment = workloadRow()
   cluster = new DoubleCluster({ ...experiment, spec: { ...experiment.spec, code: { upload: sha256 } } })
   const open = blobs.open.bind(blobs)
   vi.spyOn(blobs, 'open').mockImplementation(async (...asked) => {
@@ -218,7 +218,7 @@ test('code that fills the disk while it is unpacked fails the task, and says so'
 })
 
 test('code that is not there any more fails the task', async () => {
-  const experiment = experimentRow()
+  const experiment = workloadRow()
   cluster = new DoubleCluster({
     ...experiment,
     spec: { ...experiment.spec, code: { upload: 'a'.repeat(64) } },
@@ -230,7 +230,7 @@ test('code that is not there any more fails the task', async () => {
 
 test('code that is no archive fails the task', async () => {
   const { sha256 } = await blobs.put(Readable.from(['not a tar file'.repeat(99)]))
-  const experiment = experimentRow()
+  const experiment = workloadRow()
   cluster = new DoubleCluster({ ...experiment, spec: { ...experiment.spec, code: { upload: sha256 } } })
   await agent()
   await isOver()
@@ -242,14 +242,14 @@ test('an attempt goes on with what the last one that ran left, whatever became o
   const manifest = await blobs.put(Readable.from([JSON.stringify({ path: 'last/model.pt', ...file })]))
   const kept = { ...manifest, files: 1, holders: ['node-1'] }
   const part = { files: 1, bytes: 1, sha256: 'f'.repeat(64), holders: ['node-1'] }
-  const past = (attempt: number, started_at: string | null, artifacts: Kept | null): PastAttempt => ({
+  const past = (attempt: number, started_at: string | null, artifacts: StoredOutput | null): PastAttempt => ({
     ...{ attempt, started_at, artifacts, node: 'node-2', gpus: [], reason: null, exit_code: null },
     ...{ finished_at: '2026-01-03T00:00:00Z', log: null, metrics: null },
   })
   const began = '2026-01-01T00:00:00Z'
   // Preempted with its checkpoint; lost with its node; ended while its files were still brought.
   cluster = new DoubleCluster(
-    experimentRow(),
+    workloadRow(),
     taskRow({ attempt: 4, past: [past(1, began, kept), past(2, began, null), past(3, null, part)] }),
   )
   await agent()
@@ -262,14 +262,14 @@ test('a request to stop ends the task with its grace, and what it left is kept',
   await agent()
   await isRunning()
   await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'half.bin'), 'x')
-  cluster.change({ experiment: experimentRow({ stop_requested: true }) })
+  cluster.change({ workload: workloadRow({ stop_requested: true }) })
   await isOver()
   expect(runtime.stopped).toEqual([{ task, attempt: 1, grace: 3 }])
   expect(cluster.task()).toMatchObject({ state: 'Stopped', exit_code: 143, artifacts: { files: 1 } })
 })
 
 test('a task that is to stop before it starts never starts', async () => {
-  cluster = new DoubleCluster(experimentRow({ stop_requested: true }))
+  cluster = new DoubleCluster(workloadRow({ stop_requested: true }))
   await agent()
   await isOver()
   expect(cluster.task()).toMatchObject({ state: 'Stopped', exit_code: null })
@@ -277,7 +277,7 @@ test('a task that is to stop before it starts never starts', async () => {
 })
 
 test('a time limit ends the task, counted from its start and not from the restart of the agent', async () => {
-  cluster = new DoubleCluster(experimentRow({ timeout: 3600 }), taskRow({ state: 'Running' }))
+  cluster = new DoubleCluster(workloadRow({ timeout: 3600 }), taskRow({ state: 'Running' }))
   runtime.hold(task, 1, new Date(Date.now() - 3601_000).toISOString())
   await agent()
   await isOver()
@@ -287,7 +287,7 @@ test('a time limit ends the task, counted from its start and not from the restar
 
 test('a task that holds more disk than it asked for is stopped, and says so', async () => {
   const row = taskRow({ resources: { ...resources, disk: 1024 ** 2 } })
-  cluster = new DoubleCluster(experimentRow(), row)
+  cluster = new DoubleCluster(workloadRow(), row)
   await agent()
   await isRunning()
   await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'core'), Buffer.alloc(2 * 1024 ** 2, 1))
@@ -409,7 +409,7 @@ test('damaged notes are set aside', async () => {
 })
 
 test('an attempt is never started again when the cluster knows another token of it', async () => {
-  cluster = new DoubleCluster(experimentRow(), taskRow({ token_sha256: 'f'.repeat(64) }))
+  cluster = new DoubleCluster(workloadRow(), taskRow({ token_sha256: 'f'.repeat(64) }))
   await agent()
   await isOver()
   expect(runtime.started).toEqual([])
@@ -465,7 +465,7 @@ test.each(['Starting', 'Running'] as const)(
   'of a task that was %s when its host was restarted an end is told without notes, and without its engine',
   async (state) => {
     runtime.answers = false
-    cluster = new DoubleCluster(experimentRow(), taskRow({ state, token_sha256: 't', boot_id: 'earlier' }))
+    cluster = new DoubleCluster(workloadRow(), taskRow({ state, token_sha256: 't', boot_id: 'earlier' }))
     await agent()
     await isOver()
     expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'host_restarted' } })
@@ -474,7 +474,7 @@ test.each(['Starting', 'Running'] as const)(
 )
 
 test('a running task of which nothing is left has failed', async () => {
-  cluster = new DoubleCluster(experimentRow(), taskRow({ state: 'Running' }))
+  cluster = new DoubleCluster(workloadRow(), taskRow({ state: 'Running' }))
   await agent()
   await isOver()
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'container_lost' } })
@@ -503,7 +503,7 @@ test('what runs here by our own notes is looked for, also when the state of the 
 })
 
 test('a runtime that does not answer is waited for: its tasks are neither lost nor swept away', async () => {
-  cluster = new DoubleCluster(experimentRow(), taskRow({ state: 'Running' }))
+  cluster = new DoubleCluster(workloadRow(), taskRow({ state: 'Running' }))
   runtime.hold(task, 1)
   runtime.hold('old-task', 1)
   runtime.answers = false
@@ -564,13 +564,13 @@ test('a task whose peer failed says that it was stopped for that, not on request
   await agent()
   await isRunning()
   const peer = taskRow({ id: 'exp-1-worker-1', node: 'node-2', state: 'Failed' })
-  cluster.change({ task: peer, experiment: experimentRow({ stop_requested: true, tasks: [task, peer.id] }) })
+  cluster.change({ task: peer, workload: workloadRow({ stop_requested: true, tasks: [task, peer.id] }) })
   await isOver()
   expect(cluster.task()).toMatchObject({ state: 'Stopped', reason: { code: 'peer_failed' } })
 })
 
 test('an attempt waits until an earlier one of its task has ended on this host', async () => {
-  cluster = new DoubleCluster(experimentRow(), taskRow({ attempt: 2 }))
+  cluster = new DoubleCluster(workloadRow(), taskRow({ attempt: 2 }))
   runtime.hold(task, 1)
   let release = () => {}
   const held = new Promise<void>((resolve) => (release = resolve))
@@ -592,7 +592,7 @@ test('an attempt waits until an earlier one of its task has ended on this host',
 })
 
 test('a task begins on a GPU only when one that was given up, but still runs on it, has ended', async () => {
-  cluster = new DoubleCluster(experimentRow(), taskRow({ gpus: ['GPU-a', 'GPU-b'] }))
+  cluster = new DoubleCluster(workloadRow(), taskRow({ gpus: ['GPU-a', 'GPU-b'] }))
   await agent()
   await isRunning()
   const [stopping, release] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
@@ -604,7 +604,7 @@ test('a task begins on a GPU only when one that was given up, but still runs on 
   })
   const place = (id: string, gpus: string[]) =>
     cluster.change({
-      experiment: experimentRow({ id, tasks: [`${id}-worker-0`] }),
+      workload: workloadRow({ id, tasks: [`${id}-worker-0`] }),
       task: taskRow({ id: `${id}-worker-0`, workload: id, gpus }),
     })
   // Its host was silent, and is told of both at once.

@@ -5,8 +5,8 @@ import type { Logger } from 'pino'
 import { holdsResources, type RuntimeName } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Applied } from '../state/commands.ts'
-import { holdersOf } from '../state/rules/allocations.ts'
-import type { ExperimentRow, TaskRow } from '../state/state.ts'
+import { occupantsOf } from '../state/rules/allocations.ts'
+import type { WorkloadRow, TaskRow } from '../state/state.ts'
 import { limitOf } from '../state/workloads.ts'
 import type { Blobs, Space, Streams } from '../store/store.ts'
 import { within } from './deadline.ts'
@@ -61,7 +61,7 @@ interface Running {
 
 interface Desired {
   readonly task: TaskRow
-  readonly experiment: ExperimentRow
+  readonly workload: WorkloadRow
 }
 
 /** What the host has of attempts; a runtime that does not answer is missing, which is not the same as empty. */
@@ -167,7 +167,7 @@ export class NodeReconciler {
 
   #onApplied(applied: Applied): void {
     const { cluster } = this.#options
-    const { tasks, experiments } = cluster.state()
+    const { tasks, workloads } = cluster.state()
     const tasksChanged = applied.changed.get('tasks') ?? new Set<string>()
     let ours = false
     for (const id of tasksChanged) {
@@ -175,14 +175,14 @@ export class NodeReconciler {
       this.#look(id, tasks.get(id))
       ours ||= this.#mine.has(id)
     }
-    for (const id of applied.changed.get('experiments') ?? [])
-      ours ||= experiments.get(id)?.tasks.some((task) => this.#mine.has(task)) ?? false
+    for (const id of applied.changed.get('workloads') ?? [])
+      ours ||= workloads.get(id)?.tasks.some((task) => this.#mine.has(task)) ?? false
     if (ours) void this.#wake()
   }
 
   #lookAtAll(): void {
     this.#mine.clear()
-    for (const { id } of holdersOf(this.#options.cluster.state(), this.#options.nodeId)) this.#mine.add(id)
+    for (const { id } of occupantsOf(this.#options.cluster.state(), this.#options.nodeId)) this.#mine.add(id)
   }
 
   #look(id: string, row: TaskRow | undefined): void {
@@ -192,12 +192,12 @@ export class NodeReconciler {
 
   /** Read afresh from the state each time: only the newest counts. */
   #desired(): Map<string, Desired> {
-    const { tasks, experiments } = this.#options.cluster.state()
+    const { tasks, workloads } = this.#options.cluster.state()
     const desired = new Map<string, Desired>()
     for (const id of this.#mine) {
       const task = tasks.get(id)
-      const experiment = task && experiments.get(task.workload)
-      if (experiment) desired.set(attemptKey(id, task.attempt), { task, experiment })
+      const workload = task && workloads.get(task.workload)
+      if (workload) desired.set(attemptKey(id, task.attempt), { task, workload })
     }
     return desired
   }
@@ -229,7 +229,7 @@ export class NodeReconciler {
       const order = wanted && this.#stopOrder(wanted)
       if (order) runner.stop(order)
       else if (!wanted && !runner.ending) runner.leave()
-      if (wanted?.experiment.kill_requested) runner.kill()
+      if (wanted?.workload.kill_requested) runner.kill()
     }
     const missing = [...desired].filter(([key]) => !this.#runners.has(key))
     if (missing.length === 0 && !this.#sweepDue) return
@@ -276,7 +276,7 @@ export class NodeReconciler {
     this.#options.log.warn({ runtime, why }, 'a runtime does not answer')
   }
 
-  async #take(key: string, { task, experiment }: Desired, observed: Observed): Promise<void> {
+  async #take(key: string, { task, workload }: Desired, observed: Observed): Promise<void> {
     const name = task.runtime ?? 'docker'
     const known = this.#options.runtimes.find((one) => one.name === name)
     const record = await this.#records.get(task.id, task.attempt)
@@ -293,10 +293,10 @@ export class NodeReconciler {
     const { cluster } = this.#options
     // It may be extended while it runs.
     const limitSeconds = () =>
-      limitOf(cluster.state(), cluster.state().experiments.get(experiment.id) ?? experiment)
+      limitOf(cluster.state(), cluster.state().workloads.get(workload.id) ?? workload)
     const taken: Taken = {
       task,
-      experiment,
+      workload,
       record: record ?? newRecord(task, name, found),
       found,
       limitSeconds,
@@ -361,13 +361,12 @@ export class NodeReconciler {
   }
 
   /** Why the cluster wants it to end, if it does: one that is stopped for good does not come back. */
-  #stopOrder({ task, experiment }: Desired): StopOrder | undefined {
-    const graceSeconds = experiment.kill_requested ? 0 : graceOf(experiment, this.#timing)
-    if (!experiment.stop_requested)
+  #stopOrder({ task, workload }: Desired): StopOrder | undefined {
+    const graceSeconds = workload.kill_requested ? 0 : graceOf(workload, this.#timing)
+    if (!workload.stop_requested)
       return task.evict ? { cause: 'evicted', graceSeconds: task.evict.grace_seconds } : undefined
     const { tasks } = this.#options.cluster.state()
-    const peerFailed =
-      !experiment.spec.array && experiment.tasks.some((id) => tasks.get(id)?.state === 'Failed')
+    const peerFailed = !workload.spec.array && workload.tasks.some((id) => tasks.get(id)?.state === 'Failed')
     return { cause: peerFailed ? 'peer_failed' : 'requested', graceSeconds }
   }
 }

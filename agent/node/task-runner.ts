@@ -9,7 +9,7 @@ import { finish } from './task/finish.ts'
 import { renewTickets } from './task/ticket.ts'
 import { launched, Unwanted } from './task/launch.ts'
 import { deviceVariables } from './task/visible.ts'
-import { LogKeeper } from './task/log-collector.ts'
+import { LogCollector } from './task/log-collector.ts'
 import { beganAt, type StopOrder, stopWhenDue } from './task/stopper.ts'
 import { keepUse } from './task/use.ts'
 
@@ -146,7 +146,7 @@ export class TaskRunner {
       isUrgent: () => this.#isKilled || attempt.record.violation?.code === 'disk_exceeded',
       retryMs: timing.retry,
     }
-    const ignored = deviceVariables(attempt.experiment.spec.roles[attempt.task.role]?.env ?? {})
+    const ignored = deviceVariables(attempt.workload.spec.roles[attempt.task.role]?.env ?? {})
     const notes = ignored.map(
       (name) => `${name} of the experiment was not used: a task sees exactly the GPUs it was given`,
     )
@@ -157,7 +157,7 @@ export class TaskRunner {
   /** Resolves when the whole log is kept, or when the engine does not let go of the rest in time. */
   async #followLog(found: Found, signal: AbortSignal): Promise<void> {
     const { runtime, streams, node, timing } = this.#context
-    const keeper = new LogKeeper({ runtime, streams, node, log: this.#log, retryMs: timing.retry })
+    const collector = new LogCollector({ runtime, streams, node, log: this.#log, retryMs: timing.retry })
     const over = new AbortController()
     const either = AbortSignal.any([signal, over.signal])
     const tooLate = async () => {
@@ -165,7 +165,7 @@ export class TaskRunner {
       await delay(timing.drain, undefined, { signal: either })
       this.#log.warn('the log of an ended attempt could not be read to its end')
     }
-    const following = keeper.follow(found, either)
+    const following = collector.follow(found, either)
     // Whatever is called off here was called off by us.
     await Promise.race([following, tooLate().catch(() => following)]).catch(() => undefined)
     over.abort()

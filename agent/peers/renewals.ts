@@ -82,7 +82,7 @@ export class Renewals {
     this.#told = new Told(clock())
     this.#confs = { key: keyOf(cluster.status()), since: clock() }
     this.#wasLed = cluster.status().leader !== null
-    this.#unsubscribe = cluster.onStatus((status) => this.#look(status))
+    this.#unsubscribe = cluster.onStatus((status) => this.#reconcile(status))
     cluster.peers.serve('/lease/leaderless', async (from, request, response) => {
       request.resume()
       response.end(JSON.stringify(this.#confirm(from)))
@@ -127,7 +127,7 @@ export class Renewals {
     return { leaderless, confs: confsOf(status).map((config) => [...config]) }
   }
 
-  #look(status: ClusterStatus): void {
+  #reconcile(status: ClusterStatus): void {
     this.#wasLed ||= status.leader !== null
     const key = keyOf(status)
     if (key !== this.#confs.key) this.#confs = { key, since: this.#options.clock() }

@@ -21,7 +21,7 @@ import { alpn } from '../peers/tls.ts'
 
 afterEach(cleanUp)
 
-const admin: Actor = { kind: 'user', name: 'admin', rank: 'admin' }
+const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
 const system: Actor = { kind: 'system' }
 const row = (log: LogDouble) =>
   log.state.cluster.get(theCluster) as NonNullable<ReturnType<typeof log.state.cluster.get>>

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { afterEach, describe, expect, it } from 'vitest'
 import { Map as ImmutableMap } from 'immutable'
 import { Certificates } from './certificates.ts'
-import { RenewalDoor } from './renewal-gate.ts'
+import { RenewalGate } from './renewal-gate.ts'
 import { createCa, type Credentials, type Pair, renewNode } from './crypto/ca.ts'
 import type { NodeRow, State } from '../state/state.ts'
 import { emptyState } from '../state/transaction.ts'
@@ -26,7 +26,7 @@ async function stateOf(members: readonly number[]): Promise<State> {
 
 interface Made {
   certificates: Certificates
-  door: RenewalDoor
+  door: RenewalGate
   kept: Credentials[]
   lines: Lines
 }
@@ -62,7 +62,7 @@ async function certificatesOf(
     keep: async (next) => void kept.push(next),
   })
   later(() => certificates.stop())
-  return { certificates, door: new RenewalDoor(shared), kept, lines }
+  return { certificates, door: new RenewalGate(shared), kept, lines }
 }
 
 /** A voter with the cluster key, at its door. */

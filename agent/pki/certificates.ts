@@ -119,11 +119,11 @@ export class Certificates {
   async #lookUntilDone(): Promise<void> {
     do {
       this.#again = false
-      await this.#look()
+      await this.#reconcile()
     } while (this.#again && !this.#closing.signal.aborted)
   }
 
-  async #look(): Promise<void> {
+  async #reconcile(): Promise<void> {
     if (this.#isInOrder()) return
     // What changes from here on is for the next look.
     const seen = this.#seen()

@@ -10,7 +10,7 @@ import { credentialsContext, providerContext, sealedIn, secretContext } from '..
 import { theCluster } from '../state/state.ts'
 
 const system: Actor = { kind: 'system' }
-const admin: Actor = { kind: 'user', name: 'admin', rank: 'admin' }
+const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
 const old = newClusterKey()
 
 interface Voter {

@@ -28,7 +28,7 @@ export function placeOf(state: State, member: number): { member: number; name: s
 }
 
 /** Where members get a new certificate for their key (`Certificates`), whatever their old one is good for otherwise. */
-export class RenewalDoor {
+export class RenewalGate {
   readonly #options: Options
   #callers = 0
 

@@ -1,12 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { beginWith, DiskStore, EMPTY_CONF, levelDisk } from '../../raft/index.ts'
-import {
-  createCa,
-  createKeyAndRequest,
-  type Credentials,
-  type Pair,
-  signNode,
-} from '../pki/crypto/ca.ts'
+import { createCa, createKeyAndRequest, type Credentials, type Pair, signNode } from '../pki/crypto/ca.ts'
 import { keyId, sealEnvelope } from '../pki/crypto/envelope.ts'
 import { imageLines } from '../store/snapshot.ts'
 import { caKeyContext, hostsOf } from '../pki/signer.ts'
@@ -81,5 +75,5 @@ async function* both(
 /** How many there are of what people ask about. */
 export const sizes = (state: State) => ({
   users: state.users.size,
-  experiments: state.experiments.size + archiveOf(state).experiments,
+  experiments: state.workloads.size + archiveOf(state).workloads,
 })

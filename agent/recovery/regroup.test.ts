@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { recall } from '../state/rules/archive.ts'
-import type { Archived, Kept } from '../state/state.ts'
+import type { Archived, StoredOutput } from '../state/state.ts'
 import { type Replica, cluster, hour } from '../cluster/testing/replica.ts'
 import { Transaction } from '../state/transaction.ts'
 import { imageBlobs } from '../store/repair-plan.ts'
@@ -65,18 +65,18 @@ it('takes what was said of the survivor along, and waits for nothing of lost hos
 
 it('counts copies of archived attempts as their records tell them', () => {
   const lab = cluster([1, 1])
-  const kept: Kept = { files: 1, bytes: 1, sha256: 'd', holders: ['node-1', 'node-2'] }
+  const kept: StoredOutput = { files: 1, bytes: 1, sha256: 'd', holders: ['node-1', 'node-2'] }
   lab.submit('e', { retries: { limit: 1, backoff_seconds: 0, max_backoff_seconds: 0 } })
   for (const state of ['Failed', 'Succeeded'] as const) {
     lab.run('e', 'node-1')
     lab.report('e-worker-0', state, { log: kept, artifacts: kept })
   }
-  const { experiments, tasks } = lab.state
-  const record = { experiment: experiments.get('e'), tasks: [tasks.get('e-worker-0')] } as Archived
-  lab.do({ type: 'experiments.archive', ids: ['e'] })
+  const { workloads, tasks } = lab.state
+  const record = { workload: workloads.get('e'), tasks: [tasks.get('e-worker-0')] } as Archived
+  lab.do({ type: 'workloads.archive', ids: ['e'] })
   const { state, node, archived } = recovered(lab)
   expect(state.archive.get('self')?.holders).toEqual({ [node]: 4 })
   const tx = new Transaction(state, 1001, at, 'system')
-  recall(tx, { type: 'experiment.recall', record: archived(record), read_at: 1000 })
+  recall(tx, { type: 'workload.recall', record: archived(record), read_at: 1000 })
   expect(tx.state.archive.get('self')?.holders).toEqual({})
 })

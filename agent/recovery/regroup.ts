@@ -1,10 +1,10 @@
 import { holdsResources, isFinal, type Reason } from '../../contract/index.ts'
 import { archiveOf, theArchive } from '../state/rules/archive.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
-import { settle, taskEvent } from '../state/rules/status.ts'
+import { failGang, taskEvent } from '../state/rules/status.ts'
 import {
   type Archived,
-  type Kept,
+  type StoredOutput,
   type PastAttempt,
   type State,
   type TaskRow,
@@ -47,7 +47,7 @@ export interface Regrouped {
 /** The state as the new group begins with it. Every change is made by the same means as any other. */
 export function regroup(state: State, index: number, at: string, group: NewGroup): Regrouped {
   const tx = new Transaction(state, index, at, 'system')
-  const row = tx.need('cluster', theCluster, 'cluster')
+  const row = tx.getOrThrow('cluster', theCluster, 'cluster')
   const member = row.next_member
   const node = nodeIdOf(member)
   const { former_ca: _, ca_links, ...kept } = row
@@ -69,7 +69,7 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
     const workload = event.subject.kind === 'task' ? next.tasks.get(event.subject.id)?.workload : undefined
     return { event, workload }
   })
-  const archived = ({ experiment, tasks }: Archived) => ({ experiment, tasks: tasks.map(here.task) })
+  const archived = ({ workload, tasks }: Archived) => ({ workload, tasks: tasks.map(here.task) })
   return { state: next, events: stored, member, node, lostNodes, failedTasks, archived }
 }
 
@@ -105,7 +105,7 @@ function copiesHere(survivor: string | undefined, node: string) {
   const nodeNow = (was: string | null) => (was !== null && was === survivor ? node : was)
   const holders = (were: readonly string[]) =>
     survivor !== undefined && were.includes(survivor) ? [node] : []
-  const keep = (kept: Kept | null) => kept && { ...kept, holders: holders(kept.holders) }
+  const keep = (kept: StoredOutput | null) => kept && { ...kept, holders: holders(kept.holders) }
   const attempt = <T extends TaskRow | PastAttempt>(row: T): T => ({
     ...row,
     node: nodeNow(row.node),
@@ -177,12 +177,12 @@ function failLost(tx: Transaction, { lost }: NewGroup, node: string): string[] {
   const failed: string[] = []
   for (const { id } of tx.state.tasks.values()) {
     // Failing one of a gang may have ended others.
-    const task = tx.need('tasks', id, 'task')
+    const task = tx.getOrThrow('tasks', id, 'task')
     const reason = isFinal(task.state) ? undefined : reasonToFail(tx, task, node, lost)
     if (!reason) continue
     tx.put('tasks', id, { ...task, state: 'Failed', reason, token_sha256: null, finished_at: tx.at })
     taskEvent(tx, task, 'Failed', reason)
-    settle(tx, task.workload)
+    failGang(tx, task.workload)
     failed.push(id)
   }
   return failed
@@ -202,7 +202,7 @@ function reasonToFail(
     return task.node === node
       ? undefined
       : { code: 'node_lost', message: `what became of it is not known: ${lost}` }
-  const upload = tx.get('experiments', task.workload)?.spec.code?.upload
+  const upload = tx.get('workloads', task.workload)?.spec.code?.upload
   if (upload === undefined || tx.get('blobs', upload)) return undefined
   return { code: 'code_lost', message: `its uploaded code is not there any more: ${lost}` }
 }

@@ -6,7 +6,7 @@ import { plan } from './plan.ts'
 import { calm } from './surroundings.ts'
 import { begin, pass, passAndTell } from './testing/pass.ts'
 
-const reasonOf = ({ state }: Replica, id: string) => state.experiments.get(id)?.reason
+const reasonOf = ({ state }: Replica, id: string) => state.workloads.get(id)?.reason
 
 /** Each on a GPU, for two days at most. */
 function running(replica: Replica, owners: Record<string, string>, team?: string): void {

@@ -21,9 +21,9 @@ export const isNextInLine = (entry: Entry, now: number): boolean =>
  * Who goes first in a class, whatever its owner has had: those that are next in line, then the one that has waited
  * longest, if that is clearly longer than usual. One at a time, so that what is due to others is hardly touched.
  */
-export class Elders {
+export class Aging {
   /** Empty while nobody has waited long: every turn asks. */
-  readonly #byRank: Turn[][] = []
+  readonly #byPriority: Turn[][] = []
   readonly #now: number
 
   constructor(turns: readonly Turn[], now: number) {
@@ -36,12 +36,13 @@ export class Elders {
     const elders = long
       .filter((turn) => isNext(turn) || waited(turn) >= timesUsual * usual)
       .sort((a, b) => isNext(b) - isNext(a) || waited(b) - waited(a) || (before(a.head, b.head) ? -1 : 1))
-    for (let rank = 0; rank <= priorityClasses.length; rank++) this.#byRank.push([])
-    for (const turn of elders) this.#byRank[turn.lane.rank + Number(waited(turn) >= liftAfterMs)]?.push(turn)
+    for (let level = 0; level <= priorityClasses.length; level++) this.#byPriority.push([])
+    for (const turn of elders)
+      this.#byPriority[turn.lane.level + Number(waited(turn) >= liftAfterMs)]?.push(turn)
   }
 
-  first(rank: number): Turn | undefined {
-    return this.#byRank[rank]?.[0]
+  first(level: number): Turn | undefined {
+    return this.#byPriority[level]?.[0]
   }
 
   /**
@@ -49,15 +50,15 @@ export class Elders {
    * another would become so before the eldest was asked, and so on for days.
    */
   hadTurn(turn: Turn): void {
-    if (!this.#byRank.length) return
-    const elders = this.#byRank.find((all) => all[0] === turn)
+    if (!this.#byPriority.length) return
+    const elders = this.#byPriority.find((all) => all[0] === turn)
     if (elders && !isNextInLine(turn.head, this.#now)) elders.length = 0
     else this.remove(turn)
   }
 
   /** The one after it takes its place. */
   remove(turn: Turn): void {
-    if (!this.#byRank.length) return
-    for (const elders of this.#byRank) if (elders.includes(turn)) elders.splice(elders.indexOf(turn), 1)
+    if (!this.#byPriority.length) return
+    for (const elders of this.#byPriority) if (elders.includes(turn)) elders.splice(elders.indexOf(turn), 1)
   }
 }

@@ -1,16 +1,16 @@
 import { unlimitedMs } from '../state/rules/reserved.ts'
 import type { TaskRow } from '../state/state.ts'
-import type { Board, Take } from './capacity-view.ts'
+import type { CapacityView, Take } from './capacity-view.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { type Gang, leastGpus } from './gang.ts'
 import { type Hold, within } from './holds.ts'
 import { type Bounds, type PlaceContext, placeGang } from './place.ts'
 import type { Calendar } from './reservations.ts'
-import { RoomWatch } from './capacity-watch.ts'
-import type { Bound, Site } from './node-capacity.ts'
+import { CapacityWatch } from './capacity-watch.ts'
+import type { Bound, NodeCapacity } from './node-capacity.ts'
 
 /** What stands in a gang's way beside those who run. */
-export interface Kept {
+export interface BackfillSlot {
   /** Room that is kept for others. */
   readonly bounds: Bounds
   readonly calendar: Calendar
@@ -35,7 +35,7 @@ export function* keepFor(
   context: PlaceContext,
   index: ClusterIndex,
   gang: Gang,
-  kept: Kept,
+  kept: BackfillSlot,
   now: number,
 ): Generator<void, Hold | undefined, void> {
   const { board } = index
@@ -72,17 +72,17 @@ const mostAsked = 16
 
 /** Endings on a site are not worth trying before it could have GPUs enough for one task of the gang. */
 class Aside {
-  readonly #board: Board
+  readonly #board: CapacityView
   readonly #least: number
-  readonly #bySite = new Map<Site, { gpus: number; endings: Ending[] }>()
+  readonly #bySite = new Map<NodeCapacity, { gpus: number; endings: Ending[] }>()
 
-  constructor(board: Board, gang: Gang) {
+  constructor(board: CapacityView, gang: Gang) {
     this.#board = board
     this.#least = leastGpus(gang)
   }
 
   /** Puts it aside, or answers the site with all that is over there and was not answered yet. */
-  add(ending: Ending): { site: Site; endings: readonly Ending[] } | undefined {
+  add(ending: Ending): { site: NodeCapacity; endings: readonly Ending[] } | undefined {
     const { task, take } = ending
     const site = take?.site ?? this.#board.site(task?.node ?? '')
     if (!site) return undefined
@@ -99,12 +99,12 @@ function* firstRoom(
   context: PlaceContext,
   { board, releases }: ClusterIndex,
   gang: Gang,
-  { bounds, calendar, placed }: Kept,
+  { bounds, calendar, placed }: BackfillSlot,
   now: number,
   ended: Ending[],
 ): Generator<void, Found | undefined, void> {
   const { workload } = gang
-  const room = new RoomWatch(board, gang, bounds)
+  const room = new CapacityWatch(board, gang, bounds)
   let asked = 0
   const attempt = (at: number): Take[] | undefined => {
     if (!room.hasRoom()) return undefined
@@ -183,4 +183,4 @@ export function keptOf(takes: readonly Take[]): Map<number, Bound> {
   return kept
 }
 
-const restOf = ({ cpu, memory, disk, gpu }: Site) => ({ cpu, memory, disk, gpu })
+const restOf = ({ cpu, memory, disk, gpu }: NodeCapacity) => ({ cpu, memory, disk, gpu })

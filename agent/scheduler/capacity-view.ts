@@ -4,7 +4,16 @@ import type { NodeRow, TaskRow } from '../state/state.ts'
 import { chooseDevices } from './devices.ts'
 import { runtimeFor } from './fit.ts'
 import type { Shape } from './shape.ts'
-import { type Bound, type Device, newSite, occupy, refresh, setRow, shareLeft, type Site } from './node-capacity.ts'
+import {
+  type Bound,
+  type Device,
+  newNodeCapacity,
+  occupy,
+  refresh,
+  setRow,
+  shareLeft,
+  type NodeCapacity,
+} from './node-capacity.ts'
 import type { Surroundings } from './surroundings.ts'
 
 /** How many tasks of a shape each site could take, kept up to date as sites change. */
@@ -23,7 +32,7 @@ interface Capacity {
 
 /** One task put on a site for the time being. */
 export interface Take {
-  readonly site: Site
+  readonly site: NodeCapacity
   readonly shape: Shape
   readonly gpus: readonly string[]
   /** Of these, the ones that nobody had: a share may be of one that others share already. */
@@ -38,10 +47,10 @@ const mostOfOne = 2_000
  * What is free where. It follows the replicated state by rows, and plans are tried on it: what is taken is given back
  * before the next change of rows.
  */
-export class Board {
-  readonly sites: Site[] = []
-  readonly #byId = new Map<string, Site>()
-  readonly #siteOfTask = new Map<string, Site>()
+export class CapacityView {
+  readonly sites: NodeCapacity[] = []
+  readonly #byId = new Map<string, NodeCapacity>()
+  readonly #siteOfTask = new Map<string, NodeCapacity>()
   readonly #capacities = new Map<Shape, Capacity>()
   readonly #kinds = new Map<string, number>()
   readonly #usable = new Map<Shape, (boolean | undefined)[]>()
@@ -60,7 +69,7 @@ export class Board {
 
   /** Sites stand in the order in which their nodes joined, whatever order the rows came in. */
   #add(row: NodeRow): void {
-    const site = newSite(this.sites.length, row, this.#kindOf)
+    const site = newNodeCapacity(this.sites.length, row, this.#kindOf)
     this.#byId.set(row.id, site)
     this.sites.push(site)
     const last = this.sites[this.sites.length - 2]
@@ -68,7 +77,7 @@ export class Board {
     this.#touch(site)
   }
 
-  #remove(site: Site): void {
+  #remove(site: NodeCapacity): void {
     this.#byId.delete(site.row.id)
     for (const task of site.holders.keys()) this.#siteOfTask.delete(task)
     this.sites.splice(site.index, 1)
@@ -82,7 +91,7 @@ export class Board {
     this.#changes = []
   }
 
-  site(node: string): Site | undefined {
+  site(node: string): NodeCapacity | undefined {
     return this.#byId.get(node)
   }
 
@@ -155,12 +164,12 @@ export class Board {
   }
 
   /** The same for one site of which some is kept for others. */
-  capacityWithin(shape: Shape, site: Site, bound: Bound): number {
+  capacityWithin(shape: Shape, site: NodeCapacity, bound: Bound): number {
     return (this.capacity(shape).of[site.index] ?? 0) === 0 ? 0 : this.#room(shape, site, bound)
   }
 
   /** Takes what a task needs; undefined when the site has no room for it. */
-  take(shape: Shape, site: Site, bound?: Bound): Take | undefined {
+  take(shape: Shape, site: NodeCapacity, bound?: Bound): Take | undefined {
     if (this.#room(shape, site, bound) < 1) return undefined
     const gpus = this.#devices(shape, site, bound)
     const before = site.gpu
@@ -189,13 +198,13 @@ export class Board {
   }
 
   /** The same as `able`, remembered. */
-  canEver(shape: Shape, site: Site): boolean {
+  canEver(shape: Shape, site: NodeCapacity): boolean {
     this.capacity(shape)
     return this.#capacities.get(shape)?.able[site.index]?.able ?? false
   }
 
   /** Could the node as it is described ever run the shape, empty? */
-  able(shape: Shape, site: Site): boolean {
+  able(shape: Shape, site: NodeCapacity): boolean {
     const { row } = site
     const { resources } = shape
     const { allocatable } = row
@@ -208,7 +217,7 @@ export class Board {
   }
 
   /** Free devices a task of the shape may have, and those that others have. */
-  devicesFor(shape: Shape, site: Site): { free: Device[]; held: Device[]; blocked: Device[] } {
+  devicesFor(shape: Shape, site: NodeCapacity): { free: Device[]; held: Device[]; blocked: Device[] } {
     const usable = site.devices.filter((device) => this.#isUsable(shape, device))
     const isFree = (device: Device) =>
       shape.need?.share === undefined ? device.holders === 0 : shareLeft(device) >= shape.need.share
@@ -227,7 +236,7 @@ export class Board {
     return known
   }
 
-  #touch(site: Site): void {
+  #touch(site: NodeCapacity): void {
     this.#changes.push(site.index)
     if (this.#changes.length <= mostChanges) return
     this.#forgotten += this.#changes.length
@@ -252,12 +261,12 @@ export class Board {
     known.suits[index] = undefined
   }
 
-  #room(shape: Shape, site: Site, bound?: Bound): number {
+  #room(shape: Shape, site: NodeCapacity, bound?: Bound): number {
     return site.closed ? 0 : this.roomIfOpen(shape, site, bound)
   }
 
   /** For how many tasks of the shape the site has enough free, whether or not it takes work now. */
-  roomIfOpen(shape: Shape, site: Site, bound?: Bound): number {
+  roomIfOpen(shape: Shape, site: NodeCapacity, bound?: Bound): number {
     const cpu = bound ? Math.min(bound.cpu, site.cpu) : site.cpu
     const memory = bound ? Math.min(bound.memory, site.memory) : site.memory
     let room = Math.min(mostOfOne, Math.floor(cpu / shape.cpu), Math.floor(memory / shape.memory))
@@ -268,7 +277,7 @@ export class Board {
     return Math.max(0, room)
   }
 
-  #gpuRoom(shape: Shape, site: Site, bound?: Bound): number {
+  #gpuRoom(shape: Shape, site: NodeCapacity, bound?: Bound): number {
     const share = shape.need?.share
     let count = 0
     let idle = bound?.gpu ?? Infinity
@@ -289,7 +298,7 @@ export class Board {
     return (known[device.kind] ??= usableGpu(device.gpu, shape.need, shape.constraints))
   }
 
-  #devices(shape: Shape, site: Site, bound: Bound | undefined): string[] {
+  #devices(shape: Shape, site: NodeCapacity, bound: Bound | undefined): string[] {
     if (shape.gpu === 0 && !shape.need?.share) return []
     const mayOpen = shape.need?.share === undefined || !bound || bound.gpu >= 1
     const free = this.devicesFor(shape, site).free.filter(

@@ -1,18 +1,18 @@
-import type { Board } from './capacity-view.ts'
+import type { CapacityView } from './capacity-view.ts'
 import type { Gang } from './gang.ts'
 import type { Bounds } from './place.ts'
-import type { Site } from './node-capacity.ts'
+import type { NodeCapacity } from './node-capacity.ts'
 
 /** `hasRoom` for one gang while sites change one by one: what is kept of the others is not counted again. */
-export class RoomWatch {
-  readonly #board: Board
+export class CapacityWatch {
+  readonly #board: CapacityView
   readonly #gang: Gang
   readonly #bounds: Bounds
   /** By bounded site: how many tasks of each part it takes less than it could. */
   readonly #short = new Map<number, number[]>()
   readonly #sums: number[]
 
-  constructor(board: Board, gang: Gang, bounds: Bounds) {
+  constructor(board: CapacityView, gang: Gang, bounds: Bounds) {
     this.#board = board
     this.#gang = gang
     this.#bounds = bounds
@@ -25,7 +25,7 @@ export class RoomWatch {
     })
   }
 
-  changed(site: Site): void {
+  changed(site: NodeCapacity): void {
     const bound = this.#bounds.get(site.index)
     if (!bound) return
     const before = this.#short.get(site.index)

@@ -2,10 +2,10 @@ import { holdsResources } from '../../contract/index.ts'
 import type { Applied } from '../state/commands.ts'
 import type { State, TaskRow } from '../state/state.ts'
 import { type Workload, workloadOf } from '../state/workloads.ts'
-import { Board } from './capacity-view.ts'
+import { CapacityView } from './capacity-view.ts'
 import { endOf, waitingGangs } from './gang.ts'
 import { type Entry, Lanes } from './lanes.ts'
-import { type Leaver, leaversOf } from './victims.ts'
+import { type VictimGang, victimGangsOf } from './victims.ts'
 import { Releases } from './releases.ts'
 import { CalendarMemory } from './reservations.ts'
 import { Shapes } from './shape.ts'
@@ -16,7 +16,7 @@ export interface Live {
   readonly tasks: readonly TaskRow[]
   /** When it had to make room for others. */
   readonly preempted: readonly string[]
-  readonly leavers: readonly Leaver[]
+  readonly leavers: readonly VictimGang[]
 }
 
 const never: readonly string[] = []
@@ -28,7 +28,7 @@ const rowsAtOnce = 4
  * built anew from the same state give the same plans.
  */
 export class ClusterIndex {
-  readonly board = new Board()
+  readonly board = new CapacityView()
   readonly shapes = new Shapes()
   readonly lanes = new Lanes()
   readonly releases = new Releases()
@@ -47,7 +47,7 @@ export class ClusterIndex {
       index.board.setNode(row.id, row)
       if (++done % rowsAtOnce === 0) yield
     }
-    for (const id of state.experiments.keys()) {
+    for (const id of state.workloads.keys()) {
       index.#setWorkload(state, id)
       if (++done % rowsAtOnce === 0) yield
     }
@@ -64,13 +64,13 @@ export class ClusterIndex {
     const workloads = new Set<string>()
     for (const { changed } of changes) {
       for (const id of changed.get('nodes') ?? []) nodes.add(id)
-      for (const id of changed.get('experiments') ?? []) workloads.add(id)
+      for (const id of changed.get('workloads') ?? []) workloads.add(id)
       for (const id of changed.get('tasks') ?? []) {
         const workload = state.tasks.get(id)?.workload
         if (workload !== undefined) workloads.add(workload)
       }
       // What a queue adds is part of the workloads in it.
-      if (changed.has('queues')) for (const id of state.experiments.keys()) workloads.add(id)
+      if (changed.has('queues')) for (const id of state.workloads.keys()) workloads.add(id)
     }
     for (const id of nodes) this.board.setNode(id, state.nodes.get(id))
     for (const id of workloads) this.#setWorkload(state, id)
@@ -79,7 +79,7 @@ export class ClusterIndex {
   #setWorkload(state: State, id: string): void {
     const workload = workloadOf(state, id)
     const tasks = workload ? workload.tasks.flatMap((task) => state.tasks.get(task) ?? []) : []
-    const row = state.experiments.get(id)
+    const row = state.workloads.get(id)
     this.#setLive(
       id,
       workload,
@@ -112,7 +112,7 @@ export class ClusterIndex {
       this.board.setTask(task.id, task)
       this.releases.set(task, workload)
     }
-    const live = { workload, tasks, preempted, leavers: leaversOf(workload, tasks, preempted) }
+    const live = { workload, tasks, preempted, leavers: victimGangsOf(workload, tasks, preempted) }
     this.live.set(id, live)
     if (workload.preemptible) this.preemptible.set(id, live)
   }

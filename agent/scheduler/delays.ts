@@ -2,7 +2,7 @@ import type { State } from '../state/state.ts'
 import type { Workload } from '../state/workloads.ts'
 import { ClusterIndex } from './cluster-index.ts'
 import type { Hold } from './holds.ts'
-import { rankOf } from './lanes.ts'
+import { priorityOf } from './lanes.ts'
 import { planSteps } from './plan.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -16,7 +16,8 @@ export function* delayedBy(
   surroundings: Surroundings,
 ): Generator<void, Hold | undefined, void> {
   const promised = (yield* keptAhead(state, surroundings)).filter(
-    ({ owner, certain }) => certain && owner.owner !== workload.owner && rankOf(owner) >= rankOf(workload),
+    ({ owner, certain }) =>
+      certain && owner.owner !== workload.owner && priorityOf(owner) >= priorityOf(workload),
   )
   if (!promised.length) return undefined
   const then = yield* keptAhead(longer, surroundings)

@@ -61,7 +61,7 @@ describe('beside a reservation', () => {
   it('people of its team are told how to use it', () => {
     const replica = reservedIn(0)
     replica.do({ type: 'team.put', name: 'vision', change: {} })
-    replica.do({ type: 'team.member', team: 'vision', user: 'admin', rank: 'member' })
+    replica.do({ type: 'team.member', team: 'vision', user: 'admin', role: 'member' })
     replica.submit('own', { gpu: 1, owner: 'admin' })
     expect(why(replica, 'own').help).toEqual([
       'as work of the team vision it would start now: `--team vision`',
@@ -162,7 +162,7 @@ describe('GPUs that are out of the pool', () => {
   }
   function submit(replica: Replica): void {
     const command = submission('a', { gpu: 2 })
-    if (command.type === 'experiment.create') checkFeasible(replica.state, command.spec, 'ana')
+    if (command.type === 'workload.create') checkFeasible(replica.state, command.spec, 'ana')
     replica.do(command)
   }
 

@@ -6,8 +6,8 @@ import type { Take } from './capacity-view.ts'
 import { ClusterIndex } from './cluster-index.ts'
 import { estimate } from './estimate.ts'
 import type { Gang } from './gang.ts'
-import { helpFor, imagesToPull } from './suggestions.ts'
-import type { KeptRoom } from './held-capacity.ts'
+import { suggestionsFor, imagesToPull } from './suggestions.ts'
+import type { HeldCapacity } from './held-capacity.ts'
 import { QuotaCheck } from './limits.ts'
 import type { Entry } from './lanes.ts'
 import { Pass, type Trace } from './pass.ts'
@@ -15,15 +15,15 @@ import { placementsOf } from './placements.ts'
 import type { Plan } from './plan.ts'
 import type { Shape } from './shape.ts'
 import { shareTable } from './fair-share.ts'
-import type { Site } from './node-capacity.ts'
+import type { NodeCapacity } from './node-capacity.ts'
 import type { Surroundings } from './surroundings.ts'
-import { Turns } from './fair-share-queue.ts'
+import { FairShareQueue } from './fair-share-queue.ts'
 import { reasonsOn, type Why, why } from './pending-reasons.ts'
 
 /** So many of those ahead, and of those who hold what is asked for, are named. */
 const mostNamed = 10
 /** Has the node all but the GPUs for so many tasks? */
-const hasOther = (site: Site, { cpu, memory, disk }: Shape, tasks: number): boolean =>
+const hasOther = (site: NodeCapacity, { cpu, memory, disk }: Shape, tasks: number): boolean =>
   cpu * tasks <= site.cpu && memory * tasks <= site.memory && disk * tasks <= site.disk
 
 /**
@@ -83,7 +83,7 @@ export function* explainSteps(
     help: [
       ...(placeable
         ? []
-        : helpFor(index, surroundings, { state, entry, plan, rules: seen.rules, quotaAgainst })),
+        : suggestionsFor(index, surroundings, { state, entry, plan, rules: seen.rules, quotaAgainst })),
       ...imagesToPull(index, state, surroundings, entry),
     ],
   }
@@ -95,9 +95,7 @@ function settled(state: State, { id, tasks }: Workload): Explanation {
   const placements = rows
     .filter((task) => holdsResources(task.state))
     .flatMap(({ id: task, node, gpus }) => (node === null ? [] : [{ task, node, gpus: [...gpus] }]))
-  const reason = rows.every((task) => isFinal(task.state))
-    ? (state.experiments.get(id)?.reason ?? null)
-    : null
+  const reason = rows.every((task) => isFinal(task.state)) ? (state.workloads.get(id)?.reason ?? null) : null
   const nodes = [...new Set(placements.map(({ node }) => node))].map((node) => ({
     node,
     name: state.nodes.get(node)?.name ?? node,
@@ -129,7 +127,7 @@ function* standing(
 ): Generator<void, { position: number; before: Entry[] }, void> {
   const own = (entry.gangs[0]?.gpus ?? 0) > 0 ? 'gpu' : 'cpu'
   const same = [...lanes.byKey.values()].filter(({ pool }) => pool === own)
-  const turns = new Turns(same, shareTable(state, lanes, now), now)
+  const turns = new FairShareQueue(same, shareTable(state, lanes, now), now)
   const before: Entry[] = []
   for (let turn = turns.next(); turn && turn.head !== entry; turn = turns.next()) {
     before.push(turn.head)
@@ -158,7 +156,7 @@ class Witness implements Trace {
   readonly #surroundings: Surroundings
   readonly #target: Entry
   /** What is placed before it in the same pass, and holds something from then on. */
-  readonly #goes = new Map<Site, TaskRow[]>()
+  readonly #goes = new Map<NodeCapacity, TaskRow[]>()
 
   constructor(index: ClusterIndex, state: State, surroundings: Surroundings, target: Entry) {
     this.#index = index
@@ -167,7 +165,7 @@ class Witness implements Trace {
     this.#target = target
   }
 
-  visited(entry: Entry, gang: Gang, verdict: Why | null, takes: readonly Take[], kept: KeptRoom): void {
+  visited(entry: Entry, gang: Gang, verdict: Why | null, takes: readonly Take[], kept: HeldCapacity): void {
     if (verdict && !this.verdicts.has(entry.workload.id)) this.verdicts.set(entry.workload.id, verdict)
     if (entry !== this.#target) {
       for (const [at, { site, gpus }] of takes.entries()) {
@@ -187,7 +185,7 @@ class Witness implements Trace {
       this.nodes.push({ node: row.id, name: row.name, fits: true, reasons: [], holders: [] })
   }
 
-  #look(gang: Gang, verdict: Why, kept: KeptRoom): void {
+  #look(gang: Gang, verdict: Why, kept: HeldCapacity): void {
     const first = verdict.reason(gang.workload)
     this.rules = [first, ...this.#others(gang).filter(({ code }) => code !== first.code)]
     const { board } = this.#index

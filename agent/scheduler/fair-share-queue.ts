@@ -1,5 +1,5 @@
 import { priorityClasses } from '../../contract/index.ts'
-import { Elders, liftAfterMs } from './aging.ts'
+import { Aging, liftAfterMs } from './aging.ts'
 import { before, type Entry, type Lane, type Turn } from './lanes.ts'
 
 /** What was used so far, by weight. Subjects are `team:NAME` and `user:NAME`. */
@@ -26,11 +26,11 @@ type TeamTurns = Served & { readonly users: Map<string, UserTurns> }
  * Whose turn it is: the higher class; in it who has waited long (`Elders`); then the team that
  * had least by its share; in that the user; then the oldest. After 48 h of waiting a workload counts as one class higher.
  */
-export class Turns {
+export class FairShareQueue {
   readonly #classes: Map<string, TeamTurns>[] = []
   readonly #shares: Shares
   readonly #now: number
-  readonly #elders: Elders
+  readonly #elders: Aging
   /** What was placed in this pass, by subject. */
   readonly #charged = new Map<string, number>()
 
@@ -43,15 +43,15 @@ export class Turns {
       if (head) turns.push({ lane, at: 0, head })
     }
     for (const turn of turns) this.#enter(turn)
-    this.#elders = new Elders(turns, now)
+    this.#elders = new Aging(turns, now)
   }
 
   /** The turn stays until it is skipped or ended. */
   next(): Turn | undefined {
-    for (let rank = priorityClasses.length; rank >= 0; rank--) {
-      const eldest = this.#elders.first(rank)
+    for (let level = priorityClasses.length; level >= 0; level--) {
+      const eldest = this.#elders.first(level)
       if (eldest) return eldest
-      const teams = this.#classes[rank]
+      const teams = this.#classes[level]
       if (!teams?.size) continue
       const user = least(least(teams.values())?.users.values() ?? [])
       return user?.turns.reduce((first, turn) => (before(turn.head, first.head) ? turn : first))
@@ -71,7 +71,7 @@ export class Turns {
     let at = turn.at + 1
     let next = lane.members[at]
     while (next && isPassed?.(next)) next = lane.members[++at]
-    if (next && this.#rankOf(next, lane) === this.#rankOf(turn.head, lane)) {
+    if (next && this.#priorityOf(next, lane) === this.#priorityOf(turn.head, lane)) {
       turn.at = at
       turn.head = next
       return
@@ -83,7 +83,7 @@ export class Turns {
   /** Nothing more of this lane. */
   end(turn: Turn): void {
     this.#elders.hadTurn(turn)
-    const teams = this.#classes[this.#rankOf(turn.head, turn.lane)]
+    const teams = this.#classes[this.#priorityOf(turn.head, turn.lane)]
     const team = teams?.get(turn.lane.team)
     const user = team?.users.get(turn.lane.user)
     if (!teams || !team || !user) return
@@ -121,14 +121,14 @@ export class Turns {
     return this.#shares.of(subject) + (this.#charged.get(subject) ?? 0)
   }
 
-  #rankOf({ waitingSince }: Entry, { team, user, rank }: Lane): number {
+  #priorityOf({ waitingSince }: Entry, { team, user, level }: Lane): number {
     const old = this.#now - waitingSince >= liftAfterMs
-    return old && !this.#shares.overserved(team, user) ? rank + 1 : rank
+    return old && !this.#shares.overserved(team, user) ? level + 1 : level
   }
 
   #enter(turn: Turn): void {
     const { team, user } = turn.lane
-    const teams = (this.#classes[this.#rankOf(turn.head, turn.lane)] ??= new Map<string, TeamTurns>())
+    const teams = (this.#classes[this.#priorityOf(turn.head, turn.lane)] ??= new Map<string, TeamTurns>())
     let inTeam = teams.get(team)
     if (!inTeam) teams.set(team, (inTeam = { name: team, share: this.#shareOf(team), users: new Map() }))
     let ofUser = inTeam.users.get(user)

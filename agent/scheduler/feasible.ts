@@ -1,7 +1,7 @@
 import { Map as ImmutableMap } from 'immutable'
 import {
   type Constraint,
-  type ExperimentSpec,
+  type WorkloadSpec,
   formatBytes,
   formatConstraint,
   ProblemError,
@@ -19,7 +19,7 @@ import { amount, runtimeFor, whyNoRuntime } from './fit.ts'
 import { type Gang, gangOf, gpusOf, type Part, waitingGangs } from './gang.ts'
 import { placeGang } from './place.ts'
 import type { Shape } from './shape.ts'
-import type { Site } from './node-capacity.ts'
+import type { NodeCapacity } from './node-capacity.ts'
 import { calm } from './surroundings.ts'
 import { gpuWords, listed, reasonsOn } from './pending-reasons.ts'
 
@@ -27,18 +27,18 @@ import { gpuWords, listed, reasonsOn } from './pending-reasons.ts'
 export function withSubmission(
   state: State,
   id: string,
-  spec: ExperimentSpec,
+  spec: WorkloadSpec,
   owner: string,
   now: number,
 ): State {
-  return tried(state, { type: 'experiment.create', id, spec, owner }, now)
+  return tried(state, { type: 'workload.create', kind: 'experiment', id, spec, owner }, now)
 }
 
 /**
  * Throws `never_fits` when the nodes, all at their emptiest, could not run it, with the nearest that they could. A node
  * that has not reported yet may turn out to be the one that fits. Nor may it exceed what `owner` may ever hold.
  */
-export function checkFeasible(state: State, spec: ExperimentSpec, owner: string): void {
+export function checkFeasible(state: State, spec: WorkloadSpec, owner: string): void {
   const index = emptyNodes(state)
   if (!index) return
   const asked = withSubmission({ ...state, ...nothingRuns }, 'asked', spec, owner, Date.now())
@@ -55,8 +55,8 @@ export function checkFeasible(state: State, spec: ExperimentSpec, owner: string)
   if (!fits(index, gang)) throw tooMany(index, gang)
 }
 
-const nothingRuns: Pick<State, 'experiments' | 'tasks'> = {
-  experiments: ImmutableMap(),
+const nothingRuns: Pick<State, 'workloads' | 'tasks'> = {
+  workloads: ImmutableMap(),
   tasks: ImmutableMap(),
 }
 
@@ -106,7 +106,7 @@ function checkPart(
   index: ClusterIndex,
   gang: Gang,
   part: Part,
-  spec: ExperimentSpec,
+  spec: WorkloadSpec,
   ofItsQueue: readonly Constraint[],
 ): void {
   const { shape, tasks } = part
@@ -159,7 +159,7 @@ const ofConstraints =
 const ofQueue = (queue: string) =>
   `The queue ${queue} asks for that: choose another, or have an admin change it; see \`submarine queue list\`.`
 
-function whyNoImage(sites: readonly Site[], shape: Shape, role: string): [string, { hint: string }] {
+function whyNoImage(sites: readonly NodeCapacity[], shape: Shape, role: string): [string, { hint: string }] {
   const other = sites.find(({ row }) => runtimeFor(row, { image: shape.image }))
   return other
     ? [
@@ -173,20 +173,24 @@ function whyNoImage(sites: readonly Site[], shape: Shape, role: string): [string
 }
 
 /** What a task of the shape could have of a node with nothing on it. */
-function mostOn({ board }: ClusterIndex, shape: Shape, site: Site): Resources {
+function mostOn({ board }: ClusterIndex, shape: Shape, site: NodeCapacity): Resources {
   const { free, held, blocked } = board.devicesFor(shape, site)
   return { ...(site.row.allocatable ?? nothing), gpu: free.length + held.length + blocked.length }
 }
 
 /** The one that meets most of its constraints, then has the largest part of what it asks for. */
-function nearestSite(index: ClusterIndex, shape: Shape, sites: readonly Site[]): Site | undefined {
+function nearestSite(
+  index: ClusterIndex,
+  shape: Shape,
+  sites: readonly NodeCapacity[],
+): NodeCapacity | undefined {
   const asked = { ...shape.resources, gpu: gpusOf(shape) }
-  const lack = (site: Site) => {
+  const lack = (site: NodeCapacity) => {
     const most = mostOn(index, shape, site)
     const unmet = shape.constraints.filter((one) => !meets(site.row, one)).length
     return lacking(asked, most).reduce((sum, kind) => sum + 1 - most[kind] / asked[kind], 100 * unmet)
   }
-  const gpusOn = (site: Site) => (asked.gpu ? site.devices.length : 0)
+  const gpusOn = (site: NodeCapacity) => (asked.gpu ? site.devices.length : 0)
   return sites
     .map((site) => ({ site, lack: lack(site) }))
     .toSorted(
@@ -194,14 +198,14 @@ function nearestSite(index: ClusterIndex, shape: Shape, sites: readonly Site[]):
     )[0]?.site
 }
 
-function allOf(index: ClusterIndex, shape: Shape, site: Site): string {
+function allOf(index: ClusterIndex, shape: Shape, site: NodeCapacity): string {
   const most = mostOn(index, shape, site)
   const kinds = (['cpu', 'memory', 'disk', 'gpu'] as const).filter((kind) => shape.resources[kind] > 0)
   return `Ask for no more a task than ${site.row.name} has: ${listed(kinds.map((kind) => amount(kind, most)))}.`
 }
 
 /** Was it written without roles? Then its fields stand at the top. */
-const isPlain = ({ roles }: ExperimentSpec) => Object.keys(roles).length === 1 && 'worker' in roles
+const isPlain = ({ roles }: WorkloadSpec) => Object.keys(roles).length === 1 && 'worker' in roles
 
 /** As many GPUs in several tasks, or fewer in one, with as much less of the rest. */
 function fewerGpus(index: ClusterIndex, { workload }: Gang, { shape, tasks }: Part): string | undefined {

@@ -4,8 +4,8 @@ import { keepFor, type Placed } from './backfill.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import type { Gang } from './gang.ts'
 import { type Hold, lastingBounds } from './holds.ts'
-import type { KeptRoom } from './held-capacity.ts'
-import { Leavers } from './victims.ts'
+import type { HeldCapacity } from './held-capacity.ts'
+import { VictimIndex } from './victims.ts'
 import type { Leaving } from './leaving.ts'
 import type { QuotaCheck } from './limits.ts'
 import type { PlaceContext } from './place.ts'
@@ -28,7 +28,7 @@ export interface HeadParts {
   readonly calendar: Calendar
   readonly quotas: QuotaCheck
   readonly placed: readonly Placed[]
-  readonly kept: KeptRoom
+  readonly kept: HeldCapacity
   readonly leaving: Leaving
   readonly commands: Command[]
 }
@@ -43,14 +43,14 @@ export interface Headway {
 export class Heads {
   readonly preempt: Preemption[] = []
   readonly #parts: HeadParts
-  readonly #leavers: Leavers
+  readonly #leavers: VictimIndex
   /** Of the heads for which room is kept, one each. */
   readonly #pools = new Set<string>()
   #tried = 0
 
   constructor(parts: HeadParts) {
     this.#parts = parts
-    this.#leavers = new Leavers(parts.index, parts.now)
+    this.#leavers = new VictimIndex(parts.index, parts.now)
   }
 
   mayBe(gang: Gang): boolean {

@@ -1,25 +1,25 @@
 import type { Reason } from '../../contract/index.ts'
 import type { Workload } from '../state/workloads.ts'
-import type { Board, Take } from './capacity-view.ts'
+import type { CapacityView, Take } from './capacity-view.ts'
 import { endOf, type Gang, hasGpus } from './gang.ts'
 import { applyingTo, beginsOf, boundsFor, charge, type Hold, type Keepers, within } from './holds.ts'
 import type { Leaving } from './leaving.ts'
 import type { Bounds } from './place.ts'
 import type { Calendar } from './reservations.ts'
 import type { Shape } from './shape.ts'
-import type { Site } from './node-capacity.ts'
+import type { NodeCapacity } from './node-capacity.ts'
 import { keptReasons, type Why, why } from './pending-reasons.ts'
 
 /** Room that one pass keeps: for those who are ahead, for whom others leave, and for reservations. */
-export class KeptRoom {
+export class HeldCapacity {
   readonly holds: Hold[] = []
-  readonly #board: Board
+  readonly #board: CapacityView
   readonly #calendar: Calendar
   readonly #leaving: Leaving
   readonly #bounds = new Map<string, Bounds>()
   readonly #reserved = new Map<string, Bounds>()
 
-  constructor(board: Board, calendar: Calendar, leaving: Leaving) {
+  constructor(board: CapacityView, calendar: Calendar, leaving: Leaving) {
     this.#board = board
     this.#calendar = calendar
     this.#leaving = leaving
@@ -73,7 +73,7 @@ export class KeptRoom {
   }
 
   /** What keeps a task of the workload off a site that has room for it; nothing where enough is left beside. */
-  reasonsOn(workload: Workload, shape: Shape, site: Site, now: number): Reason[] {
+  reasonsOn(workload: Workload, shape: Shape, site: NodeCapacity, now: number): Reason[] {
     const end = endOf(workload, now)
     const bound = this.boundsFor(workload, end).get(site.index)
     if (!bound || this.#board.capacityWithin(shape, site, bound) > 0) return []

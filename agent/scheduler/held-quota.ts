@@ -4,7 +4,7 @@ import { nothingUsed, type Use } from '../state/rules/allocations.ts'
 import { askOf, overLimitsOf, plus } from '../state/rules/quota.ts'
 import { gpusOf, sharersOf, subjectsOf } from '../state/rules/fair-share.ts'
 import type { State, TaskRow } from '../state/state.ts'
-import type { Board } from './capacity-view.ts'
+import type { CapacityView } from './capacity-view.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { endOf, type Gang, type Part } from './gang.ts'
 import { type Blocked, type Why, why } from './pending-reasons.ts'
@@ -28,7 +28,7 @@ interface Start {
  * What one pass keeps of quotas for those who have waited long, as `KeptRoom` does of nodes: otherwise small work takes
  * each GPU of a quota as it comes free, and what needs several never starts.
  */
-export class KeptQuota {
+export class HeldQuota {
   /** Those for whom somebody had to wait. */
   readonly awaited = new Set<Blocked>()
   /** By subject, for the first who waits for it. */
@@ -109,7 +109,7 @@ function givenBack(task: TaskRow): Use {
 }
 
 /** Could the nodes that take work have these tasks, if they had nothing else? */
-function hasNodes(board: Board, { shape, tasks }: Part): boolean {
+function hasNodes(board: CapacityView, { shape, tasks }: Part): boolean {
   const kinds = (['gpu', 'cpu', 'memory', 'disk'] as const).filter((kind) => shape.resources[kind] > 0)
   let room = 0
   return board.sites.some((site) => {

@@ -4,7 +4,7 @@ import type { ReservationRow } from '../state/state.ts'
 import type { Workload } from '../state/workloads.ts'
 import type { Leaving } from './leaving.ts'
 import { besideNominated, type Promised } from './nominations.ts'
-import type { Bound, Site } from './node-capacity.ts'
+import type { Bound, NodeCapacity } from './node-capacity.ts'
 
 /** Room that is kept for somebody from some time on. */
 export interface Hold {
@@ -49,7 +49,12 @@ export function boundsFor(holds: readonly Hold[], workload: Workload, end: numbe
 }
 
 /** The same for one site, as it stands while somebody is tried without others on it. `besides`: what else limits it. */
-function boundOn(site: Site, holds: readonly Hold[], leaving: Leaving, besides: Bounds): Bound | undefined {
+function boundOn(
+  site: NodeCapacity,
+  holds: readonly Hold[],
+  leaving: Leaving,
+  besides: Bounds,
+): Bound | undefined {
   const promised = holds.flatMap((hold) => {
     const here = hold.promised?.get(site)
     return here ? { promised: new Map([[site, here]]) } : []
@@ -74,7 +79,7 @@ export function lastingBounds(
 ) {
   const beyond = boundsFor(holds, workload, Infinity, leaving)
   const applying = applyingTo(holds, workload, Infinity)
-  const boundNow = (site: Site) => boundOn(site, applying, leaving, reserved)
+  const boundNow = (site: NodeCapacity) => boundOn(site, applying, leaving, reserved)
   return { beyond, bounds: within(beyond, reserved), boundNow }
 }
 

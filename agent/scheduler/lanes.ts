@@ -23,7 +23,7 @@ export interface Entry {
 export interface Lane {
   readonly key: string
   readonly pool: Pool
-  readonly rank: number
+  readonly level: number
   /** `team:NAME`. Work outside any team has its user here: a team of one, with all that they have had anywhere. */
   readonly team: string
   /** `user:NAME`. */
@@ -68,7 +68,7 @@ export function causeOf(reason: Pick<Reason, 'code'> | null): string | null {
 /** Work without GPUs never waits behind work with some. */
 export type Pool = 'gpu' | 'cpu'
 
-export const rankOf = ({ priority }: Workload): number => priorityClasses.indexOf(priority)
+export const priorityOf = ({ priority }: Workload): number => priorityClasses.indexOf(priority)
 export const before = (a: Entry, b: Entry): boolean =>
   a.createdAt < b.createdAt || (a.createdAt === b.createdAt && a.workload.id < b.workload.id)
 
@@ -128,7 +128,7 @@ export class Lanes {
       lane = {
         key,
         pool,
-        rank: rankOf(workload),
+        level: priorityOf(workload),
         team,
         user,
         family: gang.family,

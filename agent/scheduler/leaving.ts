@@ -1,9 +1,9 @@
-import { holdingsOf } from '../state/rules/allocations.ts'
+import { allocationsOf } from '../state/rules/allocations.ts'
 import { gpusOf, subjectsOf } from '../state/rules/fair-share.ts'
 import type { State, TaskRow } from '../state/state.ts'
 import { type Workload, workloadOf } from '../state/workloads.ts'
 import { ByOwner } from './by-owner.ts'
-import type { Site } from './node-capacity.ts'
+import type { NodeCapacity } from './node-capacity.ts'
 
 /** What a site has more of when all have left who are to. */
 export interface Left {
@@ -38,7 +38,7 @@ export class Leaving {
       this.#chosen.add(id)
       const node = task.node ?? ''
       this.#byNode.set(node, [...(this.#byNode.get(node) ?? []), id])
-      if (this.#lost && !holdingsOf(this.#state).leaving.has(id)) this.#count(this.#lost, task)
+      if (this.#lost && !allocationsOf(this.#state).leaving.has(id)) this.#count(this.#lost, task)
     }
   }
 
@@ -51,7 +51,7 @@ export class Leaving {
   get lost(): ReadonlyMap<string, number> {
     if (this.#lost) return this.#lost
     const lost = new Map<string, number>()
-    const { leaving } = holdingsOf(this.#state)
+    const { leaving } = allocationsOf(this.#state)
     for (const task of leaving.values()) this.#count(lost, task)
     for (const id of this.#chosen) {
       const task = leaving.has(id) ? undefined : this.#state.tasks.get(id)
@@ -65,14 +65,14 @@ export class Leaving {
   }
 
   /** Counted once for as long as neither the site's rows change nor who is to leave it. */
-  from(site: Site): Left {
+  from(site: NodeCapacity): Left {
     const chosen = this.#byNode.get(site.row.id)
     if (site.left?.version !== site.version || site.left.chosen !== chosen)
       site.left = this.#sum(site, chosen)
     return site.left
   }
 
-  #sum({ holders, version }: Site, chosen: Left['chosen']): Left {
+  #sum({ holders, version }: NodeCapacity, chosen: Left['chosen']): Left {
     let [cpu, memory, disk] = [0, 0, 0]
     const gpus = new Map<string, number>()
     for (const task of holders.values()) {

@@ -17,7 +17,7 @@ export interface Device {
 }
 
 /** A node as the planner sees it: what is left of it. Thousandths of a core, bytes. */
-export interface Site {
+export interface NodeCapacity {
   readonly index: number
   /** Its row's id, and why its row alone closes it: every pass asks this of all nodes, and reads no row for it. */
   readonly node: string
@@ -52,8 +52,12 @@ export interface Bound {
   readonly without: ReadonlySet<string>
 }
 
-export function newSite(index: number, row: NodeRow, kindOf: (gpu: Gpu | undefined) => number): Site {
-  const site: Site = {
+export function newNodeCapacity(
+  index: number,
+  row: NodeRow,
+  kindOf: (gpu: Gpu | undefined) => number,
+): NodeCapacity {
+  const site: NodeCapacity = {
     index,
     row,
     cpu: 0,
@@ -74,7 +78,7 @@ export function newSite(index: number, row: NodeRow, kindOf: (gpu: Gpu | undefin
   return site
 }
 
-export function setRow(site: Site, row: NodeRow, kindOf: (gpu: Gpu | undefined) => number): void {
+export function setRow(site: NodeCapacity, row: NodeRow, kindOf: (gpu: Gpu | undefined) => number): void {
   const { cpu = 0, memory = 0, disk = 0 } = row.allocatable ?? {}
   site.version++
   site.closedByRow = closedByRow(row)
@@ -95,7 +99,7 @@ export function setRow(site: Site, row: NodeRow, kindOf: (gpu: Gpu | undefined) 
 
 /** Take (1) or give back (-1) what a task holds. */
 export function occupy(
-  site: Site,
+  site: NodeCapacity,
   { resources, gpu: need }: Pick<TaskRow, 'resources' | 'gpu'>,
   uuids: readonly string[],
   sign: 1 | -1,
@@ -115,7 +119,7 @@ export function occupy(
 }
 
 /** Answers whether anything about it changed. */
-export function refresh(site: Site, surroundings: Surroundings): boolean {
+export function refresh(site: NodeCapacity, surroundings: Surroundings): boolean {
   const closed = closedWhy(site, surroundings)
   let changed = closed?.message !== site.closed?.message
   site.closed = closed
@@ -130,7 +134,7 @@ export function refresh(site: Site, surroundings: Surroundings): boolean {
   return changed
 }
 
-function closedWhy({ node, closedByRow }: Site, { liveness, diskLow }: Surroundings): Reason | null {
+function closedWhy({ node, closedByRow }: NodeCapacity, { liveness, diskLow }: Surroundings): Reason | null {
   const life = liveness(node)
   if (life !== 'ready')
     return { code: 'node_silent', message: life === 'unknown' ? 'not heard of yet' : `is ${life}` }

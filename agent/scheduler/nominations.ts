@@ -5,13 +5,13 @@ import { type Workload, workloadOf } from '../state/workloads.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import type { Hold } from './holds.ts'
 import type { Leaving } from './leaving.ts'
-import type { Bound, Site } from './node-capacity.ts'
+import type { Bound, NodeCapacity } from './node-capacity.ts'
 
 /** Where others leave for somebody: what it takes of each site. */
-export type Promised = Map<Site, Bound>
+export type Promised = Map<NodeCapacity, Bound>
 
 interface Place {
-  readonly site: Site | undefined
+  readonly site: NodeCapacity | undefined
   readonly resources: Resources
   readonly gpus: readonly string[]
 }
@@ -46,7 +46,7 @@ export function nominationHold(
 export function nominationHolds(index: ClusterIndex, state: State, now: number): Hold[] {
   const holds: Hold[] = []
   for (const id of [...index.nominated].toSorted()) {
-    const nominated = state.experiments.get(id)?.nominated
+    const nominated = state.workloads.get(id)?.nominated
     const workload = workloadOf(state, id)
     if (!nominated || !workload) continue
     const places = nominated.places.map((place) => ({ ...place, site: index.board.site(place.node) }))
@@ -84,7 +84,7 @@ export function besideNominated(
   return bounds
 }
 
-function afterLeaving(site: Site, leaving: Leaving): Bound {
+function afterLeaving(site: NodeCapacity, leaving: Leaving): Bound {
   const { cpu, memory, disk, gpus } = leaving.from(site)
   let { gpu } = site
   if (gpus.size) for (const { uuid, holders } of site.devices) if (gpus.get(uuid) === holders) gpu++

@@ -2,13 +2,13 @@ import type { Command, Placement } from '../state/commands.ts'
 import type { State } from '../state/state.ts'
 import { unlimitedMs } from '../state/rules/reserved.ts'
 import type { Placed } from './backfill.ts'
-import type { Board, Take } from './capacity-view.ts'
+import type { CapacityView, Take } from './capacity-view.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { waitedLong } from './aging.ts'
 import { endOf, type Gang, liesAnywhere } from './gang.ts'
 import { Heads } from './heads.ts'
-import { KeptQuota } from './held-quota.ts'
-import { KeptRoom } from './held-capacity.ts'
+import { HeldQuota } from './held-quota.ts'
+import { HeldCapacity } from './held-capacity.ts'
 import type { Entry, Lane, Pool, Turn } from './lanes.ts'
 import { QuotaCheck } from './limits.ts'
 import { Leaving } from './leaving.ts'
@@ -20,14 +20,14 @@ import { overruns } from './overruns.ts'
 import { Calendar } from './reservations.ts'
 import { chargesFor, shareTable } from './fair-share.ts'
 import type { Surroundings } from './surroundings.ts'
-import { type Tell, Telling } from './reason-updates.ts'
-import { type Shares, Turns } from './fair-share-queue.ts'
+import { type Tell, ReasonUpdates } from './reason-updates.ts'
+import { type Shares, FairShareQueue } from './fair-share-queue.ts'
 import { type Blocked, lacksRoom, type Why, why } from './pending-reasons.ts'
 
 /** Told of everything that was looked at, in order. */
 export interface Trace {
   /** `verdict` is null when the gang was placed. */
-  visited(entry: Entry, gang: Gang, verdict: Why | null, takes: readonly Take[], kept: KeptRoom): void
+  visited(entry: Entry, gang: Gang, verdict: Why | null, takes: readonly Take[], kept: HeldCapacity): void
 }
 
 export interface PassOptions {
@@ -42,7 +42,7 @@ const firstTurns = 24
 /** One pass over everything that waits. Everything tried on the index is given back by `undo`. */
 export class Pass {
   readonly #index: ClusterIndex
-  readonly #board: Board
+  readonly #board: CapacityView
   readonly #state: State
   readonly #surroundings: Surroundings
   readonly #context: PlaceContext
@@ -51,11 +51,11 @@ export class Pass {
   readonly #placed: Placed[] = []
   readonly #commands: Command[] = []
   readonly #place = new Map<string, Placement[]>()
-  readonly #kept: KeptRoom
-  readonly #keptQuota: KeptQuota
+  readonly #kept: HeldCapacity
+  readonly #keptQuota: HeldQuota
   readonly #calendar: Calendar
   readonly #quotas: QuotaCheck
-  readonly #telling: Telling
+  readonly #telling: ReasonUpdates
   readonly #noRoom = new Map<string, Why>()
   readonly #leaving: Leaving
   readonly #heads: Heads
@@ -76,10 +76,10 @@ export class Pass {
     this.#quotas = new QuotaCheck(state, surroundings.now)
     this.#calendar = new Calendar(state, index.board, index.calendar, surroundings.now)
     this.#leaving = new Leaving(state)
-    this.#kept = new KeptRoom(index.board, this.#calendar, this.#leaving)
-    this.#keptQuota = new KeptQuota(index, state, this.#quotas.useOf, surroundings.now)
+    this.#kept = new HeldCapacity(index.board, this.#calendar, this.#leaving)
+    this.#keptQuota = new HeldQuota(index, state, this.#quotas.useOf, surroundings.now)
     this.#trace = trace
-    this.#telling = new Telling(tell, surroundings.now, index.lanes.size)
+    this.#telling = new ReasonUpdates(tell, surroundings.now, index.lanes.size)
     this.#heads = new Heads({
       index,
       state,
@@ -127,7 +127,7 @@ export class Pass {
   *#runPool(pool: Pool, shares: Shares): Generator<void, void, void> {
     this.#keptOut.clear()
     const held = this.#kept.holds.length
-    const turns = new Turns(this.#index.lanes.of(pool), shares, this.#surroundings.now)
+    const turns = new FairShareQueue(this.#index.lanes.of(pool), shares, this.#surroundings.now)
     yield
     let served = 0
     for (let turn = turns.next(); turn; turn = turns.next()) {
@@ -148,7 +148,7 @@ export class Pass {
    * Behind the heads, most lanes of a long queue find no room and know it: their turns are spared. Who keeps a quota
    * from none but these becomes next in line by the next pass that tells `all`.
    */
-  #endHopeless(turns: Turns): void {
+  #endHopeless(turns: FairShareQueue): void {
     const hopeless = new Map<string, boolean>()
     turns.endAll(({ lane, head }) => {
       const gang = head.gangs[0]
@@ -174,7 +174,7 @@ export class Pass {
   }
 
   /** Answers what could have others leave for it, or room kept: that takes time. */
-  #serve(turns: Turns, turn: Turn): Blocked | undefined {
+  #serve(turns: FairShareQueue, turn: Turn): Blocked | undefined {
     const { head } = turn
     const { array_limit } = head.workload
     const most = array_limit === null ? Infinity : array_limit - head.running
@@ -205,7 +205,7 @@ export class Pass {
     return undefined
   }
 
-  #refuse(turns: Turns, turn: Turn, gang: Gang, verdict: Why): void {
+  #refuse(turns: FairShareQueue, turn: Turn, gang: Gang, verdict: Why): void {
     this.#block(turn.head, gang, verdict)
     if (verdict.forAll && !lacksRoom(verdict)) turns.waive(turn)
     if (verdict.code === 'over_quota' && this.#starves(turn.head))
@@ -216,7 +216,7 @@ export class Pass {
   }
 
   /** Where the first finds no room beside what is kept for others, those of its lane that run as long find none either. */
-  #passOver(turns: Turns, turn: Turn, verdict: Why, from: number): void {
+  #passOver(turns: FairShareQueue, turn: Turn, verdict: Why, from: number): void {
     const { lane } = turn
     if (isPast(lane.shortest, from) && this.#nextToBlock(lane, turn.at + 1, verdict) >= lane.members.length)
       return turns.end(turn)
@@ -229,7 +229,7 @@ export class Pass {
   }
 
   /** Where the first finds no room, nor do the others of its lane. */
-  #blockLane(turns: Turns, turn: Turn, verdict: Why): void {
+  #blockLane(turns: FairShareQueue, turn: Turn, verdict: Why): void {
     turns.end(turn)
     const { lane } = turn
     for (let at = turn.at; (at = this.#nextToBlock(lane, at + 1, verdict)) < lane.members.length;) {
@@ -300,7 +300,7 @@ export class Pass {
   }
 
   /** What it is told. One that has waited long and has room kept is next in line from now on. */
-  *#head(turns: Turns, turn: Turn, blocked: Blocked): Generator<void, Why, void> {
+  *#head(turns: FairShareQueue, turn: Turn, blocked: Blocked): Generator<void, Why, void> {
     const { leave, hold } = yield* this.#heads.makeWay(blocked.gang)
     if (leave) return leave
     if (!hold) turns.waive(turn)

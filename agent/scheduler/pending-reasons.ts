@@ -10,13 +10,13 @@ import { publicName } from '../state/public-name.ts'
 import { meets, usableGpu } from '../state/rules/constraints.ts'
 import { whose } from '../state/rules/fair-share.ts'
 import type { Workload } from '../state/workloads.ts'
-import type { Board } from './capacity-view.ts'
+import type { CapacityView } from './capacity-view.ts'
 import { amount, runtimeFor, whyNoRuntime } from './fit.ts'
 import { type Gang, gpusOf } from './gang.ts'
 import { beginsOf, type Hold, type Keepers } from './holds.ts'
 import { type Entry, nextInLine } from './lanes.ts'
 import type { Shape } from './shape.ts'
-import type { Site } from './node-capacity.ts'
+import type { NodeCapacity } from './node-capacity.ts'
 
 /** The rule that keeps a gang waiting. */
 export interface Why {
@@ -62,7 +62,7 @@ function byReader(code: string, message: (reader: Workload) => string): Why {
 }
 
 export const why = {
-  noRoom(board: Board, gang: Gang): Why {
+  noRoom(board: CapacityView, gang: Gang): Why {
     return { ...lazily('no_room', true, () => noRoomText(board, gang)), first: true }
   },
   nextInLine: (cause: Why): Why =>
@@ -120,7 +120,7 @@ export function listed(names: readonly string[]): string {
   return shown.length > 1 ? `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}` : (shown[0] ?? '')
 }
 
-function noRoomText(board: Board, gang: Gang): string {
+function noRoomText(board: CapacityView, gang: Gang): string {
   if (!board.sites.length) return 'no node has joined yet'
   const part =
     gang.parts.find(({ shape, tasks }) => board.capacity(shape).total < tasks.length) ?? gang.parts[0]
@@ -143,8 +143,8 @@ function noRoomText(board: Board, gang: Gang): string {
 }
 
 /** As many as are told; first those that could have it when others have left. */
-function likeliest(board: Board, shape: Shape, sites: readonly Site[]): Site[] {
-  const [could, others]: [Site[], Site[]] = [[], []]
+function likeliest(board: CapacityView, shape: Shape, sites: readonly NodeCapacity[]): NodeCapacity[] {
+  const [could, others]: [NodeCapacity[], NodeCapacity[]] = [[], []]
   for (const site of sites) {
     if (could.length === mostNodes) break
     ;(board.canEver(shape, site) ? could : others).push(site)
@@ -152,7 +152,7 @@ function likeliest(board: Board, shape: Shape, sites: readonly Site[]): Site[] {
   return [...could, ...others].slice(0, mostNodes)
 }
 
-export const whyNotOn = (board: Board, shape: Shape, site: Site): string =>
+export const whyNotOn = (board: CapacityView, shape: Shape, site: NodeCapacity): string =>
   reasonsOn(board, shape, site)
     .map(({ message }) => message)
     .join('; ') || 'fits'
@@ -163,7 +163,12 @@ const unmetWords = (constraint: Constraint): string =>
     : `does not meet ${formatConstraint(constraint)}`
 
 /** Every rule that keeps a task of the shape off a site, first things first; none when it fits. */
-export function reasonsOn(board: Board, shape: Shape, site: Site, word: 'free' | 'there' = 'free'): Reason[] {
+export function reasonsOn(
+  board: CapacityView,
+  shape: Shape,
+  site: NodeCapacity,
+  word: 'free' | 'there' = 'free',
+): Reason[] {
   if (site.closed) return [site.closed]
   const { row } = site
   if (!runtimeFor(row, shape)) return [{ code: 'no_runtime', message: whyNoRuntime(row, shape) }]
@@ -181,7 +186,7 @@ export function reasonsOn(board: Board, shape: Shape, site: Site, word: 'free' |
 const short = (kind: keyof Resources, asked: Resources, left: Resources, word: string): string =>
   `${amount(kind, asked)} asked, ${amount(kind, left)} ${word}`
 
-function gpuReason(board: Board, shape: Shape, site: Site, word: string): Reason | undefined {
+function gpuReason(board: CapacityView, shape: Shape, site: NodeCapacity, word: string): Reason | undefined {
   const asked = gpusOf(shape)
   if (asked === 0) return undefined
   const { free, held, blocked } = board.devicesFor(shape, site)
@@ -202,7 +207,7 @@ function gpuReason(board: Board, shape: Shape, site: Site, word: string): Reason
 }
 
 /** Of those that it could have used. */
-function faultsOn({ row }: Site, { need, constraints }: Shape): string {
+function faultsOn({ row }: NodeCapacity, { need, constraints }: Shape): string {
   const sick = row.inventory?.gpus?.filter((gpu) => gpu.fault && usableGpu(gpu, need, constraints)) ?? []
   return sick.length ? ` (${sick.length} out of the pool: ${sick[0]?.fault?.message})` : ''
 }

@@ -1,9 +1,9 @@
 import { continuedFrom } from '../state/rules/attempts.ts'
 import { meets } from '../state/rules/constraints.ts'
-import type { Board, Take } from './capacity-view.ts'
+import type { CapacityView, Take } from './capacity-view.ts'
 import { type Gang, gpusOf, type Part } from './gang.ts'
 import type { Shape } from './shape.ts'
-import type { Bound, Site } from './node-capacity.ts'
+import type { Bound, NodeCapacity } from './node-capacity.ts'
 import type { Surroundings } from './surroundings.ts'
 
 /** What of each site a gang may use where some of it is kept for others, by the site's index. */
@@ -11,7 +11,7 @@ export type Bounds = ReadonlyMap<number, Bound>
 export const noBounds: Bounds = new Map()
 
 export interface PlaceContext extends Pick<Surroundings, 'images' | 'upload'> {
-  readonly board: Board
+  readonly board: CapacityView
 }
 
 /** So many ways of spreading its parts over the nodes are tried before a gang counts as one without room. */
@@ -35,7 +35,7 @@ export function placeGang(context: PlaceContext, gang: Gang, bounds: Bounds = no
 }
 
 /** A quick no: not even each part alone finds room. */
-export function hasRoom(board: Board, gang: Gang, bounds: Bounds = noBounds): boolean {
+export function hasRoom(board: CapacityView, gang: Gang, bounds: Bounds = noBounds): boolean {
   for (const { shape, tasks } of gang.parts) {
     const { of, total } = board.capacity(shape)
     if (total < tasks.length) return false
@@ -69,7 +69,7 @@ function placeOne(wishes: Wishes, bounds: Bounds): Take[] | undefined {
   const shape = gang.parts[0]?.shape
   if (!shape) return []
   const wide = gang.workload.placement === 'spread'
-  let best: { site: Site; value: number; failed: boolean } | undefined
+  let best: { site: NodeCapacity; value: number; failed: boolean } | undefined
   eachRoom(wishes, shape, bounds, (site, count, score) => {
     const value = wide ? count : score
     const avoid = failed.size > 0 && failed.has(site.row.id)
@@ -81,7 +81,7 @@ function placeOne(wishes: Wishes, bounds: Bounds): Take[] | undefined {
 }
 
 /** How many tasks of a part on which site; the first has the lowest ranks. */
-type Spread = readonly { readonly site: Site; readonly count: number }[]
+type Spread = readonly { readonly site: NodeCapacity; readonly count: number }[]
 
 function placePart(search: Search, at: number): boolean {
   const part = search.gang.parts[at]
@@ -151,7 +151,7 @@ function* spreads(search: Search, part: Part): Generator<Spread> {
 }
 
 interface Room {
-  readonly site: Site
+  readonly site: NodeCapacity
   readonly count: number
   readonly score: number
 }
@@ -167,7 +167,7 @@ function eachRoom(
   wishes: Wishes,
   shape: Shape,
   bounds: Bounds,
-  found: (site: Site, count: number, score: number) => void,
+  found: (site: NodeCapacity, count: number, score: number) => void,
 ): void {
   const { board, data } = wishes
   const { of, suits } = board.capacity(shape)
@@ -206,7 +206,7 @@ function tightly(rooms: readonly Room[], count: number): Spread | undefined {
   const whole = rooms.filter((room) => room.count >= count)
   if (whole.length) return [{ site: bestOf(whole).site, count }]
   const byRoom = rooms.toSorted((a, b) => b.count - a.count || b.score - a.score)
-  const spread: { site: Site; count: number }[] = []
+  const spread: { site: NodeCapacity; count: number }[] = []
   let left = count
   let at = 0
   for (; at < byRoom.length && left > 0; at++) {
@@ -253,7 +253,7 @@ function widely(rooms: readonly Room[], count: number): Spread {
   return inOrder(spread.filter((place) => place.count > 0))
 }
 
-const inOrder = (spread: { site: Site; count: number }[]): Spread =>
+const inOrder = (spread: { site: NodeCapacity; count: number }[]): Spread =>
   spread.toSorted((a, b) => b.count - a.count || a.site.index - b.site.index)
 
 function bestOf(rooms: readonly Room[]): Room {
@@ -265,7 +265,7 @@ function emptiest(rooms: readonly Room[]): Room {
 }
 
 /** Points for an image or much data that lies there. */
-function nearness({ images, data }: Wishes, shape: Shape, { row }: Site): number {
+function nearness({ images, data }: Wishes, shape: Shape, { row }: NodeCapacity): number {
   const image = shape.imageName !== undefined && images(row.id).has(shape.imageName) ? 300 : 0
   return image + Math.min(200, (data.get(row.id) ?? 0) / bytesPerPoint)
 }
@@ -274,7 +274,7 @@ function nearness({ images, data }: Wishes, shape: Shape, { row }: Site): number
  * Higher is better: what the spec wishes for, then what leaves the node's free GPUs most useful for others, then the
  * tighter fit. A task without GPU stays off hosts that have some, where it can.
  */
-function suitability(shape: Shape, site: Site): number {
+function suitability(shape: Shape, site: NodeCapacity): number {
   let value = 0
   for (const affinity of shape.affinities) if (meets(site.row, affinity)) value += affinity.weight * 1000
   const free = site.whole
@@ -285,7 +285,7 @@ function suitability(shape: Shape, site: Site): number {
 }
 
 /** 0 when the task takes all that is left of the node's cores and memory, 1 when next to nothing. */
-function leftOver(shape: Shape, { row, cpu, memory }: Site): number {
+function leftOver(shape: Shape, { row, cpu, memory }: NodeCapacity): number {
   const { allocatable } = row
   if (!allocatable) return 1
   return ((cpu - shape.cpu) / (allocatable.cpu * 1000) + (memory - shape.memory) / allocatable.memory) / 2

@@ -1,7 +1,7 @@
 import { Map as ImmutableMap } from 'immutable'
 import { describe, expect, it } from 'vitest'
-import type { Inventory, Resources, State as RunState } from '../../contract/index.ts'
-import type { ExperimentRow, NodeRow, State, TaskRow } from '../state/state.ts'
+import type { Inventory, Resources, RunState } from '../../contract/index.ts'
+import type { WorkloadRow, NodeRow, State, TaskRow } from '../state/state.ts'
 import { emptyState } from '../state/transaction.ts'
 import { finish } from './cluster-index.ts'
 import { explainSteps } from './explain.ts'
@@ -76,16 +76,16 @@ function experiment(
         },
       },
     },
-  } as unknown as ExperimentRow
+  } as unknown as WorkloadRow
   return { row, tasks }
 }
 
-function state(nodes: NodeRow[], experiments: ReturnType<typeof experiment>[]): State {
+function state(nodes: NodeRow[], workloads: ReturnType<typeof experiment>[]): State {
   return {
     ...emptyState,
     nodes: ImmutableMap(nodes.map((row) => [row.id, row])),
-    experiments: ImmutableMap(experiments.map(({ row }) => [row.id, row])),
-    tasks: ImmutableMap(experiments.flatMap(({ tasks }) => tasks.map((row) => [row.id, row] as const))),
+    workloads: ImmutableMap(workloads.map(({ row }) => [row.id, row])),
+    tasks: ImmutableMap(workloads.flatMap(({ tasks }) => tasks.map((row) => [row.id, row] as const))),
   }
 }
 

@@ -153,7 +153,7 @@ export class Planner {
   async #propose({ commands, wait }: Plan, state: State): Promise<void> {
     await this.#inTurn(commands)
     const isNew = ({ workload, reason }: { workload: string; reason: Reason }) =>
-      state.experiments.get(workload)?.reason?.code !== reason.code
+      state.workloads.get(workload)?.reason?.code !== reason.code
     const { fresh = [], known = [] } = Object.groupBy(wait, (one) => (isNew(one) ? 'fresh' : 'known'))
     const told = [...fresh.slice(0, mostFresh), ...known.slice(0, mostTexts)]
     await this.#inTurn(

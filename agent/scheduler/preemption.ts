@@ -8,14 +8,14 @@ import type { Take } from './capacity-view.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { type Gang, leastGpus, liesAnywhere } from './gang.ts'
 import type { Hold } from './holds.ts'
-import { rankOf } from './lanes.ts'
-import type { Candidate, Leavers } from './victims.ts'
+import { priorityOf } from './lanes.ts'
+import type { Candidate, VictimIndex } from './victims.ts'
 import type { Leaving } from './leaving.ts'
 import { nominationHold } from './nominations.ts'
 import { type Bounds, type PlaceContext, placeGang } from './place.ts'
 import type { Preemption } from './plan.ts'
-import { RoomWatch } from './capacity-watch.ts'
-import type { Bound, Site } from './node-capacity.ts'
+import { CapacityWatch } from './capacity-watch.ts'
+import type { Bound, NodeCapacity } from './node-capacity.ts'
 
 export interface Victims {
   readonly preemption: Preemption
@@ -32,11 +32,11 @@ export interface Wanting {
   readonly gang: Gang
   readonly bounds: Bounds
   /** What is kept of a site for others, as the site stands: where somebody leaves, more is left. */
-  readonly boundNow: (site: Site) => Bound | undefined
+  readonly boundNow: (site: NodeCapacity) => Bound | undefined
   readonly now: number
   /** Who is to leave already. */
   readonly leaving: Leaving
-  readonly leavers: Leavers
+  readonly leavers: VictimIndex
   /** What everybody holds, with what was placed in this pass. */
   readonly useOf: (subject: string) => Use
 }
@@ -61,7 +61,7 @@ export function* findVictims(asked: Wanting): Generator<void, Victims | undefine
   const mark = board.mark()
   const gone = new Set<Candidate>()
   const loans = new Loans(wanting)
-  const room = new RoomWatch(board, wanting.gang, bounds)
+  const room = new CapacityWatch(board, wanting.gang, bounds)
   const pretend = (candidate: Candidate, ended: 1 | -1) => {
     loans.lose(candidate, ended)
     for (const task of candidate.tasks) {
@@ -105,7 +105,7 @@ export function* findVictims(asked: Wanting): Generator<void, Victims | undefine
   return place && describe(wanting, place, [...gone])
 }
 
-const fits = (wanting: Wanting, room: RoomWatch): boolean =>
+const fits = (wanting: Wanting, room: CapacityWatch): boolean =>
   room.hasRoom() && (liesAnywhere(wanting.gang) || placeFor(wanting) !== undefined)
 
 /** Where the gang would be with those gone who are. */
@@ -118,12 +118,12 @@ function placeFor({ context, gang, bounds }: Wanting): Take[] | undefined {
 function* candidatesFor(wanting: Wanting): Generator<void, Candidate[], void> {
   const { index, state, gang, leaving, leavers, useOf } = wanting
   const { workload } = gang
-  const rank = rankOf(workload)
+  const level = priorityOf(workload)
   const gpus = askOf(state, gang.tasks, false).gpu
   const reclaims = state.quotas.size > 0 && gpus > 0 && isGuaranteed(state, workload, gpus, useOf)
-  if (rank === 0 && !reclaims) return []
+  if (level === 0 && !reclaims) return []
   const found: Candidate[] = []
-  for (const candidate of yield* leavers.below(rank, reclaims)) {
+  for (const candidate of yield* leavers.below(level, reclaims)) {
     if (candidate.lender && isSameTeam(workload, candidate.workload)) continue
     if (candidate.tasks.some(({ id }) => leaving.has(id)) || !helps(index, gang, candidate.tasks)) continue
     if (found.push(candidate) >= mostTried) break

@@ -5,7 +5,7 @@ import type { State } from '../state/state.ts'
 import { type ClusterIndex, finish } from './cluster-index.ts'
 import type { Gang } from './gang.ts'
 import { type Hold, lastingBounds } from './holds.ts'
-import { Leavers } from './victims.ts'
+import { VictimIndex } from './victims.ts'
 import type { Leaving } from './leaving.ts'
 import { QuotaCheck } from './limits.ts'
 import { findVictims, type Victims, type Wanting } from './preemption.ts'
@@ -21,7 +21,11 @@ interface Asked {
 }
 
 /** Why work that could make room for the gang does not: it runs for too short a time yet, or a guarantee shields it. */
-export function ofTheSpared(index: ClusterIndex, surroundings: Surroundings, asked: Asked): string[] {
+export function protectedWorkloadHints(
+  index: ClusterIndex,
+  surroundings: Surroundings,
+  asked: Asked,
+): string[] {
   const { state, gang } = asked
   const { now } = surroundings
   const { useOf } = new QuotaCheck(state, now)
@@ -51,7 +55,7 @@ function laterVictims(
 ): Victims | undefined {
   const { now } = surroundings
   const { bounds, boundNow } = lastingBounds(holds, gang.workload, leaving, calendar.boundsFor(gang.workload))
-  const leavers = new Leavers(index, now + preemptionBounds.youngestMs + 1)
+  const leavers = new VictimIndex(index, now + preemptionBounds.youngestMs + 1)
   const context = { ...surroundings, board: index.board }
   return finish(findVictims({ context, index, state, gang, leaving, now, bounds, boundNow, leavers, useOf }))
 }

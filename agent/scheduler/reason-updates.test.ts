@@ -26,9 +26,9 @@ it('a pending reason does not name private work, even of the same owner', () => 
   replica.now += hour
   replica.submit('mine', { gpu: 1 })
   replica.submit('open', { gpu: 1 })
-  replica.do({ type: 'experiment.share', id: 'open', sharing: { visibility: 'everyone', shares: [] } })
+  replica.do({ type: 'workload.share', id: 'open', sharing: { visibility: 'everyone', shares: [] } })
   passAndTell(replica)
-  const told = (id: string) => replica.state.experiments.get(id)?.reason?.message
+  const told = (id: string) => replica.state.workloads.get(id)?.reason?.message
   expect(told('mine')).toContain('kept for work of ana')
   expect(told('open')).toContain('kept for work of ana')
 })

@@ -20,7 +20,7 @@ const mostTold = 150
 const longQueue = 50
 
 /** What a pass says of those who go on waiting. */
-export class Telling {
+export class ReasonUpdates {
   readonly wait: { workload: string; reason: Reason }[] = []
   /** How many were made, told or not. */
   sentences = 0

@@ -1,10 +1,10 @@
 import type { ReservationRow, State, TaskRow } from '../state/state.ts'
 import { endOf, isHolder, type Reserved, reservedFor } from '../state/rules/reserved.ts'
 import type { Workload } from '../state/workloads.ts'
-import type { Board } from './capacity-view.ts'
+import type { CapacityView } from './capacity-view.ts'
 import { ByOwner } from './by-owner.ts'
 import { type Bounds, noBounds } from './place.ts'
-import type { Bound, Site } from './node-capacity.ts'
+import type { Bound, NodeCapacity } from './node-capacity.ts'
 
 interface Span {
   readonly row: ReservationRow
@@ -18,7 +18,7 @@ interface Kept {
   readonly held: number
 }
 
-type KeptBySite = Map<Site, Kept & { readonly version: number }>
+type KeptBySite = Map<NodeCapacity, Kept & { readonly version: number }>
 
 /** Nodes of which the rule is asked between two steps. */
 const askedAtOnce = 16
@@ -53,7 +53,7 @@ const nothing: Bound = { cpu: 0, memory: 0, disk: 0, gpu: 0, without: noDevices 
 /** What is reserved for others, for one pass: the rule of `apply`, asked once for workloads it treats alike. */
 export class Calendar {
   readonly #state: State
-  readonly #board: Board
+  readonly #board: CapacityView
   readonly #now: number
   readonly #spans: readonly Span[]
   readonly #memory: CalendarMemory
@@ -62,7 +62,7 @@ export class Calendar {
     return { spans, signature: this.#memory.wordFor(spans) }
   })
 
-  constructor(state: State, board: Board, memory: CalendarMemory, now: number) {
+  constructor(state: State, board: CapacityView, memory: CalendarMemory, now: number) {
     this.#state = state
     this.#board = board
     this.#now = now
@@ -166,7 +166,7 @@ export class Calendar {
     return known
   }
 
-  #keptOn(site: Site, workload: Workload, known: KeptBySite): Kept {
+  #keptOn(site: NodeCapacity, workload: Workload, known: KeptBySite): Kept {
     const before = known.get(site)
     if (before?.version === site.version) return before
     const asked = this.#ask(workload, site, this.#now, [...site.holders.values()])
@@ -175,7 +175,7 @@ export class Calendar {
     return kept
   }
 
-  #ask(workload: Workload, site: Site, at: number, holders: readonly TaskRow[]): Kept {
+  #ask(workload: Workload, site: NodeCapacity, at: number, holders: readonly TaskRow[]): Kept {
     const held = holders.reduce((sum, task) => sum + task.gpus.length, 0)
     return { reserved: reservedFor(this.#state, workload, site.row, at, holders), held }
   }
@@ -184,7 +184,7 @@ export class Calendar {
 const nodesOf = (rows: readonly ReservationRow[]): Set<string> => new Set(rows.flatMap(({ nodes }) => nodes))
 
 /** What was placed in this pass counts too: the rule knows only of what runs. */
-function beside(site: Site, { reserved: { whole, gpus }, held }: Kept): Bound {
+function beside(site: NodeCapacity, { reserved: { whole, gpus }, held }: Kept): Bound {
   if (whole) return nothing
   // A share of a device that somebody had counts as well: it may be a holder's, who is then left with less.
   const placed = site.devices.reduce((sum, device) => sum + device.holders, -held)

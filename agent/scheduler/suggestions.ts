@@ -13,7 +13,7 @@ import { Leaving } from './leaving.ts'
 import { type Bounds, hasRoom, placeGang } from './place.ts'
 import type { Plan } from './plan.ts'
 import { Calendar } from './reservations.ts'
-import { ofTheSpared } from './protected.ts'
+import { protectedWorkloadHints } from './protected.ts'
 import type { Surroundings } from './surroundings.ts'
 import { listed, type Why } from './pending-reasons.ts'
 
@@ -26,7 +26,7 @@ interface Asked {
 }
 
 /** What would let it start sooner, each tried out on what is free now. */
-export function helpFor(
+export function suggestionsFor(
   index: ClusterIndex,
   surroundings: Surroundings,
   { state, entry, plan, rules, quotaAgainst }: Asked,
@@ -53,7 +53,7 @@ export function helpFor(
     ...fewerTasks(index, gang, fits),
     ...without(index, gang, fits),
     ...ofNodes(index, gang),
-    ...(isPaused || quotaAgainst(gang) ? [] : ofTheSpared(index, surroundings, spared)),
+    ...(isPaused || quotaAgainst(gang) ? [] : protectedWorkloadHints(index, surroundings, spared)),
     ...ofQuotas(state, gang, rules),
   ]
 }

@@ -3,12 +3,12 @@ import { billOf } from '../state/rules/fair-share.ts'
 import type { TaskRow } from '../state/state.ts'
 import { gangsOf, type Workload } from '../state/workloads.ts'
 import type { ClusterIndex, Live } from './cluster-index.ts'
-import { rankOf } from './lanes.ts'
+import { priorityOf } from './lanes.ts'
 
 /** A gang that could be made to leave. */
-export interface Leaver {
+export interface VictimGang {
   readonly workload: Workload
-  readonly rank: number
+  readonly level: number
   readonly tasks: readonly TaskRow[]
   /** When the last of it began, ms; Infinity when some of it has not, or was asked to leave. */
   readonly youngest: number
@@ -19,7 +19,7 @@ export interface Leaver {
   readonly preempted: readonly string[]
 }
 
-export interface Candidate extends Pick<Leaver, 'workload' | 'rank' | 'tasks'> {
+export interface Candidate extends Pick<VictimGang, 'workload' | 'level' | 'tasks'> {
   /** Billed GPU-seconds that would be lost. */
   readonly loss: number
   /** Not of a lower class: it may only have to give back what its owner or team borrowed. */
@@ -27,7 +27,11 @@ export interface Candidate extends Pick<Leaver, 'workload' | 'rank' | 'tasks'> {
 }
 
 /** The gangs of what runs, but not of what is stopped already. */
-export const leaversOf = (workload: Workload, tasks: readonly TaskRow[], preempted: Preempted): Leaver[] =>
+export const victimGangsOf = (
+  workload: Workload,
+  tasks: readonly TaskRow[],
+  preempted: Preempted,
+): VictimGang[] =>
   workload.stop_requested
     ? []
     : gangsOf(workload, tasks)
@@ -36,7 +40,7 @@ export const leaversOf = (workload: Workload, tasks: readonly TaskRow[], preempt
 
 type Preempted = readonly string[]
 
-function leaver(workload: Workload, tasks: readonly TaskRow[], preempted: Preempted): Leaver {
+function leaver(workload: Workload, tasks: readonly TaskRow[], preempted: Preempted): VictimGang {
   let [youngest, billed, billedSince] = [0, 0, 0]
   for (const task of tasks) {
     const since = task.started_at === null || task.evict ? Infinity : Date.parse(task.started_at)
@@ -46,7 +50,7 @@ function leaver(workload: Workload, tasks: readonly TaskRow[], preempted: Preemp
   }
   return {
     workload,
-    rank: rankOf(workload),
+    level: priorityOf(workload),
     tasks,
     youngest,
     billed,
@@ -59,11 +63,11 @@ function leaver(workload: Workload, tasks: readonly TaskRow[], preempted: Preemp
 const mostAtOnce = 64
 /** Whoever had to leave after this counts it, RFC 3339. */
 const countedSince = (now: number) => new Date(now - preemptionBounds.withinMs).toISOString()
-const wasOften = ({ preempted }: Leaver, since: string): boolean =>
+const wasOften = ({ preempted }: VictimGang, since: string): boolean =>
   preempted.length > 0 && preempted.filter((at) => at > since).length >= preemptionBounds.most
 
 /** Who could leave for whom, for one pass: those who lose least first, classes from below. */
-export class Leavers {
+export class VictimIndex {
   readonly #index: ClusterIndex
   readonly #now: number
   readonly #since: string
@@ -75,14 +79,14 @@ export class Leavers {
     this.#since = countedSince(now)
   }
 
-  /** Of classes below `rank`; with `reclaims` all others too, who may have borrowed. */
-  *below(rank: number, reclaims: boolean): Generator<void, readonly Candidate[], void> {
-    const key = `${rank} ${reclaims}`
+  /** Of classes below `level`; with `reclaims` all others too, who may have borrowed. */
+  *below(level: number, reclaims: boolean): Generator<void, readonly Candidate[], void> {
+    const key = `${level} ${reclaims}`
     const before = this.#known.get(key)
     if (before) return before
     const found: Candidate[] = []
     const all = (reclaims ? this.#index.live : this.#index.preemptible).values()
-    while (this.#lookAtSome(all, rank, reclaims, found)) yield
+    while (this.#lookAtSome(all, level, reclaims, found)) yield
     yield
     found.sort(order)
     yield
@@ -91,16 +95,16 @@ export class Leavers {
   }
 
   /** Answers whether there are more. Apart from the generator, whose loops leave much garbage. */
-  #lookAtSome(all: MapIterator<Live>, rank: number, reclaims: boolean, found: Candidate[]): boolean {
+  #lookAtSome(all: MapIterator<Live>, level: number, reclaims: boolean, found: Candidate[]): boolean {
     let looked = 0
     for (const { leavers } of all) {
       for (const one of leavers) {
         if (this.#now - one.youngest <= preemptionBounds.youngestMs) continue
-        const { workload, rank: own, tasks } = one
-        const lender = own >= rank || !workload.preemptible
+        const { workload, level: own, tasks } = one
+        const lender = own >= level || !workload.preemptible
         if ((lender && !reclaims) || wasOften(one, this.#since)) continue
         const loss = one.billed * (this.#now / 1000) - one.billedSince
-        found.push({ workload, rank: own, tasks, loss, lender })
+        found.push({ workload, level: own, tasks, loss, lender })
       }
       if (++looked === mostAtOnce) return true
     }
@@ -109,4 +113,4 @@ export class Leavers {
 }
 
 const order = (a: Candidate, b: Candidate): number =>
-  a.rank - b.rank || a.loss - b.loss || ((a.tasks[0]?.id ?? '') < (b.tasks[0]?.id ?? '') ? -1 : 1)
+  a.level - b.level || a.loss - b.loss || ((a.tasks[0]?.id ?? '') < (b.tasks[0]?.id ?? '') ? -1 : 1)

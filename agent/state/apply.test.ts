@@ -14,7 +14,7 @@ import type { State } from './state.ts'
 import { emptyState } from './transaction.ts'
 
 const GiB = 1024 ** 3
-const admin: Actor = { kind: 'user', name: 'admin', rank: 'admin' }
+const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
 const inventory = { gpus: [], runtimes: ['docker', 'process'], default_image: 'base' } as unknown as Inventory
 
 /** A state under commands, as the log would drive it. */
@@ -72,7 +72,8 @@ const nodeReport = (n: number, cpu: number, gpus: string[] = []): Command => ({
 function create(id: string, cpu = 1, replicas = 1, gpu = 0, key?: string): Command {
   const role = { replicas, resources: { cpu, memory: GiB, gpu, disk: 0 }, command: ['true'], env: {} }
   return {
-    type: 'experiment.create',
+    type: 'workload.create',
+    kind: 'experiment',
     id,
     owner: 'admin',
     spec: { name: id, type: 'script', tags: [], roles: { worker: role } },
@@ -119,7 +120,7 @@ describe('an experiment', () => {
       'task.succeeded',
       'experiment.succeeded',
     ])
-    expect(replica.state.experiments.get('e1')).toMatchObject({
+    expect(replica.state.workloads.get('e1')).toMatchObject({
       state: 'Succeeded',
       started_at: '2026-01-01T00:00:01.000Z',
     })
@@ -127,11 +128,11 @@ describe('an experiment', () => {
 
   it('has a task for each index of its array, which carries the index in its name', () => {
     const replica = cluster()
-    const command = create('e1', 1, 1, 1) as Extract<Command, { type: 'experiment.create' }>
+    const command = create('e1', 1, 1, 1) as Extract<Command, { type: 'workload.create' }>
     const { worker } = command.spec.roles
     const roles = { worker: { ...(worker as NonNullable<typeof worker>), gpu: { model: 'A100' } } }
     replica.do({ ...command, spec: { ...command.spec, roles, array: { indices: [3, 7], limit: 1 } } })
-    expect(replica.state.experiments.get('e1')?.tasks).toEqual(['e1-worker-3', 'e1-worker-7'])
+    expect(replica.state.workloads.get('e1')?.tasks).toEqual(['e1-worker-3', 'e1-worker-7'])
     expect(replica.state.tasks.get('e1-worker-7')).toMatchObject({
       array_index: 7,
       index: 7,
@@ -150,7 +151,7 @@ describe('an experiment', () => {
     replica.do(report('e1', 'Running'))
     replica.do(report('e1', 'Succeeded', { exit_code: 0 }))
     expect(replica.state.tasks.get('e1-worker-0')).toMatchObject({ state: 'Failed', exit_code: 3 })
-    expect(replica.state.experiments.get('e1')).toMatchObject({
+    expect(replica.state.workloads.get('e1')).toMatchObject({
       state: 'Failed',
       reason: { message: 'exited with 3' },
     })
@@ -170,10 +171,7 @@ describe('an experiment', () => {
       'not_found',
       null,
     ])
-    expect(['e1', 'e2'].map((id) => replica.state.experiments.get(id)?.state)).toEqual([
-      'Running',
-      'Succeeded',
-    ])
+    expect(['e1', 'e2'].map((id) => replica.state.workloads.get(id)?.state)).toEqual(['Running', 'Succeeded'])
   })
 
   it('refuses reports of another attempt or node', () => {
@@ -194,7 +192,7 @@ describe('an experiment', () => {
     } as Command
     expect(replica.do(again)).toEqual({ id: 'e1', made: false })
     expect(replica.refused(create('e3', 1, 1, 0, 'admin:k'))).toBe('idempotency_mismatch')
-    expect([...replica.state.experiments.keys()]).toEqual(['e1'])
+    expect([...replica.state.workloads.keys()]).toEqual(['e1'])
   })
 
   it('is made once however wrong a clock is, and the key is forgotten when very many came since', () => {
@@ -224,15 +222,15 @@ describe('an experiment', () => {
   it('stops at once while it waits, and through its nodes while it runs', () => {
     const replica = cluster()
     replica.do(create('waits'))
-    replica.do({ type: 'experiment.stop', id: 'waits' })
-    expect(replica.state.experiments.get('waits')?.state).toBe('Stopped')
+    replica.do({ type: 'workload.stop', id: 'waits' })
+    expect(replica.state.workloads.get('waits')?.state).toBe('Stopped')
     replica.do(create('runs'))
     replica.do(place('runs', [[0, 'node-1']]))
-    replica.do({ type: 'experiment.stop', id: 'runs' })
-    expect(replica.state.experiments.get('runs')).toMatchObject({ state: 'Starting', stop_requested: true })
+    replica.do({ type: 'workload.stop', id: 'runs' })
+    expect(replica.state.workloads.get('runs')).toMatchObject({ state: 'Starting', stop_requested: true })
     replica.do(report('runs', 'Stopped'))
-    expect(replica.state.experiments.get('runs')?.state).toBe('Stopped')
-    expect(replica.refused({ type: 'experiment.stop', id: 'runs' })).toBe('conflict')
+    expect(replica.state.workloads.get('runs')?.state).toBe('Stopped')
+    expect(replica.refused({ type: 'workload.stop', id: 'runs' })).toBe('conflict')
   })
 
   it('fails as a whole when one of its tasks fails', () => {
@@ -245,9 +243,9 @@ describe('an experiment', () => {
       ]),
     )
     replica.do(report('gang', 'Failed', { reason: { code: 'exit_code', message: 'exited with 1' } }))
-    expect(replica.state.experiments.get('gang')).toMatchObject({ stop_requested: true, state: 'Starting' })
+    expect(replica.state.workloads.get('gang')).toMatchObject({ stop_requested: true, state: 'Starting' })
     replica.do({ ...report('gang', 'Stopped'), task: 'gang-worker-1', node: 'node-2' })
-    expect(replica.state.experiments.get('gang')).toMatchObject({
+    expect(replica.state.workloads.get('gang')).toMatchObject({
       state: 'Failed',
       reason: { message: 'exited with 1' },
     })
@@ -257,12 +255,12 @@ describe('an experiment', () => {
     const replica = cluster()
     replica.do(create('e1'))
     const edit = (patch: ExperimentPatch, if_version?: number): Command => ({
-      type: 'experiment.edit',
+      type: 'workload.edit',
       id: 'e1',
       patch,
       ...(if_version === undefined ? {} : { if_version }),
     })
-    const row = () => replica.state.experiments.get('e1')
+    const row = () => replica.state.workloads.get('e1')
     const created = replica.index
     replica.do(edit({ description: 'first', tags: { a: '1', b: '2' } }, created))
     expect(row()).toMatchObject({
@@ -292,11 +290,11 @@ describe('an experiment', () => {
       ...report('e1', 'Succeeded'),
       log: { files: 1, bytes: 1, sha256: 'x', holders: ['node-1'] },
     })
-    const before = replica.state.experiments.get('e1')?.resource_version ?? 0
+    const before = replica.state.workloads.get('e1')?.resource_version ?? 0
     replica.do({ type: 'task.copied', task: 'e1-worker-0', attempt: 1, kind: 'log', holders: ['node-2'] })
-    expect(replica.state.experiments.get('e1')?.resource_version).toBe(before)
+    expect(replica.state.workloads.get('e1')?.resource_version).toBe(before)
     const edit = (if_version: number): Command => ({
-      type: 'experiment.edit',
+      type: 'workload.edit',
       id: 'e1',
       patch: { description: 'x' },
       if_version,
@@ -310,24 +308,22 @@ describe('an experiment', () => {
     replica.do(create('e1'))
     const tags = (from: number, count: number) =>
       Object.fromEntries(Array.from({ length: count }, (_, at) => [`k${from + at}`, 'v']))
-    replica.do({ type: 'experiment.edit', id: 'e1', patch: { tags: tags(0, 64) } })
-    expect(replica.refused({ type: 'experiment.edit', id: 'e1', patch: { tags: tags(64, 1) } })).toBe(
+    replica.do({ type: 'workload.edit', id: 'e1', patch: { tags: tags(0, 64) } })
+    expect(replica.refused({ type: 'workload.edit', id: 'e1', patch: { tags: tags(64, 1) } })).toBe(
       'invalid_request',
     )
-    replica.do({ type: 'experiment.edit', id: 'e1', patch: { tags: { k0: null, k64: 'v' } } })
+    replica.do({ type: 'workload.edit', id: 'e1', patch: { tags: { k0: null, k64: 'v' } } })
   })
 
   it('is deleted only when it has ended', () => {
     const replica = cluster()
     replica.do(create('e1'))
-    expect(replica.refused({ type: 'experiment.delete', id: 'e1' })).toBe('conflict')
-    replica.do({ type: 'experiment.stop', id: 'e1' })
-    expect(replica.refused({ type: 'experiment.delete', id: 'e1', if_version: 1 })).toBe(
-      'precondition_failed',
-    )
-    replica.do({ type: 'experiment.delete', id: 'e1' })
+    expect(replica.refused({ type: 'workload.delete', id: 'e1' })).toBe('conflict')
+    replica.do({ type: 'workload.stop', id: 'e1' })
+    expect(replica.refused({ type: 'workload.delete', id: 'e1', if_version: 1 })).toBe('precondition_failed')
+    replica.do({ type: 'workload.delete', id: 'e1' })
     expect(replica.state.tasks.size).toBe(0)
-    expect(replica.refused({ type: 'experiment.delete', id: 'e1' })).toBe('not_found')
+    expect(replica.refused({ type: 'workload.delete', id: 'e1' })).toBe('not_found')
   })
 })
 
@@ -438,7 +434,7 @@ describe('removing a node', () => {
       token_sha256: null,
       reason: { code: 'node_removed', message: 'admin removed node host-2 while it ran there' },
     })
-    expect(replica.state.experiments.get('e1')).toMatchObject({ state: 'Starting', stop_requested: true })
+    expect(replica.state.workloads.get('e1')).toMatchObject({ state: 'Starting', stop_requested: true })
     // Word of it from there comes too late.
     replica.do(report('e1', 'Running', { task: 'e1-worker-1', node: 'node-2' }))
     expect(replica.state.tasks.get('e1-worker-1')?.state).toBe('Failed')
@@ -491,12 +487,12 @@ describe('any sequence of commands', () => {
         attempt: fc.integer({ min: 0, max: 2 }),
       })
       .map((r) => report(r.id, r.state, { node: r.node, attempt: r.attempt })),
-    fc.constantFrom(...ids).map((id): Command => ({ type: 'experiment.stop', id })),
-    fc.constantFrom(...ids).map((id): Command => ({ type: 'experiment.delete', id })),
+    fc.constantFrom(...ids).map((id): Command => ({ type: 'workload.stop', id })),
+    fc.constantFrom(...ids).map((id): Command => ({ type: 'workload.delete', id })),
     fc
       .record({ id: fc.constantFrom(...ids), text: fc.constantFrom('a', 'b', null) })
       .map(({ id, text }): Command => ({
-        type: 'experiment.edit',
+        type: 'workload.edit',
         id,
         patch: { description: text, tags: { t: text } },
       })),
@@ -537,7 +533,7 @@ describe('any sequence of commands', () => {
       if (!now) continue
       if (
         isFinal(task.state) &&
-        after.experiments.get(now.workload)?.created_at === before.experiments.get(task.workload)?.created_at
+        after.workloads.get(now.workload)?.created_at === before.workloads.get(task.workload)?.created_at
       )
         expect(now.state).toBe(task.state)
       expect(now.attempt).toBeGreaterThanOrEqual(task.attempt)

@@ -8,7 +8,7 @@ import * as clusterKey from './rules/cluster-key.ts'
 import { extend } from './rules/extension.ts'
 import { nextDay } from './rules/event-days.ts'
 import * as eviction from './rules/eviction.ts'
-import * as experiments from './rules/workloads.ts'
+import * as workloads from './rules/workloads.ts'
 import * as images from './rules/images.ts'
 import * as health from './rules/liveness.ts'
 import * as identity from './rules/identity.ts'
@@ -69,7 +69,7 @@ const rules: Rules = {
   'identityProvider.put': identity.put,
   'identityProvider.delete': identity.remove,
   'user.sync': identity.sync,
-  'experiment.share': sharing.shareExperiment,
+  'workload.share': sharing.shareWorkload,
   'queue.put': queues.putQueue,
   'queue.delete': queues.deleteQueue,
   'quota.put': queues.putQuota,
@@ -77,14 +77,14 @@ const rules: Rules = {
   'prices.put': queues.putPrices,
   'reservation.create': reservations.create,
   'reservation.delete': reservations.remove,
-  'experiment.create': experiments.create,
-  'experiment.edit': experiments.edit,
-  'experiment.extend': extend,
-  'experiment.stop': experiments.stop,
-  'experiment.delete': experiments.remove,
-  'experiments.archive': archive.archive,
-  'experiment.recall': archive.recall,
-  'workload.wait': experiments.queue,
+  'workload.create': workloads.create,
+  'workload.edit': workloads.edit,
+  'workload.extend': extend,
+  'workload.stop': workloads.stop,
+  'workload.delete': workloads.remove,
+  'workloads.archive': archive.archive,
+  'workload.recall': archive.recall,
+  'workload.wait': workloads.queue,
   'workload.place': placement.place,
   'workload.preempt': preemption.preempt,
   'workload.evict': eviction.evictTasks,

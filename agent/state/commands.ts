@@ -2,13 +2,14 @@ import type {
   Actor,
   Event,
   ExperimentPatch,
-  ExperimentSpec,
+  WorkloadKind,
+  WorkloadSpec,
   Inventory,
   ProblemCode,
   Reason,
   Resources,
   RuntimeName,
-  State,
+  RunState,
 } from '../../contract/index.ts'
 import type { Origin } from '../cluster/audit/origin.ts'
 import type { AttemptCommand } from './commands/attempt.ts'
@@ -19,12 +20,12 @@ import type { KerberosCommand } from './commands/kerberos.ts'
 import type { MonitoringCommand } from './commands/monitoring.ts'
 import type { NodeCommand } from './commands/node.ts'
 import type { ImageCommand } from './commands/image.ts'
-import type { OrderCommand } from './commands/queues.ts'
-import type { PeopleCommand } from './commands/users.ts'
+import type { QueueCommand } from './commands/queues.ts'
+import type { UserCommand } from './commands/users.ts'
 import type { PolicyCommand } from './commands/policy.ts'
 import type { SecretCommand } from './commands/secrets.ts'
 import type { UpgradeCommand } from './commands/upgrade.ts'
-import type { Archived, Kept, TableName } from './state.ts'
+import type { Archived, StoredOutput, TableName } from './state.ts'
 
 /**
  * Every change to the replicated state. Time, ids and digests travel inside the command, so every member applies it
@@ -64,24 +65,26 @@ export type Command =
   /** A new leader tells that it is one. */
   | { type: 'cluster.lead'; node: string }
   | {
-      type: 'experiment.create'
+      type: 'workload.create'
+      kind: WorkloadKind
       id: string
-      spec: ExperimentSpec
+      parent?: string
+      spec: WorkloadSpec
       owner: string
       idempotency?: { key: string; request_sha256: string }
     }
-  /** `if_version` is the version that the experiment is shown with. */
-  | { type: 'experiment.edit'; id: string; patch: ExperimentPatch; if_version?: number }
+  /** `if_version` is the version that the workload is shown with. */
+  | { type: 'workload.edit'; id: string; patch: ExperimentPatch; if_version?: number }
   /** So long in all. */
-  | { type: 'experiment.extend'; id: string; timeout_seconds: number }
-  | { type: 'experiment.stop'; id: string; force?: boolean }
-  | { type: 'experiment.delete'; id: string; if_version?: number }
+  | { type: 'workload.extend'; id: string; timeout_seconds: number }
+  | { type: 'workload.stop'; id: string; force?: boolean }
+  | { type: 'workload.delete'; id: string; if_version?: number }
   /** They ended long ago, and go where they need no memory. */
-  | { type: 'experiments.archive'; ids: readonly string[] }
+  | { type: 'workloads.archive'; ids: readonly string[] }
   /** A day is over: what happened too many days ago is not kept any more. */
   | { type: 'events.day' }
   /** Somebody wants to do something with an archived one. `read_at`: the newest entry that was applied before it was read. */
-  | { type: 'experiment.recall'; record: Archived; read_at: number }
+  | { type: 'workload.recall'; record: Archived; read_at: number }
   /** The planner looked at it and could not place it: why. */
   | { type: 'workload.wait'; id: string; reason: Reason }
   | { type: 'workload.place'; id: string; placements: readonly Placement[] }
@@ -94,8 +97,8 @@ export type Command =
   | MonitoringCommand
   | NodeCommand
   | ImageCommand
-  | OrderCommand
-  | PeopleCommand
+  | QueueCommand
+  | UserCommand
   | PolicyCommand
   | KerberosCommand
   | IdentityCommand
@@ -129,7 +132,7 @@ export interface TaskReport {
   readonly task: string
   readonly attempt: number
   readonly node: string
-  readonly state: Extract<State, 'Starting' | 'Running' | 'Succeeded' | 'Failed' | 'Stopped'>
+  readonly state: Extract<RunState, 'Starting' | 'Running' | 'Succeeded' | 'Failed' | 'Stopped'>
   readonly reason?: Reason
   readonly token_sha256?: string
   /** Of its host, told with the announcement. */
@@ -139,9 +142,9 @@ export interface TaskReport {
   readonly image_id?: string
   readonly started_at?: string
   readonly finished_at?: string
-  readonly artifacts?: Kept | null
-  readonly log?: Kept | null
-  readonly metrics?: Kept | null
+  readonly artifacts?: StoredOutput | null
+  readonly log?: StoredOutput | null
+  readonly metrics?: StoredOutput | null
 }
 
 /** What stands in the log: the command, who asked, and when by the proposer's clock (for people, never for decisions). */
@@ -157,8 +160,8 @@ export interface Entry {
 /** What a command answers where it was proposed. */
 export interface Results {
   'node.join': { member: number; node: string }
-  /** `made` is an earlier experiment's id when the idempotency key was seen before. */
-  'experiment.create': { id: string; made: boolean }
+  /** `made` is an earlier workload's id when the idempotency key was seen before. */
+  'workload.create': { id: string; made: boolean }
   'user.sync': { name: string }
   /** Of each report why it was refused; null where it was not. */
   'task.reports': readonly (ProblemCode | null)[]
@@ -171,7 +174,7 @@ export interface Applied {
   /** Keys of changed rows by table; a key missing from the new state was deleted. */
   readonly changed: ReadonlyMap<TableName, ReadonlySet<string>>
   readonly events: readonly Event[]
-  /** Experiments whose rows only went to the archive, or came from it. */
+  /** Workloads whose rows only went to the archive, or came from it. */
   readonly archived?: ReadonlySet<string>
   /** The whole state was replaced by a snapshot: watchers must start over. */
   readonly restored?: true

@@ -136,12 +136,12 @@ export function isMadeOnHost({ engineImages }: Pick<State, 'engineImages'>, name
   )
 }
 
-type Wanting = Pick<State, 'experiments' | 'nodes' | 'imageJobs'>
+type Wanting = Pick<State, 'workloads' | 'nodes' | 'imageJobs'>
 
 /** Normal names, and digests where these were pinned, of the images that something waits for or runs from, or that a node starts tasks from by default. */
-export function wantedNames({ experiments, nodes, imageJobs }: Wanting): Set<string> {
+export function wantedNames({ workloads, nodes, imageJobs }: Wanting): Set<string> {
   const wanted = new Set<string>()
-  for (const { state, spec } of experiments.values())
+  for (const { state, spec } of workloads.values())
     if (!isFinal(state))
       for (const { image, image_digest } of Object.values(spec.roles)) {
         if (image_digest !== undefined) wanted.add(image_digest)

@@ -53,10 +53,11 @@ export function rewrapIn(tx: Transaction, key: string, made: Rewrapped): boolean
   const before = textAt(tx.state, made)
   if (!before || sealedDigest(before) !== made.from) return false
   const sealed = rewrapped(before, key, made)
-  if (table === 'cluster') tx.put(table, id, { ...tx.need(table, id, 'cluster'), sealed_ca_key: sealed })
-  else if (table === 'registries') tx.put(table, id, { ...tx.need(table, id, 'registry'), sealed })
-  else if (table === 'secrets') tx.put(table, id, { ...tx.need(table, id, 'secret'), sealed })
-  else tx.put(table, id, { ...tx.need(table, id, 'identity provider'), sealed })
+  if (table === 'cluster')
+    tx.put(table, id, { ...tx.getOrThrow(table, id, 'cluster'), sealed_ca_key: sealed })
+  else if (table === 'registries') tx.put(table, id, { ...tx.getOrThrow(table, id, 'registry'), sealed })
+  else if (table === 'secrets') tx.put(table, id, { ...tx.getOrThrow(table, id, 'secret'), sealed })
+  else tx.put(table, id, { ...tx.getOrThrow(table, id, 'identity provider'), sealed })
   return true
 }
 

@@ -1,6 +1,6 @@
 import {
   type Actor,
-  type Asked,
+  type AccessTarget,
   faultsOfSecrets,
   type FieldError,
   fileOfSecret,
@@ -11,7 +11,7 @@ import {
   type SecretUse,
 } from '../../contract/index.ts'
 import type { KeyRing } from '../pki/crypto/key-ring.ts'
-import { personOf } from './user-ids.ts'
+import { userActorOf } from './user-ids.ts'
 import { kerberosOf } from './rules/kerberos.ts'
 import { secretContext } from './sealed.ts'
 import type { SecretRow, State } from './state.ts'
@@ -20,14 +20,14 @@ type Readable = Pick<State, 'secrets' | 'users' | 'teams' | 'kerberos'>
 
 export { secretContext } from './sealed.ts'
 
-export const askedOfSecret = ({ owner, team, sharing }: SecretRow): Asked => ({ owner, team, sharing })
+export const askedOfSecret = ({ owner, team, sharing }: SecretRow): AccessTarget => ({ owner, team, sharing })
 
 /**
  * May their work be given it? Admins of the cluster are asked like everybody else: what they may replace or delete is
  * not theirs to use.
  */
 export function mayUse(actor: Actor, row: SecretRow): boolean {
-  const plain: Actor = actor.kind === 'user' && actor.rank === 'admin' ? { ...actor, rank: 'member' } : actor
+  const plain: Actor = actor.kind === 'user' && actor.role === 'admin' ? { ...actor, role: 'member' } : actor
   return permits(plain, 'secret:use', askedOfSecret(row))
 }
 
@@ -56,7 +56,7 @@ export function checkSecrets(
   state: Readable,
   uses: readonly SecretUse[] | undefined,
   owner: string,
-  by: Actor | undefined = personOf(state, owner),
+  by: Actor | undefined = userActorOf(state, owner),
 ): void {
   const errors = (uses ?? []).flatMap(({ name, ticket }, at): FieldError[] => {
     const row = state.secrets.get(secretId(owner, name))
@@ -104,14 +104,14 @@ export function openForTask(
 ): string {
   const refuse = (why: string) => new ProblemError('forbidden', `the secret ${asked.id}: ${why}`)
   const task = state.tasks.get(asked.task)
-  const experiment = task && state.experiments.get(task.workload)
-  if (!task || !experiment || task.node !== node || task.attempt !== asked.attempt || isFinal(task.state))
+  const workload = task && state.workloads.get(task.workload)
+  if (!task || !workload || task.node !== node || task.attempt !== asked.attempt || isFinal(task.state))
     throw refuse(`no task on the node ${node} is to have it`)
-  const uses = experiment.spec.secrets ?? []
-  if (!uses.some(({ name }) => secretId(experiment.owner, name) === asked.id))
-    throw refuse(`${experiment.name} was not submitted with it`)
+  const uses = workload.spec.secrets ?? []
+  if (!uses.some(({ name }) => secretId(workload.owner, name) === asked.id))
+    throw refuse(`${workload.name} was not submitted with it`)
   const row = state.secrets.get(asked.id)
-  const owner = personOf(state, experiment.owner)
-  if (!row || !owner || !mayUse(owner, row)) throw refuse(`${experiment.owner} may not use it, or it is gone`)
+  const owner = userActorOf(state, workload.owner)
+  if (!row || !owner || !mayUse(owner, row)) throw refuse(`${workload.owner} may not use it, or it is gone`)
   return keys.open(row.sealed, secretContext(row.id, row.version))
 }

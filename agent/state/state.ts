@@ -3,7 +3,7 @@ import type { ClusterRow, JoinTokenRow, NodeRow, ReleaseRow, UpgradeRow } from '
 import type { UserRow, TeamRow, FormerNameRow, TokenRow, IdentityProviderRow } from './rows/users.ts'
 import type { PolicyRow, KerberosRow, SecretRow, AuditHeadRow } from './rows/security.ts'
 import type {
-  ExperimentRow,
+  WorkloadRow,
   TaskRow,
   ArchiveRow,
   EventDaysRow,
@@ -34,7 +34,7 @@ export interface Rows {
   tokens: TokenRow
   joinTokens: JoinTokenRow
   nodes: NodeRow
-  experiments: ExperimentRow
+  workloads: WorkloadRow
   tasks: TaskRow
   archive: ArchiveRow
   eventDays: EventDaysRow

@@ -1,7 +1,8 @@
 import { Map as ImmutableMap } from 'immutable'
 import { type Event, ProblemError, type Reason } from '../../contract/index.ts'
-import { followHoldings, followNominations } from './rules/allocations.ts'
-import { followTotals } from './rules/limits.ts'
+import { workloadRefs } from './references.ts'
+import { updateAllocations, updateNominations } from './rules/allocations.ts'
+import { updateTotals } from './rules/limits.ts'
 import type { Archived, Rows, State, TableName } from './state.ts'
 
 export const tableNames = [
@@ -10,7 +11,7 @@ export const tableNames = [
   'tokens',
   'joinTokens',
   'nodes',
-  'experiments',
+  'workloads',
   'tasks',
   'blobs',
   'idempotency',
@@ -49,11 +50,11 @@ export interface Changes {
   readonly state: State
   readonly changed: Map<TableName, Set<string>>
   readonly events: Event[]
-  /** By experiment. */
+  /** By workload. */
   readonly archived: ReadonlyMap<string, ArchiveChange>
 }
 
-/** An experiment goes into the archive, or out of it. */
+/** A workload goes into the archive, or out of it. */
 export interface ArchiveChange {
   readonly record: Archived
   readonly kept: boolean
@@ -93,7 +94,7 @@ export class Transaction {
   }
 
   /** Throws ProblemError `not_found`. */
-  need<T extends TableName>(table: T, key: string, what: string): Rows[T] {
+  getOrThrow<T extends TableName>(table: T, key: string, what: string): Rows[T] {
     const row = this.get(table, key)
     if (!row) throw new ProblemError('not_found', `there is no ${what} ${key}`)
     return row
@@ -105,12 +106,12 @@ export class Transaction {
   }
 
   /** With the version it had: it did not change. */
-  bringBack<T extends TableName>(table: T, key: string, row: Rows[T]): void {
+  restore<T extends TableName>(table: T, key: string, row: Rows[T]): void {
     this.#replace(table, (rows) => rows.set(key, row), key)
   }
 
   archive(change: ArchiveChange): void {
-    this.#archived.set(change.record.experiment.id, change)
+    this.#archived.set(change.record.workload.id, change)
   }
 
   delete(table: TableName, key: string): void {
@@ -138,9 +139,12 @@ export class Transaction {
   ): void {
     const before = this.#state
     this.#state = { ...before, [table]: change(before[table]) }
-    if (table === 'tasks') followHoldings(before, this.#state, key)
-    if (table === 'experiments') followNominations(before.experiments, this.#state.experiments, key)
-    if (table === 'experiments') followTotals(before.experiments, this.#state.experiments, key)
+    if (table === 'tasks') updateAllocations(before, this.#state, key)
+    if (table === 'workloads') {
+      updateNominations(before.workloads, this.#state.workloads, key)
+      updateTotals(before.workloads, this.#state.workloads, key)
+      workloadRefs.update(before.workloads, this.#state.workloads, key)
+    }
     const keys = this.#changed.get(table)
     if (keys) keys.add(key)
     else this.#changed.set(table, new Set([key]))

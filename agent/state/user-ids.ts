@@ -21,14 +21,14 @@ export function teamsOf({ teams }: Pick<State, 'teams'>, name: string): string[]
 }
 
 /** A person as they are by now, for what is done in their name; undefined: they are gone, or locked out. */
-export function personOf(state: Pick<State, 'users' | 'teams'>, name: string): UserActor | undefined {
+export function userActorOf(state: Pick<State, 'users' | 'teams'>, name: string): UserActor | undefined {
   const user = state.users.get(name)
   if (!user || user.disabled) return undefined
   const teams = Object.fromEntries(
     [...state.teams.values()].flatMap(({ name: team, members }) => {
-      const rank = Object.hasOwn(members, name) ? members[name] : undefined
-      return rank ? [[team, rank] as const] : []
+      const role = Object.hasOwn(members, name) ? members[name] : undefined
+      return role ? [[team, role] as const] : []
     }),
   )
-  return { kind: 'user', name, rank: user.rank, teams }
+  return { kind: 'user', name, role: user.role, teams }
 }

@@ -8,12 +8,13 @@ import type {
   Resources,
   RestartPolicy,
   Retries,
-  State as RunState,
+  RunState,
   Visibility,
+  WorkloadKind,
 } from '../../contract/index.ts'
 import { derived } from './derived.ts'
 import { sharingOf } from './visibility.ts'
-import type { ExperimentRow, QueueRow, State, TaskRow } from './state.ts'
+import type { WorkloadRow, QueueRow, State, TaskRow } from './state.ts'
 
 /** What one task of a role takes and runs. */
 export interface WorkloadRole {
@@ -27,7 +28,7 @@ export interface WorkloadRole {
 /** Whatever is scheduled, with every default filled in: all that planner and rules know of it. */
 export interface Workload {
   readonly id: string
-  readonly kind: 'experiment'
+  readonly kind: WorkloadKind
   readonly name: string
   readonly owner: string
   readonly team: string | null
@@ -78,16 +79,16 @@ export function queueOf(state: Pick<State, 'queues'>, name: string): Omit<QueueR
 
 /** Every workload, finished ones too. */
 export function workloads(state: State): Workload[] {
-  return [...state.experiments.values()].map((row) => ofExperiment(state, row))
+  return [...state.workloads.values()].map((row) => fromRow(state, row))
 }
 
 export function workloadOf(state: State, id: string): Workload | undefined {
-  const row = state.experiments.get(id)
-  return row && ofExperiment(state, row)
+  const row = state.workloads.get(id)
+  return row && fromRow(state, row)
 }
 
-const known = derived<ExperimentRow, { queues: State['queues']; made: Workload }>()
-function ofExperiment(state: State, row: ExperimentRow): Workload {
+const known = derived<WorkloadRow, { queues: State['queues']; made: Workload }>()
+function fromRow(state: State, row: WorkloadRow): Workload {
   const before = known.get(row)
   if (before?.queues === state.queues) return before.made
   const made = make(row, queueOf(state, row.spec.queue ?? defaultQueue))
@@ -96,20 +97,19 @@ function ofExperiment(state: State, row: ExperimentRow): Workload {
 }
 
 /** So long may each of its tasks run; null: as long as it needs. */
-export const limitOf = (state: State, row: ExperimentRow): number | null =>
-  ofExperiment(state, row).limit_seconds
+export const limitOf = (state: State, row: WorkloadRow): number | null => fromRow(state, row).limit_seconds
 
 const noRetries: Retries = { limit: 0, backoff_seconds: 0, max_backoff_seconds: 0 }
 const untilStopped: Retries = { limit: Infinity, backoff_seconds: 10, max_backoff_seconds: 300 }
 
-function make(row: ExperimentRow, queue: Omit<QueueRow, 'resource_version'>): Workload {
+function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Workload {
   const { spec } = row
   const { restart = 'never' } = spec
   const retries = spec.retries ?? (restart === 'never' ? noRetries : untilStopped)
   const priority = spec.priority ?? queue.priority
   return {
     id: row.id,
-    kind: 'experiment',
+    kind: row.kind,
     name: row.name,
     owner: row.owner,
     team: spec.team ?? null,
@@ -139,7 +139,7 @@ function make(row: ExperimentRow, queue: Omit<QueueRow, 'resource_version'>): Wo
 const forTickets: Constraint = { attribute: 'kerberos', operator: 'exists', values: [] }
 
 /** What its nodes must have for what else it asks for. */
-const impliedBy = ({ secrets }: ExperimentRow['spec']): Constraint[] =>
+const impliedBy = ({ secrets }: WorkloadRow['spec']): Constraint[] =>
   secrets?.some(({ ticket }) => ticket) ? [forTickets] : []
 
 /** Tasks that start together or not at all: the whole workload, or each task of an array for itself. */

@@ -1,5 +1,5 @@
 import type { Level } from 'level'
-import type { Archived, ExperimentRow } from '../state/state.ts'
+import type { Archived, WorkloadRow } from '../state/state.ts'
 import type { ArchiveChange } from '../state/transaction.ts'
 import { safe } from './audit-table.ts'
 import { decode, encode, keyOnly } from './checked.ts'
@@ -9,7 +9,7 @@ export type { ArchiveChange }
 const records = 'h!'
 
 /** Lists are in this order, the newest last: by when it was made, then by id. */
-export const archiveOrder = ({ created_at, id }: Pick<ExperimentRow, 'created_at' | 'id'>): string =>
+export const archiveOrder = ({ created_at, id }: Pick<WorkloadRow, 'created_at' | 'id'>): string =>
   `${created_at} ${id}`
 
 /** By what an archived experiment is found. */
@@ -26,8 +26,8 @@ export class ArchiveTable {
 
   /** What a change writes, or deletes where there is no value. */
   *rowsOf({ record, kept }: ArchiveChange): Generator<[key: string, value: Buffer | undefined]> {
-    const { id, name, spec } = record.experiment
-    const order = archiveOrder(record.experiment)
+    const { id, name, spec } = record.workload
+    const order = archiveOrder(record.workload)
     yield [records + order, kept ? encode(record) : undefined]
     const upload = spec.code?.upload
     const finders = [found('id', id), found('name', name), ...(upload ? [found('code', upload)] : [])]

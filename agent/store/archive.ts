@@ -30,9 +30,9 @@ export async function archivedTask(archive: Archive, task: string): Promise<Task
 type Changes = ImmutableMap<string, ArchiveChange>
 
 const matches: Record<Finder, (record: Archived, value: string) => boolean> = {
-  id: ({ experiment }, value) => experiment.id === value,
-  name: ({ experiment }, value) => experiment.name === value,
-  code: ({ experiment }, value) => experiment.spec.code?.upload === value,
+  id: ({ workload }, value) => workload.id === value,
+  name: ({ workload }, value) => workload.name === value,
+  code: ({ workload }, value) => workload.spec.code?.upload === value,
 }
 
 /** The archive in LevelDB, with what has not been written there yet. */
@@ -69,13 +69,13 @@ export class NewestArchive {
       async find(by, value, limit = 20) {
         const newer = keptIn(unwritten).filter((record) => matches[by](record, value))
         const older = await table.find(by, value, limit + unwritten.size)
-        return [...newer, ...older.filter(({ experiment }) => !unwritten.has(experiment.id))]
+        return [...newer, ...older.filter(({ workload }) => !unwritten.has(workload.id))]
           .toSorted(newestOf)
           .slice(0, limit)
       },
       newestFirst(before) {
         const newer = keptIn(unwritten).filter(
-          ({ experiment }) => before === undefined || archiveOrder(experiment) < before,
+          ({ workload }) => before === undefined || archiveOrder(workload) < before,
         )
         const older = table.newestFirst(before)
         return {
@@ -90,8 +90,7 @@ export class NewestArchive {
 const keptIn = (changes: Changes) =>
   [...changes.values()].filter(({ kept }) => kept).map(({ record }) => record)
 
-const newestOf = (a: Archived, b: Archived) =>
-  archiveOrder(a.experiment) > archiveOrder(b.experiment) ? -1 : 1
+const newestOf = (a: Archived, b: Archived) => (archiveOrder(a.workload) > archiveOrder(b.workload) ? -1 : 1)
 
 async function* merged(
   newer: readonly Archived[],
@@ -100,7 +99,7 @@ async function* merged(
 ): AsyncGenerator<Archived> {
   let next = 0
   for await (const record of older) {
-    if (changed.has(record.experiment.id)) continue
+    if (changed.has(record.workload.id)) continue
     for (; newer[next] && newestOf(newer[next] as Archived, record) < 0; next++) yield newer[next] as Archived
     yield record
   }

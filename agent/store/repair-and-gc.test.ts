@@ -11,16 +11,16 @@ import type { Command } from '../state/commands.ts'
 import type {
   Archived,
   BlobRow,
-  ExperimentRow,
+  WorkloadRow,
   ImageRow,
-  Kept,
+  StoredOutput,
   NodeRow,
   State,
   TaskRow,
 } from '../state/state.ts'
 import { emptyState } from '../state/transaction.ts'
 import { archiveDouble } from '../api/testing/cluster-double.ts'
-import { Keeper } from './repair-and-gc.ts'
+import { RepairAndGc } from './repair-and-gc.ts'
 import { grace } from './repair-plan.ts'
 import type { StreamKey } from './store.ts'
 import { Rig, until } from './testing/rig.ts'
@@ -74,8 +74,8 @@ class StateDouble {
   archive(task: string) {
     const row = this.state.tasks.get(task)
     const [id = ''] = task.split('-')
-    const experiment = { id, name: id, created_at: '2026', spec: {} } as unknown as ExperimentRow
-    if (row) this.archived.push({ experiment, tasks: [row] })
+    const workload = { id, name: id, created_at: '2026', spec: {} } as unknown as WorkloadRow
+    if (row) this.archived.push({ workload, tasks: [row] })
     this.drop(task)
   }
 
@@ -104,10 +104,10 @@ beforeEach(() => {
 })
 afterEach(() => rig.stop())
 
-function keeperOf(node: string, patienceMs = 10_000, steady = () => now): Keeper {
+function keeperOf(node: string, patienceMs = 10_000, steady = () => now): RepairAndGc {
   const { blobs, streams } = rig.agent(node)
   const quiet = pino({ level: 'silent' })
-  return new Keeper({
+  return new RepairAndGc({
     cluster: cluster.as(node),
     blobs,
     streams,
@@ -122,7 +122,7 @@ const put = async (node: string, content: string) =>
   (await rig.agent(node).blobs.put(Readable.from([content]))).sha256
 
 /** A stream that is on this node alone. */
-async function sealedOn(node: string, key: StreamKey): Promise<Kept> {
+async function sealedOn(node: string, key: StreamKey): Promise<StoredOutput> {
   const { local } = rig.agent(node).streams
   await local.append(key, Buffer.from(`{"of":"${key.task}"}\n`), true)
   const sealed = await (await local.file(key)).seal()
@@ -130,7 +130,10 @@ async function sealedOn(node: string, key: StreamKey): Promise<Kept> {
 }
 
 /** Files and their manifest on one node, as an attempt leaves them. */
-async function collected(node: string, ...contents: string[]): Promise<{ kept: Kept; files: string[] }> {
+async function collected(
+  node: string,
+  ...contents: string[]
+): Promise<{ kept: StoredOutput; files: string[] }> {
   const files = await Promise.all(contents.map((content) => put(node, content)))
   const lines = files.map((sha256, n) => JSON.stringify({ path: `f${n}`, bytes: 1, sha256 }) + '\n')
   const sha256 = await put(node, lines.join(''))
@@ -432,7 +435,7 @@ test('runs by itself once started, and stop waits for what is under way', async 
   let done: () => void
   const copied = new Promise<void>((resolve) => (done = resolve))
   const view = cluster.as('a')
-  const keeper = new Keeper({
+  const keeper = new RepairAndGc({
     cluster: { ...view, propose: async () => (done(), null as never) },
     blobs,
     streams,
@@ -453,7 +456,7 @@ test('frees what nobody needs although no other host takes the copies that are l
   await rig.agent('b').peers.kill()
   const { blobs, streams } = rig.agent('a')
   const clock = () => now + 2 * grace.unknown
-  const keeper = new Keeper({
+  const keeper = new RepairAndGc({
     cluster: cluster.as('a'),
     blobs,
     streams,

@@ -29,7 +29,7 @@ import type { ReplicatedStreams } from './replicated-streams.ts'
 import { recordsOf } from './stream-reader.ts'
 import { streamName } from './streams.ts'
 
-export interface KeeperOptions {
+export interface RepairAndGcOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'archive' | 'propose' | 'barrier'>
   readonly blobs: ReplicatedBlobs
   readonly streams: ReplicatedStreams
@@ -53,8 +53,8 @@ const slowestBytesPerMs = 2048
 const ManifestEntry = z.object({ sha256: Sha256 })
 
 /** In the background: gives everything kept its second copy back, and frees what nothing refers to any more. */
-export class Keeper {
-  readonly #options: KeeperOptions
+export class RepairAndGc {
+  readonly #options: RepairAndGcOptions
   readonly #self: string
   readonly #now: () => number
   readonly #jumps: ClockJumps
@@ -63,7 +63,7 @@ export class Keeper {
   #released = new Map<string, number>()
   #running: Promise<unknown> | undefined
 
-  constructor(options: KeeperOptions) {
+  constructor(options: RepairAndGcOptions) {
     this.#options = options
     this.#self = options.cluster.self.node
     this.#now = options.now ?? Date.now

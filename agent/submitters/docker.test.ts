@@ -147,6 +147,6 @@ describe('the built-in cluster', () => {
       made: false,
     })
     await submitter.stop('exp-1', admin)
-    expect(world.log.state.experiments.get('exp-1')?.state).toBe('Stopped')
+    expect(world.log.state.workloads.get('exp-1')?.state).toBe('Stopped')
   })
 })

@@ -7,9 +7,10 @@ export function createDockerSubmitter(cluster: Cluster): Submitter {
   return {
     name: 'docker',
     validate: (spec, owner) => checkFeasible(cluster.state(), spec, owner),
-    submit: (submission, actor) => cluster.propose({ type: 'experiment.create', ...submission }, actor),
+    submit: (submission, actor) =>
+      cluster.propose({ type: 'workload.create', kind: 'experiment', ...submission }, actor),
     async stop(id, actor, force) {
-      await cluster.propose({ type: 'experiment.stop', id, ...(force ? { force } : {}) }, actor)
+      await cluster.propose({ type: 'workload.stop', id, ...(force ? { force } : {}) }, actor)
     },
   }
 }

@@ -43,9 +43,9 @@ export class NodeUpgrade {
   /** Called when the agent is up, and has its tasks again. */
   start(): void {
     this.#unsubscribe = this.#options.cluster.onApplied(({ changed, restored }) => {
-      if (restored || changed.has('upgrade')) this.#look()
+      if (restored || changed.has('upgrade')) this.#reconcile()
     })
-    this.#look()
+    this.#reconcile()
   }
 
   async stop(): Promise<void> {
@@ -54,7 +54,7 @@ export class NodeUpgrade {
     await this.#work
   }
 
-  #look(): void {
+  #reconcile(): void {
     this.#again = true
     this.#work ??= this.#run().finally(() => (this.#work = undefined))
   }

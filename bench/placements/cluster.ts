@@ -130,6 +130,6 @@ async function signIn(url: string, onRepeat: () => void): Promise<SignedIn> {
     )
   }
   const client = createClient(ask)
-  ;({ token } = await client.call('session.create', { body: { user: 'admin', password } }))
+  ;({ token } = await client.call('login.create', { body: { user: 'admin', password } }))
   return { client, read: async (path) => (await ask(path, {})).text() }
 }

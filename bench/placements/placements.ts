@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Client, Event, State } from '../../contract/index.ts'
+import type { Client, Event, RunState } from '../../contract/index.ts'
 import { row, type Row } from '../report.ts'
 import { type ClusterOptions, nodeCores, withCluster } from './cluster.ts'
 
@@ -76,7 +76,7 @@ async function placedAll(client: Client, count: number, began: number): Promise<
   const deadline = Date.now() + 300_000
   for (;;) {
     await pause(1000)
-    const first = async (state: State) =>
+    const first = async (state: RunState) =>
       (await client.call('experiments.list', { query: { page_size: 1, state } })).items
     const open = await Promise.all((['Accepted', 'Queued', 'Starting', 'Running'] as const).map(first))
     if (!open.flat().length) break

@@ -61,7 +61,7 @@ export async function startAgents({ places, image, folder }: Site): Promise<Agen
       })
     token = await eventually('signing in', () =>
       client(0)
-        .call('session.create', { body: { user: 'admin', password } })
+        .call('login.create', { body: { user: 'admin', password } })
         .then(
           (session) => session.token,
           () => '',

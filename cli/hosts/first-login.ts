@@ -51,7 +51,7 @@ async function signIn(
 ): Promise<Context> {
   const { client, transport } = connect(terminal, { addresses: [origin], ca })
   const { token, expires_at } = await client
-    .call('session.create', { body: { user, password } })
+    .call('login.create', { body: { user, password } })
     .finally(() => transport.close())
   const context: Context = { name: cluster.name, cluster, addresses: [origin], ca, user, token, expires_at }
   await saveConfig(terminal, withContext(await loadConfig(terminal), context))

@@ -6,14 +6,14 @@ import { isolationOf, type Node } from '../../contract/cluster/nodes.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import type { Resources } from '../../contract/grammar/resources.ts'
 import type { Reservation } from '../../contract/workload/scheduling.ts'
-import { isFinal, type State } from '../../contract/workload/states.ts'
+import { isFinal, type RunState } from '../../contract/workload/states.ts'
 import { type EarlierAttempt, earlierAttempts, mostEarlier, taskName } from '../../contract/workload/tasks.ts'
 import type { Style, Terminal } from '../terminal.ts'
 import { nodeGpus } from './gpus.ts'
 import { type Column, plain, properties, table } from './table.ts'
 import { localTime } from './time.ts'
 
-const stateStyle: Record<State, Style> = {
+const stateStyle: Record<RunState, Style> = {
   Accepted: 'dim',
   Queued: 'yellow',
   Starting: 'cyan',

@@ -136,17 +136,17 @@ export class DoubleAgent {
         ]
       case 'ca.get':
         return [200, Buffer.from(ca.pem)]
-      case 'session.create': {
+      case 'login.create': {
         if (json().password !== 'right') throw new ProblemError('bad_credentials')
         const token = randomUUID()
         c.tokens.add(token)
         return [
           201,
-          { user: json().user, rank: 'admin', token, expires_at: '2099-01-01T00:00:00Z' },
+          { user: json().user, role: 'admin', token, expires_at: '2099-01-01T00:00:00Z' },
           { 'set-cookie': `session=${token}; HttpOnly` },
         ]
       }
-      case 'session.delete':
+      case 'login.delete':
       case 'me.set_password':
         return [204, undefined]
       case 'signIn.device':
@@ -168,7 +168,7 @@ export class DoubleAgent {
             interval: 1,
             signed_in: {
               user: 'ana',
-              rank: 'member',
+              role: 'member',
               token: 'known-token',
               expires_at: '2099-01-01T00:00:00Z',
             },

@@ -3,7 +3,7 @@ import type { Artifact, Experiment, LogLine } from '../../contract/api/objects.t
 import { ProblemError } from '../../contract/api/problem.ts'
 import { parseSpec } from '../../contract/workload/spec.ts'
 import { summarizeTasks } from '../../contract/workload/tasks.ts'
-import type { State } from '../../contract/workload/states.ts'
+import type { RunState } from '../../contract/workload/states.ts'
 import type { TestAuthority } from './certificates.ts'
 import type { DoubleAgent } from './double-agent.ts'
 
@@ -24,7 +24,7 @@ export class DoubleCluster {
     this.authority = authority
   }
 
-  add(spec: unknown, state: State = 'Running', id = `exp-${this.experiments.size + 1}`): Experiment {
+  add(spec: unknown, state: RunState = 'Running', id = `exp-${this.experiments.size + 1}`): Experiment {
     const parsed = parseSpec(spec)
     if ('errors' in parsed) throw new ProblemError('invalid_spec', undefined, { errors: parsed.errors })
     const now = new Date().toISOString()
@@ -78,7 +78,7 @@ export class DoubleCluster {
     this.changed.emit('change')
   }
 
-  finish(id: string, state: State, exit = 0): void {
+  finish(id: string, state: RunState, exit = 0): void {
     const e = this.find(id)
     const ended = { state, finished_at: new Date().toISOString() }
     const tasks = e.tasks.map((t) => ({ ...t, ...ended, exit_code: exit }))

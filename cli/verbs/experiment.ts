@@ -2,10 +2,10 @@ import path from 'node:path'
 import { type Command, Option } from 'commander'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import type { Experiment } from '../../contract/api/objects.ts'
-import { respell } from '../../contract/workload/spec-to-input.ts'
+import { specToInput } from '../../contract/workload/spec-to-input.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
-import { isFinal, type State, states } from '../../contract/workload/states.ts'
+import { isFinal, type RunState, runStates } from '../../contract/workload/states.ts'
 import { type Connection, learnMembers } from '../connection/open.ts'
 import { Exit, UsageError } from '../failure.ts'
 import { explanationText } from '../output/explain.ts'
@@ -102,7 +102,7 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
 function listVerbs(experiment: Command, tool: Tool): void {
   const { terminal } = tool
   interface ListOptions extends CommonOptions {
-    state?: State
+    state?: RunState
     owner?: string
     name?: string
     search?: string
@@ -110,7 +110,9 @@ function listVerbs(experiment: Command, tool: Tool): void {
   }
   readVerb(experiment, 'list', 'experiments, newest first')
     .addOption(
-      new Option('--state <state>', 'only those in this state').choices(states).argParser(oneOf(states)),
+      new Option('--state <state>', 'only those in this state')
+        .choices(runStates)
+        .argParser(oneOf(runStates)),
     )
     .option('--owner <user>', 'only those of this user')
     .option('--name <name>', 'only those with this name')
@@ -144,7 +146,7 @@ function listVerbs(experiment: Command, tool: Tool): void {
   readVerb(experiment, 'spec <id>', 'what it was submitted as, for `submit -f`').action(
     (id: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
-        const spec = respell((await findExperiment(client, id, consistencyOf(options))).spec)
+        const spec = specToInput((await findExperiment(client, id, consistencyOf(options))).spec)
         print(terminal, options.output === 'table' ? 'yaml' : options.output, spec, () => '')
       }),
   )

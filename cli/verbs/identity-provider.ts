@@ -1,5 +1,9 @@
 import type { Command } from 'commander'
-import { type IdentityProvider, type ProviderCheck, ProviderSettings } from '../../contract/cluster/identity.ts'
+import {
+  type IdentityProvider,
+  type ProviderCheck,
+  ProviderSettings,
+} from '../../contract/cluster/identity.ts'
 import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { fieldLine } from '../field.ts'
 import { SpecError, UsageError } from '../failure.ts'
@@ -145,7 +149,7 @@ const details = ({ name, settings, secret, added_at, added_by }: IdentityProvide
     ['at', plain(placeOf(settings))],
     ['secret', secret ? 'kept, never shown' : 'none'],
     ['in use', settings.enabled ? 'yes' : 'no'],
-    ['rank of newcomers', settings.rank],
+    ['role of newcomers', settings.role],
     ['admins are', plain(settings.admin_groups.join(', ')) || 'made here'],
     ['added', `${added_at} by ${plain(added_by)}`],
   ])
@@ -156,7 +160,7 @@ function checkText({ steps, person, redirect_uris }: ProviderCheck): string {
   )
   const who = person
     ? [
-        `signed in as ${plain(person.name)}, ${person.rank}; teams: ${plain(person.teams.join(', ')) || '-'}; groups: ${plain(person.groups.join(', ')) || '-'}\n`,
+        `signed in as ${plain(person.name)}, ${person.role}; teams: ${plain(person.teams.join(', ')) || '-'}; groups: ${plain(person.groups.join(', ')) || '-'}\n`,
       ]
     : []
   const uris = redirect_uris.map((uri) => `to be registered at the provider: ${plain(uri)}\n`)

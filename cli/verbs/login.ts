@@ -106,7 +106,7 @@ async function login(tool: Tool, address: string | undefined, options: LoginOpti
         hint: 'Ask an admin of the cluster for the right fingerprint.',
       })
     const signedIn = await (options.provider === undefined
-      ? client.call('session.create', { body: { user, password } })
+      ? client.call('login.create', { body: { user, password } })
       : signInByBrowser(terminal, client, options.provider))
     const session = connect(terminal, { ...target, token: signedIn.token })
     const origins = await originsFor(session.client, {
@@ -231,7 +231,7 @@ async function logout(tool: Tool, name: string | undefined): Promise<void> {
   delete context.token
   delete context.expires_at
   try {
-    await client.call('session.delete', {})
+    await client.call('login.delete', {})
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     if (error.code !== 'unauthenticated')

@@ -1,6 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, Option } from 'commander'
-import { type AgentLogLine, type LogLevel, logLevels, mostAgentLines } from '../../contract/cluster/agent-log.ts'
+import {
+  type AgentLogLine,
+  type LogLevel,
+  logLevels,
+  mostAgentLines,
+} from '../../contract/cluster/agent-log.ts'
 import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { harmless } from '../output/harmless.ts'

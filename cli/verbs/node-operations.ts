@@ -3,7 +3,7 @@ import type { Client } from '../../contract/api/client.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import { type LoadPoint, LoadSpan, type Node } from '../../contract/cluster/nodes.ts'
 import type { Constraint } from '../../contract/workload/scheduling.ts'
-import { isFinal, states } from '../../contract/workload/states.ts'
+import { isFinal, runStates } from '../../contract/workload/states.ts'
 import { UsageError } from '../failure.ts'
 import { ifDown } from '../output/describe.ts'
 import { print } from '../output/print.ts'
@@ -144,7 +144,7 @@ async function constrainedBy(client: Client, node: string): Promise<string[]> {
   const found = queues.items
     .filter(({ constraints }) => names(constraints))
     .map(({ name }) => `queue ${name}`)
-  for (const state of states.filter((one) => !isFinal(one))) {
+  for (const state of runStates.filter((one) => !isFinal(one))) {
     const { items } = await collect((query) =>
       client.call('experiments.list', { query: { ...query, state } }),
     )

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import type { Experiment } from '../../contract/api/objects.ts'
-import { respell } from '../../contract/workload/spec-to-input.ts'
+import { specToInput } from '../../contract/workload/spec-to-input.ts'
 import { isFinal } from '../../contract/workload/states.ts'
 import { UsageError } from '../failure.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
@@ -15,7 +15,7 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
     .action((id: string, options: CommonOptions & { failed?: boolean; wait?: boolean }) =>
       connected(tool, options, async (connection) => {
         const found = await findExperiment(connection.client, id)
-        const body = respell(options.failed ? failedPart(found) : found.spec)
+        const body = specToInput(options.failed ? failedPart(found) : found.spec)
         const made = await connection.client.call('experiments.create', { body })
         await follow(tool.terminal, connection, made, { ...options, detach: !options.wait })
       }),

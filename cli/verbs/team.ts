@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander'
 import type { Team } from '../../contract/cluster/users.ts'
-import { type TeamRank, teamRanks } from '../../contract/api/permission.ts'
+import { type TeamRole, teamRoles } from '../../contract/api/permission.ts'
 import { print } from '../output/print.ts'
 import { agree, confirm } from '../prompt.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
@@ -59,14 +59,14 @@ export function teamVerbs(program: Command, tool: Tool): void {
 
 function memberVerbs(team: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(team, 'add <team> <user>', 'make somebody a member, or give a member another rank')
+  verb(team, 'add <team> <user>', 'make somebody a member, or give a member another role')
     .addOption(
-      new Option('--rank <rank>', 'what they may do with its work').choices(teamRanks).default('member'),
+      new Option('--role <role>', 'what they may do with its work').choices(teamRoles).default('member'),
     )
-    .action((name: string, user: string, { rank, ...options }: CommonOptions & { rank: TeamRank }) =>
+    .action((name: string, user: string, { role, ...options }: CommonOptions & { role: TeamRole }) =>
       connected(tool, options, async ({ client }) => {
         const params = { team: name, user }
-        const changed = await client.call('teams.set_member', { params, body: { rank } })
+        const changed = await client.call('teams.set_member', { params, body: { role } })
         print(terminal, options.output, changed, () => teamDetails(changed))
       }),
     )
@@ -88,7 +88,7 @@ const columns: Column<Team>[] = [
     cell: ({ members }) =>
       plain(
         members
-          .filter(({ rank }) => rank === 'admin')
+          .filter(({ role }) => role === 'admin')
           .map(({ user }) => user)
           .join(', '),
       ) || '-',
@@ -100,7 +100,7 @@ function teamDetails({ name, description, members, groups, created_at }: Team): 
   return properties([
     ['name', plain(name)],
     ['description', plain(description) || '-'],
-    ['members', plain(members.map(({ user, rank }) => `${user} (${rank})`).join(', ')) || '-'],
+    ['members', plain(members.map(({ user, role }) => `${user} (${role})`).join(', ')) || '-'],
     ['groups', plain(groups.join(', ')) || '-'],
     ['created', created_at],
   ])

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander'
 import type { User, UserPatch } from '../../contract/cluster/users.ts'
-import { ranks } from '../../contract/api/permission.ts'
+import { roles } from '../../contract/api/permission.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
@@ -10,7 +10,7 @@ import { wholeOption } from './options.ts'
 import { collect } from './pages.ts'
 
 interface Profile {
-  rank?: User['rank']
+  role?: User['role']
   displayName?: string
   email?: string
   uid?: number
@@ -43,13 +43,13 @@ function listAndShow(user: Command, tool: Tool): void {
 
 const withProfile = (command: Command): Command =>
   command
-    .addOption(new Option('--rank <rank>', 'what they may do in the whole cluster').choices(ranks))
+    .addOption(new Option('--role <role>', 'what they may do in the whole cluster').choices(roles))
     .option('--display-name <text>', 'as people write it')
     .option('--email <address>', 'where they read mail')
     .option('--uid <number>', 'user and group id of their containers', wholeOption(1000, 2_147_483_646))
 
-const profileOf = ({ rank, displayName, email, uid }: Profile): UserPatch => ({
-  ...(rank ? { rank } : {}),
+const profileOf = ({ role, displayName, email, uid }: Profile): UserPatch => ({
+  ...(role ? { role } : {}),
   ...(displayName === undefined ? {} : { display_name: displayName }),
   ...(email === undefined ? {} : { email }),
   ...(uid === undefined ? {} : { uid }),
@@ -72,7 +72,7 @@ function makeAndEdit(user: Command, tool: Tool): void {
     (name: string, options: CommonOptions & Profile) => {
       const body = profileOf(options)
       if (!Object.keys(body).length)
-        throw new UsageError('nothing to change', 'Give --rank, --display-name, --email or --uid.')
+        throw new UsageError('nothing to change', 'Give --role, --display-name, --email or --uid.')
       return edit(tool, name, body, options)
     },
   )
@@ -119,7 +119,7 @@ const oneTime = (password: string | null): string =>
 
 const columns: Column<User>[] = [
   { title: 'NAME', cell: ({ name }) => plain(name) },
-  { title: 'RANK', cell: ({ rank }) => rank },
+  { title: 'ROLE', cell: ({ role }) => role },
   { title: 'STATE', cell: stateOf },
   { title: 'TEAMS', cell: ({ teams = [] }) => plain(teams.map(({ team }) => team).join(', ')) || '-' },
   { title: 'DISPLAY NAME', cell: ({ display_name }) => plain(display_name ?? '-') },
@@ -132,10 +132,10 @@ function stateOf({ disabled, must_change }: User): string {
 }
 
 export function userDetails(user: User): string {
-  const { name, rank, display_name, email, source, uid, teams = [], created_at, last_sign_in } = user
+  const { name, role, display_name, email, source, uid, teams = [], created_at, last_sign_in } = user
   return properties([
     ['name', plain(name)],
-    ['rank', rank],
+    ['role', role],
     ['state', stateOf(user)],
     ['display name', plain(display_name ?? '-')],
     ...(email === undefined ? [] : [['email', plain(email)] as const]),
@@ -143,7 +143,7 @@ export function userDetails(user: User): string {
       ? []
       : [['password kept by', source === 'local' ? 'this cluster' : plain(source)] as const]),
     ...(uid === undefined ? [] : [['user id', String(uid)] as const]),
-    ['teams', plain(teams.map(({ team, rank: inTeam }) => `${team} (${inTeam})`).join(', ')) || '-'],
+    ['teams', plain(teams.map(({ team, role: inTeam }) => `${team} (${inTeam})`).join(', ')) || '-'],
     ['created', created_at],
     ...(last_sign_in === undefined ? [] : [['last sign-in', last_sign_in ?? '-'] as const]),
   ])

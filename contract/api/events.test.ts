@@ -3,11 +3,11 @@ import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { eventCodes, eventsPage } from './events.ts'
 
-const root = fileURLToPath(new URL('..', import.meta.url))
+const root = fileURLToPath(new URL('../..', import.meta.url))
 const read = (file: string) => readFileSync(`${root}/${file}`, 'utf8')
 const found = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, code = '']) => code)
 
-const files = globSync('agent/{cluster/rules,recovery}/**/*.ts', { cwd: root })
+const files = globSync('agent/{state/rules,recovery}/**/*.ts', { cwd: root })
 const sources = files.filter((file) => !file.endsWith('.test.ts')).map(read)
 const source = sources.join('\n')
 /** Literals of the same form that are no events. */

@@ -3,14 +3,14 @@ import { z } from 'zod'
 import { Allocated, Liveness, Node, RuntimeName, Usage } from '../cluster/nodes.ts'
 import { Resources } from '../grammar/resources.ts'
 import { Sharing } from '../cluster/users.ts'
-import { ranks } from './permission.ts'
+import { roles } from './permission.ts'
 import { Reason } from './reason.ts'
 import { seconds } from '../workload/scheduling-input.ts'
 import { ExperimentSpec } from '../workload/spec.ts'
-import { states } from '../workload/states.ts'
+import { runStates, workloadKinds } from '../workload/states.ts'
 import { ArtifactPath, line, Name, ResourceVersion, Sha256, text, Time } from '../grammar/text.ts'
 
-const State = z.enum(states).meta({ id: 'State' })
+const State = z.enum(runStates).meta({ id: 'State' })
 
 export const SignIn = z
   .strictObject({ user: line(63), password: z.string().max(1024) })
@@ -18,7 +18,7 @@ export const SignIn = z
 export const SignedIn = z
   .object({
     user: Name,
-    rank: z.enum(ranks),
+    role: z.enum(roles),
     must_change: z
       .boolean()
       .optional()
@@ -258,7 +258,7 @@ export const ExperimentSummary = z
       .nullable()
       .optional()
       .describe('Time limit of each task, from the spec or the queue. Null means no limit.'),
-    task_counts: z.partialRecord(z.enum(states), z.int()).describe('Number of tasks in each state.'),
+    task_counts: z.partialRecord(z.enum(runStates), z.int()).describe('Number of tasks in each state.'),
     pending: Allocated.describe('Total request of the tasks that are not placed yet.'),
     idle: z
       .object({ gpus: z.int(), since: Time })
@@ -293,7 +293,7 @@ export const Event = z
     code: z.string().describe('Stable, e.g. task.running.'),
     subject: z.object({
       kind: z.enum([
-        'experiment',
+        ...workloadKinds,
         'task',
         'node',
         'cluster',

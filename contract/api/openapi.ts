@@ -39,7 +39,7 @@ export function openApi(version: string): Json {
       schemas: components,
       securitySchemes: {
         bearer: { type: 'http', scheme: 'bearer' },
-        cookie: { type: 'apiKey', in: 'cookie', name: 'submarine_session' },
+        cookie: { type: 'apiKey', in: 'cookie', name: 'submarine_login' },
       },
     },
   }

@@ -13,9 +13,9 @@ export type Actor =
 export interface UserActor {
   readonly kind: 'user'
   readonly name: string
-  readonly rank: Rank
+  readonly role: UserRole
   /** Their teams, and what they are in each. */
-  readonly teams?: Readonly<Record<string, TeamRank>>
+  readonly teams?: Readonly<Record<string, TeamRole>>
   /** Of the token it came with; absent: all that the person may. */
   readonly scopes?: readonly string[]
   /** Id of the token it came with. */
@@ -24,10 +24,10 @@ export interface UserActor {
   readonly must_change?: boolean
 }
 
-export const ranks = ['admin', 'member', 'viewer'] as const
-export type Rank = (typeof ranks)[number]
-export const teamRanks = ['admin', 'member', 'viewer'] as const
-export type TeamRank = (typeof teamRanks)[number]
+export const roles = ['admin', 'member', 'viewer'] as const
+export type UserRole = (typeof roles)[number]
+export const teamRoles = ['admin', 'member', 'viewer'] as const
+export type TeamRole = (typeof teamRoles)[number]
 
 /** What one may do with an object, each including those before it. */
 export const levels = ['read', 'run', 'write', 'admin'] as const
@@ -38,7 +38,7 @@ export const visibilities = ['private', 'team', 'everyone'] as const
 export type Visibility = (typeof visibilities)[number]
 
 /** The object an action is asked for; absent for lists. */
-export interface Asked {
+export interface AccessTarget {
   readonly owner?: string
   readonly team?: string | null
   readonly sharing?: Sharing | undefined
@@ -49,7 +49,7 @@ export interface Asked {
  * What an action needs. `signed-in`: any person. `member`: a person who is more than a viewer. `team-admin`: an admin of the
  * team in question. `cluster-admin`: an admin of the cluster. A level: that much of the object; of none, only admins.
  */
-type Need = 'signed-in' | 'member' | 'team-admin' | 'cluster-admin' | Level
+type Requirement = 'signed-in' | 'member' | 'team-admin' | 'cluster-admin' | Level
 
 /** Everything that can be permitted, and what it needs. */
 const needs = {
@@ -98,7 +98,7 @@ const needs = {
   'kerberos:read': 'signed-in',
   'kerberos:admin': 'cluster-admin',
   'audit:read': 'cluster-admin',
-} as const satisfies Record<string, Need>
+} as const satisfies Record<string, Requirement>
 
 export type Action = keyof typeof needs
 export const actions = Object.keys(needs) as [Action, ...Action[]]
@@ -117,7 +117,7 @@ const byTask: ReadonlySet<Action> = new Set([
 const beforeChange: ReadonlySet<Action> = new Set(['self:read'])
 
 /** The one evaluator of agent, CLI and console: may this actor do that, to this object if one is given? */
-export function permits(actor: Actor, action: Action, asked?: Asked): boolean {
+export function permits(actor: Actor, action: Action, asked?: AccessTarget): boolean {
   switch (actor.kind) {
     case 'user':
       return inScope(actor, action) && satisfies(actor, needs[action], asked)
@@ -161,16 +161,16 @@ export function isScope(text: string): boolean {
   })
 }
 
-function satisfies(actor: UserActor, need: Need, asked: Asked | undefined): boolean {
+function satisfies(actor: UserActor, need: Requirement, asked: AccessTarget | undefined): boolean {
   switch (need) {
     case 'signed-in':
       return true
     case 'cluster-admin':
-      return actor.rank === 'admin'
+      return actor.role === 'admin'
     case 'member':
-      return actor.rank !== 'viewer' && mayActFor(actor, asked?.team)
+      return actor.role !== 'viewer' && mayActFor(actor, asked?.team)
     case 'team-admin':
-      return actor.rank === 'admin' || teamRank(actor, asked?.team) === 'admin'
+      return actor.role === 'admin' || teamRole(actor, asked?.team) === 'admin'
     default:
       return includes(levelOf(actor, asked ?? {}), need)
   }
@@ -178,24 +178,24 @@ function satisfies(actor: UserActor, need: Need, asked: Asked | undefined): bool
 
 /** Work that is charged to a team is made by its members alone. */
 function mayActFor(actor: UserActor, team: string | null | undefined): boolean {
-  if (team === undefined || team === null || actor.rank === 'admin') return true
-  const rank = teamRank(actor, team)
-  return rank === 'admin' || rank === 'member'
+  if (team === undefined || team === null || actor.role === 'admin') return true
+  const role = teamRole(actor, team)
+  return role === 'admin' || role === 'member'
 }
 
-const teamRank = ({ teams }: UserActor, team: string | null | undefined): TeamRank | undefined =>
+const teamRole = ({ teams }: UserActor, team: string | null | undefined): TeamRole | undefined =>
   team && teams && Object.hasOwn(teams, team) ? teams[team] : undefined
 
-const rankOf = (level: Level | null): number => (level === null ? -1 : levels.indexOf(level))
-const includes = (level: Level | null, needed: Level): boolean => rankOf(level) >= rankOf(needed)
-const higher = (a: Level | null, b: Level | null): Level | null => (rankOf(a) >= rankOf(b) ? a : b)
+const roleOf = (level: Level | null): number => (level === null ? -1 : levels.indexOf(level))
+const includes = (level: Level | null, needed: Level): boolean => roleOf(level) >= roleOf(needed)
+const higher = (a: Level | null, b: Level | null): Level | null => (roleOf(a) >= roleOf(b) ? a : b)
 
 /** The most that a person may do with an object; null when they may not even know of it. */
-export function levelOf(actor: UserActor, { owner, team, sharing }: Asked): Level | null {
-  if (actor.rank === 'admin') return 'admin'
+export function levelOf(actor: UserActor, { owner, team, sharing }: AccessTarget): Level | null {
+  if (actor.role === 'admin') return 'admin'
   let level: Level | null = sharing?.visibility === 'everyone' ? 'read' : null
   if (owner !== undefined && owner === actor.name) level = 'admin'
-  const inTeam = teamRank(actor, team)
+  const inTeam = teamRole(actor, team)
   // Whoever answers for the team's quota can stop what uses it.
   if (inTeam === 'admin') level = 'admin'
   else if (inTeam && sharing?.visibility !== 'private')
@@ -204,15 +204,15 @@ export function levelOf(actor: UserActor, { owner, team, sharing }: Asked): Leve
     const shared = sharedLevel(actor, share)
     level = higher(level, shared)
   }
-  return actor.rank === 'viewer' && level !== null ? 'read' : level
+  return actor.role === 'viewer' && level !== null ? 'read' : level
 }
 
 function sharedLevel(actor: UserActor, share: Sharing['shares'][number]): Level | null {
   if (share.with === `user:${actor.name}`) return share.level
   if (!share.with.startsWith('team:')) return null
-  const rank = teamRank(actor, share.with.slice('team:'.length))
-  if (!rank) return null
-  return rank === 'viewer' ? 'read' : share.level
+  const role = teamRole(actor, share.with.slice('team:'.length))
+  if (!role) return null
+  return role === 'viewer' ? 'read' : share.level
 }
 
 /** How an actor is written in events and the audit log: `user:ana`, `task:exp-…-worker-0`, `node:node-2`. */

@@ -29,7 +29,7 @@ import { Node } from '../cluster/nodes.ts'
 import { nodeRoutes } from './routes/nodes.ts'
 import { planRoutes } from './routes/plan.ts'
 import { User } from '../cluster/users.ts'
-import { peopleRoutes } from './routes/users.ts'
+import { userRoutes } from './routes/users.ts'
 import { kerberosRoutes } from './routes/kerberos.ts'
 import { policyRoutes } from './routes/policy.ts'
 import { secretRoutes } from './routes/secrets.ts'
@@ -38,7 +38,7 @@ import { shellRoutes } from './routes/shells.ts'
 import { monitoringRoutes } from './routes/monitoring.ts'
 import { consistency, flag, page, pageOf, type Route } from './route.ts'
 import { ExperimentInput } from '../workload/spec.ts'
-import { states } from '../workload/states.ts'
+import { runStates } from '../workload/states.ts'
 import { metricSources } from '../workload/task-use.ts'
 import { Sha256 } from '../grammar/text.ts'
 import { upgradeRoutes } from './routes/upgrade.ts'
@@ -48,8 +48,8 @@ export const routes = {
   'openapi.get': { method: 'GET', path: '/openapi.json', summary: 'This document', access: 'public', status: 200, reply: z.record(z.string(), z.unknown()), problems: [] },
   'ca.get': { method: 'GET', path: '/ca.pem', summary: "The cluster's CA certificate, to trust it by hand", access: 'public', status: 200, stream: 'bytes', problems: [] },
 
-  'session.create': { method: 'POST', path: '/session', summary: 'Sign in with a password; sets a cookie and answers a bearer token', access: 'public', body: SignIn, status: 201, reply: SignedIn, problems: ['bad_credentials', 'rate_limited', 'outcome_unknown'] },
-  'session.delete': { method: 'DELETE', path: '/session', summary: 'Sign out', access: 'self:read', status: 204, problems: ['outcome_unknown'] },
+  'login.create': { method: 'POST', path: '/login', summary: 'Sign in with a password; sets a cookie and answers a bearer token', access: 'public', body: SignIn, status: 201, reply: SignedIn, problems: ['bad_credentials', 'rate_limited', 'outcome_unknown'] },
+  'login.delete': { method: 'DELETE', path: '/login', summary: 'Sign out', access: 'self:read', status: 204, problems: ['outcome_unknown'] },
   'me.get': { method: 'GET', path: '/me', summary: 'Who I am', access: 'self:read', status: 200, reply: User, problems: [] },
 
   'cluster.get': { method: 'GET', path: '/cluster', summary: 'Members, leader, health', access: 'cluster:read', query: z.object(consistency), status: 200, reply: Cluster, problems: [] },
@@ -86,7 +86,7 @@ export const routes = {
   },
   'experiments.list': {
     method: 'GET', path: '/experiments', summary: 'List experiment summaries, newest first. A page may be short; continue with its token', access: 'experiment:read',
-    query: z.object({ ...page, ...consistency, state: z.enum(states).optional(), owner: z.string().max(63).optional(), name: z.string().max(63).optional(), search: z.string().max(200).optional().describe('Only those in whose name, id, owner or tags every word of it stands.') }),
+    query: z.object({ ...page, ...consistency, state: z.enum(runStates).optional(), owner: z.string().max(63).optional(), name: z.string().max(63).optional(), search: z.string().max(200).optional().describe('Only those in whose name, id, owner or tags every word of it stands.') }),
     status: 200, reply: pageOf(ExperimentSummary), problems: [],
   },
   'experiments.get': { method: 'GET', path: '/experiments/{experiment}', summary: 'One experiment with its tasks', access: 'experiment:read', query: z.object(consistency), status: 200, reply: Experiment, problems: ['not_found'] },
@@ -137,7 +137,7 @@ export const routes = {
   ...imageRoutes,
   ...queueRoutes,
   ...auditRoutes,
-  ...peopleRoutes,
+  ...userRoutes,
   ...policyRoutes,
   ...kerberosRoutes,
   ...secretRoutes,

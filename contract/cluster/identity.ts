@@ -37,9 +37,9 @@ const Certificates = text(200_000).describe('Certificate authorities, PEM. With 
 const common = {
   title: line(60).optional().describe('What people call it; default: its name.'),
   enabled: z.boolean().default(true),
-  rank: z.enum(['member', 'viewer']).default('member').describe('Of people who come for the first time.'),
+  role: z.enum(['member', 'viewer']).default('member').describe('Of people who come for the first time.'),
   admin_groups: Groups.default([]).describe(
-    'Their people are admins, and only they, of those who come this way. Empty: ranks are given here.',
+    'Their people are admins, and only they, of those who come this way. Empty: roles are given here.',
   ),
   allowed_groups: Groups.default([]).describe('Only their people may sign in. Empty: everybody.'),
   domains: z
@@ -48,7 +48,7 @@ const common = {
     .default([])
     .describe('Of names such as ana@lab.example, which become ana. Names of other domains are refused.'),
   ca: Certificates.optional(),
-  session_hours: z.int().min(1).max(720).default(168).describe('After so long people sign in anew.'),
+  login_hours: z.int().min(1).max(720).default(168).describe('After so long people sign in anew.'),
 }
 
 const Filter = line(1000).regex(/^\(.*\)$/, 'expected an LDAP filter in parentheses, such as (uid={user})')
@@ -162,7 +162,7 @@ export const ProviderCheck = z
     ok: z.boolean(),
     steps: z.array(z.object({ what: z.string(), ok: z.boolean(), message: z.string() })),
     person: z
-      .object({ name: z.string(), groups: z.array(z.string()), teams: z.array(z.string()), rank: z.string() })
+      .object({ name: z.string(), groups: z.array(z.string()), teams: z.array(z.string()), role: z.string() })
       .nullable()
       .describe('Whom they would be signed in as.'),
     redirect_uris: z

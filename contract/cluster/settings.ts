@@ -1,5 +1,5 @@
 import type { Experiment } from '../api/objects.ts'
-import { respell } from '../workload/spec-to-input.ts'
+import { specToInput } from '../workload/spec-to-input.ts'
 
 /** What was set for an experiment, by name, as people wrote it. */
 export interface Settings {
@@ -15,7 +15,7 @@ const option =
 const isSet = '✓'
 
 export function settingsOf({ spec, tags }: Experiment): Settings {
-  const { name: _, description: __, ...written } = respell(spec)
+  const { name: _, description: __, ...written } = specToInput(spec)
   const parameters = new Map<string, string>()
   const rest = new Map<string, string>()
   const collect = (value: unknown, path: readonly string[]): void => {

@@ -1,11 +1,11 @@
 import { z } from 'zod'
-import { isScope, levels, ranks, teamRanks, visibilities } from '../api/permission.ts'
+import { isScope, levels, roles, teamRoles, visibilities } from '../api/permission.ts'
 import { line, Name, ResourceVersion, text, Time } from '../grammar/text.ts'
 
-const Rank = z
-  .enum(ranks)
+const UserRole = z
+  .enum(roles)
   .describe('admin: of the cluster. viewer: reads what is shared with them, and makes nothing.')
-const TeamRank = z.enum(teamRanks)
+const TeamRole = z.enum(teamRoles)
 /** Where a person's password is checked: here, or by an identity provider of that name. */
 const Source = z.string().describe('local, or the name of the identity provider.')
 /** Characters. */
@@ -18,14 +18,14 @@ const Password = z
 export const User = z
   .object({
     name: Name,
-    rank: Rank,
+    role: UserRole,
     display_name: z.string().optional(),
     email: z.string().optional(),
     source: Source.optional(),
     disabled: z.boolean().optional(),
     must_change: z.boolean().optional().describe('The password is a one-time one.'),
     uid: z.int().optional().describe('User and group id of their containers.'),
-    teams: z.array(z.object({ team: Name, rank: TeamRank })).optional(),
+    teams: z.array(z.object({ team: Name, role: TeamRole })).optional(),
     created_at: Time,
     last_sign_in: Time.nullable().optional(),
     resource_version: ResourceVersion.optional(),
@@ -39,7 +39,7 @@ const Uid = z.int().min(1000, 'expected a user id from 1000').max(2_147_483_646)
 export const UserInput = z
   .strictObject({
     name: Name,
-    rank: Rank.default('member'),
+    role: UserRole.default('member'),
     password: Password.optional().describe('Default: a one-time password, answered once.'),
     source: line(63)
       .default('local')
@@ -51,7 +51,12 @@ export const UserInput = z
 export type UserInput = z.infer<typeof UserInput>
 
 export const UserPatch = z
-  .strictObject({ rank: Rank.optional(), disabled: z.boolean().optional(), uid: Uid.optional(), ...profile })
+  .strictObject({
+    role: UserRole.optional(),
+    disabled: z.boolean().optional(),
+    uid: Uid.optional(),
+    ...profile,
+  })
   .meta({ id: 'UserPatch' })
 export type UserPatch = z.infer<typeof UserPatch>
 
@@ -72,7 +77,7 @@ export const Team = z
   .object({
     name: Name,
     description: z.string(),
-    members: z.array(z.object({ user: Name, rank: TeamRank })),
+    members: z.array(z.object({ user: Name, role: TeamRole })),
     groups: z.array(z.string()).describe('Groups of identity providers whose people are members.'),
     created_at: Time,
     resource_version: ResourceVersion,
@@ -89,7 +94,7 @@ export const TeamInput = z
 export type TeamInput = z.infer<typeof TeamInput>
 
 export const MembershipInput = z
-  .strictObject({ rank: TeamRank.default('member') })
+  .strictObject({ role: TeamRole.default('member') })
   .meta({ id: 'MembershipInput' })
 export type MembershipInput = z.infer<typeof MembershipInput>
 

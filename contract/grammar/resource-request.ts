@@ -3,7 +3,7 @@ import { collectResources, type ResourceErrors, resourceParts, type Resources } 
 import type { GpuNeed } from '../workload/scheduling.ts'
 
 /** What one task takes, and which GPUs. */
-export interface Need {
+export interface ResourceRequest {
   readonly resources: Resources
   readonly gpu?: GpuNeed
 }
@@ -11,16 +11,16 @@ export interface Need {
 type Value = string | number
 type Given = readonly [key: string, value: Value, path: readonly string[]]
 
-export const needError =
+export const resourceRequestError =
   'expected resources such as "cpu=4, memory=8Gi, gpu=1, gpu.model=A100" or {cpu: 4, memory: 8Gi, gpu: 1}'
 
 /**
  * Reads `cpu=4, mem=8Gi, gpu=2, gpu.model=A100, gpu.memory=40Gi`, or the same as an object, where `gpu` may be one
  * too: `{gpu: {count: 2, model: A100}}`. Errors carry the keys that lead to the fault.
  */
-export function parseNeed(
+export function parseResourceRequest(
   input: string | Readonly<Record<string, Value | Readonly<Record<string, Value>>>>,
-): Need | { errors: ResourceErrors } {
+): ResourceRequest | { errors: ResourceErrors } {
   const flat = typeof input === 'string' ? partsOf(input) : entriesOf(input)
   if ('errors' in flat) return flat
   const pathOf = new Map(flat.given.map(([key, , path]) => [key, path]))

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { bytesText, respell, secondsText } from './spec-to-input.ts'
+import { bytesText, specToInput, secondsText } from './spec-to-input.ts'
 import { type ExperimentInput, type ExperimentSpec, parseSpec } from './spec.ts'
 
 function read(input: unknown): ExperimentSpec {
@@ -73,7 +73,7 @@ it('what is stored is written so that it is read back into the same', () => {
   fc.assert(
     fc.property(Input, (given) => {
       const spec = read(plain(given))
-      expect(read(plain(respell(spec)))).toEqual(spec)
+      expect(read(plain(specToInput(spec)))).toEqual(spec)
     }),
     { numRuns: 500 },
   )
@@ -88,9 +88,9 @@ it('is short, and in the words of people', () => {
     constraints: ['label.zone = a'],
     priority: 'low',
   }
-  expect(respell(read(written))).toEqual(written)
+  expect(specToInput(read(written))).toEqual(written)
   const array = { name: 'x', command: ['a', 'b'], array: '1-3%2' }
-  expect(read(respell(read(array)))).toEqual(read(array))
+  expect(read(specToInput(read(array)))).toEqual(read(array))
 })
 
 it('spells sizes and durations exactly and short', () => {

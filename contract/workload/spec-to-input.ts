@@ -9,7 +9,7 @@ type RoleSpec = ExperimentSpec['roles'][string]
  * A stored spec as people would write it, to submit it again or to change it: `parseSpec` reads it back into the same,
  * except that the name of an image means what it means then.
  */
-export function respell(spec: ExperimentSpec): ExperimentInput {
+export function specToInput(spec: ExperimentSpec): ExperimentInput {
   const {
     name,
     type: _,

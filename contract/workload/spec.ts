@@ -3,7 +3,11 @@ import { formatBytes } from '../grammar/bytes.ts'
 import { parseDuration } from '../grammar/duration.ts'
 import { faultsOfSecrets, secretsFields, secretsInput, secretUses } from '../kinds/secret.ts'
 import { containerAsks, containerFields, containerInput } from '../cluster/policy.ts'
-import { type Need, needError, parseNeed } from '../grammar/resource-request.ts'
+import {
+  type ResourceRequest,
+  resourceRequestError,
+  parseResourceRequest,
+} from '../grammar/resource-request.ts'
 import { ofHost } from '../cluster/hosts.ts'
 import { isReachable } from '../cluster/images.ts'
 import { limits } from '../api/limits.ts'
@@ -89,11 +93,11 @@ const ResourceSpec = z
   .union(
     [ResourceText, z.record(z.string(), z.union([ResourceValue, z.record(z.string(), ResourceValue)]))],
     {
-      error: needError,
+      error: resourceRequestError,
     },
   )
-  .transform((input, ctx): Need => {
-    const parsed = parseNeed(input)
+  .transform((input, ctx): ResourceRequest => {
+    const parsed = parseResourceRequest(input)
     if (!('errors' in parsed)) return parsed
     for (const error of parsed.errors)
       ctx.issues.push({ code: 'custom', message: error.message, path: [...error.path], input })
@@ -202,6 +206,8 @@ export const ExperimentSpec = z
   })
   .meta({ id: 'ExperimentSpec' })
 export type ExperimentSpec = z.infer<typeof ExperimentSpec>
+/** What the scheduler and the nodes run. An experiment's spec is used as it is; other kinds generate one. */
+export type WorkloadSpec = ExperimentSpec
 export type RoleSpec = z.infer<typeof Role>
 
 /** The spec as people write it; the document shows it, `parseSpec` reads it. */

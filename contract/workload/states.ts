@@ -1,12 +1,20 @@
 /** One life cycle for experiments and tasks (requirements E1). */
-export const states = ['Accepted', 'Queued', 'Starting', 'Running', 'Succeeded', 'Failed', 'Stopped'] as const
-export type State = (typeof states)[number]
+export const runStates = [
+  'Accepted',
+  'Queued',
+  'Starting',
+  'Running',
+  'Succeeded',
+  'Failed',
+  'Stopped',
+] as const
+export type RunState = (typeof runStates)[number]
 
 /**
  * Legal transitions. A final state has none, so a late report cannot overwrite it.
  * Starting → Queued and Running → Queued begin a new attempt (a node refused, was lost, or was preempted).
  */
-const transitions: Record<State, readonly State[]> = {
+const transitions: Record<RunState, readonly RunState[]> = {
   Accepted: ['Queued', 'Starting', 'Failed', 'Stopped'],
   Queued: ['Starting', 'Failed', 'Stopped'],
   Starting: ['Running', 'Succeeded', 'Failed', 'Stopped', 'Queued'],
@@ -16,17 +24,17 @@ const transitions: Record<State, readonly State[]> = {
   Stopped: [],
 }
 
-export const isFinal = (state: State): boolean => transitions[state].length === 0
-export const isLegal = (from: State, to: State): boolean => transitions[from].includes(to)
+export const isFinal = (state: RunState): boolean => transitions[state].length === 0
+export const isLegal = (from: RunState, to: RunState): boolean => transitions[from].includes(to)
 
 /** Does the task hold its node's resources? From placement to the end. */
-export const holdsResources = (state: State): boolean => state === 'Starting' || state === 'Running'
+export const holdsResources = (state: RunState): boolean => state === 'Starting' || state === 'Running'
 
 /**
  * A workload's state follows from its tasks': when all have ended it is failed or stopped as soon as one is. One whose
  * tasks end each for itself runs from its first end to its last.
  */
-export function experimentState(tasks: readonly State[], each = false): State {
+export function workloadState(tasks: readonly RunState[], each = false): RunState {
   if (tasks.length > 0 && tasks.every(isFinal)) {
     if (tasks.includes('Failed')) return 'Failed'
     return tasks.includes('Stopped') ? 'Stopped' : 'Succeeded'
@@ -35,3 +43,7 @@ export function experimentState(tasks: readonly State[], each = false): State {
   if (tasks.includes('Starting')) return 'Starting'
   return tasks.every((s) => s === 'Accepted' || isFinal(s)) ? 'Accepted' : 'Queued'
 }
+
+/** The kinds of work that the cluster schedules: a submitted job, a notebook, a model server, or an image build. */
+export const workloadKinds = ['experiment', 'session', 'replica', 'build'] as const
+export type WorkloadKind = (typeof workloadKinds)[number]

@@ -57,7 +57,7 @@ function fromPage(
   return proxy.handle(request)
 }
 const signIn = (password = 'right') =>
-  fromPage('/api/v2/session', {
+  fromPage('/api/v2/login', {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ user: 'admin', password }),
@@ -85,7 +85,7 @@ describe('the sign-in', () => {
     const sent = doubles.agents[0]?.requests.at(-1)?.headers
     expect(sent?.authorization).toBe(`Bearer ${cluster.token}`)
     expect(sent?.cookie).toBeUndefined()
-    expect((await fromPage('/api/v2/session', { method: 'DELETE' })).status).toBe(204)
+    expect((await fromPage('/api/v2/login', { method: 'DELETE' })).status).toBe(204)
     expect((await fromPage('/api/v2/nodes')).status).toBe(401)
   })
 

@@ -34,7 +34,7 @@ const keptBack = new Set([
   'location',
 ])
 
-const sessionPath = '/api/v2/session'
+const sessionPath = '/api/v2/login'
 const passwordPath = '/api/v2/me/password'
 /** A sign-in that is confirmed in a browser: it is begun, then asked for. */
 const devicePath = /^\/api\/v2\/sign-in\/[^/]+\/device(\/poll)?$/

@@ -15,8 +15,8 @@ describe('links to a page', () => {
   })
 
   it.each([
-    'submarine://lab/api/v2/session',
-    'submarine://lab/%61pi/v2/session',
+    'submarine://lab/api/v2/login',
+    'submarine://lab/%61pi/v2/login',
     'submarine://lab/connect/',
     'submarine://lab//evil.example',
     'submarine://user@lab/nodes',

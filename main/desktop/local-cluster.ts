@@ -102,7 +102,7 @@ export class LocalCluster {
       for (;;) {
         if (hasEnded(process)) throw new Error(`The agent ended: ${await lastWords(this.#parts.folder)}`)
         try {
-          const { token } = await client.call('session.create', { body: { user: 'admin', password } })
+          const { token } = await client.call('login.create', { body: { user: 'admin', password } })
           const { id, name } = (await client.call('version.get', {})).cluster
           return { token, profile: { id, name, addresses: [origin] } }
         } catch (error) {

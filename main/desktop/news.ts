@@ -85,7 +85,7 @@ const endings: Readonly<Record<string, string>> = {
 /** One's own experiments that ended by themselves, and for admins the nodes that are lost. */
 async function newsOf(event: Event, me: User, client: Client): Promise<News | undefined> {
   const { code, subject, message } = event
-  if (code === 'node.unreachable' && me.rank === 'admin')
+  if (code === 'node.unreachable' && me.role === 'admin')
     return { title: 'A node is lost', body: message, page: '/nodes' }
   const ended = endings[code]
   if (!ended) return undefined

@@ -1,5 +1,11 @@
 import { decodeConfChange } from '../core/codec.ts'
-import { describeConf, describeEntry, describeMessage, describePeer, describeReady } from '../core/describe.ts'
+import {
+  describeConf,
+  describeEntry,
+  describeMessage,
+  describePeer,
+  describeReady,
+} from '../core/describe.ts'
 import { MemoryStore } from '../storage/memory-store.ts'
 import { RaftNode, type Ready } from '../core/node.ts'
 import {

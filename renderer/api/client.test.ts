@@ -57,7 +57,7 @@ describe('calls of the console', () => {
 
   test('sign-in is sent once', async () => {
     const { api, asked } = apiOver(() => problem('no_leader'))
-    await expect(api.call('session.create', { body: { user: 'a', password: 'b' } })).rejects.toThrow()
+    await expect(api.call('login.create', { body: { user: 'a', password: 'b' } })).rejects.toThrow()
     expect(asked).toHaveLength(1)
   })
 
@@ -85,12 +85,12 @@ describe('calls of the console', () => {
     expect(asked).toHaveLength(1)
   })
 
-  test('a 401 ends the session; a wrong password does not', async () => {
+  test('a 401 ends the login; a wrong password does not', async () => {
     const out = apiOver(() => problem('unauthenticated'))
     await expect(out.api.call('me.get', {})).rejects.toThrow()
     expect(out.signedOut()).toBe(1)
     const wrong = apiOver(() => problem('bad_credentials'))
-    await expect(wrong.api.call('session.create', { body: { user: 'a', password: 'b' } })).rejects.toThrow()
+    await expect(wrong.api.call('login.create', { body: { user: 'a', password: 'b' } })).rejects.toThrow()
     expect(wrong.signedOut()).toBe(0)
   })
 

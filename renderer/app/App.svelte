@@ -6,7 +6,7 @@
   import { ClusterState } from '../state/cluster.svelte.ts'
   import { Notices } from '../state/notices.svelte.ts'
   import { Preferences } from '../state/preferences.svelte.ts'
-  import { Session } from '../state/login.svelte.ts'
+  import { Login } from '../state/login.svelte.ts'
   import { Uploads } from '../state/uploads.svelte.ts'
   import Toasts from '../ui/Toasts.svelte'
   import { setConsole } from './context.ts'
@@ -17,17 +17,17 @@
 
   const api = createApi({
     send: sameOrigin,
-    onSignedOut: () => session.ended(),
+    onSignedOut: () => login.ended(),
     withoutLeader: () => cluster.withoutLeader,
   })
-  const session = new Session(api)
+  const login = new Login(api)
   const cluster = new ClusterState(api)
   const preferences = new Preferences()
   const notices = new Notices()
   const batches = new Batches()
   setConsole({
     api,
-    session,
+    login,
     cluster,
     preferences,
     notices,
@@ -37,7 +37,7 @@
   })
 
   preferences.apply()
-  void session.open()
+  void login.open()
 
   /** The first sight is drawn once and whole, unless the cluster takes longer than this to say what is in it, ms. */
   const patience = 300
@@ -46,7 +46,7 @@
   void letters().then(() => (lettered = true))
 
   $effect(() => {
-    if (session.status !== 'signed-in') return
+    if (login.status !== 'signed-in') return
     untrack(() => cluster.start())
     const timer = setTimeout(() => (waited = true), patience)
     return () => {
@@ -59,11 +59,11 @@
   })
 </script>
 
-{#if session.status === 'signed-out' || session.status === 'must-change'}
+{#if login.status === 'signed-out' || login.status === 'must-change'}
   <SignIn />
-{:else if session.status === 'signed-in' && ((cluster.loaded && lettered) || waited)}
+{:else if login.status === 'signed-in' && ((cluster.loaded && lettered) || waited)}
   <Shell />
 {:else}
-  <Opening problem={session.trouble} />
+  <Opening problem={login.trouble} />
 {/if}
 <Toasts {notices} />

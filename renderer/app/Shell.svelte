@@ -13,14 +13,13 @@
   import Sidebar from './Sidebar.svelte'
   import StatusBar from './StatusBar.svelte'
 
-  const { router, session } = getConsole()
+  const { router, login } = getConsole()
   let palette = $state(false)
   let main: HTMLElement
   const place = $derived(router.place)
   // A page with its own place: one that is being left must not be given the parameters of the next.
   const opening = $derived(
-    place &&
-      loadPage(place.page, (route) => !session.me || session.may(route)).then((Page) => ({ Page, place })),
+    place && loadPage(place.page, (route) => !login.me || login.may(route)).then((Page) => ({ Page, place })),
   )
 
   onMount(preloadPages)

@@ -31,7 +31,7 @@
   import { href, type PageName } from './routes.ts'
 
   const { openPalette }: { openPalette: () => void } = $props()
-  const { cluster, session, router, preferences } = getConsole()
+  const { cluster, login, router, preferences } = getConsole()
   const open = $derived(cluster.experiments.filter((experiment) => !isFinal(experiment.state)).length)
 
   interface Entry {
@@ -73,7 +73,7 @@
 <header class="sidebar" bind:this={bar}>
   <a class="brand" href={href('overview')} aria-label={t.home}>
     <Mark size={26} />
-    <span><b>Submarine</b><small>{session.version?.cluster.name ?? ''}</small></span>
+    <span><b>Submarine</b><small>{login.version?.cluster.name ?? ''}</small></span>
   </a>
   <div class="tools">
     <button class="find" type="button" onclick={openPalette} aria-label={palette.open}>
@@ -102,8 +102,8 @@
       <LanguageChoice />
     </div>
     <div class="person">
-      <span title={t.signedInAs(session.user)}>{session.user}</span>
-      <Button small kind="quiet" icon={LogOut} label={words.signOut} onclick={() => void session.signOut()} />
+      <span title={t.signedInAs(login.user)}>{login.user}</span>
+      <Button small kind="quiet" icon={LogOut} label={words.signOut} onclick={() => void login.signOut()} />
     </div>
   </div>
 </header>

@@ -5,7 +5,7 @@
   import { href } from './routes.ts'
   import WorkLine from './WorkLine.svelte'
 
-  const { batches, cluster, session, uploads } = getConsole()
+  const { batches, cluster, login, uploads } = getConsole()
   const ready = $derived(cluster.nodes.filter((node) => node.liveness === 'ready').length)
 </script>
 
@@ -50,10 +50,10 @@
       {stop}
     />
   {/each}
-  {#if session.version}
-    {#if session.version.demo}<span class="demo">{t.demo}</span>{/if}
-    <span class="wide">{t.servedBy(session.version.node.name)}</span>
-    <span>v{session.version.version}</span>
+  {#if login.version}
+    {#if login.version.demo}<span class="demo">{t.demo}</span>{/if}
+    <span class="wide">{t.servedBy(login.version.node.name)}</span>
+    <span>v{login.version.version}</span>
   {/if}
 </footer>
 

@@ -4,14 +4,14 @@ import type { Batches } from '../state/batches.svelte.ts'
 import type { ClusterState } from '../state/cluster.svelte.ts'
 import type { Notices } from '../state/notices.svelte.ts'
 import type { Preferences } from '../state/preferences.svelte.ts'
-import type { Session } from '../state/login.svelte.ts'
+import type { Login } from '../state/login.svelte.ts'
 import type { Uploads } from '../state/uploads.svelte.ts'
 import type { Router } from './router.svelte.ts'
 
 /** What every page may use. Made once in App; a test passes its own. */
 export interface Console {
   readonly api: Api
-  readonly session: Session
+  readonly login: Login
   readonly cluster: ClusterState
   readonly router: Router
   readonly preferences: Preferences

@@ -168,9 +168,9 @@ export const providers = texts({
   checkUserHint: ['To see whom they would be signed in as.', '查看其登录后的身份。'],
   checkPassword: ['Password', '密码'],
   asPerson: [
-    (name: string, rank: string, teams: string) =>
-      `Would be signed in as ${name} (${rank})${teams && `, in ${teams}`}`,
-    (name, rank, teams) => `将以 ${name}（${rank}）身份登录${teams && `，所属团队：${teams}`}`,
+    (name: string, role: string, teams: string) =>
+      `Would be signed in as ${name} (${role})${teams && `, in ${teams}`}`,
+    (name, role, teams) => `将以 ${name}（${role}）身份登录${teams && `，所属团队：${teams}`}`,
   ],
   redirects: ['Register these addresses at the provider:', '请在提供方登记以下地址：'],
   right: ['Right', '正常'],
@@ -206,7 +206,7 @@ export const providerFields = texts({
   client_id: ['Client ID', '客户端 ID'],
   admin_groups: ['Groups of admins', '管理员组'],
   admin_groupsHint: [
-    'Separated by commas. Empty: ranks are given here.',
+    'Separated by commas. Empty: roles are given here.',
     '用逗号分隔。留空：在本集群内授予级别。',
   ],
   allowed_groups: ['Groups that may sign in', '允许登录的组'],

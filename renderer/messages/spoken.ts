@@ -110,7 +110,7 @@ const forms: Forms = [
   [/^(\S+) changed the description and the tags of (\S+)$/, '$1 修改了 $2 的描述和标签'],
   [/^(\S+) changed the description of (\S+)$/, '$1 修改了 $2 的描述'],
   [/^(\S+) changed the tags of (\S+)$/, '$1 修改了 $2 的标签'],
-  [/^(\S+) changed the rank \((\S+)\) of (\S+)$/, '$1 将 $3 的等级改为 $2'],
+  [/^(\S+) changed the role \((\S+)\) of (\S+)$/, '$1 将 $3 的等级改为 $2'],
   [/^(\S+) confirmed that (\S+) is down$/, '$1 确认 $2 已停机'],
   [/^(\S+) removed node (\S+)$/, '$1 移除了节点 $2'],
   [/^(\S+) removed node (\S+) while it ran there$/, '$1 在其运行期间移除了节点 $2'],

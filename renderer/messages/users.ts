@@ -6,7 +6,7 @@ export const t = texts({
   teams: ['Teams', '团队'],
   yourTokens: ['Your tokens', '我的令牌'],
   thePeople: ['the people', '成员'],
-  rank: ['Rank', '等级'],
+  role: ['Role', '等级'],
   account: ['Account', '账户'],
   lastSignIn: ['Last sign-in', '最近登录'],
   never: ['never', '从未'],
@@ -14,7 +14,7 @@ export const t = texts({
   create: ['Create', '创建'],
   done: ['Done', '完成'],
   peopleHint: [
-    'What people run, see and share goes by their account, their rank and their teams.',
+    'What people run, see and share goes by their account, their role and their teams.',
     '成员能运行、查看和共享什么，由其账户、等级和团队决定。',
   ],
   tokensHint: [
@@ -39,7 +39,7 @@ export const t = texts({
   userNameHint: ['It is never given to somebody else again.', '此名称不会再分配给其他人。'],
   displayName: ['Display name', '显示名称'],
   email: ['E-mail', '电子邮箱'],
-  rankHint: [
+  roleHint: [
     'Admins may do everything. Viewers read what is shared with them.',
     'admin 可以执行所有操作；viewer 可以查看共享给他们的内容。',
   ],
@@ -101,7 +101,7 @@ export const t = texts({
     'Its members no longer see what is shared with it. A team with experiments that have not ended stays.',
     '其成员将无法再查看共享给该团队的内容。仍有未结束实验的团队不会被删除。',
   ],
-  rankOf: [(user: string) => `Rank of ${user}`, (user) => `${user} 的等级`],
+  roleOf: [(user: string) => `Role of ${user}`, (user) => `${user} 的等级`],
   takeOut: ['Take out', '移出'],
   takeOutOne: [(user: string) => `Take ${user} out`, (user) => `移出 ${user}`],
   addMember: ['Add a member', '添加成员'],

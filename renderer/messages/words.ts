@@ -38,7 +38,7 @@ export const words = texts({
 })
 
 /** Of people in the cluster, and in their teams. */
-export const ranks = texts({
+export const roles = texts({
   admin: ['admin', '管理员'],
   member: ['member', '成员'],
   viewer: ['viewer', '访客'],

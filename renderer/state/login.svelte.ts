@@ -1,7 +1,7 @@
 import { urlOf } from '../../contract/api/client.ts'
 import type { SignedIn, Version } from '../../contract/api/objects.ts'
 import type { User } from '../../contract/cluster/users.ts'
-import { type Action, type Asked, permits } from '../../contract/api/permission.ts'
+import { type Action, type AccessTarget, permits } from '../../contract/api/permission.ts'
 import type { Access } from '../../contract/api/route.ts'
 import type { ProblemError } from '../../contract/api/problem.ts'
 import { type RouteId, routes } from '../../contract/api/routes.ts'
@@ -11,15 +11,15 @@ import { backOff, sleep } from '../api/retry.ts'
 import { forgetDrafts } from './drafts.ts'
 
 /** must-change: signed in with a one-time password, and good for nothing before another one is chosen. */
-export type SessionStatus = 'asking' | 'signed-out' | 'must-change' | 'signed-in'
+export type LoginStatus = 'asking' | 'signed-out' | 'must-change' | 'signed-in'
 
 /** Not one of the doors that are there before anybody is signed in. */
 const isAction = (access: Access): access is Action => access.includes(':')
 
 /** Who is signed in. The token lives in a cookie that scripts cannot read; nothing of it is kept here. */
-export class Session {
+export class Login {
   readonly #api: Api
-  #status = $state<SessionStatus>('asking')
+  #status = $state<LoginStatus>('asking')
   #user = $state<string | undefined>(undefined)
   #me = $state.raw<User | undefined>(undefined)
   /** Who vouched for them: a provider's name, or local. */
@@ -35,7 +35,7 @@ export class Session {
     this.#leaveTo = leaveTo
   }
 
-  get status(): SessionStatus {
+  get status(): LoginStatus {
     return this.#status
   }
   get user(): string | undefined {
@@ -58,14 +58,14 @@ export class Session {
   }
 
   /** What they may not do is not offered; nothing is before it is known who they are. */
-  may(route: RouteId, asked?: Asked): boolean {
+  may(route: RouteId, asked?: AccessTarget): boolean {
     if (!this.#me) return false
-    const { name, rank, teams = [] } = this.#me
+    const { name, role, teams = [] } = this.#me
     const actor = {
       kind: 'user',
       name,
-      rank,
-      teams: Object.fromEntries(teams.map((one) => [one.team, one.rank])),
+      role,
+      teams: Object.fromEntries(teams.map((one) => [one.team, one.role])),
     } as const
     const { access } = routes[route]
     return isAction(access) && permits(actor, access, asked)
@@ -95,7 +95,7 @@ export class Session {
   }
 
   async signIn(user: string, password: string): Promise<void> {
-    this.entered(await this.#api.call('session.create', { body: { user, password } }))
+    this.entered(await this.#api.call('login.create', { body: { user, password } }))
   }
 
   /** The cluster let them in, by whatever way. */
@@ -112,7 +112,7 @@ export class Session {
 
   async signOut(): Promise<void> {
     const provider = await this.#providerWithPages()
-    await this.#api.call('session.delete', {}).catch(() => undefined)
+    await this.#api.call('login.delete', {}).catch(() => undefined)
     this.ended()
     forgetDrafts()
     // Else the next click on its button would let anybody at this screen in again, without a word. The app has no page of it open.

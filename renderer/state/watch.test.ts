@@ -74,7 +74,7 @@ describe('the watch stream', () => {
     expect(seen.waits.slice(0, 5)).toEqual([400, 800, 1600, 3200, 400])
   })
 
-  test('ends when the session does', async () => {
+  test('ends when the login does', async () => {
     const seen = await run([[new ProblemError('unauthenticated')], [told('11')]])
     expect(seen.opened).toEqual([10])
   })

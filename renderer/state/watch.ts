@@ -19,7 +19,7 @@ export interface WatchPorts {
 const silenceLimit = 15_000
 
 /**
- * Keeps one watch stream open until `signal` aborts or the session ends: resumes after the last version seen, lists
+ * Keeps one watch stream open until `signal` aborts or the login ends: resumes after the last version seen, lists
  * again when that version is no longer kept (410), backs off while nobody answers.
  */
 export async function watchCluster(ports: WatchPorts, signal: AbortSignal): Promise<void> {

@@ -64,18 +64,16 @@ const handlers: Record<string, Handler> = {
     demo: true,
   }),
   'GET ca.pem': () => Buffer.from('-----BEGIN CERTIFICATE-----\n(double)\n-----END CERTIFICATE-----\n'),
-  'POST session': ({ body, response }) => {
+  'POST login': ({ body, response }) => {
     const { user, password } = JSON.parse(body.toString()) as { user: string; password: string }
     if (password !== 'submarine') fail('bad_credentials')
-    response.setHeader(
-      'set-cookie',
-      'submarine_session=double; HttpOnly; SameSite=Strict; Path=/',
-    ).statusCode = 201
-    return { user, rank: 'admin', token: 'double', expires_at: now() }
+    response.setHeader('set-cookie', 'submarine_login=double; HttpOnly; SameSite=Strict; Path=/').statusCode =
+      201
+    return { user, role: 'admin', token: 'double', expires_at: now() }
   },
-  'DELETE session': ({ response }) =>
-    void response.setHeader('set-cookie', 'submarine_session=; Max-Age=0; Path=/'),
-  'GET me': () => ({ name: 'admin', rank: 'admin', created_at: now() }),
+  'DELETE login': ({ response }) =>
+    void response.setHeader('set-cookie', 'submarine_login=; Max-Age=0; Path=/'),
+  'GET me': () => ({ name: 'admin', role: 'admin', created_at: now() }),
   'GET cluster': ({ query, parts }) =>
     parts[1] === 'ca'
       ? authority
@@ -268,8 +266,8 @@ async function answer(request: http.IncomingMessage, response: http.ServerRespon
   const parts = url.pathname.slice('/api/v2/'.length).split('/')
   const handler = handlers[[request.method, parts[0], parts[2]].filter(Boolean).join(' ')]
   try {
-    const isPublic = /^(version|session|ca\.pem)$/.test(parts[0] ?? '')
-    if (!isPublic && !request.headers.cookie?.includes('submarine_session=double')) fail('unauthenticated')
+    const isPublic = /^(version|login|ca\.pem)$/.test(parts[0] ?? '')
+    if (!isPublic && !request.headers.cookie?.includes('submarine_login=double')) fail('unauthenticated')
     const reply = handler ? handler({ query: url.searchParams, parts, body, response }) : fail('not_found')
     if (response.headersSent || response.writableEnded) return
     if (reply === undefined) response.writeHead(204).end()

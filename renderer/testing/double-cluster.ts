@@ -2,7 +2,7 @@
 import type http from 'node:http'
 import type { Event, Experiment, LogLine, Task, WatchEvent } from '../../contract/api/objects.ts'
 import type { Node } from '../../contract/cluster/nodes.ts'
-import { isFinal, type State } from '../../contract/workload/states.ts'
+import { isFinal, type RunState } from '../../contract/workload/states.ts'
 import { summarizeTasks, summaryOf } from '../../contract/workload/tasks.ts'
 import { gpu, nodeOf, pastExperiments } from './double-data.ts'
 
@@ -43,7 +43,7 @@ function happen(code: string, kind: Event['subject']['kind'], id: string, messag
   events.push(event)
   tell({ kind: 'event', type: 'ADDED', object: event })
 }
-export function move(id: string, state: State, task: Partial<Task> = {}): void {
+export function move(id: string, state: RunState, task: Partial<Task> = {}): void {
   const was = experiments.get(id)
   if (!was || isFinal(was.state)) return
   const ended = isFinal(state) ? now() : null

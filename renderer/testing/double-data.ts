@@ -4,7 +4,7 @@ import type { Image } from '../../contract/cluster/images.ts'
 import type { Experiment, MetricSeries } from '../../contract/api/objects.ts'
 import type { Gpu, Node, NodeLoad, Usage } from '../../contract/cluster/nodes.ts'
 import { parseSpec } from '../../contract/workload/spec.ts'
-import { isFinal, type State } from '../../contract/workload/states.ts'
+import { isFinal, type RunState } from '../../contract/workload/states.ts'
 import { summarizeTasks } from '../../contract/workload/tasks.ts'
 
 const GiB = 1024 ** 3
@@ -102,7 +102,7 @@ export function nodeOf(at: number, name: string): Node {
 
 const past: [
   name: string,
-  state: State,
+  state: RunState,
   submitted: number,
   minutes: number,
   tags: string[],

@@ -10,11 +10,11 @@
   import Clock from '@lucide/svelte/icons/clock'
   import Rocket from '@lucide/svelte/icons/loader'
   import type { Liveness } from '../../contract/cluster/nodes.ts'
-  import type { State } from '../../contract/workload/states.ts'
+  import type { RunState } from '../../contract/workload/states.ts'
   import { states } from '../messages/ui.ts'
 
   interface Props {
-    state: State | Liveness
+    state: RunState | Liveness
     large?: boolean
     note?: string
   }
@@ -22,7 +22,7 @@
 
   type Look = [tone: string, icon: Component<{ size?: number }>]
   /** Colour, icon and word always come together: colour alone tells some people nothing. */
-  const looks: Record<State | Liveness, Look> = {
+  const looks: Record<RunState | Liveness, Look> = {
     Accepted: ['idle', CircleDashed],
     Queued: ['idle', Clock],
     Starting: ['busy', Rocket],

@@ -86,8 +86,8 @@ export function packagesIn(result: Awaited<ReturnType<typeof build>>): Set<strin
 export async function bundleCode(outDir: string, version: string): Promise<Set<string>> {
   const cli = await bundle('submarine', 'cli/index.ts', outDir, true, version)
   const shim = await bundle('shim', 'agent/node/process/shim.ts', outDir, false, version)
-  const keeper = await bundle('keeper', 'agent/node/lease/watchdog.ts', outDir, false, version)
-  return cli.union(shim).union(keeper)
+  const watchdog = await bundle('watchdog', 'agent/node/lease/watchdog.ts', outDir, false, version)
+  return cli.union(shim).union(watchdog)
 }
 
 /** The console as any agent serves it. */

@@ -239,7 +239,7 @@ async function signIn(send: Send, password: string, signal: AbortSignal): Promis
   let token = ''
   await eventually(signal, 'the cluster to be formed', async () => {
     try {
-      token = (await client.call('session.create', { body: { user: 'admin', password } })).token
+      token = (await client.call('login.create', { body: { user: 'admin', password } })).token
     } catch (error) {
       // Not founded yet, or not yet led.
       if (

@@ -54,7 +54,7 @@ export class Fleet {
     await eventually('signed in', async () => {
       const body = { user: 'admin', password }
       this.#token = await this.client(first)
-        .call('session.create', { body })
+        .call('login.create', { body })
         .then(
           ({ token }) => token,
           () => '',

@@ -227,9 +227,7 @@ export class Lab {
   async signIn(): Promise<void> {
     await eventually('signed in', async () => {
       try {
-        this.#token = (
-          await this.client().call('session.create', { body: { user: 'admin', password } })
-        ).token
+        this.#token = (await this.client().call('login.create', { body: { user: 'admin', password } })).token
         return true
       } catch (error) {
         if (error instanceof ProblemError && error.code === 'bad_credentials') return false

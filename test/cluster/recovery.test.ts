@@ -75,7 +75,7 @@ async function signIn(agent: Agent): Promise<{ client: Client; token: string }> 
   await eventually('signed in', async () => {
     token = (
       await clientOf(agent)
-        .call('session.create', { body: { user: 'admin', password } })
+        .call('login.create', { body: { user: 'admin', password } })
         .catch(() => ({ token: '' }))
     ).token
     return token

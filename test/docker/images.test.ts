@@ -267,11 +267,9 @@ describe('images without a registry', needs.engine, () => {
         await pull(image, elsewhere)
         await eventually('refused without a password', () => refused('could not be pulled'))
         const add = (password: string) =>
-          lab
-            .client()
-            .call('registries.add', {
-              body: { host: registry.host, user: 'ana', password, ca: authority.ca },
-            })
+          lab.client().call('registries.add', {
+            body: { host: registry.host, user: 'ana', password, ca: authority.ca },
+          })
         await add('another password')
         await pull(image, elsewhere)
         await eventually('refused with a wrong one', () => refused('refuses lab/private to the user ana'))

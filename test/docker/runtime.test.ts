@@ -14,10 +14,10 @@ import { taskHost } from '../../agent/node/docker/spec.ts'
 import { detectInventory } from '../../agent/node/detect/inventory.ts'
 import { DoubleBlobs, DoubleSpace, DoubleStreams } from '../../agent/node/testing/store.ts'
 import { DoubleCluster } from '../../agent/node/testing/cluster.ts'
-import { experimentRow, taskRow } from '../../agent/node/testing/rows.ts'
+import { workloadRow, taskRow } from '../../agent/node/testing/rows.ts'
 import { saver } from '../../agent/node/testing/saver.ts'
 import { sinceBoot, writeDeadlines } from '../../agent/node/lease/deadlines.ts'
-import { ensureKeeper, keeperOf } from '../../agent/node/lease/watchdog-process.ts'
+import { ensureWatchdog, watchdogOf } from '../../agent/node/lease/watchdog-process.ts'
 import { wasStopped } from '../../agent/node/lease/stopped.ts'
 import { LogCursor } from '../../agent/node/log/cursor.ts'
 import { NodeReconciler } from '../../agent/node/reconcile.ts'
@@ -478,7 +478,7 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     await runtime.stop(found, 1)
   })
 
-  test('the lease keeper ends a container whose lease is over, with no agent alive, and leaves others alone', async () => {
+  test('the lease watchdog ends a container whose lease is over, with no agent alive, and leaves others alone', async () => {
     const runtime = newRuntime()
     const [leased, held] = [
       await runtime.start(launch('trap "exit 5" TERM; sleep 600 & wait')),
@@ -488,13 +488,13 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     const lease = { task: leased.task, attempt: 1, runtime: 'docker', seconds: 60, graceSeconds: 5 } as const
     const heard = sinceBoot() - 59_000
     writeDeadlines(dataDir, { heard, dockerSocket: engine.socket, leases: [lease] })
-    ensureKeeper(dataDir)
+    ensureWatchdog(dataDir)
     expect((await runtime.wait(leased, never)).exitCode).toBe(5)
     // By its lease and the few seconds that a living agent would have had to do it, not at once.
     expect(sinceBoot()).toBeGreaterThanOrEqual(heard + 60_000)
     expect(wasStopped(dataDir, leased.task, 1)).toBe(true)
     expect((await inspect(held)).State.Running).toBe(true)
-    process.kill(keeperOf(dataDir)?.pid ?? 0, 'SIGKILL')
+    process.kill(watchdogOf(dataDir)?.pid ?? 0, 'SIGKILL')
   })
 
   test('a log is whole: both streams, long lines, bytes that are no text, no line end at the end', async () => {
@@ -625,7 +625,7 @@ print('x' * 300000)`
 
   test('an agent that is gone while its container runs finds it again: the same one, its log, its exit code once', async () => {
     const dataDir = path.join(folder, 'data')
-    const experiment = experimentRow({
+    const experiment = workloadRow({
       command: [
         'sh',
         '-c',

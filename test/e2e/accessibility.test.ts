@@ -111,7 +111,7 @@ describe('the console', needs.chromium, () => {
     await visit.goto('/')
     await new SignInPage(page).heading.waitFor()
     const faults = await axeInThemes(page, 'sign-in')
-    await page.context().addCookies([{ name: 'submarine_session', value: lab.token, url: visit.origin }])
+    await page.context().addCookies([{ name: 'submarine_login', value: lab.token, url: visit.origin }])
     for (const one of pages) {
       await show(one)
       faults.push(...(await axeInThemes(page, one[0])))

@@ -76,7 +76,7 @@ export class Visit {
     const { token, ...rest } = options
     const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, ...rest })
     context.setDefaultTimeout(patience)
-    if (token) await context.addCookies([{ name: 'submarine_session', value: token, url: origin }])
+    if (token) await context.addCookies([{ name: 'submarine_login', value: token, url: origin }])
     await context.addInitScript(reportViolations)
     const visit = new Visit(context, await context.newPage(), origin)
     visit.#watch()

@@ -70,7 +70,7 @@ describe('the console', needs.chromium, () => {
   it('asks who you are, says what is wrong with it, and remembers it until you sign out', async () => {
     const opened = await visit()
     const { page } = opened
-    opened.expect(notSignedIn, /status of 401.*\/api\/v2\/session$/)
+    opened.expect(notSignedIn, /status of 401.*\/api\/v2\/login$/)
     await opened.goto('/experiments?state=Failed')
     const signIn = new SignInPage(page)
     await signIn.signIn('admin', 'wrong')

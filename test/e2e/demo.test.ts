@@ -132,7 +132,7 @@ describe('the demo', () => {
       expect(second.stderr).toContain(login)
 
       const [, password = ''] = login.split(' / ')
-      const session = await fetch(`${address}/api/v2/session`, {
+      const session = await fetch(`${address}/api/v2/login`, {
         method: 'POST',
         headers: { 'content-type': 'application/json', origin: address },
         body: JSON.stringify({ user: 'admin', password }),

@@ -87,7 +87,7 @@ describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => 
     expect(protocols.map(([name]) => name)).toContain('/api/v2/nodes?page_size=1000')
     expect(protocols.filter(([, protocol]) => protocol !== 'h2')).toEqual([])
     expect(await page.context().cookies()).toMatchObject([
-      { name: 'submarine_session', secure: true, httpOnly: true, sameSite: 'Strict' },
+      { name: 'submarine_login', secure: true, httpOnly: true, sameSite: 'Strict' },
     ])
     expect(opened.faults).toEqual([])
   })

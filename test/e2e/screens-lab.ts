@@ -53,7 +53,7 @@ export async function settle(lab: Lab): Promise<void> {
   for (const [name, display_name, team] of people) {
     await admin.call('users.create', { body: { name, password, display_name } })
     await admin.call('teams.put', { params: { team }, body: {} })
-    await admin.call('teams.set_member', { params: { team, user: name }, body: { rank: 'member' } })
+    await admin.call('teams.set_member', { params: { team, user: name }, body: { role: 'member' } })
   }
   await admin.call('quotas.put', {
     params: { subject: 'team:vision' },
@@ -77,7 +77,7 @@ export async function settle(lab: Lab): Promise<void> {
 
 /** Submits for a person. */
 export async function submitAs(lab: Lab, user: string, body: ExperimentInput): Promise<Experiment> {
-  const { token } = await lab.client().call('session.create', { body: { user, password } })
+  const { token } = await lab.client().call('login.create', { body: { user, password } })
   const client = createClient((path, init) => {
     const headers = { ...init.headers, authorization: `Bearer ${token}` }
     return fetch(`${lab.agents[0]?.url}${path}`, { ...init, headers })

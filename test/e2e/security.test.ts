@@ -122,7 +122,7 @@ describe('the security page', needs.chromium, () => {
   it('shows the audit log, finds what was refused, and checks that it is whole', async () => {
     const { token } = await lab
       .client()
-      .call('session.create', { body: { user: 'ana', password: 'a long password' } })
+      .call('login.create', { body: { user: 'ana', password: 'a long password' } })
     const asked = { method: 'DELETE', headers: { authorization: `Bearer ${token}` } }
     expect((await fetch(`${lab.agents[0]?.url}/api/v2/users/admin`, asked)).status).toBe(403)
 

@@ -22,7 +22,7 @@ describe('attack: the console of one person, opened at the work of another', nee
       ['ana', 'ben'].map(async (user) => {
         await lab.client().call('users.create', { body: { name: user, password: `${user}'s password` } })
         const body = { user, password: `${user}'s password` }
-        return (await lab.client().call('session.create', { body })).token
+        return (await lab.client().call('login.create', { body })).token
       }),
     )
     const [hers = '', his = ''] = tokens

@@ -80,7 +80,7 @@ describe('people in the console', needs.chromium, () => {
     await page.reload()
     await row(page, 'ana').getByText('active').waitFor()
     await press(page, 'Edit ana')
-    await page.getByLabel('Rank').selectOption('viewer')
+    await page.getByLabel('Role').selectOption('viewer')
     await press(page, 'Save')
     await row(page, 'ana').getByText('viewer').waitFor()
     await press(page, 'Disable ana')
@@ -95,7 +95,7 @@ describe('people in the console', needs.chromium, () => {
     expect(await page.getByRole('button', { name: 'Delete admin' }).count()).toBe(0)
   })
 
-  it('come into teams, with a rank there, and leave them', async () => {
+  it('come into teams, with a role there, and leave them', async () => {
     await lab.client().call('users.create', { body: { name: 'mia' } })
     const page = await at('/people?tab=teams', lab.token)
     await page.getByText('No teams').waitFor()
@@ -107,12 +107,12 @@ describe('people in the console', needs.chromium, () => {
     await press(page, 'Edit bio')
     await page.getByLabel('Add a member').fill('mia')
     await press(page, 'Add')
-    await page.getByLabel('Rank of mia').selectOption('admin')
+    await page.getByLabel('Role of mia').selectOption('admin')
     await press(page, 'Close')
     await row(page, 'bio').getByText('mia (admin)').waitFor()
     await press(page, 'Edit bio')
     await press(page, 'Take mia out')
-    await page.getByLabel('Rank of mia').waitFor({ state: 'detached' })
+    await page.getByLabel('Role of mia').waitFor({ state: 'detached' })
     await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
     const question = page.getByRole('dialog', { name: 'Delete the team bio?' })
     await question.getByRole('button', { name: 'Delete' }).click()
@@ -122,7 +122,7 @@ describe('people in the console', needs.chromium, () => {
   it('are not offered what only an admin may do', async () => {
     const body = { user: 'noor', password: 'a password of her own' }
     await lab.client().call('users.create', { body: { name: body.user, password: body.password } })
-    const { token } = await lab.client().call('session.create', { body })
+    const { token } = await lab.client().call('login.create', { body })
     const [his, hers] = [await at('/people', lab.token), await at('/people', token)]
     for (const [path, heading, action] of [
       ['/nodes/host-1', 'host-1', 'Drain'],

@@ -42,7 +42,7 @@ export class HostileLab {
     for (const name of ['ana', 'mallory'] as const) {
       await this.lab.client().call('users.create', { body: { name, password } })
       this.tokens[name] = (
-        await this.lab.client().call('session.create', { body: { user: name, password } })
+        await this.lab.client().call('login.create', { body: { user: name, password } })
       ).token
     }
   }

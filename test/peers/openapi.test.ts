@@ -14,7 +14,7 @@ const program = schemathesis()
 /** Good and bad requests for each operation. */
 const each = 3
 /** These end the sign-in that the rest is asked with, or the agent's patience with it, or never end, or are the document. */
-const left = /v2\/session|\/password$|v2\/tokens|v2\/watch|openapi.json/
+const left = /v2\/login|\/password$|v2\/tokens|v2\/watch|openapi.json/
 
 let lab: Lab
 beforeAll(async () => {

@@ -116,7 +116,7 @@ beforeAll(async () => {
   await startHost('host-1', '--create --cluster-name lab')
   await eventually('signed in', async () => {
     const body = { user: 'admin', password }
-    token = await client.call('session.create', { body }).then(
+    token = await client.call('login.create', { body }).then(
       (made) => made.token,
       () => '',
     )
@@ -173,7 +173,7 @@ async function useAll(turn: number): Promise<void> {
   const [node] = (await client.call('nodes.list', {})).items
   await client.call('users.create', { body: { name, password: `${password} ${turn}` } })
   await client.call('teams.put', { params: { team: name }, body: {} })
-  await client.call('teams.set_member', { params: { team: name, user: name }, body: { rank: 'member' } })
+  await client.call('teams.set_member', { params: { team: name, user: name }, body: { role: 'member' } })
   await client.call('quotas.put', { params: { subject: `team:${name}` }, body: { limits: { cpu: 2 } } })
   await client.call('queues.put', { params: { queue: name }, body: { priority: 'low' } })
   await client.call('secrets.put', { params: { secret: name }, body: { value: 'x', kind: 'generic' } })

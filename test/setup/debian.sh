@@ -17,7 +17,7 @@ packages=(
   prometheus                 # scrapes agents, checks rules and dashboards (test/peers/monitoring.test.ts)
   strace libfaketime         # failing disks and jumping clocks (test/chaos)
   krb5-kdc krb5-admin-server krb5-user # a Kerberos realm (test/setup/realm.ts), and its tickets for tasks
-  slapd ldap-utils           # a directory that people sign in by (agent/services/identity)
+  slapd ldap-utils           # a directory that people sign in by (agent/api/identity)
 )
 
 missing=()

@@ -1,12 +1,12 @@
 import { Map as ImmutableMap } from 'immutable'
 import { expect, it } from 'vitest'
-import { holdingsOf, nominatedIn } from '../../agent/state/rules/allocations.ts'
+import { allocationsOf, nominatedIn } from '../../agent/state/rules/allocations.ts'
 import { generate, hostsFor, usualMix } from './jobs.ts'
 import { planner } from './policies.ts'
 import { Simulation } from './simulation.ts'
 
 /** In one order, whatever order rows came in. */
-function plain(held: ReturnType<typeof holdingsOf>): unknown {
+function plain(held: ReturnType<typeof allocationsOf>): unknown {
   const sorted = (entries: Iterable<readonly [string, unknown]>) =>
     [...entries].toSorted(([a], [b]) => (a < b ? -1 : 1))
   const used = [...held.bySubject].filter(([, use]) => Object.values(use).some((value) => value !== 0))
@@ -26,11 +26,11 @@ it('what is held, followed row by row, is what a look at all rows finds', () => 
     jobs: generate({ seed: 4, days: 1, gpus: 24, ...usualMix, load: 1.3 }),
     policy: planner,
     check: ({ state }) => {
-      const followed = holdingsOf(state)
+      const followed = allocationsOf(state)
       leaving += followed.leaving.size
       const anew = { ...state, tasks: ImmutableMap(state.tasks.toArray()) }
-      expect(plain(followed)).toEqual(plain(holdingsOf(anew)))
-      const named = [...state.experiments.values()].filter((row) => row.nominated).map((row) => row.id)
+      expect(plain(followed)).toEqual(plain(allocationsOf(anew)))
+      const named = [...state.workloads.values()].filter((row) => row.nominated).map((row) => row.id)
       expect([...nominatedIn(state)].toSorted()).toEqual(named.toSorted())
       compared++
     },

@@ -89,7 +89,10 @@ export class Lab {
   }
 
   submit(id: string, spec: ExperimentSpec, owner: string): void {
-    this.must({ type: 'experiment.create', id, spec, owner }, { kind: 'user', name: owner, rank: 'admin' })
+    this.must(
+      { type: 'workload.create', kind: 'experiment', id, spec, owner },
+      { kind: 'user', name: owner, role: 'admin' },
+    )
   }
 
   /** The node says that a placed task runs, from now on. */

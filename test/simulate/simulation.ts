@@ -127,12 +127,12 @@ export class Simulation {
     if (!job) return
     this.meter.ended(job, this.lab.now, isLeaving)
     if (!this.#tasks(id).every((task) => isFinal(task.state))) return
-    this.lab.must({ type: 'experiment.delete', id })
+    this.lab.must({ type: 'workload.delete', id })
   }
 
   #tasks(id: string) {
     return (
-      this.lab.state.experiments.get(id)?.tasks.flatMap((task) => this.lab.state.tasks.get(task) ?? []) ?? []
+      this.lab.state.workloads.get(id)?.tasks.flatMap((task) => this.lab.state.tasks.get(task) ?? []) ?? []
     )
   }
 }

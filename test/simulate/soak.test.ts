@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { holdingsOf } from '../../agent/state/rules/allocations.ts'
+import { allocationsOf } from '../../agent/state/rules/allocations.ts'
 import { workloadOf } from '../../agent/state/workloads.ts'
 import { holdsResources } from '../../contract/index.ts'
 import { Rng } from '../../raft/testing/rng.ts'
@@ -52,7 +52,7 @@ it('a day and more of gangs, preemption and nodes that come and go: no device tw
     policy: planner,
     check: (lab) => {
       decisions++
-      leaving += holdingsOf(lab.state).leaving.size
+      leaving += allocationsOf(lab.state).leaving.size
       check(lab)
       disturb(lab, rng, until)
     },
@@ -63,7 +63,7 @@ it('a day and more of gangs, preemption and nodes that come and go: no device tw
   expect(leaving).toBeGreaterThan(0)
   expect(meter.figures().unfinished).toBe(0)
   expect(lab.state.tasks.size).toBe(0)
-  const held = holdingsOf(lab.state)
+  const held = allocationsOf(lab.state)
   expect([held.byNode.size, held.byWorkload.size, held.leaving.size]).toEqual([0, 0, 0])
   expect([...held.bySubject.values()].filter(({ gpu, cpu, running }) => gpu || cpu || running)).toEqual([])
   expect(lab.index.lanes.size).toBe(0)

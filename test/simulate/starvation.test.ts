@@ -37,7 +37,7 @@ it.each([5, 6, 7])(
         for (const { id } of whole)
           if (
             !begun.has(id) &&
-            state.experiments
+            state.workloads
               .get(id)
               ?.tasks.some((task) => holdsResources(state.tasks.get(task)?.state ?? 'Queued'))
           )

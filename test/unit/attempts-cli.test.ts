@@ -28,7 +28,7 @@ async function running(...options: string[]): Promise<{ id: string; tasks: reado
   )
   const id = made.stdout.trim()
   served.world.run(id)
-  return { id, tasks: served.world.log.state.experiments.get(id)?.tasks ?? [] }
+  return { id, tasks: served.world.log.state.workloads.get(id)?.tasks ?? [] }
 }
 
 function fail(task = '', more = {}): void {

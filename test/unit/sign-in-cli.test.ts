@@ -106,6 +106,6 @@ describe('signing in by a browser', () => {
       code: 0,
       stderr: expect.stringContaining('Signed in to lab as dana.') as string,
     })
-    expect((await runCli(['whoami'], { env })).stdout).toMatch(/name +dana\nrank +member/)
+    expect((await runCli(['whoami'], { env })).stdout).toMatch(/name +dana\nrole +member/)
   })
 })

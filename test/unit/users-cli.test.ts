@@ -19,7 +19,7 @@ const ended = { code: 0, stderr: '' }
 describe('the command line of people', () => {
   it('gives accounts, which begin with a one-time password', async () => {
     const admin = as('admin')
-    const made = await admin('user', 'create', 'ana', '--display-name', 'Ana Li', '--rank', 'member')
+    const made = await admin('user', 'create', 'ana', '--display-name', 'Ana Li', '--role', 'member')
     expect(made).toMatchObject(ended)
     expect(made.stdout).toMatch(/One-time password, shown this once: \S{10,}\n/)
     const password = /once: (\S+)/.exec(made.stdout)?.[1] ?? ''
@@ -34,14 +34,14 @@ describe('the command line of people', () => {
       stderr: expect.stringContaining('5 characters is too short') as string,
     })
     expect(await ana('passwd', '--password-stdin')).toMatchObject({ code: 0 })
-    expect((await ana('whoami')).stdout).toMatch(/name +ana\nrank +member\nstate +active\n/)
+    expect((await ana('whoami')).stdout).toMatch(/name +ana\nrole +member\nstate +active\n/)
     expect(await as('ana')('experiment', 'list')).toMatchObject({ code: 0 })
     expect(await as('ana', 'one line\n')('passwd', '--password-stdin')).toMatchObject({ code: 2 })
   })
 
   it('changes them, and takes them away only when that is meant', async () => {
     const admin = as('admin')
-    expect((await admin('user', 'edit', 'ana', '--rank', 'viewer')).stdout).toMatch(/rank +viewer/)
+    expect((await admin('user', 'edit', 'ana', '--role', 'viewer')).stdout).toMatch(/role +viewer/)
     expect(await admin('user', 'edit', 'ana')).toMatchObject({ code: 2 })
     expect((await admin('user', 'disable', 'ana')).stdout).toMatch(/state +disabled/)
     expect((await admin('user', 'list')).stdout).toMatch(/NAME.*\nadmin +admin.*\nana +viewer +disabled/)
@@ -56,7 +56,7 @@ describe('the command line of people', () => {
   it('puts them into teams', async () => {
     const admin = as('admin')
     await admin('team', 'put', 'bio', '--description', 'biologists', '--group', 'cn=bio')
-    expect((await admin('team', 'add', 'bio', 'otto', '--rank', 'admin')).stdout).toMatch(
+    expect((await admin('team', 'add', 'bio', 'otto', '--role', 'admin')).stdout).toMatch(
       /members +otto \(admin\)\ngroups +cn=bio/,
     )
     expect((await as('otto')('team', 'list')).stdout).toMatch(/bio +1 +otto +biologists/)

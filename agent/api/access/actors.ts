@@ -1,9 +1,9 @@
-import { type Actor, holdsResources, type TeamRank, type UserActor } from '../../../contract/index.ts'
+import { type Actor, holdsResources, type TeamRole, type UserActor } from '../../../contract/index.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
 import { tokenId } from '../../state/rules/tokens.ts'
 import type { State, TaskRow, TokenRow, UserRow } from '../../state/state.ts'
 
-type Teams = Readonly<Record<string, TeamRank>>
+type Teams = Readonly<Record<string, TeamRole>>
 
 const byUser = new WeakMap<State['teams'], ReadonlyMap<string, Teams>>()
 /** What somebody is in which team. Every request asks, so it is worked out once for a state of the teams. */
@@ -14,12 +14,12 @@ export function teamsOf({ teams }: Pick<State, 'teams'>, user: string): Teams | 
 }
 
 function membershipsOf(teams: State['teams']): ReadonlyMap<string, Teams> {
-  const made = new Map<string, Record<string, TeamRank>>()
+  const made = new Map<string, Record<string, TeamRole>>()
   for (const { name, members } of teams.values())
-    for (const [user, rank] of Object.entries(members)) {
+    for (const [user, role] of Object.entries(members)) {
       const own = made.get(user)
-      if (own) own[name] = rank
-      else made.set(user, { [name]: rank })
+      if (own) own[name] = role
+      else made.set(user, { [name]: role })
     }
   return made
 }
@@ -32,7 +32,7 @@ export function personOf(state: State, user: UserRow, token: TokenRow, sha256: s
   return {
     kind: 'user',
     name: user.name,
-    rank: user.rank,
+    role: user.role,
     ...(teams ? { teams } : {}),
     ...(token.scopes ? { scopes: token.scopes } : {}),
     token: tokenId(sha256, token),
@@ -47,7 +47,7 @@ export function asOfNow(state: State, actor: Actor): Actor {
   if (!row || row.disabled) return { kind: 'anonymous' }
   const { teams: _, ...rest } = actor
   const teams = teamsOf(state, actor.name)
-  return { ...rest, rank: row.rank, ...(teams ? { teams } : {}) }
+  return { ...rest, role: row.role, ...(teams ? { teams } : {}) }
 }
 
 /** Tokens of people by digest and expiry; tokens of tasks by the attempt that runs now. */

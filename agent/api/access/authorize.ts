@@ -2,7 +2,7 @@ import {
   type Action,
   type Actor,
   actorName,
-  type Asked,
+  type AccessTarget,
   type askedKinds,
   isFinal,
   levelOf,
@@ -12,14 +12,14 @@ import {
 } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { recall } from '../../cluster/recall.ts'
-import type { ExperimentRow, State, TaskRow } from '../../state/state.ts'
+import type { WorkloadRow, State, TaskRow } from '../../state/state.ts'
 import { askedOfSecret, secretId } from '../../state/secret-access.ts'
 import { sharingOf } from '../../state/visibility.ts'
 import { withArchived } from '../workloads/archive.ts'
-import { type Consistency, settled } from '../context.ts'
+import { type Consistency, awaitConsistency } from '../context.ts'
 
 /** Every service call begins here, so no door into the agent can forget to ask. */
-export function demand(actor: Actor, action: Action, asked: Asked = {}): void {
+export function authorize(actor: Actor, action: Action, asked: AccessTarget = {}): void {
   if (!permits(actor, action, asked)) throw refusal(actor, action)
 }
 
@@ -29,7 +29,7 @@ function refusal(actor: Actor, action: Action): ProblemError {
     return new ProblemError('forbidden', 'your password is a one-time one', {
       hint: 'Choose one of your own first: `submarine passwd`, or in the console.',
     })
-  if (actor.kind === 'user' && actor.scopes && permits(unscoped(actor), action, ownOf(actor)))
+  if (actor.kind === 'user' && actor.scopes && permits(unscoped(actor), action, ownTarget(actor)))
     return new ProblemError(
       'forbidden',
       `this token does not allow ${action}, only ${actor.scopes.join(', ')}`,
@@ -44,12 +44,12 @@ function refusal(actor: Actor, action: Action): ProblemError {
 }
 
 /** For lists, which are filtered: may they do it with what is their own? */
-export function demandOfOwn(actor: Actor, action: Action): void {
-  demand(actor, action, ownOf(actor))
+export function authorizeOwn(actor: Actor, action: Action): void {
+  authorize(actor, action, ownTarget(actor))
 }
 
 /** What is the actor's own. */
-export function ownOf(actor: Actor): Asked {
+export function ownTarget(actor: Actor): AccessTarget {
   if (actor.kind === 'user') return { owner: actor.name }
   return actor.kind === 'task' ? { workload: actor.workload } : {}
 }
@@ -57,15 +57,15 @@ export function ownOf(actor: Actor): Asked {
 /** The person behind a token, whatever it is for. */
 const unscoped = ({ scopes: _, ...actor }: UserActor): Actor => actor
 
-export const askedOf = (row: ExperimentRow): Asked => ({
+export const workloadTarget = (row: WorkloadRow): AccessTarget => ({
   owner: row.owner,
   team: row.spec.team ?? null,
   sharing: sharingOf(row),
   workload: row.id,
 })
 
-export const mayRead = (actor: Actor, row: ExperimentRow): boolean =>
-  permits(actor, 'experiment:read', askedOf(row))
+export const mayRead = (actor: Actor, row: WorkloadRow): boolean =>
+  permits(actor, 'experiment:read', workloadTarget(row))
 
 /**
  * Whether the actor may run code that they name by its digest alone. Its uploaders may, and so may users with at least the
@@ -75,34 +75,34 @@ export async function mayUseUpload(cluster: Cluster, actor: Actor, sha256: strin
   const state = cluster.state()
   const row = state.blobs.get(sha256)
   if (!row) return false
-  if (row.uploaders?.includes(actorName(actor)) || (actor.kind === 'user' && actor.rank === 'admin'))
+  if (row.uploaders?.includes(actorName(actor)) || (actor.kind === 'user' && actor.role === 'admin'))
     return true
-  const mayRun = (each: ExperimentRow) =>
-    actor.kind === 'user' && mayRead(actor, each) && levelOf(actor, askedOf(each)) !== 'read'
-  if (state.experiments.some((each) => each.spec.code?.upload === sha256 && mayRun(each))) return true
+  const mayRun = (each: WorkloadRow) =>
+    actor.kind === 'user' && mayRead(actor, each) && levelOf(actor, workloadTarget(each)) !== 'read'
+  if (state.workloads.some((each) => each.spec.code?.upload === sha256 && mayRun(each))) return true
   const old = await cluster.archive().find('code', sha256, 50)
-  return old.some(({ experiment }) => mayRun(experiment))
+  return old.some(({ workload: experiment }) => mayRun(experiment))
 }
 
 /** May they know of it at all? Then what their token does not allow is forbidden, not hidden. */
-const mayKnow = (actor: Actor, row: ExperimentRow): boolean =>
-  mayRead(actor.kind === 'user' ? unscoped(actor) : actor, row)
+const mayKnow = (actor: Actor, row: WorkloadRow): boolean =>
+  row.kind === 'experiment' && mayRead(actor.kind === 'user' ? unscoped(actor) : actor, row)
 
 /** An object that somebody asks about: `submarine can-i experiment:stop experiment ID`. */
-export interface AskedObject {
+export interface ObjectRef {
   readonly kind: (typeof askedKinds)[number]
   readonly id: string
 }
 
 /** Undefined: there is none. */
-export function askedFor(state: State, { kind, id }: AskedObject, actor: Actor): Asked | undefined {
+export function targetOf(state: State, { kind, id }: ObjectRef, actor: Actor): AccessTarget | undefined {
   if (kind === 'team') return state.teams.has(id) ? { team: id } : undefined
   if (kind === 'secret') {
     const secret = state.secrets.get(secretId(actor.kind === 'user' ? actor.name : actor.kind, id))
     return secret && askedOfSecret(secret)
   }
-  const row = state.experiments.get(id)
-  return row && askedOf(row)
+  const row = state.workloads.get(id)
+  return row && workloadTarget(row)
 }
 
 /**
@@ -116,10 +116,10 @@ export async function experimentFor(
   action: Action,
   ref: string,
   consistency: Consistency = 'strong',
-): Promise<ExperimentRow> {
+): Promise<WorkloadRow> {
   const { row } = await findExperiment(cluster, actor, action, ref, consistency)
   await recall(cluster, row.id)
-  return cluster.state().experiments.get(row.id) ?? row
+  return cluster.state().workloads.get(row.id) ?? row
 }
 
 /** Like `experimentFor`, for a look alone: with a state that has it, wherever it lies. */
@@ -129,10 +129,10 @@ export async function findExperiment(
   action: Action,
   ref: string,
   consistency: Consistency,
-): Promise<{ row: ExperimentRow; state: State }> {
+): Promise<{ row: WorkloadRow; state: State }> {
   checkPresent(actor)
   const first = await lookUp(cluster, actor, ref)
-  if (!first.rows.length) await settled(cluster, consistency)
+  if (!first.rows.length) await awaitConsistency(cluster, consistency)
   const { rows, state } = first.rows.length ? first : await lookUp(cluster, actor, ref)
   const meant = ofOneName(actor, action, rows)
   const [row] = meant
@@ -143,7 +143,7 @@ export async function findExperiment(
       hint: `Give an id, the newest first: ${ids.join(', ')}`,
     })
   }
-  demand(actor, action, askedOf(row))
+  authorize(actor, action, workloadTarget(row))
   return { row, state }
 }
 
@@ -151,7 +151,7 @@ export async function findExperiment(
  * Those that a name may mean, the newest first. One's own come before others'. To look at, it is the newest; to enter or
  * to stop, what has not ended yet, else the newest, of which that is told; what else changes one must not guess.
  */
-function ofOneName(actor: Actor, action: Action, rows: readonly ExperimentRow[]): ExperimentRow[] {
+function ofOneName(actor: Actor, action: Action, rows: readonly WorkloadRow[]): WorkloadRow[] {
   const own = rows.filter(({ owner }) => actor.kind === 'user' && owner === actor.name)
   const found = [...(own.length ? own : rows)].sort((a, b) => (a.created_at < b.created_at ? 1 : -1))
   if (action.endsWith(':read')) return found.slice(0, 1)
@@ -162,7 +162,7 @@ function ofOneName(actor: Actor, action: Action, rows: readonly ExperimentRow[])
 
 /** Somebody who is nobody, or must first choose a password, is told so, whatever they ask for. */
 function checkPresent(actor: Actor): void {
-  if (actor.kind !== 'system' && actor.kind !== 'node') demand(actor, 'self:read')
+  if (actor.kind !== 'system' && actor.kind !== 'node') authorize(actor, 'self:read')
   if (actor.kind === 'user' && actor.must_change) throw refusal(actor, 'experiment:read')
 }
 
@@ -170,26 +170,26 @@ async function lookUp(
   cluster: Cluster,
   actor: Actor,
   ref: string,
-): Promise<{ rows: ExperimentRow[]; state: State }> {
+): Promise<{ rows: WorkloadRow[]; state: State }> {
   const live = cluster.state()
-  const byId = live.experiments.get(ref)
+  const byId = live.workloads.get(ref)
   if (byId) return { rows: mayKnow(actor, byId) ? [byId] : [], state: live }
   const archive = cluster.archive()
   const [withId, named] = await Promise.all([archive.find('id', ref), archive.find('name', ref)])
   const state = withArchived(live, withId.length ? withId : named)
   const rows = withId.length
-    ? withId.map(({ experiment }) => experiment)
-    : [...state.experiments.values()].filter((row) => row.name === ref)
+    ? withId.map(({ workload }) => workload)
+    : [...state.workloads.values()].filter((row) => row.name === ref)
   return { rows: rows.filter((row) => mayKnow(actor, row)), state }
 }
 
 /** Tasks of the experiment, in rank order. */
-export function tasksOf(state: State, experiment: ExperimentRow): TaskRow[] {
+export function tasksOf(state: State, experiment: WorkloadRow): TaskRow[] {
   return experiment.tasks.flatMap((id) => state.tasks.get(id) ?? [])
 }
 
 /** The task an id, or `role-index` within the experiment, means. */
-export function taskOf(state: State, experiment: ExperimentRow, ref: string): TaskRow {
+export function taskOf(state: State, experiment: WorkloadRow, ref: string): TaskRow {
   const found = tasksOf(state, experiment).find((row) => row.id === ref || `${row.role}-${row.index}` === ref)
   if (!found) throw new ProblemError('not_found', `${experiment.name} has no task ${ref}`)
   return found

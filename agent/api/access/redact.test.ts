@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { Actor, TeamRank, UserActor } from '../../../contract/index.ts'
+import type { Actor, TeamRole, UserActor } from '../../../contract/index.ts'
 import { createEvents } from '../events.ts'
 import { createExperiments } from '../workloads/experiments.ts'
 import { createExplanations } from '../workloads/explanations.ts'
@@ -16,10 +16,10 @@ beforeEach(async () => {
 })
 afterEach(() => world.close())
 
-const person = (name: string, teams: Record<string, TeamRank> = {}): UserActor => ({
+const person = (name: string, teams: Record<string, TeamRole> = {}): UserActor => ({
   kind: 'user',
   name,
-  rank: 'member',
+  role: 'member',
   teams,
 })
 const ana = person('ana', { bio: 'member' })
@@ -63,11 +63,11 @@ describe('uploaded code', () => {
     await expect(submit(otto)).rejects.toMatchObject(unknown)
     const { id } = await submit(ana)
     await expect(submit(otto)).rejects.toMatchObject(unknown)
-    world.log.propose({ type: 'experiment.share', id, sharing: { visibility: 'everyone', shares: [] } }, ana)
+    world.log.propose({ type: 'workload.share', id, sharing: { visibility: 'everyone', shares: [] } }, ana)
     await expect(submit(otto)).rejects.toMatchObject(unknown)
     world.log.propose(
       {
-        type: 'experiment.share',
+        type: 'workload.share',
         id,
         sharing: { visibility: 'private', shares: [{ with: 'user:otto', level: 'run' }] },
       },
@@ -86,7 +86,7 @@ describe('why something waits', () => {
     expect(text).toContain('"owner":"ana"')
     expect(text).not.toContain('secret')
     const all = await createExplanations(world.deps()).get(
-      { kind: 'user', name: 'admin', rank: 'admin' },
+      { kind: 'user', name: 'admin', role: 'admin' },
       id,
       strong,
     )
@@ -150,7 +150,7 @@ describe('the watch', () => {
     return items.flatMap(({ data }) => (data.kind === 'experiment' ? [`${data.type} ${data.object.id}`] : []))
   }
   const share = (visibility: 'private' | 'everyone') =>
-    world.log.propose({ type: 'experiment.share', id: 'one', sharing: { visibility, shares: [] } }, ana)
+    world.log.propose({ type: 'workload.share', id: 'one', sharing: { visibility, shares: [] } }, ana)
 
   it('tells that something came when it is shared, and that it went when it is not any more', async () => {
     world.submit('one', { owner: 'ana' })

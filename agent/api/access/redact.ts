@@ -1,29 +1,32 @@
 import {
   type Actor,
-  type Asked,
+  type AccessTarget,
   type Event,
   type Explanation,
   type Node,
   permits,
 } from '../../../contract/index.ts'
-import type { ExperimentRow, State } from '../../state/state.ts'
+import type { WorkloadRow, State } from '../../state/state.ts'
 import { askedOfSecret } from '../../state/secret-access.ts'
-import { askedOf, mayRead, ownOf } from './authorize.ts'
+import { workloadTarget, mayRead, ownTarget } from './authorize.ts'
 
-type Rows = Pick<State, 'experiments' | 'tasks' | 'secrets'>
+type Rows = Pick<State, 'workloads' | 'tasks' | 'secrets'>
 
 /** What is the cluster's own anybody sees who is signed in; what is somebody's, those who see that. */
 export function mayReadEvent(actor: Actor, state: Rows, event: Event): boolean {
   return permits(actor, 'event:read', askedOfEvent(actor, state, event))
 }
 
-function askedOfEvent(actor: Actor, state: Rows, { subject: { kind, id }, actor: by }: Event): Asked {
+function askedOfEvent(actor: Actor, state: Rows, { subject: { kind, id }, actor: by }: Event): AccessTarget {
   switch (kind) {
     case 'experiment':
+    case 'session':
+    case 'replica':
+    case 'build':
     case 'task': {
-      const row = state.experiments.get(kind === 'task' ? (state.tasks.get(id)?.workload ?? '') : id)
+      const row = state.workloads.get(kind === 'task' ? (state.tasks.get(id)?.workload ?? '') : id)
       // Of what is gone nobody knows any more who saw it.
-      return row ? askedOf(row) : {}
+      return row ? workloadTarget(row) : {}
     }
     case 'secret': {
       const row = state.secrets.get(id)
@@ -39,23 +42,23 @@ function askedOfEvent(actor: Actor, state: Rows, { subject: { kind, id }, actor:
     case 'quota':
       return ofSubject(actor, id)
     default:
-      return ownOf(actor)
+      return ownTarget(actor)
   }
 }
 
-const ofTeam = (team: string): Asked => ({ team, sharing: { visibility: 'team', shares: [] } })
+const ofTeam = (team: string): AccessTarget => ({ team, sharing: { visibility: 'team', shares: [] } })
 
 /** `user:ana` is ana's, `team:bio` of its members; `user:*`, `team:*` and `cluster` are everybody's business. */
-export function ofSubject(actor: Actor, subject: string): Asked {
+export function ofSubject(actor: Actor, subject: string): AccessTarget {
   const [kind, name = '*'] = subject.split(':')
-  if (name === '*') return ownOf(actor)
+  if (name === '*') return ownTarget(actor)
   return kind === 'team' ? ofTeam(name) : { owner: name }
 }
 
 /** Somebody else's work is called by whose it is where its name is not for everybody's ears. */
-export function namesFor(actor: Actor, state: Pick<State, 'experiments'>) {
+export function namesFor(actor: Actor, state: Pick<State, 'workloads'>) {
   return <T extends { readonly workload: string }>(one: T): T => {
-    const row: ExperimentRow | undefined = state.experiments.get(one.workload)
+    const row: WorkloadRow | undefined = state.workloads.get(one.workload)
     if (!row || mayRead(actor, row)) return one
     const name = 'name' in one ? { name: `work of ${row.owner}` } : {}
     return { ...one, workload: '', ...name, ...('task' in one ? { task: '' } : {}) }
@@ -80,7 +83,7 @@ export function explanationFor(actor: Actor, state: State, made: Explanation): E
 type Live = Pick<Node, 'usage'>
 
 /** A node, whose GPUs are held by tasks that not everybody may know of. */
-export function nodeSeenBy(actor: Actor, state: Pick<State, 'tasks' | 'experiments'>, node: Node): Node {
+export function nodeSeenBy(actor: Actor, state: Pick<State, 'tasks' | 'workloads'>, node: Node): Node {
   const called = tasksFor(actor, state)
   const gpus_held = node.gpus_held.map(({ uuid, task }) => ({ uuid, task: called(task) }))
   return { ...liveSeenBy(actor, state, node), gpus_held }
@@ -89,7 +92,7 @@ export function nodeSeenBy(actor: Actor, state: Pick<State, 'tasks' | 'experimen
 /** Live figures tell which task a process on a GPU belongs to. */
 export function liveSeenBy<T extends Live>(
   actor: Actor,
-  state: Pick<State, 'tasks' | 'experiments'>,
+  state: Pick<State, 'tasks' | 'workloads'>,
   live: T,
 ): T {
   if (!live.usage) return live
@@ -108,9 +111,9 @@ export function liveSeenBy<T extends Live>(
   return { ...live, usage: { ...live.usage, gpus, ...(tasks ? { tasks } : {}) } }
 }
 
-function tasksFor(actor: Actor, { tasks, experiments }: Pick<State, 'tasks' | 'experiments'>) {
+function tasksFor(actor: Actor, { tasks, workloads }: Pick<State, 'tasks' | 'workloads'>) {
   return (task: string): string => {
-    const row = experiments.get(tasks.get(task)?.workload ?? '')
+    const row = workloads.get(tasks.get(task)?.workload ?? '')
     if (row && mayRead(actor, row)) return task
     return row ? `work of ${row.owner}` : 'work of others'
   }

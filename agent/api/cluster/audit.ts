@@ -7,8 +7,8 @@ import {
   type ProblemCode,
 } from '../../../contract/index.ts'
 import { currentOrigin } from '../../cluster/audit/origin.ts'
-import { demand } from '../access/authorize.ts'
-import { type ServiceDeps, settled } from '../context.ts'
+import { authorize } from '../access/authorize.ts'
+import { type ServiceDeps, awaitConsistency } from '../context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from '../paging.ts'
 import { noteOf, type RefusedCall, Refusals } from '../access/denials.ts'
 
@@ -48,8 +48,8 @@ export function createAudit({ cluster, strangers, now = Date.now }: ServiceDeps)
   }
   return {
     async list(actor, { page_size, page_token, ...query }) {
-      demand(actor, 'audit:read')
-      await settled(cluster, 'strong')
+      authorize(actor, 'audit:read')
+      await awaitConsistency(cluster, 'strong')
       const position = readToken(Position, page_token)
       const version = position?.version ?? cluster.status().applied
       const from = position ? { before: position.before } : {}
@@ -58,7 +58,7 @@ export function createAudit({ cluster, strangers, now = Date.now }: ServiceDeps)
       return { items, next_page_token, resource_version: version }
     },
     async export(actor, after) {
-      demand(actor, 'audit:read')
+      authorize(actor, 'audit:read')
       const object = { kind: 'audit', id: null }
       await note(actor, {
         action: 'audit.export',

@@ -17,8 +17,8 @@ import { encodeJoinToken } from '../../cluster/join/token.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
 import { withoutCertificate } from '../../state/rules/ca.ts'
 import { type ClusterRow, type State, theCluster } from '../../state/state.ts'
-import { demand } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { authorize } from '../access/authorize.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { livenessOf, roleOf } from '../views.ts'
 import { permits } from '../../../contract/index.ts'
 import { warningsOf } from './warnings.ts'
@@ -69,12 +69,12 @@ export function createClusterService(deps: ServiceDeps): ClusterService {
     openApi: () => document,
     ca: () => own().ca,
     async get(actor, { consistency }) {
-      demand(actor, 'cluster:read')
-      await settled(cluster, consistency)
+      authorize(actor, 'cluster:read')
+      await awaitConsistency(cluster, consistency)
       return clusterView(deps, own(), actor)
     },
     async createJoinToken(actor) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       const secret = randomBytes(32).toString('base64url')
       const expires_at = new Date(now() + joinTokenMs).toISOString()
       await cluster.propose({ type: 'joinToken.create', sha256: sha256Of(secret), expires_at }, actor)
@@ -85,30 +85,30 @@ export function createClusterService(deps: ServiceDeps): ClusterService {
     addresses,
     join: (request) => admit(request),
     async backup(actor, request) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       return backup(request)
     },
     async limitVoters(actor, limit) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       await cluster.propose({ type: 'cluster.voters', ...limit }, actor)
       return limit
     },
     async rotateKey(actor) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       await deps.rotateKey(actor)
     },
     async authority(actor, { consistency }) {
-      demand(actor, 'cluster:admin')
-      await settled(cluster, consistency)
+      authorize(actor, 'cluster:admin')
+      await awaitConsistency(cluster, consistency)
       return authorityOf(cluster.state(), own())
     },
     async rotateCa(actor) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       await deps.authority.rotate(actor)
       return authorityOf(cluster.state(), own())
     },
     async finishCa(actor) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       await deps.authority.finish(actor)
       return authorityOf(cluster.state(), own())
     },

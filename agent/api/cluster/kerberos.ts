@@ -1,7 +1,7 @@
 import type { Actor, KerberosSettings } from '../../../contract/index.ts'
 import { kerberosOf } from '../../state/rules/kerberos.ts'
-import { demand } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { authorize } from '../access/authorize.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 
 export interface KerberosService {
   get(actor: Actor, query: { consistency: Consistency }): Promise<KerberosSettings>
@@ -12,12 +12,12 @@ export interface KerberosService {
 export function createKerberos({ cluster }: ServiceDeps): KerberosService {
   return {
     async get(actor, { consistency }) {
-      demand(actor, 'kerberos:read')
-      await settled(cluster, consistency)
+      authorize(actor, 'kerberos:read')
+      await awaitConsistency(cluster, consistency)
       return kerberosOf(cluster.state())
     },
     async set(actor, settings) {
-      demand(actor, 'kerberos:admin')
+      authorize(actor, 'kerberos:admin')
       await cluster.propose({ type: 'kerberos.set', settings }, actor)
       return settings
     },

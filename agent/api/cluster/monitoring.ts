@@ -1,7 +1,7 @@
 import { type Actor, type MonitorToken, ProblemError } from '../../../contract/index.ts'
 import { newToken } from '../../pki/crypto/seal.ts'
 import type { Family } from '../../monitoring/family.ts'
-import { demand } from '../access/authorize.ts'
+import { authorize } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 
 export interface MonitoringService {
@@ -16,11 +16,11 @@ const dayMs = 24 * 3600 * 1000
 export function createMonitoring({ cluster, families, now = Date.now }: ServiceDeps): MonitoringService {
   return {
     metrics(actor) {
-      demand(actor, 'monitoring:read')
+      authorize(actor, 'monitoring:read')
       return families()
     },
     async createToken(actor, { days }) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       if (actor.kind !== 'user') throw new ProblemError('forbidden', 'only people make such tokens')
       const { token, sha256 } = newToken()
       const expires_at = new Date(now() + days * dayMs).toISOString()
@@ -28,7 +28,7 @@ export function createMonitoring({ cluster, families, now = Date.now }: ServiceD
       return { token, expires_at }
     },
     async revokeTokens(actor) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       await cluster.propose({ type: 'monitorTokens.revoke' }, actor)
     },
   }

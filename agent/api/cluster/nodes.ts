@@ -15,8 +15,8 @@ import {
 import type { NodeCommand } from '../../state/commands/node.ts'
 import { readWhole } from '../../peers/exchange.ts'
 import type { NodeRow, State } from '../../state/state.ts'
-import { demand } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { authorize } from '../access/authorize.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { type Page, pageOf, type PageQuery, parseJson } from '../paging.ts'
 import { checkQuorumWithout } from './quorum.ts'
 import { nodeSeenBy } from '../access/redact.ts'
@@ -69,7 +69,7 @@ export function createNodes({ cluster, load, agentLog, now = Date.now }: Service
     ref: string,
     make: (node: NodeRow) => NodeCommand[],
   ): Promise<Node> => {
-    demand(actor, 'node:admin')
+    authorize(actor, 'node:admin')
     await cluster.barrier()
     const node = nodeFor(cluster.state(), ref)
     for (const command of make(node)) await cluster.propose(command, actor)
@@ -80,25 +80,25 @@ export function createNodes({ cluster, load, agentLog, now = Date.now }: Service
     new Date(now() + deadline_seconds * 1000).toISOString()
   return {
     async list(actor, query) {
-      demand(actor, 'node:read')
-      await settled(cluster, query.consistency)
+      authorize(actor, 'node:read')
+      await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()
       const rows = [...state.nodes.values()].toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
       const view = (row: NodeRow) => nodeSeenBy(actor, state, nodeView(cluster, state, row))
       return pageOf(rows, query, 'ascending', keyOf, view, cluster.status().applied)
     },
     async get(actor, ref, { consistency }) {
-      demand(actor, 'node:read')
-      await settled(cluster, consistency)
+      authorize(actor, 'node:read')
+      await awaitConsistency(cluster, consistency)
       const state = cluster.state()
       return nodeSeenBy(actor, state, nodeView(cluster, state, nodeFor(state, ref)))
     },
     async load(actor, ref, { span }) {
-      demand(actor, 'node:read')
+      authorize(actor, 'node:read')
       return ofNode(ref, loadPath + span, NodeLoad, () => load(span))
     },
     async log(actor, ref, query) {
-      demand(actor, 'node:admin')
+      authorize(actor, 'node:admin')
       const asked = new URLSearchParams(
         Object.entries(query).flatMap(([name, value]): [string, string][] =>
           value === undefined ? [] : [[name, String(value)]],
@@ -107,7 +107,7 @@ export function createNodes({ cluster, load, agentLog, now = Date.now }: Service
       return ofNode(ref, `${logPath}?${asked.toString()}`, AgentLog, () => agentLog(query))
     },
     async remove(actor, ref, { force }) {
-      demand(actor, 'node:admin')
+      authorize(actor, 'node:admin')
       await cluster.barrier()
       const { id } = nodeFor(cluster.state(), ref)
       checkQuorumWithout(cluster, id)

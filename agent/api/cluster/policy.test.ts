@@ -27,7 +27,7 @@ describe('the policy of containers', () => {
     await service.set(admin, made)
     expect(await service.get(admin, { consistency: 'strong' })).toEqual(made)
     expect(world.log.events.at(-1)).toMatchObject({ code: 'policy.changed', subject: { kind: 'cluster' } })
-    const member: Actor = { kind: 'user', name: 'ben', rank: 'member' }
+    const member: Actor = { kind: 'user', name: 'ben', role: 'member' }
     expect(await service.get(member, { consistency: 'strong' })).toEqual(made)
     expect(await refusal(service.set(member, made))).toContain('forbidden')
     const mistyped = { ...nothing, mounts: [{ path: '/data', read_only: true, for: ['*', 'team:visoin'] }] }
@@ -52,7 +52,7 @@ describe('the policy of containers', () => {
       const refused = await refusal(experiments().create(admin, spec, { dryRun }))
       expect(refused).toMatch(/^invalid_spec: .*does not allow admin to mount \/data.*"mounts"/)
     }
-    expect(world.log.state.experiments.size).toBe(0)
+    expect(world.log.state.workloads.size).toBe(0)
     await policy().set(admin, { mounts: [{ path: '/data', read_only: true, for: ['*'] }], ...nothing })
     const made = await experiments().create(admin, spec, { dryRun: false })
     expect(made.spec.mounts).toEqual([{ path: '/data', target: '/data', read_only: true }])

@@ -1,8 +1,8 @@
 import type { Actor, ContainerPolicy } from '../../../contract/index.ts'
 import { policyOf } from '../../state/rules/policy.ts'
 import type { State } from '../../state/state.ts'
-import { demand } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { authorize } from '../access/authorize.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { demandKnown } from '../users/subjects.ts'
 
 export interface PolicyService {
@@ -14,12 +14,12 @@ export interface PolicyService {
 export function createPolicy({ cluster }: ServiceDeps): PolicyService {
   return {
     async get(actor, { consistency }) {
-      demand(actor, 'policy:read')
-      await settled(cluster, consistency)
+      authorize(actor, 'policy:read')
+      await awaitConsistency(cluster, consistency)
       return policyOf(cluster.state())
     },
     async set(actor, policy) {
-      demand(actor, 'policy:admin')
+      authorize(actor, 'policy:admin')
       await cluster.barrier()
       demandHolders(cluster.state(), policy)
       await cluster.propose({ type: 'policy.set', policy }, actor)

@@ -1,16 +1,16 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { ProblemError } from '../../../contract/index.ts'
 import { cluster, GiB, hour, type Replica } from '../../cluster/testing/replica.ts'
-import { createOrder, type OrderService } from './queues.ts'
+import { createQueues, type QueueService } from './queues.ts'
 import { admin, World } from '../testing/world.ts'
 import { usageReport } from './usage.ts'
 
 const query = { page_size: 100, consistency: 'strong' } as const
 let world: World
-let order: OrderService
+let order: QueueService
 beforeEach(async () => {
   world = await World.create(2)
-  order = createOrder(world.deps())
+  order = createQueues(world.deps())
 })
 const problem = (promise: Promise<unknown>) =>
   promise.then(

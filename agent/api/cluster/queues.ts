@@ -20,8 +20,8 @@ import { usageOf } from '../../state/rules/allocations.ts'
 import { quotaOf } from '../../state/rules/fair-share.ts'
 import type { QueueRow, QuotaRow, State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
-import { demand } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { authorize } from '../access/authorize.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { nodeFor } from './nodes.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { present } from '../present.ts'
@@ -31,7 +31,7 @@ import { demandKnown } from '../users/subjects.ts'
 type Query = PageQuery & { consistency: Consistency }
 
 /** Who is served when and of how much: queues, quotas, reservations, prices. */
-export interface OrderService {
+export interface QueueService {
   queues(actor: Actor, query: Query): Promise<Page<Queue>>
   putQueue(actor: Actor, name: string, input: z.output<typeof QueueInput>, ifVersion?: number): Promise<Queue>
   deleteQueue(actor: Actor, name: string): Promise<void>
@@ -51,7 +51,7 @@ export interface OrderService {
   putPrices(actor: Actor, change: PricesInput): Promise<Prices>
 }
 
-export function createOrder(deps: ServiceDeps): OrderService {
+export function createQueues(deps: ServiceDeps): QueueService {
   const { cluster } = deps
   const now = deps.now ?? Date.now
   const pageBy = <R, T>(rows: readonly R[], query: Query, keyOf: (row: R) => string, view: (row: R) => T) => {
@@ -61,13 +61,13 @@ export function createOrder(deps: ServiceDeps): OrderService {
   return {
     ...queuesAndQuotas(deps, now, pageBy),
     async reservations(actor, query) {
-      demand(actor, 'queue:read')
-      await settled(cluster, query.consistency)
+      authorize(actor, 'queue:read')
+      await awaitConsistency(cluster, query.consistency)
       const rows = [...cluster.state().reservations.values()]
       return pageBy(rows, query, ({ starts_at, id }) => `${starts_at} ${id}`, reservationView)
     },
     async reserve(actor, input) {
-      demand(actor, 'queue:admin')
+      authorize(actor, 'queue:admin')
       await cluster.barrier()
       const id = `res-${now().toString(36)}-${randomBytes(3).toString('hex')}`
       const nodes = input.nodes.map((ref) => nodeFor(cluster.state(), ref).id)
@@ -81,7 +81,7 @@ export function createOrder(deps: ServiceDeps): OrderService {
       return reservationView(made)
     },
     async unreserve(actor, ref) {
-      demand(actor, 'queue:admin')
+      authorize(actor, 'queue:admin')
       await cluster.barrier()
       const rows = cluster.state().reservations
       const named = rows.has(ref)
@@ -96,12 +96,12 @@ export function createOrder(deps: ServiceDeps): OrderService {
       await cluster.propose({ type: 'reservation.delete', id }, actor)
     },
     async prices(actor, { consistency }) {
-      demand(actor, 'usage:read')
-      await settled(cluster, consistency)
+      authorize(actor, 'usage:read')
+      await awaitConsistency(cluster, consistency)
       return pricesView(cluster.state())
     },
     async putPrices(actor, given) {
-      demand(actor, 'quota:admin')
+      authorize(actor, 'quota:admin')
       await cluster.propose({ type: 'prices.put', change: present(given) }, actor)
       return pricesView(cluster.state())
     },
@@ -115,15 +115,15 @@ type PageBy = <R, T>(
   view: (row: R) => T,
 ) => Page<T>
 type QueueMethods = Pick<
-  OrderService,
+  QueueService,
   'queues' | 'putQueue' | 'deleteQueue' | 'quotas' | 'putQuota' | 'deleteQuota'
 >
 
 function queuesAndQuotas({ cluster }: ServiceDeps, now: () => number, pageBy: PageBy): QueueMethods {
   return {
     async queues(actor, query) {
-      demand(actor, 'queue:read')
-      await settled(cluster, query.consistency)
+      authorize(actor, 'queue:read')
+      await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()
       const names = new Set([defaultQueue, ...state.queues.keys()])
       return pageBy(
@@ -134,7 +134,7 @@ function queuesAndQuotas({ cluster }: ServiceDeps, now: () => number, pageBy: Pa
       )
     },
     async putQueue(actor, given, input, ifVersion) {
-      demand(actor, 'queue:admin')
+      authorize(actor, 'queue:admin')
       const name = checked(Name, given, 'queue')
       const { max_runtime, default_runtime, ...rest } = input
       const change = { ...rest, max_runtime_seconds: max_runtime, default_runtime_seconds: default_runtime }
@@ -145,19 +145,19 @@ function queuesAndQuotas({ cluster }: ServiceDeps, now: () => number, pageBy: Pa
       return queueView(cluster.state(), name)
     },
     async deleteQueue(actor, name) {
-      demand(actor, 'queue:admin')
+      authorize(actor, 'queue:admin')
       await cluster.propose({ type: 'queue.delete', name }, actor)
     },
     async quotas(actor, query) {
-      demand(actor, 'quota:read')
-      await settled(cluster, query.consistency)
+      authorize(actor, 'quota:read')
+      await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()
       const view = ([subject, row]: [string, QuotaRow]) => quotaView(state, subject, row, now())
       const rows = [...state.quotas].filter(([subject]) => concerns(actor, subject))
       return pageBy(rows, query, ([subject]) => subject, view)
     },
     async putQuota(actor, given, { limits = {}, ...rest }, ifVersion) {
-      demand(actor, 'quota:admin')
+      authorize(actor, 'quota:admin')
       const subject = checked(Subject, given, 'subject')
       await cluster.barrier()
       demandKnown(cluster.state(), subject, '/path/subject')
@@ -171,7 +171,7 @@ function queuesAndQuotas({ cluster }: ServiceDeps, now: () => number, pageBy: Pa
       return quotaView(cluster.state(), subject, row, now())
     },
     async deleteQuota(actor, subject) {
-      demand(actor, 'quota:admin')
+      authorize(actor, 'quota:admin')
       await cluster.propose({ type: 'quota.delete', subject }, actor)
     },
   }
@@ -201,21 +201,21 @@ function queueView(state: State, name: string): Queue {
 }
 
 type Counts = Record<'waiting' | 'running', number>
-const known = new WeakMap<State['experiments'], ReadonlyMap<string, Counts>>()
+const known = new WeakMap<State['workloads'], ReadonlyMap<string, Counts>>()
 
 /** What is in each queue, in numbers: whose it is need not be known. */
-function countsOf({ experiments }: State): ReadonlyMap<string, Counts> {
-  const before = known.get(experiments)
+function countsOf({ workloads }: State): ReadonlyMap<string, Counts> {
+  const before = known.get(workloads)
   if (before) return before
   const counts = new Map<string, Counts>()
-  for (const { state, spec } of experiments.values()) {
+  for (const { state, spec } of workloads.values()) {
     if (isFinal(state)) continue
     const name = spec.queue ?? defaultQueue
     const { waiting, running } = counts.get(name) ?? { waiting: 0, running: 0 }
     const waits = state === 'Accepted' || state === 'Queued'
     counts.set(name, { waiting: waiting + Number(waits), running: running + Number(!waits) })
   }
-  known.set(experiments, counts)
+  known.set(workloads, counts)
   return counts
 }
 

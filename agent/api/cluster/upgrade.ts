@@ -12,9 +12,9 @@ import type { UpgradeCommand } from '../../state/commands/upgrade.ts'
 import type { ReleaseRow, State } from '../../state/state.ts'
 import { nextStep } from '../../upgrade/coordinator.ts'
 import { readBundle } from '../../upgrade/bundle.ts'
-import { demand } from '../access/authorize.ts'
+import { authorize } from '../access/authorize.ts'
 import { copiedTogether, limited, tooLarge, type Upload } from '../blobs.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 
 type Reading = { consistency: Consistency }
 
@@ -41,7 +41,7 @@ export function createUpgrade(deps: ServiceDeps): UpgradeService {
   const { cluster, blobs, space, maxUpload = 8 * 1024 ** 3 } = deps
   let importing = false
   const change = async (actor: Actor, command: UpgradeCommand): Promise<Upgrade> => {
-    demand(actor, 'cluster:admin')
+    authorize(actor, 'cluster:admin')
     checkKnown(cluster.state())
     await cluster.barrier()
     await cluster.propose(command, actor)
@@ -50,7 +50,7 @@ export function createUpgrade(deps: ServiceDeps): UpgradeService {
 
   return {
     async import(actor, body, { bytes = 0 }) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       await cluster.barrier()
       checkKnown(cluster.state())
       if (bytes > maxUpload) throw tooLarge(maxUpload)
@@ -74,14 +74,14 @@ export function createUpgrade(deps: ServiceDeps): UpgradeService {
       }
     },
     async releases(actor, { consistency }) {
-      demand(actor, 'cluster:read')
-      await settled(cluster, consistency)
+      authorize(actor, 'cluster:read')
+      await awaitConsistency(cluster, consistency)
       const state = cluster.state()
       const items = [...state.releases.values()].map((row) => releaseView(state, row))
       return { items: items.toSorted((a, b) => compareVersions(b.version, a.version)) }
     },
     async file(actor, release, name) {
-      demand(actor, 'cluster:read')
+      authorize(actor, 'cluster:read')
       await cluster.barrier()
       const row = needRelease(cluster.state(), release)
       const signed = signedText(row, name)
@@ -91,8 +91,8 @@ export function createUpgrade(deps: ServiceDeps): UpgradeService {
       return { ...file, open: async (range) => (await blobs.open(file.sha256, row.holders, range)).body }
     },
     async get(actor, { consistency }) {
-      demand(actor, 'cluster:admin')
-      await settled(cluster, consistency)
+      authorize(actor, 'cluster:admin')
+      await awaitConsistency(cluster, consistency)
       return upgradeView(deps)
     },
     start: (actor, { version }) => change(actor, { type: 'upgrade.start', version }),

@@ -12,8 +12,8 @@ import { usedBy } from '../../state/rules/accounting.ts'
 import { free, thePrices } from '../../state/rules/prices.ts'
 import type { LedgerRow, State } from '../../state/state.ts'
 import { workloadOf } from '../../state/workloads.ts'
-import { demand } from '../access/authorize.ts'
-import { type ServiceDeps, settled } from '../context.ts'
+import { authorize } from '../access/authorize.ts'
+import { type ServiceDeps, awaitConsistency } from '../context.ts'
 
 type Query = z.output<typeof UsageQuery>
 
@@ -24,8 +24,8 @@ export interface UsageService {
 
 export function createUsage({ cluster, now = Date.now }: ServiceDeps): UsageService {
   async function report(actor: Actor, query: Query): Promise<UsageReport> {
-    demand(actor, 'usage:read')
-    await settled(cluster, 'strong')
+    authorize(actor, 'usage:read')
+    await awaitConsistency(cluster, 'strong')
     return usageReport(cluster.state(), query, now(), (entry) => maySee(actor, entry))
   }
   return {

@@ -107,6 +107,6 @@ function asWhom(row: IdentityProviderRow, state: State, { name, groups }: Person
   const isIn = membership(row, groups)
   const teams = [...state.teams.values()].filter((team) => isIn(team.groups)).map((team) => team.name)
   const isAdmin = isIn(row.settings.admin_groups)
-  const rank = isAdmin ? 'admin' : (state.users.get(name)?.rank ?? row.settings.rank)
-  return { name, groups: [...groups], teams, rank }
+  const role = isAdmin ? 'admin' : (state.users.get(name)?.role ?? row.settings.role)
+  return { name, groups: [...groups], teams, role }
 }

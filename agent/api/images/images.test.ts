@@ -93,7 +93,7 @@ describe('importing', () => {
   })
 
   it('lets nobody but its owner or an admin give a name to another image', async () => {
-    const ana = { kind: 'user', name: 'ana', rank: 'member', teams: { shared: 'member' } } as const
+    const ana = { kind: 'user', name: 'ana', role: 'member', teams: { shared: 'member' } } as const
     const by = (archive: Buffer, name: string) => images.import(ana, Readable.from([archive]), { name })
     world.addUser('ana')
     world.addTeam('shared', { ana: 'member' })
@@ -111,7 +111,7 @@ describe('importing', () => {
 
   it('gives no name away that somebody else has got while it was copied', async () => {
     world.addTeam('lab')
-    const ana = { kind: 'user', name: 'ana', rank: 'member', teams: { lab: 'member' } } as const
+    const ana = { kind: 'user', name: 'ana', role: 'member', teams: { lab: 'member' } } as const
     const replicate = world.blobs.replicate.bind(world.blobs)
     world.blobs.replicate = async (...args) => {
       world.blobs.replicate = replicate
@@ -210,7 +210,7 @@ describe('what nodes have', () => {
       [['tool:v1'], true],
       [['ana/base:latest'], false],
     ])
-    const ana = { kind: 'user', name: 'ana', rank: 'member' } as const
+    const ana = { kind: 'user', name: 'ana', role: 'member' } as const
     world.addUser('ana')
     const other = Readable.from([savedArchive([{ layers: [tool] }])])
     await expect(images.import(ana, other, { name: 'ana/base' })).rejects.toThrow(
@@ -271,11 +271,14 @@ describe('what nodes have', () => {
     const image = 'docker.io/library/tool:v1'
     const roles = { worker: { replicas: 1, image, resources, command: ['true'], env: {} } }
     const spec: ExperimentSpec = { name: 'x', type: 'script', tags: [], roles }
-    world.log.propose({ type: 'experiment.create', id: 'exp-1', spec, owner: 'admin' }, admin)
+    world.log.propose(
+      { type: 'workload.create', kind: 'experiment', id: 'exp-1', spec, owner: 'admin' },
+      admin,
+    )
     await expect(images.remove(admin, 'tool:v1')).rejects.toMatchObject({ code: 'conflict' })
     await images.remove(admin, 'tool:v2')
     await expect(images.remove(admin, made?.id ?? '')).rejects.toMatchObject({ code: 'conflict' })
-    world.log.propose({ type: 'experiment.stop', id: 'exp-1' }, admin)
+    world.log.propose({ type: 'workload.stop', id: 'exp-1' }, admin)
     await images.remove(admin, 'tool:v1')
     expect(world.cluster.state().images.size).toBe(0)
   })
@@ -283,7 +286,7 @@ describe('what nodes have', () => {
   it('is taken away by whoever imported it, and by admins', async () => {
     for (const name of ['ana', 'otto']) world.addUser(name)
     const [ana, otto] = (['ana', 'otto'] as const).map(
-      (name) => ({ kind: 'user', name, rank: 'member' }) as const,
+      (name) => ({ kind: 'user', name, role: 'member' }) as const,
     )
     if (!ana || !otto) throw new Error('expected two people')
     await images.import(ana, Readable.from([savedArchive([{ layers: [tool], names: ['ana/hers:v1'] }])]), {})
@@ -311,7 +314,7 @@ describe('what nodes have', () => {
     world.now += 3600_000
     const { cluster } = await images.collect(admin, { unused_seconds: 0, dry_run: true })
     expect(cluster).toEqual([])
-    world.log.propose({ type: 'experiment.stop', id: first.id }, admin)
+    world.log.propose({ type: 'workload.stop', id: first.id }, admin)
     await images.remove(admin, old?.id ?? '')
   })
 

@@ -11,9 +11,9 @@ import {
 import { blobsOf, bytesOf, garbage, hexOf, imageFor, policyOf } from '../../state/images.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { Provisional } from '../../store/provisional.ts'
-import { demand, demandOfOwn } from '../access/authorize.ts'
+import { authorize, authorizeOwn } from '../access/authorize.ts'
 import { copiedTogether, limited, tooLarge, type Upload } from '../blobs.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { notAnArchive, storeArchive } from './archive.ts'
 import { checkManifests, contents, type Contained, withNames } from './contents.ts'
 import { controlsName, mayName, namesakesOf, neededBy, ownerOf, ownsImage } from './names.ts'
@@ -64,7 +64,7 @@ export function createImages(deps: ServiceDeps): ImageService {
 
   return {
     async import(actor, body, { name, sha256, bytes = 0 }) {
-      demand(actor, 'image:create')
+      authorize(actor, 'image:create')
       if (name !== undefined) checkPrefix(cluster.state(), actor, name)
       if (bytes > maxUpload) throw tooLarge(maxUpload)
       space.check()
@@ -92,14 +92,14 @@ export function createImages(deps: ServiceDeps): ImageService {
       }
     },
     async list(actor, query) {
-      demand(actor, 'image:read')
-      await settled(cluster, query.consistency)
+      authorize(actor, 'image:read')
+      await awaitConsistency(cluster, query.consistency)
       const images = imageViews(cluster, cluster.state(), query.imported)
       return pageOf(images, query, 'ascending', keyOf, (image) => image, cluster.status().applied)
     },
     async get(actor, name, { consistency }) {
-      demand(actor, 'image:read')
-      await settled(cluster, consistency)
+      authorize(actor, 'image:read')
+      await awaitConsistency(cluster, consistency)
       const state = cluster.state()
       const row = imageFor(state, name)
       if (row) return importedView(cluster, state, row)
@@ -111,7 +111,7 @@ export function createImages(deps: ServiceDeps): ImageService {
       return found
     },
     async remove(actor, name) {
-      demandOfOwn(actor, 'image:delete')
+      authorizeOwn(actor, 'image:delete')
       await cluster.barrier()
       const state = cluster.state()
       const row = need(state, name)
@@ -121,13 +121,13 @@ export function createImages(deps: ServiceDeps): ImageService {
       const removed = one.name ? [one.name] : names
       // Several users can have a name for the same image, and each removes only their own.
       if (!removed.length || !removed.every((each) => controlsName(state, actor, row, each)))
-        demand(actor, 'image:delete', removed.length ? {} : { owner: ownerOf(row) })
+        authorize(actor, 'image:delete', removed.length ? {} : { owner: ownerOf(row) })
       const who = neededBy(state, actor, { ...row, names: removed })
       if (who !== undefined) throw inUse(name, who)
       await cluster.propose({ type: 'image.remove', digest, ...one }, actor)
     },
     async ask(actor, kind, { image, nodes }) {
-      demand(actor, kind === 'pull' ? 'image:create' : 'image:delete')
+      authorize(actor, kind === 'pull' ? 'image:create' : 'image:delete')
       await cluster.barrier()
       const state = cluster.state()
       const chosen = nodes ? nodes.map((ref) => nodeFor(state, ref)) : withEngine(state, kind, image)
@@ -137,17 +137,17 @@ export function createImages(deps: ServiceDeps): ImageService {
       return { image: normalImage(image), nodes: chosen.map(({ name }) => name) }
     },
     async policy(actor, { consistency }) {
-      demand(actor, 'image:read')
-      await settled(cluster, consistency)
+      authorize(actor, 'image:read')
+      await awaitConsistency(cluster, consistency)
       return policyOf(cluster.state())
     },
     async setPolicy(actor, policy) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       await cluster.propose({ type: 'image.policy', policy }, actor)
       return policy
     },
     async collect(actor, { unused_seconds, dry_run }) {
-      demand(actor, 'image:delete')
+      authorize(actor, 'image:delete')
       await cluster.barrier()
       const state = cluster.state()
       const policy: ImagePolicy =

@@ -24,7 +24,7 @@ export const controlsName = (state: State, actor: Actor, row: ImageRow, name: st
 
 /** Whether the actor may change the image itself, and not only add a name to it. */
 export const ownsImage = (actor: Actor, row: ImageRow): boolean =>
-  actor.kind !== 'user' || actor.rank === 'admin' || ownerOf(row) === actor.name
+  actor.kind !== 'user' || actor.role === 'admin' || ownerOf(row) === actor.name
 
 /**
  * Checks that the actor may give these names to this image, and returns whether the import changes anything. Whoever
@@ -90,7 +90,7 @@ export function neededBy(state: State, actor: Actor, row: ImageRow): string | un
   const ids = idsOf(row)
   const means = (name: string) =>
     row.names.includes(normalImage(name)) || ids.includes(parseImage(name)?.digest ?? name)
-  const experiments = state.experiments
+  const experiments = state.workloads
     .valueSeq()
     .filter((one) => !isFinal(one.state))
     .filter(({ spec, tasks }) => {

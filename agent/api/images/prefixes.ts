@@ -29,7 +29,7 @@ export function controlsPrefix(
   { asImporter }: { asImporter: boolean },
 ): boolean {
   if (actor.kind !== 'user') return actor.kind === 'system'
-  if (actor.rank === 'admin') return true
+  if (actor.role === 'admin') return true
   const [prefix = '', rest] = normalImage(name).split('/')
   const owner = rest === undefined ? undefined : ownerOfPrefix(state, prefix)
   if (owner?.kind !== 'team') return owner?.name === actor.name

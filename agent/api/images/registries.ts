@@ -2,8 +2,8 @@ import { X509Certificate } from 'node:crypto'
 import { type Actor, ProblemError, type Registry, RegistryInput } from '../../../contract/index.ts'
 import { credentialsContext } from '../../pki/sealer.ts'
 import type { RegistryRow } from '../../state/state.ts'
-import { demand } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { authorize } from '../access/authorize.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 
 export interface RegistryService {
@@ -16,13 +16,13 @@ export interface RegistryService {
 export function createRegistries({ cluster, seal }: ServiceDeps): RegistryService {
   return {
     async list(actor, query) {
-      demand(actor, 'image:read')
-      await settled(cluster, query.consistency)
+      authorize(actor, 'image:read')
+      await awaitConsistency(cluster, query.consistency)
       const rows = [...cluster.state().registries.values()].toSorted((a, b) => (a.host < b.host ? -1 : 1))
       return pageOf(rows, query, 'ascending', ({ host }) => host, registryView, cluster.status().applied)
     },
     async add(actor, input) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       const { host, user, password, ca, insecure } = RegistryInput.parse(input)
       if (ca) checkCertificates(ca)
       await cluster.barrier()
@@ -35,7 +35,7 @@ export function createRegistries({ cluster, seal }: ServiceDeps): RegistryServic
       return registryView(row)
     },
     async remove(actor, host) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       await cluster.propose({ type: 'registry.remove', host }, actor)
     },
   }

@@ -5,8 +5,8 @@ import type { Execution } from '../../node/runtime.ts'
 import type { ShellOrder } from './session.ts'
 import { ShellSessions, type ShellTiming } from './sessions.ts'
 
-const ana: Actor = { kind: 'user', name: 'ana', rank: 'member' }
-const mia: Actor = { kind: 'user', name: 'mia', rank: 'admin' }
+const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
+const mia: Actor = { kind: 'user', name: 'mia', role: 'admin' }
 const never = new AbortController().signal
 
 /** TEST DOUBLE of a command: prints what it is told to, keeps what is typed. */
@@ -110,11 +110,11 @@ describe('shells of a node', () => {
     for (const [timing, code] of reasons) {
       begin({ unheardMs: 1e9, idleMs: 1e9, ...timing })
       await sessions.open(order('a'))
-      await sessions.look()
+      await sessions.reconcile()
       expect(ended).not.toHaveBeenCalled()
       now = 2000
       if (code === 'forbidden') refused = { code, message: 'No more.' }
-      await sessions.look()
+      await sessions.reconcile()
       expect(await read()).toEqual([code])
       expect(ended.mock.lastCall).toMatchObject([{ id: 'a' }, 2, { code }])
       await sessions.stop()

@@ -50,7 +50,7 @@ export class ShellSessions {
   constructor(options: SessionsOptions) {
     this.#options = options
     this.#timing = { ...usualTiming, ...options.timing }
-    this.#timer = setInterval(() => void this.look(), this.#timing.lookMs).unref()
+    this.#timer = setInterval(() => void this.reconcile(), this.#timing.lookMs).unref()
   }
 
   async open(order: ShellOrder): Promise<void> {
@@ -100,7 +100,7 @@ export class ShellSessions {
   }
 
   /** Ends what nobody uses, and what is not allowed any more. */
-  async look(): Promise<void> {
+  async reconcile(): Promise<void> {
     const looks = [...this.#sessions.values()].map(async (opening) => {
       const session = await opening
       const why = session.isOver ? undefined : this.#whyEnd(session)

@@ -11,7 +11,7 @@ import {
 } from '../../../contract/index.ts'
 import { currentOrigin, withOrigin } from '../../cluster/audit/origin.ts'
 import type { State, TaskRow } from '../../state/state.ts'
-import { askedOf, experimentFor, taskOf } from '../access/authorize.ts'
+import { workloadTarget, experimentFor, taskOf } from '../access/authorize.ts'
 import { asOfNow } from '../access/actors.ts'
 import type { AuditService } from '../cluster/audit.ts'
 import type { ServiceDeps } from '../context.ts'
@@ -52,8 +52,8 @@ export function createShells(deps: ServiceDeps, audit: AuditService): ShellServi
   })
   serveShells(cluster.peers, own)
   const off = cluster.onApplied(({ changed, restored }) => {
-    const touched = ['tasks', 'experiments', 'users', 'teams', 'tokens'] as const
-    if (restored || touched.some((table) => changed.has(table))) void own.look()
+    const touched = ['tasks', 'workloads', 'users', 'teams', 'tokens'] as const
+    if (restored || touched.some((table) => changed.has(table))) void own.reconcile()
   })
   const at = (node: string): Shells => (node === cluster.self.node ? own : shellsOf(cluster.peers, node))
   const find = async (actor: Actor, { experiment, task }: ShellRef) => {
@@ -122,11 +122,11 @@ const uncontained = (task: TaskRow) =>
 
 /** Why a shell that is open, or about to be, must not be; undefined: it may. */
 function refusalOf(state: State, { actor, experiment, task, attempt }: Wanted): Reason | undefined {
-  const row = state.experiments.get(experiment)
+  const row = state.workloads.get(experiment)
   const now = state.tasks.get(task)
   if (!row || now?.attempt !== attempt || now.state !== 'Running')
     return { code: 'task_ended', message: 'The task has ended, and all that ran in it.' }
-  if (permits(asOfNow(state, actor), 'experiment:exec', askedOf(row))) return undefined
+  if (permits(asOfNow(state, actor), 'experiment:exec', workloadTarget(row))) return undefined
   return { code: 'forbidden', message: 'You may not run commands in this experiment any more.' }
 }
 

@@ -81,16 +81,14 @@ export class LogDouble {
 
 /** TEST DOUBLE of the archive: the same, in memory. */
 export function archiveDouble(records: readonly Archived[], applied = 0): Archive {
-  const all = records.toSorted((a, b) => (archiveOrder(a.experiment) > archiveOrder(b.experiment) ? -1 : 1))
+  const all = records.toSorted((a, b) => (archiveOrder(a.workload) > archiveOrder(b.workload) ? -1 : 1))
   return {
     applied,
     find: async (by, value) =>
-      all.filter(
-        ({ experiment: { id, name, spec } }) => ({ id, name, code: spec.code?.upload })[by] === value,
-      ),
+      all.filter(({ workload: { id, name, spec } }) => ({ id, name, code: spec.code?.upload })[by] === value),
     newestFirst: (before = '\uffff') => ({
       async *[Symbol.asyncIterator]() {
-        yield* all.filter(({ experiment }) => archiveOrder(experiment) < before)
+        yield* all.filter(({ workload }) => archiveOrder(workload) < before)
       },
       close: async () => undefined,
     }),

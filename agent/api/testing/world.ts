@@ -6,17 +6,17 @@ import {
   type JoinReply,
   type LossPolicy,
   ProblemError,
-  type Rank,
+  type UserRole,
   type Resources,
   type Sharing,
-  type TeamRank,
+  type TeamRole,
 } from '../../../contract/index.ts'
 import { CaRotation } from '../../pki/ca-rotation.ts'
 import { createCa, type Pair } from '../../pki/crypto/ca.ts'
 import { KeyRing } from '../../pki/crypto/key-ring.ts'
 import { newClusterKey, newToken, open, seal } from '../../pki/crypto/seal.ts'
 import { caKeyContext } from '../../state/sealed.ts'
-import type { Kept } from '../../state/state.ts'
+import type { StoredOutput } from '../../state/state.ts'
 import { createDockerSubmitter } from '../../submitters/docker.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type ClusterDouble, LogDouble } from './cluster-double.ts'
@@ -25,7 +25,7 @@ import { releaseKey } from './releases.ts'
 import { BlobsDouble, SpaceDouble, StreamsDouble } from './store-double.ts'
 
 export const GiB = 1024 ** 3
-export const admin: Actor = { kind: 'user', name: 'admin', rank: 'admin' }
+export const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
 export const password = 'correct horse'
 const system: Actor = { kind: 'system' }
 
@@ -176,14 +176,14 @@ export class World {
   }
 
   /** A person whose password is their name. */
-  addUser(name: string, rank: Rank = 'member'): void {
-    this.log.propose({ type: 'user.create', name, rank, password_hash: name }, admin)
+  addUser(name: string, role: UserRole = 'member'): void {
+    this.log.propose({ type: 'user.create', name, role, password_hash: name }, admin)
   }
 
-  addTeam(name: string, members: Readonly<Record<string, TeamRank>> = {}): void {
+  addTeam(name: string, members: Readonly<Record<string, TeamRole>> = {}): void {
     this.log.propose({ type: 'team.put', name, change: {} }, admin)
-    for (const [user, rank] of Object.entries(members))
-      this.log.propose({ type: 'team.member', team: name, user, rank }, admin)
+    for (const [user, role] of Object.entries(members))
+      this.log.propose({ type: 'team.member', team: name, user, role }, admin)
   }
 
   apiToken(user: string, more: { id?: string; scopes?: readonly string[]; hours?: number } = {}): string {
@@ -220,14 +220,14 @@ export class World {
       ...(team ? { team } : {}),
       ...(loss_policy ? { loss_policy } : {}),
     }
-    this.log.propose({ type: 'experiment.create', id, spec, owner }, admin)
-    if (sharing) this.log.propose({ type: 'experiment.share', id, sharing }, admin)
-    return [...(this.log.state.experiments.get(id)?.tasks ?? [])]
+    this.log.propose({ type: 'workload.create', kind: 'experiment', id, spec, owner }, admin)
+    if (sharing) this.log.propose({ type: 'workload.share', id, sharing }, admin)
+    return [...(this.log.state.workloads.get(id)?.tasks ?? [])]
   }
 
   /** Place the experiment's tasks on `node` and have them run, with the first GPUs that are free; answers a bearer token for each. */
   run(id: string, node = 'node-1'): string[] {
-    const tasks = this.log.state.experiments.get(id)?.tasks ?? []
+    const tasks = this.log.state.workloads.get(id)?.tasks ?? []
     const attempt = (task: string) => (this.log.state.tasks.get(task)?.attempt ?? 0) + 1
     const runtime = 'docker'
     const held = new Set(
@@ -252,7 +252,10 @@ export class World {
     })
   }
 
-  finish(task: string, kept: { log?: Kept; metrics?: Kept; artifacts?: Kept } = {}): void {
+  finish(
+    task: string,
+    kept: { log?: StoredOutput; metrics?: StoredOutput; artifacts?: StoredOutput } = {},
+  ): void {
     const { attempt = 0, node } = this.log.state.tasks.get(task) ?? {}
     this.log.propose(
       {
@@ -270,7 +273,7 @@ export class World {
   }
 
   /** Put files into the blob double and answer what a node reports of them. */
-  keep(files: Record<string, string>): Kept {
+  keep(files: Record<string, string>): StoredOutput {
     const lines = Object.entries(files).map(([path, content]) => ({ path, ...this.blobs.add(content) }))
     const manifest = this.blobs.add(lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
     const bytes = lines.reduce((sum, line) => sum + line.bytes, 0)

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { actions, type Actor } from '../../../contract/index.ts'
 import type { Directories } from './directories.ts'
-import { createPeople, type PeopleService } from './account.ts'
+import { createAccount, type AccountService } from './account.ts'
 import { admin, password, World } from '../testing/world.ts'
 import { TokenUse } from '../access/token-use.ts'
 
@@ -9,12 +9,12 @@ import { TokenUse } from '../access/token-use.ts'
 const nobody: Directories = { check: async () => undefined }
 
 let world: World
-let people: PeopleService
+let people: AccountService
 let use: TokenUse
 beforeEach(async () => {
   world = await World.create(1)
   use = new TokenUse(world.cluster, () => world.now)
-  people = createPeople(world.deps(), use, nobody)
+  people = createAccount(world.deps(), use, nobody)
 })
 afterEach(() => {
   use.close()
@@ -74,7 +74,7 @@ describe('signing in', () => {
   it('checks few passwords at once: each costs memory', async () => {
     let running = 0
     let most = 0
-    const slow = createPeople(
+    const slow = createAccount(
       world.deps(world.cluster, {
         verifyPassword: async () => {
           most = Math.max(most, ++running)
@@ -131,5 +131,5 @@ describe('a task’s token', () => {
 
 it('nobody is nobody', () => {
   expect(() => people.me({ kind: 'anonymous' })).toThrow(expect.objectContaining({ code: 'unauthenticated' }))
-  expect(people.me(admin)).toMatchObject({ name: 'admin', rank: 'admin' })
+  expect(people.me(admin)).toMatchObject({ name: 'admin', role: 'admin' })
 })

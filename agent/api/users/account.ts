@@ -11,7 +11,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
 import type { State, UserRow } from '../../state/state.ts'
 import { stateWith } from '../workloads/archive.ts'
-import { askedFor, type AskedObject, demand } from '../access/authorize.ts'
+import { targetOf, type ObjectRef, authorize } from '../access/authorize.ts'
 import { TokenReader } from '../access/actors.ts'
 import { BackOff, RateLimited } from '../access/back-off.ts'
 import type { ServiceDeps } from '../context.ts'
@@ -23,7 +23,7 @@ import { userView } from './users.ts'
 /** Each check of a password takes tens of MiB and milliseconds: a flood of sign-ins must not take the agent along. */
 const mostChecks = 8
 
-export interface PeopleService {
+export interface AccountService {
   signIn(credentials: { user: string; password: string }, origin: Origin): Promise<SignedIn>
   signOut(actor: Actor, token: string): Promise<void>
   /** One's own; `token` is the one that this request came with, which goes on. */
@@ -34,14 +34,14 @@ export interface PeopleService {
     origin: Origin,
   ): Promise<void>
   me(actor: Actor): User
-  mayI(actor: Actor, action: Action, object?: AskedObject): Promise<{ allowed: boolean }>
+  mayI(actor: Actor, action: Action, object?: ObjectRef): Promise<{ allowed: boolean }>
   /** Whose bearer token or cookie this is. Throws `unauthenticated`, or `no_leader` when that cannot be known now. */
   actorOf(token: string): Promise<Actor>
   /** Who that is now, as far as this agent knows; undefined when it ended. Long streams ask now and then. */
   stillThere(token: string): Actor | undefined
 }
 
-export function createPeople(deps: ServiceDeps, use: TokenUse, directories: Directories): PeopleService {
+export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Directories): AccountService {
   const { cluster, now = Date.now } = deps
   const backOff = new BackOff(now)
   const passwords = checker(deps, backOff)
@@ -63,7 +63,7 @@ export function createPeople(deps: ServiceDeps, use: TokenUse, directories: Dire
       return signInAs(cluster, user, origin, now())
     },
     async signOut(actor, token) {
-      demand(actor, 'self:read')
+      authorize(actor, 'self:read')
       if (actor.kind !== 'user') throw new ProblemError('forbidden', 'only people sign in and out')
       await cluster.propose({ type: 'token.delete', sha256: sha256Of(token) }, actor)
     },
@@ -80,16 +80,16 @@ export function createPeople(deps: ServiceDeps, use: TokenUse, directories: Dire
       await cluster.propose({ type: 'user.password', name, password_hash, must_change: false, keep }, actor)
     },
     me(actor) {
-      demand(actor, 'self:read')
+      authorize(actor, 'self:read')
       const state = cluster.state()
       const row = actor.kind === 'user' ? state.users.get(actor.name) : undefined
       if (!row) throw new ProblemError('forbidden', 'only people have an account')
       return userView(state, row, true)
     },
     async mayI(actor, action, object) {
-      demand(actor, 'self:read')
+      authorize(actor, 'self:read')
       if (object) {
-        const asked = askedFor(await stateWith(cluster, [object.id]), object, actor)
+        const asked = targetOf(await stateWith(cluster, [object.id]), object, actor)
         // An action that ignores its object must not reveal that a private one exists.
         const isHidden =
           asked &&
@@ -151,7 +151,7 @@ function checker({ cluster, verifyPassword, hashPassword }: ServiceDeps, backOff
 
 /** A token that may do only some things must not become one that may do all by a new password. */
 function personWithPassword(actor: Actor): string {
-  demand(actor, 'self:read')
+  authorize(actor, 'self:read')
   if (actor.kind !== 'user') throw new ProblemError('forbidden', 'only people have a password')
   if (actor.scopes)
     throw new ProblemError('forbidden', 'a token cannot change the password of its owner', {

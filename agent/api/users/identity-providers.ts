@@ -12,8 +12,8 @@ import {
 } from '../../../contract/index.ts'
 import { providerContext } from '../../pki/sealer.ts'
 import type { IdentityProviderRow } from '../../state/state.ts'
-import { demand } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { authorize } from '../access/authorize.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { checkProvider } from '../identity/check.ts'
 import type { OidcClients } from '../identity/oidc.ts'
 import type { ProviderSecrets } from '../identity/secrets.ts'
@@ -58,17 +58,17 @@ export function createIdentityProviders(
         .map(({ name, settings: { kind, title } }) => ({ name, kind, title: title ?? name })),
     }),
     async list(actor, query) {
-      demand(actor, 'cluster:admin')
-      await settled(cluster, query.consistency)
+      authorize(actor, 'cluster:admin')
+      await awaitConsistency(cluster, query.consistency)
       return pageOf(sorted(), query, 'ascending', ({ name }) => name, view, cluster.status().applied)
     },
     async get(actor, name, { consistency }) {
-      demand(actor, 'cluster:admin')
-      await settled(cluster, consistency)
+      authorize(actor, 'cluster:admin')
+      await awaitConsistency(cluster, consistency)
       return view(need(name))
     },
     async put(actor, name, { settings, secret }, ifVersion) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       checkInput(name, settings)
       await cluster.barrier()
       const sealed = typeof secret === 'string' ? await seal(secret, providerContext(name)) : secret
@@ -78,11 +78,11 @@ export function createIdentityProviders(
       return view(need(name))
     },
     async delete(actor, name) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       await cluster.propose({ type: 'identityProvider.delete', name }, actor)
     },
     async check(actor, name, input, origins) {
-      demand(actor, 'cluster:admin')
+      authorize(actor, 'cluster:admin')
       await cluster.barrier()
       const row = need(name)
       const found = { row, secret: await secrets.of(row), state: cluster.state(), clients }

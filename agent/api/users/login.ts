@@ -38,10 +38,10 @@ export async function signInAs(
   }
   await cluster.propose(
     { type: 'token.create', sha256, user, expires_at, ...more },
-    { kind: 'user', name: row.name, rank: row.rank },
+    { kind: 'user', name: row.name, role: row.role },
   )
-  const { rank, must_change } = row
-  return { user, rank, token, expires_at, ...(must_change ? { must_change } : {}) }
+  const { role, must_change } = row
+  return { user, role, token, expires_at, ...(must_change ? { must_change } : {}) }
 }
 
 /** Somebody for whom an identity provider vouches: made known here, then signed in. */
@@ -55,7 +55,7 @@ export async function admit(
     { type: 'user.sync', provider: provider.name, external_id: id, ...person },
     { kind: 'system' },
   )
-  return signInAs(cluster, name, origin, now, provider.settings.session_hours)
+  return signInAs(cluster, name, origin, now, provider.settings.login_hours)
 }
 
 /** What people call a new token by. */

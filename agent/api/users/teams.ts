@@ -8,8 +8,8 @@ import {
   type TeamInput,
 } from '../../../contract/index.ts'
 import type { TeamRow } from '../../state/state.ts'
-import { demand } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { authorize } from '../access/authorize.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { present } from '../present.ts'
 import { deleteSubject } from './subjects.ts'
@@ -34,41 +34,41 @@ export function createTeams({ cluster, now = Date.now }: ServiceDeps): TeamServi
   }
   return {
     async list(actor, query) {
-      demand(actor, 'team:read')
-      await settled(cluster, query.consistency)
+      authorize(actor, 'team:read')
+      await awaitConsistency(cluster, query.consistency)
       const rows = [...cluster.state().teams.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
       const view = (row: TeamRow) => teamView(row, actor)
       return pageOf(rows, query, 'ascending', ({ name }) => name, view, cluster.status().applied)
     },
     async get(actor, name, { consistency }) {
-      demand(actor, 'team:read')
-      await settled(cluster, consistency)
+      authorize(actor, 'team:read')
+      await awaitConsistency(cluster, consistency)
       return teamView(need(name), actor)
     },
     async put(actor, name, input, ifVersion) {
-      demand(actor, 'team:edit', { team: name })
+      authorize(actor, 'team:edit', { team: name })
       await cluster.barrier()
       const row = cluster.state().teams.get(name)
       // Whoever says which groups of a directory come in, says who comes in without being asked.
-      if (!row || input.groups !== undefined) demand(actor, 'team:admin', { team: name })
+      if (!row || input.groups !== undefined) authorize(actor, 'team:admin', { team: name })
       if (!row) checkName(name)
       const if_version = ifVersion === undefined ? {} : { if_version: ifVersion }
       await cluster.propose({ type: 'team.put', name, change: present(input), ...if_version }, actor)
       return teamView(need(name), actor)
     },
     async delete(actor, name) {
-      demand(actor, 'team:admin', { team: name })
+      authorize(actor, 'team:admin', { team: name })
       await deleteSubject(cluster, actor, 'team', name, now())
     },
-    async setMember(actor, team, user, { rank }) {
-      demand(actor, 'team:edit', { team })
-      await cluster.propose({ type: 'team.member', team, user, rank }, actor)
+    async setMember(actor, team, user, { role }) {
+      authorize(actor, 'team:edit', { team })
+      await cluster.propose({ type: 'team.member', team, user, role }, actor)
       return teamView(need(team), actor)
     },
     async removeMember(actor, team, user) {
       const leaves = actor.kind === 'user' && actor.name === user
-      demand(actor, leaves ? 'team:leave' : 'team:edit', { team })
-      await cluster.propose({ type: 'team.member', team, user, rank: null }, actor)
+      authorize(actor, leaves ? 'team:leave' : 'team:edit', { team })
+      await cluster.propose({ type: 'team.member', team, user, role: null }, actor)
     },
   }
 }
@@ -81,7 +81,7 @@ function checkName(name: string): void {
 
 /** Groups of a directory may tell how an organisation is made up: they are for admins. */
 function teamView({ members, groups, ...row }: TeamRow, actor: Actor): Team {
-  const list = Object.entries(members).map(([user, rank]) => ({ user, rank }))
+  const list = Object.entries(members).map(([user, role]) => ({ user, role }))
   return {
     ...row,
     members: list.toSorted((a, b) => (a.user < b.user ? -1 : 1)),

@@ -11,7 +11,7 @@ import {
 import { newToken } from '../../pki/crypto/seal.ts'
 import { tokenId } from '../../state/rules/tokens.ts'
 import type { TokenRow } from '../../state/state.ts'
-import { demand } from '../access/authorize.ts'
+import { authorize } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { newTokenId } from './login.ts'
@@ -34,10 +34,10 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
   const good = ([, row]: Entry) => Date.parse(row.expires_at) > now()
   return {
     async list(actor, { user, ...query }) {
-      demand(actor, 'token:read')
+      authorize(actor, 'token:read')
       const person = onlyPeople(actor)
       const whose = user ?? person.name
-      if (whose !== person.name) demand(actor, 'user:admin')
+      if (whose !== person.name) authorize(actor, 'user:admin')
       await cluster.barrier()
       const { users, tokens } = cluster.state()
       if (whose !== '*' && !users.has(whose))
@@ -49,7 +49,7 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
       return pageOf(sorted, query, 'descending', keyOf, viewFor(person), cluster.status().applied)
     },
     async create(actor, { name, scopes, days }, address) {
-      demand(actor, 'token:create')
+      authorize(actor, 'token:create')
       const person = onlyPeople(actor)
       await cluster.barrier()
       const own = [...cluster.state().tokens].find((entry) => tokenId(...entry) === person.token)
@@ -65,7 +65,7 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
       return { ...viewFor(person)([sha256, row]), token }
     },
     async delete(actor, id) {
-      demand(actor, 'token:delete')
+      authorize(actor, 'token:delete')
       const person = onlyPeople(actor)
       await cluster.barrier()
       const found = [...cluster.state().tokens].find((entry) => tokenId(...entry) === id)

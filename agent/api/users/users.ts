@@ -10,9 +10,9 @@ import {
 import type { UserChange } from '../../state/commands/users.ts'
 import { newPassword } from '../../pki/crypto/seal.ts'
 import type { State, UserRow } from '../../state/state.ts'
-import { demand } from '../access/authorize.ts'
+import { authorize } from '../access/authorize.ts'
 import { teamsOf } from '../access/actors.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { present } from '../present.ts'
 import { deleteSubject } from './subjects.ts'
@@ -38,21 +38,21 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
   }
   return {
     async list(actor, query) {
-      demand(actor, 'user:read')
-      await settled(cluster, query.consistency)
+      authorize(actor, 'user:read')
+      await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()
       const rows = [...state.users.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
       const view = (row: UserRow) => userView(state, row, seesAll(actor, row))
       return pageOf(rows, query, 'ascending', ({ name }) => name, view, cluster.status().applied)
     },
     async get(actor, name, { consistency }) {
-      demand(actor, 'user:read')
-      await settled(cluster, consistency)
+      authorize(actor, 'user:read')
+      await awaitConsistency(cluster, consistency)
       const row = need(name)
       return userView(cluster.state(), row, seesAll(actor, row))
     },
-    async create(actor, { name, rank, password, source, ...rest }) {
-      demand(actor, 'user:admin')
+    async create(actor, { name, role, password, source, ...rest }) {
+      authorize(actor, 'user:admin')
       const isLocal = source === 'local'
       if (!isLocal && password !== undefined) throw passwordElsewhere(source)
       const one_time_password = isLocal && password === undefined ? newPassword() : null
@@ -62,13 +62,13 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
         ...(one_time_password === null ? {} : { must_change: true }),
       }
       await cluster.propose(
-        { type: 'user.create', name, rank, password_hash, ...how, ...present(rest) },
+        { type: 'user.create', name, role, password_hash, ...how, ...present(rest) },
         actor,
       )
       return { ...userView(cluster.state(), need(name), true), one_time_password }
     },
     async edit(actor, name, patch, ifVersion) {
-      demand(actor, 'user:admin')
+      authorize(actor, 'user:admin')
       await cluster.barrier()
       need(name)
       const change: UserChange = present(patch)
@@ -77,11 +77,11 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
       return userView(cluster.state(), need(name), true)
     },
     async delete(actor, name) {
-      demand(actor, 'user:admin')
+      authorize(actor, 'user:admin')
       await deleteSubject(cluster, actor, 'user', name, now())
     },
     async resetPassword(actor, name) {
-      demand(actor, 'user:admin')
+      authorize(actor, 'user:admin')
       await cluster.barrier()
       need(name)
       const one_time_password = newPassword()
@@ -102,11 +102,11 @@ const seesAll = (actor: Actor, { name }: UserRow): boolean =>
 
 /** `all`: with what is for themselves and admins. Nobody is shown a hash. */
 export function userView(state: State, row: UserRow, all: boolean): User {
-  const { name, rank, display_name, email, source, disabled, must_change, uid, created_at } = row
-  const teams = Object.entries(teamsOf(state, name) ?? {}).map(([team, inTeam]) => ({ team, rank: inTeam }))
+  const { name, role, display_name, email, source, disabled, must_change, uid, created_at } = row
+  const teams = Object.entries(teamsOf(state, name) ?? {}).map(([team, inTeam]) => ({ team, role: inTeam }))
   return {
     name,
-    rank,
+    role,
     ...(display_name ? { display_name } : {}),
     disabled: disabled ?? false,
     teams: teams.toSorted((a, b) => (a.team < b.team ? -1 : 1)),

@@ -6,8 +6,8 @@ import type { WatchItem } from '../watch.ts'
 
 let world: World
 let services: Services
-const ana: Actor = { kind: 'user', name: 'ana', rank: 'member' }
-const eve: Actor = { kind: 'user', name: 'eve', rank: 'member' }
+const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
+const eve: Actor = { kind: 'user', name: 'eve', role: 'member' }
 const strong = { consistency: 'strong' } as const
 
 beforeEach(async () => {
@@ -24,7 +24,7 @@ beforeEach(async () => {
     world.run(id)
     world.finish(task)
   }
-  world.log.propose({ type: 'experiments.archive', ids: ['e1', 'e3', 'e4'] }, { kind: 'system' })
+  world.log.propose({ type: 'workloads.archive', ids: ['e1', 'e3', 'e4'] }, { kind: 'system' })
 })
 afterEach(async () => {
   await services.close()
@@ -53,14 +53,14 @@ describe('an experiment in the archive', () => {
   it('is shown by id or name without coming back, and not to others', async () => {
     const { id, tasks } = await services.experiments.get(ana, 'train-e3', strong)
     expect([id, tasks.map((task) => task.state)]).toEqual(['e3', ['Succeeded']])
-    expect(world.log.state.experiments.has('e3')).toBe(false)
+    expect(world.log.state.workloads.has('e3')).toBe(false)
     await expect(services.experiments.get(eve, 'e3', strong)).rejects.toMatchObject({ code: 'not_found' })
   })
 
   it('comes back to be changed or deleted, with the version that it was shown with', async () => {
     const { resource_version } = await services.experiments.get(ana, 'e3', strong)
     await services.experiments.edit(ana, 'e3', { description: 'the good one' }, resource_version)
-    expect(world.log.state.experiments.get('e3')?.description).toBe('the good one')
+    expect(world.log.state.workloads.get('e3')?.description).toBe('the good one')
     await services.experiments.delete(ana, 'e1')
     expect(await listed(admin, 10)).toEqual([['e5', 'e4', 'e3', 'e2']])
   })
@@ -82,7 +82,7 @@ describe('an experiment in the archive', () => {
     const { signal } = new AbortController()
     const watch = services.watch.open(admin, { kinds: 'experiment' }, signal)[Symbol.asyncIterator]()
     await watch.next()
-    world.log.propose({ type: 'experiments.archive', ids: ['e5'] }, { kind: 'system' })
+    world.log.propose({ type: 'workloads.archive', ids: ['e5'] }, { kind: 'system' })
     await services.experiments.edit(ana, 'e3', { tags: { x: 'y' } })
     const { value } = (await watch.next()) as IteratorResult<WatchItem, undefined>
     expect(value?.data).toMatchObject({

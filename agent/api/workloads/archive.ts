@@ -3,12 +3,12 @@ import type { Archived, State, TaskRow } from '../../state/state.ts'
 
 /** The state as if these had never left it: to show them. */
 export function withArchived(state: State, records: readonly Archived[]): State {
-  const away = records.filter(({ experiment }) => !state.experiments.has(experiment.id))
+  const away = records.filter(({ workload }) => !state.workloads.has(workload.id))
   if (!away.length) return state
   const tasks = away.flatMap((record) => record.tasks.map((task): [string, TaskRow] => [task.id, task]))
   return {
     ...state,
-    experiments: state.experiments.merge(away.map(({ experiment }) => [experiment.id, experiment])),
+    workloads: state.workloads.merge(away.map(({ workload }) => [workload.id, workload])),
     tasks: state.tasks.merge(tasks),
   }
 }
@@ -17,7 +17,7 @@ export function withArchived(state: State, records: readonly Archived[]): State 
 export async function stateWith(cluster: Cluster, ids: Iterable<string>): Promise<State> {
   const state = cluster.state()
   const archive = cluster.archive()
-  const away = [...new Set(ids)].filter((id) => !state.experiments.has(id))
+  const away = [...new Set(ids)].filter((id) => !state.workloads.has(id))
   const found = await Promise.all(away.map((id) => archive.find('id', id)))
   return withArchived(state, found.flat())
 }

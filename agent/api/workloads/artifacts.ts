@@ -9,7 +9,7 @@ import {
   Sha256,
 } from '../../../contract/index.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
-import type { Kept, TaskRow } from '../../state/state.ts'
+import type { StoredOutput, TaskRow } from '../../state/state.ts'
 import { experimentFor, taskOf, tasksOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { linesOf } from './lines.ts'
@@ -94,7 +94,7 @@ async function page(deps: ServiceDeps, tasks: readonly TaskRow[], query: PageQue
 
 async function lineFor(
   deps: ServiceDeps,
-  kept: Kept,
+  kept: StoredOutput,
   path: string,
 ): Promise<z.infer<typeof Line> | undefined> {
   for await (const { line } of manifest(deps, kept, 0)) if (line.path === path) return line
@@ -103,7 +103,7 @@ async function lineFor(
 
 async function* manifest(
   { blobs }: ServiceDeps,
-  { sha256, holders }: Kept,
+  { sha256, holders }: StoredOutput,
   offset: number,
 ): AsyncGenerator<{ line: z.infer<typeof Line>; next: number }> {
   const { body } = await blobs.open(sha256, holders)

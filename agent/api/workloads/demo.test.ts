@@ -60,7 +60,7 @@ it('needs no image where tasks run as processes', async () => {
 
 it('makes nothing for those who may not bring an image', async () => {
   const all = services()
-  const narrow: Actor = { kind: 'user', name: 'ana', rank: 'member', scopes: ['experiment:*'] }
+  const narrow: Actor = { kind: 'user', name: 'ana', role: 'member', scopes: ['experiment:*'] }
   await expect(all.demo.run(narrow)).rejects.toMatchObject({ code: 'forbidden' })
   expect(made).toBe(0)
   await all.close()

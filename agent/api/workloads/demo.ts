@@ -6,7 +6,7 @@ import { create } from 'tar'
 import type { Actor, Experiment } from '../../../contract/index.ts'
 import { imageFor } from '../../state/images.ts'
 import { shippedFiles } from '../../shipped-files.ts'
-import { demand } from '../access/authorize.ts'
+import { authorize } from '../access/authorize.ts'
 import type { BlobService } from '../blobs.ts'
 import type { ServiceDeps } from '../context.ts'
 import type { ExperimentService } from './experiments.ts'
@@ -55,7 +55,7 @@ export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Pa
   return {
     async run(actor, idempotencyKey) {
       for (const action of ['experiment:create', 'image:create', 'blob:create'] as const)
-        demand(actor, action)
+        authorize(actor, action)
       await cluster.barrier()
       const inContainers = [...cluster.state().nodes.values()].some(({ inventory }) =>
         inventory?.runtimes.includes('docker'),

@@ -11,7 +11,7 @@ interface Bucket {
  * Thins a series of unknown length while it is read, in memory for about `limit` points: the first and the last point
  * stay, and of every stretch between them the least and the greatest value, so no peak disappears from a chart.
  */
-export class Thinner {
+export class Downsampler {
   readonly #limit: number
   /** Everything, as long as it is few enough. */
   #all: Point[] = []

@@ -14,21 +14,21 @@ import type {
   ExperimentPatch,
   ExperimentSpec,
   ExperimentSummary,
-  State as RunState,
+  RunState,
 } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { archOf, imageToRun, isMadeOnHost } from '../../state/images.ts'
 import { tasksOfSpec } from '../../state/spec-tasks.ts'
-import type { ExperimentRow, State } from '../../state/state.ts'
+import type { WorkloadRow, State } from '../../state/state.ts'
 import { checkActive, sizeOfSpec } from '../../state/rules/limits.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
 import { checkSecrets, placedSecrets } from '../../state/secret-access.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
-import { experimentVersion } from '../../state/rules/status.ts'
+import { workloadVersion } from '../../state/rules/status.ts'
 import { waitForSpace } from '../../store/space.ts'
 import {
-  demand,
-  demandOfOwn,
+  authorize,
+  authorizeOwn,
   experimentFor,
   findExperiment,
   mayRead,
@@ -36,7 +36,7 @@ import {
   tasksOf,
 } from '../access/authorize.ts'
 import { stateWith } from './archive.ts'
-import { type Consistency, type ServiceDeps, settled, spacePatienceMs } from '../context.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency, spacePatienceMs } from '../context.ts'
 import { explainSpec } from './explanations.ts'
 import { extend } from './extension.ts'
 import { listExperiments } from './list.ts'
@@ -79,7 +79,7 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
   )
   return {
     async create(actor, input, options) {
-      demand(actor, 'experiment:create')
+      authorize(actor, 'experiment:create')
       const spec = await readSpec(cluster, actor, input)
       const { tasks, bytes } = sizeOfSpec(spec)
       const submit = () => create(deps, actor, spec, options)
@@ -87,8 +87,8 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
       return options.dryRun || tasks > 16 || bytes > 16 * 1024 ? costly.run(actor, submit) : submit()
     },
     async list(actor, query) {
-      demandOfOwn(actor, 'experiment:read')
-      await settled(cluster, query.consistency)
+      authorizeOwn(actor, 'experiment:read')
+      await awaitConsistency(cluster, query.consistency)
       const found = experimentSearch(query.search ?? '')
       return listExperiments(
         cluster,
@@ -97,14 +97,14 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
       )
     },
     async get(actor, ref, { consistency }) {
-      await settled(cluster, consistency)
+      await awaitConsistency(cluster, consistency)
       const { row, state } = await findExperiment(cluster, actor, 'experiment:read', ref, consistency)
       return experimentView(state, row)
     },
     async edit(actor, ref, patch, ifVersion) {
       const { id } = await experimentFor(cluster, actor, 'experiment:edit', ref)
       const if_version = ifVersion === undefined ? {} : { if_version: ifVersion }
-      await cluster.propose({ type: 'experiment.edit', id, patch, ...if_version }, actor)
+      await cluster.propose({ type: 'workload.edit', id, patch, ...if_version }, actor)
       return viewOf(cluster.state(), id)
     },
     async extend(actor, ref, seconds) {
@@ -124,11 +124,11 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
       // The version may come from an agent that is ahead of this one; an old copy would refuse it for no reason.
       if (ifVersion !== undefined) await cluster.barrier()
       const row = await experimentFor(cluster, actor, 'experiment:delete', ref)
-      const shown = experimentVersion(row, tasksOf(cluster.state(), row))
+      const shown = workloadVersion(row, tasksOf(cluster.state(), row))
       if (ifVersion !== undefined && ifVersion !== shown)
         throw new ProblemError('precondition_failed', `${row.id} is at version ${shown}`)
       const if_version = ifVersion === undefined ? {} : { if_version: row.resource_version }
-      await cluster.propose({ type: 'experiment.delete', id: row.id, ...if_version }, actor)
+      await cluster.propose({ type: 'workload.delete', id: row.id, ...if_version }, actor)
     },
   }
 }
@@ -260,7 +260,7 @@ async function pinnedTogether(
 }
 
 function viewOf(state: State, id: string): Experiment {
-  const row = state.experiments.get(id)
+  const row = state.workloads.get(id)
   if (!row) throw new ProblemError('not_found', `experiment ${id} was made, and deleted since`)
   return experimentView(state, row)
 }
@@ -312,7 +312,7 @@ function preview(spec: ExperimentSpec, owner: string, { now = Date.now }: Servic
 /** Grows with time and fits a host name, a container name and a file name: `exp-mh2k9c3x-7f3a1c`. */
 const newId = (now: number) => `exp-${now.toString(36)}-${randomBytes(3).toString('hex')}`
 
-function matches(row: ExperimentRow, { state, owner, name }: ExperimentFilter): boolean {
+function matches(row: WorkloadRow, { state, owner, name }: ExperimentFilter): boolean {
   return (
     (state === undefined || row.state === state) &&
     (owner === undefined || row.owner === owner) &&

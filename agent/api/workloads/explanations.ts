@@ -5,7 +5,7 @@ import { withSubmission } from '../../scheduler/feasible.ts'
 import { inSlices } from '../../scheduler/slices.ts'
 import { surroundingsOf } from '../../scheduler/surroundings.ts'
 import { experimentFor } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, settled } from '../context.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { explanationFor } from '../access/redact.ts'
 
 export interface ExplanationService {
@@ -16,7 +16,7 @@ export interface ExplanationService {
 export function createExplanations(deps: ServiceDeps): ExplanationService {
   return {
     async get(actor, ref, { consistency }) {
-      await settled(deps.cluster, consistency)
+      await awaitConsistency(deps.cluster, consistency)
       const row = await experimentFor(deps.cluster, actor, 'experiment:read', ref)
       const state = deps.cluster.state()
       return explanationFor(actor, state, await explain(deps, state, row.id))

@@ -4,7 +4,7 @@ import { submission } from '../../cluster/testing/replica.ts'
 import { createExperiments } from './experiments.ts'
 import { admin, World } from '../testing/world.ts'
 
-const bob: UserActor = { kind: 'user', name: 'bob', rank: 'member', teams: {} }
+const bob: UserActor = { kind: 'user', name: 'bob', role: 'member', teams: {} }
 const day = 86_400
 let world: World
 

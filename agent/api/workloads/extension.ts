@@ -1,6 +1,6 @@
 import { type Actor, formatUtc, permits, ProblemError } from '../../../contract/index.ts'
 import { tried } from '../../state/apply.ts'
-import type { ExperimentRow } from '../../state/state.ts'
+import type { WorkloadRow } from '../../state/state.ts'
 import { limitOf, workloadOf } from '../../state/workloads.ts'
 import { delayedBy } from '../../scheduler/delays.ts'
 import { inSlices } from '../../scheduler/slices.ts'
@@ -12,12 +12,12 @@ import { namesFor } from '../access/redact.ts'
 export async function extend(
   { cluster, now }: ServiceDeps,
   actor: Actor,
-  row: ExperimentRow,
+  row: WorkloadRow,
   seconds: number,
 ): Promise<void> {
   const state = cluster.state()
   const timeout_seconds = (limitOf(state, row) ?? 0) + seconds
-  const command = { type: 'experiment.extend', id: row.id, timeout_seconds } as const
+  const command = { type: 'workload.extend', id: row.id, timeout_seconds } as const
   const workload = workloadOf(state, row.id)
   if (workload && !permits(actor, 'queue:admin')) {
     const surroundings = surroundingsOf(cluster, now)

@@ -1,7 +1,7 @@
 import { setImmediate as othersFirst } from 'node:timers/promises'
 import { type ExperimentSummary, jsonBytes, limits, summaryOf } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { ExperimentRow, State } from '../../state/state.ts'
+import type { WorkloadRow, State } from '../../state/state.ts'
 import { archiveOrder } from '../../store/archive-table.ts'
 import { withArchived } from './archive.ts'
 import { type Page, type PageQuery, Position, readToken, writeToken } from '../paging.ts'
@@ -16,7 +16,7 @@ const atOnce = 100
 export async function listExperiments(
   cluster: Cluster,
   query: PageQuery,
-  meant: (row: ExperimentRow) => boolean,
+  meant: (row: WorkloadRow) => boolean,
 ): Promise<Page<ExperimentSummary>> {
   const position = readToken(Position, query.page_token)
   const resource_version = position?.version ?? cluster.status().applied
@@ -31,7 +31,7 @@ export async function listExperiments(
     // The token holds a time alone, because the row that the search stopped at may be private.
     if (looks >= mostLooks && row.created_at !== lastSeen) return pageUntil(lastSeen)
     lastSeen = row.created_at
-    const isMeant = meant(row)
+    const isMeant = row.kind === 'experiment' && meant(row)
     if (isMeant) {
       const last = items.at(-1)
       if (last && (items.length >= query.page_size || bytes >= limits.pageBytes))
@@ -56,23 +56,23 @@ async function* allRows(cluster: Cluster, after: string | undefined) {
   const live = newestFirst(state)
     .filter((row) => after === undefined || archiveOrder(row) < after)
     .values()
-  const ofLive = (row: ExperimentRow) => ({ row, state: () => state, isArchived: false })
+  const ofLive = (row: WorkloadRow) => ({ row, state: () => state, isArchived: false })
   let next = live.next().value
   for await (const record of old) {
-    const row = record.experiment
+    const row = record.workload
     for (; next && archiveOrder(next) > archiveOrder(row); next = live.next().value) yield ofLive(next)
     yield { row, state: () => withArchived(state, [record]), isArchived: true }
   }
   for (; next; next = live.next().value) yield ofLive(next)
 }
 
-const sorted = new WeakMap<State['experiments'], ExperimentRow[]>()
-function newestFirst({ experiments }: State): ExperimentRow[] {
-  const known = sorted.get(experiments)
+const sorted = new WeakMap<State['workloads'], WorkloadRow[]>()
+function newestFirst({ workloads }: State): WorkloadRow[] {
+  const known = sorted.get(workloads)
   if (known) return known
-  const rows = Array.from(experiments.values(), (row) => ({ row, order: archiveOrder(row) }))
+  const rows = Array.from(workloads.values(), (row) => ({ row, order: archiveOrder(row) }))
     .sort((a, b) => (a.order > b.order ? -1 : 1))
     .map(({ row }) => row)
-  sorted.set(experiments, rows)
+  sorted.set(workloads, rows)
   return rows
 }

@@ -202,7 +202,7 @@ describe('a followed log', () => {
   it('ends for a task that was stopped before it began', async () => {
     world.submit('exp-1')
     const { lines, ended } = follow('exp-1')
-    world.log.propose({ type: 'experiment.stop', id: 'exp-1' }, admin)
+    world.log.propose({ type: 'workload.stop', id: 'exp-1' }, admin)
     await ended
     expect(lines).toEqual([])
   })

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { type Actor, limits, type LogLine, permits, ProblemError } from '../../../contract/index.ts'
 import type { TaskRow } from '../../state/state.ts'
-import { askedOf, experimentFor, taskOf, tasksOf } from '../access/authorize.ts'
+import { workloadTarget, experimentFor, taskOf, tasksOf } from '../access/authorize.ts'
 import { asOfNow } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Start, TaskLog } from './task-log.ts'
@@ -54,8 +54,8 @@ export function createLogs({ cluster, streams }: ServiceDeps): LogService {
       const lines = query.follow ? interleave(sources, signal) : inParts(sources)
       const allowed = () => {
         const now = cluster.state()
-        const found = now.experiments.get(row.id)
-        return found !== undefined && permits(asOfNow(now, actor), 'log:read', askedOf(found))
+        const found = now.workloads.get(row.id)
+        return found !== undefined && permits(asOfNow(now, actor), 'log:read', workloadTarget(found))
       }
       return withIds(filtered(whileAllowed(lines, allowed, row.id), query), tasks, starts)
     },

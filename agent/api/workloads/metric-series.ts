@@ -1,7 +1,7 @@
 import { isUse, limits, type MetricSeries, type MetricSource, ProblemError } from '../../../contract/index.ts'
 import type { MetricRecord, StreamKey, Streams } from '../../store/store.ts'
 import { fewAtOnce } from '../../store/few-at-once.ts'
-import { Thinner } from './downsampler.ts'
+import { Downsampler } from './downsampler.ts'
 
 export interface SeriesQuery {
   readonly key?: string | undefined
@@ -25,7 +25,7 @@ const tooManyPoints = () =>
 
 /** What was read of one stream so far, thinned. */
 class Reading {
-  readonly series = new Map<string, Thinner>()
+  readonly series = new Map<string, Downsampler>()
   /** Where the stream goes on. */
   next = 0
   /** One after the other: who comes while it is read gets what came meanwhile. */
@@ -130,7 +130,7 @@ export class SeriesReader {
       if (key !== undefined ? k !== key : source !== 'all' && isUse(k) !== (source === 'node')) continue
       let thinner = series.get(k)
       if (!thinner && series.size >= mostSeries) continue
-      if (!thinner) series.set(k, (thinner = new Thinner(max_points)))
+      if (!thinner) series.set(k, (thinner = new Downsampler(max_points)))
       thinner.add([n, v, t])
       if (++added % 10_000 === 0 && reading.points > mostRemembered) throw tooManyPoints()
     }

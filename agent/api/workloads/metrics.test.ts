@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Actor, MetricSeries } from '../../../contract/index.ts'
 import { createServices, type Services } from '../index.ts'
 import { admin, World } from '../testing/world.ts'
-import { Thinner } from './downsampler.ts'
+import { Downsampler } from './downsampler.ts'
 
 let world: World
 let services: Services[]
@@ -192,7 +192,7 @@ describe('a thinned series', () => {
         fc.integer({ min: 2, max: 60 }),
         (values, limit) => {
           const given = values.map((each, step): Point => [step, each, 't'])
-          const thinner = new Thinner(limit)
+          const thinner = new Downsampler(limit)
           for (const each of given) thinner.add(each)
           const kept = thinner.points()
           if (given.length <= limit) {
@@ -213,7 +213,7 @@ describe('a thinned series', () => {
   })
 
   it('of a million points takes a thousand, spread over all of it', () => {
-    const thinner = new Thinner(1000)
+    const thinner = new Downsampler(1000)
     for (let step = 0; step < 1_000_000; step++) thinner.add([step, Math.sin(step / 1000), 't'])
     const steps = thinner.points().map(([step]) => step)
     expect(steps.length).toBeGreaterThan(400)

@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { isFinal, limits, MetricValue, ProblemError, Time } from '../../../contract/index.ts'
 import type { Actor, MetricBatch, MetricSeries } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { ExperimentRow, TaskRow } from '../../state/state.ts'
+import type { WorkloadRow, TaskRow } from '../../state/state.ts'
 import type { MetricRecord } from '../../store/store.ts'
 import { experimentFor, nodesToAsk, taskOf, tasksOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
@@ -65,7 +65,7 @@ export function createMetrics(deps: ServiceDeps): MetricService {
   }
 }
 
-function taskToWrite(cluster: Cluster, actor: Actor, row: ExperimentRow, asked: string | undefined): TaskRow {
+function taskToWrite(cluster: Cluster, actor: Actor, row: WorkloadRow, asked: string | undefined): TaskRow {
   const ref = asked ?? (actor.kind === 'task' ? actor.task : row.tasks[0])
   const task = taskOf(cluster.state(), row, ref ?? '')
   if (actor.kind === 'task' && task.id !== actor.task)

@@ -13,8 +13,8 @@ export function createSharing({ cluster }: ServiceDeps): SharingService {
     async shareExperiment(actor, ref, sharing, ifVersion) {
       const row = await experimentFor(cluster, actor, 'experiment:share', ref)
       const if_version = ifVersion === undefined ? {} : { if_version: ifVersion }
-      await cluster.propose({ type: 'experiment.share', id: row.id, sharing, ...if_version }, actor)
-      return sharingOf(cluster.state().experiments.get(row.id) ?? row)
+      await cluster.propose({ type: 'workload.share', id: row.id, sharing, ...if_version }, actor)
+      return sharingOf(cluster.state().workloads.get(row.id) ?? row)
     },
   }
 }

@@ -10,7 +10,7 @@ import { ClusterStateMachine, encodeEntry, readAnswer } from '../state-machine.t
 import type { AuditNote } from '../../state/commands/audit.ts'
 import type { Origin } from './origin.ts'
 
-const ana: Actor = { kind: 'user', name: 'ana', rank: 'member', token: 'tok-1' }
+const ana: Actor = { kind: 'user', name: 'ana', role: 'member', token: 'tok-1' }
 const system: Actor = { kind: 'system' }
 const origin: Origin = { address: '10.0.0.9', request: 'r-1' }
 let folder: string
@@ -40,7 +40,8 @@ const found: Command = {
   node: { name: 'host-1', address: 'h1:7460' },
 }
 const submit = (id: string): Command => ({
-  type: 'experiment.create',
+  type: 'workload.create',
+  kind: 'experiment',
   id,
   owner: 'ana',
   spec: {
@@ -75,8 +76,8 @@ describe('the audit log', () => {
     const log = await machine()
     run(log, found, system)
     run(log, submit('e1'))
-    run(log, { type: 'experiment.stop', id: 'e1' })
-    expect(() => run(log, { type: 'experiment.stop', id: 'none' })).toThrow('none')
+    run(log, { type: 'workload.stop', id: 'e1' })
+    expect(() => run(log, { type: 'workload.stop', id: 'none' })).toThrow('none')
     const [created, made, stopped, refused] = await all(log)
     expect(created).toMatchObject({ seq: 1, actor: 'system', action: 'cluster.create' })
     expect(made).toMatchObject({
@@ -181,7 +182,7 @@ describe('the audit log', () => {
     for (const id of ['e1', 'e2']) run(log, submit(id))
     await log.flush(log.applied, [], false)
     run(log, submit('e3'))
-    run(log, { type: 'experiment.stop', id: 'e1' })
+    run(log, { type: 'workload.stop', id: 'e1' })
     const page = async (query: object) => {
       const { items, next } = await log.audit({ limit: 10, ...query })
       return [items.map(({ seq }) => seq), next]

@@ -31,6 +31,6 @@ export function originOf(command: Command, actor: Actor): Origin | undefined {
 /** An actor as the log keeps it: what they may do is the state's to say, and may be much. */
 export function actorInLog(actor: Actor): Actor {
   if (actor.kind !== 'user') return actor
-  const { kind, name, rank, token } = actor
-  return token === undefined ? { kind, name, rank } : { kind, name, rank, token }
+  const { kind, name, role, token } = actor
+  return token === undefined ? { kind, name, role } : { kind, name, role, token }
 }

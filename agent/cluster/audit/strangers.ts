@@ -24,7 +24,7 @@ interface Options {
  * Refused calls of nobody in particular: a port scanner makes many, so they stay in files of this node, so many a second
  * at most. Each hour the file's digest goes into the audit log, and with it the file cannot be changed unnoticed.
  */
-export class Strangers {
+export class AnonymousDenials {
   readonly #options: Options
   readonly #now: () => number
   readonly #timer: NodeJS.Timeout

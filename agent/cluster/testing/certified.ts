@@ -12,7 +12,7 @@ import {
 } from '../../pki/crypto/ca.ts'
 import { KeyRing } from '../../pki/crypto/key-ring.ts'
 import { newClusterKey, newToken, seal } from '../../pki/crypto/seal.ts'
-import { RenewalDoor } from '../../pki/renewal-gate.ts'
+import { RenewalGate } from '../../pki/renewal-gate.ts'
 import { nodeIdOf } from '../../state/rules/nodes.ts'
 import { caKeyContext } from '../../state/sealed.ts'
 import { ClusterSigner } from '../../pki/signer.ts'
@@ -100,7 +100,7 @@ async function start(
     async () => undefined,
   )
   const signer = new ClusterSigner(own, keys.current)
-  const doors: { renew?: RenewalDoor; certificates?: Certificates } = {}
+  const doors: { renew?: RenewalGate; certificates?: Certificates } = {}
   const agent = await startAgent(member, {
     state,
     credentials: first,
@@ -129,7 +129,7 @@ async function start(
     dropDistrusted(dialled, next)
   })
   doors.certificates = certificates
-  doors.renew = new RenewalDoor({ self: agent.self, state: own, signer, log: agent.lines.log })
+  doors.renew = new RenewalGate({ self: agent.self, state: own, signer, log: agent.lines.log })
   const made: Certified = {
     member,
     agent,

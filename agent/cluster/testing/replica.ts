@@ -15,7 +15,7 @@ import { emptyState } from '../../state/transaction.ts'
 export const GiB = 1024 ** 3
 export const hour = 3600_000
 export const day = 24 * hour
-const admin: Actor = { kind: 'user', name: 'admin', rank: 'admin' }
+const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
 
 export class Replica {
   state: State = emptyState
@@ -131,10 +131,11 @@ export function submission(
     replicas = 1,
     ...spec
   }: Partial<ExperimentSpec> & Partial<Resources> & { owner?: string; replicas?: number } = {},
-): Command {
+): Extract<Command, { type: 'workload.create' }> {
   const role = { replicas, resources: { cpu, memory, gpu, disk }, command: ['true'], env: {} }
   return {
-    type: 'experiment.create',
+    type: 'workload.create',
+    kind: 'experiment',
     id,
     owner,
     spec: { name: id, type: 'script', tags: [], roles: { worker: role }, ...spec },

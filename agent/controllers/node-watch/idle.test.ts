@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { type ExperimentSpec, ProblemError, type Usage } from '../../../contract/index.ts'
+import { type WorkloadSpec, ProblemError, type Usage } from '../../../contract/index.ts'
 import { admin, GiB, World } from '../../api/testing/world.ts'
 import { NodeWatch } from './watch.ts'
 
@@ -28,11 +28,12 @@ const newWatch = () =>
 
 const system = { kind: 'system' } as const
 /** A task that runs on the GPUs. */
-function run(gpus: string[], more: Partial<ExperimentSpec> = {}, attempt = 1): void {
+function run(gpus: string[], more: Partial<WorkloadSpec> = {}, attempt = 1): void {
   const resources = { cpu: 1, memory: GiB, gpu: gpus.length, disk: 0 }
   const roles = { worker: { replicas: 1, resources, command: ['true'], env: {} } }
-  const spec: ExperimentSpec = { name: 'e', type: 'script', tags: [], roles, ...more }
-  if (attempt === 1) world.log.propose({ type: 'experiment.create', id: 'e', spec, owner: 'admin' }, admin)
+  const spec: WorkloadSpec = { name: 'e', type: 'script', tags: [], roles, ...more }
+  if (attempt === 1)
+    world.log.propose({ type: 'workload.create', kind: 'experiment', id: 'e', spec, owner: 'admin' }, admin)
   const at = { task: 'e-worker-0', attempt, node: 'node-1' }
   world.log.propose(
     { type: 'workload.place', id: 'e', placements: [{ ...at, runtime: 'docker', gpus }] },
@@ -59,7 +60,7 @@ async function after(
   const liveness = used ? ('ready' as const) : ('unreachable' as const)
   world.log.liveness.set('node-1', { liveness, silent_ms: 0, usage: used ? usage : null })
   const before = told().length
-  await watch.look()
+  await watch.reconcile()
   return told().slice(before)
 }
 const told = (): string[] =>
@@ -131,8 +132,8 @@ describe('the watch over GPUs that do nothing', () => {
       ...{ replicas: gpu + 1, resources: { cpu: 1, memory: GiB, gpu, disk: 0 }, command: ['true'], env: {} },
     })
     const roles = { launcher: one(0), worker: one(1) }
-    const spec: ExperimentSpec = { name: 'g', type: 'script', tags: [], roles, idle_stop_seconds: 1200 }
-    world.log.propose({ type: 'experiment.create', id: 'g', spec, owner: 'admin' }, admin)
+    const spec: WorkloadSpec = { name: 'g', type: 'script', tags: [], roles, idle_stop_seconds: 1200 }
+    world.log.propose({ type: 'workload.create', kind: 'experiment', id: 'g', spec, owner: 'admin' }, admin)
     const on = { 'g-launcher-0': [], 'g-worker-0': ['GPU-a'], 'g-worker-1': ['GPU-b'] }
     const at = { attempt: 1, node: 'node-1' }
     const placements = Object.entries(on).map(([task, gpus]) => ({

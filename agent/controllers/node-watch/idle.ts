@@ -1,6 +1,6 @@
 import type { NodeLiveness } from '../../cluster/cluster.ts'
 import type { Command } from '../../state/commands.ts'
-import { holdingsOf } from '../../state/rules/allocations.ts'
+import { allocationsOf } from '../../state/rules/allocations.ts'
 import { decidersOf } from '../../state/rules/idle.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { gangsOf, workloadOf } from '../../state/workloads.ts'
@@ -24,7 +24,7 @@ export class IdleWatch {
 
   /** `now`: milliseconds on a clock that never jumps. */
   look(state: State, liveness: ReadonlyMap<string, NodeLiveness>, now: number): Idle[] {
-    const held = [...holdingsOf(state).byNode.values()].flatMap((on) => [...on.values()])
+    const held = [...allocationsOf(state).byNode.values()].flatMap((on) => [...on.values()])
     const running = held.filter(({ state: is }) => is === 'Running')
     const keys = new Set(running.map(keyOf))
     for (const key of this.#since.keys()) if (!keys.has(key)) this.#since.delete(key)
@@ -58,7 +58,7 @@ export class IdleWatch {
   /** People have to be told of it, or its gang is to be stopped: then one of the gang says so for all. */
   #isDue(state: State, task: TaskRow, now: number): boolean {
     const seconds = this.#seconds(task, now)
-    const stop = state.experiments.get(task.workload)?.spec.idle_stop_seconds ?? Infinity
+    const stop = state.workloads.get(task.workload)?.spec.idle_stop_seconds ?? Infinity
     if (!task.idle_since && seconds >= Math.min(idleNoticeSeconds, stop)) return true
     if (seconds < stop || task.evict) return false
     const deciders = decidersOf(gangOf(state, task))

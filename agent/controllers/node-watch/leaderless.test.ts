@@ -30,7 +30,7 @@ function submit(id: string): void {
     loss_policy,
     grace_seconds: 1,
   }
-  world.propose({ type: 'experiment.create', id, spec, owner: 'admin' })
+  world.propose({ type: 'workload.create', kind: 'experiment', id, spec, owner: 'admin' })
 }
 
 const running = () => world.hosts.flatMap((host) => [...host.running.keys()])
@@ -90,7 +90,7 @@ describe('fifty tasks without a leader', () => {
     expect(world.told).toEqual([])
   })
 
-  it('whose agents are dead and cut off: the keeper ends those with a lease, in time', () => {
+  it('whose agents are dead and cut off: the watchdog ends those with a lease, in time', () => {
     world.leading = false
     part('down')
     for (const host of world.hosts) host.kill()

@@ -5,7 +5,7 @@ import type { Faults, World } from './testing/world.ts'
 // That nothing does is shown by `npm run simulate -- --check never-twice`.
 describe('a task would run twice at once', () => {
   it.each<[string, Faults, (world: World) => void]>([
-    ['without the lease keeper', { noKeeper: true }, afflicted((host) => host.kill())],
+    ['without the lease watchdog', { noWatchdog: true }, afflicted((host) => host.kill())],
     [
       'with nodes that believe a deposed leader',
       { gullible: true },

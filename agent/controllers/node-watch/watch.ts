@@ -32,7 +32,7 @@ export class NodeWatch {
 
   constructor(options: NodeWatchOptions) {
     this.#options = { clock: () => performance.now(), now: Date.now, ...options }
-    this.#unsubscribe = options.cluster.peers.onLiveness(() => void this.look())
+    this.#unsubscribe = options.cluster.peers.onLiveness(() => void this.reconcile())
   }
 
   stop(): void {
@@ -40,7 +40,7 @@ export class NodeWatch {
   }
 
   /** Woken by every heartbeat; never throws. */
-  async look(): Promise<void> {
+  async reconcile(): Promise<void> {
     const { cluster, log } = this.#options
     if (!cluster.status().isLeader) {
       this.#idle = new IdleWatch()

@@ -2,7 +2,7 @@ import type Docker from 'dockerode'
 import { formatImage, normalImage, parseImage, ProblemError } from '../../../contract/index.ts'
 import { archOf, bytesOf, idsOf, imageToRun } from '../../state/images.ts'
 import type { ImageRow, State } from '../../state/state.ts'
-import type { Brought } from '../images/pulled.ts'
+import type { PulledImages } from '../images/pulled.ts'
 import type { Pulls } from '../images/pulls.ts'
 import type { LoopbackRegistry } from '../images/registry.ts'
 import type { Upstream } from '../images/upstream.ts'
@@ -18,7 +18,7 @@ export interface ImagesOptions {
     readonly registry: Pick<LoopbackRegistry, 'host' | 'credentials' | 'problemSince'>
     readonly upstream: Upstream
     readonly pulls: Pulls
-    readonly brought: Brought
+    readonly brought: PulledImages
   }
   /** How long a pull may stand still, ms. */
   readonly idleMs?: number

@@ -130,7 +130,7 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
   return {
     Init: true,
     Memory: memory,
-    // The same limit with swap: no swap, so that an experiment is never slowed down unseen.
+    // The same limit with swap: no swap, so that a workload is never slowed down unseen.
     MemorySwap: memory,
     ShmSize: Math.floor(memory / 2),
     ...(host.cpuQuota ? { NanoCpus: Math.round(cpu * 1e9) } : {}),
@@ -216,7 +216,7 @@ function environment(launch: Launch, host: Host): Record<string, string> {
       ? { HOME: '/root', USER: 'root' }
       : personEnvironment(launch.person, host.path)),
     ...withoutDeviceVariables({ ...launch.env, ...launch.secrets?.env }),
-    // After them, so that neither the image nor the experiment can ask for GPUs that are another task's.
+    // After them, so that neither the image nor the workload can ask for GPUs that are another task's.
     ...visible,
     // A container with devices of its own has no others: libraries count them from 0, as programs expect.
     ...(launch.gpus.length ? {} : { CUDA_VISIBLE_DEVICES, ROCR_VISIBLE_DEVICES }),

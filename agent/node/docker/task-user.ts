@@ -17,7 +17,7 @@ export const homeOf = (person: Person): string => `/home/${accountOf(person)}`
 const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 
 /**
- * What programs are told of their user; the experiment's own words go before. Images name folders of their own user for
+ * What programs are told of their user; the workload's own words go before. Images name folders of their own user for
  * caches and settings, which this one cannot write to; and `pip install` leaves programs below the home.
  */
 export function personEnvironment(person: Person, path = usualPath): Record<string, string> {

@@ -4,14 +4,14 @@ import { blobsOf, hexOf, imageFor } from '../../state/images.ts'
 import type { ImageRow, State } from '../../state/state.ts'
 import type { Incoming } from '../../store/incoming.ts'
 import type { Blobs } from '../../store/store.ts'
-import type { Shelf } from './registry.ts'
+import type { ImageSource } from './registry.ts'
 
 /** The imported images, whose blobs are here or on their holders. */
-export function clusterShelf(
+export function clusterImageSource(
   state: () => State,
   blobs: Pick<Blobs, 'open'>,
   incoming: Pick<Incoming, 'read'>,
-): Shelf {
+): ImageSource {
   return {
     async manifest(_repository, reference) {
       const row = need(state(), reference)

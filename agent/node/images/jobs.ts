@@ -34,15 +34,15 @@ export class ImageJobs {
   start(): void {
     const { cluster, periodMs = 10_000, collectEveryMs = 10 * 60_000 } = this.#options
     this.#unsubscribe = cluster.onApplied(({ changed, restored }) => {
-      if (restored || changed.has('imageJobs')) this.#look()
+      if (restored || changed.has('imageJobs')) this.#reconcile()
     })
     this.#timers = [
-      setInterval(() => this.#look(), periodMs),
+      setInterval(() => this.#reconcile(), periodMs),
       setInterval(() => {
         this.#collecting ??= this.collect().finally(() => (this.#collecting = undefined))
       }, collectEveryMs),
     ]
-    this.#look()
+    this.#reconcile()
   }
 
   async stop(): Promise<void> {
@@ -52,7 +52,7 @@ export class ImageJobs {
     await Promise.all([...this.#running.values(), this.#collecting])
   }
 
-  #look(): void {
+  #reconcile(): void {
     const { cluster } = this.#options
     if (this.#stopped.signal.aborted) return
     for (const [key, job] of cluster.state().imageJobs) {

@@ -6,14 +6,14 @@ import type { Incoming } from '../../store/incoming.ts'
 import type { Blobs } from '../../store/store.ts'
 import type { DockerEngine } from '../docker/engine.ts'
 import { EngineImages } from '../docker/image.ts'
-import { Brought } from './pulled.ts'
+import { PulledImages } from './pulled.ts'
 import { digestNow } from './digest-now.ts'
 import { ImageJobs } from './jobs.ts'
 import { Pulls } from './pulls.ts'
 import { LoopbackRegistry } from './registry.ts'
 import { ImageReporter } from './reporter.ts'
 import { sharedUpstream } from './shared-upstream.ts'
-import { clusterShelf } from './image-source.ts'
+import { clusterImageSource } from './image-source.ts'
 import { Upstream } from './upstream.ts'
 
 export interface OpenImagesOptions {
@@ -38,14 +38,14 @@ export async function openImages({
 }: OpenImagesOptions) {
   const state = () => cluster.state()
   const pulls = new Pulls()
-  const brought = await Brought.open(path.join(dataDir, 'node'))
+  const brought = await PulledImages.open(path.join(dataDir, 'node'))
   const upstream = new Upstream({
     state,
     credentials: ({ host, sealed }) => sealer.open(sealed ?? '', credentialsContext(host)),
   })
   const registry = await LoopbackRegistry.listen(
     {
-      cluster: clusterShelf(state, blobs, incoming),
+      cluster: clusterImageSource(state, blobs, incoming),
       upstream: sharedUpstream(upstream, incoming, () =>
         [...state().nodes.keys()].filter((node) => node !== cluster.self.node),
       ),

@@ -6,7 +6,7 @@ import { readJson, writeJson } from '../files.ts'
 const Kept = z.record(z.string(), z.enum(['cluster', 'registry']))
 
 /** Which of the engine's images this agent brought there: it may remove those, and no others. */
-export class Brought {
+export class PulledImages {
   readonly #file: string
   #known: Record<string, 'cluster' | 'registry'>
   #writing: Promise<void> = Promise.resolve()
@@ -16,12 +16,12 @@ export class Brought {
     this.#known = known
   }
 
-  static async open(folder: string): Promise<Brought> {
+  static async open(folder: string): Promise<PulledImages> {
     const file = path.join(folder, 'images.json')
     await mkdir(folder, { recursive: true, mode: 0o700 })
     // Without its notes it removes nothing, which is safe.
     const parsed = Kept.safeParse(await readJson(file).catch(() => undefined))
-    return new Brought(file, parsed.success ? parsed.data : {})
+    return new PulledImages(file, parsed.success ? parsed.data : {})
   }
 
   of(id: string): 'cluster' | 'registry' | null {

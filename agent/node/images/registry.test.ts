@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { ProblemError } from '../../../contract/index.ts'
-import { LoopbackRegistry, type Shelf } from './registry.ts'
+import { LoopbackRegistry, type ImageSource } from './registry.ts'
 
 const content = Buffer.from('0123456789')
-const shelf: Shelf = {
+const shelf: ImageSource = {
   manifest: async (repository, reference) => {
     if (reference === 'none') throw new ProblemError('not_found', `no ${repository}`)
     return { digest: 'sha256:1', media_type: 'application/x', body: Buffer.from('{"a":1}') }

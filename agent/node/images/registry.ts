@@ -8,7 +8,7 @@ import type { Logger } from 'pino'
 import { ProblemError } from '../../../contract/index.ts'
 
 /** What is served under one first part of a repository's name. */
-export interface Shelf {
+export interface ImageSource {
   manifest(repository: string, reference: string): Promise<Manifest>
   /** `bytes`: of the whole blob, whatever range is read. */
   blob(repository: string, digest: string, range?: Range): Promise<{ bytes: number; body: Readable }>
@@ -39,20 +39,20 @@ const problemOf: Partial<Record<string, [number, string]>> = {
  */
 export class LoopbackRegistry {
   readonly #server: Server
-  readonly #shelves: Readonly<Record<string, Shelf>>
+  readonly #shelves: Readonly<Record<string, ImageSource>>
   readonly #log: Pick<Logger, 'warn'>
   readonly #password = randomBytes(24).toString('base64url')
   #port = 0
   #problem: { at: number; message: string } | undefined
 
-  private constructor(shelves: Readonly<Record<string, Shelf>>, log: Pick<Logger, 'warn'>) {
+  private constructor(shelves: Readonly<Record<string, ImageSource>>, log: Pick<Logger, 'warn'>) {
     this.#shelves = shelves
     this.#log = log
     this.#server = createServer((request, response) => void this.#answer(request, response))
   }
 
   static async listen(
-    shelves: Readonly<Record<string, Shelf>>,
+    shelves: Readonly<Record<string, ImageSource>>,
     log: Pick<Logger, 'warn'>,
   ): Promise<LoopbackRegistry> {
     const registry = new LoopbackRegistry(shelves, log)
@@ -135,7 +135,7 @@ export class LoopbackRegistry {
   }
 
   async #blob(
-    shelf: Shelf,
+    shelf: ImageSource,
     repository: string,
     digest: string,
     request: IncomingMessage,

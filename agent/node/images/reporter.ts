@@ -6,12 +6,12 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import type { EngineImage } from '../../state/state.ts'
 import { type DockerEngine, gone } from '../docker/engine.ts'
 import { idleImage } from '../docker/idle-image.ts'
-import type { Brought } from './pulled.ts'
+import type { PulledImages } from './pulled.ts'
 
 export interface ImageReporterOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose'>
   readonly engine: DockerEngine
-  readonly brought: Brought
+  readonly brought: PulledImages
   readonly log: Pick<Logger, 'debug'>
   readonly intervalMs?: number
   readonly now?: () => number

@@ -1,6 +1,6 @@
 import { hexOf } from '../../state/images.ts'
 import type { Incoming } from '../../store/incoming.ts'
-import type { Shelf } from './registry.ts'
+import type { ImageSource } from './registry.ts'
 
 /** Smaller ones are asked for faster than other nodes. */
 const worthSharing = 1024 ** 2
@@ -10,10 +10,10 @@ const worthSharing = 1024 ** 2
  * Each still asks the registry for the manifest, so that nobody gets what is refused there.
  */
 export function sharedUpstream(
-  upstream: Shelf,
+  upstream: ImageSource,
   incoming: Pick<Incoming, 'read'>,
   others: () => readonly string[],
-): Shelf {
+): ImageSource {
   /** undefined: it cannot be read from any place on, or the registry has to say itself what is wrong. */
   const sizeOf = async (path: string, digest: string): Promise<number | undefined> => {
     const first = await upstream.blob(path, digest, { start: 0, end: 0 }).catch(() => undefined)

@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { type ImageReference, ProblemError } from '../../../contract/index.ts'
 import type { RegistryRow, State } from '../../state/state.ts'
 import { guarded } from '../../outgoing.ts'
-import type { Manifest, Range, Shelf } from './registry.ts'
+import type { Manifest, Range, ImageSource } from './registry.ts'
 
 export interface UpstreamOptions {
   readonly state: () => Pick<State, 'registries'>
@@ -39,7 +39,7 @@ interface Session {
  * Private registries, asked by the agent in the engine's place: their credentials and certificate authorities never
  * enter the engine or its configuration, and one that is not known to the engine needs no restart of it.
  */
-export class Upstream implements Shelf {
+export class Upstream implements ImageSource {
   readonly #options: UpstreamOptions
   readonly #sessions = new Map<string, Session>()
 

@@ -1,13 +1,13 @@
 import type { Logger } from 'pino'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { holdersOf } from '../../state/rules/allocations.ts'
+import { occupantsOf } from '../../state/rules/allocations.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { workloadOf } from '../../state/workloads.ts'
 import { attemptKey } from '../key.ts'
 import { isOver, type Lease, readDeadlines, sinceBoot, writeDeadlines } from './deadlines.ts'
 import type { Leases } from '../task/context.ts'
 import { forgetStopped, wasStopped } from './stopped.ts'
-import { ensureKeeper } from './watchdog-process.ts'
+import { ensureWatchdog } from './watchdog-process.ts'
 import { every } from '../../every.ts'
 
 export interface LeaseGuardOptions {
@@ -39,7 +39,7 @@ export class LeaseGuard implements Leases {
   readonly #begun = new Set<string>()
 
   constructor(options: LeaseGuardOptions) {
-    this.#options = { clock: sinceBoot, ensureKeeper, ...options }
+    this.#options = { clock: sinceBoot, ensureKeeper: ensureWatchdog, ...options }
     // An agent that was away was not heard meanwhile.
     this.#heard = readDeadlines(options.dataDir)?.heard ?? this.#options.clock()
   }
@@ -48,7 +48,7 @@ export class LeaseGuard implements Leases {
     this.#stopTimer ??= every(lookEveryMs, () => this.look())
   }
 
-  /** The keeper goes on. */
+  /** The watchdog goes on. */
   stop(): void {
     this.#stopTimer?.()
     this.#stopTimer = undefined
@@ -64,7 +64,7 @@ export class LeaseGuard implements Leases {
     return this.#leases().length > 0
   }
 
-  /** Before an attempt is started: it is on record for the keeper, and this node is not cut off. */
+  /** Before an attempt is started: it is on record for the watchdog, and this node is not cut off. */
   begin(task: TaskRow): void {
     const lease = this.#leaseOf(task)
     if (!lease) return
@@ -106,14 +106,14 @@ export class LeaseGuard implements Leases {
       this.#written = leases.length > 0
       if (leases.length) this.#options.ensureKeeper(dataDir)
     } catch (error) {
-      // The keeper then judges by an older heartbeat: it may end too early, never too late.
-      log.warn({ err: error }, 'the lease keeper cannot be told')
+      // The watchdog then judges by an older heartbeat: it may end too early, never too late.
+      log.warn({ err: error }, 'the lease watchdog cannot be told')
     }
   }
 
   #leases(): Lease[] {
     const { cluster } = this.#options
-    return holdersOf(cluster.state(), cluster.self.node).flatMap((task) => this.#leaseOf(task) ?? [])
+    return occupantsOf(cluster.state(), cluster.self.node).flatMap((task) => this.#leaseOf(task) ?? [])
   }
 
   #leaseOf(task: TaskRow): Lease | undefined {

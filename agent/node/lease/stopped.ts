@@ -3,7 +3,7 @@ import path from 'node:path'
 import { attemptKey } from '../key.ts'
 import { leaseFolder } from './deadlines.ts'
 
-/** Notes of attempts that the lease keeper ended, so that the agent that reports them knows why. */
+/** Notes of attempts that the lease watchdog ended, so that the agent that reports them knows why. */
 const fileOf = (dataDir: string, task: string, attempt: number) =>
   path.join(leaseFolder(dataDir), 'stopped', attemptKey(task, attempt))
 

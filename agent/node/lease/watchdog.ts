@@ -8,7 +8,7 @@ import { labels } from '../docker/spec.ts'
 import { identify, isAlive } from '../process/proc.ts'
 import { ProcessRuntime } from '../process/runtime.ts'
 import { type Deadlines, isOver, type Lease, leaseFolder, readDeadlines, sinceBoot } from './deadlines.ts'
-import { keeperFile, keeperOf } from './watchdog-process.ts'
+import { watchdogFile, watchdogOf } from './watchdog-process.ts'
 import { noteStopped } from './stopped.ts'
 
 const lookEveryMs = 500
@@ -23,12 +23,12 @@ for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal
 
 if (claim()) await keep()
 
-/** One keeper for a folder: a second one leaves it to the first. */
+/** One watchdog for a folder: a second one leaves it to the first. */
 function claim(): boolean {
-  const other = keeperOf(dataDir)
+  const other = watchdogOf(dataDir)
   if (other && other.pid !== process.pid && isAlive(other)) return false
   mkdirSync(leaseFolder(dataDir), { recursive: true, mode: 0o700 })
-  writeFileSync(keeperFile(dataDir), JSON.stringify(identify(process.pid)), { mode: 0o600 })
+  writeFileSync(watchdogFile(dataDir), JSON.stringify(identify(process.pid)), { mode: 0o600 })
   return true
 }
 
@@ -46,7 +46,7 @@ async function keep(): Promise<void> {
       void end(lease, deadlines).catch(() => stopping.delete(key))
     }
   }
-  rmSync(keeperFile(dataDir), { force: true })
+  rmSync(watchdogFile(dataDir), { force: true })
 }
 
 async function end(lease: Lease, { dockerSocket }: Deadlines): Promise<void> {

@@ -27,7 +27,7 @@ const drainMs = 2000
 
 const files = filesIn(process.argv[2] ?? '')
 
-// Stopping the agent, or closing its terminal, is not stopping the experiment.
+// Stopping the agent, or closing its terminal, is not stopping the workload.
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => undefined)
 
 if (claim()) await run(JSON.parse(readFileSync(files.launch, 'utf8')) as ProcessLaunch)
@@ -126,7 +126,7 @@ function openLog(): Log {
     try {
       writeSync(fd, record)
     } catch {
-      // A full disk costs lines of the log, not the experiment.
+      // A full disk costs lines of the log, not the workload.
     }
   }
   const write = (s: 'o' | 'e', l: string) => {

@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { bootId } from '../process/proc.ts'
-import { experimentRow, taskRow } from '../testing/rows.ts'
+import { workloadRow, taskRow } from '../testing/rows.ts'
 import { Attempt, notRun } from './attempt.ts'
 import { type AttemptRecord, type AttemptRecords, newRecord } from './records.ts'
 import { beganAt } from './stopper.ts'
@@ -18,11 +18,11 @@ test('a run is as long as it was, though the clock was set in the midst of it', 
     beganAt: beganAt(startedAt),
   }
   const records = { put: () => Promise.resolve() } as unknown as AttemptRecords
-  const experiment = experimentRow()
+  const experiment = workloadRow()
   const ran = async () => {
     const attempt = new Attempt(records, {
       task,
-      experiment,
+      workload: experiment,
       record,
       found: undefined,
       limitSeconds: () => null,

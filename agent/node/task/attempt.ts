@@ -1,6 +1,6 @@
 import os from 'node:os'
 import type { TaskReport } from '../../state/commands.ts'
-import type { ExperimentRow, TaskRow } from '../../state/state.ts'
+import type { WorkloadRow, TaskRow } from '../../state/state.ts'
 import { sinceBoot } from '../lease/deadlines.ts'
 import { milliseconds } from '../log/time.ts'
 import { bootId } from '../process/proc.ts'
@@ -12,7 +12,7 @@ import type { AttemptRecord, AttemptRecords } from './records.ts'
 /** What a runner takes over: a new placement, or what an earlier agent of this node left. */
 export interface Taken {
   readonly task: TaskRow
-  readonly experiment: ExperimentRow
+  readonly workload: WorkloadRow
   readonly record: AttemptRecord
   readonly found: Found | undefined
   /** From its start, by its spec or its queue; null: no bound. It may be raised while it runs. */
@@ -25,7 +25,7 @@ const clockDriftMs = 60_000
 /** One attempt on this node: what the cluster wants, what the host has of it, and the notes kept in between. */
 export class Attempt {
   readonly task: TaskRow
-  readonly experiment: ExperimentRow
+  readonly workload: WorkloadRow
   readonly limitSeconds: () => number | null
   /** The host's container or process, once there is one. */
   found: Found | undefined
@@ -35,10 +35,10 @@ export class Attempt {
   #record: AttemptRecord
   #saving: Promise<void> = Promise.resolve()
 
-  constructor(records: AttemptRecords, { task, experiment, record, found, limitSeconds }: Taken) {
+  constructor(records: AttemptRecords, { task, workload, record, found, limitSeconds }: Taken) {
     this.#records = records
     this.task = task
-    this.experiment = experiment
+    this.workload = workload
     this.#record = record
     this.found = found
     this.limitSeconds = limitSeconds

@@ -2,7 +2,7 @@ import { constants, createReadStream } from 'node:fs'
 import { type FileHandle, open, rm } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { ArtifactPath } from '../../../contract/index.ts'
-import type { Kept } from '../../state/state.ts'
+import type { StoredOutput } from '../../state/state.ts'
 import type { Blobs, ManifestLine } from '../../store/store.ts'
 import { timeLimited } from '../../time-limit.ts'
 import { type OutputFile, outputFiles, type Walked } from './output-files.ts'
@@ -18,7 +18,7 @@ export interface CollectOptions {
 }
 
 export interface Collected {
-  readonly kept: Kept
+  readonly kept: StoredOutput
   /** What was not kept, for people. */
   readonly notes: readonly string[]
 }

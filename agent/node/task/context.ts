@@ -43,7 +43,7 @@ export interface Leases {
   begin(task: TaskRow): void
   /** It runs here, whoever started it. */
   holds(task: TaskRow): void
-  /** The keeper ended it, in place of the agent. */
+  /** The watchdog ended it, in place of the agent. */
   endedByKeeper(task: string, attempt: number): boolean
   forget(task: string, attempt: number): void
 }

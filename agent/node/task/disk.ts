@@ -41,7 +41,7 @@ export async function watchDisk(
       const message = `Stopped because the task used ${formatBytes(bytes)} of disk, more than the ${formatBytes(resources.disk)} that it requested. Request more with --disk, or delete files that it no longer needs.`
       log.warn({ task: id, bytes }, message)
       await attempt.remember({ violation: { code: 'disk_exceeded', message } })
-      await runtime.stop(found, Math.min(graceOf(attempt.experiment, timing), longestGrace))
+      await runtime.stop(found, Math.min(graceOf(attempt.workload, timing), longestGrace))
       const deleted = await writer.trimOutput()
       if (deleted)
         await attempt.remember({ violation: { code: 'disk_exceeded', message: message + deleted } })

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import type { ExperimentRow, TaskRow } from '../../state/state.ts'
+import type { WorkloadRow, TaskRow } from '../../state/state.ts'
 
 /** With which a task's attempt calls the API, and nothing else may. */
 export function newToken(): string {
@@ -10,28 +10,28 @@ export function tokenDigest(token: string): string {
   return createHash('sha256').update(token).digest('hex')
 }
 
-/** What every task finds in its environment, besides what its experiment gives it. */
+/** What every task finds in its environment, besides what its workload gives it. */
 export function taskEnvironment(
   task: TaskRow,
-  experiment: ExperimentRow,
+  workload: WorkloadRow,
   api: { readonly url: string; readonly token: string },
 ): Record<string, string> {
   return {
-    ...experiment.spec.roles[task.role]?.env,
+    ...workload.spec.roles[task.role]?.env,
     SUBMARINE_API: api.url,
     SUBMARINE_TOKEN: api.token,
-    SUBMARINE_EXPERIMENT_ID: experiment.id,
+    SUBMARINE_EXPERIMENT_ID: workload.id,
     SUBMARINE_TASK: task.id,
     SUBMARINE_ROLE: task.role,
     SUBMARINE_INDEX: String(task.index),
-    SUBMARINE_REPLICAS: String(experiment.spec.roles[task.role]?.replicas ?? 1),
+    SUBMARINE_REPLICAS: String(workload.spec.roles[task.role]?.replicas ?? 1),
     SUBMARINE_ATTEMPT: String(task.attempt),
-    ...arrayEnvironment(task, experiment),
+    ...arrayEnvironment(task, workload),
   }
 }
 
 /** Which part of the work is its own, for a task of an array. */
-function arrayEnvironment({ array_index }: TaskRow, { spec }: ExperimentRow): Record<string, string> {
+function arrayEnvironment({ array_index }: TaskRow, { spec }: WorkloadRow): Record<string, string> {
   if (array_index === undefined || !spec.array) return {}
   return {
     SUBMARINE_ARRAY_INDEX: String(array_index),

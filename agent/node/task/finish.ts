@@ -2,7 +2,7 @@ import path from 'node:path'
 import type { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
-import type { Kept } from '../../state/state.ts'
+import type { StoredOutput } from '../../state/state.ts'
 import { Provisional } from '../../store/provisional.ts'
 import type { Blobs, Streams } from '../../store/store.ts'
 import { attemptKey } from '../key.ts'
@@ -34,9 +34,9 @@ export interface FinishOptions {
 }
 
 export interface Finished {
-  readonly artifacts: Kept | null
-  readonly log: Kept | null
-  readonly metrics: Kept | null
+  readonly artifacts: StoredOutput | null
+  readonly log: StoredOutput | null
+  readonly metrics: StoredOutput | null
   /** Set when the output could not be kept: where it lies on this host, and why. */
   readonly rescued: { readonly folder: string; readonly why: string } | null
 }
@@ -118,7 +118,7 @@ async function sealMetrics(
   key: Parameters<Streams['seal']>[0],
   options: FinishOptions,
   signal: AbortSignal,
-): Promise<Kept | null> {
+): Promise<StoredOutput | null> {
   const kept = await seal(key, options, signal)
   const last = kept && (await lastMetrics(key, options.streams).catch(() => undefined))
   return kept && last ? { ...kept, last } : kept
@@ -128,7 +128,7 @@ async function seal(
   key: Parameters<Streams['seal']>[0],
   { streams, log, copyMs = 30_000 }: FinishOptions,
   signal: AbortSignal,
-): Promise<Kept | null> {
+): Promise<StoredOutput | null> {
   if ((await streams.size(key)) === undefined) return null
   try {
     const patience = timeLimited(signal, copyMs)

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import {
   containerAsks,
-  type ExperimentSpec,
+  type WorkloadSpec,
   pinnedImage,
   ProblemError,
   type Reason,
@@ -19,7 +19,7 @@ import type { RunnerContext } from './context.ts'
 import { taskEnvironment, tokenDigest } from './environment.ts'
 import { fetchCode } from './prepare.ts'
 import { secretsOf } from './secrets.ts'
-import { pullTeller } from './pull-progress.ts'
+import { pullProgressReporter } from './pull-progress.ts'
 import { restoreOutput } from './restore.ts'
 
 /** The cluster has no use for this attempt any more. */
@@ -65,12 +65,12 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
   if (attempt.record.phase !== 'preparing') await attempt.save({ phase: 'preparing' })
   const folder = await folders.make(attempt.task.id, attempt.task.attempt, api.caFile)
   const source = { cluster, blobs, space, patienceMs: timing.startPatience, retryMs: timing.retry }
-  await fetchCode(attempt.experiment, folder.code, source, signal)
+  await fetchCode(attempt.workload, folder.code, source, signal)
   await restoreOutput(attempt.task, folder.output, source, signal)
   await announce(attempt, context, signal)
   signal.throwIfAborted()
   const diskBaseline = baselineOf({ files: 0, layers: 0, inodes: 0 }, 0, levels)
-  await attempt.save({ phase: 'starting', bootId: bootId(), owner: attempt.experiment.owner, diskBaseline })
+  await attempt.save({ phase: 'starting', bootId: bootId(), owner: attempt.workload.owner, diskBaseline })
 }
 
 async function checkSpace({ space, timing }: RunnerContext, signal: AbortSignal): Promise<void> {
@@ -110,11 +110,11 @@ async function start(
   const tell = (reason: Reason) =>
     // A late one does no harm: a task that runs does not start again.
     void reports.send({ ...attempt.report('Starting'), reason }, either).catch(() => undefined)
-  const tellPull = pullTeller(tell)
+  const tellPull = pullProgressReporter(tell)
   const onPull: Launch['onPull'] = (image, progress) => {
     // A large image takes as long as it takes: only standing still counts.
     deadline = Date.now() + timing.startPatience
-    tellPull(attempt.experiment.spec.roles[attempt.task.role]?.image ?? image, progress)
+    tellPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
   const launch = { ...launchOf(attempt, context), onPull }
   let secrets: Launch['secrets']
@@ -162,9 +162,9 @@ function imageOf(role: RoleSpec | undefined): string | null {
 }
 
 /** What was allowed when it was submitted may be forbidden by now. */
-function checkPolicy({ experiment }: Attempt, { cluster }: RunnerContext): void {
+function checkPolicy({ workload }: Attempt, { cluster }: RunnerContext): void {
   try {
-    checkContainer(cluster.state(), experiment.spec, experiment.owner)
+    checkContainer(cluster.state(), workload.spec, workload.owner)
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     throw new StartFailure(
@@ -176,14 +176,14 @@ function checkPolicy({ experiment }: Attempt, { cluster }: RunnerContext): void 
 }
 
 /** The tasks of an array are each on their own. */
-const worksTogether = ({ roles, array }: ExperimentSpec): boolean =>
+const worksTogether = ({ roles, array }: WorkloadSpec): boolean =>
   !array && Object.values(roles).reduce((sum, { replicas }) => sum + replicas, 0) > 1
 
 function launchOf(attempt: Attempt, context: RunnerContext): Launch {
-  const { task, experiment, record } = attempt
+  const { task, workload, record } = attempt
   const { api, folders, cluster } = context
   checkPolicy(attempt, context)
-  const role = experiment.spec.roles[task.role]
+  const role = workload.spec.roles[task.role]
   const folder = folders.of(task.id, task.attempt)
   return {
     task: task.id,
@@ -191,12 +191,12 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     workload: task.workload,
     image: imageOf(role),
     command: role?.command ?? [],
-    env: taskEnvironment(task, experiment, { url: api.url, token: record.token }),
+    env: taskEnvironment(task, workload, { url: api.url, token: record.token }),
     resources: task.resources,
     gpus: task.gpus,
-    person: { name: experiment.owner, uid: uidOf(cluster.state(), experiment.owner) },
-    gang: worksTogether(experiment.spec),
-    asks: containerAsks(experiment.spec),
+    person: { name: workload.owner, uid: uidOf(cluster.state(), workload.owner) },
+    gang: worksTogether(workload.spec),
+    asks: containerAsks(workload.spec),
     codeFolder: folder.code,
     outputFolder: folder.output,
     ownFolder: folder.own,

@@ -4,7 +4,7 @@ import type { LogRecord, StreamKey, Streams } from '../../store/store.ts'
 import { LogCursor } from '../log/cursor.ts'
 import type { Found, LogResume, Runtime } from '../runtime.ts'
 
-export interface LogKeeperOptions {
+export interface LogCollectorOptions {
   readonly runtime: Pick<Runtime, 'log'>
   readonly streams: Pick<Streams, 'append' | 'read' | 'size'>
   readonly node: string
@@ -21,10 +21,10 @@ const batchMs = 50
 const tailRecords = 20_000
 
 /** Moves an attempt's log from its runtime into the cluster's keeping, each record once, however often it is cut off. */
-export class LogKeeper {
-  readonly #options: LogKeeperOptions
+export class LogCollector {
+  readonly #options: LogCollectorOptions
 
-  constructor(options: LogKeeperOptions) {
+  constructor(options: LogCollectorOptions) {
     this.#options = options
   }
 

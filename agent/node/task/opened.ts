@@ -6,12 +6,12 @@ import type { RunnerContext } from './context.ts'
 
 /** A secret of the attempt. Throws StartFailure when it may not have it; anything else when it cannot be had just now. */
 export async function openedSecret(
-  { task, experiment }: Pick<Attempt, 'task' | 'experiment'>,
+  { task, workload }: Pick<Attempt, 'task' | 'workload'>,
   { secretFor }: Pick<RunnerContext, 'secretFor'>,
   name: string,
 ): Promise<Buffer> {
   if (!secretFor) throw new StartFailure('secret_refused', 'This node is given no secrets.')
-  const asked = { task: task.id, attempt: task.attempt, id: secretId(experiment.owner, name) }
+  const asked = { task: task.id, attempt: task.attempt, id: secretId(workload.owner, name) }
   return Buffer.from(await secretFor(asked).catch(refused), 'base64')
 }
 

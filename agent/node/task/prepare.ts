@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { ProblemError } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { ExperimentRow } from '../../state/state.ts'
+import type { WorkloadRow } from '../../state/state.ts'
 import type { Blobs, Space } from '../../store/store.ts'
 import { StartFailure } from '../runtime.ts'
 import { BadArchive, unpack } from './unpack.ts'
@@ -15,14 +15,14 @@ export interface CodeSource {
   readonly retryMs?: number
 }
 
-/** Bring the experiment's code into the folder. Throws StartFailure when it cannot be had. */
+/** Bring the workload's code into the folder. Throws StartFailure when it cannot be had. */
 export async function fetchCode(
-  experiment: ExperimentRow,
+  workload: WorkloadRow,
   folder: string,
   { cluster, blobs, space, patienceMs = 120_000, retryMs = 2000 }: CodeSource,
   signal: AbortSignal,
 ): Promise<void> {
-  const sha256 = experiment.spec.code?.upload
+  const sha256 = workload.spec.code?.upload
   if (sha256 === undefined) return
   for (const deadline = Date.now() + patienceMs; ;) {
     signal.throwIfAborted()

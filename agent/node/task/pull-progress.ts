@@ -5,7 +5,7 @@ import type { Launch } from '../runtime.ts'
 const steps = 10
 
 /** Tells why a task does not run yet while its image comes: when it begins, and each tenth of the way. */
-export function pullTeller(tell: (reason: Reason) => void): NonNullable<Launch['onPull']> {
+export function pullProgressReporter(tell: (reason: Reason) => void): NonNullable<Launch['onPull']> {
   let told = -1
   return (image, { bytes, total }) => {
     const step = total ? Math.min(steps, Math.floor((bytes / total) * steps)) : 0

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ProblemError } from '../../../contract/index.ts'
 import type { Command, TaskReport } from '../../state/commands.ts'
-import { Together } from './report-batcher.ts'
+import { ReportBatcher } from './report-batcher.ts'
 
 const report = (task: string): TaskReport => ({
   type: 'task.report',
@@ -14,7 +14,7 @@ const report = (task: string): TaskReport => ({
 /** Answers as the log would: `late` is refused, `half` makes its whole entry refused, and nothing is taken without a leader. */
 function log() {
   const entries: Command[] = []
-  const here = { entries, leader: true, together: undefined as unknown as Together }
+  const here = { entries, leader: true, together: undefined as unknown as ReportBatcher }
   const propose = (command: Command) => {
     if (!here.leader) return Promise.reject(new ProblemError('no_leader'))
     entries.push(command)
@@ -25,7 +25,7 @@ function log() {
       return Promise.resolve(all.map(({ task }) => (task === 'late' ? 'stale_attempt' : null)))
     return Promise.resolve(null)
   }
-  here.together = new Together({ self: { node: 'node-1', member: 1 }, propose: propose as never })
+  here.together = new ReportBatcher({ self: { node: 'node-1', member: 1 }, propose: propose as never })
   return here
 }
 const codes = async (all: Promise<void>[]) =>

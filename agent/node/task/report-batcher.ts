@@ -25,7 +25,7 @@ export const isRefusal = (error: unknown): error is ProblemError =>
   error instanceof ProblemError && !passing.has(error.code)
 
 /** Puts reports into the log: the first at once, those that come soon after it in one entry. */
-export class Together {
+export class ReportBatcher {
   readonly #cluster: Pick<Cluster, 'self' | 'propose'>
   readonly #waiting: Waiting[] = []
   #gathering = false

@@ -4,15 +4,15 @@ import { isFinal, ProblemError } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskReport } from '../../state/commands.ts'
 import type { TaskRow } from '../../state/state.ts'
-import { isRefusal, Together } from './report-batcher.ts'
+import { isRefusal, ReportBatcher } from './report-batcher.ts'
 
-/** The cluster took the report, or has no use for it: a newer attempt, a final state, a deleted experiment. */
+/** The cluster took the report, or has no use for it: a newer attempt, a final state, a deleted workload. */
 export type Reported = 'applied' | 'refused'
 
 /** Tells the cluster what became of attempts, however long it takes to be heard. */
 export class Reports {
   readonly #cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'onStatus'>
-  readonly #together: Together
+  readonly #together: ReportBatcher
   readonly #log: Pick<Logger, 'warn' | 'info'>
   /** Between tries, ms: the first, and the longest. */
   readonly #pause: { readonly first: number; readonly longest: number }
@@ -23,7 +23,7 @@ export class Reports {
     pause = { first: 200, longest: 5000 },
   ) {
     this.#cluster = cluster
-    this.#together = new Together(cluster)
+    this.#together = new ReportBatcher(cluster)
     this.#log = log
     this.#pause = pause
   }

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Kept } from '../../state/state.ts'
+import type { StoredOutput } from '../../state/state.ts'
 import { taskRow } from '../testing/rows.ts'
 import { DoubleBlobs, DoubleSpace } from '../testing/store.ts'
 import { restoreOutput } from './restore.ts'
@@ -20,7 +20,7 @@ test('what is large may break off late, and goes on with the file where it stood
   const put = async (text: string) => (await blobs.put(Readable.from([Buffer.from(text)]))).sha256
   const [one, two] = [await put('one'), await put('two')]
   const lines = [one, two].map((sha256, n) => JSON.stringify({ path: `deep/${n}`, sha256 }) + '\n')
-  const artifacts: Kept = { files: 2, bytes: 6, sha256: await put(lines.join('')), holders: [] }
+  const artifacts: StoredOutput = { files: 2, bytes: 6, sha256: await put(lines.join('')), holders: [] }
   const past = [{ attempt: 1, started_at: '2026-01-01T00:00:00Z', artifacts }] as never
   const open = blobs.open.bind(blobs)
   const opened: string[] = []

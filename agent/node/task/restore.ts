@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
 import { ArtifactPath, Sha256 } from '../../../contract/index.ts'
-import type { Kept, TaskRow } from '../../state/state.ts'
+import type { StoredOutput, TaskRow } from '../../state/state.ts'
 import { continuedFrom } from '../../state/rules/attempts.ts'
 import { diskProblem } from '../../store/disk.ts'
 import { StartFailure } from '../runtime.ts'
@@ -46,7 +46,7 @@ export async function restoreOutput(
 }
 
 async function fetchAll(
-  { sha256, holders }: Kept,
+  { sha256, holders }: StoredOutput,
   folder: string,
   { blobs, space, brought }: Pick<CodeSource, 'blobs' | 'space'> & { readonly brought: Set<string> },
   signal: AbortSignal,

@@ -15,9 +15,9 @@ const tmpfs = 0x01021994
  * them; anything else when they cannot be had just now.
  */
 export async function secretsOf(attempt: Attempt, context: RunnerContext): Promise<Launch['secrets']> {
-  const { task, experiment } = attempt
+  const { task, workload } = attempt
   const { folders, secretFor } = context
-  const uses = experiment.spec.secrets
+  const uses = workload.spec.secrets
   if (!uses?.length || !secretFor) return undefined
   const { secrets: folder } = folders.of(task.id, task.attempt)
   await makeFolder(folder)

@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { bootId } from '../process/proc.ts'
-import { experimentRow } from '../testing/rows.ts'
+import { workloadRow } from '../testing/rows.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import type { AttemptRecord } from './records.ts'
@@ -13,7 +13,7 @@ async function cause(record: Partial<AttemptRecord>, limit: (stop: () => void) =
   const requested = new AbortController()
   const saved: unknown[] = []
   const attempt = {
-    experiment: experimentRow(),
+    experiment: workloadRow(),
     record,
     limitSeconds: () => limit(() => requested.abort({ cause: 'requested', graceSeconds: 1 })),
     remember: ({ stopped }: Partial<AttemptRecord>) => Promise.resolve(void saved.push(stopped)),

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { ExperimentRow } from '../../state/state.ts'
+import type { WorkloadRow } from '../../state/state.ts'
 import { sinceBoot } from '../lease/deadlines.ts'
 import { bootId } from '../process/proc.ts'
 import type { Found } from '../runtime.ts'
@@ -13,8 +13,8 @@ export interface StopOrder {
   readonly graceSeconds: number
 }
 
-/** What the experiment says of its own grace. */
-export function graceOf({ spec }: Pick<ExperimentRow, 'spec'>, timing: { readonly grace: number }): number {
+/** What the workload says of its own grace. */
+export function graceOf({ spec }: Pick<WorkloadRow, 'spec'>, timing: { readonly grace: number }): number {
   return spec.grace_seconds ?? timing.grace / 1000
 }
 
@@ -26,12 +26,12 @@ export async function stopWhenDue(
   requested: AbortSignal,
   signal: AbortSignal,
 ): Promise<void> {
-  const { stopped, graceSeconds = graceOf(attempt.experiment, timing) } = attempt.record
+  const { stopped, graceSeconds = graceOf(attempt.workload, timing) } = attempt.record
   const order = stopped
     ? { cause: stopped, graceSeconds }
     : ((await stopOrder(attempt, found, requested, signal)) ?? {
         cause: 'timeout' as const,
-        graceSeconds: graceOf(attempt.experiment, timing),
+        graceSeconds: graceOf(attempt.workload, timing),
       })
   signal.throwIfAborted()
   await attempt.remember({ stopped: order.cause, graceSeconds: order.graceSeconds })

@@ -9,7 +9,7 @@ import type { SecretRow } from '../../state/state.ts'
 import { DoubleBlobs, DoubleSpace, DoubleStreams } from '../testing/store.ts'
 import { DoubleCluster } from '../testing/cluster.ts'
 import { DoubleRuntime } from '../testing/runtime.ts'
-import { experimentRow } from '../testing/rows.ts'
+import { workloadRow } from '../testing/rows.ts'
 import { NodeReconciler } from '../reconcile.ts'
 import { AttemptFolders } from './folders.ts'
 
@@ -50,7 +50,7 @@ afterEach(async () => {
 })
 
 function experiment() {
-  const row = experimentRow()
+  const row = workloadRow()
   return { ...row, spec: { ...row.spec, secrets: [{ name: 'hdfs', ticket: true as const }] } }
 }
 

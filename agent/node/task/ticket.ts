@@ -42,7 +42,7 @@ export async function giveTicket(attempt: Attempt, context: Context, name: strin
  * tried again.
  */
 export async function renewTickets(attempt: Attempt, context: Context, signal: AbortSignal): Promise<void> {
-  const use = attempt.experiment.spec.secrets?.find(({ ticket }) => ticket)
+  const use = attempt.workload.spec.secrets?.find(({ ticket }) => ticket)
   if (!use) return
   const { log, timing } = context
   const teller = tellTrouble(attempt, context, signal)
@@ -96,7 +96,7 @@ async function withTicket(
   const { principal, config } = settingsOf(attempt, context, name)
   const keytab = await openedSecret(attempt, context, name)
   const { kinit: folder } = folderOf(attempt, context)
-  const uid = uidOf(context.cluster.state(), attempt.experiment.owner)
+  const uid = uidOf(context.cluster.state(), attempt.workload.owner)
   try {
     await rm(folder, { recursive: true, force: true })
     const ticket = await getTicket({ principal, keytab, config, folder, uid })
@@ -108,9 +108,9 @@ async function withTicket(
 }
 
 /** As they are now: since it was submitted the secret may have got another principal, and the cluster other realms. */
-function settingsOf({ experiment }: Attempt, { cluster }: Context, name: string) {
+function settingsOf({ workload }: Attempt, { cluster }: Context, name: string) {
   const state = cluster.state()
-  const id = secretId(experiment.owner, name)
+  const id = secretId(workload.owner, name)
   const principal = state.secrets.get(id)?.principal
   if (principal === undefined)
     throw new NoTicket('kerberos_principal', `The secret ${id} has no principal any more, or is gone.`)

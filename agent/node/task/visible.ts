@@ -1,6 +1,6 @@
 import { isDeviceVariable } from '../../../contract/index.ts'
 
-/** What an experiment's environment says of devices: it does not count, and that is noted in the task's log. */
+/** What a workload's environment says of devices: it does not count, and that is noted in the task's log. */
 export function deviceVariables(env: Readonly<Record<string, string>>): string[] {
   return Object.keys(env).filter(isDeviceVariable)
 }

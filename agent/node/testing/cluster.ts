@@ -2,9 +2,9 @@ import { Map as Rows } from 'immutable'
 import { isFinal, isLegal, ProblemError } from '../../../contract/index.ts'
 import type { Cluster, ClusterStatus } from '../../cluster/cluster.ts'
 import type { Applied, Command, ResultOf, TaskReport } from '../../state/commands.ts'
-import type { ExperimentRow, State, TaskRow } from '../../state/state.ts'
+import type { WorkloadRow, State, TaskRow } from '../../state/state.ts'
 import { emptyState } from '../../state/transaction.ts'
-import { experimentRow, taskRow } from './rows.ts'
+import { workloadRow, taskRow } from './rows.ts'
 
 type Listener = (applied: Applied) => void
 
@@ -25,10 +25,10 @@ export class DoubleCluster implements Pick<
   readonly #statusListeners = new Set<(status: ClusterStatus) => void>()
   #waiting: { test: (state: State) => boolean; resolve: () => void }[] = []
 
-  constructor(experiment: ExperimentRow = experimentRow(), task: TaskRow = taskRow()) {
+  constructor(workload: WorkloadRow = workloadRow(), task: TaskRow = taskRow()) {
     this.#state = {
       ...emptyState,
-      experiments: Rows([[experiment.id, experiment]]),
+      workloads: Rows([[workload.id, workload]]),
       tasks: Rows([[task.id, task]]),
     }
   }
@@ -42,21 +42,16 @@ export class DoubleCluster implements Pick<
   }
 
   /** As an applied entry would change it. */
-  change(to: {
-    task?: TaskRow
-    experiment?: ExperimentRow
-    deletedTask?: string
-    state?: Partial<State>
-  }): void {
-    let { tasks, experiments } = this.#state
-    const changed = new Map<'tasks' | 'experiments', Set<string>>()
+  change(to: { task?: TaskRow; workload?: WorkloadRow; deletedTask?: string; state?: Partial<State> }): void {
+    let { tasks, workloads } = this.#state
+    const changed = new Map<'tasks' | 'workloads', Set<string>>()
     if (to.task) tasks = tasks.set(to.task.id, to.task)
     if (to.deletedTask) tasks = tasks.delete(to.deletedTask)
-    if (to.experiment) experiments = experiments.set(to.experiment.id, to.experiment)
+    if (to.workload) workloads = workloads.set(to.workload.id, to.workload)
     const task = to.task?.id ?? to.deletedTask
     if (task) changed.set('tasks', new Set([task]))
-    if (to.experiment) changed.set('experiments', new Set([to.experiment.id]))
-    this.#state = { ...this.#state, tasks, experiments, ...to.state }
+    if (to.workload) changed.set('workloads', new Set([to.workload.id]))
+    this.#state = { ...this.#state, tasks, workloads, ...to.state }
     for (const listener of this.#listeners) listener({ index: 1, changed, events: [] })
     const [met, unmet] = [
       this.#waiting.filter((w) => w.test(this.#state)),

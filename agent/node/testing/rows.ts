@@ -1,13 +1,14 @@
 import type { Resources } from '../../../contract/index.ts'
-import type { ExperimentRow, TaskRow } from '../../state/state.ts'
+import type { WorkloadRow, TaskRow } from '../../state/state.ts'
 
 export const resources: Resources = { cpu: 1, memory: 1024 ** 3, gpu: 0, disk: 0 }
 
-export function experimentRow(given: Partial<ExperimentRow> & { command?: string[]; timeout?: number } = {}) {
+export function workloadRow(given: Partial<WorkloadRow> & { command?: string[]; timeout?: number } = {}) {
   const { command = ['true'], timeout, ...rest } = given
-  const row: ExperimentRow = {
+  const row: WorkloadRow = {
     resource_version: 1,
     id: 'exp-1',
+    kind: 'experiment',
     name: 'first',
     owner: 'ana',
     spec: {

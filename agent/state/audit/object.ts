@@ -1,4 +1,4 @@
-import type { AuditRecord } from '../../../contract/index.ts'
+import { type AuditRecord, workloadKinds } from '../../../contract/index.ts'
 import type { Command } from '../commands.ts'
 import type { State, TableName } from '../state.ts'
 import { tableNames } from '../transaction.ts'
@@ -7,16 +7,23 @@ type Fields = Readonly<Record<string, unknown>>
 
 /** Kinds whose commands are named otherwise than their objects. */
 const kinds: Readonly<Record<string, string>> = {
-  workload: 'experiment',
   monitorTokens: 'monitorToken',
   authority: 'cluster',
 }
 /** What objects are called by in their commands, when not by their own kind. */
 const idFields = ['id', 'subject', 'host', 'digest', 'name', 'user', 'node', 'task']
 
-/** The object a command is about. */
-export function objectOf(command: Command): AuditRecord['object'] {
-  const [prefix = ''] = command.type.split('.')
+/** Returns the command's name in the audit log. Users know a workload by its kind, as in `experiment.stop`. */
+export function actionOf(state: State, command: Command): string {
+  if (!command.type.startsWith('workload.')) return command.type
+  const { id = '' } = command as { id?: string }
+  const kind = command.type === 'workload.create' ? command.kind : state.workloads.get(id)?.kind
+  return command.type.replace('workload', kind ?? 'workload')
+}
+
+/** Returns the object that a command acts on. */
+export function objectOf(action: string, command: Command): AuditRecord['object'] {
+  const [prefix = ''] = action.split('.')
   const kind = kinds[prefix] ?? prefix
   const fields = command as unknown as Fields
   const named = [kind, ...idFields].map((field) => fields[field]).find((id) => typeof id === 'string')
@@ -30,6 +37,7 @@ const singular = (table: string) => table.replace(/ies$/, 'y').replace(/s$/, '')
 const tables = new Map<string, TableName>([
   ...tableNames.map((name) => [name as string, name] as const),
   ...tableNames.map((name) => [singular(name), name] as const),
+  ...workloadKinds.map((kind) => [kind, 'workloads'] as const),
 ])
 
 /** Its row, if it has one. Objects of which there is one alone have the key `self`. */

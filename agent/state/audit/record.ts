@@ -4,7 +4,7 @@ import type { Outcome } from '../apply.ts'
 import type { Entry } from '../commands.ts'
 import type { State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { objectOf, rowOf } from './object.ts'
+import { actionOf, objectOf, rowOf } from './object.ts'
 
 type Result = ReturnType<Transaction['end']> & { readonly outcome: Outcome }
 export type Audited = Result & { readonly audit: readonly AuditRecord[] }
@@ -50,7 +50,8 @@ function contentsOf(before: State, index: number, entry: Entry, result: Result):
 
 function contentOf(before: State, index: number, entry: Entry, { state, outcome, events }: Result): Content {
   const { actor, command, at, origin } = entry
-  const object = objectOf(command)
+  const action = actionOf(before, command)
+  const object = objectOf(action, command)
   const refused = 'problem' in outcome ? outcome.problem : undefined
   const message = refused?.message ?? events[0]?.message ?? null
   return {
@@ -60,7 +61,7 @@ function contentOf(before: State, index: number, entry: Entry, { state, outcome,
     token: actor.kind === 'user' ? (actor.token ?? null) : null,
     address: origin?.address ?? null,
     request: origin?.request ?? null,
-    action: command.type,
+    action,
     object,
     decision: refused ? 'refused' : 'allowed',
     code: refused?.code ?? null,

@@ -1,11 +1,11 @@
-import type { Rank, Sharing, TeamRank } from '../../../contract/index.ts'
+import type { UserRole, Sharing, TeamRole } from '../../../contract/index.ts'
 
 /** People, their teams, what they sign in with, and what they share. */
-export type PeopleCommand =
+export type UserCommand =
   | {
       type: 'user.create'
       name: string
-      rank: Rank
+      role: UserRole
       /** Empty where an identity provider checks it. */
       password_hash: string
       must_change?: boolean
@@ -25,8 +25,8 @@ export type PeopleCommand =
   /** Made if there is none; what is left out stays as it is. */
   | { type: 'team.put'; name: string; change: TeamChange; if_version?: number }
   | { type: 'team.delete'; name: string }
-  /** `rank` null: a member no longer. */
-  | { type: 'team.member'; team: string; user: string; rank: TeamRank | null }
+  /** `role` null: a member no longer. */
+  | { type: 'team.member'; team: string; user: string; role: TeamRole | null }
   | {
       type: 'token.create'
       sha256: string
@@ -42,11 +42,11 @@ export type PeopleCommand =
   | { type: 'token.delete'; sha256: string }
   /** When tokens were last used, as one agent saw it. */
   | { type: 'tokens.used'; used: readonly { readonly sha256: string; readonly at: string }[] }
-  /** `if_version` is the version that the experiment is shown with. */
-  | { type: 'experiment.share'; id: string; sharing: Sharing; if_version?: number }
+  /** `if_version` is the version that the workload is shown with. */
+  | { type: 'workload.share'; id: string; sharing: Sharing; if_version?: number }
 
 export interface UserChange {
-  readonly rank?: Rank
+  readonly role?: UserRole
   readonly disabled?: boolean
   readonly uid?: number
   readonly display_name?: string

@@ -1,9 +1,9 @@
-import type { ProviderSettings, Rank, TeamRank } from '../../../contract/index.ts'
+import type { ProviderSettings, UserRole, TeamRole } from '../../../contract/index.ts'
 import type { Versioned } from './versioned.ts'
 
 export interface UserRow extends Versioned {
   readonly name: string
-  readonly rank: Rank
+  readonly role: UserRole
   /** PHC string; empty for whom an identity provider checks. */
   readonly password_hash: string
   readonly created_at: string
@@ -24,7 +24,7 @@ export interface UserRow extends Versioned {
 export interface TeamRow extends Versioned {
   readonly name: string
   readonly description: string
-  readonly members: Readonly<Record<string, TeamRank>>
+  readonly members: Readonly<Record<string, TeamRole>>
   /** Groups of identity providers whose people become members when they sign in. */
   readonly groups: readonly string[]
   readonly created_at: string

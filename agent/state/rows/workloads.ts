@@ -1,19 +1,24 @@
 import type {
-  ExperimentSpec,
+  WorkloadKind,
+  WorkloadSpec,
   GpuNeed,
   Reason,
   Resources,
   RuntimeName,
   Sharing,
-  State as RunState,
+  RunState,
 } from '../../../contract/index.ts'
 import type { Versioned } from './versioned.ts'
 
-export interface ExperimentRow extends Versioned {
+/** Anything that the cluster schedules. The scheduler and the nodes treat all kinds alike. */
+export interface WorkloadRow extends Versioned {
   readonly id: string
+  readonly kind: WorkloadKind
+  /** ID of the workload that created this one. Stopping or deleting the parent does the same to its children. */
+  readonly parent?: string
   readonly name: string
   readonly owner: string
-  readonly spec: ExperimentSpec
+  readonly spec: WorkloadSpec
   /** Absent until somebody writes them. */
   readonly description?: string
   readonly tags?: Readonly<Record<string, string>>
@@ -51,7 +56,7 @@ export interface Nomination {
 }
 
 /** What was kept of an attempt, and on which nodes. */
-export interface Kept {
+export interface StoredOutput {
   readonly files: number
   readonly bytes: number
   /** Digest of the artifact manifest blob (one JSON line per file), or of the sealed stream. */
@@ -63,7 +68,7 @@ export interface Kept {
 
 export interface TaskRow extends Versioned {
   readonly id: string
-  /** The experiment it belongs to; later also sessions and endpoints. */
+  /** ID of the workload that the task belongs to. */
   readonly workload: string
   readonly role: string
   readonly index: number
@@ -80,9 +85,9 @@ export interface TaskRow extends Versioned {
   readonly exit_code: number | null
   readonly started_at: string | null
   readonly finished_at: string | null
-  readonly artifacts: Kept | null
-  readonly log: Kept | null
-  readonly metrics: Kept | null
+  readonly artifacts: StoredOutput | null
+  readonly log: StoredOutput | null
+  readonly metrics: StoredOutput | null
   /** Which GPUs it takes, beside how many. */
   readonly gpu?: GpuNeed
   /** What shares or slices of GPUs come to in whole ones, since its newest placement. Absent: it takes whole ones. */
@@ -129,20 +134,20 @@ export interface PastAttempt {
   readonly exit_code: number | null
   readonly started_at: string | null
   readonly finished_at: string
-  readonly log: Kept | null
-  readonly artifacts?: Kept | null
-  readonly metrics?: Kept | null
+  readonly log: StoredOutput | null
+  readonly artifacts?: StoredOutput | null
+  readonly metrics?: StoredOutput | null
 }
 
-/** An experiment that ended long ago, whole. It is in no live table any more, only in LevelDB. */
+/** A workload that ended long ago, whole. It is in no live table any more, only in LevelDB. */
 export interface Archived {
-  readonly experiment: ExperimentRow
+  readonly workload: WorkloadRow
   readonly tasks: readonly TaskRow[]
 }
 
 /** What has to be known of the archive without reading it. The only row's key is `self`. */
 export interface ArchiveRow extends Versioned {
-  readonly experiments: number
+  readonly workloads: number
   /** Entry by which one was last brought back: what was read of the archive before may be out of date. */
   readonly recalled_at: number
   /** How many logs, metrics and artifacts these nodes keep and no other, their ids joined by commas. */

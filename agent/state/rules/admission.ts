@@ -1,5 +1,5 @@
 import { formatDuration, priorityClasses, ProblemError } from '../../../contract/index.ts'
-import type { ExperimentSpec } from '../../../contract/index.ts'
+import type { WorkloadSpec } from '../../../contract/index.ts'
 import type { NodeRow, State, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { defaultQueue, queueOf, type Workload } from '../workloads.ts'
@@ -7,14 +7,14 @@ import { overQuota } from './quota.ts'
 import { reservedFor } from './reserved.ts'
 
 /** Refuses what its queue does not take. */
-export function checkQueue(state: Pick<State, 'queues'>, spec: ExperimentSpec): void {
+export function checkQueue(state: Pick<State, 'queues'>, spec: WorkloadSpec): void {
   const name = spec.queue ?? defaultQueue
   if (name !== defaultQueue && !state.queues.has(name))
     throw refusal('/queue', `there is no queue ${name}; see \`submarine queue list\``)
   const queue = queueOf(state, name)
   if (!queue.open) throw refusal('/queue', `the queue ${name} takes no new work at present`)
-  const rank = (priority: (typeof priorityClasses)[number]) => priorityClasses.indexOf(priority)
-  if (spec.priority && rank(spec.priority) > rank(queue.max_priority))
+  const level = (priority: (typeof priorityClasses)[number]) => priorityClasses.indexOf(priority)
+  if (spec.priority && level(spec.priority) > level(queue.max_priority))
     throw refusal('/priority', `the queue ${name} takes at most class ${queue.max_priority}`)
   const { max_runtime_seconds: most } = queue
   const asked = spec.timeout_seconds ?? queue.default_runtime_seconds

@@ -29,7 +29,7 @@ export const billedFrom = 1_700_000_000
  * What is held, by whom and where: another look at `state.tasks`, kept beside it row by row, since rules and planner ask
  * for it at every placement. Immutable as the state is, so that each state has its own.
  */
-export interface Holdings {
+export interface Allocations {
   readonly byNode: ImmutableMap<string, ImmutableMap<string, TaskRow>>
   readonly bySubject: ImmutableMap<string, Held>
   /** How many tasks hold something, by workload, and whose they are. */
@@ -38,18 +38,18 @@ export interface Holdings {
   readonly leaving: ImmutableMap<string, TaskRow>
 }
 
-type Tables = Pick<State, 'tasks' | 'experiments'>
+type Tables = Pick<State, 'tasks' | 'workloads'>
 
-const nobody: Holdings = {
+const nobody: Allocations = {
   byNode: ImmutableMap(),
   bySubject: ImmutableMap(),
   byWorkload: ImmutableMap(),
   leaving: ImmutableMap(),
 }
 
-const known = derived<State['tasks'], Holdings>()
+const known = derived<State['tasks'], Allocations>()
 
-export function holdingsOf(state: Tables): Holdings {
+export function allocationsOf(state: Tables): Allocations {
   let made = known.get(state.tasks)
   if (made) return made
   made = nobody
@@ -59,29 +59,29 @@ export function holdingsOf(state: Tables): Holdings {
 }
 
 /** After one row of `before.tasks` became that of `after`: nobody walks over all of them again. */
-export function followHoldings(before: Tables, after: Tables, id: string): void {
+export function updateAllocations(before: Tables, after: Tables, id: string): void {
   const made = known.get(before.tasks)
   if (made) known.set(after.tasks, withRow(made, after, before.tasks.get(id), after.tasks.get(id)))
 }
 
 export const usageOf = (state: Tables, subject: string): Use =>
-  holdingsOf(state).bySubject.get(subject) ?? nothingUsed
+  allocationsOf(state).bySubject.get(subject) ?? nothingUsed
 
 /** Like `usageOf`, with what it is billed. */
 export const heldBy = (state: Tables, subject: string): Held =>
-  holdingsOf(state).bySubject.get(subject) ?? nothingHeld
+  allocationsOf(state).bySubject.get(subject) ?? nothingHeld
 
 /** The tasks that hold resources of a node. */
-export const holdersOf = (state: Tables, node: string): TaskRow[] => [
-  ...(holdingsOf(state).byNode.get(node)?.values() ?? []),
+export const occupantsOf = (state: Tables, node: string): TaskRow[] => [
+  ...(allocationsOf(state).byNode.get(node)?.values() ?? []),
 ]
 
 function withRow(
-  holdings: Holdings,
+  holdings: Allocations,
   state: Tables,
   before: TaskRow | undefined,
   after: TaskRow | undefined,
-): Holdings {
+): Allocations {
   const held = before && holdsResources(before.state) ? before : undefined
   const holds = after && holdsResources(after.state) ? after : undefined
   if (held && holds && isSameHold(held, holds)) return going(holdings, holds)
@@ -96,7 +96,7 @@ const isSameHold = (a: TaskRow, b: TaskRow) =>
   a.resources === b.resources &&
   a.started_at === b.started_at
 
-function going(holdings: Holdings, task: TaskRow): Holdings {
+function going(holdings: Allocations, task: TaskRow): Allocations {
   const { byNode, leaving } = holdings
   return {
     ...holdings,
@@ -106,10 +106,10 @@ function going(holdings: Holdings, task: TaskRow): Holdings {
   }
 }
 
-function having(holdings: Holdings, state: Tables, task: TaskRow): Holdings {
+function having(holdings: Allocations, state: Tables, task: TaskRow): Allocations {
   const { byNode, byWorkload, leaving } = holdings
   const owner = byWorkload.get(task.workload)
-  const row = state.experiments.get(task.workload)
+  const row = state.workloads.get(task.workload)
   // What nobody owns is nobody's: its workload is gone already.
   const subjects =
     owner?.subjects ?? (row ? subjectsOf({ owner: row.owner, team: row.spec.team ?? null }) : [])
@@ -122,7 +122,7 @@ function having(holdings: Holdings, state: Tables, task: TaskRow): Holdings {
   }
 }
 
-function without(holdings: Holdings, task: TaskRow): Holdings {
+function without(holdings: Allocations, task: TaskRow): Allocations {
   const { byNode, byWorkload, leaving } = holdings
   const { tasks, subjects } = byWorkload.get(task.workload) ?? { tasks: 1, subjects: [] }
   const on = task.node === null ? undefined : byNode.get(task.node)?.delete(task.id)
@@ -139,12 +139,12 @@ function without(holdings: Holdings, task: TaskRow): Holdings {
 }
 
 function counted(
-  held: Holdings['bySubject'],
+  held: Allocations['bySubject'],
   subjects: readonly string[],
   task: TaskRow,
   sign: 1 | -1,
   running: number,
-): Holdings['bySubject'] {
+): Allocations['bySubject'] {
   const { cpu, memory, disk } = task.resources
   const gpu = gpusOf(task)
   const bill = task.started_at === null ? 0 : sign * Math.round(billOf(task) * 100)
@@ -163,24 +163,20 @@ function counted(
   }, held)
 }
 
-const nominees = derived<State['experiments'], ImmutableSet<string>>()
+const nominees = derived<State['workloads'], ImmutableSet<string>>()
 
 /** Workloads for which others were made to leave, in no order. */
-export function nominatedIn({ experiments }: Pick<State, 'experiments'>): ImmutableSet<string> {
-  const made = nominees.get(experiments)
+export function nominatedIn({ workloads }: Pick<State, 'workloads'>): ImmutableSet<string> {
+  const made = nominees.get(workloads)
   if (made) return made
-  const found = [...experiments.values()].filter(({ nominated }) => nominated).map(({ id }) => id)
+  const found = [...workloads.values()].filter(({ nominated }) => nominated).map(({ id }) => id)
   const all = ImmutableSet(found)
-  nominees.set(experiments, all)
+  nominees.set(workloads, all)
   return all
 }
 
 /** After one row of `before` became that of `after`. */
-export function followNominations(
-  before: State['experiments'],
-  after: State['experiments'],
-  id: string,
-): void {
+export function updateNominations(before: State['workloads'], after: State['workloads'], id: string): void {
   const made = nominees.get(before)
   if (made) nominees.set(after, after.get(id)?.nominated ? made.add(id) : made.delete(id))
 }

@@ -8,37 +8,37 @@ type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
 /** The key of the only row of `archive`. */
 export const theArchive = 'self'
-const empty = { experiments: 0, recalled_at: 0, holders: {}, images: {} }
+const empty = { workloads: 0, recalled_at: 0, holders: {}, images: {} }
 
 export const archiveOf = (state: Pick<State, 'archive'>): Omit<ArchiveRow, 'resource_version'> =>
   state.archive.get(theArchive) ?? empty
 
 /** Those that are over leave the live tables as they are. Who was deleted meanwhile is left out. */
-export function archive(tx: Transaction, { ids }: Of<'experiments.archive'>): void {
+export function archive(tx: Transaction, { ids }: Of<'workloads.archive'>): void {
   const records: Archived[] = []
   for (const id of ids) {
-    const experiment = tx.get('experiments', id)
-    const tasks = experiment ? tasksOf(tx, experiment) : []
-    if (!experiment || ![experiment, ...tasks].every(({ state }) => isFinal(state))) continue
-    const record = { experiment, tasks }
+    const workload = tx.get('workloads', id)
+    const tasks = workload ? tasksOf(tx, workload) : []
+    if (!workload || ![workload, ...tasks].every(({ state }) => isFinal(state))) continue
+    const record = { workload, tasks }
     tx.archive({ record, kept: true })
-    for (const task of experiment.tasks) tx.delete('tasks', task)
-    tx.delete('experiments', id)
+    for (const task of workload.tasks) tx.delete('tasks', task)
+    tx.delete('workloads', id)
     records.push(record)
   }
   if (records.length) count(tx, records, 1)
 }
 
 /** Back among the living, as if it had never left. */
-export function recall(tx: Transaction, { record, read_at }: Of<'experiment.recall'>): void {
-  const { experiment, tasks } = record
-  if (tx.get('experiments', experiment.id)) return
+export function recall(tx: Transaction, { record, read_at }: Of<'workload.recall'>): void {
+  const { workload, tasks } = record
+  if (tx.get('workloads', workload.id)) return
   // Somebody may have brought it back since, and changed or deleted it.
   if (read_at < archiveOf(tx.state).recalled_at)
-    throw new ProblemError('busy', `${experiment.name} comes from the archive`, { hint: 'Try again.' })
+    throw new ProblemError('busy', `${workload.name} comes from the archive`, { hint: 'Try again.' })
   tx.archive({ record, kept: false })
-  for (const task of tasks) tx.bringBack('tasks', task.id, task)
-  tx.bringBack('experiments', experiment.id, { ...experiment, recalled: tx.index })
+  for (const task of tasks) tx.restore('tasks', task.id, task)
+  tx.restore('workloads', workload.id, { ...workload, recalled: tx.index })
   count(tx, [record], -1)
 }
 
@@ -51,7 +51,7 @@ function count(tx: Transaction, records: readonly Archived[], sign: 1 | -1): voi
     else holders.delete(key)
   }
   tx.put('archive', theArchive, {
-    experiments: before.experiments + sign * records.length,
+    workloads: before.workloads + sign * records.length,
     recalled_at: sign < 0 ? tx.index : before.recalled_at,
     holders: Object.fromEntries(holders),
     images: sign < 0 ? before.images : usedImages(tx.state, before.images, records),

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import type { Actor, ExperimentSpec, Inventory, ProblemError } from '../../../contract/index.ts'
+import type { Actor, WorkloadSpec, Inventory, ProblemError } from '../../../contract/index.ts'
 import { apply } from '../apply.ts'
 import type { Command, Placement, TaskReport } from '../commands.ts'
 import { emptyState } from '../transaction.ts'
 
 const GiB = 1024 ** 3
-const admin: Actor = { kind: 'user', name: 'admin', rank: 'admin' }
+const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
 const at = (seconds: number) => new Date(Date.UTC(2026, 0, 1) + seconds * 1000).toISOString()
 
 /** A state under commands at times of the test's choosing. */
@@ -50,11 +50,11 @@ class Replica {
   }
 
   experiment(id: string) {
-    return this.state.experiments.get(id)
+    return this.state.workloads.get(id)
   }
 
   /** Submitted, placed and begun on host-1. */
-  run(id: string, more: Partial<ExperimentSpec> = {}, replicas = 1, seconds = 0): void {
+  run(id: string, more: Partial<WorkloadSpec> = {}, replicas = 1, seconds = 0): void {
     this.do(create(id, more, replicas))
     this.do(place(id, [...Array(replicas).keys()]), seconds)
     for (let n = 0; n < replicas; n++)
@@ -72,8 +72,9 @@ const nodeReport = (n: number, boot_id = 'b1'): Command => ({
   gpus: [],
   allocatable: { cpu: 4, memory: 8 * GiB, gpu: 0, disk: 100 * GiB },
 })
-const create = (id: string, more: Partial<ExperimentSpec> = {}, replicas = 1): Command => ({
-  type: 'experiment.create',
+const create = (id: string, more: Partial<WorkloadSpec> = {}, replicas = 1): Command => ({
+  type: 'workload.create',
+  kind: 'experiment',
   id,
   owner: 'ana',
   spec: {
@@ -193,7 +194,7 @@ describe('a failure', () => {
     // After a good while it is as if it failed for the first time.
     expect(again(3, 100, 1000)).toBe(at(1010))
     expect(replica.experiment('s')?.state).toBe('Queued')
-    replica.do({ type: 'experiment.stop', id: 's' }, 1011)
+    replica.do({ type: 'workload.stop', id: 's' }, 1011)
     expect(replica.experiment('s')?.state).toBe('Stopped')
     replica.run('f', { restart: 'on-failure' })
     replica.do(report('f', 'Succeeded', { exit_code: 0 }))

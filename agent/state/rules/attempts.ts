@@ -1,15 +1,15 @@
-import type { Reason, State } from '../../../contract/index.ts'
+import type { Reason, RunState } from '../../../contract/index.ts'
 import type { PastAttempt, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { accountFor } from './accounting.ts'
 import { noticeDrained } from './drained.ts'
-import { settle, taskEvent } from './status.ts'
+import { failGang, taskEvent } from './status.ts'
 
 /** So many earlier attempts of a task are remembered. */
 const mostPast = 20
 
 export interface End {
-  readonly state: Extract<State, 'Succeeded' | 'Failed' | 'Stopped'>
+  readonly state: Extract<RunState, 'Succeeded' | 'Failed' | 'Stopped'>
   readonly reason: Reason | null
 }
 
@@ -26,7 +26,7 @@ export function finish(tx: Transaction, task: TaskRow, { state, reason }: End): 
   tx.put('tasks', task.id, ended)
   taskEvent(tx, task, state, reason)
   attemptEnded(tx, ended)
-  settle(tx, task.workload)
+  failGang(tx, task.workload)
 }
 
 /**
@@ -56,7 +56,7 @@ export function requeue(tx: Transaction, task: TaskRow, reason: Reason, failure?
   })
   taskEvent(tx, task, 'Queued', reason)
   attemptEnded(tx, ended)
-  settle(tx, task.workload)
+  failGang(tx, task.workload)
 }
 
 /**

@@ -38,7 +38,7 @@ export function use(tx: Transaction, sha256: string): void {
 export function unusedUploads(state: State, since: string): string[] {
   const old = [...state.blobs].filter(([, row]) => usedAt(row) < since)
   if (!old.length) return []
-  const named = new Set<string | undefined>(state.experiments.valueSeq().map(({ spec }) => spec.code?.upload))
+  const named = new Set<string | undefined>(state.workloads.valueSeq().map(({ spec }) => spec.code?.upload))
   for (const release of state.releases.values())
     for (const { sha256 } of manifestOf(release).files) named.add(sha256)
   return old.map(([sha256]) => sha256).filter((sha256) => !named.has(sha256))

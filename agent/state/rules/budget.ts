@@ -1,7 +1,7 @@
 import type { Reason } from '../../../contract/index.ts'
 import type { QuotaRow, State, TaskRow } from '../state.ts'
 import type { Workload } from '../workloads.ts'
-import { holdingsOf } from './allocations.ts'
+import { allocationsOf } from './allocations.ts'
 import { moneyPerSecond, thePrices } from './prices.ts'
 import { gpusOf, quotaOf, subjectsOf, whose } from './fair-share.ts'
 
@@ -65,7 +65,7 @@ function useOfRunning(state: State, subject: string, now: number): MonthUse {
 
 /** What somebody has begun and still holds, by id: fractions add up to the same in the same order only. */
 function begunBy(state: State, subject: string): TaskRow[] {
-  const { byNode, byWorkload } = holdingsOf(state)
+  const { byNode, byWorkload } = allocationsOf(state)
   const found: TaskRow[] = []
   for (const on of byNode.values())
     for (const task of on.values())

@@ -21,7 +21,7 @@ export function withoutCertificate({ cluster, nodes }: Pick<State, 'cluster' | '
 
 /** Both count from here on, so that nobody is cut off while certificates are renewed. */
 export function rotate(tx: Transaction, { from, ca, sealed_ca_key, link }: Of<'authority.rotate'>): void {
-  const row = tx.need('cluster', theCluster, 'cluster')
+  const row = tx.getOrThrow('cluster', theCluster, 'cluster')
   if (row.former_ca !== undefined) throw underWay(tx)
   if (fingerprint(row.ca) !== from)
     throw new ProblemError('conflict', 'the certificate authority was replaced meanwhile', {
@@ -37,7 +37,7 @@ export function rotate(tx: Transaction, { from, ca, sealed_ca_key, link }: Of<'a
 }
 
 export function finish(tx: Transaction): void {
-  const row = tx.need('cluster', theCluster, 'cluster')
+  const row = tx.getOrThrow('cluster', theCluster, 'cluster')
   if (row.former_ca === undefined)
     throw new ProblemError('conflict', 'no former certificate authority counts any more', {
       hint: '`submarine cluster rotate-ca` makes a new one.',
@@ -46,7 +46,7 @@ export function finish(tx: Transaction): void {
 }
 
 export function certificate(tx: Transaction, { node, key, ca }: Of<'node.certificate'>): void {
-  const row = tx.need('nodes', node, 'node')
+  const row = tx.getOrThrow('nodes', node, 'node')
   // It is by this key that a node is known when nothing else of its certificate counts any more.
   if (row.certificate && row.certificate.key !== key)
     throw new ProblemError('conflict', `${row.name} has another key than the one it is known by`)

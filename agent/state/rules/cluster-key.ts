@@ -11,13 +11,13 @@ const changed = (what: string) => new ProblemError('conflict', `${what} meanwhil
 
 /** All or nothing: afterwards the old cluster key opens nothing that the state holds. */
 export function rotate(tx: Transaction, { key, from, texts }: Rotate): void {
-  const row = tx.need('cluster', theCluster, 'cluster')
+  const row = tx.getOrThrow('cluster', theCluster, 'cluster')
   if (row.key !== from) throw changed('another cluster key came into use')
   for (const text of texts)
     if (!rewrapIn(tx, key, text)) throw changed(`${text.table} ${text.id} was changed`)
   const left = otherThan(tx.state, key)
   if (left) throw changed(`${left.table} ${left.id} was added`)
-  tx.put('cluster', theCluster, { ...tx.need('cluster', theCluster, 'cluster'), key })
+  tx.put('cluster', theCluster, { ...tx.getOrThrow('cluster', theCluster, 'cluster'), key })
   const message = `${tx.who} replaced the cluster key; ${texts.length} sealed texts are wrapped by the new one`
   tx.event('cluster.key_rotated', { kind: 'cluster', id: row.id }, message)
 }

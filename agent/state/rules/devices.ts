@@ -1,7 +1,7 @@
 import type { Gpu, Inventory } from '../../../contract/index.ts'
 import type { NodeRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { holdersOf } from './allocations.ts'
+import { occupantsOf } from './allocations.ts'
 
 /** A device that a node reported and another owns. */
 export interface Refused {
@@ -12,7 +12,7 @@ export interface Refused {
   readonly task?: string
 }
 
-type Tables = Pick<State, 'nodes' | 'tasks' | 'experiments'>
+type Tables = Pick<State, 'nodes' | 'tasks' | 'workloads'>
 
 /** One owner for each device: a UUID that another node reported first stays that node's, until its tasks left it. */
 export function ownedOf(
@@ -32,7 +32,7 @@ export function ownedOf(
 
 function heldElsewhere(state: Tables, node: string, uuid: string): Refused | undefined {
   for (const { id, name } of state.nodes.values()) {
-    const task = id === node ? undefined : holdersOf(state, id).find(({ gpus }) => gpus.includes(uuid))
+    const task = id === node ? undefined : occupantsOf(state, id).find(({ gpus }) => gpus.includes(uuid))
     if (task) return { uuid, owner: name, task: task.id }
   }
   return undefined

@@ -10,7 +10,7 @@ import { peersOf, workloadFor } from './gangs.ts'
 const hopeless = new Set(['timeout', 'code_invalid', 'idle', 'disk_exceeded'])
 
 /** What becomes of a task whose attempt ended so: it is over, or it waits for the next attempt with its gang. */
-export function conclude(tx: Transaction, task: TaskRow, end: End): void {
+export function endAttempt(tx: Transaction, task: TaskRow, end: End): void {
   const workload = workloadFor(tx, task)
   if (workload.stop_requested) return finish(tx, task, end)
   const { evict } = task

@@ -3,7 +3,7 @@ import type { Command } from '../commands.ts'
 import type { Eviction, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
-import { settle } from './status.ts'
+import { failGang } from './status.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -21,7 +21,7 @@ export function evictPeers(tx: Transaction, task: TaskRow, eviction: Omit<Evicti
 }
 
 function evict(tx: Transaction, id: string, eviction: Eviction): void {
-  const task = tx.need('tasks', id, 'task')
+  const task = tx.getOrThrow('tasks', id, 'task')
   if (!holdsResources(task.state)) return
   if (task.evict && weight[task.evict.then] >= weight[eviction.then]) return
   // Its gang waits for the next attempt already: what fails under the rest of this one is no further failure.
@@ -38,12 +38,12 @@ function evict(tx: Transaction, id: string, eviction: Eviction): void {
 export function evictTasks(tx: Transaction, { id, tasks, eviction }: Of<'workload.evict'>): void {
   let any = false
   for (const name of tasks) {
-    const task = tx.need('tasks', name, 'task')
+    const task = tx.getOrThrow('tasks', name, 'task')
     if (task.workload !== id) throw new ProblemError('conflict', `${name} is no task of ${id}`)
     if (!holdsResources(task.state)) continue
     const { grace_seconds = workloadFor(tx, task).grace_seconds } = eviction
     evictGang(tx, task, { ...eviction, grace_seconds })
     any = true
   }
-  if (any) settle(tx, id)
+  if (any) failGang(tx, id)
 }

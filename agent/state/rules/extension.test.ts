@@ -4,7 +4,7 @@ import { cluster, hour } from '../../cluster/testing/replica.ts'
 import { workloadOf } from '../workloads.ts'
 
 const extend = (id: string, hours: number): Command => ({
-  type: 'experiment.extend',
+  type: 'workload.extend',
   id,
   timeout_seconds: hours * 3600,
 })

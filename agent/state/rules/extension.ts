@@ -3,16 +3,16 @@ import type { Command } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { queueOf, type Workload, workloadOf } from '../workloads.ts'
-import { holdersOf } from './allocations.ts'
+import { occupantsOf } from './allocations.ts'
 import { reservedFor } from './reserved.ts'
-import { tasksOf } from './status.ts'
+import { tasksOf, workloadEvent } from './status.ts'
 
 /** A later end for what runs or waits. It names the whole time, so that a repeat gives no more. */
 export function extend(
   tx: Transaction,
-  { id, timeout_seconds }: Extract<Command, { type: 'experiment.extend' }>,
+  { id, timeout_seconds }: Extract<Command, { type: 'workload.extend' }>,
 ): void {
-  const row = tx.need('experiments', id, 'experiment')
+  const row = tx.getOrThrow('workloads', id, 'workload')
   const workload = workloadOf(tx.state, id)
   const refuse = (why: string, hint?: string) =>
     new ProblemError('conflict', `${row.name} ${why}`, hint === undefined ? {} : { hint })
@@ -38,10 +38,11 @@ export function extend(
         timeout_seconds,
         open.filter((task) => task.node === node),
       )
-  tx.put('experiments', id, { ...row, spec: { ...row.spec, timeout_seconds } })
-  tx.event(
-    'experiment.extended',
-    { kind: 'experiment', id },
+  tx.put('workloads', id, { ...row, spec: { ...row.spec, timeout_seconds } })
+  workloadEvent(
+    tx,
+    row,
+    'extended',
     `${tx.who} gave ${row.name} more time: ${formatDuration(timeout_seconds)} in all`,
   )
 }
@@ -60,7 +61,7 @@ function checkReservations(
   const now = Date.parse(tx.at)
   const until = Math.max(...started.map((at) => Date.parse(at))) + seconds * 1000
   const longer = { ...workload, limit_seconds: (until - now) / 1000 }
-  const others = holdersOf(tx.state, node.id).filter((task) => task.workload !== workload.id)
+  const others = occupantsOf(tx.state, node.id).filter((task) => task.workload !== workload.id)
   const { whole, gpus, reason } = reservedFor(tx.state, longer, node, now, others)
   const needed = new Set(own.flatMap((task) => task.gpus)).size
   const refusal = whole ?? (needed > 0 && needed > gpus ? reason : null)

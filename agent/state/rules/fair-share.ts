@@ -72,7 +72,7 @@ export function chargeShares(tx: Transaction, subjects: readonly string[], gpuSe
 
 /** Decayed GPU-seconds divided by weight, those of running tasks included; who has least comes first. */
 export function sharesOf(
-  state: Pick<State, 'tasks' | 'experiments' | 'shares' | 'quotas'>,
+  state: Pick<State, 'tasks' | 'workloads' | 'shares' | 'quotas'>,
   now: number,
 ): (subject: string) => number {
   return (subject) => {

@@ -15,7 +15,7 @@ export function workloadFor(tx: Transaction, task: Pick<TaskRow, 'workload'>): W
 }
 
 export function tasksFor(tx: Transaction, workload: Workload): TaskRow[] {
-  return workload.tasks.map((id) => tx.need('tasks', id, 'task'))
+  return workload.tasks.map((id) => tx.getOrThrow('tasks', id, 'task'))
 }
 
 /** The other tasks that start and end with this one: none for a task of an array. */

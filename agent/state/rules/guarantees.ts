@@ -1,6 +1,6 @@
 import type { QuotaRow, State, TaskRow } from '../state.ts'
 import { type Workload, workloadOf } from '../workloads.ts'
-import { holdingsOf, type Use, usageOf } from './allocations.ts'
+import { allocationsOf, type Use, usageOf } from './allocations.ts'
 import { askOf } from './quota.ts'
 import { gpusOf, quotaOf, subjectsOf } from './fair-share.ts'
 
@@ -82,7 +82,7 @@ function isToSpare(state: State, victim: Workload, leaving: readonly TaskRow[]):
 /** GPUs that each subject loses by those who leave, and by those who were asked to already. */
 function lostBy(state: State, leaving: readonly TaskRow[]): ReadonlyMap<string, number> {
   const lost = new Map<string, number>()
-  const all = new Map([...leaving, ...holdingsOf(state).leaving.values()].map((task) => [task.id, task]))
+  const all = new Map([...leaving, ...allocationsOf(state).leaving.values()].map((task) => [task.id, task]))
   for (const task of all.values()) {
     const workload = workloadOf(state, task.workload)
     for (const subject of workload ? subjectsOf(workload) : [])

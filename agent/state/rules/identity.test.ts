@@ -6,7 +6,7 @@ import type { IdentityCommand } from '../commands/identity.ts'
 import type { State } from '../state.ts'
 import { emptyState } from '../transaction.ts'
 
-const root: Actor = { kind: 'user', name: 'root', rank: 'admin' }
+const root: Actor = { kind: 'user', name: 'root', role: 'admin' }
 const system: Actor = { kind: 'system' }
 const ldap = { kind: 'ldap', urls: ['ldaps://dc1.lab.example'], user_base: 'dc=lab' }
 const oidc = { kind: 'oidc', issuer: 'https://id.lab.example', client_id: 'submarine' }
@@ -100,7 +100,7 @@ describe('an identity provider', () => {
 describe('somebody for whom a provider vouches', () => {
   it('is made known the first time, and stays who they are when they are renamed there', () => {
     expect(come('ana', { display_name: 'Ana M', email: 'ana@lab.example' })).toEqual({ name: 'ana' })
-    expect(user('ana')).toMatchObject({ rank: 'member', source: 'lab', password_hash: '' })
+    expect(user('ana')).toMatchObject({ role: 'member', source: 'lab', password_hash: '' })
     expect(user('ana')?.uid).toBeGreaterThanOrEqual(20_000)
     expect(come('anna', { external_id: 'id of ana', display_name: 'Anna' })).toEqual({ name: 'ana' })
     expect(user('ana')).toMatchObject({ display_name: 'Anna' })
@@ -123,9 +123,9 @@ describe('somebody for whom a provider vouches', () => {
   })
 
   it('takes the account that an admin made for them', () => {
-    run({ type: 'user.create', name: 'ana', rank: 'viewer', password_hash: '', source: 'lab', uid: 30_000 })
+    run({ type: 'user.create', name: 'ana', role: 'viewer', password_hash: '', source: 'lab', uid: 30_000 })
     come('ana')
-    expect(user('ana')).toMatchObject({ rank: 'viewer', uid: 30_000, external_id: 'id of ana' })
+    expect(user('ana')).toMatchObject({ role: 'viewer', uid: 30_000, external_id: 'id of ana' })
   })
 
   it('does not get in when disabled here, deleted here, or when the provider is', () => {
@@ -148,27 +148,27 @@ describe('somebody for whom a provider vouches', () => {
   it('is an admin as long as the admins’ group says so', () => {
     provider('lab', { ...ldap, admin_groups: ['admins'] })
     come('ana', { groups: ['admins'] })
-    expect(user('ana')?.rank).toBe('admin')
+    expect(user('ana')?.role).toBe('admin')
     come('ana')
-    expect(user('ana')?.rank).toBe('member')
+    expect(user('ana')?.role).toBe('member')
     expect(told).toContain('user.changed')
   })
 
-  it('keeps the rank that was given here when no group makes admins', () => {
+  it('keeps the role that was given here when no group makes admins', () => {
     come('ana')
-    run({ type: 'user.edit', name: 'ana', change: { rank: 'admin' } })
+    run({ type: 'user.edit', name: 'ana', change: { role: 'admin' } })
     come('ana')
-    expect(user('ana')?.rank).toBe('admin')
+    expect(user('ana')?.role).toBe('admin')
   })
 
   it('is in the teams of their groups, and leaves them with the group; others’ doing stays', () => {
     team('vision', ['ml', 'lab:robots'])
     team('speech', ['elsewhere:ml'])
     team('guests', [])
-    run({ type: 'team.member', team: 'guests', user: 'root', rank: 'member' })
+    run({ type: 'team.member', team: 'guests', user: 'root', role: 'member' })
     come('ana', { groups: ['ML'] })
     expect([members('vision'), members('speech')]).toEqual([['ana'], []])
-    run({ type: 'team.member', team: 'guests', user: 'ana', rank: 'viewer' })
+    run({ type: 'team.member', team: 'guests', user: 'ana', role: 'viewer' })
     come('ana', { groups: ['Robots'] })
     expect(members('vision')).toEqual(['ana'])
     come('ana')

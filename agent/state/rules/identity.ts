@@ -49,15 +49,15 @@ function checkSamePeople(
 }
 
 export function remove(tx: Transaction, { name }: Of<'identityProvider.delete'>): void {
-  tx.need('identityProviders', name, 'identity provider')
+  tx.getOrThrow('identityProviders', name, 'identity provider')
   tx.delete('identityProviders', name)
   for (const user of tx.state.users.values()) if (user.source === name) endTokens(tx, user.name)
   tx.event('identity_provider.removed', subject(name), `${tx.who} removed the identity provider ${name}`)
 }
 
-/** Makes the person if there is none, and brings rank and teams up to what their groups say. Answers their name. */
+/** Makes the person if there is none, and brings role and teams up to what their groups say. Answers their name. */
 export function sync(tx: Transaction, command: Sync): { name: string } {
-  const provider = tx.need('identityProviders', command.provider, 'identity provider')
+  const provider = tx.getOrThrow('identityProviders', command.provider, 'identity provider')
   const { settings } = provider
   if (!settings.enabled) throw new ProblemError('forbidden', `nobody signs in by ${provider.name} at present`)
   const isIn = membership(provider, command.groups)
@@ -70,9 +70,9 @@ export function sync(tx: Transaction, command: Sync): { name: string } {
     throw new ProblemError('forbidden', `the account of ${known.name} is disabled`, {
       hint: 'Ask an admin of the cluster.',
     })
-  const rank = isIn(settings.admin_groups) ? 'admin' : settings.rank
-  const user = known ?? newUser(tx, command, rank)
-  refresh(tx, user.name, command, settings.admin_groups.length > 0 ? rankNow(user, rank) : user.rank)
+  const role = isIn(settings.admin_groups) ? 'admin' : settings.role
+  const user = known ?? newUser(tx, command, role)
+  refresh(tx, user.name, command, settings.admin_groups.length > 0 ? roleNow(user, role) : user.role)
   for (const team of tx.state.teams.values())
     if (team.groups.length > 0 || isSynced(team, user.name)) join(tx, team, user.name, isIn(team.groups))
   return { name: user.name }
@@ -94,37 +94,37 @@ function whoIs({ state }: Transaction, { provider, external_id, name }: Sync): U
   })
 }
 
-function newUser(tx: Transaction, { provider, name }: Sync, rank: UserRow['rank']): UserRow {
-  const user = addUser(tx, { name, rank, password_hash: '', source: provider })
-  const message = `${name} came by ${provider} for the first time, as ${rank === 'admin' ? 'an' : 'a'} ${rank}`
+function newUser(tx: Transaction, { provider, name }: Sync, role: UserRow['role']): UserRow {
+  const user = addUser(tx, { name, role, password_hash: '', source: provider })
+  const message = `${name} came by ${provider} for the first time, as ${role === 'admin' ? 'an' : 'a'} ${role}`
   tx.event('user.created', { kind: 'user', id: name }, message)
   return user
 }
 
 /** With groups for admins, only these make admins; who is no admin keeps what was given here. */
-const rankNow = (user: UserRow, byGroups: UserRow['rank']): UserRow['rank'] =>
-  byGroups === 'admin' || user.rank === 'admin' ? byGroups : user.rank
+const roleNow = (user: UserRow, byGroups: UserRow['role']): UserRow['role'] =>
+  byGroups === 'admin' || user.role === 'admin' ? byGroups : user.role
 
 function refresh(
   tx: Transaction,
   name: string,
   { external_id, display_name, email }: Sync,
-  rank: UserRow['rank'],
+  role: UserRow['role'],
 ): void {
-  const before = tx.need('users', name, 'user')
+  const before = tx.getOrThrow('users', name, 'user')
   const { display_name: _d, email: _e, ...rest } = before
   const next: UserRow = {
     ...rest,
-    rank,
+    role,
     external_id,
     ...(display_name === undefined ? {} : { display_name }),
     ...(email === undefined ? {} : { email }),
   }
-  const keys = ['rank', 'external_id', 'display_name', 'email'] as const
+  const keys = ['role', 'external_id', 'display_name', 'email'] as const
   if (keys.every((key) => before[key] === next[key])) return
   tx.put('users', name, next)
-  if (before.rank === rank) return
-  const message = `${name} is ${rank === 'admin' ? 'an admin' : `a ${rank}`} now, as their groups say`
+  if (before.role === role) return
+  const message = `${name} is ${role === 'admin' ? 'an admin' : `a ${role}`} now, as their groups say`
   tx.event('user.changed', { kind: 'user', id: name }, message)
 }
 

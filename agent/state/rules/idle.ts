@@ -4,14 +4,14 @@ import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { evictGang } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
-import { settle } from './status.ts'
+import { failGang } from './status.ts'
 
 /** What a task holds does nothing, or works again: people are told, and its gang is stopped where its spec says so. */
 export function idle(
   tx: Transaction,
   { task: id, attempt, idle_seconds }: Extract<Command, { type: 'task.idle' }>,
 ): void {
-  const task = tx.need('tasks', id, 'task')
+  const task = tx.getOrThrow('tasks', id, 'task')
   if (task.attempt !== attempt || task.state !== 'Running')
     throw new ProblemError('stale_attempt', `attempt ${attempt} of ${id} does not run`)
   if (idle_seconds === 0) {
@@ -24,12 +24,12 @@ export function idle(
   const since = new Date(Date.parse(tx.at) - idle_seconds * 1000).toISOString()
   // A new leader counts anew: what was known before is the longer time.
   tx.put('tasks', id, { ...task, idle_since: task.idle_since ?? since })
-  const bound = tx.get('experiments', task.workload)?.spec.idle_stop_seconds
+  const bound = tx.get('workloads', task.workload)?.spec.idle_stop_seconds
   if (bound === undefined || idle_seconds < bound || task.evict) return
   if (!decidersOf([task, ...peersOf(tx, task)]).every((one) => one.id === id || one.idle_since)) return
   const { grace_seconds } = workloadFor(tx, task)
   evictGang(tx, task, { cause: 'idle', reason, grace_seconds, then: 'stop' })
-  settle(tx, task.workload)
+  failGang(tx, task.workload)
 }
 
 /**

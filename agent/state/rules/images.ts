@@ -62,13 +62,13 @@ function takeName(tx: Transaction, name: string, digest: string, replaces: reado
 }
 
 export function hold(tx: Transaction, { digest, holders }: Of<'image.hold'>): void {
-  const row = tx.need('images', digest, 'image')
+  const row = tx.getOrThrow('images', digest, 'image')
   const more = holders.filter((node) => !row.holders.includes(node))
   if (more.length) tx.put('images', digest, { ...row, holders: [...row.holders, ...more] })
 }
 
 export function remove(tx: Transaction, { digest, name }: Of<'image.remove'>): void {
-  const row = tx.need('images', digest, 'image')
+  const row = tx.getOrThrow('images', digest, 'image')
   const normal = name === undefined ? undefined : normalImage(name)
   if (normal !== undefined && !row.names.includes(normal))
     throw new ProblemError('not_found', `the image ${digest} is not called ${normal}`)
@@ -100,7 +100,7 @@ export function ask(tx: Transaction, { kind, image: given, nodes }: Of<'image.jo
   const image = normalImage(given)
   if (kind === 'pull') limitPulls(tx, image)
   for (const id of nodes) {
-    const node = tx.need('nodes', id, 'node')
+    const node = tx.getOrThrow('nodes', id, 'node')
     if (!node.inventory?.runtimes.includes('docker'))
       throw new ProblemError('conflict', `${node.name} has no Docker Engine`, {
         hint: 'Name nodes that have one; see `submarine node list`.',
@@ -176,7 +176,7 @@ export function setPolicy(tx: Transaction, { policy }: Of<'image.policy'>): void
 }
 
 export function report(tx: Transaction, { node, images }: Of<'node.images'>): void {
-  tx.need('nodes', node, 'node')
+  tx.getOrThrow('nodes', node, 'node')
   tx.put('engineImages', node, { images })
 }
 
@@ -195,7 +195,7 @@ export function putRegistry(tx: Transaction, { type: _, ...given }: Of<'registry
 }
 
 export function removeRegistry(tx: Transaction, { host }: Of<'registry.remove'>): void {
-  tx.need('registries', host, 'registry')
+  tx.getOrThrow('registries', host, 'registry')
   tx.delete('registries', host)
   tx.event('registry.removed', { kind: 'registry', id: host }, `${tx.who} removed the registry ${host}`)
 }

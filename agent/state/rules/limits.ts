@@ -1,6 +1,6 @@
 import { Map as ImmutableMap } from 'immutable'
 import {
-  type ExperimentSpec,
+  type WorkloadSpec,
   formatBytes,
   isFinal,
   jsonBytes,
@@ -8,16 +8,16 @@ import {
   ProblemError,
 } from '../../../contract/index.ts'
 import { tasksOfSpec } from '../spec-tasks.ts'
-import type { ExperimentRow, State } from '../state.ts'
+import type { WorkloadRow, State } from '../state.ts'
 
-/** How much of every agent's memory some experiments take. */
+/** How much of every agent's memory some workloads take. */
 export interface Size {
-  readonly experiments: number
+  readonly workloads: number
   readonly tasks: number
   readonly bytes: number
 }
 
-/** The archivist keeps this much of finished experiments in memory, over all users. */
+/** The archivist keeps this much of finished workloads in memory, over all users. */
 export const keptFinished = { tasks: 5000, bytes: 32 * 1024 ** 2 } as const
 
 const sizes = new WeakMap<object, number>()
@@ -28,56 +28,56 @@ function bytesOf(value: object | undefined): number {
   return bytes
 }
 
-/** Bytes of the parts of an experiment that its user wrote. */
+/** Bytes of the parts of a workload that its user wrote. */
 export const bytesOfRow = ({
   spec,
   tags,
   description = '',
-}: Pick<ExperimentRow, 'spec' | 'tags' | 'description'>): number =>
+}: Pick<WorkloadRow, 'spec' | 'tags' | 'description'>): number =>
   bytesOf(spec) + bytesOf(tags) + description.length
 
-export const sizeOfSpec = (spec: ExperimentSpec): Size => ({
-  experiments: 1,
+export const sizeOfSpec = (spec: WorkloadSpec): Size => ({
+  workloads: 1,
   tasks: tasksOfSpec(spec).length,
   bytes: bytesOf(spec),
 })
 
-type Table = State['experiments']
+type Table = State['workloads']
 /** Sizes by `active OWNER` and `finished OWNER`. */
 type Totals = ImmutableMap<string, Size>
-const none: Size = { experiments: 0, tasks: 0, bytes: 0 }
+const none: Size = { workloads: 0, tasks: 0, bytes: 0 }
 const totals = new WeakMap<Table, Totals>()
 
 const plus = (a: Size, b: Size, sign = 1): Size => ({
-  experiments: a.experiments + sign * b.experiments,
+  workloads: a.workloads + sign * b.workloads,
   tasks: a.tasks + sign * b.tasks,
   bytes: a.bytes + sign * b.bytes,
 })
 
-function withRow(before: Totals, row: ExperimentRow | undefined, sign: 1 | -1): Totals {
+function withRow(before: Totals, row: WorkloadRow | undefined, sign: 1 | -1): Totals {
   if (!row) return before
-  const size = { experiments: 1, tasks: row.tasks.length, bytes: bytesOfRow(row) }
+  const size = { workloads: 1, tasks: row.tasks.length, bytes: bytesOfRow(row) }
   return before.update(`${isFinal(row.state) ? 'finished' : 'active'} ${row.owner}`, none, (sum) =>
     plus(sum, size, sign),
   )
 }
 
 /** Carries the totals over to a table in which one row changed, so that a submission need not read every row. */
-export function followTotals(before: Table, after: Table, id: string): void {
+export function updateTotals(before: Table, after: Table, id: string): void {
   const known = totals.get(before)
   if (known) totals.set(after, withRow(withRow(known, before.get(id), -1), after.get(id), 1))
 }
 
-/** Throws ProblemError `limit_exceeded` or `rate_limited` if the owner's experiments cannot grow by `added`. */
-export function checkActive({ experiments }: Pick<State, 'experiments'>, owner: string, added: Size): void {
+/** Throws ProblemError `limit_exceeded` or `rate_limited` if the owner's workloads cannot grow by `added`. */
+export function checkActive({ workloads }: Pick<State, 'workloads'>, owner: string, added: Size): void {
   const all =
-    totals.get(experiments) ?? experiments.reduce<Totals>((sum, row) => withRow(sum, row, 1), ImmutableMap())
-  totals.set(experiments, all)
+    totals.get(workloads) ?? workloads.reduce<Totals>((sum, row) => withRow(sum, row, 1), ImmutableMap())
+  totals.set(workloads, all)
   const [active, finished] = [
     plus(all.get(`active ${owner}`, none), added),
     all.get(`finished ${owner}`, none),
   ]
-  if (active.experiments > limits.activeExperiments) throw exceeded(`${limits.activeExperiments} experiments`)
+  if (active.workloads > limits.activeExperiments) throw exceeded(`${limits.activeExperiments} experiments`)
   if (active.tasks > limits.activeTasks) throw exceeded(`${limits.activeTasks} tasks`)
   if (active.bytes > limits.activeBytes) throw exceeded(`${formatBytes(limits.activeBytes)} of specs`)
   // Submitting and stopping in a loop could outrun the archivist.

@@ -7,7 +7,7 @@ type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
 /** A node fell silent, or is heard again. The leader judges by its own clock; here stands what people read. */
 export function liveness(tx: Transaction, { node, unreachable, silent_ms }: Of<'node.liveness'>): void {
-  const row = tx.need('nodes', node, 'node')
+  const row = tx.getOrThrow('nodes', node, 'node')
   const since = row.unreachable_since ?? null
   if ((since !== null) === unreachable) return
   const subject = { kind: 'node', id: node } as const
@@ -22,7 +22,7 @@ export function liveness(tx: Transaction, { node, unreachable, silent_ms }: Of<'
 }
 
 export function limitVoters(tx: Transaction, { most }: Of<'cluster.voters'>): void {
-  const cluster = tx.need('cluster', theCluster, 'cluster')
+  const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, most_voters: most })
   const message = `${tx.who} lets at most ${most} hosts vote`
   tx.event('cluster.voters_changed', { kind: 'cluster', id: cluster.id }, message)
@@ -30,10 +30,10 @@ export function limitVoters(tx: Transaction, { most }: Of<'cluster.voters'>): vo
 
 /** Who leads, told when it is another than before. */
 export function lead(tx: Transaction, { node }: Of<'cluster.lead'>): void {
-  const cluster = tx.need('cluster', theCluster, 'cluster')
+  const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   if (cluster.leader === node) return
   const before = cluster.leader && (tx.get('nodes', cluster.leader)?.name ?? cluster.leader)
-  const { name } = tx.need('nodes', node, 'node')
+  const { name } = tx.getOrThrow('nodes', node, 'node')
   tx.put('cluster', theCluster, { ...cluster, leader: node })
   if (before)
     tx.event(

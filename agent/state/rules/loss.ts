@@ -3,7 +3,7 @@ import type { Command, TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { finish } from './attempts.ts'
-import { conclude, requeueGang, retryOrFail } from './end-attempt.ts'
+import { endAttempt, requeueGang, retryOrFail } from './end-attempt.ts'
 import { workloadFor } from './gangs.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
@@ -22,7 +22,7 @@ const hostEnds: ReadonlyMap<string, (host: string) => string> = new Map([
 const lossCodes: ReadonlySet<string> = new Set(['node_lost', 'node_down', 'node_removed', ...hostEnds.keys()])
 
 export function taskLost(tx: Transaction, command: Of<'task.lost'>): void {
-  const task = tx.need('tasks', command.task, 'task')
+  const task = tx.getOrThrow('tasks', command.task, 'task')
   if (command.attempt !== task.attempt || !holdsResources(task.state))
     throw new ProblemError('stale_attempt', `attempt ${command.attempt} of ${task.id} is over`)
   if (command.unstarted && hasBegun(task))
@@ -44,7 +44,7 @@ export function lose(tx: Transaction, task: TaskRow, reason: Reason): void {
   const workload = workloadFor(tx, task)
   tx.event('task.lost', { kind: 'task', id: task.id }, `${task.id} is lost: ${reason.message}`, reason)
   if (workload.stop_requested) return finish(tx, task, { state: 'Stopped', reason })
-  if (task.evict) return conclude(tx, task, { state: 'Failed', reason })
+  if (task.evict) return endAttempt(tx, task, { state: 'Failed', reason })
   if (!hasBegun(task)) return requeueGang(tx, task, reason)
   if (workload.loss_policy.kind === 'hold') return retryOrFail(tx, task, workload, reason)
   const since = new Date(Date.parse(tx.at) - withinMs).toISOString()

@@ -8,7 +8,7 @@ export function createMonitorToken(
   tx: Transaction,
   { sha256, user, expires_at }: Of<'monitorToken.create'>,
 ): void {
-  tx.need('users', user, 'user')
+  tx.getOrThrow('users', user, 'user')
   tx.put('tokens', sha256, { user, created_at: tx.at, expires_at, only: 'monitoring' })
   tx.event(
     'monitoring.token_created',

@@ -11,14 +11,14 @@ const because = (reason: string) => (reason ? `: ${reason}` : '')
 
 /** A drain is a cordon already, and goes on: only `uncordon` calls it off. */
 export function cordon(tx: Transaction, { node: id, reason }: Of<'node.cordon'>): void {
-  const node = tx.need('nodes', id, 'node')
+  const node = tx.getOrThrow('nodes', id, 'node')
   if (node.cordon?.drain || node.cordon?.reason === reason) return
   putCordon(tx, node, { reason, drain: null })
   tellOf(tx, node, 'node.cordoned', `takes nothing new, says ${tx.who}${because(reason)}`)
 }
 
 export function drain(tx: Transaction, command: Of<'node.drain'>): void {
-  const node = tx.need('nodes', command.node, 'node')
+  const node = tx.getOrThrow('nodes', command.node, 'node')
   const { reason, deadline, grace_seconds, power_off } = command
   putCordon(tx, node, { reason, drain: { deadline, grace_seconds, ...(power_off ? { power_off } : {}) } })
   const off = power_off ? ', to be switched off' : ''
@@ -27,7 +27,7 @@ export function drain(tx: Transaction, command: Of<'node.drain'>): void {
 }
 
 export function rebootNotice(tx: Transaction, command: Of<'node.reboot_notice'>): void {
-  const node = tx.need('nodes', command.node, 'node')
+  const node = tx.getOrThrow('nodes', command.node, 'node')
   const { reason, deadline, grace_seconds } = command
   putCordon(tx, node, { reason, drain: { deadline, grace_seconds, reboot: true } })
   tellOf(
@@ -48,7 +48,7 @@ function putCordon(
 }
 
 export function uncordon(tx: Transaction, { node: id }: Of<'node.uncordon'>): void {
-  const node = tx.need('nodes', id, 'node')
+  const node = tx.getOrThrow('nodes', id, 'node')
   if (!node.cordon) return
   tx.put('nodes', id, { ...node, cordon: null })
   tellOf(tx, node, 'node.uncordoned', `takes new work again, says ${tx.who}`)
@@ -56,7 +56,7 @@ export function uncordon(tx: Transaction, { node: id }: Of<'node.uncordon'>): vo
 
 /** A merge patch (RFC 7396). */
 export function label(tx: Transaction, { node: id, labels }: Of<'node.label'>): void {
-  const node = tx.need('nodes', id, 'node')
+  const node = tx.getOrThrow('nodes', id, 'node')
   const next = new Map(Object.entries(node.labels ?? {}))
   const changes: string[] = []
   for (const [key, value] of Object.entries(labels)) {
@@ -77,7 +77,7 @@ export function label(tx: Transaction, { node: id, labels }: Of<'node.label'>): 
 }
 
 export function rename(tx: Transaction, { node: id, name }: Of<'node.rename'>): void {
-  const node = tx.need('nodes', id, 'node')
+  const node = tx.getOrThrow('nodes', id, 'node')
   if (node.name === name) return
   const taken = tx.state.nodes.find((other) => other.id !== id && (other.name === name || other.id === name))
   if (taken)
@@ -90,7 +90,7 @@ export function rename(tx: Transaction, { node: id, name }: Of<'node.rename'>): 
 }
 
 export function confirmDown(tx: Transaction, { node: id }: Of<'node.confirm_down'>): void {
-  const node = tx.need('nodes', id, 'node')
+  const node = tx.getOrThrow('nodes', id, 'node')
   if (!node.unreachable_since)
     throw new ProblemError('conflict', `${node.name} answers: it is not down`, {
       hint: 'To empty a host that works, drain it. To take it out for good, remove it.',

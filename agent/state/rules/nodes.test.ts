@@ -49,7 +49,7 @@ it('who removes a node is not told to stop what is being stopped', () => {
   const withHint = (hint: RegExp) =>
     expect.objectContaining({ hint: expect.stringMatching(hint) as string }) as Error
   expect(remove).toThrow(withHint(/^Stop them first/))
-  replica.do({ type: 'experiment.stop', id: 'a' })
+  replica.do({ type: 'workload.stop', id: 'a' })
   expect(remove).toThrow(withHint(/^They were asked to stop/))
 })
 

@@ -17,7 +17,7 @@ export function createCluster(tx: Transaction, command: Of<'cluster.create'>): v
   if (tx.get('cluster', theCluster)) throw new ProblemError('conflict', 'the cluster exists already')
   const { id, name, ca, sealed_ca_key, admin } = command
   tx.put('cluster', theCluster, { id, name, created_at: tx.at, ca, sealed_ca_key, next_member: 1 })
-  addUser(tx, { rank: 'admin', ...admin })
+  addUser(tx, { role: 'admin', ...admin })
   tx.event('cluster.created', { kind: 'cluster', id }, `cluster ${name} was created`)
   addNode(tx, command.node.name, command.node.address)
 }
@@ -51,7 +51,7 @@ export function joinNode(
 }
 
 function addNode(tx: Transaction, name: string, address: string): Results['node.join'] {
-  const cluster = tx.need('cluster', theCluster, 'cluster')
+  const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   // Where hosts are named as ids are, none gets an id that another goes by.
   const isTaken = (id: string) => id !== name && tx.state.nodes.some((node) => node.name === id)
   let member = cluster.next_member
@@ -73,7 +73,7 @@ function addNode(tx: Transaction, name: string, address: string): Results['node.
 }
 
 export function reportReplica(tx: Transaction, { node, differs, message }: Of<'node.replica'>): void {
-  const row = tx.need('nodes', node, 'node')
+  const row = tx.getOrThrow('nodes', node, 'node')
   tx.put('nodes', node, { ...row, state_differs: differs ? message : null })
   tx.event(differs ? 'node.state_differs' : 'node.state_equal', { kind: 'node', id: node }, message)
 }
@@ -88,7 +88,7 @@ export function reportNode(
   tx: Transaction,
   { node, address, inventory, allocatable, gpus, boot_id }: Of<'node.report'>,
 ): void {
-  const before = tx.need('nodes', node, 'node')
+  const before = tx.getOrThrow('nodes', node, 'node')
   const row = boot_id === undefined ? before : newBoot(tx, before, boot_id)
   const { owned, refused } = ownedOf(tx, node, gpus)
   tx.put('nodes', node, {

@@ -6,7 +6,7 @@ import { add, type Free, freeOf, nothing } from './capacity.ts'
 import { nominatedIn } from './allocations.ts'
 import { isSameTeam } from './guarantees.ts'
 
-export const rankOf = (priority: PriorityClass): number => priorityClasses.indexOf(priority)
+export const priorityOf = (priority: PriorityClass): number => priorityClasses.indexOf(priority)
 
 type Kept = Pick<Free, 'resources' | 'gpus'>
 /** What others were made to leave, node by node: for those it was not freed for, it is not there. */
@@ -19,7 +19,7 @@ export function mayTake(
   { guaranteed }: Pick<Nomination, 'guaranteed'>,
 ): boolean {
   if (workload.id === nominee.id) return true
-  if (rankOf(workload.priority) <= rankOf(nominee.priority)) return false
+  if (priorityOf(workload.priority) <= priorityOf(nominee.priority)) return false
   return !guaranteed || isSameTeam(nominee, workload)
 }
 
@@ -27,7 +27,7 @@ export function mayTake(
 export function nominatedAgainst(state: State, workload: Workload, at: string): Nominated {
   const kept = new Map<string, Kept>()
   for (const id of [...nominatedIn(state)].toSorted()) {
-    const nominated = state.experiments.get(id)?.nominated
+    const nominated = state.workloads.get(id)?.nominated
     const nominee = workloadOf(state, id)
     if (!nominated || !nominee || nominated.until <= at || mayTake(workload, nominee, nominated)) continue
     for (const { node, gpus, resources } of nominated.places) {

@@ -6,18 +6,18 @@ import { gangsOf, type Workload, workloadOf } from '../workloads.ts'
 import { asked, devicesFor, type Free, freeOf, lacking, without } from './capacity.ts'
 import { tasksFor, waits } from './gangs.ts'
 import { meets, usableGpu } from './constraints.ts'
-import { holdersOf } from './allocations.ts'
+import { occupantsOf } from './allocations.ts'
 import { leftBesideNominations } from './nominations.ts'
 import { checkQuota, reservedOn } from './admission.ts'
 import { wholeGpus } from './prices.ts'
-import { settle } from './status.ts'
+import { failGang } from './status.ts'
 
 /** Place whole gangs or nothing: each of their waiting tasks, on a node that has room for it. */
 export function place(
   tx: Transaction,
   { id, placements }: Extract<Command, { type: 'workload.place' }>,
 ): void {
-  const experiment = tx.need('experiments', id, 'experiment')
+  const row = tx.getOrThrow('workloads', id, 'workload')
   const workload = workloadOf(tx.state, id)
   if (!workload || workload.stop_requested || isFinal(workload.state))
     throw new ProblemError('conflict', `${id} is not waiting to be placed`)
@@ -30,7 +30,7 @@ export function place(
   const reserved = reservedOn(tx, workload)
   // As they are before any of it: the tasks of one placement are counted beside them.
   const { state } = tx
-  const holders = (node: string) => holdersOf(state, node)
+  const holders = (node: string) => occupantsOf(state, node)
   const free = freeFor(tx, workload, holders)
   for (const task of tasks) {
     const placement = placed.get(task.id)
@@ -41,12 +41,12 @@ export function place(
     free.set(node, take(task, node, placement, free.get(node)))
     start(tx, task, placement, node.name)
   }
-  tx.put('experiments', id, {
-    ...experiment,
+  tx.put('workloads', id, {
+    ...row,
     reason: null,
-    ...(experiment.nominated ? { nominated: null } : {}),
+    ...(row.nominated ? { nominated: null } : {}),
   })
-  settle(tx, id)
+  failGang(tx, id)
 }
 
 /** The tasks of every gang that is named; a gang is named as a whole, and only when no part of it still runs. */
@@ -81,7 +81,7 @@ function checkArrayLimit(tx: Transaction, workload: Workload, more: number): voi
 }
 
 function checkNode(tx: Transaction, { node: id, runtime }: Placement): NodeRow {
-  const node = tx.need('nodes', id, 'node')
+  const node = tx.getOrThrow('nodes', id, 'node')
   if (node.cordon) throw new ProblemError('conflict', `node ${node.name} takes nothing new: it is cordoned`)
   if (!node.inventory?.runtimes.includes(runtime))
     throw new ProblemError('conflict', `node ${node.name} has no runtime ${runtime}`)

@@ -1,7 +1,7 @@
 import {
   defaultContainerPolicy,
   type ContainerPolicy,
-  type ExperimentSpec,
+  type WorkloadSpec,
   policyFaults,
   ProblemError,
 } from '../../../contract/index.ts'
@@ -39,7 +39,7 @@ export function set(tx: Transaction, { policy }: PolicyCommand): void {
 type Readable = Pick<State, 'policy' | 'teams'>
 
 /** Refuses what asks for more of the host than the policy allows its owner. */
-export function checkContainer(state: Readable, spec: ExperimentSpec, owner: string): void {
+export function checkContainer(state: Readable, spec: WorkloadSpec, owner: string): void {
   const errors = policyFaults(spec, policyOf(state), { name: owner, teams: teamsOf(state, owner) })
   if (errors[0])
     throw new ProblemError('invalid_spec', errors[0].message, {

@@ -7,9 +7,9 @@ import { publicName } from '../public-name.ts'
 import { gangsOf, type Workload, workloadOf } from '../workloads.ts'
 import { evictGang } from './eviction.ts'
 import { tasksFor, waits } from './gangs.ts'
-import { rankOf } from './nominations.ts'
+import { priorityOf } from './nominations.ts'
 import { isWithinGuarantee, mayReclaim, mayTakeFrom } from './guarantees.ts'
-import { settle } from './status.ts'
+import { failGang, workloadEvent } from './status.ts'
 
 /** Nothing is taken from what began only now, nor from the same workload again and again. */
 export const preemptionBounds = {
@@ -43,10 +43,10 @@ export function preempt(
   for (const { workload, tasks } of chosen) yieldPlace(tx, preemptor, workload, tasks, reason)
   const graceMs = Math.max(...chosen.map(({ workload }) => workload.grace_seconds)) * 1000
   const until = new Date(Date.parse(tx.at) + graceMs + preemptionBounds.nominatedMs).toISOString()
-  const row = tx.need('experiments', id, 'experiment')
+  const row = tx.getOrThrow('workloads', id, 'workload')
   const places = nominate ? namedPlaces(waiting, nominate) : placesOf(leaving)
   const guaranteed = isWithinGuarantee(tx.state, preemptor, waiting) && { guaranteed: true as const }
-  tx.put('experiments', id, { ...row, nominated: { until, places, ...guaranteed } })
+  tx.put('workloads', id, { ...row, nominated: { until, places, ...guaranteed } })
 }
 
 /** Those who are to have the place. Each task of an array asks for itself: what the others ask for does not count. */
@@ -76,7 +76,7 @@ function checkVictim(
   const young = tasks.some(({ started_at }) => !started_at || now - Date.parse(started_at) <= youngestMs)
   if (young) throw refuse('it runs for less than 10 minutes')
   const since = new Date(now - withinMs).toISOString()
-  const { preempted } = tx.need('experiments', workload.id, 'experiment')
+  const { preempted } = tx.getOrThrow('workloads', workload.id, 'workload')
   const gangs = gangsOf(workload, tasks).map((gang) => preemptionsOf(workload, preempted, gang))
   const times = Math.max(...gangs.map((all) => all.filter((at) => at > since).length))
   if (times >= most) throw refuse(`it was ${times} times within a day already`)
@@ -106,7 +106,7 @@ function checkReason(
 ): void {
   if (mayReclaim(tx.state, preemptor, waiting, victim, leaving)) return
   if (!victim.preemptible) throw refusal(victim, 'it is not preemptible')
-  if (rankOf(preemptor.priority) <= rankOf(victim.priority))
+  if (priorityOf(preemptor.priority) <= priorityOf(victim.priority))
     throw refusal(victim, `it is of class ${victim.priority}`)
   if (!mayTakeFrom(tx.state, preemptor, victim, leaving)) throw refusal(victim, 'it has what is guaranteed')
 }
@@ -122,17 +122,18 @@ function yieldPlace(
   reason: { code: string; message: string },
 ): void {
   const { id, name, grace_seconds } = workload
-  const row = tx.need('experiments', id, 'experiment')
+  const row = tx.getOrThrow('workloads', id, 'workload')
   const preempted = [...(row.preempted ?? []), tx.at].slice(-preemptionBounds.most)
-  tx.put('experiments', id, { ...row, preempted })
-  tx.event(
-    'experiment.preempted',
-    { kind: 'experiment', id },
+  tx.put('workloads', id, { ...row, preempted })
+  workloadEvent(
+    tx,
+    row,
+    'preempted',
     `${name} gives way to ${publicName(preemptor)}: ${reason.message}`,
     reason,
   )
   for (const task of tasks) evictGang(tx, task, { cause: 'preempted', reason, grace_seconds, then: 'queue' })
-  settle(tx, id)
+  failGang(tx, id)
 }
 
 const placesOf = (leaving: readonly TaskRow[]): Nomination['places'] =>

@@ -1,6 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import type { Gpu, GpuNeed, Inventory } from '../../../contract/index.ts'
-import { cluster, day, GiB, hour, placement, type Replica, submission } from '../../cluster/testing/replica.ts'
+import {
+  cluster,
+  day,
+  GiB,
+  hour,
+  placement,
+  type Replica,
+  submission,
+} from '../../cluster/testing/replica.ts'
 import type { LedgerRow } from '../state.ts'
 import { workloadOf } from '../workloads.ts'
 import { manyRows, usedBy } from './accounting.ts'
@@ -56,7 +64,7 @@ describe('queues', () => {
     replica.do({ type: 'queue.put', name: 'nightly', change: { open: false } })
     expect(replica.refusal(submission('b', { queue: 'nightly' }))).toContain('takes no new work')
     expect(replica.refusal({ type: 'queue.delete', name: 'nightly' })).toContain('1 workload waits or runs')
-    replica.do({ type: 'experiment.stop', id: 'a' })
+    replica.do({ type: 'workload.stop', id: 'a' })
     replica.do({ type: 'queue.delete', name: 'nightly' })
     expect(replica.events.filter((code) => code.startsWith('queue'))).toEqual([
       'queue.created',

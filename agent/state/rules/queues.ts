@@ -1,6 +1,6 @@
 import { counted } from '../../../contract/grammar/counted.ts'
 import { formatDuration, isFinal, priorityClasses, ProblemError } from '../../../contract/index.ts'
-import type { OrderCommand } from '../commands/queues.ts'
+import type { QueueCommand } from '../commands/queues.ts'
 import type { QueueRow, QuotaRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { defaultQueue, queueOf } from '../workloads.ts'
@@ -8,15 +8,15 @@ import { free, thePrices } from './prices.ts'
 import { whose } from './fair-share.ts'
 import { checkVersion } from './versions.ts'
 
-type Of<T extends OrderCommand['type']> = Extract<OrderCommand, { type: T }>
+type Of<T extends QueueCommand['type']> = Extract<QueueCommand, { type: T }>
 type Without<T> = Omit<T, 'resource_version'>
 
 export function putQueue(tx: Transaction, { name, change, if_version }: Of<'queue.put'>): void {
   const before = tx.get('queues', name)
   checkVersion(`the queue ${name}`, before?.resource_version ?? 0, if_version)
   const next: Without<QueueRow> = { ...queueOf(tx.state, name), ...given(change) }
-  const rank = (priority: QueueRow['priority']) => priorityClasses.indexOf(priority)
-  if (rank(next.priority) > rank(next.max_priority))
+  const level = (priority: QueueRow['priority']) => priorityClasses.indexOf(priority)
+  if (level(next.priority) > level(next.max_priority))
     throw invalid('/priority', `expected at most the highest class of the queue, ${next.max_priority}`)
   const { max_runtime_seconds: most, default_runtime_seconds: usual } = next
   if (most !== null && usual !== null && usual > most)
@@ -38,8 +38,8 @@ export function deleteQueue(tx: Transaction, { name }: Of<'queue.delete'>): void
     throw new ProblemError('conflict', 'the queue default is as it was made, and cannot be deleted', {
       hint: '`submarine queue set default --close` closes it for new work.',
     })
-  tx.need('queues', name, 'queue')
-  const inside = [...tx.state.experiments.values()].filter(
+  tx.getOrThrow('queues', name, 'queue')
+  const inside = [...tx.state.workloads.values()].filter(
     ({ spec, state }) => (spec.queue ?? defaultQueue) === name && !isFinal(state),
   )
   if (inside.length && name !== defaultQueue)
@@ -98,7 +98,7 @@ function inWords({ limits, guaranteed_gpu, weight }: Without<QuotaRow>): string 
 }
 
 export function deleteQuota(tx: Transaction, { subject }: Of<'quota.delete'>): void {
-  tx.need('quotas', subject, 'quota of')
+  tx.getOrThrow('quotas', subject, 'quota of')
   tx.delete('quotas', subject)
   tx.event(
     'quota.deleted',

@@ -14,7 +14,7 @@ export function removeNode(
   tx: Transaction,
   { node: id, force }: Extract<Command, { type: 'node.remove' }>,
 ): void {
-  const node = tx.need('nodes', id, 'node')
+  const node = tx.getOrThrow('nodes', id, 'node')
   if (tx.state.nodes.size === 1)
     throw new ProblemError('conflict', `${node.name} is the only node of the cluster`, {
       hint: 'Let another host join first. To end the cluster, stop the agent and delete its data folder.',

@@ -1,12 +1,12 @@
 import { counted, formatUtc, ProblemError } from '../../../contract/index.ts'
-import type { OrderCommand } from '../commands/queues.ts'
+import type { QueueCommand } from '../commands/queues.ts'
 import type { NodeRow, ReservationRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { workloadOf } from '../workloads.ts'
-import { holdersOf } from './allocations.ts'
+import { occupantsOf } from './allocations.ts'
 import { endsBy, isHolder, overlaps, reservationsOf } from './reserved.ts'
 
-type Of<T extends OrderCommand['type']> = Extract<OrderCommand, { type: T }>
+type Of<T extends QueueCommand['type']> = Extract<QueueCommand, { type: T }>
 
 /** So long after its end a reservation is still shown, ms. */
 const keepMs = 30 * 24 * 3600_000
@@ -27,7 +27,7 @@ export function create(
   const kept = new Date(Date.parse(tx.at) - keepMs).toISOString()
   for (const [key, row] of tx.state.reservations) if (row.ends_at < kept) tx.delete('reservations', key)
   const row = { ...asked, starts_at, ends_at, created_by: tx.actor, resource_version: tx.index }
-  for (const node of nodes) checkNode(tx, tx.need('nodes', node, 'node'), row, over_running)
+  for (const node of nodes) checkNode(tx, tx.getOrThrow('nodes', node, 'node'), row, over_running)
   tx.put('reservations', id, row)
   const names = nodes.map((node) => tx.get('nodes', node)?.name ?? node).join(', ')
   const what = row.gpus === null ? names : `${counted(row.gpus, 'GPU')} on each of ${names}`
@@ -60,7 +60,7 @@ function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunn
     })
   if (overRunning) return
   const at = Math.max(Date.parse(row.starts_at), Date.parse(tx.at))
-  const staying = holdersOf(tx.state, node.id).filter((task) => {
+  const staying = occupantsOf(tx.state, node.id).filter((task) => {
     const workload = workloadOf(tx.state, task.workload)
     return workload && !isHolder(row, workload) && !endsBy(workload, task, at)
   })
@@ -77,7 +77,7 @@ function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunn
 }
 
 export function remove(tx: Transaction, { id }: Of<'reservation.delete'>): void {
-  const { name } = tx.need('reservations', id, 'reservation')
+  const { name } = tx.getOrThrow('reservations', id, 'reservation')
   tx.delete('reservations', id)
   tx.event('reservation.deleted', { kind: 'reservation', id }, `${tx.who} took back the reservation ${name}`)
 }

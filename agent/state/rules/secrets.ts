@@ -12,7 +12,7 @@ export function put(tx: Transaction, { type: _, ...given }: Of<'secret.put'>): v
   const before = tx.get('secrets', id)
   if ((before?.version ?? 0) + 1 !== given.version)
     throw new ProblemError('conflict', `the secret ${id} was changed meanwhile`, { hint: 'Try again.' })
-  if (!before) tx.need('users', owner, 'user')
+  if (!before) tx.getOrThrow('users', owner, 'user')
   if (!before && tx.state.secrets.count((row) => row.owner === owner) >= limits.secretsPerUser)
     throw new ProblemError('limit_exceeded', `A user can have at most ${limits.secretsPerUser} secrets.`, {
       hint: 'Delete secrets that you no longer need with `submarine secret delete NAME`.',
@@ -31,13 +31,13 @@ export function put(tx: Transaction, { type: _, ...given }: Of<'secret.put'>): v
 }
 
 export function remove(tx: Transaction, { id }: Of<'secret.delete'>): void {
-  tx.need('secrets', id, 'secret')
+  tx.getOrThrow('secrets', id, 'secret')
   tx.delete('secrets', id)
   tx.event('secret.deleted', subject(id), `${tx.who} deleted the secret ${id}`)
 }
 
 export function share(tx: Transaction, { id, sharing }: Of<'secret.share'>): void {
-  const row = tx.need('secrets', id, 'secret')
+  const row = tx.getOrThrow('secrets', id, 'secret')
   checkSharing(tx, sharing, row.team ?? undefined)
   tx.put('secrets', id, { ...row, sharing })
   tx.event('secret.shared', subject(id), `${tx.who} said who may use the secret ${id}`)

@@ -1,22 +1,18 @@
 import { ProblemError, type Sharing } from '../../../contract/index.ts'
-import type { PeopleCommand } from '../commands/users.ts'
+import type { UserCommand } from '../commands/users.ts'
 import type { Transaction } from '../transaction.ts'
-import { experimentVersion, tasksOf } from './status.ts'
+import { workloadVersion, tasksOf, workloadEvent } from './status.ts'
 import { checkVersion } from './versions.ts'
 
-type Of<T extends PeopleCommand['type']> = Extract<PeopleCommand, { type: T }>
+type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
 
-export function shareExperiment(tx: Transaction, { id, sharing, if_version }: Of<'experiment.share'>): void {
-  const row = tx.need('experiments', id, 'experiment')
-  checkVersion(id, experimentVersion(row, tasksOf(tx, row)), if_version)
+export function shareWorkload(tx: Transaction, { id, sharing, if_version }: Of<'workload.share'>): void {
+  const row = tx.getOrThrow('workloads', id, 'workload')
+  checkVersion(id, workloadVersion(row, tasksOf(tx, row)), if_version)
   checkSharing(tx, sharing, row.spec.team)
   if (JSON.stringify(row.sharing) === JSON.stringify(sharing)) return
-  tx.put('experiments', id, { ...row, sharing })
-  tx.event(
-    'experiment.shared',
-    { kind: 'experiment', id },
-    `${tx.who} shared ${row.name} ${wordsOf(sharing)}`,
-  )
+  tx.put('workloads', id, { ...row, sharing })
+  workloadEvent(tx, row, 'shared', `${tx.who} shared ${row.name} ${wordsOf(sharing)}`)
 }
 
 /** Refuses shares with nobody. For every kind of object that is shared. */

@@ -1,54 +1,54 @@
 import {
-  experimentState,
+  workloadState,
   holdsResources,
   isFinal,
   isLegal,
   type Reason,
-  type State,
+  type RunState,
 } from '../../../contract/index.ts'
-import type { ExperimentRow, TaskRow } from '../state.ts'
+import type { WorkloadRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 
-/** The experiment follows its tasks; when one of a gang fails, the rest is stopped. Tasks of an array are on their own. */
-export function settle(tx: Transaction, id: string): void {
-  const experiment = tx.need('experiments', id, 'experiment')
-  const tasks = tasksOf(tx, experiment)
+/** The workload follows its tasks; when one of a gang fails, the rest is stopped. Tasks of an array are on their own. */
+export function failGang(tx: Transaction, id: string): void {
+  const workload = tx.getOrThrow('workloads', id, 'workload')
+  const tasks = tasksOf(tx, workload)
   const failed = tasks.find((task) => task.state === 'Failed')
-  const alone = experiment.spec.array !== undefined
-  if (failed && !alone && !experiment.stop_requested && !tasks.every((task) => isFinal(task.state)))
-    return requestStop(tx, experiment, {
+  const alone = workload.spec.array !== undefined
+  if (failed && !alone && !workload.stop_requested && !tasks.every((task) => isFinal(task.state)))
+    return requestStop(tx, workload, {
       code: 'peer_failed',
       message: `${failed.id} failed: ${failed.reason?.message ?? ''}`,
     })
-  follow(tx, id)
+  updateStatus(tx, id)
 }
 
-/** Bring the experiment's row to what its tasks are now. */
-export function follow(tx: Transaction, id: string): void {
-  const experiment = tx.need('experiments', id, 'experiment')
-  const tasks = tasksOf(tx, experiment)
+/** Bring the workload's row to what its tasks are now. */
+export function updateStatus(tx: Transaction, id: string): void {
+  const workload = tx.getOrThrow('workloads', id, 'workload')
+  const tasks = tasksOf(tx, workload)
   const states = tasks.map((task) => task.state)
-  const seen = experimentState(states, experiment.spec.array !== undefined)
+  const seen = workloadState(states, workload.spec.array !== undefined)
   // Of some that ran, one that starts anew does not take the others back.
-  const state = seen === experiment.state || isLegal(experiment.state, seen) ? seen : experiment.state
+  const state = seen === workload.state || isLegal(workload.state, seen) ? seen : workload.state
   const ended = isFinal(state)
   const next = {
-    ...experiment,
+    ...workload,
     state,
-    reason: ended ? causeOf(tasks) : waitingFor(state, experiment, tasks),
-    started_at: experiment.started_at ?? earliest(tasks.map((task) => task.started_at)),
+    reason: ended ? causeOf(tasks) : waitingFor(state, workload, tasks),
+    started_at: workload.started_at ?? earliest(tasks.map((task) => task.started_at)),
     // When it ended, not when it was told: its host may have been away in between.
     finished_at: ended ? (latest(tasks.map((task) => task.finished_at)) ?? tx.at) : null,
-    ...(ended && experiment.nominated ? { nominated: null } : {}),
+    ...(ended && workload.nominated ? { nominated: null } : {}),
   }
-  // Every change of a task is a change of the experiment that shows it, so its version moves too.
-  tx.put('experiments', id, next)
-  if (state !== experiment.state) experimentEvent(tx, next, state)
+  // Every change of a task is a change of the workload that shows it, so its version moves too.
+  tx.put('workloads', id, next)
+  if (state !== workload.state) stateEvent(tx, next, state)
 }
 
-function waitingFor(state: State, experiment: ExperimentRow, tasks: readonly TaskRow[]): Reason | null {
+function waitingFor(state: RunState, workload: WorkloadRow, tasks: readonly TaskRow[]): Reason | null {
   if (state !== 'Queued' && state !== 'Accepted') return null
-  return experiment.reason ?? tasks.find((task) => task.state === 'Queued')?.reason ?? null
+  return workload.reason ?? tasks.find((task) => task.state === 'Queued')?.reason ?? null
 }
 
 function causeOf(tasks: readonly TaskRow[]): Reason | null {
@@ -68,25 +68,32 @@ const latest = (times: readonly (string | null)[]) =>
     .toSorted()
     .at(-1) ?? null
 
-function experimentEvent(
-  tx: Transaction,
-  experiment: Omit<ExperimentRow, 'resource_version'>,
-  state: State,
-): void {
-  const why = experiment.reason ? `: ${experiment.reason.message}` : ''
-  const subject = { kind: 'experiment', id: experiment.id } as const
-  tx.event(
-    `experiment.${state.toLowerCase()}`,
-    subject,
-    `${experiment.name} ${state === 'Queued' && why ? 'waits' : `is ${state}`}${why}`,
-    experiment.reason,
+function stateEvent(tx: Transaction, workload: Omit<WorkloadRow, 'resource_version'>, state: RunState): void {
+  const why = workload.reason ? `: ${workload.reason.message}` : ''
+  workloadEvent(
+    tx,
+    workload,
+    state.toLowerCase(),
+    `${workload.name} ${state === 'Queued' && why ? 'waits' : `is ${state}`}${why}`,
+    workload.reason,
   )
+}
+
+/** Records an event whose code begins with the workload's kind, for example `experiment.accepted`. */
+export function workloadEvent(
+  tx: Transaction,
+  { kind, id }: Pick<WorkloadRow, 'kind' | 'id'>,
+  what: string,
+  message: string,
+  reason: Reason | null = null,
+): void {
+  tx.event(`${kind}.${what}`, { kind, id }, message, reason)
 }
 
 export function taskEvent(
   tx: Transaction,
   task: Pick<TaskRow, 'id'>,
-  state: State,
+  state: RunState,
   reason: Reason | null,
 ): void {
   const why = reason ? `: ${reason.message}` : ''
@@ -99,21 +106,21 @@ export function taskEvent(
 }
 
 /** Tasks not placed yet end here; the nodes see `stop_requested` and end the others. */
-export function requestStop(tx: Transaction, experiment: ExperimentRow, reason: Reason): void {
-  tx.put('experiments', experiment.id, { ...experiment, stop_requested: true })
-  for (const task of tasksOf(tx, experiment)) {
+export function requestStop(tx: Transaction, workload: WorkloadRow, reason: Reason): void {
+  tx.put('workloads', workload.id, { ...workload, stop_requested: true })
+  for (const task of tasksOf(tx, workload)) {
     if (isFinal(task.state) || holdsResources(task.state)) continue
     tx.put('tasks', task.id, { ...task, state: 'Stopped', reason, finished_at: tx.at })
     taskEvent(tx, task, 'Stopped', reason)
   }
-  settle(tx, experiment.id)
+  failGang(tx, workload.id)
 }
 
-/** The version an experiment is shown with: it shows its tasks, so it is as new as the newest of them. */
-export function experimentVersion(row: ExperimentRow, tasks: readonly TaskRow[]): number {
+/** The version a workload is shown with: it shows its tasks, so it is as new as the newest of them. */
+export function workloadVersion(row: WorkloadRow, tasks: readonly TaskRow[]): number {
   return tasks.reduce((newest, task) => Math.max(newest, task.resource_version), row.resource_version)
 }
 
-export function tasksOf(tx: Transaction, experiment: ExperimentRow): TaskRow[] {
-  return experiment.tasks.map((id) => tx.need('tasks', id, 'task'))
+export function tasksOf(tx: Transaction, workload: WorkloadRow): TaskRow[] {
+  return workload.tasks.map((id) => tx.getOrThrow('tasks', id, 'task'))
 }

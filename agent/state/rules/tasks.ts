@@ -2,14 +2,14 @@ import { isFinal, isLegal, type ProblemCode, ProblemError, type Reason } from '.
 import type { Command, TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { conclude } from './end-attempt.ts'
+import { endAttempt } from './end-attempt.ts'
 import { noteUse } from './images.ts'
 import { lose, lossOf } from './loss.ts'
-import { settle, taskEvent } from './status.ts'
+import { failGang, taskEvent } from './status.ts'
 
 /** A node tells what it sees of an attempt. Only forward: repeats and late reports change nothing. */
 export function report(tx: Transaction, command: TaskReport): void {
-  const task = tx.need('tasks', command.task, 'task')
+  const task = tx.getOrThrow('tasks', command.task, 'task')
   if (command.attempt < task.attempt)
     throw new ProblemError(
       'stale_attempt',
@@ -34,12 +34,12 @@ export function report(tx: Transaction, command: TaskReport): void {
     const started_at = seen.started_at && seen.started_at > finished_at ? finished_at : seen.started_at
     const ended = { ...seen, started_at, finished_at }
     const loss = lossOf(tx, command)
-    return loss ? lose(tx, ended, loss) : conclude(tx, ended, { state, reason })
+    return loss ? lose(tx, ended, loss) : endAttempt(tx, ended, { state, reason })
   }
   if (state !== task.state) taskEvent(tx, task, state, reason)
   else if (state === 'Running' && reason && reason.code !== task.reason?.code) troubled(tx, task, reason)
   tx.put('tasks', task.id, { ...seen, state, reason })
-  settle(tx, task.workload)
+  failGang(tx, task.workload)
 }
 
 /** It goes on, without something that it was given. */
@@ -71,7 +71,7 @@ function beginOf(
   { workload }: TaskRow,
   { started_at }: TaskReport,
 ): Pick<TaskReport, 'started_at'> {
-  const created = tx.get('experiments', workload)?.created_at
+  const created = tx.get('workloads', workload)?.created_at
   return started_at && created && started_at < created ? { started_at: created } : {}
 }
 
@@ -94,7 +94,7 @@ export function copied(
   tx: Transaction,
   { task: id, attempt, kind, holders }: Extract<Command, { type: 'task.copied' }>,
 ): void {
-  const task = tx.need('tasks', id, 'task')
+  const task = tx.getOrThrow('tasks', id, 'task')
   const past = task.past?.findIndex((one) => one.attempt === attempt) ?? -1
   const of = past >= 0 ? task.past?.[past] : task.attempt === attempt ? task : undefined
   const kept = of?.[kind]

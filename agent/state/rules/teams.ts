@@ -1,11 +1,11 @@
 import { isFinal, ProblemError } from '../../../contract/index.ts'
-import type { PeopleCommand } from '../commands/users.ts'
+import type { UserCommand } from '../commands/users.ts'
 import type { TeamRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkNew, retire } from './names.ts'
 import { checkVersion } from './versions.ts'
 
-type Of<T extends PeopleCommand['type']> = Extract<PeopleCommand, { type: T }>
+type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
 
 /** Each membership is part of the row, which is written whole. */
 const mostMembers = 5000
@@ -27,8 +27,8 @@ export function put(tx: Transaction, { name, change, if_version }: Of<'team.put'
 
 /** Nothing may run that is charged to a team which is no more. */
 export function remove(tx: Transaction, { name }: Of<'team.delete'>): void {
-  tx.need('teams', name, 'team')
-  const open = [...tx.state.experiments.values()].filter(
+  tx.getOrThrow('teams', name, 'team')
+  const open = [...tx.state.workloads.values()].filter(
     ({ spec, state }) => spec.team === name && !isFinal(state),
   )
   if (open.length)
@@ -43,22 +43,22 @@ export function remove(tx: Transaction, { name }: Of<'team.delete'>): void {
   tx.event('team.deleted', subject(name), `${tx.who} deleted the team ${name}`)
 }
 
-export function setMember(tx: Transaction, { team, user, rank }: Of<'team.member'>): void {
-  const row = tx.need('teams', team, 'team')
-  if (rank !== null) tx.need('users', user, 'user')
+export function setMember(tx: Transaction, { team, user, role }: Of<'team.member'>): void {
+  const row = tx.getOrThrow('teams', team, 'team')
+  if (role !== null) tx.getOrThrow('users', user, 'user')
   const before = Object.hasOwn(row.members, user) ? row.members[user] : undefined
-  if (rank === null && before === undefined)
+  if (role === null && before === undefined)
     throw new ProblemError('not_found', `${user} is no member of the team ${team}`)
-  if (before === rank) return
+  if (before === role) return
   const { [user]: _, ...others } = row.members
-  if (rank === null) return left(tx, row, others, user)
+  if (role === null) return left(tx, row, others, user)
   if (Object.keys(others).length >= mostMembers)
     throw new ProblemError('conflict', `a team has at most ${mostMembers} members`)
-  tx.put('teams', team, { ...row, members: { ...others, [user]: rank } })
+  tx.put('teams', team, { ...row, members: { ...others, [user]: role } })
   tx.event(
     'team.member_set',
     subject(team),
-    `${tx.who} made ${user} ${rank === 'admin' ? 'an' : 'a'} ${rank} of the team ${team}`,
+    `${tx.who} made ${user} ${role === 'admin' ? 'an' : 'a'} ${role} of the team ${team}`,
   )
 }
 
@@ -83,10 +83,10 @@ export function leaveTeams(tx: Transaction, user: string): void {
  */
 export function checkOwnTeam(tx: Transaction, owner: string, team: string | undefined): void {
   const user = tx.get('users', owner)
-  if (!user || user.rank === 'admin' || team === undefined) return
+  if (!user || user.role === 'admin' || team === undefined) return
   const members: TeamRow['members'] = tx.get('teams', team)?.members ?? {}
-  const rank = Object.hasOwn(members, owner) ? members[owner] : undefined
-  if (rank === 'admin' || rank === 'member') return
+  const role = Object.hasOwn(members, owner) ? members[owner] : undefined
+  if (role === 'admin' || role === 'member') return
   throw new ProblemError(
     'forbidden',
     `${owner} is no member of the team ${team}, which this would be charged to`,

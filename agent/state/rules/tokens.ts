@@ -1,10 +1,10 @@
 import { ProblemError } from '../../../contract/index.ts'
-import type { PeopleCommand } from '../commands/users.ts'
+import type { UserCommand } from '../commands/users.ts'
 import type { TokenRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { ensureUid } from './uids.ts'
 
-type Of<T extends PeopleCommand['type']> = Extract<PeopleCommand, { type: T }>
+type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
 type Entry = readonly [sha256: string, token: TokenRow]
 
 /** The state is kept in memory: a script that signs in again and again must not fill it. */
@@ -16,7 +16,7 @@ export const tokenId = (sha256: string, { id }: Pick<TokenRow, 'id'>): string =>
 
 export function create(tx: Transaction, command: Of<'token.create'>): void {
   const { type: _, sha256, ...token } = command
-  const user = tx.need('users', token.user, 'user')
+  const user = tx.getOrThrow('users', token.user, 'user')
   if (user.disabled) throw new ProblemError('forbidden', `the account of ${user.name} is disabled`)
   for (const [key, other] of tx.state.tokens) if (other.expires_at <= tx.at) tx.delete('tokens', key)
   const same = [...tx.state.tokens].filter(
@@ -27,7 +27,7 @@ export function create(tx: Transaction, command: Of<'token.create'>): void {
   for (const [key] of oldest.slice(0, Math.max(0, same.length + 1 - mostSignIns))) tx.delete('tokens', key)
   tx.put('tokens', sha256, { ...token, created_at: tx.at })
   ensureUid(tx, user.name)
-  tx.put('users', user.name, { ...tx.need('users', user.name, 'user'), last_sign_in: tx.at })
+  tx.put('users', user.name, { ...tx.getOrThrow('users', user.name, 'user'), last_sign_in: tx.at })
   tx.event('user.signed_in', { kind: 'user', id: user.name }, `${user.name} signed in`)
 }
 

@@ -42,7 +42,7 @@ export function importRelease(
 }
 
 export function start(tx: Transaction, { version }: Of<'upgrade.start'>): void {
-  const release = tx.need('releases', version, 'imported version')
+  const release = tx.getOrThrow('releases', version, 'imported version')
   const before = tx.get('upgrade', key)
   if (before?.state === 'running' || before?.state === 'paused')
     throw new ProblemError('conflict', `an upgrade to ${before.version} is ${before.state} already`, {
@@ -110,7 +110,7 @@ function checkAll(state: State, manifest: ReleaseManifest, level: number): void 
 
 export function turn(tx: Transaction, { node: id }: Of<'upgrade.turn'>): void {
   const row = running(tx)
-  const node = tx.need('nodes', id, 'node')
+  const node = tx.getOrThrow('nodes', id, 'node')
   if (row.turn !== null || row.done.includes(id))
     throw new ProblemError('conflict', `it is not ${node.name}'s turn`)
   const from = { ...row.from, [id]: row.from[id] ?? node.inventory?.agent_version ?? '' }
@@ -121,7 +121,7 @@ export function turn(tx: Transaction, { node: id }: Of<'upgrade.turn'>): void {
 
 export function done(tx: Transaction, { node: id, version }: Of<'upgrade.done'>): void {
   const row = tx.get('upgrade', key)
-  const node = tx.need('nodes', id, 'node')
+  const node = tx.getOrThrow('nodes', id, 'node')
   // Told twice, or of an upgrade that is over.
   if (!row || row.turn !== id || wantedOf(row, id) !== version) return
   tx.put('upgrade', key, { ...row, turn: null, done: [...row.done, id] })

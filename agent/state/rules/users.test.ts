@@ -2,11 +2,11 @@ import { beforeEach, describe, expect, it } from 'vitest'
 import { type Actor, ProblemError, type Sharing } from '../../../contract/index.ts'
 import { apply } from '../apply.ts'
 import type { Command } from '../commands.ts'
-import type { PeopleCommand } from '../commands/users.ts'
+import type { UserCommand } from '../commands/users.ts'
 import { emptyState } from '../transaction.ts'
 import type { State, TableName } from '../state.ts'
 
-const root: Actor = { kind: 'user', name: 'root', rank: 'admin' }
+const root: Actor = { kind: 'user', name: 'root', role: 'admin' }
 let state: State
 let index: number
 let told: string[]
@@ -29,8 +29,8 @@ const refused = (command: Command, code: string, message?: RegExp) => {
   )
   expect(state).toBe(before)
 }
-const user = (name: string, more: Partial<Extract<PeopleCommand, { type: 'user.create' }>> = {}): void => {
-  run({ type: 'user.create', name, rank: 'member', password_hash: 'hash', ...more })
+const user = (name: string, more: Partial<Extract<UserCommand, { type: 'user.create' }>> = {}): void => {
+  run({ type: 'user.create', name, role: 'member', password_hash: 'hash', ...more })
 }
 const signIn = (name: string, sha256: string, more: object = {}) =>
   run({ type: 'token.create', sha256, user: name, expires_at: '2030-01-01T00:00:00.000Z', ...more })
@@ -50,14 +50,14 @@ describe('users', () => {
   it('have names that no other case of the same letters has, and that nobody new is ever given', () => {
     user('ana')
     refused(
-      { type: 'user.create', name: 'ANA', rank: 'member', password_hash: 'h' },
+      { type: 'user.create', name: 'ANA', role: 'member', password_hash: 'h' },
       'already_exists',
       /named ana/,
     )
     run({ type: 'user.delete', name: 'ana' })
     for (const name of ['ana', 'Ana'])
       refused(
-        { type: 'user.create', name, rank: 'member', password_hash: 'h' },
+        { type: 'user.create', name, role: 'member', password_hash: 'h' },
         'already_exists',
         /was deleted/,
       )
@@ -75,7 +75,7 @@ describe('users', () => {
     user('dan')
     expect(state.users.get('dan')?.uid).toBe(30_002)
     refused(
-      { type: 'user.create', name: 'eva', rank: 'member', password_hash: 'h', uid: 30_000 },
+      { type: 'user.create', name: 'eva', role: 'member', password_hash: 'h', uid: 30_000 },
       'already_exists',
       /bea/,
     )
@@ -90,12 +90,12 @@ describe('users', () => {
     const last = 'the last admin'
     refused({ type: 'user.delete', name: 'root' }, 'conflict', new RegExp(last))
     refused({ type: 'user.edit', name: 'root', change: { disabled: true } }, 'conflict', new RegExp(last))
-    refused({ type: 'user.edit', name: 'root', change: { rank: 'viewer' } }, 'conflict', new RegExp(last))
-    user('directory', { rank: 'admin', source: 'ldap', password_hash: '' })
+    refused({ type: 'user.edit', name: 'root', change: { role: 'viewer' } }, 'conflict', new RegExp(last))
+    user('directory', { role: 'admin', source: 'ldap', password_hash: '' })
     refused({ type: 'user.delete', name: 'root' }, 'conflict', new RegExp(last))
-    user('ana', { rank: 'admin' })
+    user('ana', { role: 'admin' })
     run({ type: 'user.edit', name: 'ana', change: { disabled: true } })
-    refused({ type: 'user.edit', name: 'root', change: { rank: 'member' } }, 'conflict', new RegExp(last))
+    refused({ type: 'user.edit', name: 'root', change: { role: 'member' } }, 'conflict', new RegExp(last))
     run({ type: 'user.edit', name: 'ana', change: { disabled: false } })
     run({ type: 'user.delete', name: 'root' })
     refused({ type: 'user.delete', name: 'ana' }, 'conflict', new RegExp(last))
@@ -104,14 +104,14 @@ describe('users', () => {
   it('lose tokens, memberships and their place when they are deleted; their work stays', () => {
     user('ana')
     run({ type: 'team.put', name: 'vision', change: {} })
-    run({ type: 'team.member', team: 'vision', user: 'ana', rank: 'admin' })
+    run({ type: 'team.member', team: 'vision', user: 'ana', role: 'admin' })
     signIn('ana', 'a1')
     const spec = { name: 'train', type: 'script' as const, tags: [], team: 'vision', roles: {} }
-    run({ type: 'experiment.create', id: 'exp-1', spec, owner: 'ana' })
+    run({ type: 'workload.create', kind: 'experiment', id: 'exp-1', spec, owner: 'ana' })
     run({ type: 'user.delete', name: 'ana' })
     expect(keys('tokens')).toEqual([])
     expect(state.teams.get('vision')?.members).toEqual({})
-    expect(state.experiments.get('exp-1')?.owner).toBe('ana')
+    expect(state.workloads.get('exp-1')?.owner).toBe('ana')
   })
 
   it('lose all tokens when they are disabled, and get none until they are enabled', () => {
@@ -155,9 +155,9 @@ describe('users', () => {
   it('change only as whoever changes them saw them, and are told of only when they do', () => {
     user('ana')
     const version = state.users.get('ana')?.resource_version ?? 0
-    run({ type: 'user.edit', name: 'ana', change: { rank: 'member', disabled: false } })
+    run({ type: 'user.edit', name: 'ana', change: { role: 'member', disabled: false } })
     expect(told).toEqual(['user.created'])
-    run({ type: 'user.edit', name: 'ana', change: { rank: 'viewer' }, if_version: version })
+    run({ type: 'user.edit', name: 'ana', change: { role: 'viewer' }, if_version: version })
     refused({ type: 'user.edit', name: 'ana', change: {}, if_version: version }, 'precondition_failed')
     refused({ type: 'user.edit', name: 'nobody', change: {} }, 'not_found')
   })
@@ -199,24 +199,24 @@ describe('tokens', () => {
 })
 
 describe('teams', () => {
-  it('are of people who exist, each with a rank', () => {
+  it('are of people who exist, each with a role', () => {
     user('ana')
     run({ type: 'team.put', name: 'vision', change: { description: 'sees' } })
-    refused({ type: 'team.member', team: 'vision', user: 'nobody', rank: 'member' }, 'not_found')
-    refused({ type: 'team.member', team: 'none', user: 'ana', rank: 'member' }, 'not_found')
-    refused({ type: 'team.member', team: 'vision', user: 'ana', rank: null }, 'not_found')
-    refused({ type: 'team.member', team: 'vision', user: 'constructor', rank: null }, 'not_found')
-    run({ type: 'team.member', team: 'vision', user: 'ana', rank: 'member' })
-    run({ type: 'team.member', team: 'vision', user: 'ana', rank: 'admin' })
+    refused({ type: 'team.member', team: 'vision', user: 'nobody', role: 'member' }, 'not_found')
+    refused({ type: 'team.member', team: 'none', user: 'ana', role: 'member' }, 'not_found')
+    refused({ type: 'team.member', team: 'vision', user: 'ana', role: null }, 'not_found')
+    refused({ type: 'team.member', team: 'vision', user: 'constructor', role: null }, 'not_found')
+    run({ type: 'team.member', team: 'vision', user: 'ana', role: 'member' })
+    run({ type: 'team.member', team: 'vision', user: 'ana', role: 'admin' })
     expect(state.teams.get('vision')?.members).toEqual({ ana: 'admin' })
-    run({ type: 'team.member', team: 'vision', user: 'ana', rank: null })
+    run({ type: 'team.member', team: 'vision', user: 'ana', role: null })
     expect(state.teams.get('vision')?.members).toEqual({})
   })
 
   it('are not deleted while something of theirs runs, nor is their name given again', () => {
     run({ type: 'team.put', name: 'vision', change: {} })
     const spec = { name: 'train', type: 'script' as const, tags: [], team: 'vision', roles: {} }
-    run({ type: 'experiment.create', id: 'exp-1', spec, owner: 'root' })
+    run({ type: 'workload.create', kind: 'experiment', id: 'exp-1', spec, owner: 'root' })
     refused({ type: 'team.delete', name: 'vision' }, 'conflict', /exp|1 experiment/)
     run({ type: 'team.put', name: 'speech', change: {} })
     run({ type: 'team.delete', name: 'speech' })
@@ -227,26 +227,32 @@ describe('teams', () => {
     user('ana')
     run({ type: 'team.put', name: 'vision', change: {} })
     const spec = { name: 'train', type: 'script' as const, tags: [], team: 'vision', roles: {} }
-    const submit = (id: string, owner: string): Command => ({ type: 'experiment.create', id, spec, owner })
+    const submit = (id: string, owner: string): Command => ({
+      type: 'workload.create',
+      kind: 'experiment',
+      id,
+      spec,
+      owner,
+    })
     refused(submit('exp-1', 'ana'), 'forbidden', /no member of the team vision/)
-    run({ type: 'team.member', team: 'vision', user: 'ana', rank: 'viewer' })
+    run({ type: 'team.member', team: 'vision', user: 'ana', role: 'viewer' })
     refused(submit('exp-1', 'ana'), 'forbidden')
-    run({ type: 'team.member', team: 'vision', user: 'ana', rank: 'member' })
+    run({ type: 'team.member', team: 'vision', user: 'ana', role: 'member' })
     run(submit('exp-1', 'ana'))
   })
 })
 
 describe('sharing', () => {
-  const share = (sharing: Sharing, id = 'exp-1'): Command => ({ type: 'experiment.share', id, sharing })
+  const share = (sharing: Sharing, id = 'exp-1'): Command => ({ type: 'workload.share', id, sharing })
   beforeEach(() => {
     user('ana')
     const spec = { name: 'train', type: 'script' as const, tags: [], roles: {} }
-    run({ type: 'experiment.create', id: 'exp-1', spec, owner: 'ana' })
+    run({ type: 'workload.create', kind: 'experiment', id: 'exp-1', spec, owner: 'ana' })
   })
 
   it('is with people and teams that there are, each once', () => {
     run(share({ visibility: 'everyone', shares: [{ with: 'user:root', level: 'write' }] }))
-    expect(state.experiments.get('exp-1')?.sharing?.visibility).toBe('everyone')
+    expect(state.workloads.get('exp-1')?.sharing?.visibility).toBe('everyone')
     refused(
       share({ visibility: 'private', shares: [{ with: 'team:none', level: 'read' }] }),
       'invalid_request',

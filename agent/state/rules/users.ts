@@ -1,5 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
-import type { PeopleCommand, UserChange } from '../commands/users.ts'
+import type { UserCommand, UserChange } from '../commands/users.ts'
 import type { State, UserRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkNew, retire } from './names.ts'
@@ -9,12 +9,12 @@ import { endTokens } from './tokens.ts'
 import { checkUid, nextUid } from './uids.ts'
 import { checkVersion } from './versions.ts'
 
-type Of<T extends PeopleCommand['type']> = Extract<PeopleCommand, { type: T }>
+type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
 export type NewUser = Omit<Of<'user.create'>, 'type'>
 
 export function create(tx: Transaction, { type: _, ...user }: Of<'user.create'>): void {
   addUser(tx, user)
-  tx.event('user.created', subject(user.name), `${tx.who} made the account of ${user.name}, a ${user.rank}`)
+  tx.event('user.created', subject(user.name), `${tx.who} made the account of ${user.name}, a ${user.role}`)
 }
 
 /** Whoever makes people, makes them here. The caller tells of it. */
@@ -23,11 +23,11 @@ export function addUser(tx: Transaction, { uid, ...user }: NewUser): UserRow {
   if (uid !== undefined) checkUid(tx.state, uid, user.name)
   const row = { ...user, created_at: tx.at, uid: uid ?? nextUid(tx.state) }
   tx.put('users', user.name, row)
-  return tx.need('users', user.name, 'user')
+  return tx.getOrThrow('users', user.name, 'user')
 }
 
 export function edit(tx: Transaction, { name, change, if_version }: Of<'user.edit'>): void {
-  const before = tx.need('users', name, 'user')
+  const before = tx.getOrThrow('users', name, 'user')
   checkVersion(`the user ${name}`, before.resource_version, if_version)
   if (change.uid !== undefined) checkUid(tx.state, change.uid, name)
   const next: UserRow = { ...before, ...change }
@@ -49,7 +49,7 @@ export function edit(tx: Transaction, { name, change, if_version }: Of<'user.edi
 const wordOf =
   (next: UserRow) =>
   (key: keyof UserChange): string =>
-    key === 'rank' || key === 'uid' ? `the ${key} (${next[key]})` : key.replace('_', ' ')
+    key === 'role' || key === 'uid' ? `the ${key} (${next[key]})` : key.replace('_', ' ')
 
 function tellDisabled(tx: Transaction, { name, disabled }: UserRow): void {
   if (!disabled) return tx.event('user.enabled', subject(name), `${tx.who} enabled ${name}`)
@@ -61,7 +61,7 @@ export function setPassword(
   tx: Transaction,
   { name, password_hash, must_change, keep }: Of<'user.password'>,
 ): void {
-  const before = tx.need('users', name, 'user')
+  const before = tx.getOrThrow('users', name, 'user')
   if (before.source !== undefined)
     throw new ProblemError('conflict', `the password of ${name} is kept by ${before.source}, not here`, {
       hint: 'Change it there.',
@@ -82,7 +82,7 @@ export function rehash(tx: Transaction, { name, before, password_hash }: Of<'use
 
 /** What they made stays under their name, which nobody else is ever given. */
 export function remove(tx: Transaction, { name }: Of<'user.delete'>): void {
-  const row = tx.need('users', name, 'user')
+  const row = tx.getOrThrow('users', name, 'user')
   if (isMainstay(row)) checkAnother(tx.state, name)
   endTokens(tx, name)
   leaveTeams(tx, name)
@@ -93,13 +93,13 @@ export function remove(tx: Transaction, { name }: Of<'user.delete'>): void {
 }
 
 /** An admin who can sign in whatever becomes of identity providers. */
-const isMainstay = ({ rank, disabled, source }: UserRow): boolean =>
-  rank === 'admin' && !disabled && source === undefined
+const isMainstay = ({ role, disabled, source }: UserRow): boolean =>
+  role === 'admin' && !disabled && source === undefined
 
 function checkAnother({ users }: State, name: string): void {
   if (users.some((other) => other.name !== name && isMainstay(other))) return
   throw new ProblemError('conflict', `${name} is the last admin who can sign in with a password kept here`, {
-    hint: 'Make another person an admin first: `submarine user edit NAME --rank admin`.',
+    hint: 'Make another person an admin first: `submarine user edit NAME --role admin`.',
   })
 }
 

@@ -7,7 +7,8 @@ import {
 } from '../../../contract/index.ts'
 import type { Command, Results } from '../commands.ts'
 import { tasksOfSpec } from '../spec-tasks.ts'
-import type { ExperimentRow } from '../state.ts'
+import { descendantsOf } from '../references.ts'
+import type { WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { use as useUpload } from './blobs.ts'
 import { boundedPause } from './end-attempt.ts'
@@ -19,7 +20,7 @@ import { defaultQueue, queueOf } from '../workloads.ts'
 import { checkContainer } from './policy.ts'
 import { checkOwnTeam } from './teams.ts'
 import { ensureUid } from './uids.ts'
-import { experimentVersion, follow, requestStop, tasksOf } from './status.ts'
+import { workloadVersion, updateStatus, requestStop, tasksOf, workloadEvent } from './status.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -30,8 +31,8 @@ const keysAtOnce = 1000
 
 export function create(
   tx: Transaction,
-  { id, spec, owner, idempotency }: Of<'experiment.create'>,
-): Results['experiment.create'] {
+  { id, kind, parent, spec, owner, idempotency }: Of<'workload.create'>,
+): Results['workload.create'] {
   if (idempotency) {
     const seen = tx.get('idempotency', idempotency.key)
     if (seen && seen.request_sha256 !== idempotency.request_sha256)
@@ -39,7 +40,8 @@ export function create(
     if (seen) return { id: seen.made, made: false }
     remember(tx, idempotency.key, { request_sha256: idempotency.request_sha256, made: id })
   }
-  if (tx.get('experiments', id)) throw new ProblemError('conflict', `the id ${id} is taken`)
+  if (tx.get('workloads', id)) throw new ProblemError('conflict', `the id ${id} is taken`)
+  if (parent !== undefined) checkParent(tx, parent)
   checkQueue(tx.state, spec)
   if (tx.actor.startsWith('user:')) checkActive(tx.state, owner, sizeOfSpec(spec))
   checkOwnTeam(tx, owner, spec.team)
@@ -49,8 +51,10 @@ export function create(
   ensureUid(tx, owner)
   const tasks = tasksOfSpec(spec).map((task) => addTask(tx, id, task))
   const usual = queueOf(tx.state, spec.queue ?? defaultQueue).default_runtime_seconds
-  tx.put('experiments', id, {
+  tx.put('workloads', id, {
     id,
+    kind,
+    ...(parent === undefined ? {} : { parent }),
     name: spec.name,
     owner,
     spec,
@@ -64,8 +68,15 @@ export function create(
     ...(spec.description ? { description: spec.description } : {}),
     ...(usual === null ? {} : { usual_limit_seconds: usual }),
   })
-  tx.event('experiment.accepted', { kind: 'experiment', id }, `${owner} submitted ${spec.name}`)
+  workloadEvent(tx, { kind, id }, 'accepted', `${owner} submitted ${spec.name}`)
   return { id, made: true }
+}
+
+/** A child that is created after its parent was stopped would never be stopped itself. */
+function checkParent(tx: Transaction, id: string): void {
+  const { stop_requested, state } = tx.getOrThrow('workloads', id, 'workload')
+  if (stop_requested || isFinal(state))
+    throw new ProblemError('conflict', `The parent workload ${id} is stopping or has finished.`)
 }
 
 function addTask(tx: Transaction, workload: string, task: ReturnType<typeof tasksOfSpec>[number]): string {
@@ -101,12 +112,12 @@ function remember(tx: Transaction, key: string, row: { request_sha256: string; m
 }
 
 /** A merge patch (RFC 7396). One that changes nothing leaves the version as it is. */
-export function edit(tx: Transaction, { id, patch, if_version }: Of<'experiment.edit'>): void {
-  const experiment = tx.need('experiments', id, 'experiment')
-  const version = experimentVersion(experiment, tasksOf(tx, experiment))
+export function edit(tx: Transaction, { id, patch, if_version }: Of<'workload.edit'>): void {
+  const workload = tx.getOrThrow('workloads', id, 'workload')
+  const version = workloadVersion(workload, tasksOf(tx, workload))
   if (if_version !== undefined && if_version !== version)
     throw new ProblemError('precondition_failed', `${id} is at version ${version}`)
-  const { description = '', tags = {} } = experiment
+  const { description = '', tags = {} } = workload
   const next = {
     description: patch.description === undefined ? description : (patch.description ?? ''),
     tags: mergedTags(tags, patch.tags),
@@ -116,17 +127,18 @@ export function edit(tx: Transaction, { id, patch, if_version }: Of<'experiment.
     ...(sameTags(next.tags, tags) ? [] : ['tags']),
   ]
   if (!changed.length) return
-  const bytes = bytesOfRow({ ...experiment, ...next }) - bytesOfRow(experiment)
-  if (bytes > 0) checkActive(tx.state, experiment.owner, { experiments: 0, tasks: 0, bytes })
-  tx.put('experiments', id, { ...experiment, ...next })
-  tx.event(
-    'experiment.edited',
-    { kind: 'experiment', id },
-    `${tx.who} changed the ${changed.join(' and the ')} of ${experiment.name}`,
+  const bytes = bytesOfRow({ ...workload, ...next }) - bytesOfRow(workload)
+  if (bytes > 0) checkActive(tx.state, workload.owner, { workloads: 0, tasks: 0, bytes })
+  tx.put('workloads', id, { ...workload, ...next })
+  workloadEvent(
+    tx,
+    workload,
+    'edited',
+    `${tx.who} changed the ${changed.join(' and the ')} of ${workload.name}`,
   )
 }
 
-type Tags = NonNullable<ExperimentRow['tags']>
+type Tags = NonNullable<WorkloadRow['tags']>
 
 function mergedTags(tags: Tags, patch: ExperimentPatch['tags']): Tags {
   if (patch === undefined) return tags
@@ -148,40 +160,42 @@ function sameTags(a: Tags, b: Tags): boolean {
   )
 }
 
-export function stop(tx: Transaction, { id, force }: Of<'experiment.stop'>): void {
-  const experiment = tx.need('experiments', id, 'experiment')
-  if (isFinal(experiment.state))
-    throw new ProblemError('conflict', `${experiment.name} has ended already: ${experiment.state}`, {
+export function stop(tx: Transaction, { id, force }: Of<'workload.stop'>): void {
+  const workload = tx.getOrThrow('workloads', id, 'workload')
+  if (isFinal(workload.state))
+    throw new ProblemError('conflict', `${workload.name} has ended already: ${workload.state}`, {
       hint: 'There is nothing left to stop.',
     })
-  const marked = force ? { ...experiment, kill_requested: true } : experiment
-  if (force) tx.put('experiments', id, marked)
-  if (experiment.stop_requested) return
-  tx.event(
-    'experiment.stop_requested',
-    { kind: 'experiment', id },
-    `${tx.who} asked to stop ${experiment.name}`,
-  )
+  for (const row of [workload, ...descendantsOf(tx.state, id)])
+    if (!isFinal(row.state)) stopOne(tx, row, force)
+}
+
+function stopOne(tx: Transaction, workload: WorkloadRow, force = false): void {
+  const marked = force ? { ...workload, kill_requested: true } : workload
+  if (force) tx.put('workloads', workload.id, marked)
+  if (workload.stop_requested) return
+  workloadEvent(tx, workload, 'stop_requested', `${tx.who} asked to stop ${workload.name}`)
   requestStop(tx, marked, { code: 'stopped', message: `stopped by ${tx.who}` })
 }
 
-export function remove(tx: Transaction, { id, if_version }: Of<'experiment.delete'>): void {
-  const experiment = tx.need('experiments', id, 'experiment')
-  if (if_version !== undefined && if_version !== experiment.resource_version)
-    throw new ProblemError('precondition_failed', `${id} is at version ${experiment.resource_version}`)
-  if (!isFinal(experiment.state))
-    throw new ProblemError('conflict', `${experiment.name} is ${experiment.state}`, {
-      hint: 'Stop it first.',
-    })
-  for (const task of experiment.tasks) tx.delete('tasks', task)
-  tx.delete('experiments', id)
-  tx.event('experiment.deleted', { kind: 'experiment', id }, `${tx.who} deleted ${experiment.name}`)
+/** Deletes a finished workload with its descendants. Throws ProblemError `conflict` if one of them is active. */
+export function remove(tx: Transaction, { id, if_version }: Of<'workload.delete'>): void {
+  const workload = tx.getOrThrow('workloads', id, 'workload')
+  if (if_version !== undefined && if_version !== workload.resource_version)
+    throw new ProblemError('precondition_failed', `${id} is at version ${workload.resource_version}`)
+  for (const row of [workload, ...descendantsOf(tx.state, id)]) {
+    if (!isFinal(row.state))
+      throw new ProblemError('conflict', `${row.name} is ${row.state}`, { hint: 'Stop it first.' })
+    for (const task of row.tasks) tx.delete('tasks', task)
+    tx.delete('workloads', row.id)
+    workloadEvent(tx, row, 'deleted', `${tx.who} deleted ${row.name}`)
+  }
 }
 
 /** Why what waits of it waits: all of a gang, or the tasks of an array that have no place yet. */
 export function queue(tx: Transaction, { id, reason }: Of<'workload.wait'>): void {
-  const experiment = tx.need('experiments', id, 'experiment')
-  const waiting = tasksOf(tx, experiment).filter(waits)
+  const workload = tx.getOrThrow('workloads', id, 'workload')
+  const waiting = tasksOf(tx, workload).filter(waits)
   const told = waiting.every((task) => task.state === 'Queued' && sameReason(task.reason, reason))
   const first = waiting[0]
   if (!first || told) return
@@ -189,17 +203,12 @@ export function queue(tx: Transaction, { id, reason }: Of<'workload.wait'>): voi
     const bounded = boundedPause(tx, workloadFor(tx, task), task)
     tx.put('tasks', task.id, { ...task, ...bounded, state: 'Queued', reason })
   }
-  tx.put('experiments', id, { ...experiment, reason })
-  follow(tx, id)
+  tx.put('workloads', id, { ...workload, reason })
+  updateStatus(tx, id)
   // That it waits now was told with its state. The sentence may name figures that change every second: only a new cause is told.
   const isNew = first.state !== 'Queued' || first.reason?.code !== reason.code
-  if (isNew && tx.get('experiments', id)?.state === experiment.state)
-    tx.event(
-      'experiment.queued',
-      { kind: 'experiment', id },
-      `${experiment.name} waits: ${reason.message}`,
-      reason,
-    )
+  if (isNew && tx.get('workloads', id)?.state === workload.state)
+    workloadEvent(tx, workload, 'queued', `${workload.name} waits: ${reason.message}`, reason)
 }
 
 const sameReason = (a: Reason | null, b: Reason) => a?.code === b.code && a.message === b.message

@@ -43,7 +43,7 @@ export function membershipOf(store: ProfileStore, cluster: CurrentCluster): Memb
       await cluster.show(store.current)
       const signal = AbortSignal.timeout(patienceMs)
       const { token } = await ask(id, (client) =>
-        client.call('session.create', { body: { user, password }, signal }),
+        client.call('login.create', { body: { user, password }, signal }),
       )
       cluster.signedIn(token, id)
     },

@@ -4,9 +4,9 @@
   import { getConsole } from '../context.ts'
   import { endedOf } from './ended.ts'
 
-  const { cluster, notices, session } = getConsole()
+  const { cluster, notices, login } = getConsole()
   let open = $state(false)
-  const ended = $derived(endedOf(cluster.experiments, session, notices.since))
+  const ended = $derived(endedOf(cluster.experiments, login, notices.since))
   /** What went well was seen when it was asked for. */
   const unseen = $derived(
     notices.past.filter(({ kind, at }) => kind === 'bad' && at > notices.seen).length +

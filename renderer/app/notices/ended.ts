@@ -1,13 +1,13 @@
 import type { ExperimentSummary } from '../../../contract/api/objects.ts'
 import { isFinal } from '../../../contract/workload/states.ts'
-import type { Session } from '../../state/login.svelte.ts'
+import type { Login } from '../../state/login.svelte.ts'
 
 /** One's own experiments that ended after that time, ms. */
 export const endedOf = (
   experiments: readonly ExperimentSummary[],
-  session: Pick<Session, 'owns'>,
+  login: Pick<Login, 'owns'>,
   since: number,
 ): ExperimentSummary[] =>
   experiments.filter(
-    (one) => isFinal(one.state) && Date.parse(one.finished_at ?? '') > since && session.owns(one),
+    (one) => isFinal(one.state) && Date.parse(one.finished_at ?? '') > since && login.owns(one),
   )

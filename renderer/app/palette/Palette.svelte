@@ -14,7 +14,7 @@
     close: () => void
   }
   const { showShortcuts, close }: Props = $props()
-  const { cluster, notices, preferences, router, session } = getConsole()
+  const { cluster, notices, preferences, router, login } = getConsole()
   const id = $props.id()
   const before = recent()
   let dialog: HTMLDialogElement
@@ -23,11 +23,11 @@
   let at = $state(0)
   // As it was when it was opened: what is chosen must not move away under the keys.
   const doers: Doers = {
-    may: (route, asked) => session.may(route, asked),
+    may: (route, asked) => login.may(route, asked),
     choose: (what, value) => preferences.choose(what, value),
     speak: (language) => (preferences.language = language),
     copyPage: () => void copyPage(),
-    signOut: () => void session.signOut(),
+    signOut: () => void login.signOut(),
     showShortcuts: () => showShortcuts(),
   }
   const first = commandsFor(cluster.nodes, cluster.experiments, doers)

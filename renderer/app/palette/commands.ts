@@ -1,6 +1,6 @@
 import type { Node } from '../../../contract/cluster/nodes.ts'
 import type { ExperimentSummary } from '../../../contract/api/objects.ts'
-import type { Asked } from '../../../contract/api/permission.ts'
+import type { AccessTarget } from '../../../contract/api/permission.ts'
 import type { RouteId } from '../../../contract/api/routes.ts'
 import { looks, densities, pages } from '../../messages/app.ts'
 import { type Language, languages } from '../../messages/language.ts'
@@ -24,7 +24,7 @@ export interface Command {
 
 export interface Doers {
   /** What somebody may not do is not offered. */
-  readonly may: (route: RouteId, asked?: Asked) => boolean
+  readonly may: (route: RouteId, asked?: AccessTarget) => boolean
   readonly choose: <K extends keyof Choices>(what: K, value: Choices[K]) => void
   readonly speak: (language: Language) => void
   readonly copyPage: () => void

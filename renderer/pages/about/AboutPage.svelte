@@ -13,11 +13,11 @@
   import type { Column } from '../../ui/table.ts'
   import { Dependencies, type Dependency } from './dependencies.svelte.ts'
 
-  const { session } = getConsole()
+  const { login } = getConsole()
   const dependencies = new Dependencies()
   void dependencies.load()
 
-  const version = $derived(session.version)
+  const version = $derived(login.version)
   const facts = $derived<Fact[]>([
     { name: t.version, value: version ? `${version.version}, API ${version.api}` : unknown },
     { name: t.licence, value: 'Apache-2.0' },

@@ -18,8 +18,8 @@
   }
   const { experiments, done }: Props = $props()
   const shell = getConsole()
-  const stoppable = $derived(experiments.filter((one) => canStop(shell.session, one)))
-  const deletable = $derived(experiments.filter((one) => canDelete(shell.session, one)))
+  const stoppable = $derived(experiments.filter((one) => canStop(shell.login, one)))
+  const deletable = $derived(experiments.filter((one) => canDelete(shell.login, one)))
   const comparable = $derived(experiments.length > 1 && experiments.length <= mostCompared)
   const comparison = $derived(href('compare', undefined, { ids: experiments.map(({ id }) => id).join(',') }))
   let asking = $state<'stop' | 'delete'>()

@@ -23,8 +23,8 @@
   let asking = $state<'stop' | 'kill' | 'delete'>()
 
   whenAsked({
-    stop: () => (asking = canStop(shell.session, experiment) ? 'stop' : undefined),
-    delete: () => (asking = canDelete(shell.session, experiment) ? 'delete' : undefined),
+    stop: () => (asking = canStop(shell.login, experiment) ? 'stop' : undefined),
+    delete: () => (asking = canDelete(shell.login, experiment) ? 'delete' : undefined),
   })
 
   let extending = $state(false)
@@ -36,22 +36,22 @@
   }
 </script>
 
-{#if canStop(shell.session, experiment)}
+{#if canStop(shell.login, experiment)}
   <Button icon={CircleStop} onclick={() => (asking = 'stop')}>{t.stop}</Button>
-{:else if !isFinal(experiment.state) && shell.session.may('experiments.stop', asked(experiment))}
+{:else if !isFinal(experiment.state) && shell.login.may('experiments.stop', asked(experiment))}
   <Button icon={CircleStop} onclick={() => (asking = 'kill')}>{t.forceStop}</Button>
 {/if}
-{#if canExtend(shell.session, experiment)}
+{#if canExtend(shell.login, experiment)}
   <Button icon={ClockPlus} onclick={() => (extending = true)}>{t.extend}</Button>
 {/if}
-{#if isFinal(experiment.state) && shell.session.may('experiments.create')}
+{#if isFinal(experiment.state) && shell.login.may('experiments.create')}
   <Button icon={RotateCw} busy={again} onclick={() => void repeat()}>{t.runAgain}</Button>
 {/if}
-{#if shell.session.may('experiments.create')}
+{#if shell.login.may('experiments.create')}
   <Button icon={CopyPlus} href={href('newExperiment', undefined, { from: experiment.id })}>{t.clone}</Button>
 {/if}
 <ShareExperiment {experiment} />
-{#if canDelete(shell.session, experiment)}
+{#if canDelete(shell.login, experiment)}
   <Button kind="danger" icon={Trash2} onclick={() => (asking = 'delete')}>{words.delete}</Button>
 {/if}
 

@@ -22,13 +22,13 @@
   import OlderExperiments from './OlderExperiments.svelte'
   import Templates from './Templates.svelte'
 
-  const { cluster, router, session } = getConsole()
-  const mayCreate = $derived(session.may('experiments.create'))
+  const { cluster, router, login } = getConsole()
+  const mayCreate = $derived(login.may('experiments.create'))
   const filter = $derived(filterOf(router.query('state')))
   const text = $derived(router.query('q'))
   const mine = $derived(router.query('mine') === '1')
   const today = $derived(new Date(clock.now).setHours(0, 0, 0, 0))
-  const found = $derived(search(cluster.experiments, text).filter((one) => !mine || session.owns(one)))
+  const found = $derived(search(cluster.experiments, text).filter((one) => !mine || login.owns(one)))
   const rows = $derived(found.filter((experiment) => shows(filter, experiment, today)))
   const metrics = $derived(metricsOf(cluster.experiments, cluster.results))
   const metric = $derived(metrics.find((one) => one === router.query('metric')) ?? metrics[0])
@@ -102,7 +102,7 @@
     </EmptyState>
   {:else}
     <EmptyState
-      title={session.me && !mayCreate ? t.noneForYou : t.noExperiments}
+      title={login.me && !mayCreate ? t.noneForYou : t.noExperiments}
       icon={FlaskConical}
       {...mayCreate ? { actions: firstSteps } : {}}
     >
@@ -111,7 +111,7 @@
     {#if mayCreate}<div class="templates"><Templates /></div>{/if}
   {/if}
 </Card>
-<OlderExperiments {text} {filter} owner={mine ? session.user : undefined} />
+<OlderExperiments {text} {filter} owner={mine ? login.user : undefined} />
 
 <style>
   .tools {

@@ -18,13 +18,13 @@
   import { templateOf, templates } from './templates.ts'
   import Templates from './Templates.svelte'
 
-  const { api, router, notices, session, uploads } = getConsole()
+  const { api, router, notices, login, uploads } = getConsole()
   const from = router.query('from')
   const node = router.query('node')
   const mig = router.query('mig')
   const template = router.query('template')
   const source = from || node + mig || template
-  const form = new NewExperiment(api, uploads, new Drafts(session.user ?? '', source))
+  const form = new NewExperiment(api, uploads, new Drafts(login.user ?? '', source))
   let element: HTMLFormElement
 
   onMount(async () => {

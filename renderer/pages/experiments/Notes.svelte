@@ -11,7 +11,7 @@
 
   /** What people wrote about it since it was submitted. */
   const { experiment }: { experiment: Experiment } = $props()
-  const { session } = getConsole()
+  const { login } = getConsole()
   let editing = $state(false)
   const tags = $derived(Object.entries(experiment.tags))
 </script>
@@ -19,7 +19,7 @@
 <div class={['notes', { bare: !experiment.description && !tags.length }]}>
   {#if experiment.description}<p class="text">{experiment.description}</p>{/if}
   {#each tags as tag (tag[0])}<Badge>{tagText(tag)}</Badge>{/each}
-  {#if session.may('experiments.edit', asked(experiment))}
+  {#if login.may('experiments.edit', asked(experiment))}
     <Button small kind="quiet" icon={Pencil} label={t.editNotes} onclick={() => (editing = true)}>
       {experiment.description || tags.length ? t.edit : t.describe}
     </Button>

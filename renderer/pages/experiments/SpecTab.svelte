@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { Experiment } from '../../../contract/api/objects.ts'
-  import { respell } from '../../../contract/workload/spec-to-input.ts'
+  import { specToInput } from '../../../contract/workload/spec-to-input.ts'
   import { t } from '../../messages/experiments.ts'
   import Card from '../../ui/Card.svelte'
   import Choice from '../../ui/Choice.svelte'
@@ -18,5 +18,5 @@
   {#snippet aside()}
     <Choice label={t.format} options={formats} current={format} select={(key) => (format = key)} />
   {/snippet}
-  <SpecText value={respell(experiment.spec)} {format} />
+  <SpecText value={specToInput(experiment.spec)} {format} />
 </Card>

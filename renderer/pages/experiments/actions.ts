@@ -1,32 +1,30 @@
 import type { ExperimentSummary } from '../../../contract/api/objects.ts'
-import type { Asked } from '../../../contract/api/permission.ts'
+import type { AccessTarget } from '../../../contract/api/permission.ts'
 import { isFinal } from '../../../contract/workload/states.ts'
 import type { Console } from '../../app/context.ts'
 import { t } from '../../messages/experiments.ts'
-import type { Session } from '../../state/login.svelte.ts'
+import type { Login } from '../../state/login.svelte.ts'
 import { countTasks } from './experiments.ts'
 
 /** The object that a right is asked for. */
-export const asked = ({ owner, spec, sharing }: ExperimentSummary): Asked => ({
+export const asked = ({ owner, spec, sharing }: ExperimentSummary): AccessTarget => ({
   owner,
   team: spec.team ?? null,
   sharing,
 })
 
-type Rights = Pick<Session, 'may'>
+type Rights = Pick<Login, 'may'>
 
-export const canStop = (session: Rights, experiment: ExperimentSummary): boolean =>
-  !isFinal(experiment.state) &&
-  !experiment.stop_requested &&
-  session.may('experiments.stop', asked(experiment))
-export const canDelete = (session: Rights, experiment: ExperimentSummary): boolean =>
-  isFinal(experiment.state) && session.may('experiments.delete', asked(experiment))
+export const canStop = (login: Rights, experiment: ExperimentSummary): boolean =>
+  !isFinal(experiment.state) && !experiment.stop_requested && login.may('experiments.stop', asked(experiment))
+export const canDelete = (login: Rights, experiment: ExperimentSummary): boolean =>
+  isFinal(experiment.state) && login.may('experiments.delete', asked(experiment))
 /** It has a limit that can be raised. */
-export const canExtend = (session: Rights, experiment: ExperimentSummary): boolean =>
+export const canExtend = (login: Rights, experiment: ExperimentSummary): boolean =>
   typeof experiment.limit_seconds === 'number' &&
   !isFinal(experiment.state) &&
   !experiment.stop_requested &&
-  session.may('experiments.extend', asked(experiment))
+  login.may('experiments.extend', asked(experiment))
 
 /** What becomes of its tasks when it is stopped. */
 export const stopEffect = (experiment: ExperimentSummary): string =>

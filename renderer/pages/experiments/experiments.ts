@@ -1,7 +1,7 @@
 import { experimentSearch } from '../../../contract/workload/experiment-search.ts'
 import type { Node } from '../../../contract/cluster/nodes.ts'
 import type { ExperimentSummary, Task } from '../../../contract/api/objects.ts'
-import { isFinal, type State, states } from '../../../contract/workload/states.ts'
+import { isFinal, type RunState, runStates } from '../../../contract/workload/states.ts'
 
 export const filters = [
   'all',
@@ -20,7 +20,7 @@ type StateFilter = Exclude<Filter, 'FailedToday'>
 export const filterOf = (text: string): Filter => filters.find((filter) => filter === text) ?? 'all'
 
 /** Which states a filter shows: people think of what waits as queued, however far it got. */
-const shownBy: Record<StateFilter, (state: State) => boolean> = {
+const shownBy: Record<StateFilter, (state: RunState) => boolean> = {
   all: () => true,
   open: (state) => !isFinal(state),
   Running: (state) => state === 'Running' || state === 'Starting',
@@ -30,7 +30,7 @@ const shownBy: Record<StateFilter, (state: State) => boolean> = {
   Stopped: (state) => state === 'Stopped',
 }
 
-export const matches = (filter: StateFilter, state: State): boolean => shownBy[filter](state)
+export const matches = (filter: StateFilter, state: RunState): boolean => shownBy[filter](state)
 
 /** `today`: when this day began where the person is. */
 export function shows(filter: Filter, { state, finished_at }: ExperimentSummary, today: number): boolean {
@@ -48,7 +48,7 @@ export const hasWaiting = (experiment: ExperimentSummary): boolean =>
 
 /** The number of its tasks that a filter shows. */
 export const countTasks = ({ task_counts }: ExperimentSummary, filter: StateFilter): number =>
-  states.reduce((sum, state) => sum + (matches(filter, state) ? (task_counts[state] ?? 0) : 0), 0)
+  runStates.reduce((sum, state) => sum + (matches(filter, state) ? (task_counts[state] ?? 0) : 0), 0)
 
 /** Those that the API finds by the same text. */
 export const search = (
@@ -56,7 +56,7 @@ export const search = (
   text: string,
 ): readonly ExperimentSummary[] => (text.trim() ? experiments.filter(experimentSearch(text)) : experiments)
 
-export const stateOrder = (state: State): number => states.indexOf(state)
+export const stateOrder = (state: RunState): number => runStates.indexOf(state)
 
 /** Ids of the nodes that run or ran it. */
 export const nodesOf = ({ nodes }: ExperimentSummary): string[] => nodes.map(({ id }) => id)

@@ -1,5 +1,11 @@
 import type { RestartPolicy } from '../../../contract/workload/scheduling.ts'
-import { arrayText, bytesText, respell, scriptOf, secondsText } from '../../../contract/workload/spec-to-input.ts'
+import {
+  arrayText,
+  bytesText,
+  specToInput,
+  scriptOf,
+  secondsText,
+} from '../../../contract/workload/spec-to-input.ts'
 import { defaultBackoff } from '../../../contract/workload/scheduling-input.ts'
 import {
   type ExperimentInput,
@@ -212,7 +218,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     ...fromScheduling(spec),
   }
   if (all.length !== 1 || !only || only[0] !== 'worker')
-    return { ...common, roles: respell(spec).roles ?? null }
+    return { ...common, roles: specToInput(spec).roles ?? null }
   const role = only[1]
   return {
     ...common,

@@ -1,7 +1,7 @@
 import type { Experiment } from '../../../contract/api/objects.ts'
 import type { ProblemError } from '../../../contract/api/problem.ts'
 import type { Explanation } from '../../../contract/workload/scheduling.ts'
-import { respell } from '../../../contract/workload/spec-to-input.ts'
+import { specToInput } from '../../../contract/workload/spec-to-input.ts'
 import { type ExperimentInput, parseSpec } from '../../../contract/workload/spec.ts'
 import { type Api, newKey, problemFrom } from '../../api/client.ts'
 import { t } from '../../messages/new-experiment.ts'
@@ -188,7 +188,7 @@ export class NewExperiment {
   async fillFrom(experiment: string): Promise<void> {
     try {
       const { value } = await this.#api.read('experiments.get', { params: { experiment } })
-      this.beginWith(respell(value.spec))
+      this.beginWith(specToInput(value.spec))
     } catch (error) {
       this.#problem = problemFrom(error)
     }

@@ -1,5 +1,5 @@
 import type { Experiment } from '../../../contract/api/objects.ts'
-import { respell } from '../../../contract/workload/spec-to-input.ts'
+import { specToInput } from '../../../contract/workload/spec-to-input.ts'
 import type { Console } from '../../app/context.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/experiments.ts'
@@ -7,7 +7,7 @@ import { t } from '../../messages/experiments.ts'
 /** The same once more, under the same name. */
 export async function runAgain({ api, notices, router }: Console, { name, spec }: Experiment): Promise<void> {
   try {
-    const made = await api.call('experiments.create', { body: respell(spec) })
+    const made = await api.call('experiments.create', { body: specToInput(spec) })
     notices.good(t.submittedAgain(name))
     router.go(href('experiment', { id: made.id }))
   } catch (error) {

@@ -7,13 +7,13 @@
   import ImageTable from './ImageTable.svelte'
   import Registries from './Registries.svelte'
 
-  const { router, session } = getConsole()
+  const { router, login } = getConsole()
   const all = [
     { key: 'images', title: t.images },
     { key: 'registries', title: t.registries },
     { key: 'cleanup', title: t.cleanUp },
   ] as const
-  const tabs = $derived(all.filter(({ key }) => key !== 'cleanup' || session.may('imagePolicy.set')))
+  const tabs = $derived(all.filter(({ key }) => key !== 'cleanup' || login.may('imagePolicy.set')))
   const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? 'images')
   const panels = { images: ImageTable, registries: Registries, cleanup: CleanUp }
   const Panel = $derived(panels[current])

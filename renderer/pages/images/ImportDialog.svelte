@@ -9,7 +9,7 @@
   import { nameOf } from './images.ts'
 
   const { close }: { close: () => void } = $props()
-  const { session } = getConsole()
+  const { login } = getConsole()
   let name = $state('')
   const wrong = $derived.by(() => {
     const checked = name.trim() === '' ? undefined : ImageName.safeParse(name.trim())
@@ -38,7 +38,7 @@
         <input
           {...control}
           bind:value={name}
-          placeholder="{session.user?.toLowerCase()}/tool:v1"
+          placeholder="{login.user?.toLowerCase()}/tool:v1"
           autocomplete="off"
           disabled={sending}
         />

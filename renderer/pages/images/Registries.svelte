@@ -15,12 +15,12 @@
   import Time from '../../ui/Time.svelte'
   import RegistryDialog from './RegistryDialog.svelte'
 
-  const { api, notices, session } = getConsole()
+  const { api, notices, login } = getConsole()
   const reading = new Reading(
     async () => (await api.call('registries.list', { query: { page_size: 1000 } })).items,
   )
   let making = $state(false)
-  const mayChange = $derived(session.may('registries.add'))
+  const mayChange = $derived(login.may('registries.add'))
   whenAsked({ new: () => (making = true) })
   const columns = $derived<Column<Registry>[]>([
     { key: 'host', title: registries.registry, cell: host, grow: true },

@@ -7,7 +7,7 @@
   import { type GpuState, type GpuView, gpuViews } from './nodes.ts'
 
   const { node }: { node: Node } = $props()
-  const { cluster, session } = getConsole()
+  const { cluster, login } = getConsole()
   const views = $derived(gpuViews(node))
   const states = [
     'free',
@@ -22,7 +22,7 @@
       .map((state) => ({ state, count: views.filter((view) => view.state === state).length }))
       .filter(({ count }) => count > 0),
   )
-  const takesWork = $derived(node.liveness === 'ready' && !node.cordon && session.may('experiments.create'))
+  const takesWork = $derived(node.liveness === 'ready' && !node.cordon && login.may('experiments.create'))
 
   /** A free one to a new experiment there, a held one to whose it is; the others to what is wrong. */
   function doorOf({ gpu, state, tasks }: GpuView): { to: string; does: string } {

@@ -24,7 +24,7 @@
   import NodeNotices from './NodeNotices.svelte'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
-  const { api, cluster, router, session } = getConsole()
+  const { api, cluster, router, login } = getConsole()
   const node = $derived(cluster.nodeNamed(params['name'] ?? ''))
   // Who looks at it stays with it when it gets another name.
   let id: string | undefined
@@ -62,7 +62,7 @@
       <Status state={node.liveness} large {...silence ? { note: silence } : {}} />
       <NodeBadges {node} leader={cluster.info?.leader === node.id} role />
     {/snippet}
-    {#snippet actions()}{#if session.may('nodes.edit')}<NodeActions {node} />{/if}{/snippet}
+    {#snippet actions()}{#if login.may('nodes.edit')}<NodeActions {node} />{/if}{/snippet}
   </PageHead>
   <div class="column">
     <NodeNotices {node} />
@@ -78,7 +78,7 @@
       {:else if !tasks.length && !node.tasks}<p class="none">{t.noTask}</p>{/if}
     </Card>
     <NodeFacts {node} />
-    {#if session.may('nodes.log')}<AgentLog {node} />{/if}
+    {#if login.may('nodes.log')}<AgentLog {node} />{/if}
   </div>
 {:else if cluster.loaded}
   <EmptyState page title={t.notNamed(params['name'])}>

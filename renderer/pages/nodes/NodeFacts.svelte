@@ -11,7 +11,7 @@
   import Time from '../../ui/Time.svelte'
 
   const { node }: { node: Node } = $props()
-  const { session } = getConsole()
+  const { login } = getConsole()
   const found = $derived(node.inventory)
   const driver = $derived(found?.gpus.find((gpu) => gpu.driver !== undefined))
   const facts = $derived<Fact[]>([
@@ -53,7 +53,7 @@
 
 {#snippet agent()}
   {found ? t.agentOn(found.agent_version, found.node_version) : unknown}
-  {#if session.may('upgrade.get')}<br /><a href={href('settings', undefined, { tab: 'versions' })}
+  {#if login.may('upgrade.get')}<br /><a href={href('settings', undefined, { tab: 'versions' })}
       >{t.versions}</a
     >{/if}
 {/snippet}

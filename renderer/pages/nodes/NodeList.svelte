@@ -21,7 +21,7 @@
   import NodeBadges from './NodeBadges.svelte'
   import { cpuLevel, diskLevel, type Level, memoryLevel } from './nodes.ts'
 
-  const { cluster, session } = getConsole()
+  const { cluster, login } = getConsole()
 
   const columns: Column<Node>[] = [
     { key: 'name', title: words.name, cell: name, by: (node) => node.name, link: true },
@@ -60,7 +60,7 @@
 
 {#snippet add()}<Button icon={Plus} href={href('addHosts')}>{hosts.addHosts}</Button>{/snippet}
 
-<PageHead title={t.nodes} {...session.may('joinTokens.create') ? { actions: add } : {}} />
+<PageHead title={t.nodes} {...login.may('joinTokens.create') ? { actions: add } : {}} />
 <Card flush>
   {#if !cluster.loaded}
     <Loading what={t.nodes} />

@@ -22,9 +22,9 @@
   import Problems from './Problems.svelte'
   import Totals from './Totals.svelte'
 
-  const { cluster, session } = getConsole()
-  const mayCreate = $derived(session.may('experiments.create'))
-  const mine = $derived(cluster.experiments.filter((experiment) => session.owns(experiment)))
+  const { cluster, login } = getConsole()
+  const mayCreate = $derived(login.may('experiments.create'))
+  const mine = $derived(cluster.experiments.filter((experiment) => login.owns(experiment)))
   const shown = $derived(mine.slice(0, 8))
   let whole = $state(!isFirstSight)
 
@@ -66,7 +66,7 @@
                 icon={FlaskConical}
                 {...mayCreate ? { actions: firstSteps } : {}}
               >
-                {session.me && !mayCreate ? t.onlyLooking : t.firstExperiment}
+                {login.me && !mayCreate ? t.onlyLooking : t.firstExperiment}
               </EmptyState>
             {/if}
           </Card>{/if}

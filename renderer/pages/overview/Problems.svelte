@@ -9,10 +9,10 @@
   import Card from '../../ui/Card.svelte'
   import { troubles } from './problems.ts'
 
-  const { cluster, session } = getConsole()
+  const { cluster, login } = getConsole()
   const icons = { bad: CircleX, warn: TriangleAlert, info: Info }
   const found = $derived(
-    troubles(cluster.nodes, cluster.experiments, cluster.info, clock.now, session.version?.demo),
+    troubles(cluster.nodes, cluster.experiments, cluster.info, clock.now, login.version?.demo),
   )
 </script>
 

@@ -6,9 +6,9 @@
   import { hasWaiting, matches } from '../experiments/experiments.ts'
   import { totals } from './totals.ts'
 
-  const { cluster, session } = getConsole()
+  const { cluster, login } = getConsole()
   // Of others' work only admins are told, while the hosts are reserved for all of it.
-  const seesAll = $derived(session.may('experiments.get'))
+  const seesAll = $derived(login.may('experiments.get'))
   const running = $derived(cluster.experiments.filter(({ state }) => matches('Running', state)).length)
   const queued = $derived(cluster.experiments.filter(hasWaiting).length)
   const all = $derived(totals(cluster.nodes))

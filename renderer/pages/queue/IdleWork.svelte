@@ -28,7 +28,7 @@
 {#snippet gpus(row: Idle)}{row.gpus}{/snippet}
 {#snippet since(row: Idle)}<Duration from={row.since} to={null} />{/snippet}
 {#snippet stop({ experiment }: Idle)}
-  {#if canStop(shell.session, experiment)}
+  {#if canStop(shell.login, experiment)}
     {@const title = experiments.stopOne(experiment.name)}
     <AskedButton
       verb={experiments.stop}

@@ -15,11 +15,11 @@
   import type { Column } from '../../ui/table.ts'
   import QueueDialog from './QueueDialog.svelte'
 
-  const { api, notices, session } = getConsole()
+  const { api, notices, login } = getConsole()
   const reading = new Reading(async () => (await api.call('queues.list', {})).items)
   /** What the dialog is open for: a queue, or a new one. */
   let editing = $state.raw<Queue | 'new'>()
-  const mayChange = $derived(session.may('queues.put'))
+  const mayChange = $derived(login.may('queues.put'))
   whenAsked({ new: () => (editing = 'new') })
   const columns = $derived<Column<Queue>[]>([
     { key: 'name', title: t.queue, cell: name },

@@ -15,11 +15,11 @@
   import QuotaDialog from './QuotaDialog.svelte'
   import { boundsOf, subjectWords } from './queue.ts'
 
-  const { api, notices, session } = getConsole()
+  const { api, notices, login } = getConsole()
   const reading = new Reading(async () => (await api.call('quotas.list', {})).items)
   /** What the dialog is open for: a quota, or a new one. */
   let editing = $state.raw<QuotaUse | 'new'>()
-  const mayChange = $derived(session.may('quotas.put'))
+  const mayChange = $derived(login.may('quotas.put'))
   whenAsked({ new: () => (editing = 'new') })
   const columns = $derived<Column<QuotaUse>[]>([
     { key: 'who', title: t.ofWhom, cell: who },

@@ -15,10 +15,10 @@
   import { named } from '../sharing/sharing.ts'
   import ReservationDialog from './ReservationDialog.svelte'
 
-  const { api, cluster, notices, session } = getConsole()
+  const { api, cluster, notices, login } = getConsole()
   const reading = new Reading(async () => (await api.call('reservations.list', {})).items)
   let making = $state(false)
-  const mayReserve = $derived(session.may('reservations.create'))
+  const mayReserve = $derived(login.may('reservations.create'))
   whenAsked({ new: () => (making = true) })
   const columns = $derived<Column<Reservation>[]>([
     { key: 'name', title: t.reservation, cell: name },

@@ -20,7 +20,7 @@
   import PricesDialog from './PricesDialog.svelte'
   import { daysOf, type Group, groups, keyOf, monthName, monthsUntil, partOf } from './usage.ts'
 
-  const { api, router, session } = getConsole()
+  const { api, router, login } = getConsole()
   const ways = [
     { key: 'user', title: t.byUser },
     { key: 'team', title: t.byTeam },
@@ -100,7 +100,7 @@
     {#each months as one (one)}<option value={one}>{monthName(one)}</option>{/each}
   </select>
   <Button icon={Download} href={urlOf(routes['usage.csv'], { query: { by: 'detail', ...days } })}>CSV</Button>
-  {#if session.may('prices.put')}<Button onclick={() => (pricing = true)}>{t.prices}</Button>{/if}
+  {#if login.may('prices.put')}<Button onclick={() => (pricing = true)}>{t.prices}</Button>{/if}
 </div>
 <Card flush>
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}

@@ -20,7 +20,7 @@
   import { sharingText } from '../sharing/sharing.ts'
   import SecretDialog from './SecretDialog.svelte'
 
-  const { api, notices, session } = getConsole()
+  const { api, notices, login } = getConsole()
   const reading = new Reading(
     async () => (await api.call('secrets.list', { query: { page_size: 1000 } })).items,
   )
@@ -34,7 +34,7 @@
     { key: 'set', title: t.set, cell: set, by: (one) => one.updated_at },
     { key: 'do', title: words.change, cell: actions, quiet: true, end: true },
   ]
-  const mine = (secret: Secret) => session.may('secrets.delete', secret)
+  const mine = (secret: Secret) => login.may('secrets.delete', secret)
 
   function close() {
     asked = undefined

@@ -59,7 +59,7 @@
           {/each}
         </ul>
         {#if found.person}
-          <p>{p.asPerson(found.person.name, found.person.rank, found.person.teams.join(', '))}</p>
+          <p>{p.asPerson(found.person.name, found.person.role, found.person.teams.join(', '))}</p>
         {/if}
         {#if found.redirect_uris.length}
           <p>{p.redirects}</p>

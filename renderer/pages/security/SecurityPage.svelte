@@ -11,8 +11,8 @@
   import Providers from './Providers.svelte'
   import Realms from './Realms.svelte'
 
-  const { session, router } = getConsole()
-  const admin = $derived(isAdmin(session.me))
+  const { login, router } = getConsole()
+  const admin = $derived(isAdmin(login.me))
   const all = [
     { key: 'containers', title: t.containers, forAll: true, panel: Policy },
     { key: 'providers', title: t.providers, forAll: false, panel: Providers },
@@ -25,7 +25,7 @@
 </script>
 
 <PageHead title={pages.security} />
-{#if session.me}
+{#if login.me}
   <Tabs
     label={t.parts}
     {tabs}

@@ -7,18 +7,18 @@
   import RichText from '../../ui/RichText.svelte'
   import PasswordDialog from './PasswordDialog.svelte'
 
-  const { session } = getConsole()
+  const { login } = getConsole()
   let changing = $state(false)
 </script>
 
 <Card title={t.account}>
-  <p><RichText text={t.signedInAs} user={session.user} /></p>
+  <p><RichText text={t.signedInAs} user={login.user} /></p>
   <div class="buttons">
     <!-- A provider keeps the others' passwords. -->
-    {#if session.me?.source === 'local'}
+    {#if login.me?.source === 'local'}
       <Button onclick={() => (changing = true)}>{t.changePassword}</Button>
     {/if}
-    <Button onclick={() => void session.signOut()}>{words.signOut}</Button>
+    <Button onclick={() => void login.signOut()}>{words.signOut}</Button>
   </div>
 </Card>
 {#if changing}<PasswordDialog close={() => (changing = false)} />{/if}

@@ -7,7 +7,7 @@
   import { save } from '../../ui/save.ts'
 
   const { close }: { close: () => void } = $props()
-  const { api, notices, session } = getConsole()
+  const { api, notices, login } = getConsole()
   let passphrase = $state('')
   let again = $state('')
   const differs = $derived(again !== '' && again !== passphrase)
@@ -19,7 +19,7 @@
     const headers = { 'content-type': 'application/json' }
     const response = await api.raw('cluster.backup', { headers }, body)
     const day = new Date().toISOString().slice(0, 10)
-    const file = `${session.version?.cluster.name ?? 'cluster'}-${day}.backup`
+    const file = `${login.version?.cluster.name ?? 'cluster'}-${day}.backup`
     // Whole before it bears its name: one that is cut off on the way is no backup.
     save(file, await response.blob())
     notices.good(t.taken(file))

@@ -16,8 +16,8 @@
   import Installers from './Installers.svelte'
   import Members from './Members.svelte'
 
-  const { session, cluster } = getConsole()
-  const version = $derived(session.version)
+  const { login, cluster } = getConsole()
+  const version = $derived(login.version)
   const facts = $derived<Fact[]>([
     { name: words.cluster, value: version?.cluster.name ?? unknown },
     { name: t.clusterId, value: id },

@@ -9,12 +9,12 @@
   import { bytes } from '../../ui/format.ts'
   import { Reading } from '../../ui/read.svelte.ts'
 
-  const { api, session } = getConsole()
+  const { api, login } = getConsole()
   const reading = new Reading(async () => (await api.call('releases.list', {})).items)
   void reading.refresh()
   /** The one that fits the agents; else the newest, which is read first. */
   const release = $derived(
-    reading.value?.find(({ version }) => version === session.version?.version) ?? reading.value?.[0],
+    reading.value?.find(({ version }) => version === login.version?.version) ?? reading.value?.[0],
   )
   const files = $derived(release?.files.filter(({ kind }) => kind === 'desktop') ?? [])
 </script>

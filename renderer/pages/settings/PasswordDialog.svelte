@@ -7,7 +7,7 @@
   import FormDialog from '../../ui/FormDialog.svelte'
 
   const { close }: { close: () => void } = $props()
-  const { notices, session } = getConsole()
+  const { notices, login } = getConsole()
   let old = $state('')
   let chosen = $state('')
   let again = $state('')
@@ -16,7 +16,7 @@
 
   async function save(): Promise<string | undefined> {
     try {
-      await session.choosePassword(old, chosen)
+      await login.choosePassword(old, chosen)
     } catch (error) {
       if (problemFrom(error).code === 'bad_credentials') return t.notPresentPassword
       throw error

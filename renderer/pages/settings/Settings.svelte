@@ -11,14 +11,14 @@
   import Recovery from './Recovery.svelte'
   import Versions from './Versions.svelte'
 
-  const { router, session } = getConsole()
+  const { router, login } = getConsole()
   let importing = $state(false)
   const all = [
     { key: 'general', title: t.general, panel: General },
     { key: 'versions', title: t.versions, panel: Versions },
     { key: 'recovery', title: t.recovery, panel: Recovery },
   ] as const
-  const admin = $derived(session.may('releases.import'))
+  const admin = $derived(login.may('releases.import'))
   const current = $derived((admin && all.find(({ key }) => key === router.query('tab'))) || all[0])
   const Panel = $derived(current.panel)
   const open = (key: string) => router.turnTo({ tab: key === 'general' ? undefined : key })

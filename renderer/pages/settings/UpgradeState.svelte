@@ -13,7 +13,7 @@
   import Meter from '../../ui/Meter.svelte'
 
   const { upgrade, changed }: { upgrade: Upgrade; changed: () => void } = $props()
-  const { api, notices, session } = getConsole()
+  const { api, notices, login } = getConsole()
   let busy = $state(false)
   const versions = $derived([...new Set(upgrade.nodes.map(({ version }) => version ?? t.notReported))])
   const title = $derived.by(() => {
@@ -24,8 +24,8 @@
   const concerned = $derived(upgrade.nodes.filter(({ state }) => state !== null))
   const done = $derived(concerned.filter(({ state }) => state === 'done').length)
   const isOpen = $derived(upgrade.state !== 'none' && upgrade.state !== 'done')
-  const own = $derived(upgrade.nodes.find(({ node }) => node === session.version?.node.id)?.version)
-  const isOlder = $derived(!inDesktop() && !!own && !!session.version && own !== session.version.version)
+  const own = $derived(upgrade.nodes.find(({ node }) => node === login.version?.node.id)?.version)
+  const isOlder = $derived(!inDesktop() && !!own && !!login.version && own !== login.version.version)
 
   async function act(
     route: Extract<RouteId, 'upgrade.pause' | 'upgrade.resume' | 'upgrade.rollback'>,
@@ -51,7 +51,7 @@
     {/if}
     {#if isOlder}
       <p>
-        {t.olderPage(session.version?.version ?? '')}
+        {t.olderPage(login.version?.version ?? '')}
         <Button small onclick={() => location.reload()}>{app.reload}</Button>
       </p>
     {/if}

@@ -12,7 +12,7 @@
   import { signInByBrowser } from './by-browser.ts'
 
   const { name, title }: { name: string; title: string } = $props()
-  const { api, session } = getConsole()
+  const { api, login } = getConsole()
   let begun = $state.raw<DeviceSignIn>()
   let problem = $state.raw<ProblemError>()
 
@@ -28,7 +28,7 @@
       void open(it)
     }
     signInByBrowser(api, { name, title }, show, left.signal).then(
-      (signedIn) => signedIn && session.entered(signedIn),
+      (signedIn) => signedIn && login.entered(signedIn),
       (error: unknown) => {
         begun = undefined
         problem = problemFrom(error)

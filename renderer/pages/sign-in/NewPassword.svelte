@@ -11,7 +11,7 @@
 
   /** The one-time password, where it was typed just now; empty after the page was opened anew. */
   const { old }: { old: string } = $props()
-  const { session } = getConsole()
+  const { login } = getConsole()
   let once = $state('')
   let chosen = $state('')
   let again = $state('')
@@ -26,7 +26,7 @@
     busy = true
     problem = undefined
     try {
-      await session.choosePassword(old || once, chosen)
+      await login.choosePassword(old || once, chosen)
     } catch (error) {
       problem = problemFrom(error)
     }
@@ -36,7 +36,7 @@
 
 <form onsubmit={choose}>
   {#if problem}<ProblemView {problem} />{/if}
-  <p><RichText text={t.oneTime} user={session.user} /></p>
+  <p><RichText text={t.oneTime} user={login.user} /></p>
   {#if !old}
     <Field label={t.oneTimePassword}>
       {#snippet children(control)}
@@ -63,5 +63,5 @@
     {/snippet}
   </Field>
   <Button kind="primary" type="submit" {busy}>{t.setPassword}</Button>
-  <Button onclick={() => session.signOut()}>{words.signOut}</Button>
+  <Button onclick={() => login.signOut()}>{words.signOut}</Button>
 </form>

@@ -14,7 +14,7 @@
   import Trust from './Trust.svelte'
   import Ways from './Ways.svelte'
 
-  const { session } = getConsole()
+  const { login } = getConsole()
   let user = $state('')
   let password = $state('')
   let busy = $state(false)
@@ -25,7 +25,7 @@
     busy = true
     problem = undefined
     try {
-      await session.signIn(user.trim(), password)
+      await login.signIn(user.trim(), password)
     } catch (error) {
       problem = problemFrom(error)
     }
@@ -38,13 +38,13 @@
 <main>
   <div class="box">
     <Mark size={44} />
-    <h1>{session.status === 'must-change' ? t.choosePassword : t.signIn}</h1>
+    <h1>{login.status === 'must-change' ? t.choosePassword : t.signIn}</h1>
     <p class="cluster">
-      {#if session.version && session.status !== 'must-change'}
-        <RichText text={t.to} cluster={session.version.cluster.name} node={session.version.node.name} />
+      {#if login.version && login.status !== 'must-change'}
+        <RichText text={t.to} cluster={login.version.cluster.name} node={login.version.node.name} />
       {:else}&nbsp;{/if}
     </p>
-    {#if session.status === 'must-change'}
+    {#if login.status === 'must-change'}
       <NewPassword old={password} />
     {:else}
       <form onsubmit={signIn}>
@@ -78,19 +78,17 @@
       </form>
       <Ways />
     {/if}
-    {#if session.status !== 'must-change'}
+    {#if login.status !== 'must-change'}
       <div class="help">
         <h2>{t.firstTime}</h2>
-        {#if session.version?.demo}
+        {#if login.version?.demo}
           <p>{t.demoPassword}</p>
         {:else}
           <p>
             {t.firstPassword}
           </p>
         {/if}
-        {#if location.protocol === 'https:' && session.version}<Trust
-            digest={session.version.ca_sha256}
-          />{/if}
+        {#if location.protocol === 'https:' && login.version}<Trust digest={login.version.ca_sha256} />{/if}
       </div>
     {/if}
     <LanguageChoice />

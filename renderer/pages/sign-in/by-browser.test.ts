@@ -5,7 +5,7 @@ import { signInByBrowser } from './by-browser.ts'
 
 const provider = { name: 'google', title: 'Google' }
 const begun = { user_code: 'AB-CD', interval: 5, expires_at: '2099-01-01T00:00:00Z', handle: 'h' }
-const ana = { user: 'ana', rank: 'member', token: '', expires_at: '2099-01-01T00:00:00Z' }
+const ana = { user: 'ana', role: 'member', token: '', expires_at: '2099-01-01T00:00:00Z' }
 
 /** A double of the API, which answers one after the other. */
 function answers(...all: unknown[]) {

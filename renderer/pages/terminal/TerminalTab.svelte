@@ -15,7 +15,7 @@
   import ProblemView from '../../ui/ProblemView.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()
-  const { session } = getConsole()
+  const { login } = getConsole()
   const running = $derived(experiment.tasks.filter(({ state }) => state === 'Running'))
   let chosen = $state('')
   const task = $derived(
@@ -46,7 +46,7 @@
       {#key `${task.id} ${task.attempt}`}
         <TerminalPane
           place={{
-            user: session.user ?? '',
+            user: login.user ?? '',
             experiment: experiment.id,
             task: task.id,
             attempt: task.attempt,

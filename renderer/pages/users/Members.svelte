@@ -1,9 +1,9 @@
 <script lang="ts">
   import type { Team } from '../../../contract/cluster/users.ts'
-  import { type TeamRank, teamRanks } from '../../../contract/api/permission.ts'
+  import { type TeamRole, teamRoles } from '../../../contract/api/permission.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
-  import { ranks as rankWords, words } from '../../messages/words.ts'
+  import { roles as roleWords, words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Field from '../../ui/Field.svelte'
 
@@ -18,11 +18,11 @@
     if (added.trim()) void set(added.trim(), 'member')
   }
 
-  async function set(user: string, rank: TeamRank | null) {
+  async function set(user: string, role: TeamRole | null) {
     const params = { team: team.name, user }
     try {
-      if (rank === null) await api.call('teams.remove_member', { params })
-      else await api.call('teams.set_member', { params, body: { rank } })
+      if (role === null) await api.call('teams.remove_member', { params })
+      else await api.call('teams.set_member', { params, body: { role } })
       added = ''
     } catch (error) {
       notices.bad(t.notChanged(user), error)
@@ -32,15 +32,15 @@
 </script>
 
 <ul>
-  {#each team.members as { user, rank } (user)}
+  {#each team.members as { user, role } (user)}
     <li>
       <span>{user}</span>
       <select
-        aria-label={t.rankOf(user)}
-        value={rank}
-        onchange={(event) => void set(user, event.currentTarget.value as TeamRank)}
+        aria-label={t.roleOf(user)}
+        value={role}
+        onchange={(event) => void set(user, event.currentTarget.value as TeamRole)}
       >
-        {#each teamRanks as one (one)}<option value={one}>{rankWords[one]}</option>{/each}
+        {#each teamRoles as one (one)}<option value={one}>{roleWords[one]}</option>{/each}
       </select>
       <Button small label={t.takeOutOne(user)} onclick={() => void set(user, null)}>{t.takeOut}</Button>
     </li>

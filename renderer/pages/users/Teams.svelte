@@ -5,7 +5,7 @@
   import { whenAsked } from '../../app/asked.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
-  import { ranks as rankWords, words } from '../../messages/words.ts'
+  import { roles as roleWords, words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import List from '../../ui/List.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
@@ -15,13 +15,13 @@
   import TeamGpus from './TeamGpus.svelte'
 
   const { me }: { me: User | undefined } = $props()
-  const { api, session } = getConsole()
+  const { api, login } = getConsole()
   type Row = Team & { readonly quota: QuotaUse | undefined }
   const reading = new Reading(async (): Promise<Row[]> => {
     const query = { page_size: 1000 }
     const [teams, quotas] = await Promise.all([
       api.call('teams.list', { query }),
-      session.may('quotas.list') ? api.call('quotas.list', { query }) : undefined,
+      login.may('quotas.list') ? api.call('quotas.list', { query }) : undefined,
     ])
     return teams.items.map((team) => ({
       ...team,
@@ -48,7 +48,7 @@
 
 {#snippet name(team: Team)}{team.name}{/snippet}
 {#snippet members({ members: all }: Team)}
-  {all.map(({ user, rank }) => (rank === 'member' ? user : `${user} (${rankWords[rank]})`)).join(', ') ||
+  {all.map(({ user, role }) => (role === 'member' ? user : `${user} (${roleWords[role]})`)).join(', ') ||
     t.nobody}
 {/snippet}
 {#snippet gpus({ quota }: Row)}<TeamGpus {quota} />{/snippet}

@@ -14,7 +14,7 @@
     changed: () => void
   }
   const { user, edit, made, changed }: Props = $props()
-  const { api, notices, session } = getConsole()
+  const { api, notices, login } = getConsole()
   let asked = $state<'reset' | 'disable' | 'delete'>()
   const params = $derived({ user: user.name })
   const questions = {
@@ -37,7 +37,7 @@
 
 <div class="actions">
   <Button small label={`${t.edit} ${user.name}`} onclick={edit}>{t.edit}</Button>
-  {#if user.name !== session.user}
+  {#if user.name !== login.user}
     {#if !user.source || user.source === 'local'}
       <Button small label={t.resetOf(user.name)} onclick={() => (asked = 'reset')}>
         {t.resetPassword}

@@ -1,10 +1,10 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import type { User } from '../../../contract/cluster/users.ts'
-  import { ranks } from '../../../contract/api/permission.ts'
+  import { roles } from '../../../contract/api/permission.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
-  import { ranks as rankWords, words } from '../../messages/words.ts'
+  import { roles as roleWords, words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
 
@@ -21,16 +21,16 @@
   let name = $state(before?.name ?? '')
   let display = $state(before?.display_name ?? '')
   let email = $state(before?.email ?? '')
-  let rank = $state(before?.rank ?? 'member')
+  let role = $state(before?.role ?? 'member')
 
   async function save(): Promise<string | undefined> {
     const profile = { ...(display ? { display_name: display } : {}), ...(email ? { email } : {}) }
     if (before) {
-      await api.call('users.edit', { params: { user: name }, body: { rank, ...profile } })
+      await api.call('users.edit', { params: { user: name }, body: { role, ...profile } })
       notices.good(t.saved(name))
       return undefined
     }
-    const { one_time_password } = await api.call('users.create', { body: { name, rank, ...profile } })
+    const { one_time_password } = await api.call('users.create', { body: { name, role, ...profile } })
     close()
     if (one_time_password !== null) made(name, one_time_password)
     return undefined
@@ -55,10 +55,10 @@
   <Field label={t.email} at="/email" optional>
     {#snippet children(control)}<input {...control} bind:value={email} type="email" />{/snippet}
   </Field>
-  <Field label={t.rank} hint={t.rankHint}>
+  <Field label={t.role} hint={t.roleHint}>
     {#snippet children(control)}
-      <select {...control} bind:value={rank}>
-        {#each ranks as one (one)}<option value={one}>{rankWords[one]}</option>{/each}
+      <select {...control} bind:value={role}>
+        {#each roles as one (one)}<option value={one}>{roleWords[one]}</option>{/each}
       </select>
     {/snippet}
   </Field>

@@ -4,7 +4,7 @@
   import { whenAsked } from '../../app/asked.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
-  import { ranks as rankWords, words } from '../../messages/words.ts'
+  import { roles as roleWords, words } from '../../messages/words.ts'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
   import { unknown } from '../../ui/format.ts'
@@ -27,7 +27,7 @@
   whenAsked({ new: () => (editing = 'new') })
   const columns = $derived<Column<User>[]>([
     { key: 'name', title: words.name, cell: name, by: (user) => user.name, grow: true },
-    { key: 'rank', title: t.rank, cell: rank, by: (user) => user.rank },
+    { key: 'role', title: t.role, cell: role, by: (user) => user.role },
     { key: 'teams', title: t.teams, cell: teams },
     { key: 'state', title: t.account, cell: account },
     ...(isAdmin(me)
@@ -47,9 +47,9 @@
 {#snippet name(user: User)}
   {user.name}{#if user.display_name}<small>{user.display_name}</small>{/if}
 {/snippet}
-{#snippet rank(user: User)}{rankWords[user.rank]}{/snippet}
+{#snippet role(user: User)}{roleWords[user.role]}{/snippet}
 {#snippet teams({ teams: all = [] }: User)}
-  {all.map((one) => (one.rank === 'admin' ? `${one.team} (admin)` : one.team)).join(', ') || unknown}
+  {all.map((one) => (one.role === 'admin' ? `${one.team} (admin)` : one.team)).join(', ') || unknown}
 {/snippet}
 {#snippet account(user: User)}
   {@const { text, tone } = accountState(user)}

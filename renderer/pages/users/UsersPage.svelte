@@ -8,7 +8,7 @@
   import Tokens from './Tokens.svelte'
   import Users from './Users.svelte'
 
-  const { session, router } = getConsole()
+  const { login, router } = getConsole()
   const tabs = [
     { key: 'people', title: t.people },
     { key: 'teams', title: t.teams },
@@ -18,7 +18,7 @@
   const panels = { people: Users, teams: Teams, tokens: Tokens }
   const Panel = $derived(panels[current])
 
-  onMount(() => void session.readMe())
+  onMount(() => void login.readMe())
 </script>
 
 <PageHead title={t.people} />
@@ -30,5 +30,5 @@
   select={(key) => router.turnTo({ tab: key === 'people' ? undefined : key })}
 />
 <div id="people-panel" role="tabpanel" aria-label={tabs.find(({ key }) => key === current)?.title}>
-  <Panel me={session.me} />
+  <Panel me={login.me} />
 </div>

@@ -4,7 +4,7 @@ import { accountState, leads, scopesFrom, scopesText } from './users.ts'
 
 const person = (more: Partial<User>): User => ({
   name: 'ana',
-  rank: 'member',
+  role: 'member',
   created_at: '2026-03-01T00:00:00Z',
   ...more,
 })
@@ -23,13 +23,13 @@ it('a team is led by its admins and those of the cluster', () => {
     created_at: '',
     resource_version: 1,
     members: [
-      { user: 'ana', rank: 'admin' },
-      { user: 'mia', rank: 'member' },
+      { user: 'ana', role: 'admin' },
+      { user: 'mia', role: 'member' },
     ],
   }
   expect(leads(person({}), team)).toBe(true)
   expect(leads(person({ name: 'mia' }), team)).toBe(false)
-  expect(leads(person({ name: 'root', rank: 'admin' }), team)).toBe(true)
+  expect(leads(person({ name: 'root', role: 'admin' }), team)).toBe(true)
   expect(leads(undefined, team)).toBe(false)
 })
 

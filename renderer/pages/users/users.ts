@@ -1,11 +1,11 @@
 import type { Team, Token, User } from '../../../contract/cluster/users.ts'
 import { t } from '../../messages/users.ts'
 
-export const isAdmin = (me: User | undefined): boolean => me?.rank === 'admin'
+export const isAdmin = (me: User | undefined): boolean => me?.role === 'admin'
 
 /** May they say who belongs to it? */
 export const leads = (me: User | undefined, team: Team): boolean =>
-  isAdmin(me) || team.members.some(({ user, rank }) => user === me?.name && rank === 'admin')
+  isAdmin(me) || team.members.some(({ user, role }) => user === me?.name && role === 'admin')
 
 /** What a person's account is at present. */
 export function accountState({ disabled, must_change }: User): {

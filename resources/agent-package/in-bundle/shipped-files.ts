@@ -5,7 +5,7 @@ const lib = import.meta.dirname
 /** Stands for agent/shipped-files.ts in the bundle, where all code lies in one folder. */
 export const shippedFiles = {
   console: path.join(path.dirname(lib), 'console'),
-  keeper: path.join(lib, 'keeper.js'),
+  watchdog: path.join(lib, 'watchdog.js'),
   shim: path.join(lib, 'shim.js'),
   demo: path.join(lib, 'demo'),
   releaseKey: path.join(lib, 'release.pub'),

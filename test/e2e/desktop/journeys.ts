@@ -24,7 +24,7 @@ const lookAround = `(async () => {
   script.textContent = 'window.inline = true'
   document.head.append(script)
   const violated = await violation
-  const session = await fetch('/api/v2/session', {
+  const session = await fetch('/api/v2/login', {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ user: 'admin', password: ${JSON.stringify(password)} }),

@@ -16,7 +16,7 @@ export function checkAdvice(state: State, now: number, { workload, help }: Expla
 function followed(state: State, id: string, advice: string): State | undefined {
   const withSpec = (change: Partial<ExperimentSpec>): State => ({
     ...state,
-    experiments: state.experiments.map((row) =>
+    workloads: state.workloads.map((row) =>
       row.id === id ? { ...row, spec: { ...row.spec, ...change } } : row,
     ),
   })

@@ -59,7 +59,7 @@ function honestGpus(replica: Replica, random: Random, node: string, count: numbe
 function somePlacement(replica: Replica, random: Random): Command {
   const task = random.pick(waiting(replica))
   const id = task.workload
-  const row = replica.state.experiments.get(id)
+  const row = replica.state.workloads.get(id)
   const all = random.below(10) ? (row?.spec.array ? [task.id] : (row?.tasks ?? [])) : [task.id, task.id]
   const malicious = random.below(4) === 0
   const on = all.map((name) => {
@@ -183,7 +183,7 @@ function someCommand(replica: Replica, random: Random, at: number): Command {
       },
     }
   if (kind < 10)
-    return { type: 'experiment.stop', id: random.pick([...replica.state.experiments.keys(), 'none']) }
+    return { type: 'workload.stop', id: random.pick([...replica.state.workloads.keys(), 'none']) }
   if (kind < 12)
     return { type: 'quota.delete', subject: random.pick([...replica.state.quotas.keys(), 'none']) }
   if (kind < 15 && waiting(replica).length && holding(replica).length) return somePreemption(replica, random)

@@ -33,14 +33,13 @@ function withoutNamed(state: State, why: Explanation): State {
     ...why.nodes.flatMap(({ holders }) => holders.map(({ workload }) => workload)),
   ])
   const reservations = state.reservations.filter(({ name }) => !message.includes(`the reservation ${name}`))
-  const experiments = state.experiments.filter(({ id }) => id === why.workload || !named.has(id))
-  if (reservations.size === state.reservations.size && experiments.size === state.experiments.size)
-    return state
+  const workloads = state.workloads.filter(({ id }) => id === why.workload || !named.has(id))
+  if (reservations.size === state.reservations.size && workloads.size === state.workloads.size) return state
   return {
     ...state,
     reservations,
-    experiments,
-    tasks: state.tasks.filter((task) => experiments.has(task.workload)),
+    workloads,
+    tasks: state.tasks.filter((task) => workloads.has(task.workload)),
   }
 }
 
@@ -75,7 +74,7 @@ function checkSubmission({ state, now }: Lab, rng: Rng): void {
   const empty = {
     ...state,
     tasks: state.tasks.clear(),
-    experiments: state.experiments.clear(),
+    workloads: state.workloads.clear(),
     reservations: state.reservations.clear(),
   }
   const fits = plan(withSubmission(empty, 'asked', spec, 'ana', now), calm(now)).place.length > 0

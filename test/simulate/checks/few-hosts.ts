@@ -63,7 +63,7 @@ export function checkHeld({ state }: Lab): void {
     if (cpu > (allocatable?.cpu ?? 0) || memory > (allocatable?.memory ?? 0))
       throw new Error(`${node} holds more than it has`)
   }
-  for (const { id, tasks } of state.experiments.values()) {
+  for (const { id, tasks } of state.workloads.values()) {
     const rows = tasks.flatMap((task) => state.tasks.get(task) ?? []).filter((task) => !isFinal(task.state))
     const placed = rows.filter((task) => holdsResources(task.state)).length
     if (placed && placed < rows.length && !rows.some((task) => task.evict))

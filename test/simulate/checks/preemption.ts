@@ -2,7 +2,7 @@ import type { Command } from '../../../agent/state/commands.ts'
 import { preemptionBounds } from '../../../agent/state/rules/preemption.ts'
 import type { State } from '../../../agent/state/state.ts'
 import { workloadOf } from '../../../agent/state/workloads.ts'
-import { rankOf } from '../../../agent/scheduler/lanes.ts'
+import { priorityOf } from '../../../agent/scheduler/lanes.ts'
 import { plan } from '../../../agent/scheduler/plan.ts'
 import { calm } from '../../../agent/scheduler/surroundings.ts'
 import { holdsResources } from '../../../contract/index.ts'
@@ -30,7 +30,7 @@ class Witness {
     this.#promised.set(id, { since: now, tasks })
     for (const { workload } of victims) {
       const victim = workloadOf(state, workload)
-      if (!victim || rankOf(victim) >= rankOf(preemptor))
+      if (!victim || priorityOf(victim) >= priorityOf(preemptor))
         throw new Error(`${workload} of class ${victim?.priority} gives way to class ${preemptor.priority}`)
       const times = [...(this.#times.get(workload) ?? []), now].filter((at) => at > now - 24 * 3600_000)
       if (times.length > 2) throw new Error(`${workload} gives way for the third time within a day`)
@@ -44,7 +44,7 @@ class Witness {
       const isLeaving = tasks.some((task) => state.tasks.get(task)?.evict)
       if (isLeaving) continue
       this.#promised.delete(id)
-      if (state.experiments.has(id) && !runningOf(state, id).length && !wasOvertaken(state, id, since))
+      if (state.workloads.has(id) && !runningOf(state, id).length && !wasOvertaken(state, id, since))
         throw new Error(`${id} did not get what ${tasks.join(', ')} left for it`)
     }
   }
@@ -56,43 +56,48 @@ class Witness {
 
 /** Whoever is of a higher class goes first still, and has room kept: it waits, or began meanwhile. */
 function wasOvertaken(state: State, id: string, since: number): boolean {
-  const rank = rankIn(state, id)
+  const level = priorityIn(state, id)
   return state.tasks.some(
     (task) =>
-      rankIn(state, task.workload) > rank &&
+      priorityIn(state, task.workload) > level &&
       (!holdsResources(task.state) || Date.parse(task.started_at ?? '') >= since),
   )
 }
 
-function rankIn(state: State, id: string): number {
+function priorityIn(state: State, id: string): number {
   const workload = workloadOf(state, id)
-  return workload ? rankOf(workload) : -1
+  return workload ? priorityOf(workload) : -1
 }
 
 const runningOf = (state: State, id: string): string[] =>
-  (state.experiments.get(id)?.tasks ?? []).filter((task) => {
+  (state.workloads.get(id)?.tasks ?? []).filter((task) => {
     const row = state.tasks.get(task)
     return row && holdsResources(row.state)
   })
 
 /** Who waits although it would have room beside what is free if everybody left who may be asked to. */
 function forgotten({ state, now }: Lab): string | undefined {
-  const waiting = [...state.experiments.values()].filter(({ id }) => !runningOf(state, id).length)
+  const waiting = [...state.workloads.values()].filter(({ id }) => !runningOf(state, id).length)
   const [only] = waiting
   const workload = only && workloadOf(state, only.id)
-  if (!workload || waiting.length > 1 || rankOf(workload) === 0) return undefined
+  if (!workload || waiting.length > 1 || priorityOf(workload) === 0) return undefined
   const since = new Date(now - preemptionBounds.withinMs).toISOString()
   const mayStay = (id: string) => {
     const other = workloadOf(state, id)
-    const times = (state.experiments.get(id)?.preempted ?? []).filter((at) => at > since).length
+    const times = (state.workloads.get(id)?.preempted ?? []).filter((at) => at > since).length
     const young = runningOf(state, id).some(
       (task) => now - Date.parse(state.tasks.get(task)?.started_at ?? '') <= preemptionBounds.youngestMs,
     )
-    return !other?.preemptible || rankOf(other) >= rankOf(workload) || times >= preemptionBounds.most || young
+    return (
+      !other?.preemptible ||
+      priorityOf(other) >= priorityOf(workload) ||
+      times >= preemptionBounds.most ||
+      young
+    )
   }
-  const experiments = state.experiments.filter(({ id }) => id === workload.id || mayStay(id))
-  const tasks = state.tasks.filter((task) => experiments.has(task.workload))
-  return plan({ ...state, experiments, tasks }, calm(now)).place.length ? workload.id : undefined
+  const workloads = state.workloads.filter(({ id }) => id === workload.id || mayStay(id))
+  const tasks = state.tasks.filter((task) => workloads.has(task.workload))
+  return plan({ ...state, workloads, tasks }, calm(now)).place.length ? workload.id : undefined
 }
 
 function run(seed: number): number {

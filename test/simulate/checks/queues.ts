@@ -14,7 +14,7 @@ import { checkHeld, crowdOf } from './few-hosts.ts'
  */
 function aloneAt(state: State, id: string, now: number): number {
   const endOf = (task: TaskRow) => {
-    const seconds = state.experiments.get(task.workload)?.spec.timeout_seconds ?? 0
+    const seconds = state.workloads.get(task.workload)?.spec.timeout_seconds ?? 0
     return Date.parse(task.started_at ?? '') + seconds * 1000
   }
   const isBehind = (task: TaskRow) => Date.parse(task.started_at ?? '') === now && task.workload > id
@@ -22,9 +22,9 @@ function aloneAt(state: State, id: string, now: number): number {
   const ends = new Set(running.map(endOf))
   for (const at of [now, ...ends].toSorted((a, b) => a - b)) {
     const left = new Set(running.filter((task) => endOf(task) > at).map(({ workload }) => workload)).add(id)
-    const experiments = state.experiments.filter((row) => left.has(row.id))
+    const workloads = state.workloads.filter((row) => left.has(row.id))
     const tasks = state.tasks.filter((task) => left.has(task.workload))
-    if (plan({ ...state, tasks, experiments }, calm(at)).place.length) return at
+    if (plan({ ...state, tasks, workloads }, calm(at)).place.length) return at
   }
   return Infinity
 }

@@ -56,7 +56,7 @@ function run(seed: number, seconds: number): number {
         ends.set(end, [...(ends.get(end) ?? []), task])
       }
     }
-    if (at % 10 === 9) lab.must({ type: 'experiments.archive', ids: surplus(lab.state, keep) })
+    if (at % 10 === 9) lab.must({ type: 'workloads.archive', ids: surplus(lab.state, keep) })
     if (at === Math.floor(seconds / 4)) early = heap()
   }
   const waiting = [...lab.state.tasks.values()].filter(

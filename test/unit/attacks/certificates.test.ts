@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers'
 import { connect, type TLSSocket } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { type Credentials, renewNode } from '../../../agent/pki/crypto/ca.ts'
-import { RenewalDoor } from '../../../agent/pki/renewal-gate.ts'
+import { RenewalGate } from '../../../agent/pki/renewal-gate.ts'
 import { Roster } from '../../../agent/cluster/roster.ts'
 import {
   cleanUp,
@@ -67,7 +67,7 @@ beforeEach(async () => {
 afterEach(cleanUp)
 
 /** Renewal as a voter does it, on the state of this world. */
-async function doorOf(world: World, { self, lines }: TestAgent): Promise<RenewalDoor> {
+async function doorOf(world: World, { self, lines }: TestAgent): Promise<RenewalGate> {
   const ca = await theCa()
   const row = world.log.state.cluster.get('self')
   const state = () => ({
@@ -76,7 +76,7 @@ async function doorOf(world: World, { self, lines }: TestAgent): Promise<Renewal
   })
   const renew = (cert: string, of: { member: number; name: string }) =>
     renewNode(cert, { ca, cluster, ...of, hosts: [] })
-  return new RenewalDoor({ self, state, signer: { renew }, log: lines.log })
+  return new RenewalGate({ self, state, signer: { renew }, log: lines.log })
 }
 
 const remove = () =>

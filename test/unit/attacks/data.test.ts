@@ -26,8 +26,8 @@ beforeEach(async () => {
 })
 afterEach(() => world.close())
 
-const ana: Actor = { kind: 'user', name: 'ana', rank: 'member' }
-const otto: Actor = { kind: 'user', name: 'otto', rank: 'member' }
+const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
+const otto: Actor = { kind: 'user', name: 'otto', role: 'member' }
 
 describe('attack: an archive that is small on its way and large on the disk', () => {
   it('is refused as an image before its content is written', async () => {
@@ -52,7 +52,7 @@ describe('attack: reading of what is somebody else’s beside the lists', () => 
     const spec = { name: 'secret-plan', type: 'script' as const, tags: [], roles }
     const task = 'secret-plan-worker-0'
     world.log.propose(
-      { type: 'experiment.create', id: 'secret-plan', spec, owner: 'ana' },
+      { type: 'workload.create', kind: 'experiment', id: 'secret-plan', spec, owner: 'ana' },
       { kind: 'system' },
     )
     const place = { task, attempt: 1, node: 'node-1', runtime: 'docker', gpus: ['GPU-1'] } as const
@@ -79,7 +79,7 @@ describe('attack: reading of what is somebody else’s beside the lists', () => 
     const reader = lines[Symbol.asyncIterator]()
     expect(await reader.next()).toMatchObject({ value: { data: { text: 'for all' } } })
     const sharing = { visibility: 'private', shares: [] } as const
-    world.log.propose({ type: 'experiment.share', id: 'shown', sharing: { ...sharing, shares: [] } }, admin)
+    world.log.propose({ type: 'workload.share', id: 'shown', sharing: { ...sharing, shares: [] } }, admin)
     await world.streams.append({ task, attempt: 1, kind: 'log' }, [line('for ana')])
     await expect(reader.next()).rejects.toMatchObject({ code: 'not_found' })
     control.abort()

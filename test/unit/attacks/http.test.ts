@@ -41,7 +41,7 @@ function send(
 }
 
 const codeOf = ({ text }: Answer): string => (JSON.parse(text) as { code: string }).code
-const cookie = () => ({ cookie: `submarine_session=${token}` })
+const cookie = () => ({ cookie: `submarine_login=${token}` })
 const bearer = () => ({ authorization: `Bearer ${token}` })
 
 describe('attack: a token in an address', () => {
@@ -171,7 +171,7 @@ describe('attack: line ends in what reaches headers, logs and the audit', () => 
     await send('GET', `/api/v2/experiments/${encodeURIComponent('x\r\n{"level":"error"}')}`, bearer())
     await send(
       'POST',
-      '/api/v2/session',
+      '/api/v2/login',
       { 'content-type': 'application/json' },
       JSON.stringify({ user: 'a\n{"level":"fatal"}', password: 'x' }),
     )

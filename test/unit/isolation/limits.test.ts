@@ -137,7 +137,7 @@ test('a body with very many wrong fields gets a short answer', async () => {
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(numbered(9000, 'wrong', 0)),
   }
-  expect((await lab.served.fetch('/api/v2/session', anonymous)).status).toBe(413)
+  expect((await lab.served.fetch('/api/v2/login', anonymous)).status).toBe(413)
 })
 
 test('a zstd bomb is refused before it is inflated', async () => {

@@ -31,7 +31,7 @@ const spec = {
 
 /** A request that whoever may make it makes without a fault in it, by route; `object` is the experiment in question. */
 export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
-  'session.create': () => ({ body: { user: 'ana', password: 'ana' } }),
+  'login.create': () => ({ body: { user: 'ana', password: 'ana' } }),
   'cluster.join': () => ({
     body: { secret: 'none', request: 'PEM', name: 'host-9', address: '10.0.0.9:7460' },
   }),
@@ -82,7 +82,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'users.edit': () => ({ body: { display_name: 'Ana' } }),
   'me.set_password': () => ({ body: { old: 'wrong', new: 'correct horse battery' } }),
   'teams.put': () => ({ body: { description: 'biologists' } }),
-  'teams.set_member': () => ({ params: { user: 'otto' }, body: { rank: 'member' } }),
+  'teams.set_member': () => ({ params: { user: 'otto' }, body: { role: 'member' } }),
   'teams.remove_member': () => ({ params: { user: 'mia' } }),
   'tokens.create': () => ({ body: { name: 'laptop', scopes: ['token:create'] } }),
   'experiments.share': () => ({ body: { visibility: 'everyone' } }),

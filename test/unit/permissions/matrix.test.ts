@@ -134,7 +134,7 @@ describe('permission matrix', () => {
   })
 })
 
-/** Whatever the rank of its owner, a token does what it was made for and nothing beside. */
+/** Whatever the role of its owner, a token does what it was made for and nothing beside. */
 describe('permission matrix of scopes', () => {
   /** Of the owner, and where they may not, of an admin. */
   const scoped = (name: RouteName, scopes: readonly string[]) => (here: Scene) => {
@@ -194,7 +194,7 @@ describe('permission matrix of lists', () => {
       for (const object of objects) {
         const id = idOf(object)
         here.served.world.log.propose(
-          { type: 'experiment.edit', id, patch: { description: `for ${caller}` } },
+          { type: 'workload.edit', id, patch: { description: `for ${caller}` } },
           { kind: 'system' },
         )
       }

@@ -13,7 +13,7 @@ interface Container {
   stopped: TaskReport['reason'] | null
 }
 
-/** A doubled node: an agent that does what the reconciler does, a keeper, and containers that outlive both. */
+/** A doubled node: an agent that does what the reconciler does, a watchdog, and containers that outlive both. */
 export class Host {
   readonly id: string
   readonly running = new Map<string, Container>()
@@ -27,7 +27,7 @@ export class Host {
   #boot = 1
   #heard: number
   #known: State
-  /** Noted before a start, for the keeper. */
+  /** Noted before a start, for the watchdog. */
   #leases: TaskRow[] = []
   #reports: TaskReport[] = []
   readonly #begun = new Set<string>()
@@ -86,7 +86,7 @@ export class Host {
     const { now } = this.#world
     for (const [key, one] of this.running) if (one.endsAt <= now) this.#ended(key, one)
     if (!this.on) return
-    if (!this.#world.faults.noKeeper)
+    if (!this.#world.faults.noWatchdog)
       for (const task of this.#leases)
         if (this.#world.leaseOver(this.#known, task, this.#heard + 3))
           this.#stop(task.id, task, 'lease_expired')

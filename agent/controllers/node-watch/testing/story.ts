@@ -33,8 +33,8 @@ export function disturb(world: World): void {
   if (!host.on && world.chance(0.1)) world.propose({ type: 'node.confirm_down', node: host.id })
   if (world.chance(0.01)) drain(world, host.id)
   if (world.chance(0.03)) world.propose({ type: 'node.uncordon', node: host.id })
-  const any = world.pick([...world.state.experiments.keys()])
-  if (any && world.chance(0.01)) world.propose({ type: 'experiment.stop', id: any })
+  const any = world.pick([...world.state.workloads.keys()])
+  if (any && world.chance(0.01)) world.propose({ type: 'workload.stop', id: any })
 }
 
 /** One host stays so from the thirtieth second on, and work goes on. */

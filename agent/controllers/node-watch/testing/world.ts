@@ -1,7 +1,7 @@
 // Hosts and a log in virtual time: the production rules, loss policies and lease arithmetic, with doubled nodes.
 import {
   type Actor,
-  type ExperimentSpec,
+  type WorkloadSpec,
   holdsResources,
   type Inventory,
   type Liveness,
@@ -29,7 +29,7 @@ const system: Actor = { kind: 'system' }
 
 export interface Faults {
   /** What a broken system would do; the test must notice. */
-  readonly noKeeper?: boolean
+  readonly noWatchdog?: boolean
   readonly impatient?: boolean
   readonly gullible?: boolean
   readonly forgetful?: boolean
@@ -125,7 +125,7 @@ export class World {
     ]
     const replicas = 1 + Math.floor(this.random() * 3)
     const role = { replicas, command: ['x'], env: {}, resources: { cpu: 1, memory: 1, gpu: 0, disk: 0 } }
-    const spec: ExperimentSpec = {
+    const spec: WorkloadSpec = {
       name: 'x',
       type: 'script',
       tags: [],
@@ -137,7 +137,13 @@ export class World {
         ? { roles: { worker: { ...role, replicas: 1 } }, array: { indices: [1, 2, 3], limit: 2 } }
         : {}),
     }
-    this.propose({ type: 'experiment.create', id: `e${++this.#submitted}`, spec, owner: 'admin' })
+    this.propose({
+      type: 'workload.create',
+      kind: 'experiment',
+      id: `e${++this.#submitted}`,
+      spec,
+      owner: 'admin',
+    })
   }
 
   /** One second of everybody, the hosts in any order. */
@@ -193,7 +199,7 @@ export class World {
 
   /** Anywhere that answers: who goes where does not matter here. */
   #place(): void {
-    for (const { id } of this.state.experiments.values()) {
+    for (const { id } of this.state.workloads.values()) {
       const workload = workloadOf(this.state, id)
       if (!workload || isFinal(workload.state)) continue
       const tasks = workload.tasks.flatMap((task) => this.state.tasks.get(task) ?? [])

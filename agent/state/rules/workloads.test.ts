@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest'
+import { Replica, submission } from '../../cluster/testing/replica.ts'
+
+/** An experiment with a build as its child, a replica as its grandchild, and an unrelated experiment. */
+function family(): Replica {
+  const replica = new Replica()
+  replica.submit('parent')
+  replica.do({ ...submission('child', {}), kind: 'build', parent: 'parent' })
+  replica.do({ ...submission('grandchild', {}), kind: 'replica', parent: 'child' })
+  replica.submit('other')
+  return replica
+}
+const states = ({ state }: Replica) => state.workloads.map((row) => row.state).toObject()
+
+test('stopping a workload stops its descendants, with events of their own kinds', () => {
+  const replica = family()
+  replica.do({ type: 'workload.stop', id: 'parent' })
+  expect(states(replica)).toEqual({
+    parent: 'Stopped',
+    child: 'Stopped',
+    grandchild: 'Stopped',
+    other: 'Accepted',
+  })
+  expect(replica.events).toEqual(
+    expect.arrayContaining(['experiment.stopped', 'build.stopped', 'replica.stopped']),
+  )
+})
+
+test('stopping a child leaves its parent running', () => {
+  const replica = family()
+  replica.do({ type: 'workload.stop', id: 'child' })
+  expect(states(replica)).toMatchObject({ parent: 'Accepted', grandchild: 'Stopped' })
+})
+
+test('deleting a workload deletes its descendants and their tasks', () => {
+  const replica = family()
+  replica.do({ type: 'workload.stop', id: 'parent' })
+  replica.do({ type: 'workload.delete', id: 'parent' })
+  expect(states(replica)).toEqual({ other: 'Accepted' })
+  expect([...replica.state.tasks.keys()]).toEqual(['other-worker-0'])
+})
+
+test('a stopped or missing workload gets no new children', () => {
+  const replica = family()
+  replica.do({ type: 'workload.stop', id: 'parent' })
+  expect(replica.refusal({ ...submission('late', {}), parent: 'parent' })).toMatch(/^conflict/)
+  expect(replica.refusal({ ...submission('late', {}), parent: 'none' })).toMatch(/^not_found/)
+})
