@@ -15,7 +15,7 @@ export function routeTable(): Plugin {
   return {
     name: 'route-table',
     load(id) {
-      if (!id.endsWith('/contract/routes.ts')) return undefined
+      if (!id.endsWith('/contract/api/routes.ts')) return undefined
       return `export const routes = ${JSON.stringify(Object.fromEntries(called))}`
     },
   }

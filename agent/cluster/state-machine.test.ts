@@ -186,7 +186,7 @@ describe('the state machine on LevelDB', () => {
     await other.restore(index, [], data)
     expect(seen).toEqual([
       [1, ['cluster', 'users', 'nodes'], false],
-      [2, ['tasks', 'experiments'], false],
+      [2, ['tasks', 'workloads'], false],
       [2, 'restored', true],
     ])
   })

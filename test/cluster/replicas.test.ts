@@ -60,7 +60,7 @@ describe('a replica whose state is another', () => {
     const victim = here.agents.find((agent) => agent !== leader)
     if (!victim) throw new Error('expected another agent')
     await victim.kill('SIGTERM')
-    await falsify(victim, 'experiments', (row) => ({ ...row, owner: 'nobody' }), true)
+    await falsify(victim, 'workloads', (row) => ({ ...row, owner: 'nobody' }), true)
     await victim.start()
     await eventually(
       'it has the right state again',
@@ -84,7 +84,7 @@ describe('a replica whose state is another', () => {
     const done = await here.ended(id)
     // After SIGKILL, a job this short may be in the log only, with no row on disk to alter.
     await agent.kill('SIGTERM')
-    await falsify(agent, 'experiments', (row) => ({ ...row, owner: 'nobody' }), false)
+    await falsify(agent, 'workloads', (row) => ({ ...row, owner: 'nobody' }), false)
     await agent.start()
     expect(await here.get(id)).toEqual(done)
     await eventually('it is told', async () => (await codes(here)).includes('node.state_equal'))
