@@ -57,7 +57,7 @@ function changeVerbs(providers: Command, tool: Tool): void {
   verb(providers, 'set <name>', 'add one, or change all that is told of it')
     .requiredOption(
       '-f, --file <file>',
-      'its settings, YAML or JSON; - reads stdin (docs/sign-in.md has examples)',
+      'its settings, YAML or JSON; - reads stdin (docs/login.md has examples)',
     )
     .option('--secret-stdin', 'read the password of bind_dn, or the secret of the client, from stdin')
     .option('--no-secret', 'it has none; default: the one that is kept stays')
