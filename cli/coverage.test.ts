@@ -8,9 +8,9 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'openapi.get': 'a document for programs',
   'cluster.join': 'agents ask it',
   'identityProviders.public': 'the buttons of the sign-in page',
-  'signIn.begin': 'browsers are sent there',
-  'signIn.end': 'browsers are sent there',
-  'signIn.callback': 'browsers are sent there',
+  'login.begin': 'browsers are sent there',
+  'login.end': 'browsers are sent there',
+  'login.callback': 'browsers are sent there',
   'experiments.log_metrics': 'tasks report their own metrics',
 }
 

@@ -1,6 +1,6 @@
 import { type ArtifactService, createArtifacts } from './workloads/artifacts.ts'
 import { type AuditService, createAudit } from './cluster/audit.ts'
-import { type BrowserSignInService, createBrowserSignIn } from './users/browser-login.ts'
+import { type BrowserLoginService, createBrowserLogin } from './users/browser-login.ts'
 import { type BlobService, createBlobs } from './blobs.ts'
 import { type ClusterService, createClusterService } from './cluster/cluster.ts'
 import type { ServiceDeps } from './context.ts'
@@ -37,13 +37,13 @@ export type { Consistency, ServiceDeps } from './context.ts'
 
 /** The cluster's rules for people and programs, whatever protocol they speak. Every call takes who asks. */
 export interface Services {
-  readonly people: AccountService
+  readonly account: AccountService
   readonly users: UserService
   readonly teams: TeamService
   readonly tokens: TokenService
   readonly sharing: SharingService
   readonly identityProviders: IdentityProviderService
-  readonly browserSignIn: BrowserSignInService
+  readonly browserLogin: BrowserLoginService
   readonly cluster: ClusterService
   readonly nodes: NodeService
   readonly experiments: ExperimentService
@@ -78,9 +78,9 @@ export function createServices(deps: ServiceDeps): Services {
   const clients = new OidcClients(deps.now ?? Date.now)
   const [images, blobs, experiments] = [createImages(deps), createBlobs(deps), createExperiments(deps)]
   return {
-    people: createAccount(deps, use, createDirectories(deps, secrets)),
+    account: createAccount(deps, use, createDirectories(deps, secrets)),
     identityProviders: createIdentityProviders(deps, secrets, clients),
-    browserSignIn: createBrowserSignIn(deps, secrets, clients),
+    browserLogin: createBrowserLogin(deps, secrets, clients),
     users: createUsers(deps),
     teams: createTeams(deps),
     tokens: createTokens(deps, use),

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { AnonymousDenials } from '../cluster/audit/strangers.ts'
+import { AnonymousDenials } from '../cluster/audit/anonymous-denials.ts'
 import { hashPassword, verifyPassword } from '../pki/crypto/seal.ts'
 import { createHttp } from '../http/server.ts'
 import { listenLoopback } from '../http/listeners.ts'

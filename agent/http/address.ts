@@ -14,7 +14,7 @@ const telling = new Set([
 ])
 const ours = /sdc_[\w-]{4,}/g
 /** What an identity provider sends back is for the callback alone. */
-const signIn = /^\/api\/v2\/sign-in\//
+const browserLogin = /^\/api\/v2\/login\//
 
 /** Addresses end up in histories, in logs of proxies and in what is sent to other sites: nothing secret is taken from one. */
 export function checkAddress(url: string): void {
@@ -26,7 +26,7 @@ export function checkAddress(url: string): void {
 
 function carriesSecret(url: string): boolean {
   const at = url.indexOf('?')
-  if (at < 0 || signIn.test(url)) return false
+  if (at < 0 || browserLogin.test(url)) return false
   for (const [name, value] of new URLSearchParams(url.slice(at)))
     if (telling.has(name.toLowerCase()) || value.search(ours) >= 0) return true
   return false

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import type { FastifyRequest } from 'fastify'
-import { type AuditRecord, type auditRoutes, type ProblemError, SignIn } from '../../contract/index.ts'
+import { type AuditRecord, type auditRoutes, type ProblemError, LoginRequest } from '../../contract/index.ts'
 import type { Services } from '../api/index.ts'
 import type { Handlers } from './handlers.ts'
 
@@ -42,7 +42,7 @@ export function tellRefusal({ audit }: Services, problem: ProblemError, request:
 
 /** A password tried on an account is that account's business. */
 function accountIn({ body, routeOptions }: FastifyRequest): string | undefined {
-  if (routeOptions.config.route?.body !== SignIn) return undefined
+  if (routeOptions.config.route?.body !== LoginRequest) return undefined
   const { user } = (body ?? {}) as { user?: unknown }
   return typeof user === 'string' ? user : undefined
 }

@@ -57,7 +57,7 @@ export type Handlers = { [K in RouteId]: (call: Call<K>) => Answer<K> | Promise<
 
 /** Every route of the table, each one call of a service. */
 export function createHandlers(services: Services): Handlers {
-  const { people, cluster, nodes, experiments, events, logs, metrics, artifacts, blobs, watch, monitoring } =
+  const { account, cluster, nodes, experiments, events, logs, metrics, artifacts, blobs, watch, monitoring } =
     services
   const { images, registries } = services
   // Password checks share a few slots, and no single address may take them all.
@@ -68,15 +68,15 @@ export function createHandlers(services: Services): Handlers {
     'ca.get': () => pemFile(cluster.ca()),
 
     'login.create': async ({ body, request, reply, encrypted }) => {
-      const session = await passwordChecks.run(request.ip, () => people.signIn(body, originOf(request)))
+      const session = await passwordChecks.run(request.ip, () => account.logIn(body, originOf(request)))
       reply.header('set-cookie', loginCookie(session.token, session.expires_at, encrypted))
       return session
     },
     'login.delete': async ({ actor, credential, reply, encrypted }) => {
-      await people.signOut(actor, credential?.token ?? '')
+      await account.logOut(actor, credential?.token ?? '')
       reply.header('set-cookie', endedCookie(encrypted))
     },
-    'me.get': ({ actor }) => people.me(actor),
+    'me.get': ({ actor }) => account.me(actor),
 
     'cluster.get': ({ actor, query }) => cluster.get(actor, query),
     'joinTokens.create': ({ actor }) => cluster.createJoinToken(actor),

@@ -1,18 +1,24 @@
 import type { FastifyReply } from 'fastify'
-import { type identityRoutes, ProblemError, type SignedIn } from '../../contract/index.ts'
+import { type identityRoutes, ProblemError, type LoginReply } from '../../contract/index.ts'
 import type { Begun } from '../api/users/browser-login.ts'
 import type { Services } from '../api/index.ts'
 import type { Call, Handlers } from './handlers.ts'
 import { ifMatch } from './headers.ts'
 import { originOf } from './user-handlers.ts'
-import { loginCookie, signInCookie, signInEnded, signInKept, signInProblem } from './login-cookie.ts'
+import {
+  loginCookie,
+  loginStateCookie,
+  expiredLoginStateCookie,
+  loginState,
+  loginProblemCookie,
+} from './login-cookie.ts'
 
-type BrowserCall = Pick<Call<'signIn.begin'>, 'request' | 'reply' | 'encrypted'>
+type BrowserCall = Pick<Call<'login.begin'>, 'request' | 'reply' | 'encrypted'>
 
 /** Identity providers, and sign-in by them. */
 export function identityHandlers({
   identityProviders,
-  browserSignIn,
+  browserLogin,
   cluster,
 }: Services): Pick<Handlers, keyof typeof identityRoutes> {
   return {
@@ -29,36 +35,40 @@ export function identityHandlers({
       return identityProviders.check(call.actor, call.params.provider, call.body, origins)
     },
 
-    'signIn.begin': (call) =>
+    'login.begin': (call) =>
       forBrowsers(call, async () => {
-        const begun = await browserSignIn.begin(call.params.provider, ownOrigin(call), originOf(call.request))
+        const begun = await browserLogin.begin(call.params.provider, ownOrigin(call), originOf(call.request))
         sendThere(call, begun)
       }),
-    'signIn.callback': (call) =>
+    'login.callback': (call) =>
       forBrowsers(call, async () => {
         const { request, reply, encrypted } = call
-        const back = { kept: signInKept(request) ?? '', returned: queryOf(request.url) }
-        const done = await browserSignIn.finish(call.params.provider, back, originOf(request))
+        const back = { kept: loginState(request) ?? '', returned: queryOf(request.url) }
+        const done = await browserLogin.finish(call.params.provider, back, originOf(request))
         if (isBegun(done)) return sendThere(call, done)
-        setCookies(reply, loginCookie(done.token, done.expires_at, encrypted), signInEnded(encrypted))
+        setCookies(
+          reply,
+          loginCookie(done.token, done.expires_at, encrypted),
+          expiredLoginStateCookie(encrypted),
+        )
         reply.header('location', '/')
       }),
-    'signIn.end': (call) =>
+    'login.end': (call) =>
       forBrowsers(call, async () => {
         const { request, reply } = call
-        const to = await browserSignIn.end(call.params.provider, ownOrigin(call), originOf(request))
+        const to = await browserLogin.end(call.params.provider, ownOrigin(call), originOf(request))
         reply.header('location', to ?? '/')
       }),
-    'signIn.device': ({ params, request }) => browserSignIn.beginDevice(params.provider, originOf(request)),
-    'signIn.poll': ({ params, body, request }) =>
-      browserSignIn.poll(params.provider, body.handle, originOf(request)),
+    'login.device': ({ params, request }) => browserLogin.beginDevice(params.provider, originOf(request)),
+    'login.poll': ({ params, body, request }) =>
+      browserLogin.poll(params.provider, body.handle, originOf(request)),
   }
 }
 
-const isBegun = (done: SignedIn | Begun): done is Begun => 'location' in done
+const isBegun = (done: LoginReply | Begun): done is Begun => 'location' in done
 
 function sendThere({ reply, encrypted }: BrowserCall, { location, kept }: Begun): void {
-  setCookies(reply, signInCookie(kept, encrypted))
+  setCookies(reply, loginStateCookie(kept, encrypted))
   reply.header('location', location)
 }
 
@@ -69,7 +79,11 @@ async function forBrowsers({ reply, request, encrypted }: BrowserCall, work: () 
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     request.log.warn({ err: error, request: request.id }, 'a sign-in by an identity provider failed')
-    setCookies(reply, signInProblem(error.toProblem(request.id), encrypted), signInEnded(encrypted))
+    setCookies(
+      reply,
+      loginProblemCookie(error.toProblem(request.id), encrypted),
+      expiredLoginStateCookie(encrypted),
+    )
     reply.header('location', '/')
   }
 }

@@ -54,7 +54,7 @@ it('keeps nothing of what clients send to prove who they are, wherever they put 
   await served.fetch(`/api/v2/${token}`)
   await served.fetch('/api/v2/login', body({ user: 'admin', password: 'hunter2' }))
   await served.fetch(`/api/v2/login?password=hunter2`, { ...body({}), body: '{"password":"hunter2",' })
-  await served.fetch('/api/v2/sign-in/lab/callback?code=hunter2&state=hunter2')
+  await served.fetch('/api/v2/login/lab/callback?code=hunter2&state=hunter2')
   await served.fetch('/api/v2/secrets/s3', { ...body({ value: 'hunter2' }), method: 'PUT' })
   await served.close()
   const lines = served.logged.join('')

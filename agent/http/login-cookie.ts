@@ -4,10 +4,10 @@ import type { Problem } from '../../contract/index.ts'
 /** The console's session. Scripts cannot read it, other sites cannot send it. */
 const cookieName = 'submarine_login'
 /** What ties the answer of an identity provider to the browser that asked; sealed. */
-const signInName = 'submarine_sign_in'
+const stateName = 'submarine_login_state'
 /** What came of a sign-in, for the console to show once: in an address, anybody could write it. */
-const problemName = 'submarine_sign_in_problem'
-const signInSeconds = 600
+const problemName = 'submarine_login_problem'
+const stateSeconds = 600
 const problemSeconds = 30
 
 type WithHeaders = Pick<FastifyRequest, 'headers'>
@@ -38,22 +38,22 @@ export function loginCookie(token: string, expires: string, encrypted: boolean):
 
 export const endedCookie = (encrypted: boolean): string => cookie(cookieName, '', 'Max-Age=0', encrypted)
 
-export const signInKept = (request: WithHeaders): string | undefined => cookieIn(request, signInName)
+export const loginState = (request: WithHeaders): string | undefined => cookieIn(request, stateName)
 
 /** Lax: the browser comes back from another site. */
-export const signInCookie = (kept: string, encrypted: boolean): string =>
+export const loginStateCookie = (kept: string, encrypted: boolean): string =>
   written(
-    signInName,
+    stateName,
     kept,
-    ['Path=/api/v2/sign-in', 'HttpOnly', 'SameSite=Lax', `Max-Age=${signInSeconds}`],
+    ['Path=/api/v2/login', 'HttpOnly', 'SameSite=Lax', `Max-Age=${stateSeconds}`],
     encrypted,
   )
 
-export const signInEnded = (encrypted: boolean): string =>
-  written(signInName, '', ['Path=/api/v2/sign-in', 'HttpOnly', 'SameSite=Lax', 'Max-Age=0'], encrypted)
+export const expiredLoginStateCookie = (encrypted: boolean): string =>
+  written(stateName, '', ['Path=/api/v2/login', 'HttpOnly', 'SameSite=Lax', 'Max-Age=0'], encrypted)
 
 /** The one cookie that the console's script reads. */
-export function signInProblem({ code, detail, hint }: Problem, encrypted: boolean): string {
+export function loginProblemCookie({ code, detail, hint }: Problem, encrypted: boolean): string {
   const text = encodeURIComponent(JSON.stringify({ code, detail, hint }))
   return written(problemName, text, ['Path=/', 'SameSite=Strict', `Max-Age=${problemSeconds}`], encrypted)
 }

@@ -6,14 +6,14 @@ import type { Services } from '../api/index.ts'
 import { credentialOf } from './login-cookie.ts'
 
 /** The metrics under the path at which Prometheus looks, for a bearer token or a signed-in person. */
-export function serveMetrics(app: FastifyInstance, { people, monitoring }: Services): void {
+export function serveMetrics(app: FastifyInstance, { account, monitoring }: Services): void {
   app.get('/metrics', async (request, reply) => {
     const credential = credentialOf(request)
     if (!credential)
       throw new ProblemError('unauthenticated', undefined, {
         hint: 'Prometheus sends a token of `submarine cluster monitor-token` (docs/monitoring.md).',
       })
-    const actor = await people.actorOf(credential.token)
+    const actor = await account.actorOf(credential.token)
     const format = formatFor(request.headers.accept)
     const text = expose(monitoring.metrics(actor), format)
     return reply.header('cache-control', 'no-store').type(contentTypes[format]).send(text)

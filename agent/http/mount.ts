@@ -91,7 +91,7 @@ function mountAll(
         const answer = await withOrigin(origin, () => handle(call as unknown as Call<RouteId>))
         if (route.stream === 'bytes') return sendFile(request, reply, answer as FileReply)
         if (route.stream !== 'events') return sendObject(request, reply, answer)
-        const stillAllowed = () => !credential || services.people.stillThere(credential.token) !== undefined
+        const stillAllowed = () => !credential || services.account.stillThere(credential.token) !== undefined
         return sendEvents(request, reply, answer as EventReply, { ...options, stillAllowed, abort })
       },
     })
@@ -129,12 +129,12 @@ const isOpen = ({ access }: Route) => access === 'public' || access === 'join to
 
 /** Doors before sign-in look at no credential, so a stale cookie does not close them. */
 async function whoAsks(
-  { people }: Services,
+  { account }: Services,
   route: Route,
   request: FastifyRequest,
 ): Promise<{ actor: Actor; credential: Credential | undefined }> {
   const credential = isOpen(route) ? undefined : credentialOf(request)
-  if (credential) return { actor: await people.actorOf(credential.token), credential }
+  if (credential) return { actor: await account.actorOf(credential.token), credential }
   if (!isOpen(route)) throw new ProblemError('unauthenticated')
   return { actor: { kind: 'anonymous' }, credential: undefined }
 }

@@ -97,7 +97,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'identityProviders.check': {},
   'shells.open': {},
   'shells.input': { sequence: 1, data: 'bHM=' },
-  'signIn.poll': { handle: 'x' },
+  'login.poll': { handle: 'x' },
   'upgrade.start': { version: '9.0.0' },
   'registries.add': { host: 'registry.lab:5000', user: 'ana', password: 'secret' },
 }
@@ -164,7 +164,7 @@ describe('every route of the table', () => {
       expect(await codeOf(response)).toBe('bad_credentials')
       return
     }
-    if (id === 'signIn.device' || id === 'signIn.poll') {
+    if (id === 'login.device' || id === 'login.poll') {
       // A directory has no pages of its own.
       expect(await codeOf(response)).toBe('not_found')
       return

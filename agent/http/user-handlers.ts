@@ -10,7 +10,7 @@ type PeopleRoute = keyof typeof userRoutes
 
 /** Routes of people, teams, tokens and sharing. */
 export function userHandlers(
-  { people, users, teams, tokens, sharing }: Services,
+  { account, users, teams, tokens, sharing }: Services,
   passwordChecks: UserSlots,
 ): Pick<Handlers, PeopleRoute> {
   return {
@@ -23,7 +23,7 @@ export function userHandlers(
     'users.reset_password': ({ actor, params }) => users.resetPassword(actor, params.user),
     'me.set_password': ({ actor, body, credential, request }) =>
       passwordChecks.run(request.ip, () =>
-        people.changePassword(actor, body, credential?.token ?? '', originOf(request)),
+        account.changePassword(actor, body, credential?.token ?? '', originOf(request)),
       ),
 
     'teams.list': ({ actor, query }) => teams.list(actor, query),
@@ -39,7 +39,7 @@ export function userHandlers(
 
     'experiments.share': ({ actor, params, body, request }) =>
       sharing.shareExperiment(actor, params.experiment, body, ifMatch(request)),
-    'auth.can_i': ({ actor, body }) => people.mayI(actor, body.action, body.object),
+    'auth.can_i': ({ actor, body }) => account.mayI(actor, body.action, body.object),
   }
 }
 

@@ -119,7 +119,7 @@ describe('watching', () => {
     const taskToken = world.run('exp-own')[0] ?? ''
     const start = world.log.index
     world.submit('exp-other')
-    served.services.people.stillThere(taskToken)
+    served.services.account.stillThere(taskToken)
     world.log.propose({ type: 'workload.stop', id: 'exp-own' }, { kind: 'system' })
     const told = await watch({ resource_version: start }, has('bookmark'), {}, taskToken)
     expect(told.map(nameOf)).toEqual(['MODIFIED exp-own', 'bookmark'])
@@ -200,7 +200,7 @@ describe('a quiet stream', () => {
   it('ends with a problem when the session does', async () => {
     const watching = watch({}, (told) => {
       if (told.length === 1)
-        void served.services.people.signOut({ kind: 'user', name: 'admin', role: 'admin' }, token)
+        void served.services.account.logOut({ kind: 'user', name: 'admin', role: 'admin' }, token)
       return false
     })
     await expect(watching).rejects.toMatchObject({ code: 'unauthenticated' })

@@ -11,7 +11,7 @@ import { openForTask, type TaskSecret } from '../state/secret-access.ts'
 export { credentialsContext, providerContext } from '../state/sealed.ts'
 
 /** What a sign-in under way is bound to: it comes back through a browser, or a program, that may not read it. */
-export const signInContext = (provider: string, kind: 'browser' | 'device'): string =>
+export const loginContext = (provider: string, kind: 'browser' | 'device'): string =>
   `sign-in:${kind}:${provider}`
 
 const Asked = z.object({

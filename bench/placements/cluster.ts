@@ -73,17 +73,17 @@ export async function withCluster<T>(
   }
 }
 
-interface SignedIn {
+interface LoginReply {
   readonly client: Client
   /** What is not of the API. */
   readonly read: (path: string) => Promise<string>
 }
 
 /** A cluster of agents, each in the process named for it, all ready, and somebody who is signed in at the first. */
-async function grow(dir: string, homes: readonly Child[], onRepeat: () => void): Promise<SignedIn> {
+async function grow(dir: string, homes: readonly Child[], onRepeat: () => void): Promise<LoginReply> {
   const agents = homes.length
   const ports = await freePorts(agents * 2)
-  let signedIn: SignedIn | undefined
+  let signedIn: LoginReply | undefined
   for (const [at, child] of homes.entries()) {
     const [port = 0, http = 0] = ports.slice(at * 2)
     const place = {
@@ -119,7 +119,7 @@ async function patiently(url: string, init: RequestInit, onRepeat: () => void): 
   }
 }
 
-async function signIn(url: string, onRepeat: () => void): Promise<SignedIn> {
+async function signIn(url: string, onRepeat: () => void): Promise<LoginReply> {
   let token = ''
   const ask = (path: string, init: RequestInit) => {
     const headers = { ...(init.headers as Record<string, string>) }

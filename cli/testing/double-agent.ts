@@ -149,7 +149,7 @@ export class DoubleAgent {
       case 'login.delete':
       case 'me.set_password':
         return [204, undefined]
-      case 'signIn.device':
+      case 'login.device':
         return [
           201,
           {
@@ -161,12 +161,12 @@ export class DoubleAgent {
             handle: 'h',
           },
         ]
-      case 'signIn.poll':
+      case 'login.poll':
         return [
           200,
           {
             interval: 1,
-            signed_in: {
+            login: {
               user: 'ana',
               role: 'member',
               token: 'known-token',

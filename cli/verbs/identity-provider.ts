@@ -154,13 +154,13 @@ const details = ({ name, settings, secret, added_at, added_by }: IdentityProvide
     ['added', `${added_at} by ${plain(added_by)}`],
   ])
 
-function checkText({ steps, person, redirect_uris }: ProviderCheck): string {
+function checkText({ steps, user, redirect_uris }: ProviderCheck): string {
   const lines = steps.map(
     ({ what, ok, message }) => `${ok ? 'ok ' : 'no '} ${plain(what)}: ${plain(message)}\n`,
   )
-  const who = person
+  const who = user
     ? [
-        `signed in as ${plain(person.name)}, ${person.role}; teams: ${plain(person.teams.join(', ')) || '-'}; groups: ${plain(person.groups.join(', ')) || '-'}\n`,
+        `signed in as ${plain(user.name)}, ${user.role}; teams: ${plain(user.teams.join(', ')) || '-'}; groups: ${plain(user.groups.join(', ')) || '-'}\n`,
       ]
     : []
   const uris = redirect_uris.map((uri) => `to be registered at the provider: ${plain(uri)}\n`)

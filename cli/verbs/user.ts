@@ -123,7 +123,7 @@ const columns: Column<User>[] = [
   { title: 'STATE', cell: stateOf },
   { title: 'TEAMS', cell: ({ teams = [] }) => plain(teams.map(({ team }) => team).join(', ')) || '-' },
   { title: 'DISPLAY NAME', cell: ({ display_name }) => plain(display_name ?? '-') },
-  { title: 'LAST SIGN-IN', cell: ({ last_sign_in }) => last_sign_in ?? '-' },
+  { title: 'LAST SIGN-IN', cell: ({ last_login }) => last_login ?? '-' },
 ]
 
 function stateOf({ disabled, must_change }: User): string {
@@ -132,7 +132,7 @@ function stateOf({ disabled, must_change }: User): string {
 }
 
 export function userDetails(user: User): string {
-  const { name, role, display_name, email, source, uid, teams = [], created_at, last_sign_in } = user
+  const { name, role, display_name, email, source, uid, teams = [], created_at, last_login } = user
   return properties([
     ['name', plain(name)],
     ['role', role],
@@ -145,6 +145,6 @@ export function userDetails(user: User): string {
     ...(uid === undefined ? [] : [['user id', String(uid)] as const]),
     ['teams', plain(teams.map(({ team, role: inTeam }) => `${team} (${inTeam})`).join(', ')) || '-'],
     ['created', created_at],
-    ...(last_sign_in === undefined ? [] : [['last sign-in', last_sign_in ?? '-'] as const]),
+    ...(last_login === undefined ? [] : [['last sign-in', last_login ?? '-'] as const]),
   ])
 }

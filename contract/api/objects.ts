@@ -12,10 +12,10 @@ import { ArtifactPath, line, Name, ResourceVersion, Sha256, text, Time } from '.
 
 const State = z.enum(runStates).meta({ id: 'State' })
 
-export const SignIn = z
+export const LoginRequest = z
   .strictObject({ user: line(63), password: z.string().max(1024) })
-  .meta({ id: 'SignIn' })
-export const SignedIn = z
+  .meta({ id: 'LoginRequest' })
+export const LoginReply = z
   .object({
     user: Name,
     role: z.enum(roles),
@@ -26,8 +26,8 @@ export const SignedIn = z
     token: z.string().describe('Bearer token.'),
     expires_at: Time,
   })
-  .meta({ id: 'SignedIn' })
-export type SignedIn = z.infer<typeof SignedIn>
+  .meta({ id: 'LoginReply' })
+export type LoginReply = z.infer<typeof LoginReply>
 
 export const Version = z
   .object({

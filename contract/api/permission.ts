@@ -46,17 +46,17 @@ export interface AccessTarget {
 }
 
 /**
- * What an action needs. `signed-in`: any person. `member`: a person who is more than a viewer. `team-admin`: an admin of the
+ * What an action needs. `logged-in`: any person. `member`: a person who is more than a viewer. `team-admin`: an admin of the
  * team in question. `cluster-admin`: an admin of the cluster. A level: that much of the object; of none, only admins.
  */
-type Requirement = 'signed-in' | 'member' | 'team-admin' | 'cluster-admin' | Level
+type Requirement = 'logged-in' | 'member' | 'team-admin' | 'cluster-admin' | Level
 
 /** Everything that can be permitted, and what it needs. */
 const needs = {
-  'self:read': 'signed-in',
-  'cluster:read': 'signed-in',
+  'self:read': 'logged-in',
+  'cluster:read': 'logged-in',
   'cluster:admin': 'cluster-admin',
-  'node:read': 'signed-in',
+  'node:read': 'logged-in',
   'node:admin': 'cluster-admin',
   'monitoring:read': 'cluster-admin',
   'experiment:read': 'read',
@@ -72,30 +72,30 @@ const needs = {
   'metric:write': 'write',
   'event:read': 'read',
   'blob:create': 'member',
-  'image:read': 'signed-in',
+  'image:read': 'logged-in',
   'image:create': 'member',
   'image:delete': 'admin',
-  'queue:read': 'signed-in',
+  'queue:read': 'logged-in',
   'queue:admin': 'cluster-admin',
-  'quota:read': 'signed-in',
+  'quota:read': 'logged-in',
   'quota:admin': 'cluster-admin',
-  'usage:read': 'signed-in',
-  'user:read': 'signed-in',
+  'usage:read': 'logged-in',
+  'user:read': 'logged-in',
   'user:admin': 'cluster-admin',
-  'team:read': 'signed-in',
+  'team:read': 'logged-in',
   'team:edit': 'team-admin',
-  'team:leave': 'signed-in',
+  'team:leave': 'logged-in',
   'team:admin': 'cluster-admin',
-  'token:read': 'signed-in',
-  'token:create': 'signed-in',
-  'token:delete': 'signed-in',
+  'token:read': 'logged-in',
+  'token:create': 'logged-in',
+  'token:delete': 'logged-in',
   'secret:read': 'read',
   'secret:use': 'run',
   'secret:create': 'member',
   'secret:edit': 'admin',
-  'policy:read': 'signed-in',
+  'policy:read': 'logged-in',
   'policy:admin': 'cluster-admin',
-  'kerberos:read': 'signed-in',
+  'kerberos:read': 'logged-in',
   'kerberos:admin': 'cluster-admin',
   'audit:read': 'cluster-admin',
 } as const satisfies Record<string, Requirement>
@@ -117,12 +117,12 @@ const byTask: ReadonlySet<Action> = new Set([
 const beforeChange: ReadonlySet<Action> = new Set(['self:read'])
 
 /** The one evaluator of agent, CLI and console: may this actor do that, to this object if one is given? */
-export function permits(actor: Actor, action: Action, asked?: AccessTarget): boolean {
+export function permits(actor: Actor, action: Action, target?: AccessTarget): boolean {
   switch (actor.kind) {
     case 'user':
-      return inScope(actor, action) && satisfies(actor, needs[action], asked)
+      return inScope(actor, action) && satisfies(actor, needs[action], target)
     case 'task':
-      return byTask.has(action) && (action === 'self:read' || asked?.workload === actor.workload)
+      return byTask.has(action) && (action === 'self:read' || target?.workload === actor.workload)
     case 'node':
     case 'system':
       return true
@@ -161,18 +161,18 @@ export function isScope(text: string): boolean {
   })
 }
 
-function satisfies(actor: UserActor, need: Requirement, asked: AccessTarget | undefined): boolean {
+function satisfies(actor: UserActor, need: Requirement, target: AccessTarget | undefined): boolean {
   switch (need) {
-    case 'signed-in':
+    case 'logged-in':
       return true
     case 'cluster-admin':
       return actor.role === 'admin'
     case 'member':
-      return actor.role !== 'viewer' && mayActFor(actor, asked?.team)
+      return actor.role !== 'viewer' && mayActFor(actor, target?.team)
     case 'team-admin':
-      return actor.role === 'admin' || teamRole(actor, asked?.team) === 'admin'
+      return actor.role === 'admin' || teamRole(actor, target?.team) === 'admin'
     default:
-      return includes(levelOf(actor, asked ?? {}), need)
+      return includes(levelOf(actor, target ?? {}), need)
   }
 }
 
@@ -186,9 +186,9 @@ function mayActFor(actor: UserActor, team: string | null | undefined): boolean {
 const teamRole = ({ teams }: UserActor, team: string | null | undefined): TeamRole | undefined =>
   team && teams && Object.hasOwn(teams, team) ? teams[team] : undefined
 
-const roleOf = (level: Level | null): number => (level === null ? -1 : levels.indexOf(level))
-const includes = (level: Level | null, needed: Level): boolean => roleOf(level) >= roleOf(needed)
-const higher = (a: Level | null, b: Level | null): Level | null => (roleOf(a) >= roleOf(b) ? a : b)
+const levelIndex = (level: Level | null): number => (level === null ? -1 : levels.indexOf(level))
+const includes = (level: Level | null, needed: Level): boolean => levelIndex(level) >= levelIndex(needed)
+const higher = (a: Level | null, b: Level | null): Level | null => (levelIndex(a) >= levelIndex(b) ? a : b)
 
 /** The most that a person may do with an object; null when they may not even know of it. */
 export function levelOf(actor: UserActor, { owner, team, sharing }: AccessTarget): Level | null {

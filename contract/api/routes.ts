@@ -16,8 +16,8 @@ import {
   LogLine,
   MetricBatch,
   MetricSeries,
-  SignedIn,
-  SignIn,
+  LoginReply,
+  LoginRequest,
   Version,
   VoterLimit,
   WatchEvent,
@@ -48,7 +48,7 @@ export const routes = {
   'openapi.get': { method: 'GET', path: '/openapi.json', summary: 'This document', access: 'public', status: 200, reply: z.record(z.string(), z.unknown()), problems: [] },
   'ca.get': { method: 'GET', path: '/ca.pem', summary: "The cluster's CA certificate, to trust it by hand", access: 'public', status: 200, stream: 'bytes', problems: [] },
 
-  'login.create': { method: 'POST', path: '/login', summary: 'Sign in with a password; sets a cookie and answers a bearer token', access: 'public', body: SignIn, status: 201, reply: SignedIn, problems: ['bad_credentials', 'rate_limited', 'outcome_unknown'] },
+  'login.create': { method: 'POST', path: '/login', summary: 'Sign in with a password; sets a cookie and answers a bearer token', access: 'public', body: LoginRequest, status: 201, reply: LoginReply, problems: ['bad_credentials', 'rate_limited', 'outcome_unknown'] },
   'login.delete': { method: 'DELETE', path: '/login', summary: 'Sign out', access: 'self:read', status: 204, problems: ['outcome_unknown'] },
   'me.get': { method: 'GET', path: '/me', summary: 'Who I am', access: 'self:read', status: 200, reply: User, problems: [] },
 

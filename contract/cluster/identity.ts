@@ -140,14 +140,14 @@ export const IdentityProvider = z
 export type IdentityProvider = z.infer<typeof IdentityProvider>
 
 /** What the sign-in page shows to everybody. */
-export const SignInWay = z
+export const LoginMethod = z
   .object({
     name: Name,
     kind: z.enum(['ldap', 'oidc']).describe('ldap: by password, here. oidc: on the provider’s own pages.'),
     title: z.string(),
   })
-  .meta({ id: 'SignInWay' })
-export type SignInWay = z.infer<typeof SignInWay>
+  .meta({ id: 'LoginMethod' })
+export type LoginMethod = z.infer<typeof LoginMethod>
 
 export const ProviderCheckInput = z
   .strictObject({
@@ -161,7 +161,7 @@ export const ProviderCheck = z
   .object({
     ok: z.boolean(),
     steps: z.array(z.object({ what: z.string(), ok: z.boolean(), message: z.string() })),
-    person: z
+    user: z
       .object({ name: z.string(), groups: z.array(z.string()), teams: z.array(z.string()), role: z.string() })
       .nullable()
       .describe('Whom they would be signed in as.'),
@@ -173,7 +173,7 @@ export const ProviderCheck = z
 export type ProviderCheck = z.infer<typeof ProviderCheck>
 
 /** A sign-in that is confirmed in a browser, on whatever machine. */
-export const DeviceSignIn = z
+export const DeviceLogin = z
   .object({
     verification_uri: z.string(),
     verification_uri_complete: z.string().nullable(),
@@ -182,5 +182,5 @@ export const DeviceSignIn = z
     expires_at: Time,
     handle: z.string().describe('To ask with.'),
   })
-  .meta({ id: 'DeviceSignIn' })
-export type DeviceSignIn = z.infer<typeof DeviceSignIn>
+  .meta({ id: 'DeviceLogin' })
+export type DeviceLogin = z.infer<typeof DeviceLogin>

@@ -27,7 +27,7 @@ export const User = z
     uid: z.int().optional().describe('User and group id of their containers.'),
     teams: z.array(z.object({ team: Name, role: TeamRole })).optional(),
     created_at: Time,
-    last_sign_in: Time.nullable().optional(),
+    last_login: Time.nullable().optional(),
     resource_version: ResourceVersion.optional(),
   })
   .meta({ id: 'User' })
@@ -115,7 +115,7 @@ export type TokenInput = z.infer<typeof TokenInput>
 export const Token = z
   .object({
     id: z.string(),
-    kind: z.enum(['sign-in', 'api', 'monitoring']),
+    kind: z.enum(['login', 'api', 'monitoring']),
     user: Name,
     name: z.string().describe('Of a sign-in: the program it was made with.'),
     scopes: z.array(z.string()),

@@ -109,10 +109,10 @@ describe('the sign-in', () => {
   })
 
   it('stays here as well when it was confirmed in a browser, where the provider’s page may be opened', async () => {
-    expect((await post('/api/v2/sign-in/google/device', {})).status).toBe(201)
+    expect((await post('/api/v2/login/google/device', {})).status).toBe(201)
     expect(cluster.signInPages).toContain('https://idp.example/device')
-    const answer = await post('/api/v2/sign-in/google/device/poll', { handle: 'h' })
-    expect(await answer.json()).toMatchObject({ signed_in: { user: 'ana', token: '' } })
+    const answer = await post('/api/v2/login/google/device/poll', { handle: 'h' })
+    expect(await answer.json()).toMatchObject({ login: { user: 'ana', token: '' } })
     expect([cluster.token, learnt]).toEqual(['known-token', 1])
     await cluster.show(undefined)
     expect(cluster.signInPages).toEqual([])

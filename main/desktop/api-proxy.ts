@@ -1,6 +1,6 @@
 import { text } from 'node:stream/consumers'
-import type { DeviceSignIn } from '../../contract/cluster/identity.ts'
-import type { SignedIn } from '../../contract/api/objects.ts'
+import type { DeviceLogin } from '../../contract/cluster/identity.ts'
+import type { LoginReply } from '../../contract/api/objects.ts'
 import { type ProblemCode, ProblemError } from '../../contract/api/problem.ts'
 import { liveStream, readBody } from './body.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
@@ -37,7 +37,7 @@ const keptBack = new Set([
 const sessionPath = '/api/v2/login'
 const passwordPath = '/api/v2/me/password'
 /** A sign-in that is confirmed in a browser: it is begun, then asked for. */
-const devicePath = /^\/api\/v2\/sign-in\/[^/]+\/device(\/poll)?$/
+const devicePath = /^\/api\/v2\/login\/[^/]+\/device(\/poll)?$/
 
 export interface ApiProxy {
   handle(request: PageRequest): Promise<Response>
@@ -157,18 +157,15 @@ async function byBrowser(
   cluster: CurrentCluster,
   onSignedIn: () => Promise<void>,
 ): Promise<Response> {
-  const reply = JSON.parse(await text(answer.body)) as Partial<DeviceSignIn> & { signed_in?: SignedIn | null }
+  const reply = JSON.parse(await text(answer.body)) as Partial<DeviceLogin> & { login?: LoginReply | null }
   const headers = headersOf(answer)
   headers.delete('content-length')
-  const { verification_uri, verification_uri_complete, signed_in } = reply
+  const { verification_uri, verification_uri_complete, login } = reply
   if (verification_uri) cluster.signInPages = [verification_uri, verification_uri_complete ?? '']
-  if (!signed_in) return Response.json(reply, { status: answer.status, headers })
-  cluster.signedIn(signed_in.token)
+  if (!login) return Response.json(reply, { status: answer.status, headers })
+  cluster.signedIn(login.token)
   await onSignedIn()
-  return Response.json(
-    { ...reply, signed_in: { ...signed_in, token: '' } },
-    { status: answer.status, headers },
-  )
+  return Response.json({ ...reply, login: { ...login, token: '' } }, { status: answer.status, headers })
 }
 
 export function problemResponse(error: unknown): Response {

@@ -1,5 +1,5 @@
 import { urlOf } from '../../contract/api/client.ts'
-import type { SignedIn, Version } from '../../contract/api/objects.ts'
+import type { LoginReply, Version } from '../../contract/api/objects.ts'
 import type { User } from '../../contract/cluster/users.ts'
 import { type Action, type AccessTarget, permits } from '../../contract/api/permission.ts'
 import type { Access } from '../../contract/api/route.ts'
@@ -99,7 +99,7 @@ export class Login {
   }
 
   /** The cluster let them in, by whatever way. */
-  entered({ user, must_change }: SignedIn): void {
+  entered({ user, must_change }: LoginReply): void {
     this.#signedIn(user, must_change)
     void this.readMe()
   }
@@ -116,7 +116,7 @@ export class Login {
     this.ended()
     forgetDrafts()
     // Else the next click on its button would let anybody at this screen in again, without a word. The app has no page of it open.
-    if (provider && !inDesktop()) this.#leaveTo(urlOf(routes['signIn.end'], { params: { provider } }))
+    if (provider && !inDesktop()) this.#leaveTo(urlOf(routes['login.end'], { params: { provider } }))
   }
 
   async #providerWithPages(): Promise<string | undefined> {

@@ -99,7 +99,7 @@ describe('the security page', needs.chromium, () => {
       await press(page, 'Try campus')
       const dialog = page.getByRole('dialog', { name: 'Try campus' })
       await dialog.getByRole('button', { name: 'Try it' }).click()
-      await dialog.getByText('/api/v2/sign-in/campus/callback').first().waitFor()
+      await dialog.getByText('/api/v2/login/campus/callback').first().waitFor()
       expect(await dialog.getByLabel('Wrong').count()).toBe(0)
       await press(page, 'Close')
       await press(page, 'Change campus')

@@ -141,7 +141,7 @@ describe('people in the console', needs.chromium, () => {
     const url = lab.agents[0]?.url ?? ''
     const issuer = await startIssuer({
       people: { dana: { preferred_username: 'dana' }, admin: { preferred_username: 'admin' } },
-      redirectUris: [`${url}/api/v2/sign-in/campus/callback`],
+      redirectUris: [`${url}/api/v2/login/campus/callback`],
       afterSignOut: [`${url}/`],
     })
     try {

@@ -77,7 +77,7 @@ describe('signing in by a browser', () => {
   beforeAll(async () => {
     issuer = await startIssuer({
       people: { dana: { preferred_username: 'dana' } },
-      redirectUris: [`${served.origin}/api/v2/sign-in/campus/callback`],
+      redirectUris: [`${served.origin}/api/v2/login/campus/callback`],
     })
     const file = await written('campus.yaml', {
       kind: 'oidc',

@@ -26,7 +26,7 @@ export async function checkProvider(checked: Checked, input: ProviderCheckInput)
   const { settings } = checked.row
   if (settings.kind === 'ldap') return checkDirectory(checked, settings, input)
   const steps = await checkIssuer(checked, settings)
-  return { ok: steps.every(({ ok }) => ok), steps, person: null }
+  return { ok: steps.every(({ ok }) => ok), steps, user: null }
 }
 
 async function checkDirectory(
@@ -55,7 +55,7 @@ async function checkDirectory(
         return 'it is right'
       }),
     )
-  return { ok: steps.every(({ ok }) => ok), steps, person: person ? asWhom(row, state, person) : null }
+  return { ok: steps.every(({ ok }) => ok), steps, user: person ? asWhom(row, state, person) : null }
 }
 
 function checkIssuer({ row, secret, clients }: Checked, settings: OidcSettings): Promise<Step[]> {
@@ -103,7 +103,7 @@ const inWords: readonly (readonly [RegExp, string])[] = [
   [/ALTNAME_INVALID|does not match certificate/, 'its certificate is for another name than the address has'],
 ]
 
-function asWhom(row: IdentityProviderRow, state: State, { name, groups }: Person): Found['person'] {
+function asWhom(row: IdentityProviderRow, state: State, { name, groups }: Person): Found['user'] {
   const isIn = membership(row, groups)
   const teams = [...state.teams.values()].filter((team) => isIn(team.groups)).map((team) => team.name)
   const isAdmin = isIn(row.settings.admin_groups)

@@ -6,7 +6,7 @@ import { OidcSettings, ProblemError } from '../../../contract/index.ts'
 import { client, type Issuer, startIssuer, Visitor } from '../../../test/setup/issuer.ts'
 import { type Checks, type OidcAccess, OidcClients } from './oidc.ts'
 
-const callback = 'http://127.0.0.1:9/api/v2/sign-in/campus/callback'
+const callback = 'http://127.0.0.1:9/api/v2/login/campus/callback'
 const people = {
   ana: { preferred_username: 'ana', name: 'Ana Müller', email: 'ana@lab.example', groups: ['ml', 'staff'] },
   ben: { preferred_username: 'ben', groups: 'ml' },

@@ -24,9 +24,9 @@ afterEach(() => {
 const office = '192.0.2.1'
 const wrong = (address = office, user = 'admin') =>
   people
-    .signIn({ user, password: 'guess' }, { address })
+    .logIn({ user, password: 'guess' }, { address })
     .catch((error: unknown) => error as { code: string; retryAfter?: number })
-const right = (address = office) => people.signIn({ user: 'admin', password }, { address })
+const right = (address = office) => people.logIn({ user: 'admin', password }, { address })
 
 describe('signing in', () => {
   it('answers a token for thirty days, of which the state knows the digest only', async () => {
@@ -87,7 +87,7 @@ describe('signing in', () => {
       nobody,
     )
     const all = Array.from({ length: 50 }, (_, at) =>
-      slow.signIn({ user: 'admin', password }, { address: `10.0.0.${at}` }),
+      slow.logIn({ user: 'admin', password }, { address: `10.0.0.${at}` }),
     )
     const results = await Promise.allSettled(all)
     expect(most).toBe(8)

@@ -4,7 +4,7 @@ import {
   levelOf,
   permits,
   ProblemError,
-  type SignedIn,
+  type LoginReply,
   type User,
 } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -16,7 +16,7 @@ import { TokenReader } from '../access/actors.ts'
 import { BackOff, RateLimited } from '../access/back-off.ts'
 import type { ServiceDeps } from '../context.ts'
 import type { Directories } from './directories.ts'
-import { admit, type Origin, signInAs } from './login.ts'
+import { admit, type Origin, logInAs } from './login.ts'
 import type { TokenUse } from '../access/token-use.ts'
 import { userView } from './users.ts'
 
@@ -24,8 +24,8 @@ import { userView } from './users.ts'
 const mostChecks = 8
 
 export interface AccountService {
-  signIn(credentials: { user: string; password: string }, origin: Origin): Promise<SignedIn>
-  signOut(actor: Actor, token: string): Promise<void>
+  logIn(credentials: { user: string; password: string }, origin: Origin): Promise<LoginReply>
+  logOut(actor: Actor, token: string): Promise<void>
   /** One's own; `token` is the one that this request came with, which goes on. */
   changePassword(
     actor: Actor,
@@ -47,7 +47,7 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
   const passwords = checker(deps, backOff)
   const tokens = new TokenReader(now, (sha256) => use.used(sha256))
   return {
-    async signIn({ user, password }, origin) {
+    async logIn({ user, password }, origin) {
       backOff.check(user, origin.address, () => hasComeFrom(cluster.state(), user, origin.address))
       await cluster.barrier()
       const vouched = await directories.check(user, password).catch((error: unknown) => {
@@ -60,9 +60,9 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
         return admit(cluster, vouched.provider, vouched.person, { origin, now: now() })
       }
       await passwords.check(user, password, origin.address)
-      return signInAs(cluster, user, origin, now())
+      return logInAs(cluster, user, origin, now())
     },
-    async signOut(actor, token) {
+    async logOut(actor, token) {
       authorize(actor, 'self:read')
       if (actor.kind !== 'user') throw new ProblemError('forbidden', 'only people sign in and out')
       await cluster.propose({ type: 'token.delete', sha256: sha256Of(token) }, actor)

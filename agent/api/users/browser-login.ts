@@ -1,6 +1,11 @@
-import { type DeviceSignIn, type OidcSettings, ProblemError, type SignedIn } from '../../../contract/index.ts'
+import {
+  type DeviceLogin,
+  type OidcSettings,
+  ProblemError,
+  type LoginReply,
+} from '../../../contract/index.ts'
 import { z } from 'zod'
-import { signInContext } from '../../pki/sealer.ts'
+import { loginContext } from '../../pki/sealer.ts'
 import type { IdentityProviderRow } from '../../state/state.ts'
 import { Rate } from '../access/back-off.ts'
 import type { ServiceDeps } from '../context.ts'
@@ -16,7 +21,7 @@ export interface Begun {
 }
 
 /** Sign-in on the pages of an OpenID Connect provider: in this browser, or in another one for a program. */
-export interface BrowserSignInService {
+export interface BrowserLoginService {
   /** `at`: the console's own origin, as the request named it. */
   begin(provider: string, at: string, origin: Origin): Promise<Begun>
   /** `kept` is what `begin` gave; `returned` the query that the provider sent the browser back with. */
@@ -24,15 +29,15 @@ export interface BrowserSignInService {
     provider: string,
     back: { kept: string; returned: string },
     origin: Origin,
-  ): Promise<SignedIn | Begun>
+  ): Promise<LoginReply | Begun>
   /** Where the provider ends its own sign-in; null: nowhere. */
   end(provider: string, at: string, origin: Origin): Promise<string | null>
-  beginDevice(provider: string, origin: Origin): Promise<DeviceSignIn>
+  beginDevice(provider: string, origin: Origin): Promise<DeviceLogin>
   poll(
     provider: string,
     handle: string,
     origin: Origin,
-  ): Promise<{ signed_in: SignedIn | null; interval: number }>
+  ): Promise<{ login: LoginReply | null; interval: number }>
 }
 
 /** So long somebody may take on the provider's pages. */
@@ -57,11 +62,11 @@ interface Known {
   readonly access: OidcAccess
 }
 
-export function createBrowserSignIn(
+export function createBrowserLogin(
   { cluster, seal, open, now = Date.now }: ServiceDeps,
   secrets: ProviderSecrets,
   clients: OidcClients,
-): BrowserSignInService {
+): BrowserLoginService {
   const rate = new Rate(now, mostPerMinute)
 
   async function known(name: string, { address }: Origin): Promise<Known> {
@@ -82,17 +87,17 @@ export function createBrowserSignIn(
     const kept: z.infer<typeof Kept> = { ...checks, redirect, until: now() + minutes * 60_000, again }
     return {
       location: url.href,
-      kept: await seal(JSON.stringify(kept), signInContext(access.name, 'browser')),
+      kept: await seal(JSON.stringify(kept), loginContext(access.name, 'browser')),
     }
   }
 
   return {
     async begin(provider, at, origin) {
-      return send(await known(provider, origin), `${at}/api/v2/sign-in/${provider}/callback`, false)
+      return send(await known(provider, origin), `${at}/api/v2/login/${provider}/callback`, false)
     },
     async finish(provider, { kept, returned }, origin) {
       const found = await known(provider, origin)
-      const checks = await opened(open(kept, signInContext(provider, 'browser')), Kept)
+      const checks = await opened(open(kept, loginContext(provider, 'browser')), Kept)
       if (!checks || checks.until < now()) throw tooLate
       try {
         const person = await clients.finish(found.access, new URL(returned, checks.redirect), checks)
@@ -119,17 +124,17 @@ export function createBrowserSignIn(
         user_code: begun.user_code,
         interval,
         expires_at: new Date(until).toISOString(),
-        handle: await seal(JSON.stringify(handle), signInContext(provider, 'device')),
+        handle: await seal(JSON.stringify(handle), loginContext(provider, 'device')),
       }
     },
     async poll(provider, handle, origin) {
       const { access, row } = await known(provider, origin)
-      const asked = await opened(open(handle, signInContext(provider, 'device')), Handle)
+      const asked = await opened(open(handle, loginContext(provider, 'device')), Handle)
       if (!asked || asked.until < now()) throw tooLate
       const found = await clients.pollDevice(access, asked.code)
-      if (found === 'pending') return { signed_in: null, interval: asked.interval }
-      if (found === 'slower') return { signed_in: null, interval: asked.interval + 5 }
-      return { signed_in: await admit(cluster, row, found, { origin, now: now() }), interval: asked.interval }
+      if (found === 'pending') return { login: null, interval: asked.interval }
+      if (found === 'slower') return { login: null, interval: asked.interval + 5 }
+      return { login: await admit(cluster, row, found, { origin, now: now() }), interval: asked.interval }
     },
   }
 }

@@ -8,7 +8,7 @@ import {
   type ProviderInput,
   ProviderName,
   type ProviderSettings,
-  type SignInWay,
+  type LoginMethod,
 } from '../../../contract/index.ts'
 import { providerContext } from '../../pki/sealer.ts'
 import type { IdentityProviderRow } from '../../state/state.ts'
@@ -23,7 +23,7 @@ type Reading = { consistency: Consistency }
 
 export interface IdentityProviderService {
   /** What the sign-in page offers to everybody. */
-  ways(): { items: SignInWay[] }
+  ways(): { items: LoginMethod[] }
   list(actor: Actor, query: PageQuery & Reading): Promise<Page<IdentityProvider>>
   get(actor: Actor, name: string, query: Reading): Promise<IdentityProvider>
   put(actor: Actor, name: string, input: ProviderInput, ifVersion?: number): Promise<IdentityProvider>
@@ -88,7 +88,7 @@ export function createIdentityProviders(
       const found = { row, secret: await secrets.of(row), state: cluster.state(), clients }
       const redirect_uris =
         row.settings.kind === 'oidc'
-          ? [...new Set(origins)].map((origin) => `${origin}/api/v2/sign-in/${name}/callback`)
+          ? [...new Set(origins)].map((origin) => `${origin}/api/v2/login/${name}/callback`)
           : []
       return { ...(await checkProvider(found, input)), redirect_uris }
     },

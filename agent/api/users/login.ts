@@ -1,4 +1,4 @@
-import { ProblemError, type SignedIn } from '../../../contract/index.ts'
+import { ProblemError, type LoginReply } from '../../../contract/index.ts'
 import { randomBytes } from 'node:crypto'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { newToken } from '../../pki/crypto/seal.ts'
@@ -6,7 +6,7 @@ import type { IdentityProviderRow } from '../../state/state.ts'
 import type { Person } from '../identity/external-user.ts'
 import { programName } from '../workloads/program-name.ts'
 
-const signInHours = 30 * 24
+const loginHours = 30 * 24
 
 /** From where somebody signs in, and with what. */
 export interface Origin {
@@ -16,13 +16,13 @@ export interface Origin {
 }
 
 /** A new sign-in of a person whose identity was checked. */
-export async function signInAs(
+export async function logInAs(
   cluster: Cluster,
   user: string,
   { address, program }: Origin,
   now: number,
-  hours = signInHours,
-): Promise<SignedIn> {
+  hours = loginHours,
+): Promise<LoginReply> {
   const row = cluster.state().users.get(user)
   if (!row) throw new ProblemError('bad_credentials')
   if (row.disabled)
@@ -50,12 +50,12 @@ export async function admit(
   provider: IdentityProviderRow,
   { id, ...person }: Person,
   { origin, now }: { readonly origin: Origin; readonly now: number },
-): Promise<SignedIn> {
+): Promise<LoginReply> {
   const { name } = await cluster.propose(
     { type: 'user.sync', provider: provider.name, external_id: id, ...person },
     { kind: 'system' },
   )
-  return signInAs(cluster, name, origin, now, provider.settings.login_hours)
+  return logInAs(cluster, name, origin, now, provider.settings.login_hours)
 }
 
 /** What people call a new token by. */

@@ -106,7 +106,7 @@ function tokenView(
   const stored = row.last_used_at ?? null
   return {
     id,
-    kind: row.only ?? row.kind ?? 'sign-in',
+    kind: row.only ?? row.kind ?? 'login',
     user: row.user,
     name: row.name ?? '',
     scopes: row.only ? ['monitoring:read'] : [...(row.scopes ?? ['*'])],

@@ -117,7 +117,7 @@ export function userView(state: State, row: UserRow, all: boolean): User {
       ? {
           source: source ?? 'local',
           must_change: must_change ?? false,
-          last_sign_in: row.last_sign_in ?? null,
+          last_login: row.last_login ?? null,
         }
       : {}),
     resource_version: row.resource_version,

@@ -73,7 +73,7 @@ describe('an experiment in the archive', () => {
       (await services.events.list(actor, page)).items.map(({ subject }) => subject.id)
     expect(await seen(ana)).toEqual(expect.arrayContaining(['e1', 'e1-worker-0']))
     expect(await seen(eve)).not.toContain('e1')
-    expect(await services.people.mayI(ana, 'experiment:read', { kind: 'experiment', id: 'e1' })).toEqual({
+    expect(await services.account.mayI(ana, 'experiment:read', { kind: 'experiment', id: 'e1' })).toEqual({
       allowed: true,
     })
   })

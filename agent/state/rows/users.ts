@@ -16,7 +16,7 @@ export interface UserRow extends Versioned {
   readonly must_change?: boolean
   /** User and group id of their containers; no two people have the same. */
   readonly uid?: number
-  readonly last_sign_in?: string
+  readonly last_login?: string
   /** By which `source` knows them, whatever they are called. */
   readonly external_id?: string
 }

@@ -27,7 +27,7 @@ export function create(tx: Transaction, command: Of<'token.create'>): void {
   for (const [key] of oldest.slice(0, Math.max(0, same.length + 1 - mostSignIns))) tx.delete('tokens', key)
   tx.put('tokens', sha256, { ...token, created_at: tx.at })
   ensureUid(tx, user.name)
-  tx.put('users', user.name, { ...tx.getOrThrow('users', user.name, 'user'), last_sign_in: tx.at })
+  tx.put('users', user.name, { ...tx.getOrThrow('users', user.name, 'user'), last_login: tx.at })
   tx.event('user.signed_in', { kind: 'user', id: user.name }, `${user.name} signed in`)
 }
 
@@ -47,7 +47,7 @@ function createApi(
   tx.event('token.created', { kind: 'token', id: tokenId(sha256, token) }, message)
 }
 
-const kindOf = ({ kind, only }: Pick<TokenRow, 'kind' | 'only'>) => only ?? kind ?? 'sign-in'
+const kindOf = ({ kind, only }: Pick<TokenRow, 'kind' | 'only'>) => only ?? kind ?? 'login'
 
 export function remove(tx: Transaction, { sha256 }: Of<'token.delete'>): void {
   const token = tx.get('tokens', sha256)
@@ -55,8 +55,8 @@ export function remove(tx: Transaction, { sha256 }: Of<'token.delete'>): void {
   tx.delete('tokens', sha256)
   const own = tx.actor === `user:${token.user}`
   // Signing out is no news, but for somebody else's doing.
-  if (own && kindOf(token) === 'sign-in') return
-  const what = kindOf(token) === 'sign-in' ? 'a sign-in' : `the token ${token.name ?? tokenId(sha256, token)}`
+  if (own && kindOf(token) === 'login') return
+  const what = kindOf(token) === 'login' ? 'a sign-in' : `the token ${token.name ?? tokenId(sha256, token)}`
   const message = `${tx.who} ended ${what} of ${token.user}`
   tx.event('token.revoked', { kind: 'token', id: tokenId(sha256, token) }, message)
 }

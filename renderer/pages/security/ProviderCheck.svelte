@@ -58,8 +58,8 @@
             </li>
           {/each}
         </ul>
-        {#if found.person}
-          <p>{p.asPerson(found.person.name, found.person.role, found.person.teams.join(', '))}</p>
+        {#if found.user}
+          <p>{p.asPerson(found.user.name, found.user.role, found.user.teams.join(', '))}</p>
         {/if}
         {#if found.redirect_uris.length}
           <p>{p.redirects}</p>

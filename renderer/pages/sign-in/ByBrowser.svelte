@@ -1,6 +1,6 @@
 <script lang="ts">
   import { onMount } from 'svelte'
-  import type { DeviceSignIn } from '../../../contract/cluster/identity.ts'
+  import type { DeviceLogin } from '../../../contract/cluster/identity.ts'
   import type { ProblemError } from '../../../contract/api/problem.ts'
   import { problemFrom } from '../../api/client.ts'
   import { askDesktop } from '../../api/desktop.ts'
@@ -13,17 +13,17 @@
 
   const { name, title }: { name: string; title: string } = $props()
   const { api, login } = getConsole()
-  let begun = $state.raw<DeviceSignIn>()
+  let begun = $state.raw<DeviceLogin>()
   let problem = $state.raw<ProblemError>()
 
-  const open = ({ verification_uri, verification_uri_complete }: DeviceSignIn) =>
+  const open = ({ verification_uri, verification_uri_complete }: DeviceLogin) =>
     askDesktop('links.open', { url: verification_uri_complete ?? verification_uri }).catch(
       (error: unknown) => (problem = problemFrom(error)),
     )
 
   onMount(() => {
     const left = new AbortController()
-    const show = (it: DeviceSignIn) => {
+    const show = (it: DeviceLogin) => {
       begun = it
       void open(it)
     }

@@ -28,7 +28,7 @@
         >
         {#if chosen?.name === name}{#key chosen.tries}<ByBrowser {name} {title} />{/key}{/if}
       {:else}
-        <Button href={urlOf(routes['signIn.begin'], { params: { provider: name } })}>
+        <Button href={urlOf(routes['login.begin'], { params: { provider: name } })}>
           {t.signInWith(title)}
         </Button>
       {/if}

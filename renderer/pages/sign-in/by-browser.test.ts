@@ -20,7 +20,7 @@ function answers(...all: unknown[]) {
 test('it is asked as seldom as the provider wants until somebody confirmed the code', async () => {
   const shown: string[] = []
   const waits: number[] = []
-  const api = answers(begun, { signed_in: null, interval: 10 }, { signed_in: ana, interval: 10 })
+  const api = answers(begun, { login: null, interval: 10 }, { login: ana, interval: 10 })
   const show = ({ user_code }: { user_code: string }) => shown.push(user_code)
   const wait = async (ms: number) => void waits.push(ms)
   expect(await signInByBrowser(api, provider, show, new AbortController().signal, wait)).toEqual(ana)

@@ -1,5 +1,5 @@
-import type { DeviceSignIn } from '../../../contract/cluster/identity.ts'
-import type { SignedIn } from '../../../contract/api/objects.ts'
+import type { DeviceLogin } from '../../../contract/cluster/identity.ts'
+import type { LoginReply } from '../../../contract/api/objects.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import type { Api } from '../../api/client.ts'
 import { isPassing, sleep } from '../../api/retry.ts'
@@ -12,12 +12,12 @@ import { t } from '../../messages/sign-in.ts'
 export async function signInByBrowser(
   api: Pick<Api, 'call'>,
   { name, title }: { readonly name: string; readonly title: string },
-  show: (begun: DeviceSignIn) => void,
+  show: (begun: DeviceLogin) => void,
   signal: AbortSignal,
   wait = sleep,
-): Promise<SignedIn | undefined> {
+): Promise<LoginReply | undefined> {
   const params = { provider: name }
-  const begun = await api.call('signIn.device', { params }).catch((error: unknown) => {
+  const begun = await api.call('login.device', { params }).catch((error: unknown) => {
     if (!(error instanceof ProblemError) || error.code !== 'unsupported') throw error
     throw new ProblemError('unsupported', t.browserAlone(title), { hint: t.useBrowser })
   })
@@ -26,12 +26,12 @@ export async function signInByBrowser(
     await wait(interval * 1000, signal)
     if (signal.aborted) return undefined
     const answer = await api
-      .call('signIn.poll', { params, body: { handle: begun.handle } })
+      .call('login.poll', { params, body: { handle: begun.handle } })
       .catch((error: unknown) => {
         // The person is confirming just now: an election must not cost them the code.
         if (!isPassing(error)) throw error
       })
-    if (answer?.signed_in) return answer.signed_in
+    if (answer?.login) return answer.login
     interval = answer?.interval ?? interval
   }
   throw new ProblemError('bad_credentials', t.notConfirmed, { hint: t.beginAgain })

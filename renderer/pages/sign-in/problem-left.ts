@@ -2,7 +2,7 @@ import type { ProblemError } from '../../../contract/api/problem.ts'
 import { translated } from '../../messages/problems.ts'
 import { problemIn } from './problem.ts'
 
-const cookie = 'submarine_sign_in_problem'
+const cookie = 'submarine_login_problem'
 
 /** Why a sign-in by a provider's pages did not succeed, which the agent leaves for the page that one comes back to. Told once. */
 export function problemLeft(): ProblemError | undefined {

@@ -43,7 +43,7 @@
 
 {#snippet name(token: Token)}
   {tokenTitle(token)}
-  {#if token.current}<Badge tone="accent">{t.thisWindow}</Badge>{:else if token.kind === 'sign-in'}<Badge
+  {#if token.current}<Badge tone="accent">{t.thisWindow}</Badge>{:else if token.kind === 'login'}<Badge
       >{t.signIn}</Badge
     >{/if}
 {/snippet}

@@ -55,7 +55,7 @@
   {@const { text, tone } = accountState(user)}
   <Badge {tone}>{text}</Badge>
 {/snippet}
-{#snippet seen({ last_sign_in: at }: User)}{#if at}<Time {at} />{:else}{t.never}{/if}{/snippet}
+{#snippet seen({ last_login: at }: User)}{#if at}<Time {at} />{:else}{t.never}{/if}{/snippet}
 {#snippet change(user: User)}
   <UserActions
     {user}

@@ -18,7 +18,7 @@ export function accountState({ disabled, must_change }: User): {
 
 /** What a token is called by: a sign-in by the program it was made with. */
 export const tokenTitle = ({ kind, name }: Token): string =>
-  name || (kind === 'sign-in' ? t.signInToken : t.noName)
+  name || (kind === 'login' ? t.signInToken : t.noName)
 
 export const scopesText = (scopes: readonly string[]): string =>
   scopes.includes('*') ? t.allYouMay : scopes.join(', ')

@@ -208,7 +208,7 @@ describe('attack: a way out of a folder in an address', () => {
       '?next=//evil.example',
       '?redirect_uri=https://evil.example',
     ]) {
-      const answer = await send('GET', `/api/v2/sign-in/none${query}`)
+      const answer = await send('GET', `/api/v2/login/none${query}`)
       expect(answer.headers['location'] ?? '/').toBe('/')
     }
     expect((await send('GET', '//evil.example/%2e%2e')).headers).not.toHaveProperty('location')

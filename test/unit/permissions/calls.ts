@@ -62,7 +62,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'imagePolicy.set': () => ({ body: { engine_unused_seconds: null, cluster_unused_seconds: null } }),
   'identityProviders.put': () => ({ body: { settings: directory } }),
   'identityProviders.check': () => ({ body: {} }),
-  'signIn.poll': () => ({ body: { handle: 'none' } }),
+  'login.poll': () => ({ body: { handle: 'none' } }),
   'registries.add': () => ({ body: { host: 'registry.example', user: 'u', password: 'p' } }),
   'queues.put': () => ({ body: {} }),
   'quotas.put': () => ({ params: { subject: 'user:mia' }, body: {} }),

@@ -149,7 +149,7 @@ describe('sign-in by a directory', needs.slapd, () => {
     await connect('lab', { ...settings(), urls: [server.ldap] })
     const asked = { user: 'ana', password: "ana's password" }
     const { body, text } = await send('POST', '/identity-providers/lab/check', asked)
-    expect(body).toMatchObject({ ok: true, person: { name: 'ana', teams: ['vision'], role: 'admin' } })
+    expect(body).toMatchObject({ ok: true, user: { name: 'ana', teams: ['vision'], role: 'admin' } })
     expect(text).not.toContain(searcher.password)
     expect(
       (await send('POST', '/identity-providers/lab/check', { ...asked, password: 'x' })).body,
@@ -161,7 +161,7 @@ describe('sign-in by a directory', needs.slapd, () => {
 
 describe('sign-in by OpenID Connect', () => {
   let issuer: Issuer
-  const callback = () => `${agent.origin}/api/v2/sign-in/campus/callback`
+  const callback = () => `${agent.origin}/api/v2/login/campus/callback`
   beforeAll(async () => {
     teamOfGroup()
     issuer = await startIssuer({
@@ -200,15 +200,15 @@ describe('sign-in by OpenID Connect', () => {
       ?.slice(name.length + 1) ?? ''
   /** From the button to where the provider sends the browser back. */
   async function come(login: string): Promise<string> {
-    const begun = await get('/api/v2/sign-in/campus')
+    const begun = await get('/api/v2/login/campus')
     expect(begun.status).toBe(302)
-    cookie = `submarine_sign_in=${valueOf(begun.cookies, 'submarine_sign_in')}`
-    expect(begun.cookies[0]).toMatch(/; Path=\/api\/v2\/sign-in; HttpOnly; SameSite=Lax; Max-Age=600$/)
+    cookie = `submarine_login_state=${valueOf(begun.cookies, 'submarine_login_state')}`
+    expect(begun.cookies[0]).toMatch(/; Path=\/api\/v2\/login; HttpOnly; SameSite=Lax; Max-Age=600$/)
     const back = await new Visitor(login).walk(begun.location, callback())
     return back.pathname + back.search
   }
   const problemIn = (cookies: readonly string[]) =>
-    JSON.parse(decodeURIComponent(valueOf(cookies, 'submarine_sign_in_problem'))) as { code: string }
+    JSON.parse(decodeURIComponent(valueOf(cookies, 'submarine_login_problem'))) as { code: string }
 
   it('is offered to everybody by name alone', async () => {
     const { body, text } = await send('GET', '/identity-providers/public', undefined, {})
@@ -222,7 +222,7 @@ describe('sign-in by OpenID Connect', () => {
     expect(cookies.find((one) => one.startsWith('submarine_login='))).toMatch(/HttpOnly; SameSite=Strict/)
     const token = valueOf(cookies, 'submarine_login')
     expect(await me(token)).toMatchObject({ name: 'dana', source: 'campus', teams: [{ team: 'vision' }] })
-    expect(valueOf(cookies, 'submarine_sign_in')).toBe('')
+    expect(valueOf(cookies, 'submarine_login_state')).toBe('')
     expect(agent.logged.join('')).not.toMatch(/[?&]code=/)
     expect(agent.logged.join('')).not.toContain(token)
   })
@@ -257,26 +257,26 @@ describe('sign-in by OpenID Connect', () => {
     const back = await come('dana')
     const again = await get(back)
     expect(again.location).toContain(`${issuer.url}/auth`)
-    cookie = `submarine_sign_in=${valueOf(again.cookies, 'submarine_sign_in')}`
+    cookie = `submarine_login_state=${valueOf(again.cookies, 'submarine_login_state')}`
     const { pathname, search } = await new Visitor('dana').walk(again.location, callback())
     expect(valueOf((await get(pathname + search)).cookies, 'submarine_login')).not.toBe('')
   })
 
   it('ends at the provider too, and nowhere for strangers', async () => {
-    expect((await get('/api/v2/sign-in/campus/end')).location).toContain(`${issuer.url}/login/end?`)
-    expect((await get('/api/v2/sign-in/none/end')).location).toBe('/')
-    expect(problemIn((await get('/api/v2/sign-in/none')).cookies)).toMatchObject({ code: 'not_found' })
+    expect((await get('/api/v2/login/campus/end')).location).toContain(`${issuer.url}/login/end?`)
+    expect((await get('/api/v2/login/none/end')).location).toBe('/')
+    expect(problemIn((await get('/api/v2/login/none')).cookies)).toMatchObject({ code: 'not_found' })
   })
 
   it('signs a program in by another browser', async () => {
-    const { body, status } = await send('POST', '/sign-in/campus/device', undefined, {})
+    const { body, status } = await send('POST', '/login/campus/device', undefined, {})
     expect(status).toBe(201)
-    const poll = (handle: string) => send('POST', '/sign-in/campus/device/poll', { handle }, {})
+    const poll = (handle: string) => send('POST', '/login/campus/device/poll', { handle }, {})
     const handle = String(body['handle'])
-    expect((await poll(handle)).body).toMatchObject({ signed_in: null })
+    expect((await poll(handle)).body).toMatchObject({ login: null })
     expect((await poll('junk')).body).toMatchObject({ code: 'bad_credentials' })
     await new Visitor('dana').walk(String(body['verification_uri_complete']), 'never').catch(() => undefined)
-    expect((await poll(handle)).body).toMatchObject({ signed_in: { user: 'dana' } })
+    expect((await poll(handle)).body).toMatchObject({ login: { user: 'dana' } })
     expect((await poll(handle)).status).toBeGreaterThanOrEqual(400)
   })
 
@@ -284,12 +284,12 @@ describe('sign-in by OpenID Connect', () => {
     const { body } = await send('POST', '/identity-providers/campus/check', {})
     expect(body).toMatchObject({
       ok: true,
-      person: null,
+      user: null,
       redirect_uris: expect.arrayContaining([callback()]) as object,
     })
     await issuer.stop()
     expect((await send('POST', '/identity-providers/campus/check', {})).body).toMatchObject({ ok: false })
-    expect(problemIn((await get('/api/v2/sign-in/campus')).cookies)).toMatchObject({
+    expect(problemIn((await get('/api/v2/login/campus')).cookies)).toMatchObject({
       code: 'provider_unreachable',
     })
   })
