@@ -4,7 +4,9 @@ import { routeTable } from './route-table.ts'
 
 it('leaves the console all that it asks of a route', () => {
   const load = routeTable().load as (id: string) => string
-  const table = JSON.parse(load('/contract/routes.ts').replace('export const routes = ', '')) as typeof routes
+  const table = JSON.parse(
+    load('/contract/api/routes.ts').replace('export const routes = ', ''),
+  ) as typeof routes
   for (const [id, { method, path, access }] of Object.entries(routes))
     expect(table[id as keyof typeof routes]).toMatchObject({ method, path, access })
   expect(JSON.stringify(table)).not.toContain('summary')

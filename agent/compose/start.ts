@@ -2,6 +2,9 @@ import { join } from 'node:path'
 import type { Logger } from 'pino'
 import type { RuntimeName } from '../../contract/index.ts'
 import { isLoopback } from '../address.ts'
+import { drainController } from '../controllers/drains.ts'
+import { ControllerRunner } from '../controllers/runner.ts'
+import { upgradeController } from '../upgrade/coordinator.ts'
 import { Archivist } from '../controllers/archivist.ts'
 import { forgetFounding, readFounding } from '../cluster/join/create-cluster.ts'
 import { keepFresh } from '../cluster/freshness.ts'
@@ -55,6 +58,8 @@ export async function start(
     (it) => it.stop(),
   )
   started.add(new LivenessLog(cluster, log), (it) => it.stop())
+  const controllers = [drainController, upgradeController(cluster, log)]
+  started.add(new ControllerRunner({ cluster, controllers, log }), (it) => it.stop())
   started.add(new Archivist({ cluster, log }), (it) => it.stop())
   const sinceRenewed = (node: string) => renewals.sinceRenewed(node)
   started.add(new NodeWatch({ cluster, log, sinceRenewed }), (it) => it.stop())

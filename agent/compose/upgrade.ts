@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises'
 import { shippedFiles } from '../shipped-files.ts'
-import { UpgradeCoordinator } from '../upgrade/coordinator.ts'
 import { NodeUpgrade } from '../upgrade/node.ts'
 import { agentVersion } from '../version.ts'
 import type { AgentContext } from './context.ts'
@@ -17,7 +16,6 @@ export async function openUpgrade(
   { blobs }: BlobStores,
 ): Promise<{ replaced: Promise<void> }> {
   const { promise, resolve } = Promise.withResolvers<void>()
-  started.add(new UpgradeCoordinator({ cluster, log }), (it) => it.stop())
   const key = await releaseKey
   started
     .add(

@@ -16,27 +16,27 @@ interface Log {
 export interface ArchivistOptions {
   readonly cluster: Cluster
   readonly log: Log
-  /** So many tasks that are over stay in memory, the newest. */
+  /** How many finished tasks stay in memory. */
   readonly keep?: number
   readonly everyMs?: number
-  /** How often uploads are looked for that nobody uses. */
+  /** Interval between searches for unused uploads, in milliseconds. */
   readonly uploadsEveryMs?: number
   /** Wall clock, ms. */
   readonly now?: () => number
 }
 
-/** Workloads of one command: applying it holds nothing up. */
+/** Workloads per command. Few enough that applying it is quick. */
 const atOnce = 50
-/** Uploads of one command. */
+/** Uploads per command. */
 const mostUploads = 1000
-/** What comes back comes in one command, which has its limit. */
+/** Larger workloads are not archived, because restoring one takes a single command, whose size is limited. */
 const mostTasks = 2000
-/** An upload that nobody used for so long goes, unless something still refers to it. */
+/** Uploads that nothing refers to are deleted after this time. */
 const uploadsKeptMs = 24 * 3600_000
 
 /**
- * On the leader: moves what ended long ago out of every agent's memory, and counts the days by which events grow old, so
- * that neither grows over the years. Takes back what has lost copies, so that it gets new ones.
+ * On the leader, moves old finished workloads from memory to the archive, expires events, and deletes unused uploads.
+ * It restores archived workloads whose outputs have lost a replica, so that they are replicated again.
  */
 export class Archivist {
   readonly #options: Required<ArchivistOptions>
@@ -72,8 +72,8 @@ export class Archivist {
       if (state.tasks.size < 1.2 * keep && lacksCopies(state)) await this.#takeBack()
       await this.#forgetUploads()
     } catch (error) {
-      // Whoever leads then goes on.
-      if (!(error instanceof ProblemError)) log.warn({ err: error }, 'what is old stays for now')
+      // A ProblemError means that leadership changed. The next leader continues.
+      if (!(error instanceof ProblemError)) log.warn({ err: error }, 'archiving failed; retrying later')
     } finally {
       this.#busy = false
     }
@@ -98,7 +98,7 @@ export class Archivist {
     this.#uploadsLooked = performance.now()
   }
 
-  /** Those with too few copies, as many at a time as there is room for: in the live tables they get new ones. */
+  /** Restores a batch of workloads that have too few replicas. Only the live tables are repaired. */
   async #takeBack(): Promise<void> {
     const { cluster, keep } = this.#options
     const archive = cluster.archive()
@@ -114,7 +114,7 @@ export class Archivist {
   }
 }
 
-/** What is to go, so that few more than `keep` tasks that are over remain: first what nobody touched for the longest. */
+/** Returns the workloads to archive so that about `keep` finished tasks remain, the least recently used first. */
 export function surplus(state: State, keep: number): string[] {
   const over = [...state.workloads.values()].filter((row) => isFinal(row.state))
   let many = over.reduce((sum, { tasks }) => sum + tasks.length, 0)

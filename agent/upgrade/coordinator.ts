@@ -1,20 +1,12 @@
 import type { Logger } from 'pino'
-import { ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { upgradeOf, waitingOf } from '../state/rules/upgrade.ts'
 import type { NodeRow, State, UpgradeRow } from '../state/state.ts'
-import { every } from '../every.ts'
+import type { Command } from '../state/commands.ts'
+import type { Controller } from '../controllers/controller.ts'
 
 type View = Pick<Cluster, 'state' | 'status' | 'self'> & {
   readonly peers: Pick<Cluster['peers'], 'liveness'>
-}
-
-export interface CoordinatorOptions {
-  readonly cluster: Pick<Cluster, 'state' | 'status' | 'self' | 'propose' | 'barrier' | 'onApplied'> & {
-    readonly peers: Pick<Cluster['peers'], 'liveness'>
-  }
-  readonly log: Pick<Logger, 'info' | 'warn'>
-  readonly lookEveryMs?: number
 }
 
 type Step = { readonly turn: string } | { readonly finish: true } | { readonly wait: string }
@@ -54,61 +46,31 @@ function inOrder(cluster: View, nodes: readonly NodeRow[]): NodeRow[] {
   return nodes.toSorted((a, b) => rank(a) - rank(b))
 }
 
-/** On the leader: gives one node after the other its turn. */
-export class UpgradeCoordinator {
-  readonly #options: CoordinatorOptions
-  readonly #stopTimer: () => void
-  readonly #unsubscribe: () => void
-  #busy: Promise<void> | undefined
-  #said = ''
+/** Liveness is not replicated, so a waiting upgrade is polled. */
+const pollMs = 1000
 
-  constructor(options: CoordinatorOptions) {
-    this.#options = options
-    this.#stopTimer = every(options.lookEveryMs ?? 1_000, () => this.look())
-    this.#unsubscribe = options.cluster.onApplied(({ changed }) => {
-      if (changed.has('upgrade')) this.look()
-    })
+/** Upgrades the nodes one at a time. There is only one upgrade, so there is only one ID. */
+export function upgradeController(cluster: View, log: Pick<Logger, 'info'>): Controller {
+  let lastWait = ''
+  const all = (state: State) => (upgradeOf(state)?.state === 'running' ? ['upgrade'] : [])
+  return {
+    name: 'upgrade',
+    all,
+    affected: ({ changed }, state) => (changed.has('upgrade') ? all(state) : []),
+    reconcile(state, _id, now) {
+      const [row, step] = [upgradeOf(state), nextStep(cluster)]
+      if (!row || !step) return {}
+      if (row.turn && !state.nodes.has(row.turn)) return { commands: [removedNode(row, row.turn)] }
+      if ('finish' in step) return { commands: [{ type: 'upgrade.finish' }] }
+      if ('turn' in step) return { commands: [{ type: 'upgrade.turn', node: step.turn }] }
+      if (step.wait !== lastWait) log.info(`upgrade: ${step.wait}`)
+      lastWait = step.wait
+      return { runAt: now + pollMs }
+    },
   }
+}
 
-  async stop(): Promise<void> {
-    this.#stopTimer()
-    this.#unsubscribe()
-    await this.#busy
-  }
-
-  look(): void {
-    const { cluster } = this.#options
-    if (!cluster.status().isLeader || upgradeOf(cluster.state())?.state !== 'running') return
-    this.#busy ??= this.#step().finally(() => (this.#busy = undefined))
-  }
-
-  async #step(): Promise<void> {
-    const { cluster, log } = this.#options
-    try {
-      await cluster.barrier()
-      const row = upgradeOf(cluster.state())
-      if (row?.turn && !cluster.state().nodes.has(row.turn)) return await this.#giveUp(row, row.turn)
-      const step = nextStep(cluster)
-      if (!step) return
-      if ('wait' in step) return this.#say(step.wait)
-      if ('finish' in step) await cluster.propose({ type: 'upgrade.finish' }, { kind: 'system' })
-      else await cluster.propose({ type: 'upgrade.turn', node: step.turn }, { kind: 'system' })
-    } catch (err) {
-      // Paused or removed meanwhile, or no leader any more: looked at again in a moment.
-      if (!(err instanceof ProblemError)) log.warn({ err }, 'the upgrade could not go on just now')
-    }
-  }
-
-  async #giveUp({ version }: UpgradeRow, node: string): Promise<void> {
-    const message = 'it was removed from the cluster'
-    await this.#options.cluster.propose(
-      { type: 'upgrade.failed', node, version, message },
-      { kind: 'system' },
-    )
-  }
-
-  #say(wait: string): void {
-    if (wait !== this.#said) this.#options.log.info(`upgrade: ${wait}`)
-    this.#said = wait
-  }
+function removedNode({ version }: UpgradeRow, node: string): Command {
+  const message = 'it was removed from the cluster'
+  return { type: 'upgrade.failed', node, version, message }
 }

@@ -2,7 +2,6 @@ import { type Actor, ProblemError } from '../../../contract/index.ts'
 import type { Cluster, NodeLiveness } from '../../cluster/cluster.ts'
 import type { Command } from '../../state/commands.ts'
 import type { State } from '../../state/state.ts'
-import { drainsDue } from './drains.ts'
 import { IdleWatch } from './idle.ts'
 import { lossesDue } from './losses.ts'
 
@@ -15,15 +14,16 @@ interface Log {
 export interface NodeWatchOptions {
   readonly cluster: Cluster
   readonly log: Log
-  /** For how long, ms, a majority of the voters is sure not to have renewed this node's leases. */
+  /** Returns for how many milliseconds a majority of the voters has certainly not renewed the node's leases. */
   readonly sinceRenewed: (node: string) => Promise<number>
-  /** Milliseconds on a clock that never jumps. */
+  /** A monotonic clock, in milliseconds. */
   readonly clock?: () => number
-  /** Wall clock, ms: for what people gave a time of. */
-  readonly now?: () => number
 }
 
-/** On the leader: gives up what silent nodes ran, empties nodes that are drained, notices GPUs that do nothing. */
+/**
+ * On the leader, marks the tasks of unreachable nodes as lost and detects idle GPUs. It acts on heartbeats, which are
+ * not replicated, so it is not a `Controller`.
+ */
 export class NodeWatch {
   readonly #options: Required<NodeWatchOptions>
   readonly #unsubscribe: () => void
@@ -31,7 +31,7 @@ export class NodeWatch {
   #busy = false
 
   constructor(options: NodeWatchOptions) {
-    this.#options = { clock: () => performance.now(), now: Date.now, ...options }
+    this.#options = { clock: () => performance.now(), ...options }
     this.#unsubscribe = options.cluster.peers.onLiveness(() => void this.reconcile())
   }
 
@@ -39,7 +39,7 @@ export class NodeWatch {
     this.#unsubscribe()
   }
 
-  /** Woken by every heartbeat; never throws. */
+  /** Runs on every heartbeat. Never throws. */
   async reconcile(): Promise<void> {
     const { cluster, log } = this.#options
     if (!cluster.status().isLeader) {
@@ -51,22 +51,22 @@ export class NodeWatch {
     try {
       for (const command of await this.#due()) await this.#propose(command)
     } catch (error) {
-      // Leadership was lost, or the log is full: whoever leads looks again with the next heartbeat.
-      if (!(error instanceof ProblemError)) log.warn({ err: error }, 'the nodes could not be looked after')
+      // Leadership was lost, or the log is full: the next heartbeat retries.
+      if (!(error instanceof ProblemError)) log.warn({ err: error }, 'checking the nodes failed')
     } finally {
       this.#busy = false
     }
   }
 
   async #due(): Promise<Command[]> {
-    const { cluster, clock, now } = this.#options
+    const { cluster, clock } = this.#options
     const state = cluster.state()
     const table = cluster.peers.liveness()
     const losses = await this.#losses(state, table)
-    return [...losses, ...drainsDue(state, now()), ...this.#idle.look(state, table, clock())]
+    return [...losses, ...this.#idle.look(state, table, clock())]
   }
 
-  /** Leases that are over as far as this leader heard may have been renewed while it was out of touch. */
+  /** A lease that looks expired to this leader may have been renewed by another one. */
   async #losses(state: State, table: ReadonlyMap<string, NodeLiveness>): Promise<Command[]> {
     const doubtful = new Set<string>()
     const losses = lossesDue(state, table, (node) => (doubtful.add(node), 0))
@@ -77,7 +77,7 @@ export class NodeWatch {
     return lossesDue(state, table, (node) => unrenewed.get(node) ?? 0)
   }
 
-  /** One that came too late says nothing about the others. */
+  /** An outdated command must not prevent the others. */
   async #propose(command: Command): Promise<void> {
     try {
       await this.#options.cluster.propose(command, system)

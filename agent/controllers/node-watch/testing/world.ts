@@ -18,7 +18,7 @@ import { emptyState } from '../../../state/transaction.ts'
 import { gangsOf, workloadOf } from '../../../state/workloads.ts'
 import { judge } from '../../../peers/liveness.ts'
 import { isMajority, vouchedFor } from '../../../peers/renewals.ts'
-import { drainsDue } from '../drains.ts'
+import { drainController } from '../../drains.ts'
 import { lossesDue } from '../losses.ts'
 import { Host } from './host.ts'
 
@@ -173,7 +173,10 @@ export class World {
     this.#liveness = table
     const unrenewed = (node: string) => (this.faults.forgetful ? Infinity : this.#sinceRenewed(node))
     for (const command of lossesDue(this.state, table, unrenewed)) this.propose(command)
-    for (const command of drainsDue(this.state, Date.UTC(2026, 0, 1) + this.now * 1000)) this.propose(command)
+    const now = Date.UTC(2026, 0, 1) + this.now * 1000
+    for (const node of drainController.all(this.state))
+      for (const command of drainController.reconcile(this.state, node, now).commands ?? [])
+        this.propose(command)
   }
 
   #sinceRenewed(node: string): number {

@@ -1,0 +1,101 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { admin, World } from '../api/testing/world.ts'
+import type { Controller } from './controller.ts'
+import { drainController } from './drains.ts'
+import { ControllerRunner } from './runner.ts'
+
+let world: World
+let runner: ControllerRunner
+const warn = vi.fn()
+beforeEach(async () => {
+  world = await World.create(1)
+  vi.useFakeTimers({ now: world.now })
+})
+afterEach(async () => {
+  await runner.stop()
+  vi.useRealTimers()
+  warn.mockClear()
+  await world.close()
+})
+
+const start = (controller: Controller) =>
+  void (runner = new ControllerRunner({ cluster: world.cluster, controllers: [controller], log: { warn } }))
+
+/** Starts a controller of users. */
+function startWith(reconcile: Controller['reconcile']) {
+  const spy = vi.fn(reconcile)
+  start({
+    name: 'test',
+    all: ({ users }) => users.keys(),
+    affected: ({ changed }) => changed.get('users') ?? [],
+    reconcile: spy,
+  })
+  return () => spy.mock.calls.map(([, id]) => id)
+}
+
+test('reconciles everything at the start, and then each changed ID once', async () => {
+  const ids = startWith(() => ({}))
+  await vi.advanceTimersByTimeAsync(0)
+  world.addUser('ana')
+  world.log.propose({ type: 'user.edit', name: 'ana', change: { role: 'viewer' } }, admin)
+  await vi.advanceTimersByTimeAsync(60_000)
+  expect(ids()).toEqual(['admin', 'ana'])
+})
+
+test('does nothing on a follower, and starts over when it leads again', async () => {
+  const ids = startWith((_state, _id, now) => ({ runAt: now + 1000 }))
+  await vi.advanceTimersByTimeAsync(1500)
+  expect(ids()).toEqual(['admin', 'admin'])
+  world.log.setLeader('node-2')
+  world.addUser('ana')
+  await vi.advanceTimersByTimeAsync(60_000)
+  expect(ids()).toHaveLength(2)
+  world.log.setLeader('node-1')
+  await vi.advanceTimersByTimeAsync(0)
+  expect(ids().slice(2).sort()).toEqual(['admin', 'ana'])
+})
+
+test('retries a refused command with back-off, and still proposes the others', async () => {
+  const ids = startWith(() => ({
+    commands: [
+      { type: 'workload.stop', id: 'missing' },
+      { type: 'team.put', name: 'vision', change: {} },
+    ],
+  }))
+  // The retries come after 250, 750, 1750 and 3750 ms.
+  await vi.advanceTimersByTimeAsync(3000)
+  expect(ids()).toHaveLength(4)
+  expect(world.log.state.teams.has('vision')).toBe(true)
+  expect(warn).not.toHaveBeenCalled()
+})
+
+test('logs an exception and goes on with other IDs', async () => {
+  world.addUser('ana')
+  const ids = startWith((_state, id) => (id === 'admin' ? expect.unreachable() : {}))
+  await vi.advanceTimersByTimeAsync(0)
+  expect(ids().sort()).toEqual(['admin', 'ana'])
+  expect(warn).toHaveBeenCalledOnce()
+})
+
+test('the drain controller evicts tasks at the deadline, and not before', async () => {
+  const id = 'exp-1'
+  world.submit(id)
+  world.run(id)
+  start(drainController)
+  world.log.propose(
+    {
+      type: 'node.drain',
+      node: 'node-1',
+      reason: '',
+      deadline: new Date(world.now + 60_000).toISOString(),
+      grace_seconds: null,
+      power_off: false,
+    },
+    admin,
+  )
+  const eviction = () => world.log.state.tasks.get(`${id}-worker-0`)?.evict
+  await vi.advanceTimersByTimeAsync(55_000)
+  expect(eviction()).toBeFalsy()
+  await vi.advanceTimersByTimeAsync(10_000)
+  expect(eviction()).toMatchObject({ cause: 'drained' })
+})
