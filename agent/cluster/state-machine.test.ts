@@ -313,7 +313,7 @@ describe('a damaged state database', () => {
     ],
     ['a row was lost', 'lacks rows', () => undefined],
     ['a session was lost', 'lacks rows', () => undefined, 's!c'],
-  ])('is refused when %s', async (_case, says, change, key = 'r!experiments!e1') => {
+  ])('is refused when %s', async (_case, says, change, key = 'r!workloads!e1') => {
     const one = await machine()
     run(one, found, submit('e1'))
     await one.flush(one.applied, [{ key: 'c', value: Buffer.from('answers') }], true)

@@ -263,7 +263,7 @@ describe('sign-in by OpenID Connect', () => {
   })
 
   it('ends at the provider too, and nowhere for strangers', async () => {
-    expect((await get('/api/v2/login/campus/end')).location).toContain(`${issuer.url}/login/end?`)
+    expect((await get('/api/v2/login/campus/end')).location).toContain(`${issuer.url}/session/end?`)
     expect((await get('/api/v2/login/none/end')).location).toBe('/')
     expect(problemIn((await get('/api/v2/login/none')).cookies)).toMatchObject({ code: 'not_found' })
   })

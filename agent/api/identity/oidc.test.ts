@@ -130,7 +130,7 @@ describe.each([
 
   it('ends its own sign-in, too', async () => {
     const url = await clients.end(access(issuer.url), 'http://127.0.0.1:9/')
-    expect(url?.href.startsWith(`${issuer.url}/login/end?`)).toBe(true)
+    expect(url?.href.startsWith(`${issuer.url}/session/end?`)).toBe(true)
     expect(url?.searchParams.get('post_logout_redirect_uri')).toBe('http://127.0.0.1:9/')
   })
 

@@ -97,7 +97,7 @@ describe('the audit log', () => {
     expect(stopped?.before).toBe(made?.after)
     expect(stopped?.after).not.toBe(made?.after)
     expect(refused).toMatchObject({
-      action: 'experiment.stop',
+      action: 'workload.stop',
       decision: 'refused',
       code: 'not_found',
       before: null,

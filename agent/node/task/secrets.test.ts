@@ -19,7 +19,7 @@ type Asked = Parameters<NonNullable<RunnerContext['secretFor']>>[0]
 function given(secrets: readonly SecretUse[], answer: (asked: Asked) => Promise<string>, folder = root) {
   const attempt = {
     task: { id: 'exp-1-worker-0', attempt: 2 },
-    experiment: { owner: 'ana', spec: { secrets } },
+    workload: { owner: 'ana', spec: { secrets } },
   }
   const folders = { of: () => ({ secrets: path.join(folder, 'node', 'attempt') }) }
   return secretsOf(attempt as unknown as Attempt, { folders, secretFor: answer } as unknown as RunnerContext)

@@ -13,7 +13,7 @@ async function cause(record: Partial<AttemptRecord>, limit: (stop: () => void) =
   const requested = new AbortController()
   const saved: unknown[] = []
   const attempt = {
-    experiment: workloadRow(),
+    workload: workloadRow(),
     record,
     limitSeconds: () => limit(() => requested.abort({ cause: 'requested', graceSeconds: 1 })),
     remember: ({ stopped }: Partial<AttemptRecord>) => Promise.resolve(void saved.push(stopped)),
