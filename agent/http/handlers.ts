@@ -1,59 +1,15 @@
 import { Readable } from 'node:stream'
-import type { FastifyReply, FastifyRequest } from 'fastify'
-import type { z } from 'zod'
-import type {
-  Actor,
-  LogLine,
-  queueRoutes,
-  RouteId,
-  Routes,
-  shellRoutes,
-  upgradeRoutes,
-} from '../../contract/index.ts'
+import type { FastifyRequest } from 'fastify'
+import type { LogLine, queueRoutes, shellRoutes, upgradeRoutes } from '../../contract/index.ts'
 import type { Services } from '../api/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
-import type { EventReply } from './events.ts'
 import type { FileReply } from './files.ts'
 import { auditHandlers } from './audit.ts'
 import { identityHandlers } from './identity-handlers.ts'
 import { ifMatch, lastEventId } from './headers.ts'
 import { originOf, userHandlers } from './user-handlers.ts'
-import { type Credential, endedCookie, loginCookie } from './login-cookie.ts'
-
-type ParamNames<P extends string> = P extends `${string}{${infer Name}}${infer Rest}`
-  ? (Name extends `${infer Bare}*` ? Bare : Name) | ParamNames<Rest>
-  : never
-type Out<T> = T extends z.ZodType ? z.output<T> : never
-
-/** What a handler gets: everything read and checked by the route table, and who asks. */
-export interface Call<K extends RouteId> {
-  readonly actor: Actor
-  readonly credential: Credential | undefined
-  readonly params: Readonly<Record<ParamNames<Routes[K]['path']>, string>>
-  readonly query: Routes[K] extends { query: infer Q } ? Out<Q> : unknown
-  /** A spec stays as it came: it is read by `parseSpec`, which knows the design's own spelling too. */
-  readonly body: K extends 'experiments.create'
-    ? unknown
-    : Routes[K] extends { body: infer B }
-      ? Out<B>
-      : unknown
-  readonly idempotencyKey: string | undefined
-  readonly encrypted: boolean
-  /** Aborts when the client leaves. */
-  readonly signal: AbortSignal
-  readonly request: FastifyRequest
-  readonly reply: FastifyReply
-}
-
-type Answer<K extends RouteId> = Routes[K] extends { stream: 'events' }
-  ? EventReply
-  : Routes[K] extends { stream: 'bytes' }
-    ? FileReply
-    : Routes[K] extends { reply: infer R }
-      ? Out<R>
-      : void
-
-export type Handlers = { [K in RouteId]: (call: Call<K>) => Answer<K> | Promise<Answer<K>> }
+import { endedCookie, loginCookie } from './login-cookie.ts'
+import type { Handlers } from './call.ts'
 
 /** Every route of the table, each one call of a service. */
 export function createHandlers(services: Services): Handlers {

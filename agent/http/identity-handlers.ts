@@ -2,7 +2,7 @@ import type { FastifyReply } from 'fastify'
 import { type identityRoutes, ProblemError, type LoginReply } from '../../contract/index.ts'
 import type { Begun } from '../api/users/browser-login.ts'
 import type { Services } from '../api/index.ts'
-import type { Call, Handlers } from './handlers.ts'
+import type { Call, Handlers } from './call.ts'
 import { ifMatch } from './headers.ts'
 import { originOf } from './user-handlers.ts'
 import {

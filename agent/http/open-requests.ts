@@ -1,7 +1,12 @@
-import type { ServerResponse } from 'node:http'
-import type { Http2ServerRequest } from 'node:http2'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2'
 import { limits } from '../../contract/index.ts'
-import type { HttpHandler } from './server.ts'
+
+/** HTTP/1.1 and HTTP/2 requests both come here, from whatever listener. */
+export type HttpHandler = (
+  request: IncomingMessage | Http2ServerRequest,
+  response: ServerResponse | Http2ServerResponse,
+) => void
 
 /** An HTTP/1.1 socket or an HTTP/2 session. */
 interface Connection {

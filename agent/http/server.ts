@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2'
 import { hostname } from 'node:os'
 import {
   fastify,
@@ -11,40 +10,28 @@ import {
 } from 'fastify'
 import type { Logger } from 'pino'
 import type { Answered } from '../monitoring/monitor.ts'
-import type { Services } from '../api/index.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
 import { limits, ProblemError } from '../../contract/index.ts'
 import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
 import { meterRequests, serveMetrics } from './metrics.ts'
 import { mount } from './mount.ts'
-import { limitOpenRequests } from './open-requests.ts'
+import { type HttpHandler, limitOpenRequests } from './open-requests.ts'
 import { tellRefusal } from './audit.ts'
 import { limitBodies, usualBodyMs } from './pace.ts'
 import { sendProblem, toProblem } from './problems.ts'
-import { serveConsole } from './static.ts'
+import { type ConsoleDeps, serveConsole } from './static.ts'
 
-export interface HttpDeps {
-  readonly services: Services
+export interface HttpDeps extends ConsoleDeps {
   readonly log: Logger
   /** HOST:PORT under which people reach this agent, beside the nodes' addresses: advertised, bound. */
   readonly hosts: readonly string[]
-  /** Folder of the built console; a page says how to build it while there is none. */
-  readonly consoleFolder: string
-  /** Served at /demo.json. */
-  readonly demoFile?: string | undefined
   readonly heartbeatMs?: number
   /** How long a body of JSON may take to arrive. */
   readonly bodyMs?: number
   /** Told of each request that was answered. */
   readonly answered?: (request: Answered) => void
 }
-
-/** HTTP/1.1 and HTTP/2 requests both come here, from whatever listener. */
-export type HttpHandler = (
-  request: IncomingMessage | Http2ServerRequest,
-  response: ServerResponse | Http2ServerResponse,
-) => void
 
 export interface Http {
   readonly handler: HttpHandler

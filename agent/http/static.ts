@@ -3,10 +3,16 @@ import { join } from 'node:path'
 import { fastifyStatic } from '@fastify/static'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
-import type { HttpDeps } from './server.ts'
 import { sendProblem } from './problems.ts'
+import type { Services } from '../api/index.ts'
 
-type ConsoleDeps = Pick<HttpDeps, 'services' | 'consoleFolder' | 'demoFile'>
+export interface ConsoleDeps {
+  readonly services: Services
+  /** Directory of the built console. If it is missing, a page explains how to build it. */
+  readonly consoleFolder: string
+  /** Served at /demo.json. */
+  readonly demoFile?: string | undefined
+}
 
 /** The console's files, health for probes, and index.html for every address the console routes itself. */
 export async function serveConsole(app: FastifyInstance, deps: ConsoleDeps): Promise<void> {

@@ -1,6 +1,6 @@
 import type { TaskRow } from '../state/state.ts'
 import { attemptKey } from './key.ts'
-import type { Observed } from './reconcile.ts'
+import type { Observed } from './runtime.ts'
 import type { AttemptRecord, AttemptRecords } from './task/records.ts'
 
 type Wanted = (key: string) => boolean

@@ -17,7 +17,7 @@ import { attemptKey } from './key.ts'
 import { missingRuntime } from './missing-runtime.ts'
 import { isOccupied, maybeOccupied } from './occupied.ts'
 import { bootId } from './process/proc.ts'
-import type { Found, Runtime } from './runtime.ts'
+import type { Found, Observed, Runtime } from './runtime.ts'
 import { Sweeper } from './sweep.ts'
 import { TaskRunner } from './task-runner.ts'
 import type { Taken } from './task/attempt.ts'
@@ -63,9 +63,6 @@ interface Desired {
   readonly task: TaskRow
   readonly workload: WorkloadRow
 }
-
-/** What the host has of attempts; a runtime that does not answer is missing, which is not the same as empty. */
-export type Observed = ReadonlyMap<RuntimeName, readonly Found[]>
 
 /**
  * Makes the host do what the replicated state says of this node: level-triggered, woken by every change of its tasks

@@ -156,3 +156,6 @@ export class StartFailure extends Error {
     this.code = code
   }
 }
+
+/** What the host has of attempts; a runtime that does not answer is missing, which is not the same as empty. */
+export type Observed = ReadonlyMap<RuntimeName, readonly Found[]>

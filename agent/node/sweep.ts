@@ -1,7 +1,6 @@
 import type { Logger } from 'pino'
 import { attemptKey } from './key.ts'
-import type { Observed } from './reconcile.ts'
-import type { Found, Runtime } from './runtime.ts'
+import type { Found, Observed, Runtime } from './runtime.ts'
 import type { AttemptFolders } from './task/folders.ts'
 import type { AttemptRecords } from './task/records.ts'
 

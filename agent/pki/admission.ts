@@ -6,7 +6,8 @@ import {
   JoinRequest,
   ProblemError,
 } from '../../contract/index.ts'
-import { currentOrigin, Origin, withOrigin } from '../cluster/audit/origin.ts'
+import { currentOrigin, withOrigin } from '../cluster/audit/origin.ts'
+import { Origin } from '../state/audit/origin.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { theCluster } from '../state/state.ts'
 

@@ -18,13 +18,13 @@ import {
   writeIdentity,
 } from '../store/identity/data-folder.ts'
 import { keyId, openEnvelope } from '../pki/crypto/envelope.ts'
-import { isHistory, readImage } from '../store/snapshot.ts'
+import { type History, isHistory, readImage } from '../store/snapshot.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { sealedIn, type SealedPlace } from '../state/sealed.ts'
 import { caKeyContext } from '../pki/signer.ts'
 import { ClusterStateMachine } from '../cluster/state-machine.ts'
 import { type ClusterRow, type State, theCluster } from '../state/state.ts'
-import { type History, StateDamaged, StateDb } from '../store/state-db.ts'
+import { StateDamaged, StateDb } from '../store/state-db.ts'
 import {
   type Authority,
   credentialsOf,

@@ -1,7 +1,7 @@
 import type { State } from '../state/state.ts'
 import type { Workload } from '../state/workloads.ts'
 import { ClusterIndex } from './cluster-index.ts'
-import type { Hold } from './holds.ts'
+import type { Hold } from './hold.ts'
 import { priorityOf } from './lanes.ts'
 import { planSteps } from './plan.ts'
 import type { Surroundings } from './surroundings.ts'

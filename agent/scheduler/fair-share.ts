@@ -1,5 +1,6 @@
 import { wholeGpusAsked } from '../state/rules/prices.ts'
-import { billOf, sharersOf, sharesOf, weightOf } from '../state/rules/fair-share.ts'
+import { sharesOf, weightOf } from '../state/rules/fair-share.ts'
+import { billOf, sharersOf } from '../state/rules/billing.ts'
 import type { State } from '../state/state.ts'
 import type { Gang } from './gang.ts'
 import type { Lanes } from './lanes.ts'

@@ -3,24 +3,9 @@ import { type Bounds, less, noBounds } from './place.ts'
 import type { ReservationRow } from '../state/state.ts'
 import type { Workload } from '../state/workloads.ts'
 import type { Leaving } from './leaving.ts'
-import { besideNominated, type Promised } from './nominations.ts'
+import { besideNominated } from './nominations.ts'
+import type { Hold } from './hold.ts'
 import type { Bound, NodeCapacity } from './node-capacity.ts'
-
-/** Room that is kept for somebody from some time on. */
-export interface Hold {
-  /** It is kept for this one. */
-  readonly owner: Workload
-  readonly kind: 'ahead' | 'nominated'
-  /** From when, ms: whoever is gone by then may use the room until then. */
-  readonly at: number
-  /** Known from time limits; otherwise something before it has none. */
-  readonly certain: boolean
-  readonly isFor: (workload: Workload) => boolean
-  /** By the site's index: what may be used of it beyond that time. Grows smaller as others take of it. */
-  readonly kept: Map<number, Bound>
-  /** Instead, where others leave for it. */
-  readonly promised?: Promised
-}
 
 /** All that keeps room from somebody. */
 export interface Keepers {

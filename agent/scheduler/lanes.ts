@@ -1,5 +1,5 @@
 import { priorityClasses, type Reason } from '../../contract/index.ts'
-import { sharersOf } from '../state/rules/fair-share.ts'
+import { sharersOf } from '../state/rules/billing.ts'
 import type { Workload } from '../state/workloads.ts'
 import type { Gang } from './gang.ts'
 

@@ -1,22 +1,9 @@
 import { allocationsOf } from '../state/rules/allocations.ts'
-import { gpusOf, subjectsOf } from '../state/rules/fair-share.ts'
+import { gpusOf, subjectsOf } from '../state/rules/billing.ts'
 import type { State, TaskRow } from '../state/state.ts'
 import { type Workload, workloadOf } from '../state/workloads.ts'
 import { ByOwner } from './by-owner.ts'
-import type { NodeCapacity } from './node-capacity.ts'
-
-/** What a site has more of when all have left who are to. */
-export interface Left {
-  readonly cpu: number
-  readonly memory: number
-  readonly disk: number
-  /** By device, how many leave it: one that is shared is free only when the last has. */
-  readonly gpus: ReadonlyMap<string, number>
-  /** The site's when it was counted. */
-  readonly version: number
-  /** The tasks chosen in a pass that are counted; undefined where there were none. */
-  readonly chosen: readonly string[] | undefined
-}
+import type { Left, NodeCapacity } from './node-capacity.ts'
 
 /** Who is to leave: those who were asked before, and those whom one pass chooses. */
 export class Leaving {

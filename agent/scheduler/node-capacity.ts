@@ -1,6 +1,5 @@
 import type { Gpu, Reason } from '../../contract/index.ts'
 import type { NodeRow, TaskRow } from '../state/state.ts'
-import type { Left } from './leaving.ts'
 import type { Surroundings } from './surroundings.ts'
 
 /** A GPU, or a slice of one, that a node may hand out. */
@@ -14,6 +13,19 @@ export interface Device {
   /** Bytes promised of a shared one. */
   promised: number
   blocked: Reason | null
+}
+
+/** What a site has more of when all have left who are to. */
+export interface Left {
+  readonly cpu: number
+  readonly memory: number
+  readonly disk: number
+  /** By device, how many leave it: one that is shared is free only when the last has. */
+  readonly gpus: ReadonlyMap<string, number>
+  /** The site's when it was counted. */
+  readonly version: number
+  /** The tasks chosen in a pass that are counted; undefined where there were none. */
+  readonly chosen: readonly string[] | undefined
 }
 
 /** A node as the planner sees it: what is left of it. Thousandths of a core, bytes. */

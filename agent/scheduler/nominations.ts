@@ -3,12 +3,9 @@ import { mayTake } from '../state/rules/nominations.ts'
 import type { State } from '../state/state.ts'
 import { type Workload, workloadOf } from '../state/workloads.ts'
 import type { ClusterIndex } from './cluster-index.ts'
-import type { Hold } from './holds.ts'
 import type { Leaving } from './leaving.ts'
 import type { Bound, NodeCapacity } from './node-capacity.ts'
-
-/** Where others leave for somebody: what it takes of each site. */
-export type Promised = Map<NodeCapacity, Bound>
+import type { Hold, Promised } from './hold.ts'
 
 interface Place {
   readonly site: NodeCapacity | undefined

@@ -1,7 +1,7 @@
 import { formatUtc } from '../../contract/index.ts'
 import type { Command } from '../state/commands.ts'
 import { isHolder } from '../state/rules/reserved.ts'
-import { billOf } from '../state/rules/fair-share.ts'
+import { billOf } from '../state/rules/billing.ts'
 import type { ReservationRow, State, TaskRow } from '../state/state.ts'
 import { type Workload, workloadOf } from '../state/workloads.ts'
 import type { ClusterIndex } from './cluster-index.ts'

@@ -15,19 +15,34 @@ import { Leaving } from './leaving.ts'
 import { type Bounds, hasRoom, noBounds, type PlaceContext, placeGang } from './place.ts'
 import { nominationHolds } from './nominations.ts'
 import { placementsOf } from './placements.ts'
-import type { Plan } from './plan.ts'
-import { overruns } from './overruns.ts'
+import { type Eviction, overruns } from './overruns.ts'
 import { Calendar } from './reservations.ts'
 import { chargesFor, shareTable } from './fair-share.ts'
 import type { Surroundings } from './surroundings.ts'
 import { type Tell, ReasonUpdates } from './reason-updates.ts'
 import { type Shares, FairShareQueue } from './fair-share-queue.ts'
 import { type Blocked, lacksRoom, type Why, why } from './pending-reasons.ts'
+import type { Reason } from '../../contract/index.ts'
+import type { Hold } from './hold.ts'
+import type { Preemption } from './preemption.ts'
 
 /** Told of everything that was looked at, in order. */
 export interface Trace {
   /** `verdict` is null when the gang was placed. */
   visited(entry: Entry, gang: Gang, verdict: Why | null, takes: readonly Take[], kept: HeldCapacity): void
+}
+
+/** What the planner found; each part is proposed to the log and checked there again. */
+export interface Plan {
+  /** All that is to be done, in the order in which it was found: each step counts on those before it. */
+  readonly commands: readonly Command[]
+  readonly place: readonly { readonly workload: string; readonly placements: readonly Placement[] }[]
+  readonly wait: readonly { readonly workload: string; readonly reason: Reason }[]
+  readonly preempt: readonly Preemption[]
+  /** What has to leave the devices of a reservation that has begun. */
+  readonly evict: readonly Eviction[]
+  /** Room that is kept for those who could not be placed yet. */
+  readonly holds: readonly Hold[]
 }
 
 export interface PassOptions {

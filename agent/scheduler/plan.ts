@@ -1,28 +1,9 @@
-import type { Reason } from '../../contract/index.ts'
-import type { Command, Placement } from '../state/commands.ts'
 import type { State } from '../state/state.ts'
 import { ClusterIndex, finish } from './cluster-index.ts'
-import { Pass, type PassOptions } from './pass.ts'
-import type { Hold } from './holds.ts'
-import type { Eviction } from './overruns.ts'
+import { Pass, type PassOptions, type Plan } from './pass.ts'
 import type { Surroundings } from './surroundings.ts'
 
 export type { Surroundings } from './surroundings.ts'
-
-export type Preemption = Omit<Extract<Command, { type: 'workload.preempt' }>, 'type'>
-
-/** What the planner found; each part is proposed to the log and checked there again. */
-export interface Plan {
-  /** All that is to be done, in the order in which it was found: each step counts on those before it. */
-  readonly commands: readonly Command[]
-  readonly place: readonly { readonly workload: string; readonly placements: readonly Placement[] }[]
-  readonly wait: readonly { readonly workload: string; readonly reason: Reason }[]
-  readonly preempt: readonly Preemption[]
-  /** What has to leave the devices of a reservation that has begun. */
-  readonly evict: readonly Eviction[]
-  /** Room that is kept for those who could not be placed yet. */
-  readonly holds: readonly Hold[]
-}
 
 /** Where what waits goes. Pure: the same state and surroundings give the same plan. */
 export function plan(state: State, surroundings: Surroundings): Plan {

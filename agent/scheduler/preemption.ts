@@ -2,20 +2,22 @@ import { publicName } from '../state/public-name.ts'
 import { isBorrowed, isGuaranteed, isSameTeam } from '../state/rules/guarantees.ts'
 import type { Use } from '../state/rules/allocations.ts'
 import { askOf } from '../state/rules/quota.ts'
-import { gpusOf } from '../state/rules/fair-share.ts'
+import { gpusOf } from '../state/rules/billing.ts'
 import type { State, TaskRow } from '../state/state.ts'
 import type { Take } from './capacity-view.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { type Gang, leastGpus, liesAnywhere } from './gang.ts'
-import type { Hold } from './holds.ts'
+import type { Hold } from './hold.ts'
 import { priorityOf } from './lanes.ts'
 import type { Candidate, VictimIndex } from './victims.ts'
 import type { Leaving } from './leaving.ts'
 import { nominationHold } from './nominations.ts'
 import { type Bounds, type PlaceContext, placeGang } from './place.ts'
-import type { Preemption } from './plan.ts'
 import { CapacityWatch } from './capacity-watch.ts'
 import type { Bound, NodeCapacity } from './node-capacity.ts'
+import type { Command } from '../state/commands.ts'
+
+export type Preemption = Omit<Extract<Command, { type: 'workload.preempt' }>, 'type'>
 
 export interface Victims {
   readonly preemption: Preemption

@@ -1,62 +1,12 @@
-import { preemptionBounds, preemptionsOf } from '../state/rules/preemption.ts'
-import { billOf } from '../state/rules/fair-share.ts'
-import type { TaskRow } from '../state/state.ts'
-import { gangsOf, type Workload } from '../state/workloads.ts'
+import { preemptionBounds } from '../state/rules/preemption.ts'
 import type { ClusterIndex, Live } from './cluster-index.ts'
-import { priorityOf } from './lanes.ts'
-
-/** A gang that could be made to leave. */
-export interface VictimGang {
-  readonly workload: Workload
-  readonly level: number
-  readonly tasks: readonly TaskRow[]
-  /** When the last of it began, ms; Infinity when some of it has not, or was asked to leave. */
-  readonly youngest: number
-  /** What it is billed a second, in GPUs; and that times its begin. */
-  readonly billed: number
-  readonly billedSince: number
-  /** When it made room for others. */
-  readonly preempted: readonly string[]
-}
+import type { VictimGang } from './victim-gangs.ts'
 
 export interface Candidate extends Pick<VictimGang, 'workload' | 'level' | 'tasks'> {
   /** Billed GPU-seconds that would be lost. */
   readonly loss: number
   /** Not of a lower class: it may only have to give back what its owner or team borrowed. */
   readonly lender: boolean
-}
-
-/** The gangs of what runs, but not of what is stopped already. */
-export const victimGangsOf = (
-  workload: Workload,
-  tasks: readonly TaskRow[],
-  preempted: Preempted,
-): VictimGang[] =>
-  workload.stop_requested
-    ? []
-    : gangsOf(workload, tasks)
-        .filter((gang) => gang.length)
-        .map((gang) => leaver(workload, gang, preempted))
-
-type Preempted = readonly string[]
-
-function leaver(workload: Workload, tasks: readonly TaskRow[], preempted: Preempted): VictimGang {
-  let [youngest, billed, billedSince] = [0, 0, 0]
-  for (const task of tasks) {
-    const since = task.started_at === null || task.evict ? Infinity : Date.parse(task.started_at)
-    youngest = Math.max(youngest, since)
-    billed += billOf(task)
-    billedSince += (billOf(task) * since) / 1000
-  }
-  return {
-    workload,
-    level: priorityOf(workload),
-    tasks,
-    youngest,
-    billed,
-    billedSince,
-    preempted: preemptionsOf(workload, preempted, tasks),
-  }
 }
 
 /** Workloads looked at between two steps. */

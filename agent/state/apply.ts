@@ -131,8 +131,6 @@ const rules: Rules = {
 /** A member that does not know a command must stop: skipping it would make its state differ from the others'. */
 export class UnknownCommand extends Error {}
 
-export type Outcome = { readonly value: unknown } | { readonly problem: ProblemError }
-
 /** Apply one entry: the new state and what changed, or the old state and why it was refused. Deterministic. */
 export function apply(state: State, index: number, entry: Entry): Audited {
   const rule = Object.hasOwn(rules, entry.command.type)

@@ -1,17 +1,18 @@
-import type {
-  Actor,
-  Event,
-  ExperimentPatch,
-  WorkloadKind,
-  WorkloadSpec,
-  Inventory,
-  ProblemCode,
-  Reason,
-  Resources,
-  RuntimeName,
-  RunState,
+import {
+  type Actor,
+  type Event,
+  type ExperimentPatch,
+  type Inventory,
+  type ProblemCode,
+  ProblemError,
+  type Reason,
+  type Resources,
+  type RunState,
+  type RuntimeName,
+  type WorkloadKind,
+  type WorkloadSpec,
 } from '../../contract/index.ts'
-import type { Origin } from '../cluster/audit/origin.ts'
+import type { Origin } from './audit/origin.ts'
 import type { AttemptCommand } from './commands/attempt.ts'
 import type { AuthorityCommand } from './commands/ca.ts'
 import type { AuditCommand } from './commands/audit.ts'
@@ -156,6 +157,8 @@ export interface Entry {
   /** Of what the audit log keeps. */
   readonly origin?: Origin
 }
+
+export type Outcome = { readonly value: unknown } | { readonly problem: ProblemError }
 
 /** What a command answers where it was proposed. */
 export interface Results {

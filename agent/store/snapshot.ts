@@ -1,7 +1,19 @@
 import { Map as ImmutableMap } from 'immutable'
-import type { History } from './state-db.ts'
-import type { State, TableName } from '../state/state.ts'
+import type { Archived, State, TableName } from '../state/state.ts'
 import { emptyState, tableNames } from '../state/transaction.ts'
+import type { AuditRecord } from '../../contract/index.ts'
+import type { StoredEvent } from './event-table.ts'
+
+export interface StoredAudit {
+  readonly audit: AuditRecord
+}
+
+export interface StoredArchived {
+  readonly archived: Archived
+}
+
+/** What is kept beside the rows: what happened, and the archive. */
+export type History = StoredEvent | StoredAudit | StoredArchived
 
 /** One line of an image of the state: a row, or something of what is kept beside the rows. */
 export type ImageLine = { readonly table: string; readonly key: string; readonly row: object } | History

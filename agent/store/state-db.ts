@@ -5,7 +5,7 @@ import type { AuditRecord } from '../../contract/index.ts'
 import { findLevelDamage } from '../../raft/index.ts'
 import { Tables } from './snapshot.ts'
 import type { AuditRead } from '../cluster/audit/read.ts'
-import type { Archived, State } from '../state/state.ts'
+import type { State } from '../state/state.ts'
 import { type ArchiveChange, ArchiveTable } from './archive-table.ts'
 import { auditIndexKeys, auditIndexOf, auditKey, numbered, seqOf } from './audit-table.ts'
 import { decode, decodeBytes, encode, encodeBytes, keyOnly, StateDamaged } from './checked.ts'
@@ -30,17 +30,6 @@ export interface Flush {
 export interface Staged {
   readonly rows: ReadonlyMap<string, Buffer | undefined>
   readonly digest: number
-}
-
-/** What is kept beside the rows: what happened, and the archive. */
-export type History = StoredEvent | StoredAudit | StoredArchived
-
-export interface StoredAudit {
-  readonly audit: AuditRecord
-}
-
-export interface StoredArchived {
-  readonly archived: Archived
 }
 
 interface Mark {

@@ -1,5 +1,4 @@
 import { agentRows } from '../agent/rows.ts'
-import type { Child } from '../child.ts'
 import { EtcdProcesses } from '../etcd/cluster.ts'
 import { withLoad } from '../load/process.ts'
 import type { Row } from '../report.ts'
@@ -8,21 +7,13 @@ import { failoverRows } from './failover.ts'
 import { MemberProcesses } from './members.ts'
 import { snapshotRows } from './snapshot.ts'
 import { throughputRows } from './throughput.ts'
+import type { Sides } from './sides.ts'
 
 export interface CompareOptions {
   /** One short round of everything: shows that it works, not how fast. */
   readonly quick: boolean
   /** Only parts whose name contains this. */
   readonly only?: string
-}
-
-/** A part has three members of each side to itself, on the same file system, both with fsync. */
-export interface Sides {
-  readonly dir: string
-  readonly ours: MemberProcesses
-  readonly etcd: EtcdProcesses
-  readonly load: Child
-  readonly quick: boolean
 }
 
 async function withSides<T>(quick: boolean, f: (s: Sides) => Promise<T>): Promise<T> {

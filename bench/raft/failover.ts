@@ -5,7 +5,7 @@ import type { Target } from '../load/main.ts'
 import { row, type Row } from '../report.ts'
 import { scratchFolder } from '../scratch.ts'
 import { withLoad } from '../load/process.ts'
-import type { Sides } from './compare.ts'
+import type { Sides } from './sides.ts'
 import { MemberProcesses } from './members.ts'
 
 /** One side of the comparison, for a trial. */

@@ -1,7 +1,7 @@
 import type { Plan } from '../load/main.ts'
 import { median, type Measured } from '../load/meter.ts'
 import { row, type Row } from '../report.ts'
-import type { Sides } from './compare.ts'
+import type { Sides } from './sides.ts'
 
 interface Shape {
   readonly outstanding: number

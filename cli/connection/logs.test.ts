@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { Client } from '../../contract/api/client.ts'
 import type { LogLine } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { DoubleCluster } from '../testing/double-cluster.ts'
+import { DoubleCluster } from '../testing/double-agent.ts'
 import { readLogs, type LogQuery } from './logs.ts'
 
 type Query = Record<string, string | number | undefined>

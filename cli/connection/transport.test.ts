@@ -1,8 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { createClient } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { DoubleAgent } from '../testing/double-agent.ts'
-import { DoubleCluster } from '../testing/double-cluster.ts'
+import { DoubleAgent, DoubleCluster } from '../testing/double-agent.ts'
 import { Transport, type TransportOptions } from './transport.ts'
 
 let cluster: DoubleCluster

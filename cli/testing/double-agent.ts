@@ -8,7 +8,7 @@ import { buffer } from 'node:stream/consumers'
 import { type ProblemCode, ProblemError } from '../../contract/api/problem.ts'
 import { type RouteId, routes } from '../../contract/api/routes.ts'
 import { isFinal } from '../../contract/workload/states.ts'
-import type { DoubleCluster } from './double-cluster.ts'
+import { DoubleState } from './double-state.ts'
 
 export interface Asked {
   id: RouteId
@@ -16,6 +16,11 @@ export interface Asked {
   query: URLSearchParams
   headers: IncomingMessage['headers']
   body: Buffer
+}
+
+/** A double of a cluster: its agents and the state that they share. */
+export class DoubleCluster extends DoubleState {
+  readonly agents: DoubleAgent[] = []
 }
 
 export class DoubleAgent {

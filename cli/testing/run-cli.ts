@@ -5,8 +5,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Context } from '../connection/config.ts'
-import { DoubleAgent } from './double-agent.ts'
-import { DoubleCluster } from './double-cluster.ts'
+import { DoubleAgent, DoubleCluster } from './double-agent.ts'
 import { makeAuthority } from './certificates.ts'
 
 const entry = fileURLToPath(new URL('../index.ts', import.meta.url))

@@ -1,5 +1,3 @@
-import type { Sharing } from '../cluster/users.ts'
-
 /** Who asks. It travels from the first line of a request into the log. */
 export type Actor =
   | UserActor
@@ -36,6 +34,11 @@ export type Level = (typeof levels)[number]
 /** Who besides the owner sees an object: `team`: its team reads and runs it. `everyone`: all who are signed in read it. */
 export const visibilities = ['private', 'team', 'everyone'] as const
 export type Visibility = (typeof visibilities)[number]
+
+interface Sharing {
+  readonly visibility: Visibility
+  readonly shares: readonly { readonly with: string; readonly level: Level }[]
+}
 
 /** The object an action is asked for; absent for lists. */
 export interface AccessTarget {

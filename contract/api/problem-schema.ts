@@ -1,7 +1,7 @@
 // The schemas of problems, and how a failed parse becomes one. Apart from them: the console's first page does without Zod.
 import { z } from 'zod'
 import { fieldsAt, nearest } from '../grammar/nearest.ts'
-import { pointer, type ProblemCode, problems } from './problem.ts'
+import { pointer, type ProblemBody, type ProblemCode, problems } from './problem.ts'
 
 /** One wrong field: JSON pointer into the request body, and what was expected there. */
 export const FieldError = z
@@ -21,7 +21,7 @@ export const Problem = z
     instance: z.string().optional(),
     request_id: z.string().optional(),
   })
-  .meta({ id: 'Problem' })
+  .meta({ id: 'Problem' }) satisfies z.ZodType<ProblemBody>
 export type Problem = z.infer<typeof Problem>
 
 /**

@@ -1,5 +1,3 @@
-import type { FieldError, Problem } from './problem-schema.ts'
-
 /**
  * Every error the API answers, by stable code: HTTP status, title, and what a person can do about it.
  * Shape on the wire: RFC 9457 `application/problem+json` plus `code`, `hint`, `errors`, `request_id`.
@@ -82,6 +80,25 @@ export const problems = {
 
 export type ProblemCode = keyof typeof problems
 
+/** The type of the `FieldError` schema, written out because this module must not depend on Zod. */
+interface FieldError {
+  pointer: string
+  message: string
+}
+
+/** The type of the `Problem` schema, which is checked against this one. */
+export interface ProblemBody {
+  type: string
+  title: string
+  status: number
+  code: ProblemCode
+  detail?: string | undefined
+  hint: string
+  errors?: FieldError[] | undefined
+  instance?: string | undefined
+  request_id?: string | undefined
+}
+
 /** An expected failure, carried from wherever it is found to the HTTP reply or the terminal. */
 export class ProblemError extends Error {
   readonly code: ProblemCode
@@ -101,7 +118,7 @@ export class ProblemError extends Error {
   get status(): number {
     return problems[this.code][0]
   }
-  toProblem(requestId?: string): Problem {
+  toProblem(requestId?: string): ProblemBody {
     const [status, title] = problems[this.code]
     return {
       type: `urn:submarine:problem:${this.code}`,
@@ -122,7 +139,7 @@ export function pointer(path: readonly PropertyKey[]): string {
 }
 
 /** Whether the body of an answer is a problem; a proxy's page on the way is none. */
-export function isProblem(body: unknown): body is Problem {
+export function isProblem(body: unknown): body is ProblemBody {
   const { code, title, hint, errors = [] } = (body ?? {}) as Partial<Record<string, unknown>>
   const isFault = (one: Partial<FieldError> | null) =>
     typeof one?.pointer === 'string' && typeof one.message === 'string'

@@ -5,7 +5,6 @@ import { factsOf } from '../checks/facts.ts'
 import { HostError } from '../host-error.ts'
 import type { Host } from '../ssh/host.ts'
 import { upload } from '../ssh/upload.ts'
-import type { Bundle } from './bundle.ts'
 import { memberOf, nodeOn, pauseAfter } from './member.ts'
 import {
   digestScript,
@@ -18,25 +17,7 @@ import {
   stateScript,
 } from './on-host.ts'
 import { type Installed, type Progress, type Role, type StepId, stepTitles } from './step.ts'
-
-export interface Installation {
-  readonly bundle: Bundle
-  readonly role: Role
-  /** Name of the node. Default: the host's. */
-  readonly name?: string
-  /** `host:port` at which the others reach it. Default: the address at which we did, port 7460. */
-  readonly advertise?: string
-  /** Further options of `submarine agent start`, such as `--share-gpu all`. */
-  readonly options?: string
-}
-
-/** What the steps hand on. */
-export interface Work extends Installation {
-  readonly host: Host
-  readonly advertise: string
-  readonly tell: (detail: string) => void
-  readonly show: (event: Progress) => void
-}
+import type { Installation, Work } from './installation.ts'
 
 /**
  * Makes the host a node. Cut off at any moment, or failed, it goes on from there when it is called again, with the same end:

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import type { Host } from '../ssh/host.ts'
-import type { Work } from './install.ts'
+import type { Work } from './installation.ts'
 import { memberOf } from './member.ts'
 import { lifeScript } from './on-host.ts'
 

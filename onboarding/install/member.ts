@@ -4,7 +4,7 @@ import { factsOf } from '../checks/facts.ts'
 import { identityScript } from '../checks/presence.ts'
 import { HostError } from '../host-error.ts'
 import type { Host } from '../ssh/host.ts'
-import type { Work } from './install.ts'
+import type { Work } from './installation.ts'
 import { authorityScript, lifeScript, logCommand, logScript, stateScript } from './on-host.ts'
 import type { Installed } from './step.ts'
 

@@ -1,6 +1,5 @@
 import { applyConfChange, isVoter, members } from './confchange.ts'
 import { decodeConfChange } from './codec.ts'
-import type { Campaign } from './election.ts'
 import { noLeadership, type LeaderState } from './leadership.ts'
 import { RaftLog } from './log.ts'
 import { Inflights, Progress } from './progress.ts'
@@ -32,6 +31,9 @@ export type TraceEvent =
 const MAX_PATIENCE = 8
 /** After so many election timeouts with a leader, patience is halved: what was slow once often is again. */
 const CALM = 500
+
+/** By pre-vote; by a vote, after a pre-vote was won; or at the leader's wish (thesis 3.10). */
+export type Campaign = 'preVote' | 'vote' | 'transfer'
 
 /** What the roles do, and how a vote is asked for and given. The core knows them by this interface only. */
 export interface RoleHandlers {

@@ -1,11 +1,8 @@
 import { isVoter, members } from './confchange.ts'
-import type { Raft } from './core.ts'
+import type { Campaign, Raft } from './core.ts'
 import { fromLeader } from './follower.ts'
 import { quorumVote, type VoteResult } from './quorum.ts'
 import { NONE, type Index, type Message, type NodeId, type Term, type VoteMessage } from './types.ts'
-
-/** By pre-vote; by a vote, after a pre-vote was won; or at the leader's wish (thesis 3.10). */
-export type Campaign = 'preVote' | 'vote' | 'transfer'
 
 const replyTo = { vote: 'voteReply', preVote: 'preVoteReply' } as const
 

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { eventually } from '../cluster/lab.ts'
 import type { ChaosAgent } from './agent.ts'
-import type { Fault } from './faults.ts'
+import type { Fault } from './fault.ts'
 
 /** How long an agent may take to sync that often, and to be gone after one that failed. */
 const patienceS = 20

@@ -3,12 +3,8 @@ import type { ChaosAgent } from './agent.ts'
 import { injectSyncError } from './disk-error.ts'
 import type { Fleet } from './fleet.ts'
 import { cut, reconnect } from './network.ts'
+import type { Fault } from './fault.ts'
 
-/** A fault under way: what was done to whom, and how it is undone. */
-export interface Fault {
-  readonly what: string
-  undo(): Promise<void> | void
-}
 type Begin = (fleet: Fleet, rng: Rng) => Promise<Fault>
 
 const names = (agents: readonly ChaosAgent[]) => agents.map(({ name }) => name).join(', ')

@@ -1,4 +1,4 @@
-import { explain } from './explain.ts'
+import { explain, type Shortest } from './explain.ts'
 import type { Model, Operation } from './model.ts'
 import { type Found, type Limits, search } from './search.ts'
 
@@ -62,11 +62,6 @@ function searchInferred<State, Input, Output>(
   limits: Limits,
 ): Found<State, Input, Output> {
   return search(model.infer?.(operations) ?? operations, model, initial, limits)
-}
-
-export interface Shortest<State, Input, Output> {
-  readonly counterexample: readonly Operation<Input, Output>[]
-  readonly found: Found<State, Input, Output>
 }
 
 /**

@@ -1,5 +1,10 @@
-import type { Shortest } from './check.ts'
 import type { Model, Operation } from './model.ts'
+import type { Found } from './search.ts'
+
+export interface Shortest<State, Input, Output> {
+  readonly counterexample: readonly Operation<Input, Output>[]
+  readonly found: Found<State, Input, Output>
+}
 
 /** How many operations before the break are shown. */
 const shown = 8

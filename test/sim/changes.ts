@@ -1,7 +1,17 @@
 import { isJoint } from '../../raft/core/confchange.ts'
 import type { NodeId } from '../../raft/core/types.ts'
 import type { Machine } from './machine.ts'
-import type { Nemesis } from './nemesis.ts'
+import type { Target } from './target.ts'
+import type { Rng } from '../../raft/testing/rng.ts'
+
+/** The part of the nemesis that these faults use. */
+interface Nemesis {
+  readonly t: Target
+  readonly rng: Rng
+  readonly over: boolean
+  later(ms: number, f: () => void): void
+  crash(m: Machine, powerCut: boolean): void
+}
 
 /** Fewer voters are never left. */
 const LEAST = 3

@@ -1,7 +1,12 @@
 import type { KeyValue, KvOp } from '../../raft/storage/disk.ts'
 import { never } from './life.ts'
-import type { Mount } from './disk.ts'
 import type { Rng } from '../../raft/testing/rng.ts'
+
+/** The disk that a database is opened on. */
+interface Mount {
+  wait(call: string, name: string): Promise<void>
+  append(db: Database, name: string, ops: readonly KvOp[], sync: boolean): Promise<void>
+}
 
 /**
  * A key-value database that fails as LevelDB does: what was not synced may be lost from any batch on; after a failed

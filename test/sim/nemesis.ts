@@ -2,19 +2,9 @@ import type { NodeId } from '../../raft/core/types.ts'
 import { encodeCommand } from '../../raft/driver/sessions.ts'
 import { MAX_SESSIONS } from '../../raft/driver/sessions.ts'
 import { changeAtElection, twoChanges } from './changes.ts'
-import { calm, type Network } from './network.ts'
-import type { Invariants } from './invariants.ts'
+import { calm } from './network.ts'
 import type { Machine } from './machine.ts'
-import type { Operator } from './operator.ts'
-import type { World } from './world.ts'
-
-export interface Target {
-  readonly world: World
-  readonly network: Network
-  readonly machines: ReadonlyMap<NodeId, Machine>
-  readonly operator: Operator
-  readonly invariants: Invariants
-}
+import type { Target } from './target.ts'
 
 type Fault = (n: Nemesis) => boolean
 

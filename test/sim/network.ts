@@ -3,7 +3,7 @@ import { describeMessage } from '../../raft/core/describe.ts'
 import type { Transport } from '../../raft/driver/driver-api.ts'
 import type { Message, NodeId } from '../../raft/core/types.ts'
 import type { Life } from './life.ts'
-import { sendSnapshot, type SnapshotHandler } from './snapshot-streams.ts'
+import { type Port, sendSnapshot } from './snapshot-streams.ts'
 import type { World } from './world.ts'
 
 /** Chances per message, and milliseconds. */
@@ -17,12 +17,6 @@ export interface Weather {
 }
 
 export const calm: Weather = { loss: 0, duplicate: 0, slow: 0, slowMs: 0, delayMs: 1 }
-
-export interface Port {
-  readonly life: Life
-  message: (m: Message) => void
-  snapshot: SnapshotHandler
-}
 
 /** Carries everything between processes, through the real codec: late, twice, in another order, or not at all. */
 export class Network {

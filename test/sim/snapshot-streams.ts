@@ -1,11 +1,23 @@
 import { decodeMessage, encodeMessage } from '../../raft/core/codec.ts'
 import type { SnapshotBytes } from '../../raft/storage/store.ts'
-import type { SnapshotMessage } from '../../raft/core/types.ts'
+import type { Message, NodeId, SnapshotMessage } from '../../raft/core/types.ts'
 import { never, type Life } from './life.ts'
-import type { Network, Port } from './network.ts'
 import type { World } from './world.ts'
 
 export type SnapshotHandler = (m: SnapshotMessage, data: SnapshotBytes) => Promise<void>
+
+export interface Port {
+  readonly life: Life
+  message: (m: Message) => void
+  snapshot: SnapshotHandler
+}
+
+/** The part of the simulated network that a stream uses. */
+interface Network {
+  readonly streamBreaks: number
+  port(id: NodeId): Port | undefined
+  passes(from: NodeId, to: NodeId): boolean
+}
 
 const PIECE = 200
 /** Of silence; then the other side is given up. */

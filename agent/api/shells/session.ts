@@ -1,5 +1,5 @@
 import type { Actor, Reason, ShellInput, ShellOutput, ShellRequest } from '../../../contract/index.ts'
-import type { Origin } from '../../cluster/audit/origin.ts'
+import type { Origin } from '../../state/audit/origin.ts'
 import type { Execution } from '../../node/runtime.ts'
 import { OutputBuffer } from './buffer.ts'
 

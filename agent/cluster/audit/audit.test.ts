@@ -8,7 +8,7 @@ import { StateDb } from '../../store/state-db.ts'
 import type { Command } from '../../state/commands.ts'
 import { ClusterStateMachine, encodeEntry, readAnswer } from '../state-machine.ts'
 import type { AuditNote } from '../../state/commands/audit.ts'
-import type { Origin } from './origin.ts'
+import type { Origin } from '../../state/audit/origin.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member', token: 'tok-1' }
 const system: Actor = { kind: 'system' }

@@ -1,14 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { z } from 'zod'
 import type { Actor } from '../../../contract/index.ts'
 import type { Command } from '../../state/commands.ts'
-
-/** Where a command came from: kept in its entry for the audit log, and of no other use. */
-export const Origin = z.object({
-  address: z.string().max(100).optional(),
-  request: z.string().max(100).optional(),
-})
-export type Origin = z.infer<typeof Origin>
+import { Origin } from '../../state/audit/origin.ts'
 
 /**
  * A request's origin stays with all that is done for it, so that no service need hand it on. What acts by itself has

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { afflicted, disturb, outOfTouch, run } from './testing/story.ts'
-import type { Faults, World } from './testing/world.ts'
+import type { World } from './testing/world.ts'
+import type { Faults } from './testing/host.ts'
 
 // That nothing does is shown by `npm run simulate -- --check never-twice`.
 describe('a task would run twice at once', () => {

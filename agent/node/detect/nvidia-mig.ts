@@ -1,5 +1,4 @@
-import { processesOf } from './nvidia.ts'
-import { bytes, child, children, type Element, text } from './nvidia-xml.ts'
+import { bytes, child, children, type Element, processesOf, text } from './nvidia-xml.ts'
 import type { GpuReading } from './reading.ts'
 
 interface Slice {

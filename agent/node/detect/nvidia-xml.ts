@@ -1,4 +1,5 @@
 import { XMLParser } from 'fast-xml-parser'
+import type { RawProcess } from './reading.ts'
 
 export type Element = Record<string, unknown>
 
@@ -48,4 +49,23 @@ export function number(value: unknown): number | null {
 export function bytes(value: unknown): number | null {
   const mebibytes = number(value)
   return mebibytes === null ? null : Math.round(mebibytes * 1024 ** 2)
+}
+
+/** Those of a whole device; a slice's carry its instance. */
+export function processesOf(gpu: Element, instance?: string): RawProcess[] {
+  const all = children(child(gpu, 'processes'), 'process_info')
+  return all.flatMap((process): RawProcess[] => {
+    const pid = number(process['pid'])
+    if (pid === null || (instance !== undefined && text(process['gpu_instance_id']) !== instance)) return []
+    const type = text(process['type']) ?? 'C'
+    return [
+      {
+        pid,
+        name: text(process['process_name']) ?? '',
+        memory: bytes(process['used_memory']),
+        // M+C: by way of NVIDIA's multi-process service.
+        kind: type.includes('C') ? 'compute' : 'graphics',
+      },
+    ]
+  })
 }

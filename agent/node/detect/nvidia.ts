@@ -1,8 +1,8 @@
 import type { Gpu } from '../../../contract/index.ts'
 import { faultOf } from './nvidia-health.ts'
 import { cutIntoSlices } from './nvidia-mig.ts'
-import { bytes, child, children, type Element, number, parseLog, text } from './nvidia-xml.ts'
-import { busKey, type Found, type GpuReading, type RawProcess } from './reading.ts'
+import { bytes, child, children, type Element, number, parseLog, processesOf, text } from './nvidia-xml.ts'
+import { busKey, type Found, type GpuReading } from './reading.ts'
 
 /**
  * Of the output of `nvidia-smi -q -x`, whichever driver wrote it; `listing` is that of `nvidia-smi -L`, which alone
@@ -74,23 +74,4 @@ function figuresOf(gpu: Element, memory: Element | undefined) {
       number(power?.['average_power_draw']) ??
       number(power?.['power_draw']),
   }
-}
-
-/** Those of a whole device; a slice's carry its instance. */
-export function processesOf(gpu: Element, instance?: string): RawProcess[] {
-  const all = children(child(gpu, 'processes'), 'process_info')
-  return all.flatMap((process): RawProcess[] => {
-    const pid = number(process['pid'])
-    if (pid === null || (instance !== undefined && text(process['gpu_instance_id']) !== instance)) return []
-    const type = text(process['type']) ?? 'C'
-    return [
-      {
-        pid,
-        name: text(process['process_name']) ?? '',
-        memory: bytes(process['used_memory']),
-        // M+C: by way of NVIDIA's multi-process service.
-        kind: type.includes('C') ? 'compute' : 'graphics',
-      },
-    ]
-  })
 }

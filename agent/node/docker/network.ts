@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
 import type Docker from 'dockerode'
 import { messageOf, statusOf } from './engine.ts'
-import { labels, type Owner } from './spec.ts'
+import { labels } from './spec.ts'
+import type { Owner } from './owner.ts'
 
 /**
  * One network for all on the node, in which nobody reaches anybody; and one for each person whose gangs are here: what

@@ -5,7 +5,8 @@ import { absent } from '../files.ts'
 import { gone, messageOf, statusOf } from './engine.ts'
 import { helperLimits } from './helper-limits.ts'
 import { idleProgram, loadIdleImage } from './idle-image.ts'
-import { hostNames, labelFilter, labels, type Owner } from './spec.ts'
+import { hostNames, labelFilter, labels } from './spec.ts'
+import type { Owner } from './owner.ts'
 
 /** Marks the containers that do nothing but hold a network. */
 const holderLabel = 'submarine.holds-network'

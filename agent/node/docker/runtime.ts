@@ -30,7 +30,8 @@ import { logOf } from './log.ts'
 import { isAboutNetwork, networkName, Networks } from './network.ts'
 import { makePerson, NamesOfImages, personFiles } from './task-user.ts'
 import { isAboutHolder, isHolder, type Listed, ReadyNetworks } from './ready-networks.ts'
-import { containerName, containerSpec, type Host, labelFilter, type Owner } from './spec.ts'
+import { containerName, containerSpec, type Host, labelFilter } from './spec.ts'
+import type { Owner } from './owner.ts'
 import { giveTo } from './workspace.ts'
 
 export interface DockerOptions {

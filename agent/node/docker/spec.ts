@@ -5,12 +5,7 @@ import { homeOf, personEnvironment, personFiles } from './task-user.ts'
 import { stoppable } from '../task/stoppable.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
-
-/** Whose containers these are: several agents, even of several clusters, may share one engine. */
-export interface Owner {
-  readonly cluster: string
-  readonly node: string
-}
+import type { Owner } from './owner.ts'
 
 /** What the engine's host can do, as far as containers depend on it. */
 export interface Host {

@@ -7,7 +7,7 @@ import { Parser } from 'tar'
 import type { Person } from '../runtime.ts'
 import { gone, statusOf } from './engine.ts'
 import { helperLimits } from './helper-limits.ts'
-import type { Owner } from './spec.ts'
+import type { Owner } from './owner.ts'
 
 /** The name under which the container knows its user: what an image calls its own people cannot be in its way. */
 const accountOf = ({ uid }: Person) => `u${uid}`

@@ -8,7 +8,21 @@ import type { Runtime } from '../runtime.ts'
 import type { AttemptFolders } from './folders.ts'
 import type { AttemptRecords } from './records.ts'
 import type { Reports } from './reports.ts'
-import type { GpuUse, TaskUses } from './use.ts'
+
+/** What a task uses now. */
+export interface TaskUse {
+  /** Cores that were busy for it since the look before. */
+  readonly cpu: number
+  readonly memory: number
+}
+
+/** The newest use of each task that runs here, by its id. */
+export type TaskUses = Map<string, TaskUse>
+
+export interface GpuUse {
+  readonly utilization_percent: number | null
+  readonly memory_used: number | null
+}
 
 /** What the runner of an attempt works with. */
 export interface RunnerContext {

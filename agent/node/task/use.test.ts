@@ -3,7 +3,8 @@ import { expect, it } from 'vitest'
 import { StreamsDouble } from '../../api/testing/store-double.ts'
 import type { Found, Runtime, TaskCounters } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
-import { keepUse, pauseAfter, type TaskUses } from './use.ts'
+import { keepUse, pauseAfter } from './use.ts'
+import type { TaskUses } from './context.ts'
 
 it('keeps what an attempt uses with its metrics, and tells it while it runs', async () => {
   const streams = new StreamsDouble()

@@ -3,17 +3,7 @@ import { gpuUseKeys, useKeys } from '../../../contract/index.ts'
 import type { MetricRecord } from '../../store/store.ts'
 import type { Found, TaskCounters } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
-import type { RunnerContext } from './context.ts'
-
-/** What a task uses now. */
-export interface TaskUse {
-  /** Cores that were busy for it since the look before. */
-  readonly cpu: number
-  readonly memory: number
-}
-
-/** The newest use of each task that runs here, by its id. */
-export type TaskUses = Map<string, TaskUse>
+import type { GpuUse, RunnerContext } from './context.ts'
 
 interface Look extends TaskCounters {
   /** ms, on a clock that never jumps. */
@@ -84,11 +74,6 @@ function pointsOf(before: Look, now: Look): [string, number][] {
     ...rate(useKeys.read, before.read, now.read),
     ...rate(useKeys.written, before.written, now.written),
   ]
-}
-
-export interface GpuUse {
-  readonly utilization_percent: number | null
-  readonly memory_used: number | null
 }
 
 function gpuPoints(at: number, use: GpuUse | undefined): [string, number][] {

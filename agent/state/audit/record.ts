@@ -1,7 +1,6 @@
 import { hash } from 'node:crypto'
 import { actorName, auditOrigin, type AuditRecord, auditText } from '../../../contract/index.ts'
-import type { Outcome } from '../apply.ts'
-import type { Entry } from '../commands.ts'
+import type { Entry, Outcome } from '../commands.ts'
 import type { State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { actionOf, objectOf, rowOf } from './object.ts'

@@ -3,7 +3,8 @@ import type { Transaction } from '../transaction.ts'
 import { type Workload, workloadOf } from '../workloads.ts'
 import { idledUntil } from './idle.ts'
 import { moneyPerSecond } from './prices.ts'
-import { billOf, chargeShares, gpusOf, sharersOf } from './fair-share.ts'
+import { chargeShares } from './fair-share.ts'
+import { billOf, gpusOf, sharersOf } from './billing.ts'
 
 const dayMs = 24 * 3600_000
 const GiB = 1024 ** 3

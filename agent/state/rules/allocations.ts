@@ -2,7 +2,7 @@ import { Map as ImmutableMap, Set as ImmutableSet } from 'immutable'
 import { holdsResources } from '../../../contract/index.ts'
 import { derived } from '../derived.ts'
 import type { State, TaskRow } from '../state.ts'
-import { billOf, gpusOf, subjectsOf } from './fair-share.ts'
+import { billOf, gpusOf, subjectsOf } from './billing.ts'
 
 /** What somebody's tasks hold at once. gpu: in whole ones, shares and slices by their part; cpu in thousandths of a core, so that sums are exact; `running`: workloads. */
 export interface Use {

@@ -3,7 +3,8 @@ import type { QuotaRow, State, TaskRow } from '../state.ts'
 import type { Workload } from '../workloads.ts'
 import { allocationsOf } from './allocations.ts'
 import { moneyPerSecond, thePrices } from './prices.ts'
-import { gpusOf, quotaOf, subjectsOf, whose } from './fair-share.ts'
+import { quotaOf, whose } from './fair-share.ts'
+import { gpusOf, subjectsOf } from './billing.ts'
 
 export interface MonthUse {
   readonly gpu_hours: number

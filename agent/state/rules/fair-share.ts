@@ -1,31 +1,8 @@
-import type { QuotaRow, State, TaskRow } from '../state.ts'
+import type { QuotaRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import type { Workload } from '../workloads.ts'
 import { billedFrom, heldBy } from './allocations.ts'
 
 const halfLifeSeconds = 7 * 24 * 3600
-/** A task without GPU is billed too, by the part of a usual GPU host that comes with one GPU. */
-const cpuPerGpu = 16
-const memoryPerGpu = 128 * 1024 ** 3
-
-/** What a task holds, in whole GPUs. */
-export const gpusOf = ({ resources, whole_gpus }: Pick<TaskRow, 'resources' | 'whole_gpus'>): number =>
-  whole_gpus ?? resources.gpu
-
-/** GPU-seconds that a task is billed a second. */
-export const billOf = (task: Pick<TaskRow, 'resources' | 'whole_gpus'>): number =>
-  Math.max(gpusOf(task), task.resources.cpu / cpuPerGpu, task.resources.memory / memoryPerGpu)
-
-/** Whom a workload's use counts to, beside the cluster. */
-export const sharersOf = ({ owner, team }: Pick<Workload, 'owner' | 'team'>): string[] =>
-  team === null ? [`user:${owner}`] : [`user:${owner}`, `team:${team}`]
-
-/** Whose quotas bind a workload. */
-export const subjectsOf = (workload: Pick<Workload, 'owner' | 'team'>): string[] => [
-  ...sharersOf(workload).toReversed(),
-  'cluster',
-]
-
 /** The quota of a subject: its own, or that of all users or teams without one. */
 export function quotaOf({ quotas }: Pick<State, 'quotas'>, subject: string): QuotaRow | undefined {
   const own = quotas.get(subject)

@@ -2,7 +2,8 @@ import type { QuotaRow, State, TaskRow } from '../state.ts'
 import { type Workload, workloadOf } from '../workloads.ts'
 import { allocationsOf, type Use, usageOf } from './allocations.ts'
 import { askOf } from './quota.ts'
-import { gpusOf, quotaOf, subjectsOf } from './fair-share.ts'
+import { quotaOf } from './fair-share.ts'
+import { gpusOf, subjectsOf } from './billing.ts'
 
 const guaranteedOf = (quota: QuotaRow | undefined) => quota?.guaranteed_gpu ?? 0
 

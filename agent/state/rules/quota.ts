@@ -4,7 +4,8 @@ import type { Workload } from '../workloads.ts'
 import { overBudget } from './budget.ts'
 import { nothingUsed, type Use, usageOf } from './allocations.ts'
 import { wholeGpusAsked } from './prices.ts'
-import { quotaOf, subjectsOf, whose } from './fair-share.ts'
+import { quotaOf, whose } from './fair-share.ts'
+import { subjectsOf } from './billing.ts'
 
 const kinds = ['gpu', 'cpu', 'memory', 'disk', 'running'] as const
 type Kind = (typeof kinds)[number]

@@ -1,12 +1,12 @@
+import type * as onboarding from '../../../onboarding/index.ts'
 import type { Check, Host, Wanted } from '../../../onboarding/index.ts'
 import type { Board } from './board.ts'
-import type { HostsPorts } from './hosts.ts'
 import { isCheck, showCheck } from './show.ts'
 import type { HostSignIns } from './sign-ins.ts'
 import { troubleOf } from './trouble.ts'
 
 export interface HostChecksParts {
-  readonly engine: Pick<NonNullable<HostsPorts['engine']>, 'check' | 'repair'>
+  readonly engine: Pick<typeof onboarding, 'check' | 'repair'>
   readonly board: Board
   readonly signIns: HostSignIns
   readonly wanted: (target: string) => Promise<Wanted>

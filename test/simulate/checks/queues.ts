@@ -1,6 +1,6 @@
 import type { State, TaskRow } from '../../../agent/state/state.ts'
 import { finish } from '../../../agent/scheduler/cluster-index.ts'
-import type { Hold } from '../../../agent/scheduler/holds.ts'
+import type { Hold } from '../../../agent/scheduler/hold.ts'
 import { plan, planSteps } from '../../../agent/scheduler/plan.ts'
 import { calm } from '../../../agent/scheduler/surroundings.ts'
 import { holdsResources } from '../../../contract/index.ts'

@@ -1,8 +1,6 @@
-import { layerOf, savedArchive } from '../../../agent/api/testing/image-archives.ts'
 import { releaseBundle } from '../../../agent/api/testing/releases.ts'
-import { LdapSettings } from '../../../contract/cluster/identity.ts'
 import type { routes } from '../../../contract/api/routes.ts'
-import { idOf, type Object } from './users.ts'
+import { archive, directory, idOf, type Object } from './users.ts'
 
 export type RouteName = keyof typeof routes
 
@@ -14,14 +12,6 @@ export interface Call {
   readonly bytes?: Uint8Array
 }
 
-/** An image as `docker save` writes it. */
-export const archive = savedArchive([{ layers: [layerOf('tool')], names: ['lab/tool:v1'] }])
-/** Nobody answers there. */
-export const directory = LdapSettings.parse({
-  kind: 'ldap',
-  urls: ['ldap://127.0.0.1:1'],
-  user_base: 'dc=lab',
-})
 const spec = {
   name: 'x',
   command: 'true',

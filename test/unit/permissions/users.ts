@@ -4,7 +4,8 @@ import { type Served, serve } from '../../../agent/http/testing/served.ts'
 
 import { admin } from '../../../agent/api/testing/world.ts'
 import { releaseBundle } from '../../../agent/api/testing/releases.ts'
-import { archive, directory } from './calls.ts'
+import { layerOf, savedArchive } from '../../../agent/api/testing/image-archives.ts'
+import { LdapSettings } from '../../../contract/cluster/identity.ts'
 
 /** Who calls, in the order of the columns of `expected.ts`. */
 export const callers = [
@@ -141,3 +142,12 @@ function first(all: readonly string[]): string {
   if (one === undefined) throw new Error('expected one at least')
   return one
 }
+
+/** An image as `docker save` writes it. */
+export const archive = savedArchive([{ layers: [layerOf('tool')], names: ['lab/tool:v1'] }])
+/** Nobody answers there. */
+export const directory = LdapSettings.parse({
+  kind: 'ldap',
+  urls: ['ldap://127.0.0.1:1'],
+  user_base: 'dc=lab',
+})

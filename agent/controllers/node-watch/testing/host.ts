@@ -1,9 +1,34 @@
 import { holdsResources, isFinal } from '../../../../contract/index.ts'
-import type { TaskReport } from '../../../state/commands.ts'
+import type { Command, TaskReport } from '../../../state/commands.ts'
 import type { State, TaskRow } from '../../../state/state.ts'
 import { workloadOf } from '../../../state/workloads.ts'
 import { Told } from '../../../peers/renewals.ts'
-import type { World } from './world.ts'
+
+/** The part of the simulated world that a host uses. */
+interface World {
+  readonly state: State
+  readonly now: number
+  readonly leading: boolean
+  readonly electedAt: number
+  readonly heard: Map<string, number>
+  readonly lasts: number | undefined
+  readonly faults: Faults
+  readonly random: () => number
+  chance(probability: number): boolean
+  propose(command: Command): boolean
+  reportOf(node: string, boot: string): Command
+  confirmsLeaderless(asks: Host): boolean
+  leaseOver(state: State, task: TaskRow, heard: number): boolean
+}
+
+export interface Faults {
+  /** What a broken system would do; the test must notice. */
+  readonly noWatchdog?: boolean
+  readonly impatient?: boolean
+  readonly gullible?: boolean
+  readonly forgetful?: boolean
+  readonly stubborn?: boolean
+}
 
 interface Container {
   readonly task: string

@@ -1,6 +1,6 @@
 // What becomes of three hosts in virtual time, drawn from a seed.
-import type { Host } from './host.ts'
-import { type Faults, type Planning, World } from './world.ts'
+import type { Faults, Host } from './host.ts'
+import { type Planning, World } from './world.ts'
 
 /** Small, fast, and the same everywhere (mulberry32). */
 function randomFrom(seed: number): () => number {

@@ -20,21 +20,12 @@ import { judge } from '../../../peers/liveness.ts'
 import { isMajority, vouchedFor } from '../../../peers/renewals.ts'
 import { drainController } from '../../drains.ts'
 import { lossesDue } from '../losses.ts'
-import { Host } from './host.ts'
+import { type Faults, Host } from './host.ts'
 
 const GiB = 1024 ** 3
 /** All three hosts vote. */
 const confs = [[0, 1, 2]]
 const system: Actor = { kind: 'system' }
-
-export interface Faults {
-  /** What a broken system would do; the test must notice. */
-  readonly noWatchdog?: boolean
-  readonly impatient?: boolean
-  readonly gullible?: boolean
-  readonly forgetful?: boolean
-  readonly stubborn?: boolean
-}
 
 /** What the leader proposes for what waits. `time`: its wall clock, ms. */
 export type Planning = (

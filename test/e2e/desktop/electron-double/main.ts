@@ -1,41 +1,13 @@
 // A double of the module `electron`: see README.md. What a desktop would show is told to the process that started this.
 import { EventEmitter } from 'node:events'
-import path from 'node:path'
 
+import { app, person, tell, trackWindows } from './app.ts'
 import { BrowserWindow } from './window.ts'
 
 export { ipcMain, protocol } from './window.ts'
-export { BrowserWindow }
+export { app, BrowserWindow }
 
-const home = process.argv.find((arg) => arg.startsWith('--user-data-dir='))?.slice(16) ?? '/nonexistent'
-export const tell = (what: string, detail?: unknown) => void process.send?.({ what, detail })
-
-/** What a person does with the desktop, sent by the process that started this. */
-export const person = new EventEmitter()
-process.on('message', ([what, detail]: [string, unknown]) => person.emit(what, detail))
-process.on('disconnect', () => process.exit())
-
-export const app = Object.assign(new EventEmitter(), {
-  isPackaged: false,
-  getVersion: () => '0.1.0',
-  enableSandbox: () => undefined,
-  requestSingleInstanceLock: () => true,
-  /** electron.d.ts, open-url: "If you register the listener in response to a `ready` event, you'll miss URLs". */
-  whenReady: async () => {
-    const link = process.env['DOUBLE_OPEN_URL']
-    if (link) app.emit('open-url', {}, link)
-  },
-  getPath: (name: string) => (name === 'userData' ? home : path.join(home, name)),
-  /** electron.d.ts, quit: "Try to close all windows. […] If all windows are successfully closed, the `will-quit` event will be emitted". */
-  quit: async (): Promise<void> => {
-    app.emit('before-quit')
-    for (const window of BrowserWindow.getAllWindows()) if (!(await window.closes())) return
-    let waits = false
-    app.emit('will-quit', { preventDefault: () => (waits = true) })
-    if (!waits) process.exit()
-  },
-  exit: (code = 0) => process.exit(code),
-})
+trackWindows(() => BrowserWindow.getAllWindows())
 process.once('SIGTERM', () => void app.quit())
 person.on('second-instance', (argv: string[]) => app.emit('second-instance', {}, argv))
 

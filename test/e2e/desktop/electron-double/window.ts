@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { type CDPSession, chromium as engine, type Dialog, type Page } from 'playwright'
 import { chromium } from '../../../setup/needs.ts'
-import { app, person, tell } from './main.ts'
+import { app, person, tell } from './app.ts'
 import { type Handler, serveScheme, toApp, toChromium } from './scheme.ts'
 
 type Listener = (event: unknown, argument: unknown) => Promise<unknown>

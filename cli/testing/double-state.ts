@@ -5,12 +5,10 @@ import { parseSpec } from '../../contract/workload/spec.ts'
 import { summarizeTasks } from '../../contract/workload/tasks.ts'
 import type { RunState } from '../../contract/workload/states.ts'
 import type { TestAuthority } from './certificates.ts'
-import type { DoubleAgent } from './double-agent.ts'
 
 /** What the doubles of one cluster share, as agents do through their log. */
-export class DoubleCluster {
+export class DoubleState {
   readonly changed = new EventEmitter().setMaxListeners(0)
-  readonly agents: DoubleAgent[] = []
   readonly experiments = new Map<string, Experiment>()
   readonly logs: LogLine[] = []
   readonly artifacts: (Artifact & { data: Buffer })[] = []

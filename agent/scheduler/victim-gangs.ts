@@ -1,0 +1,52 @@
+import { preemptionsOf } from '../state/rules/preemption.ts'
+import { billOf } from '../state/rules/billing.ts'
+import type { TaskRow } from '../state/state.ts'
+import { gangsOf, type Workload } from '../state/workloads.ts'
+import { priorityOf } from './lanes.ts'
+
+/** A gang that could be made to leave. */
+export interface VictimGang {
+  readonly workload: Workload
+  readonly level: number
+  readonly tasks: readonly TaskRow[]
+  /** When the last of it began, ms; Infinity when some of it has not, or was asked to leave. */
+  readonly youngest: number
+  /** What it is billed a second, in GPUs; and that times its begin. */
+  readonly billed: number
+  readonly billedSince: number
+  /** When it made room for others. */
+  readonly preempted: readonly string[]
+}
+
+/** The gangs of what runs, but not of what is stopped already. */
+export const victimGangsOf = (
+  workload: Workload,
+  tasks: readonly TaskRow[],
+  preempted: Preempted,
+): VictimGang[] =>
+  workload.stop_requested
+    ? []
+    : gangsOf(workload, tasks)
+        .filter((gang) => gang.length)
+        .map((gang) => leaver(workload, gang, preempted))
+
+type Preempted = readonly string[]
+
+function leaver(workload: Workload, tasks: readonly TaskRow[], preempted: Preempted): VictimGang {
+  let [youngest, billed, billedSince] = [0, 0, 0]
+  for (const task of tasks) {
+    const since = task.started_at === null || task.evict ? Infinity : Date.parse(task.started_at)
+    youngest = Math.max(youngest, since)
+    billed += billOf(task)
+    billedSince += (billOf(task) * since) / 1000
+  }
+  return {
+    workload,
+    level: priorityOf(workload),
+    tasks,
+    youngest,
+    billed,
+    billedSince,
+    preempted: preemptionsOf(workload, preempted, tasks),
+  }
+}

@@ -1,0 +1,12 @@
+import type { Child } from '../child.ts'
+import { EtcdProcesses } from '../etcd/cluster.ts'
+import { MemberProcesses } from './members.ts'
+
+/** A part has three members of each side to itself, on the same file system, both with fsync. */
+export interface Sides {
+  readonly dir: string
+  readonly ours: MemberProcesses
+  readonly etcd: EtcdProcesses
+  readonly load: Child
+  readonly quick: boolean
+}

@@ -1,0 +1,36 @@
+import { EventEmitter } from 'node:events'
+import path from 'node:path'
+
+const home = process.argv.find((arg) => arg.startsWith('--user-data-dir='))?.slice(16) ?? '/nonexistent'
+export const tell = (what: string, detail?: unknown) => void process.send?.({ what, detail })
+
+/** What a person does with the desktop, sent by the process that started this. */
+export const person = new EventEmitter()
+process.on('message', ([what, detail]: [string, unknown]) => person.emit(what, detail))
+process.on('disconnect', () => process.exit())
+
+let openWindows: () => readonly { closes(): Promise<boolean> }[] = () => []
+/** Tells `app.quit` where to find the windows that it must close. */
+export const trackWindows = (list: typeof openWindows) => void (openWindows = list)
+
+export const app = Object.assign(new EventEmitter(), {
+  isPackaged: false,
+  getVersion: () => '0.1.0',
+  enableSandbox: () => undefined,
+  requestSingleInstanceLock: () => true,
+  /** electron.d.ts, open-url: "If you register the listener in response to a `ready` event, you'll miss URLs". */
+  whenReady: async () => {
+    const link = process.env['DOUBLE_OPEN_URL']
+    if (link) app.emit('open-url', {}, link)
+  },
+  getPath: (name: string) => (name === 'userData' ? home : path.join(home, name)),
+  /** electron.d.ts, quit: "Try to close all windows. […] If all windows are successfully closed, the `will-quit` event will be emitted". */
+  quit: async (): Promise<void> => {
+    app.emit('before-quit')
+    for (const window of openWindows()) if (!(await window.closes())) return
+    let waits = false
+    app.emit('will-quit', { preventDefault: () => (waits = true) })
+    if (!waits) process.exit()
+  },
+  exit: (code = 0) => process.exit(code),
+})
