@@ -4,29 +4,22 @@ import { describeFailure, exitCode, exitCodeOf } from './failure.ts'
 import { fieldName, givenAs } from './field.ts'
 import { loadAgent } from './load-agent.ts'
 import { createProgram } from './program.ts'
-import { processTerminal } from './terminal.ts'
+import type { Terminal } from './terminal.ts'
 
-// `submarine … | head` closes stdout early: that is the reader's wish, not a failure.
-for (const stream of [process.stdout, process.stderr])
-  stream.on('error', (error: NodeJS.ErrnoException) => {
-    process.exit(error.code === 'EPIPE' ? exitCode.ok : exitCode.failure)
-  })
-
-const terminal = processTerminal()
-
-let verb: Command | undefined
-try {
-  await createProgram({ terminal, loadAgent }, manifest.version)
-    .hook('preAction', (_, called) => void (verb = called))
-    .parseAsync()
-} catch (error) {
-  if (error instanceof CommanderError)
-    // Commander has printed its message already; help and version are no errors.
-    process.exitCode = error.exitCode === 0 ? exitCode.ok : exitCode.usage
-  else {
+/** Runs one command, prints any error to the terminal, and returns the exit code. */
+export async function runCommand(terminal: Terminal, args: readonly string[]): Promise<number> {
+  let verb: Command | undefined
+  try {
+    await createProgram({ terminal, loadAgent }, manifest.version)
+      .hook('preAction', (_, called) => void (verb = called))
+      .parseAsync(args, { from: 'user' })
+    return exitCode.ok
+  } catch (error) {
+    // Commander has already printed its message. Help and version are not errors.
+    if (error instanceof CommanderError) return error.exitCode === 0 ? exitCode.ok : exitCode.usage
     const nameOf = (field: string) => (verb ? givenAs(verb, field) : fieldName(field))
     terminal.err(describeFailure(error, nameOf, verb && listerOf(verb)))
-    process.exitCode = exitCodeOf(error)
+    return exitCodeOf(error)
   }
 }
 

@@ -7,4 +7,12 @@ if (startsAgent) {
   becomeLean()
   goFirst()
 }
-await import('./command.ts')
+const { runCommand } = await import('./command.ts')
+const { processTerminal } = await import('./terminal.ts')
+
+// `submarine … | head` closes stdout early, which is not a failure.
+for (const stream of [process.stdout, process.stderr])
+  stream.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1))
+
+const code = await runCommand(processTerminal(), process.argv.slice(2))
+if (code !== 0) process.exitCode = code

@@ -1,44 +1,73 @@
-// `npm test`: sets up what it needs and runs the tests. Plain JavaScript that Node 18 can run.
+// Installs what a test tier needs, then runs it. Plain JavaScript that Node 18 can run.
 //
-//   npm test                    unit tests, and those with others' programs beside ours (etcd, Prometheus, slapd …)
-//   npm test -- --setup         the same, after installing what the tests need (Debian, as root; also if CI=true)
-//   npm test -- raft            only files with "raft" in their path; other arguments go to Vitest as well
-//   npm run test:system         tests with real engines, browsers and processes
-//   npm run smoke:electron      the console's journeys in Electron, where its binary is
+//   npm test [-- FILTER]                        unit and in-process tests
+//   npm run test:system [-- --full] [FILTER]    real agents, Docker Engines and a browser; --full adds the slow files
+//   npm run test:interop [-- NAME… | --quick]   other projects' programs against ours; the default is every suite
+//   npm run test:proofs [-- FILTER]             long simulations and the model check
+//   npm run smoke:electron                      the console in Electron, if its binary is installed
+//
+// --setup (or CI=true) installs missing Debian packages, as root. All other arguments go to Vitest.
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { buildConsole } from '../cli/build-console.js'
 import { ensureInstalled } from '../cli/install.js'
 import { become, findScript, orFail } from '../cli/node24.js'
-import { buildConsole } from '../cli/build-console.js'
-import { installCommands } from './setup/commands.js'
+import { chooseSuites } from './interop/suites.js'
+import { installPackages, systemPackages, wantsSetup } from './setup/packages.js'
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
-const ours = ['--setup', '--system', '--electron']
+const without = (args, flag) => args.filter((arg) => arg !== flag)
+
+/** For each tier: its Debian packages, whether it needs the built console, and Vitest's arguments. */
+const tiers = {
+  unit: (args) => ({ packages: ['git'], vitest: ['--project', 'unit', ...args] }),
+  system: (args) => ({
+    packages: systemPackages,
+    console: true,
+    vitest: [
+      ...['--project', 'system'],
+      ...(args.includes('--full') ? ['--project', 'extended'] : []),
+      ...without(args, '--full'),
+    ],
+  }),
+  interop: (args) => {
+    const { suites, rest } = chooseSuites(args)
+    return {
+      packages: suites.flatMap((suite) => suite.debian ?? []),
+      alwaysInstall: true,
+      console: suites.some((suite) => suite.console),
+      vitest: ['--project', 'interop', ...suites.map(({ name }) => `test/interop/${name}/`), ...rest],
+    }
+  },
+  proofs: (args) => ({ packages: [], vitest: ['--project', 'proofs', ...args] }),
+  electron: (args) => ({
+    packages: systemPackages,
+    console: true,
+    vitest: ['--project', 'electron', ...args],
+  }),
+}
 
 orFail(() => {
-  const flags = new Set(process.argv.slice(2).filter((arg) => ours.includes(arg)))
-  const rest = process.argv.slice(2).filter((arg) => !ours.includes(arg))
+  const [name, ...args] = process.argv.slice(2)
+  if (!Object.hasOwn(tiers, name))
+    throw new Error(`Usage: node test/start.js ${Object.keys(tiers).join('|')} [args…]`)
   process.chdir(root)
-  installCommands(flags.has('--setup'))
+  const tier = tiers[name](without(args, '--setup'))
+  if (tier.alwaysInstall || wantsSetup(args)) installPackages(tier.packages, args.includes('--setup'))
   ensureInstalled()
-  if (flags.has('--electron') && !hasElectron()) {
+  if (name === 'electron' && !hasElectron()) {
     console.log(
-      'not run: no Electron binary (to have it: "node node_modules/electron/install.js", from github.com)',
+      'Skipped: Electron is not installed. Run "node node_modules/electron/install.js" to download it.',
     )
     console.log('\n0 passed, 0 failed, 1 skipped')
     return
   }
-  const projects = flags.has('--electron')
-    ? ['electron']
-    : flags.has('--system')
-      ? ['system']
-      : ['unit', 'peers']
-  if (!projects.includes('unit')) buildConsole()
-  become(findScript('vitest'), ['run', ...projects.flatMap((name) => ['--project', name]), ...rest])
+  if (tier.console) buildConsole()
+  become(findScript('vitest'), ['run', ...tier.vitest])
 })
 
-/** Electron's package notes here what it fetched. */
+/** Electron's package writes path.txt after it has downloaded the binary. */
 function hasElectron() {
   return (
     !!process.env.ELECTRON_OVERRIDE_DIST_PATH || existsSync(path.join(root, 'node_modules/electron/path.txt'))

@@ -5,10 +5,8 @@ import path from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { needs } from '../../test/setup/needs.ts'
 import { LocalBlobs } from './blobs.ts'
 import { FakeSpace, gather } from './testing/rig.ts'
-import { smallDisk } from './testing/small-disk.ts'
 
 const sha256 = (data: Buffer | string) => createHash('sha256').update(data).digest('hex')
 const bytes = (count: number) => Buffer.from(Uint8Array.from({ length: count }, (_, index) => index * 31))
@@ -117,25 +115,6 @@ describe('below the floor', () => {
     await expect(full.put(source)).rejects.toThrow('no space')
     expect(source.destroyed).toBe(false)
     expect(await everything()).toEqual(['tmp'])
-  })
-})
-
-describe('a really full disk', needs.namespaces, () => {
-  test('is told as disk_low and leaves nothing half-way', async () => {
-    const disk = await smallDisk(256)
-    try {
-      const full = await LocalBlobs.open(disk.folder, new FakeSpace())
-      const { sha256: kept } = await full.put(pieces(bytes(50_000)))
-      const source = pieces(bytes(1_000_000), 10_000)
-      await expect(full.put(source)).rejects.toMatchObject({ code: 'disk_low' })
-      expect(source.destroyed).toBe(false)
-      expect(await tmpOf(disk.folder)).toEqual([])
-      expect(await buffer(full.read(kept))).toEqual(bytes(50_000))
-      // The room that the failed one took is free again.
-      expect(await full.put(pieces(bytes(100_000)))).toMatchObject({ bytes: 100_000 })
-    } finally {
-      await disk.remove()
-    }
   })
 })
 

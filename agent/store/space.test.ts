@@ -2,9 +2,7 @@ import { mkdtemp, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { needs } from '../../test/setup/needs.ts'
-import { DiskSpace, isDiskFull, isWritable, releaseReserve } from './space.ts'
-import { smallDisk } from './testing/small-disk.ts'
+import { DiskSpace, isDiskFull, releaseReserve } from './space.ts'
 
 const [mebi, gibi] = [1024 ** 2, 1024 ** 3]
 let folder: string
@@ -82,23 +80,6 @@ describe('the reserve', () => {
     expect(await reserved()).toBe(0)
     state.free = gibi
     await vi.waitFor(async () => expect(await reserved()).toBe(mebi), 10_000)
-  })
-})
-
-describe('a real small disk', needs.namespaces, () => {
-  test('is measured', async () => {
-    const small = await smallDisk(1024)
-    try {
-      const measured = await DiskSpace.open(small.folder, { floor: 600 * 1024, reserve: 300 * 1024 })
-      measured.check()
-      expect(measured.free()).toBeLessThanOrEqual(724 * 1024)
-      await releaseReserve(small.folder)
-      await vi.waitFor(() => expect(measured.free()).toBeGreaterThan(724 * 1024), 10_000)
-      expect([await isWritable(small.folder), await isWritable(folder)]).toEqual([false, true])
-      measured.close()
-    } finally {
-      await small.remove()
-    }
   })
 })
 

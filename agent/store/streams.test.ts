@@ -2,13 +2,11 @@ import { mkdir, mkdtemp, readdir, readFile, rm, utimes, writeFile } from 'node:f
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { needs } from '../../test/setup/needs.ts'
 import { following } from './stream-handler.ts'
 import { recordsOf } from './stream-reader.ts'
 import { LocalStreams, parseStreamName, streamName } from './streams.ts'
 import type { StreamKey } from './store.ts'
 import { FakeSpace, gather } from './testing/rig.ts'
-import { smallDisk } from './testing/small-disk.ts'
 
 const key: StreamKey = { task: 'exp-1-worker-0', attempt: 2, kind: 'log' }
 const name = 'exp-1-worker-0/2.log'
@@ -206,24 +204,4 @@ test('the list has every stream with its last change', async () => {
   await utimes(pathOf('.jsonl'), old, old)
   await writeFile(path.join(data, 'streams', 'stray'), '')
   expect(await gather(streams.list())).toEqual([{ ...key, touched: old.getTime() }])
-})
-
-describe('a really full disk', needs.namespaces, () => {
-  test('refuses the append as disk_low and keeps the stream whole', async () => {
-    const disk = await smallDisk(64)
-    try {
-      const full = await LocalStreams.open(disk.folder, new FakeSpace())
-      await full.append(key, lines('kept'), true)
-      await expect(full.append(key, lines('x'.repeat(100_000)), true)).rejects.toMatchObject({
-        code: 'disk_low',
-      })
-      const file = path.join(disk.folder, 'streams', `${name}.jsonl`)
-      expect(await readFile(file)).toEqual(lines('kept'))
-      await full.append(key, lines('after'), true)
-      expect(await readFile(file)).toEqual(lines('kept', 'after'))
-      await full.close()
-    } finally {
-      await disk.remove()
-    }
-  })
 })

@@ -3,7 +3,9 @@ import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
+import { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
+import { runCommand } from '../command.ts'
 import type { Context } from '../connection/config.ts'
 import { DoubleAgent, DoubleCluster } from './double-agent.ts'
 import { makeAuthority } from './certificates.ts'
@@ -20,20 +22,31 @@ export interface Running {
   readonly ended: Promise<Ended>
   /** Resolves when the text has appeared on stdout or stderr. */
   saw(text: string): Promise<void>
-  /** On stdout and stderr so far. */
+  /** Returns the output so far: stdout, then stderr. */
   said(): string
   interrupt(): void
   /** kill -9 */
   kill(): void
 }
 
-/** The real command line as a child process, with an environment of its own. */
-export function startCli(
-  args: readonly string[],
-  options: { env?: Record<string, string>; cwd?: string; input?: string } = {},
-): Running {
+interface Options {
+  env?: Record<string, string>
+  cwd?: string
+  /** The whole of stdin. */
+  input?: string
+}
+
+const environment = ({ env }: Options) => ({
+  PATH: process.env.PATH,
+  HOME: os.tmpdir(),
+  SUBMARINE_PATIENCE_SECONDS: '5',
+  ...env,
+})
+
+/** Starts the CLI as a child process, for tests of signals and of output while it runs. Otherwise use `runCli`. */
+export function startCli(args: readonly string[], options: Options = {}): Running {
   const child = spawn(process.execPath, [entry, ...args], {
-    env: { PATH: process.env.PATH, HOME: os.tmpdir(), SUBMARINE_PATIENCE_SECONDS: '5', ...options.env },
+    env: environment(options),
     ...(options.cwd ? { cwd: options.cwd } : {}),
   })
   const output = { stdout: '', stderr: '' }
@@ -59,9 +72,26 @@ export function startCli(
   }
 }
 
-export const runCli = (...args: Parameters<typeof startCli>): Promise<Ended> => startCli(...args).ended
+/** Runs a CLI command in this process, which saves about a second per call. `exec` and `agent start` need `startCli`. */
+export async function runCli(args: readonly string[], options: Options = {}): Promise<Ended> {
+  const output = { stdout: '', stderr: '' }
+  const stdin = Readable.from(options.input ? [Buffer.from(options.input)] : [], { objectMode: false })
+  const code = await runCommand(
+    {
+      env: environment(options),
+      cwd: options.cwd ?? process.cwd(),
+      stdin: stdin as NodeJS.ReadStream,
+      interactive: false,
+      out: (text) => void (output.stdout += text),
+      err: (text) => void (output.stderr += text),
+      paint: (_style, text) => text,
+    },
+    args,
+  )
+  return { code, ...output }
+}
 
-/** A cluster of doubles with a sign-in to it in a configuration file of its own. */
+/** Starts a cluster of agent doubles and writes a CLI configuration file that is logged in to it. */
 export async function signedInCluster(agents = 1) {
   const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-cli-'))
   const cluster = new DoubleCluster(await makeAuthority())

@@ -6,7 +6,7 @@ import {
 } from '../../contract/cluster/identity.ts'
 import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { fieldLine } from '../field.ts'
-import { SpecError, UsageError } from '../failure.ts'
+import { Exit, exitCode, SpecError, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
 import { agree, askPassword, confirm, readLine } from '../prompt.ts'
@@ -107,7 +107,9 @@ function checkVerb(providers: Command, tool: Tool): void {
           const body = { ...(user === undefined ? {} : { user }), ...password }
           const found = await client.call('identityProviders.check', { params: { provider: name }, body })
           print(terminal, options.output, found, () => checkText(found))
-          if (!found.ok) process.exitCode = 1
+          return found.ok
+        }).then((ok) => {
+          if (!ok) throw new Exit(exitCode.failure)
         }),
     )
 }

@@ -3,7 +3,7 @@ import { nearest } from '../../contract/grammar/nearest.ts'
 import { askedKinds } from '../../contract/api/routes/users.ts'
 import { shortestPassword } from '../../contract/cluster/users.ts'
 import { type Action, actions } from '../../contract/api/permission.ts'
-import { exitCode, UsageError } from '../failure.ts'
+import { Exit, exitCode, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { askPassword, readLines } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
@@ -49,7 +49,9 @@ export function meVerbs(program: Command, tool: Tool): void {
           print(terminal, options.output, { action, ...body.object, allowed }, () =>
             allowed ? 'yes\n' : 'no\n',
           )
-          if (!allowed) process.exitCode = exitCode.auth
+          return allowed
+        }).then((allowed) => {
+          if (!allowed) throw new Exit(exitCode.auth)
         }),
     )
 }

@@ -2,13 +2,16 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { runCli, startCli } from '../../cli/testing/run-cli.ts'
+import { startCli } from '../../cli/testing/run-cli.ts'
 import { stepTitles } from '../../onboarding/install/step.ts'
 import { packageAgent } from '../../resources/agent-package/package.ts'
 import { cutOff, type Lan, startLan } from '../docker/lan.ts'
 import { eventually } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
 import { type BareHost, startHost } from './host.ts'
+
+/** Uses a real process, which also shows that the CLI closes its SSH connections and exits. */
+const runCli = (...args: Parameters<typeof startCli>) => startCli(...args).ended
 
 /** One command after the other, each building on those before: hosts are bare only once. */
 describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, () => {

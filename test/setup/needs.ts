@@ -7,7 +7,6 @@ import { spawnSync } from 'node:child_process'
 import { accessSync, constants, existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
-import { hasEarlier } from './earlier.ts'
 
 declare module 'vitest' {
   interface TaskMeta {
@@ -64,7 +63,7 @@ export const needs = {
   etcd: allOf(namespaces, commands('etcd', 'etcdctl')),
   /** Scrapes agents; promtool comes with it. */
   prometheus: commands('prometheus', 'promtool'),
-  /** Debian's directory server and its tools, which a test runs by itself (test/setup/directory.ts). */
+  /** Debian's directory server and its tools, which a test runs by itself (test/interop/ldap/slapd.ts). */
   slapd: commands('slapd', 'slapadd'),
   /** Debian's Kerberos realm and its tools, which a test runs by itself (test/setup/realm.ts). */
   kerberos: commands('krb5kdc', 'kdb5_util', 'kadmin.local', 'kinit', 'kvno'),
@@ -83,12 +82,6 @@ export const needs = {
     commands('mkfs.ext4', 'fallocate'),
     need(existsSync('/dev/loop-control'), { what: 'loop devices', remedy: 'load the loop module' }),
   ),
-  /** The commit whose agents must get on with those of now (test/setup/earlier.ts). */
-  earlier: need(hasEarlier, {
-    what: 'the commit of the version before',
-    remedy: 'clone the repository with its history',
-    allowedInCi: true,
-  }),
   electron: need(existsSync(electronBinary()), {
     what: "Electron's binary",
     remedy: 'run "node node_modules/electron/install.js" where github.com can be reached',

@@ -1,7 +1,7 @@
 import path from 'node:path'
 import ts from 'typescript'
 import { describe, expect, test } from 'vitest'
-import { hunt, mutate, readMutations } from './mutants.ts'
+import { mutate, readMutations } from './mutants.ts'
 import { applyPatch, parseMutation } from './mutation.ts'
 
 const root = path.resolve(import.meta.dirname, '../..')
@@ -92,15 +92,4 @@ describe('the list of known bugs', () => {
       expect(errors, m.name).toEqual([])
     }
   }, 300_000)
-
-  // All of them: npm run sim -- --mutations.
-  test.each(['ack-before-sync', 'checksum-not-looked-at', 'even-quorum', 'leader-counts-itself'])(
-    'the simulation finds %s',
-    async (name) => {
-      const mutation = mutations.find((m) => m.name === name)
-      const found = mutation && (await hunt(mutation, 50))
-      expect(found?.violation, name).toBeDefined()
-    },
-    300_000,
-  )
 })

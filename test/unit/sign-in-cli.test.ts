@@ -5,9 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { stringify } from 'yaml'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
 import { runCli, startCli } from '../../cli/testing/run-cli.ts'
-import { base, type DirectoryServer, searcher, startDirectory } from '../setup/directory.ts'
 import { client, type Issuer, startIssuer, Visitor } from '../setup/issuer.ts'
-import { needs } from '../setup/needs.ts'
 
 let served: Served
 let folder: string
@@ -31,46 +29,6 @@ async function written(name: string, settings: object): Promise<string> {
   await writeFile(file, stringify(settings))
   return file
 }
-
-describe('the command line tells of a directory', needs.slapd, () => {
-  let server: DirectoryServer
-  beforeAll(async () => {
-    server = await startDirectory()
-  })
-  afterAll(() => server?.stop())
-
-  it('from a file and a secret on stdin, checks it with somebody, and forgets it', async () => {
-    const file = await written('lab.yaml', {
-      kind: 'ldap',
-      urls: [server.ldap],
-      ca: server.ca,
-      bind_dn: searcher.dn,
-      user_base: `ou=people,${base}`,
-      group_base: `ou=groups,${base}`,
-    })
-    const set = ['identity-provider', 'set', 'lab', '-f', file]
-    expect(await cli([...set, '--secret-stdin'], `${searcher.password}\n`)).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(/secret +kept, never shown/) as string,
-    })
-    expect((await cli(['identity-provider', 'list'])).stdout).toMatch(/lab +ldap +ldap:\/\/\S+ +yes/)
-    const checked = await cli(['identity-provider', 'check', 'lab'])
-    expect(checked).toMatchObject({ code: 0, stdout: expect.stringContaining('ok  ') as string })
-    const nobody = await cli(['identity-provider', 'check', 'lab', '--user', 'nobody'])
-    expect(nobody).toMatchObject({ code: 1, stdout: expect.stringContaining('no  ') as string })
-    expect(await cli(['identity-provider', 'delete', 'lab'])).toMatchObject({ code: 2 })
-    expect(await cli(['identity-provider', 'delete', 'lab', '--yes'])).toMatchObject({ code: 0 })
-    expect(await cli(['identity-provider', 'get', 'lab'])).toMatchObject({ code: 3 })
-  })
-
-  it('and says what is wrong with the file', async () => {
-    const file = await written('bad.yaml', { kind: 'ldap', urls: ['http://x'], user_base: 'dc=x' })
-    expect(await cli(['identity-provider', 'set', 'lab', '-f', file])).toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining('urls.0  expected ldap://HOST') as string,
-    })
-  })
-})
 
 describe('signing in by a browser', () => {
   let issuer: Issuer

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chmod, chown, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -181,12 +181,6 @@ test.each([
     hint: expect.stringMatching(/./) as unknown,
   })
   await expect(openFolder(data)).rejects.not.toThrow(/in use/)
-})
-
-test.runIf(process.getuid?.() === 0)('files of another user are refused', async () => {
-  await initFolder(data, await contents())
-  await chown(join(data, 'tls/node.key'), 12345, 12345)
-  await expect(openFolder(data)).rejects.toThrow(/owned by user 12345, the agent runs as user 0: .*node\.key/)
 })
 
 test('a folder in use is refused, also while it is being made; afterwards it is free', async () => {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { checks } from './all.ts'
 import { tryCases } from './check.ts'
 
-// As many of them as are meant: npm run simulate -- --check
+// The short form. `npm run test:proofs` and `npm run simulate -- --check` try many more cases.
 it.each(checks)(
   '$name: $few $cases, none wrong',
   (check) => {

@@ -7,12 +7,12 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { needs } from '../setup/needs.ts'
-import { eventually, freePorts, Lab } from '../cluster/lab.ts'
-import { gpuHost } from '../docker/gpu-host.ts'
+import { needs } from '../../setup/needs.ts'
+import { eventually, freePorts, Lab } from '../../cluster/lab.ts'
+import { gpuHost } from '../../docker/gpu-host.ts'
 
 const exec = promisify(execFile)
-const shipped = fileURLToPath(new URL('../../resources/monitoring/', import.meta.url))
+const shipped = fileURLToPath(new URL('../../../resources/monitoring/', import.meta.url))
 
 interface Result {
   readonly metric: Record<string, string>

@@ -2,11 +2,11 @@ import { createServer, type Server } from 'node:net'
 import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { LdapSettings, ProblemError } from '../../../contract/index.ts'
-import { base, type DirectoryServer, searcher, startDirectory } from '../../../test/setup/directory.ts'
-import { needs } from '../../../test/setup/needs.ts'
-import { createCa } from '../../pki/crypto/ca.ts'
-import { checkPassword, lookUp } from './ldap.ts'
-import type { LdapAccess } from './ldap-connection.ts'
+import { base, type DirectoryServer, searcher, startDirectory } from './slapd.ts'
+import { needs } from '../../setup/needs.ts'
+import { createCa } from '../../../agent/pki/crypto/ca.ts'
+import { checkPassword, lookUp } from '../../../agent/api/identity/ldap.ts'
+import type { LdapAccess } from '../../../agent/api/identity/ldap-connection.ts'
 
 const people = `ou=people,${base}`
 const groups = `ou=groups,${base}`

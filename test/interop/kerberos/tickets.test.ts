@@ -1,9 +1,9 @@
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { eventually, Lab } from '../cluster/lab.ts'
-import { allOf, faketime, needs } from '../setup/needs.ts'
-import { TestRealm } from '../setup/realm.ts'
+import { eventually, Lab } from '../../cluster/lab.ts'
+import { allOf, faketime, needs } from '../../setup/needs.ts'
+import { TestRealm } from '../../setup/realm.ts'
 
 describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketime), () => {
   let realm: TestRealm

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
-import { outside } from '../setup/needs.ts'
+import { outside } from '../../setup/needs.ts'
 
 const Report = z.object({
   vulnerabilities: z.record(
@@ -12,7 +12,7 @@ const Report = z.object({
   ),
 })
 
-const cwd = fileURLToPath(new URL('../..', import.meta.url))
+const cwd = fileURLToPath(new URL('../../..', import.meta.url))
 
 /** Undefined where the registry has no answer. */
 function audit(): z.infer<typeof Report> | undefined {

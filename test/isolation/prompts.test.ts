@@ -5,11 +5,11 @@ import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { needs } from '../../setup/needs.ts'
-import { withMembers } from './members.ts'
+import { needs } from '../setup/needs.ts'
+import { withMembers } from '../unit/isolation/members.ts'
 
 const lab = withMembers()
-const entry = fileURLToPath(new URL('../../../cli/index.ts', import.meta.url))
+const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 
 test.for([
   [

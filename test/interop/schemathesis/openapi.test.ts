@@ -5,12 +5,13 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { z } from 'zod'
-import { openApi } from '../../contract/index.ts'
-import { Lab } from '../cluster/lab.ts'
-import { outside } from '../setup/needs.ts'
-import { schemathesis } from '../setup/schemathesis.ts'
+import { openApi } from '../../../contract/index.ts'
+import { Lab } from '../../cluster/lab.ts'
+import { outside } from '../../setup/needs.ts'
+import { pythonEnvironment } from '../../setup/python.ts'
 
-const program = schemathesis()
+const bin = pythonEnvironment('schemathesis==4.32.5')
+const program = bin && join(bin, 'schemathesis')
 /** Good and bad requests for each operation. */
 const each = 3
 /** These end the sign-in that the rest is asked with, or the agent's patience with it, or never end, or are the document. */

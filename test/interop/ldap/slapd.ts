@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { createCa, createKeyAndRequest, signNode } from '../../agent/pki/crypto/ca.ts'
+import { createCa, createKeyAndRequest, signNode } from '../../../agent/pki/crypto/ca.ts'
 
 export const base = 'dc=lab,dc=example'
 export const searcher = { dn: `cn=submarine,${base}`, password: 'searches (only)' }

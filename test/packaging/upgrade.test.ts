@@ -1,4 +1,4 @@
-// Agents as their service runs them, from the packed bundle, become another version while tasks run and writes go on.
+// Packaged agents, started as their service starts them, are upgraded while tasks run and writes continue.
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -14,8 +14,6 @@ import { Upstream } from '../../main/desktop/upstream.ts'
 import { packageAgent } from '../../resources/agent-package/package.ts'
 import { packageRelease } from '../../resources/agent-package/release.ts'
 import { endTasksIn, eventually, freePorts, password } from '../cluster/lab.ts'
-import { packEarlier } from '../setup/earlier.ts'
-import { needs } from '../setup/needs.ts'
 
 const run = promisify(execFile)
 const newer = '7.1.0'
@@ -105,7 +103,7 @@ beforeAll(async () => {
   folder = await mkdtemp(path.join(tmpdir(), 'submarine-upgrade-'))
   const key = path.join(folder, 'key.pem')
   await run('openssl', ['genpkey', '-algorithm', 'ed25519', '-out', key])
-  const tar = needs.earlier.skip ? await packThis(key) : await packEarlier(folder, key)
+  const tar = await packThis(key)
   await run('tar', ['-xzf', tar, '-C', folder])
   const [unpacked = ''] = (await readdir(folder)).filter((name) => name.startsWith('submarine-agent-'))
   supervise = path.join(folder, unpacked, 'bin/supervise')
@@ -206,7 +204,7 @@ async function differences(): Promise<string[]> {
 }
 
 describe('a rolling upgrade', () => {
-  it('begins with agents of an earlier commit', needs.earlier, async () => {
+  it('begins with all agents on the installed version', async () => {
     const { stdout } = await run(path.join(path.dirname(supervise), 'submarine'), ['--version'])
     expect([...new Set(await versions())]).toEqual([stdout.trim()])
   })

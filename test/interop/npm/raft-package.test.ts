@@ -3,9 +3,9 @@ import { copyFile, mkdir, mkdtemp, readFile, readdir, rm, symlink, writeFile } f
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { packageRaft } from '../../raft/package.ts'
+import { packageRaft } from '../../../raft/package.ts'
 
-const modules = path.resolve(import.meta.dirname, '../../node_modules')
+const modules = path.resolve(import.meta.dirname, '../../../node_modules')
 const programs = path.join(import.meta.dirname, 'raft-package')
 const files = ['three-nodes.js', 'one-member.js']
 

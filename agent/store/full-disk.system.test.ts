@@ -1,0 +1,85 @@
+// The stores on a real, small file system. Mounting one needs root.
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { describe, expect, test, vi } from 'vitest'
+import { needs } from '../../test/setup/needs.ts'
+import { LocalBlobs } from './blobs.ts'
+import { DiskSpace, isWritable, releaseReserve } from './space.ts'
+import type { StreamKey } from './store.ts'
+import { LocalStreams } from './streams.ts'
+import { FakeSpace } from './testing/rig.ts'
+import { smallDisk } from './testing/small-disk.ts'
+
+const bytes = (count: number) => Buffer.from(Uint8Array.from({ length: count }, (_, index) => index * 31))
+const pieces = (data: Buffer, size = 1000) =>
+  Readable.from(
+    (function* () {
+      for (let at = 0; at < data.length; at += size) yield data.subarray(at, at + size)
+    })(),
+  )
+const tmpOf = (folder: string) => readdir(path.join(folder, 'blobs', 'tmp'))
+const key: StreamKey = { task: 'exp-1-worker-0', attempt: 2, kind: 'log' }
+const name = 'exp-1-worker-0/2.log'
+const lines = (...values: unknown[]) =>
+  Buffer.from(values.map((value) => JSON.stringify(value) + '\n').join(''))
+
+describe('a full disk under the blob store', needs.namespaces, () => {
+  test('is told as disk_low and leaves nothing half-way', async () => {
+    const disk = await smallDisk(256)
+    try {
+      const full = await LocalBlobs.open(disk.folder, new FakeSpace())
+      const { sha256: kept } = await full.put(pieces(bytes(50_000)))
+      const source = pieces(bytes(1_000_000), 10_000)
+      await expect(full.put(source)).rejects.toMatchObject({ code: 'disk_low' })
+      expect(source.destroyed).toBe(false)
+      expect(await tmpOf(disk.folder)).toEqual([])
+      expect(await buffer(full.read(kept))).toEqual(bytes(50_000))
+      // The room that the failed one took is free again.
+      expect(await full.put(pieces(bytes(100_000)))).toMatchObject({ bytes: 100_000 })
+    } finally {
+      await disk.remove()
+    }
+  })
+})
+
+describe('a full disk under the stream store', needs.namespaces, () => {
+  test('refuses the append as disk_low and keeps the stream whole', async () => {
+    const disk = await smallDisk(64)
+    try {
+      const full = await LocalStreams.open(disk.folder, new FakeSpace())
+      await full.append(key, lines('kept'), true)
+      await expect(full.append(key, lines('x'.repeat(100_000)), true)).rejects.toMatchObject({
+        code: 'disk_low',
+      })
+      const file = path.join(disk.folder, 'streams', `${name}.jsonl`)
+      expect(await readFile(file)).toEqual(lines('kept'))
+      await full.append(key, lines('after'), true)
+      expect(await readFile(file)).toEqual(lines('kept', 'after'))
+      await full.close()
+    } finally {
+      await disk.remove()
+    }
+  })
+})
+
+describe('a real small disk', needs.namespaces, () => {
+  test('is measured', async () => {
+    const scratch = await mkdtemp(path.join(tmpdir(), 'space-'))
+    const small = await smallDisk(1024)
+    try {
+      const measured = await DiskSpace.open(small.folder, { floor: 600 * 1024, reserve: 300 * 1024 })
+      measured.check()
+      expect(measured.free()).toBeLessThanOrEqual(724 * 1024)
+      await releaseReserve(small.folder)
+      await vi.waitFor(() => expect(measured.free()).toBeGreaterThan(724 * 1024), 10_000)
+      expect([await isWritable(small.folder), await isWritable(scratch)]).toEqual([false, true])
+      measured.close()
+    } finally {
+      await small.remove()
+      await rm(scratch, { recursive: true })
+    }
+  })
+})

@@ -1,0 +1,133 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { password } from '../../../agent/api/testing/world.ts'
+import { serve, type Served } from '../../../agent/http/testing/served.ts'
+import { needs } from '../../setup/needs.ts'
+import { base, type DirectoryServer, searcher, startDirectory } from './slapd.ts'
+
+let agent: Served
+let admin: Record<string, string>
+beforeAll(async () => {
+  agent = await serve()
+  admin = { authorization: `Bearer ${agent.world.signIn()}` }
+  agent.world.addUser('ben')
+})
+afterAll(() => agent?.close())
+
+const json = { 'content-type': 'application/json' }
+async function send(method: string, path: string, body?: unknown, headers: Record<string, string> = admin) {
+  const answer = await agent.fetch(`/api/v2${path}`, {
+    method,
+    headers: { ...json, ...headers },
+    redirect: 'manual',
+    ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+  })
+  const text = await answer.text()
+  return {
+    status: answer.status,
+    answer,
+    text,
+    body: (text ? JSON.parse(text) : {}) as Record<string, never>,
+  }
+}
+const connect = (name: string, settings: object, secret?: string) =>
+  send('PUT', `/identity-providers/${name}`, { settings, ...(secret === undefined ? {} : { secret }) })
+const signIn = (user: string, given: string) => send('POST', '/login', { user, password: given }, {})
+const me = async (token: string) =>
+  (await send('GET', '/me', undefined, { authorization: `Bearer ${token}` })).body
+
+/** Whoever is in the group ml, wherever they come from. */
+const teamOfGroup = () =>
+  agent.world.log.propose(
+    { type: 'team.put', name: 'vision', change: { groups: ['ml'] } },
+    { kind: 'system' },
+  )
+
+describe('sign-in by a directory', needs.slapd, () => {
+  let server: DirectoryServer
+  const settings = () => ({
+    kind: 'ldap',
+    urls: ['ldap://127.0.0.1:1', server.ldap],
+    ca: server.ca,
+    bind_dn: searcher.dn,
+    nested: true,
+    user_base: `ou=people,${base}`,
+    group_base: `ou=groups,${base}`,
+    admin_groups: ['admins'],
+  })
+  beforeAll(async () => {
+    server = await startDirectory()
+    expect((await connect('lab', settings(), searcher.password)).status).toBe(200)
+    teamOfGroup()
+  })
+  afterAll(async () => {
+    await send('DELETE', '/identity-providers/lab')
+    await server?.stop()
+  })
+
+  it('never answers its secret', async () => {
+    const { body, text } = await send('GET', '/identity-providers/lab')
+    expect(body).toMatchObject({ name: 'lab', secret: true })
+    expect(text).not.toContain(searcher.password)
+    expect(agent.logged.join('')).not.toContain(searcher.password)
+  })
+
+  it('uses the normal form; groups make teams and admins; a server that is down is passed over', async () => {
+    const { status, body } = await signIn('ana', "ana's password")
+    expect(status).toBe(201)
+    expect(body).toMatchObject({ user: 'ana', role: 'admin' })
+    expect(await me(body['token'] ?? '')).toMatchObject({
+      source: 'lab',
+      display_name: 'Ana Müller',
+      teams: [{ team: 'vision', role: 'member' }],
+    })
+  })
+
+  it('refuses wrong and empty passwords as it refuses those of nobody', async () => {
+    for (const [user, given] of [
+      ['ana', 'wrong'],
+      ['ana', ''],
+      ['nobody', 'x'],
+      ['*', "ana's password"],
+    ] as const) {
+      const { status, body } = await signIn(user, given)
+      expect([user, given, status, body['code'] ?? '']).toEqual([user, given, 401, 'bad_credentials'])
+    }
+  })
+
+  it('leaves accounts alone whose password is kept here', async () => {
+    expect((await signIn('ben', "ben's password")).status).toBe(401)
+    expect((await signIn('Ben', "ben's password")).body).toMatchObject({ code: 'conflict' })
+    expect((await signIn('ben', 'ben')).body).toMatchObject({ user: 'ben' })
+    expect((await signIn('admin', password)).status).toBe(201)
+  })
+
+  it('ends with the account here, and with the directory', async () => {
+    const token = (await signIn('chris', "chris's password")).body['token'] ?? ''
+    expect((await send('PATCH', '/users/chris', { disabled: true })).status).toBe(200)
+    expect(await me(token)).toMatchObject({ code: 'unauthenticated' })
+    expect((await signIn('chris', "chris's password")).body).toMatchObject({ code: 'forbidden' })
+  })
+
+  it('tells that no server answers, and that a wrong account of our own is not the person’s fault', async () => {
+    await connect('lab', { ...settings(), urls: ['ldap://127.0.0.1:1'] })
+    expect((await signIn('ana', "ana's password")).body).toMatchObject({ code: 'provider_unreachable' })
+    await connect('lab', settings(), 'wrong')
+    expect((await signIn('ana', "ana's password")).body).toMatchObject({ code: 'provider_failed' })
+    const { body } = await send('POST', '/identity-providers/lab/check', {})
+    expect(body).toMatchObject({ ok: false, steps: [{ ok: false }, { ok: false, what: server.ldap }] })
+    await connect('lab', settings(), searcher.password)
+  })
+
+  it('is checked step by step, up to whom somebody would be', async () => {
+    await connect('lab', { ...settings(), urls: [server.ldap] })
+    const asked = { user: 'ana', password: "ana's password" }
+    const { body, text } = await send('POST', '/identity-providers/lab/check', asked)
+    expect(body).toMatchObject({ ok: true, user: { name: 'ana', teams: ['vision'], role: 'admin' } })
+    expect(text).not.toContain(searcher.password)
+    expect(
+      (await send('POST', '/identity-providers/lab/check', { ...asked, password: 'x' })).body,
+    ).toMatchObject({
+      ok: false,
+    })
+  })
+})

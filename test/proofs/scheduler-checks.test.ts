@@ -1,0 +1,11 @@
+import { expect, test } from 'vitest'
+import { checks } from '../simulate/checks/all.ts'
+import { tryCases } from '../simulate/checks/check.ts'
+
+// A tenth of the cases of `npm run simulate -- --check`, which takes an hour.
+test.each(checks.map((check) => ({ ...check, count: check.many / 10 })))(
+  '$name: $count $cases, none wrong',
+  (check) => {
+    expect(tryCases(check, check.count).wrong).toEqual([])
+  },
+)

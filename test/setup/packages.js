@@ -1,0 +1,42 @@
+// Installs the Debian packages that tests need. Plain JavaScript that Node 18 can run.
+import { spawnSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+
+/** The packages of the system tier. Each interop suite lists its own in suite.json. */
+export const systemPackages = [
+  ...['docker.io', 'iptables'], // private Docker Engines (test/docker/engine.ts)
+  ...['iproute2', 'util-linux', 'procps'], // hosts in network namespaces (test/docker/lan.ts)
+  ...['debootstrap', 'openssh-client'], // bare hosts with an SSH server (test/onboarding)
+  ...['chromium', 'libnss3-tools'], // the browser and its certificate store
+  'fonts-wqy-microhei', // Chinese text at its real width
+  ...['python3', 'python3-venv'], // the demo experiment and the test images
+  ...['git', 'ca-certificates', 'openssl'],
+  ...['tmux', 'e2fsprogs'], // a real terminal, and small disks for tasks to fill (test/isolation)
+  'docker-registry', // a private registry with a password (test/docker/images.test.ts)
+  ...['strace', 'libfaketime'], // disk errors and clock jumps (test/chaos)
+  ...['krb5-kdc', 'krb5-admin-server', 'krb5-user'], // Kerberos tickets in containers (test/docker/agent.test.ts)
+]
+
+/** Returns whether to install packages: with --setup, and always in CI. */
+export const wantsSetup = (args) => args.includes('--setup') || process.env.CI === 'true'
+
+/**
+ * Installs the missing packages, which needs root on Debian. Elsewhere it throws if `required` is set, and otherwise
+ * prints a notice: tests that miss a program are then skipped and named.
+ */
+export function installPackages(packages, required) {
+  if (packages.length === 0) return
+  if (!isDebian() || process.getuid() !== 0) {
+    const message = `Only root on Debian can install packages automatically. The tests use: ${packages.join(' ')}`
+    if (required) throw new Error(message)
+    return console.log(message)
+  }
+  const script = fileURLToPath(new URL('debian.sh', import.meta.url))
+  const { status, error } = spawnSync('bash', [script, ...new Set(packages)], { stdio: 'inherit' })
+  if (status !== 0) throw new Error(`Installing Debian packages failed${error ? `: ${error.message}` : ''}.`)
+}
+
+function isDebian() {
+  return existsSync('/etc/os-release') && /^ID="?debian"?$/m.test(readFileSync('/etc/os-release', 'utf8'))
+}

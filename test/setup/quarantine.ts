@@ -1,0 +1,11 @@
+// The only tests that may be retried. A flaky test belongs here only until its cause is fixed.
+//
+//   test('pulls an image', quarantined('private registry'), async () => { … })
+//
+// The summary of a run names every test that passed only on the retry.
+
+/** The name of each entry, and why the test is flaky. */
+const reasons = {} satisfies Record<string, string>
+
+/** Returns the test options that retry a quarantined test once. */
+export const quarantined = (_entry: keyof typeof reasons) => ({ retry: 1 })
