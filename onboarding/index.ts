@@ -1,14 +1,14 @@
-// From bare hosts to a cluster, over SSH:
+// Turns hosts into cluster nodes over SSH:
 //
 //   const host = await connect({ target: 'lab@10.0.0.5', password }, knownHostsFile)
-//   await preflight(host, {}, (check) => show(check))        // live; then repair(host, check.id) and look again
+//   await preflight(host, {}, (check) => show(check))        // then repair(host, check.id) where needed
 //   await install(host, { bundle, role }, (event) => show(event))
 //   host.close()
 //
-// A call that lacks something throws HostError with a code: ask, and call again. All events are plain data.
+// A call that lacks input throws a HostError with a code: ask the user, then call again. All events are plain data.
 export { type Check, type CheckId, type CheckState, checkTitles, type Wanted } from './checks/check.ts'
 export { check, platformOn, preflight, repair } from './checks/preflight.ts'
-export { HostError, type HostErrorCode, type HostKey } from './host-error.ts'
+export { HostError, type HostErrorCode, type HostKey, messageOf } from './host-error.ts'
 export { type Bundle, findBundles, openBundle } from './install/bundle.ts'
 export { install } from './install/install.ts'
 export type { Installation } from './install/installation.ts'

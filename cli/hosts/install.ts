@@ -1,3 +1,4 @@
+import { message, render, verbatim } from '../../contract/messages/hosts.ts'
 import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import {
@@ -29,8 +30,8 @@ export async function bring(
   const platform = await platformOn(host)
   const bundle = bundles.get(platform)
   if (!bundle)
-    throw new HostError('bundle_unreadable', `there is no agent for ${platform} at hand`, {
-      hint: `Give it: --bundle submarine-agent-VERSION-${platform}.tar.gz`,
+    throw new HostError('bundle_unreadable', message('bundle.missing', { platform }), {
+      hint: verbatim(`Specify one with --bundle submarine-agent-VERSION-${platform}.tar.gz.`),
     })
   return install(
     host,
@@ -52,10 +53,12 @@ function progressLines(terminal: Terminal, target: string): (event: Progress) =>
       terminal.err(`\r${head} ${now} %`)
     } else if (event.type === 'step' && event.state === 'running') {
       if (!begun.has(event.step)) begun.set(event.step, Date.now())
-      if (event.detail !== null) terminal.err(`${head}: ${event.detail}\n`)
+      if (event.detail !== null) terminal.err(`${head}: ${render(event.detail)}\n`)
     } else if (event.type === 'step' && event.state === 'done') {
       const seconds = ((Date.now() - (begun.get(event.step) ?? 0)) / 1000).toFixed(1)
-      terminal.err(`${percent >= 0 ? '\r' : ''}${head}: ${event.detail ?? `${seconds} s`}\n`)
+      terminal.err(
+        `${percent >= 0 ? '\r' : ''}${head}: ${event.detail ? render(event.detail) : `${seconds} s`}\n`,
+      )
       percent = -1
     }
   }

@@ -1,3 +1,4 @@
+import { render } from '../../contract/messages/hosts.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import { type Check, type Host, preflight, repair, type Wanted } from '../../onboarding/index.ts'
 import { Exit, exitCode } from '../failure.ts'
@@ -15,9 +16,12 @@ const marks: Readonly<Record<Check['state'], readonly [string, Style]>> = {
 /** One check, and where it is not well what to do about it. */
 export function checkLine(terminal: Terminal, check: Check): string {
   const [word, style] = marks[check.state]
-  const line = `  ${terminal.paint(style, word.padEnd(8))} ${check.title.padEnd(22)} ${plain(check.what)}\n`
+  const line = `  ${terminal.paint(style, word.padEnd(8))} ${check.title.padEnd(22)} ${plain(render(check.what))}\n`
   if (check.state === 'ok') return line
-  const more = [check.why, check.command === null ? null : `on the host, as root: ${check.command}`]
+  const more = [
+    check.why && render(check.why),
+    check.command === null ? null : `on the host, as root: ${check.command}`,
+  ]
   return line + more.flatMap((text) => (text === null ? [] : `${' '.repeat(34)}${plain(text)}\n`)).join('')
 }
 
@@ -35,7 +39,10 @@ export async function lookAt(
   for (const check of checks) {
     const broken = check.state === 'failed' && check.fixable
     const ask = () =>
-      confirm(terminal, `${check.title}: ${plain(check.what)}. Run \`${plain(check.command ?? '')}\` there?`)
+      confirm(
+        terminal,
+        `${check.title}: ${plain(render(check.what))}. Run \`${plain(check.command ?? '')}\` there?`,
+      )
     if (broken && (fix || (terminal.interactive && !yes && (await ask())))) {
       terminal.err(`  Repairing: ${plain(check.command ?? '')}\n`)
       const mended = await repair(host, check.id, wanted)

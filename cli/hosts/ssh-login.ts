@@ -1,4 +1,5 @@
 import path from 'node:path'
+import { verbatim } from '../../contract/messages/hosts.ts'
 import { connect, type Host, HostError, type HostKey, type Login } from '../../onboarding/index.ts'
 import { configPath } from '../connection/config.ts'
 import { UsageError } from '../failure.ts'
@@ -58,7 +59,7 @@ export async function enter(
       if (error.code === 'host_key_unknown' && error.hostKey && hostKey === undefined)
         hostKey = await confirmed(terminal, error, error.hostKey, options.hostKey ?? [])
       else if (error.code in questions && terminal.interactive && tries++ < 3) {
-        terminal.err(`${plain(error.message)}.\n`)
+        terminal.err(`${plain(error.message)}\n`)
         const field = questions[error.code as keyof typeof questions]
         answers.current = {
           ...answers.current,
@@ -83,8 +84,10 @@ async function confirmed(
 ): Promise<string> {
   if (given.includes(key.fingerprint)) return key.fingerprint
   if (!terminal.interactive)
-    throw new HostError(error.code, error.message, {
-      hint: `If that is the host's key (on the host: ssh-keygen -l -f /etc/ssh/ssh_host_ed25519_key.pub), add --host-key ${key.fingerprint}`,
+    throw new HostError(error.code, error.texts.message, {
+      hint: verbatim(
+        `If that is the host's key (on the host: ssh-keygen -l -f /etc/ssh/ssh_host_ed25519_key.pub), add --host-key ${key.fingerprint}`,
+      ),
       hostKey: key,
     })
   terminal.err(

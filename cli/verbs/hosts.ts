@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { render } from '../../contract/messages/hosts.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import type { Check, Installed } from '../../onboarding/index.ts'
 import { Exit, exitCode } from '../failure.ts'
@@ -93,7 +94,13 @@ const nodeLines = (nodes: readonly Installed[]): string =>
 
 async function checkHosts({ terminal }: Tool, targets: string[], options: HostOptions): Promise<void> {
   const items = await (await load()).checkAll(terminal, targets, options)
-  if (options.output !== 'table') print(terminal, options.output, { items }, () => '')
+  const inEnglish = (check: Check) => ({
+    ...check,
+    what: render(check.what),
+    why: check.why && render(check.why),
+  })
+  const rendered = items.map(({ host, checks }) => ({ host, checks: checks.map(inEnglish) }))
+  if (options.output !== 'table') print(terminal, options.output, { items: rendered }, () => '')
   const failed = items.flatMap(({ checks }) => checks).filter(({ state }: Check) => state === 'failed')
   if (failed.length) throw new Exit(exitCode.failure, `error: ${counted(failed.length, 'check')} failed\n`)
 }
@@ -108,7 +115,7 @@ async function clean(
     const { what } = await crew.presence(terminal, target, options)
     return confirm(
       terminal,
-      `${plain(target)}: ${plain(what)}. Tasks that run there go on and keep their GPUs: stop them first. Take all of it away?`,
+      `${plain(target)}: ${plain(render(what))}. Tasks that run there go on and keep their GPUs: stop them first. Take all of it away?`,
     )
   }
   await agree(terminal, 'host clean', { yes: options.yes, question })

@@ -1,18 +1,21 @@
 import { z } from 'zod'
+import type { Message } from '../../contract/messages/catalog.ts'
 import { Name } from '../../contract/grammar/text.ts'
 
 /** `user@host` or `user@host:port`, by which a host is known here. */
 const target = z.string().min(1).max(300)
 const secret = z.string().max(1000)
 const checkId = z.string().max(40)
+/** A message of contract/messages/hosts.ts, which the page renders in its language. */
+const text = z.custom<Message>()
 
 /** What was looked at on a host; the same as `Check` of onboarding/. */
 export const HostCheck = z.strictObject({
   id: checkId,
   title: z.string(),
   state: z.enum(['ok', 'warn', 'failed', 'unknown']),
-  what: z.string(),
-  why: z.string().nullable(),
+  what: text,
+  why: text.nullable(),
   command: z.string().nullable(),
   fixable: z.boolean(),
 })
@@ -21,7 +24,7 @@ export type HostCheck = z.infer<typeof HostCheck>
 /** What a person has to say before it goes on. */
 export const HostQuestion = z.strictObject({
   kind: z.enum(['host_key', 'login', 'passphrase', 'sudo']),
-  message: z.string(),
+  message: text,
   /** With `host_key`: as `ssh-keygen -l` prints it. */
   fingerprint: z.string().nullable(),
 })
@@ -29,8 +32,8 @@ export type HostQuestion = z.infer<typeof HostQuestion>
 
 export const HostTrouble = z.strictObject({
   code: z.string(),
-  message: z.string(),
-  hint: z.string(),
+  message: text,
+  hint: text,
   command: z.string().nullable(),
 })
 export type HostTrouble = z.infer<typeof HostTrouble>
@@ -38,7 +41,7 @@ export type HostTrouble = z.infer<typeof HostTrouble>
 export const HostStep = z.strictObject({
   id: z.string(),
   state: z.enum(['running', 'done', 'failed']),
-  detail: z.string().nullable(),
+  detail: text.nullable(),
 })
 export type HostStep = z.infer<typeof HostStep>
 

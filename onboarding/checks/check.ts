@@ -1,10 +1,12 @@
-/** What is looked at before anything is installed, in the order in which it is shown. */
+import type { Message } from '../../contract/messages/catalog.ts'
+
+/** The titles of the checks that run before an installation, in display order. */
 export const checkTitles = {
-  sudo: 'Administrator rights',
+  sudo: 'Root access',
   clock: 'Clock',
   system: 'Operating system',
   architecture: 'Architecture',
-  cpu: 'Processor',
+  cpu: 'CPU',
   memory: 'Memory',
   disk: 'Disk',
   storage: 'Agent storage',
@@ -19,8 +21,8 @@ export const checkTitles = {
 export type CheckId = keyof typeof checkTitles
 
 /**
- * `failed`: work would not run, or the installation would fail. `warn`: it works, but somebody will miss something.
- * `unknown`: could not be found out, `what` says why.
+ * `failed`: the installation would fail, or tasks could not run. `warn`: the host works, with a limitation. `unknown`: the
+ * check could not be completed, and `what` gives the reason.
  */
 export type CheckState = 'ok' | 'warn' | 'failed' | 'unknown'
 
@@ -28,34 +30,34 @@ export interface Check {
   readonly id: CheckId
   readonly title: string
   readonly state: CheckState
-  /** What was found, in a sentence or a figure: `Docker 27.3.1`, `not installed`. */
-  readonly what: string
-  /** Why it matters; null where all is well. */
-  readonly why: string | null
-  /** What mends it, to be run on the host as it stands; null where no single command does. */
+  /** What the check found, for example `Docker 27.3.1` or `not installed`. */
+  readonly what: Message
+  /** Why the finding matters. Null if the check passed. */
+  readonly why: Message | null
+  /** The command that fixes the problem when run on the host. Null if no single command does. */
   readonly command: string | null
-  /** `repair` can do it: it stops nothing that runs and deletes nothing. */
+  /** Whether `repair` may run the command. Such commands stop no running process and delete nothing. */
   readonly fixable: boolean
 }
 
 export type Finding = Pick<Check, 'state' | 'what'> & Partial<Pick<Check, 'why' | 'command' | 'fixable'>>
 
-/** What checks want to know besides the host. */
+/** The inputs of the checks, other than the host. */
 export interface Wanted {
-  /** Id of the cluster that the host shall join; undefined: it shall begin a new one. */
+  /** The ID of the cluster to join. Undefined if the host will create a new cluster. */
   readonly cluster?: string
-  /** Kinds of machines for which there is a bundle, such as `linux-x64`. Default: all that are known. */
+  /** The platforms that have a bundle, such as `linux-x64`. Default: all supported platforms. */
   readonly platforms?: readonly string[]
 }
 
-/** One check: a shell script whose output is judged by a pure function. */
+/** One check: a shell script, and a pure function that evaluates its output. */
 export interface Probe {
-  /** Runs as root unless `plain`; whatever it prints is judged. */
+  /** The shell script, which runs as root. */
   readonly script: string
-  readonly judge: (said: string, wanted: Wanted, at: Moment) => Finding
+  readonly judge: (output: string, wanted: Wanted, at: Moment) => Finding
 }
 
-/** When the script was asked for and had answered, by this machine's clock, in milliseconds. */
+/** When the script was sent and when it returned, in milliseconds on this machine's clock. */
 export interface Moment {
   readonly asked: number
   readonly answered: number

@@ -1,9 +1,10 @@
+import { message, verbatim } from '../../contract/messages/hosts.ts'
 import type { Probe } from './check.ts'
 import { factsOf } from './facts.ts'
 
 const socket = '/var/run/docker.sock'
 
-/** Asked over its socket, by whatever the host has for that. */
+/** Queries Docker Engine over its socket, with the Docker CLI or curl. */
 export const docker: Probe = {
   script: `
     command -v dockerd >/dev/null && echo installed=yes
@@ -15,25 +16,29 @@ export const docker: Probe = {
     fi
     [ -d /run/systemd/system ] && echo systemd=yes
     apt-cache policy docker.io 2>/dev/null | grep -q 'Candidate: [^(]' && echo apt=yes`,
-  judge: (said) => {
-    const fact = factsOf(said)
-    const why = 'Work runs in containers: without an engine this host would take none.'
-    if (fact('version')) return { state: 'ok', what: `Docker ${fact('version')}` }
+  judge: (output) => {
+    const fact = factsOf(output)
+    const why = message('docker.why')
+    if (fact('version')) return { state: 'ok', what: verbatim(`Docker ${fact('version')}`) }
     if (!fact('installed') && !fact('socket'))
       return {
         state: 'failed',
-        what: 'not installed',
+        what: message('notInstalled'),
         why,
         ...(fact('apt') ? { command: 'apt-get install -y docker.io', fixable: true } : {}),
       }
     const start = fact('systemd') ? 'systemctl enable --now docker' : 'service docker start'
     if (!fact('socket') || /cannot connect/i.test(fact('error')))
-      return { state: 'failed', what: 'installed, but not running', why, command: start, fixable: true }
-    return { state: 'unknown', what: fact('error') || 'it does not say its version', why }
+      return { state: 'failed', what: message('docker.stopped'), why, command: start, fixable: true }
+    return {
+      state: 'unknown',
+      what: fact('error') ? verbatim(fact('error')) : message('docker.noVersion'),
+      why,
+    }
   },
 }
 
-/** Cards on the bus, by maker, beside what the driver's tool says. */
+/** Compares the GPUs on the PCI bus with those that the driver reports. */
 export const gpu: Probe = {
   script: `for device in /sys/bus/pci/devices/*; do
       case "$(cat "$device/vendor" "$device/class" 2>/dev/null | tr '\n' ' ')" in
@@ -44,15 +49,17 @@ export const gpu: Probe = {
     echo "nvidia=$nvidia"; echo "amd=$amd"
     [ -e /dev/kfd ] && echo kfd=yes
     command -v nvidia-smi >/dev/null && timeout 30 nvidia-smi -L 2>&1 | sed 's/ (UUID.*//; s/^/smi=/'`,
-  judge: (said) => {
-    const fact = factsOf(said)
-    const cards = said.split('\n').flatMap((line) => /^smi=GPU \d+: (.*)/.exec(line)?.[1] ?? [])
-    if (cards.length) return { state: 'ok', what: listed(cards) }
+  judge: (output) => {
+    const fact = factsOf(output)
+    const cards = output.split('\n').flatMap((line) => /^smi=GPU \d+: (.*)/.exec(line)?.[1] ?? [])
+    const found = (vendor: string) =>
+      message('gpu.found', { count: Number(fact(vendor.toLowerCase())), vendor })
+    if (cards.length) return { state: 'ok', what: verbatim(listed(cards)) }
     if (fact('nvidia'))
       return {
         state: 'failed',
-        what: fact('smi') || `${fact('nvidia')} NVIDIA cards, but no driver`,
-        why: 'No work could use them.',
+        what: fact('smi') ? verbatim(fact('smi')) : message('gpu.noDriver', { gpus: found('NVIDIA') }),
+        why: message('gpu.why'),
         ...(/mismatch/i.test(fact('smi'))
           ? { command: 'reboot' }
           : fact('smi')
@@ -61,26 +68,26 @@ export const gpu: Probe = {
       }
     if (fact('amd'))
       return fact('kfd')
-        ? { state: 'ok', what: `${fact('amd')} AMD cards` }
+        ? { state: 'ok', what: found('AMD') }
         : {
             state: 'failed',
-            what: `${fact('amd')} AMD cards, but no /dev/kfd`,
-            why: 'No work could use them: load the driver amdgpu.',
+            what: message('gpu.noDriver', { gpus: found('AMD') }),
+            why: message('gpu.whyAmd'),
             command: 'modprobe amdgpu',
             fixable: true,
           }
-    return { state: 'ok', what: 'no GPU in this host' }
+    return { state: 'ok', what: message('gpu.none') }
   },
 }
 
-/** Several of one kind are counted: `4 × NVIDIA L4`. */
+/** Lists GPUs grouped by model, for example `4 × NVIDIA L4`. */
 function listed(cards: readonly string[]): string {
   const counts = new Map<string, number>()
   for (const card of cards) counts.set(card, (counts.get(card) ?? 0) + 1)
   return [...counts].map(([card, count]) => (count === 1 ? card : `${count} × ${card}`)).join(', ')
 }
 
-/** How containers get NVIDIA's cards: by a runtime that Docker knows, or by the Container Device Interface. */
+/** Checks that containers can use NVIDIA GPUs, through the NVIDIA runtime or the Container Device Interface. */
 export const toolkit: Probe = {
   script: `grep -qs 0x10de /sys/bus/pci/devices/*/vendor && [ -e /dev/nvidiactl ] && echo nvidia=yes
     command -v nvidia-ctk >/dev/null && echo toolkit=yes
@@ -88,16 +95,16 @@ export const toolkit: Probe = {
     timeout 15 docker info --format '{{json .Runtimes}}' 2>/dev/null | grep -q '"nvidia"' && echo runtime=yes
     echo "running=$(timeout 15 docker ps -q 2>/dev/null | wc -l)"
     [ -d /run/systemd/system ] && echo systemd=yes`,
-  judge: (said) => {
-    const fact = factsOf(said)
-    if (!fact('nvidia')) return { state: 'ok', what: 'no NVIDIA driver: nothing to set up' }
-    if (fact('runtime')) return { state: 'ok', what: 'by the runtime of NVIDIA' }
-    if (fact('cdi')) return { state: 'ok', what: 'by the Container Device Interface' }
-    const why = 'Containers would see no GPU.'
+  judge: (output) => {
+    const fact = factsOf(output)
+    if (!fact('nvidia')) return { state: 'ok', what: message('toolkit.notNeeded') }
+    if (fact('runtime')) return { state: 'ok', what: message('toolkit.runtime') }
+    if (fact('cdi')) return { state: 'ok', what: message('toolkit.cdi') }
+    const why = message('toolkit.why')
     if (!fact('toolkit'))
       return {
         state: 'failed',
-        what: 'the NVIDIA Container Toolkit is not installed',
+        what: message('toolkit.missing'),
         why,
         command: 'apt-get install -y nvidia-container-toolkit',
       }
@@ -105,10 +112,8 @@ export const toolkit: Probe = {
     const running = Number(fact('running'))
     return {
       state: 'failed',
-      what: 'the NVIDIA Container Toolkit is installed, but Docker does not know it',
-      why: running
-        ? `${why} Docker must start again for it, which ends ${running} containers that run now.`
-        : why,
+      what: message('toolkit.notConfigured'),
+      why: running ? message('toolkit.whyRestart', { running }) : why,
       command: `nvidia-ctk runtime configure --runtime=docker && ${restart}`,
       fixable: running === 0,
     }

@@ -1,7 +1,7 @@
-/** Lines `name=value` of a script, by name; the first of a name counts. What was not said is an empty text. */
-export function factsOf(said: string): (name: string) => string {
+/** Parses a script's `name=value` lines. The first value of a name wins, and a missing name yields an empty string. */
+export function factsOf(output: string): (name: string) => string {
   const facts = new Map<string, string>()
-  for (const line of said.split('\n')) {
+  for (const line of output.split('\n')) {
     const at = line.indexOf('=')
     const name = line.slice(0, at)
     if (at > 0 && !facts.has(name)) facts.set(name, line.slice(at + 1).trim())
@@ -9,7 +9,7 @@ export function factsOf(said: string): (name: string) => string {
   return (name) => facts.get(name) ?? ''
 }
 
-/** Bytes as people read them: `3.5 GiB`. */
+/** Formats a number of bytes, for example `3.5 GiB`. */
 export function size(bytes: number): string {
   const gib = bytes / 1024 ** 3
   return gib >= 10

@@ -1,25 +1,26 @@
+import { message } from '../../contract/messages/hosts.ts'
 import type { Probe } from './check.ts'
 import { factsOf } from './facts.ts'
 
-/** Characters. The agent is known by its whole command line: Node's options stand before its own words. */
-const shownOfCommand = 120
+/** For display only. The agent is recognised by its whole command line, which starts with Node's options. */
+const maxCommandLength = 120
 
-/** 7460 in hexadecimal is 1D24, as the kernel lists it; who listens is found by the socket's number. */
+/** Finds the process that listens on port 7460 (1D24 in /proc/net/tcp) by its socket's inode. */
 export const port: Probe = {
   script: `inode=$(cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk '$4 == "0A" && index($2, ":1D24") { print $10; exit }')
     if [ -n "$inode" ]; then
       pid=$(find /proc/[0-9]*/fd -lname "socket:\\[$inode\\]" 2>/dev/null | head -n 1 | cut -d / -f 3)
       echo "holder=\${pid:-?} $(tr '\\0\\n' '  ' <"/proc/$pid/cmdline" 2>/dev/null)"
     fi`,
-  judge: (said) => {
-    const [pid = '', ...words] = factsOf(said)('holder').split(' ')
+  judge: (output) => {
+    const [pid = '', ...words] = factsOf(output)('holder').split(' ')
     const line = words.join(' ')
-    if (!pid) return { state: 'ok', what: 'free' }
-    if (/ agent (start|init|join) /.test(`${line} `)) return { state: 'ok', what: 'held by the agent' }
+    if (!pid) return { state: 'ok', what: message('port.free') }
+    if (/ agent (start|init|join) /.test(`${line} `)) return { state: 'ok', what: message('port.agent') }
     return {
       state: 'failed',
-      what: `taken by ${line.slice(0, shownOfCommand) || 'another program'} (process ${pid})`,
-      why: 'The agent listens there for people, and for the other hosts.',
+      what: message('port.inUse', { program: line.slice(0, maxCommandLength), pid }),
+      why: message('port.why'),
       command: pid === '?' ? `ss -ltnp 'sport = :7460'` : `kill ${pid}`,
     }
   },
@@ -33,15 +34,17 @@ export const firewall: Probe = {
       echo kind=firewalld
       firewall-cmd --list-ports | grep -Eq '(^| )7460(-[0-9]+)?/tcp' && echo open=yes
     fi`,
-  judge: (said) => {
-    const fact = factsOf(said)
+  judge: (output) => {
+    const fact = factsOf(output)
     const kind = fact('kind')
-    if (!kind) return { state: 'ok', what: 'none that we know of' }
-    if (fact('open')) return { state: 'ok', what: `${kind} lets agents through` }
+    if (!kind) return { state: 'ok', what: message('firewall.none') }
+    const open = fact('open') !== ''
+    const what = message('firewall.port', { name: kind, open })
+    if (open) return { state: 'ok', what }
     return {
       state: 'failed',
-      what: `${kind} shuts port 7460`,
-      why: 'Neither the other hosts nor you would reach the agent.',
+      what,
+      why: message('firewall.why'),
       fixable: true,
       command:
         kind === 'ufw'

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { message, verbatim } from '../../contract/messages/hosts.ts'
 import type { Host } from '../ssh/host.ts'
 import { HostError } from '../host-error.ts'
 import { type Check, type CheckId, checkTitles, type Finding, type Probe, type Wanted } from './check.ts'
@@ -25,11 +26,11 @@ const probes: Readonly<Record<Exclude<CheckId, 'sudo'>, Probe>> = {
 }
 const probed = (Object.keys(checkTitles) as CheckId[]).filter((id) => id !== 'sudo')
 /** A repair may install a package from a slow mirror. */
-const repairPatienceMs = 10 * 60_000
+const repairTimeoutMs = 10 * 60_000
 
 /**
- * Looks at everything; `show` is given each check as soon as it is known, in the order of `checkTitles`. One command does it
- * all: each further one would cost a sign-in by sudo. Throws only when the host is lost.
+ * Runs all checks, and passes each result to `show` as soon as it is known, in the order of `checkTitles`. All checks share
+ * one SSH command, because every command costs a sudo authentication. Throws only if the connection is lost.
  */
 export async function preflight(
   host: Host,
@@ -43,29 +44,29 @@ export async function preflight(
     show(found)
   }
   add('sudo', rights(host))
-  let said = ''
+  let output = ''
   let asked = Date.now()
   const onLine = (line: string) => {
     const id = probed.find((one) => line === endOf(one))
-    if (id === undefined) return void (said += `${line}\n`)
-    add(id, probes[id].judge(said, wanted, { asked, answered: Date.now() }))
-    said = ''
+    if (id === undefined) return void (output += `${line}\n`)
+    add(id, probes[id].judge(output, wanted, { asked, answered: Date.now() }))
+    output = ''
     asked = Date.now()
   }
   const script = probed.map((id) => `(${probes[id].script}\n) 2>&1\necho "${endOf(id)}"`)
-  await host.run(script.join('\n'), { onLine, patienceMs: 120_000 }).catch((error: unknown) => {
+  await host.run(script.join('\n'), { onLine, timeoutMs: 120_000 }).catch((error: unknown) => {
     if (!(error instanceof HostError) || error.code !== 'not_answering') throw error
     for (const id of probed.slice(checks.length - 1))
-      add(id, { state: 'unknown', what: 'the host did not answer in time' })
+      add(id, { state: 'unknown', what: message('check.timeout') })
   })
   return checks
 }
 
 const endOf = (id: CheckId) => `--- end of ${id} ---`
 
-/** One check, looked at anew. */
+/** Runs a single check. */
 export async function check(host: Host, id: CheckId, wanted: Wanted = {}): Promise<Check> {
-  const finding = id === 'sudo' ? rights(host) : await look(host, probes[id], wanted)
+  const finding = id === 'sudo' ? rights(host) : await runProbe(host, probes[id], wanted)
   return asCheck(id, finding)
 }
 
@@ -82,32 +83,31 @@ const asCheck = (
   fixable,
 })
 
-async function look(host: Host, { script, judge }: Probe, wanted: Wanted): Promise<Finding> {
+async function runProbe(host: Host, { script, judge }: Probe, wanted: Wanted): Promise<Finding> {
   const asked = Date.now()
   try {
     const { out, err } = await host.run(script)
     return out || !err
       ? judge(out, wanted, { asked, answered: Date.now() })
-      : { state: 'unknown', what: err.trim() }
+      : { state: 'unknown', what: verbatim(err.trim()) }
   } catch (error) {
     if (error instanceof HostError && error.code === 'not_answering')
-      return { state: 'unknown', what: error.message }
+      return { state: 'unknown', what: error.texts.message }
     throw error
   }
 }
 
-const rights = ({ rights, user }: Host): Finding =>
-  (
-    ({
-      root: { state: 'ok', what: 'signed in as root' },
-      sudo: { state: 'ok', what: `${user} may use sudo` },
-      'sudo password': { state: 'ok', what: `${user} may use sudo with a password` },
-    }) as const
-  )[rights]
+const rights = ({ rights, user }: Host): Finding => ({
+  state: 'ok',
+  what:
+    rights === 'root'
+      ? message('sudo.root')
+      : message(rights === 'sudo' ? 'sudo.allowed' : 'sudo.withPassword', { user }),
+})
 
 /**
- * Runs the check's own command, if that is `fixable` now, and looks again. Throws HostError `step_failed`, with what the
- * command said, when it failed.
+ * Runs the check's command if the check is `fixable`, then repeats the check. Throws HostError `step_failed` if the command
+ * fails.
  */
 export async function repair(
   host: Host,
@@ -118,7 +118,7 @@ export async function repair(
   const before = await check(host, id, wanted)
   if (!before.fixable || before.command === null || before.state === 'ok') return before
   const env = 'DEBIAN_FRONTEND=noninteractive; export DEBIAN_FRONTEND\n'
-  const done = await host.run(env + before.command, { onLine, patienceMs: repairPatienceMs })
+  const done = await host.run(env + before.command, { onLine, timeoutMs: repairTimeoutMs })
   let after = await check(host, id, wanted)
   // A service that was started takes a moment to answer.
   for (let tries = 0; done.code === 0 && after.state === 'failed' && tries < 20; tries++) {
@@ -126,14 +126,14 @@ export async function repair(
     after = await check(host, id, wanted)
   }
   if (done.code === 0 || after.state === 'ok') return after
-  const said = done.err.trim().split('\n').at(-1) || `it ended with ${done.code}`
-  throw new HostError('step_failed', `${before.command}: ${said}`, {
-    hint: 'Run the command on the host yourself, and see what it says.',
+  const output = done.err.trim().split('\n').at(-1) || message('exitCode', { code: done.code })
+  throw new HostError('step_failed', message('fix.failed', { command: before.command, output }), {
+    hint: message('fix.failedHint'),
     command: before.command,
   })
 }
 
-/** The kind of machine, as bundles are named for it: `linux-x64`; `linux-…` with what it says of itself where there is none. */
+/** Returns the host's platform as bundles name it, such as `linux-x64`. An unsupported one is `linux-` plus its `uname -m`. */
 export async function platformOn(host: Host): Promise<string> {
   const { out } = await host.run('uname -m', { plain: true })
   return platformOf(out) ?? `linux-${out.trim()}`

@@ -1,22 +1,23 @@
+import { message, verbatim } from '../../contract/messages/hosts.ts'
 import type { Probe } from './check.ts'
 import { factsOf } from './facts.ts'
 
-/** Who starts the agent with the host. */
+/** Checks for a service manager that starts the agent at boot. */
 export const service: Probe = {
   script: `[ -d /run/systemd/system ] && echo "systemd=$(systemctl --version | head -n 1)"`,
-  judge: (said) => {
-    const systemd = factsOf(said)('systemd')
-    if (systemd) return { state: 'ok', what: systemd.replace(/ \(.*/, '') }
+  judge: (output) => {
+    const systemd = factsOf(output)('systemd')
+    if (systemd) return { state: 'ok', what: verbatim(systemd.replace(/ \(.*/, '')) }
     return {
       state: 'warn',
-      what: 'no systemd',
-      why: 'A script keeps the agent running, but nothing starts it with the host: run the command at each start of the host.',
+      what: message('service.none'),
+      why: message('service.why'),
       command: '/usr/lib/submarine/bin/supervise &',
     }
   },
 }
 
-/** Identity of the agent that is here, if one is; read as text, since the host has nothing that knows JSON. */
+/** Prints the identity of the installed agent, if any. It uses sed because the host may have no JSON parser. */
 export const identityScript = `
     data=/var/lib/submarine
     for name in cluster cluster_name node name; do
@@ -29,38 +30,34 @@ export const identityScript = `
 
 export const agent: Probe = {
   script: identityScript,
-  judge: (said, wanted) => {
-    const fact = factsOf(said)
-    const cluster = fact('cluster_name')
-    const version = fact('version') && ` (version ${fact('version')})`
+  judge: (output, wanted) => {
+    const fact = factsOf(output)
+    const [node, cluster, version] = [fact('name'), fact('cluster_name'), fact('version')]
     if (!fact('cluster')) {
-      if (fact('unfinished')) return { state: 'ok', what: 'an installation that was cut off: it goes on' }
-      return { state: 'ok', what: version ? `installed${version}, in no cluster yet` : 'none yet' }
+      if (fact('unfinished')) return { state: 'ok', what: message('agent.interrupted') }
+      return {
+        state: 'ok',
+        what: version ? message('agent.installed', { version }) : message('notInstalled'),
+      }
     }
     if (fact('removed'))
       return {
         state: 'failed',
-        what: `what is left of ${fact('name')}, which was removed from the cluster ${cluster}`,
-        why: 'A removed node cannot come back: the host joins as a new one, with an empty data folder.',
+        what: message('agent.removed', { node, cluster }),
+        why: message('agent.whyRemoved'),
         command: 'mv /var/lib/submarine "/var/lib/submarine.removed-$(date +%s)"',
         fixable: true,
       }
-    if (fact('cluster') === wanted.cluster)
-      return { state: 'ok', what: `${fact('name')} of this cluster already${version}` }
+    const what = message('agent.node', { node, cluster, version })
+    if (fact('cluster') === wanted.cluster) return { state: 'ok', what }
     if (wanted.cluster === undefined && fact('unfinished'))
-      return { state: 'ok', what: `the new cluster ${cluster}, whose installation was cut off: it goes on` }
-    const what = `${fact('name')} of the cluster ${cluster} already${version}`
-    if (fact('unfinished'))
-      return {
-        state: 'failed',
-        what,
-        why: 'Its installation never ended. If nobody needs that cluster, clean the host: submarine host clean.',
-      }
+      return { state: 'ok', what: message('agent.interruptedCreate', { cluster }) }
+    if (fact('unfinished')) return { state: 'failed', what, why: message('agent.whyUnfinished') }
     return {
       state: 'failed',
       what,
-      why: 'A host is in one cluster. Let it leave the other first, on a machine that is signed in there. If nobody needs that cluster, clean the host: submarine host clean.',
-      command: `submarine node remove '${fact('name')}'`,
+      why: message('agent.whyOtherCluster'),
+      command: `submarine node remove '${node}'`,
     }
   },
 }

@@ -1,8 +1,10 @@
 import { randomInt } from 'node:crypto'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Message } from '../../contract/messages/catalog.ts'
+import { message } from '../../contract/messages/hosts.ts'
 import { factsOf } from '../checks/facts.ts'
-import { HostError } from '../host-error.ts'
+import { HostError, messageOf } from '../host-error.ts'
 import type { Host } from '../ssh/host.ts'
 import { upload } from '../ssh/upload.ts'
 import { memberOf, nodeOn, pauseAfter } from './member.ts'
@@ -16,12 +18,12 @@ import {
   startScript,
   stateScript,
 } from './on-host.ts'
-import { type Installed, type Progress, type Role, type StepId, stepTitles } from './step.ts'
+import { type Installed, type Progress, type Role, type StepId } from './step.ts'
 import type { Installation, Work } from './installation.ts'
 
 /**
- * Makes the host a node. Cut off at any moment, or failed, it goes on from there when it is called again, with the same end:
- * no step is done twice. Throws HostError.
+ * Installs the agent and makes the host a node. After a failure or an interruption, calling it again resumes without
+ * repeating finished steps. Throws HostError.
  */
 export async function install(
   host: Host,
@@ -30,15 +32,15 @@ export async function install(
 ): Promise<Installed> {
   const advertise = installation.advertise ?? (await addressOf(host))
   const step = async <T>(id: StepId, job: (work: Work) => Promise<T>): Promise<T> => {
-    let detail: string | null = null
-    const work: Work = { ...installation, host, advertise, show, tell: (said) => (detail = said) }
+    let detail: Message | null = null
+    const work: Work = { ...installation, host, advertise, show, tell: (text) => (detail = text) }
     show({ type: 'step', step: id, state: 'running', detail })
     try {
       const value = await job(work)
       show({ type: 'step', step: id, state: 'done', detail })
       return value
     } catch (error) {
-      show({ type: 'step', step: id, state: 'failed', detail: (error as Error).message })
+      show({ type: 'step', step: id, state: 'failed', detail: messageOf(error) })
       throw error
     }
   }
@@ -48,29 +50,29 @@ export async function install(
   const sent = await step('upload', (work) => send(work, file))
   await step('verify', (work) => verify(work, file, sent))
   await step('install', (work) => unpack(work, file, sent))
-  const fresh = await step('settings', settle)
+  const fresh = await step('settings', configure)
   await step('start', (work) => start(work, fresh))
   const installed = await step('member', memberOf)
   await step('finish', () => asRoot(host, 'finish', finishScript(landing)))
   return installed
 }
 
-/** Whether the host is such a node already. One of another cluster is left alone. */
+/** Returns whether the host is already a node of the target cluster. Throws if it belongs to another cluster. */
 async function isDone(host: Host, role: Role): Promise<boolean> {
   const there = await nodeOn(host)
   if (there === undefined || (role.kind === 'create' && there.unfinished)) return false
   if (role.kind === 'join' && there.cluster.id === role.cluster) return !there.unfinished
   throw new HostError(
     'other_cluster',
-    `${host.target} is ${there.name} of the cluster ${there.cluster.name} already`,
+    message('install.otherCluster', { host: host.target, node: there.name, cluster: there.cluster.name }),
   )
 }
 
-/** What is installed already, or came with a Debian package, is not sent again. */
+/** Skips the upload if this bundle or the Debian package is already installed. */
 async function send({ host, bundle, show, tell }: Work, file: string): Promise<boolean> {
   const state = factsOf((await host.run(stateScript)).out)
   if (state('installed') === bundle.sha256 || state('packaged')) {
-    tell('it is installed already')
+    tell(message('install.alreadyInstalled'))
     return false
   }
   await upload(host.client, { from: bundle.file, to: file, bytes: bundle.bytes }, (done) =>
@@ -84,9 +86,7 @@ async function verify({ host, bundle }: Work, file: string, sent: boolean): Prom
   const { out } = await host.run(digestScript(file), { plain: true })
   if (out.trim() === bundle.sha256) return
   await host.run(`rm -f '${file}'`, { plain: true })
-  throw new HostError('step_failed', 'what arrived is not what was sent', {
-    hint: 'Do the same again: it is sent anew.',
-  })
+  throw new HostError('step_failed', message('upload.corrupt'), { hint: message('tryAgain') })
 }
 
 async function unpack({ host, bundle, show }: Work, file: string, sent: boolean): Promise<void> {
@@ -95,11 +95,11 @@ async function unpack({ host, bundle, show }: Work, file: string, sent: boolean)
   await asRoot(host, 'install', installScript(file, bundle.sha256), onLine)
 }
 
-/** Returns whether the agent is to be started with new settings; one that has begun already is left to it. */
-async function settle({ host, role, name, advertise, options = '', tell }: Work): Promise<boolean> {
+/** Writes the settings, and returns whether the agent must be started with them. An existing node is not changed. */
+async function configure({ host, role, name, advertise, options = '', tell }: Work): Promise<boolean> {
   const state = factsOf((await host.run(stateScript)).out)
   if (await hasBegun(host, state('started') !== '')) {
-    tell('it is a node already')
+    tell(message('install.alreadyNode'))
     return false
   }
   const own = [`--advertise ${advertise}`, name === undefined ? '' : `--name ${name}`, options]
@@ -111,7 +111,7 @@ async function settle({ host, role, name, advertise, options = '', tell }: Work)
   return true
 }
 
-/** An agent that an earlier run started may be about to found its cluster, or to join: that must not be cut off. */
+/** An agent from an earlier run may be about to create or join its cluster, and must not be interrupted. */
 async function hasBegun(host: Host, started: boolean): Promise<boolean> {
   const deadline = Date.now() + 15_000
   for (;;) {
@@ -128,7 +128,7 @@ async function start({ host }: Work, fresh: boolean): Promise<void> {
   if (fresh || !alive) await asRoot(host, 'start', startScript)
 }
 
-/** Letters and digits that cannot be taken for one another: about 118 bits. */
+/** Uses only letters and digits that cannot be confused. About 118 bits. */
 const newPassword = (): string =>
   Array.from({ length: 24 }, () => 'abcdefghjkmnpqrstuvwxyz23456789'[randomInt(31)]).join('')
 
@@ -144,7 +144,7 @@ async function rootless(host: Host, script: string): Promise<string> {
   if (out.trim()) return out.trim()
   throw new HostError(
     'step_failed',
-    `nothing can be put into /var/tmp on ${host.target}${err ? `: ${err.trim()}` : ''}`,
+    message('upload.cannotWrite', { path: '/var/tmp', output: err.trim() }),
     {
       command: 'ls -ld /var/tmp /var/tmp/submarine-*; df -h /var/tmp',
     },
@@ -157,10 +157,15 @@ async function asRoot(
   script: string,
   onLine?: (line: string) => void,
 ): Promise<void> {
-  const { code, out, err } = await host.run(script, { patienceMs: 300_000, ...(onLine ? { onLine } : {}) })
+  const { code, out, err } = await host.run(script, { timeoutMs: 300_000, ...(onLine ? { onLine } : {}) })
   if (code === 0) return
-  const said = (err.trim() || out.trim()).split('\n').slice(-3).join('; ') || `it ended with ${code}`
-  if (/no space left/i.test(said))
-    throw new HostError('disk_full', `a disk of ${host.target} is full: ${said}`, { command: 'df -h' })
-  throw new HostError('step_failed', `${stepTitles[step]}: ${said}`)
+  const output = (err.trim() || out.trim()).split('\n').slice(-3).join('; ')
+  if (/no space left/i.test(output))
+    throw new HostError('disk_full', message('install.diskFull', { host: host.target, output }), {
+      command: 'df -h',
+    })
+  throw new HostError(
+    'step_failed',
+    message('install.failed', { step, output: output || message('exitCode', { code }) }),
+  )
 }

@@ -1,3 +1,4 @@
+import type { Message } from '../../contract/messages/catalog.ts'
 import type { Host } from '../ssh/host.ts'
 import type { Bundle } from './bundle.ts'
 import type { Progress, Role } from './step.ts'
@@ -5,9 +6,9 @@ import type { Progress, Role } from './step.ts'
 export interface Installation {
   readonly bundle: Bundle
   readonly role: Role
-  /** Name of the node. Default: the host's. */
+  /** The node's name. Default: the host name. */
   readonly name?: string
-  /** `host:port` at which the others reach it. Default: the address at which we did, port 7460. */
+  /** The `host:port` at which other nodes reach this one. Default: the host's address in the SSH connection, port 7460. */
   readonly advertise?: string
   /** Further options of `submarine agent start`, such as `--share-gpu all`. */
   readonly options?: string
@@ -17,6 +18,6 @@ export interface Installation {
 export interface Work extends Installation {
   readonly host: Host
   readonly advertise: string
-  readonly tell: (detail: string) => void
+  readonly tell: (detail: Message) => void
   readonly show: (event: Progress) => void
 }

@@ -1,5 +1,7 @@
 import https from 'node:https'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Message } from '../../contract/messages/catalog.ts'
+import { message } from '../../contract/messages/hosts.ts'
 import { factsOf } from '../checks/facts.ts'
 import { identityScript } from '../checks/presence.ts'
 import { HostError } from '../host-error.ts'
@@ -8,19 +10,19 @@ import type { Work } from './installation.ts'
 import { authorityScript, lifeScript, logCommand, logScript, stateScript } from './on-host.ts'
 import type { Installed } from './step.ts'
 
-/** A slow disk, a long queue of image layers: an agent that lives is given time. */
-const patienceMs = 300_000
+/** Generous, because a running agent may be slowed by its disk or by image pulls. */
+const timeoutMs = 300_000
 
-/** The node that this host is, as its own agent says. */
+/** A host's node identity, as stored by its agent. */
 export interface NodeOnHost {
   readonly cluster: { readonly id: string; readonly name: string }
   readonly node: string
   readonly name: string
-  /** Its installation was cut off: `install` ends it. */
+  /** Whether the installation was interrupted. `install` completes it. */
   readonly unfinished: boolean
 }
 
-/** Undefined: it is in no cluster. */
+/** Returns the host's node identity, or undefined if the host is not in a cluster. */
 export async function nodeOn(host: Host): Promise<NodeOnHost | undefined> {
   const fact = factsOf((await host.run(identityScript)).out)
   if (!fact('cluster')) return undefined
@@ -28,46 +30,44 @@ export async function nodeOn(host: Host): Promise<NodeOnHost | undefined> {
   return { cluster, node: fact('node'), name: fact('name'), unfinished: fact('unfinished') !== '' }
 }
 
-/** After so long somebody wants to know what it waits for. */
+/** After this time, the reason for the wait is reported. */
 const quietMs = 10_000
 
-/** Waits until the cluster has the node, and lets somebody sign in to a new one. */
+/** Waits until the node is in the cluster. For a new cluster, it also logs in as the first admin. */
 export async function memberOf(work: Work): Promise<Installed> {
   const { host, role, advertise } = work
-  const deadline = Date.now() + patienceMs
-  const { cluster, node, name } = await until(work, deadline, 'the agent is in no cluster yet', () =>
+  const deadline = Date.now() + timeoutMs
+  const { cluster, node, name } = await until(work, deadline, message('install.notJoined'), () =>
     nodeOn(host),
   )
   if (role.kind === 'create') {
     const ca = (await host.run(authorityScript)).out
     const origin = `https://${advertise}`
-    await until(work, deadline, `the agent runs, but ${origin} does not answer from here yet`, () =>
-      answers(origin, ca),
-    )
+    await until(work, deadline, message('install.notReachable', { origin }), () => answers(origin, ca))
     const password = factsOf((await host.run(stateScript)).out)('password')
     await role.signIn({ cluster, origin, ca, user: 'admin', password })
   } else
     await until(
       work,
       deadline,
-      'the cluster does not hear the node yet',
+      message('install.notReady'),
       async () => (await role.ready(name)) || undefined,
     )
   return { node, name, cluster, address: advertise }
 }
 
-/** Asks until there is an answer; ends early when nothing keeps the agent running any more. */
+/** Polls until there is a result. Fails early if the agent is no longer running. */
 async function until<T>(
   { host, show }: Work,
   deadline: number,
-  missing: string,
+  missing: Message,
   ask: () => Promise<T | undefined>,
 ): Promise<T> {
   const began = Date.now()
-  let told: string | null = null
-  const tell = (detail: string | null) => {
-    if (detail !== told) show({ type: 'step', step: 'member', state: 'running', detail })
-    told = detail
+  let reported: Message | null = null
+  const tell = (detail: Message | null) => {
+    if (detail !== reported) show({ type: 'step', step: 'member', state: 'running', detail })
+    reported = detail
   }
   for (;;) {
     const asked = Date.now()
@@ -77,27 +77,33 @@ async function until<T>(
       return answer
     }
     const alive = factsOf((await host.run(lifeScript)).out)('alive')
-    if (!alive) throw await ended(host, 'the agent ended')
+    if (!alive) throw await ended(host, message('install.exited'))
     if (Date.now() > deadline) throw await ended(host, missing)
     if (asked - began > quietMs) tell(missing)
     await delay(pauseAfter(Date.now() - asked))
   }
 }
 
-/** Each question costs the host a sign-in to sudo. One that is slow to answer needs its time for the agent. */
+/**
+ * Returns the pause between polls, in milliseconds. Each poll costs a sudo authentication, so slow hosts are polled less
+ * often.
+ */
 export const pauseAfter = (tookMs: number): number => Math.min(Math.max(250, 2 * tookMs), 5_000)
 
-/** With what the agent itself said was wrong. */
-async function ended(host: Host, message: string): Promise<HostError> {
+/** Returns an error that includes the last errors in the agent's log. */
+async function ended(host: Host, problem: Message): Promise<HostError> {
   const { out } = await host.run(logScript)
-  const said = out
+  const log = out
     .split('\n')
     .filter((line) => /^(error|hint|FATAL)|"level":[56]0/.test(line))
     .slice(-2)
-  return new HostError('step_failed', [message, ...said].join(': '), { command: logCommand })
+    .join('; ')
+  return new HostError('step_failed', log ? message('install.withLog', { problem, log }) : problem, {
+    command: logCommand,
+  })
 }
 
-/** Whether an agent answers there whom the cluster's authority vouches for. */
+/** Resolves to true if an agent with a certificate from the cluster's CA responds at `origin`. */
 const answers = (origin: string, ca: string): Promise<true | undefined> =>
   new Promise((resolve) => {
     const signal = AbortSignal.timeout(15_000)

@@ -1,6 +1,6 @@
 /**
- * What runs on the host, as root, step by step. Each script may be cut off anywhere and run again. `/etc/submarine/onboarding`
- * is there from the first change until all is done.
+ * The marker file that exists from the first change until the installation is complete. The scripts in this module run on
+ * the host, and each may be interrupted at any point and run again.
  */
 export const journal = '/etc/submarine/onboarding'
 const settings = '/etc/submarine/agent.env'
@@ -11,16 +11,16 @@ const deleteData = (glob: string) => `rm -rf ${data}${glob} 2>/dev/null || [ -z 
 const log = '/var/log/submarine.log'
 const supervisor = '/run/submarine.pid'
 
-/** One at a time: a script that was cut off from us may still be at work. */
+/** Takes a lock, because a script from a lost connection may still be running. */
 const alone = `set -e
 mkdir -p /run/lock
 exec 9>/run/lock/submarine-onboarding
 command -v flock >/dev/null && flock -w 120 9`
 
-/** In single quotes, for a shell. */
+/** Quotes text for a POSIX shell. */
 export const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
 
-/** A folder of the user's own, where nobody else can put anything in the bundle's place. */
+/** Creates and prints a private upload directory, so that no other user can replace the bundle. */
 export const landingScript = `folder=/var/tmp/submarine-$(id -u)
 mkdir -m 700 "$folder" 2>/dev/null
 [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u "$folder")" = "$(id -u)" ] && chmod 700 "$folder" && echo "$folder"`
@@ -34,12 +34,12 @@ mkdir -m 700 "$work"
 tar -xzf ${quoted(file)} -C "$work" --no-same-owner
 mkdir -p /etc/submarine
 [ -e ${journal} ] || (umask 077; echo begun >${journal})
-# Not by itself: where temporary files lie, programs may be forbidden to start.
+# Run through sh, because /var/tmp may be mounted noexec.
 sh "$work"/*/install.sh
 rm -rf "$work"
 echo "${sha256}" >${lib}/bundle.sha256`
 
-/** What of an earlier run, or of others' work, is there. */
+/** Prints what an earlier run or the Debian package has already installed. */
 export const stateScript = `sed 's/^/installed=/' ${lib}/bundle.sha256 2>/dev/null
 grep -qs '^started' ${journal} && echo started=yes
 dpkg-query -S ${lib}/bin/submarine >/dev/null 2>&1 && echo packaged=yes
@@ -52,7 +52,7 @@ export interface Settings {
   readonly password?: string
 }
 
-/** The settings that are ours are replaced; what else somebody wrote into the file stays. */
+/** Replaces the settings that the installer manages, and preserves all other lines of the file. */
 export const settingsScript = ({ firstStart, options, password }: Settings): string => `${alone}
 umask 077
 [ -e ${journal} ] || echo begun >${journal}
@@ -74,10 +74,10 @@ else
   rm -f ${supervisor}
 fi`
 
-/** With fresh settings, so what runs is ended first. Without systemd a script does what its service would. */
+/** Restarts the agent with the current settings. Without systemd, the supervisor script runs it. */
 export const startScript = `${alone}
 ${stopped}
-# An agent that was cut off while it made its folder refuses what it left there; without an identity nothing counts.
+# An agent rejects a half-created data directory. Without an identity it holds nothing of value.
 if grep -qs '^started' ${journal} && ! [ -e ${data}/identity.json ] && ! [ -e ${data}/recovery ]; then ${deleteData('/*')}; fi
 echo started >>${journal}
 if [ -d /run/systemd/system ]; then
@@ -87,7 +87,7 @@ else
   setsid sh -c 'echo $$ >${supervisor}; exec ${lib}/bin/supervise' </dev/null >>${log} 2>&1 9>&- &
 fi`
 
-/** Whether something keeps the agent running, and what it said last where not. */
+/** Prints `alive=yes` if systemd or the supervisor script is running the agent. */
 export const lifeScript = `if [ -d /run/systemd/system ]; then
   case $(systemctl is-active submarine) in active | activating) echo alive=yes ;; esac
 else
@@ -102,7 +102,7 @@ export const logCommand = `journalctl -u submarine || less ${log}`
 
 export const authorityScript = `cat ${data}/tls/ca.pem`
 
-/** Secrets of the beginning go, then what was sent, and last the word that something is unfinished. */
+/** Deletes the initial password and join token, then the uploaded bundle, and last the marker file. */
 export const finishScript = (landing: string): string => `${alone}
 umask 077
 sed '/^SUBMARINE_ADMIN_PASSWORD=/d; s/^SUBMARINE_FIRST_START=.*/SUBMARINE_FIRST_START=""/' ${settings} >${settings}.new
@@ -110,7 +110,7 @@ mv -f ${settings}.new ${settings}
 rm -rf ${quoted(landing)}
 rm -f ${journal}`
 
-/** Everything of ours on the host; `whole`: with its data, and what it has of its cluster is then lost. */
+/** Uninstalls the agent. With `whole`, it also deletes the data directory. */
 export const removeScript = (landing: string, whole: boolean): string => `${alone}
 ${stopped}
 if dpkg-query -S ${lib}/bin/submarine >/dev/null 2>&1; then apt-get purge -y submarine-agent

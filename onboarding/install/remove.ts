@@ -1,10 +1,11 @@
+import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
 import type { Host } from '../ssh/host.ts'
 import { landingScript, removeScript } from './on-host.ts'
 
 /**
- * Takes the agent off the host. With `data` nothing of it is left, and what the host had of its cluster is lost: let it
- * leave first (`submarine node remove`). Tasks that run go on. Throws HostError.
+ * Uninstalls the agent. With `data`, it also deletes the host's copy of the cluster data, so remove the node first
+ * (`submarine node remove`). Running tasks are not stopped. Throws HostError.
  */
 export async function uninstall(
   host: Host,
@@ -13,7 +14,10 @@ export async function uninstall(
 ): Promise<void> {
   const landing = (await host.run(landingScript, { plain: true })).out.trim()
   const script = removeScript(landing || '/var/tmp/submarine-none', data)
-  const { code, err } = await host.run(script, { onLine, patienceMs: 300_000 })
+  const { code, err } = await host.run(script, { onLine, timeoutMs: 300_000 })
   if (code !== 0)
-    throw new HostError('step_failed', `the agent could not be removed: ${err.trim().split('\n').at(-1)}`)
+    throw new HostError(
+      'step_failed',
+      message('uninstall.failed', { output: err.trim().split('\n').at(-1) ?? '' }),
+    )
 }

@@ -1,53 +1,55 @@
-/** The way from a bare host to a node, in order. Each step finds out by itself whether it is done already. */
+import type { Message } from '../../contract/messages/catalog.ts'
+
+/** The titles of the installation steps, in order. Each step detects whether it has already been done. */
 export const stepTitles = {
-  upload: 'Send the agent',
-  verify: 'Check what arrived',
-  install: 'Install it',
-  settings: 'Write its settings',
-  start: 'Start it',
-  member: 'Wait until it takes part',
-  finish: 'Tidy up',
+  upload: 'Upload agent',
+  verify: 'Verify checksum',
+  install: 'Install agent',
+  settings: 'Write configuration',
+  start: 'Start agent',
+  member: 'Wait for node to join',
+  finish: 'Clean up',
 } as const
 export type StepId = keyof typeof stepTitles
 
-/** What happens, as plain data that may cross any border. */
+/** A progress event. It is plain data, so it can be sent to another process. */
 export type Progress =
   | {
       readonly type: 'step'
       readonly step: StepId
       readonly state: 'running' | 'done' | 'failed'
-      readonly detail: string | null
+      readonly detail: Message | null
     }
   | { readonly type: 'bytes'; readonly step: StepId; readonly done: number; readonly total: number }
   | { readonly type: 'line'; readonly step: StepId; readonly text: string }
 
-/** A new cluster, as soon as its first agent answers. */
+/** A newly created cluster whose first agent responds. */
 export interface Founded {
   readonly cluster: { readonly id: string; readonly name: string }
-  /** Where the agent answers: `https://10.0.0.5:7460`. */
+  /** The agent's URL, such as `https://10.0.0.5:7460`. */
   readonly origin: string
-  /** The cluster's CA certificate (PEM), had over SSH: to be trusted without asking anybody. */
+  /** The cluster's CA certificate (PEM). It was read over SSH, so it needs no confirmation. */
   readonly ca: string
   readonly user: 'admin'
-  /** Opens the cluster until another one is chosen. Kept on the host only until `signIn` is done. */
+  /** The admin's initial password. The host stores it only until the first login has finished. */
   readonly password: string
 }
 
-/** How the host becomes a node. */
+/** Whether the host creates a cluster or joins one. */
 export type Role =
   | {
       readonly kind: 'create'
       readonly clusterName: string
-      /** Signs in and keeps what it needs; when it is done, the password is nowhere but there. May be called again after a failure. */
+      /** Logs in and saves the login. Afterwards the password is deleted from the host. May be called again after a failure. */
       readonly signIn: (founded: Founded) => Promise<void>
     }
   | {
       readonly kind: 'join'
       /** Id of the cluster. */
       readonly cluster: string
-      /** A fresh one-use token; asked for only where the host has not joined yet. */
+      /** Returns a new single-use join token. Called only if the host has not joined yet. */
       readonly token: () => Promise<string>
-      /** Whether the cluster sees this node of that name as ready; asked until it does. */
+      /** Returns whether the node with this name is ready. Polled until it is. */
       readonly ready: (node: string) => Promise<boolean>
     }
 

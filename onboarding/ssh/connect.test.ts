@@ -65,7 +65,7 @@ test('another key than the known one is refused, and the command that forgets it
     code: 'host_key_changed',
     command: `ssh-keygen -R '[127.0.0.1]:${port}' -f '${known}'`,
   })
-  expect(changed.message).toMatch(/another key than before: SHA256:\S+, not SHA256:/)
+  expect(changed.message).toMatch(/Host key verification failed for \S+: expected SHA256:\S+, got SHA256:/)
   // Also when somebody "confirms" it.
   expect(await refusal({ hostKey: changed.hostKey?.fingerprint ?? '' })).toMatchObject({
     code: 'host_key_changed',
@@ -81,7 +81,7 @@ test('a wrong password is told, with what the host would take', async () => {
   const refused = await refusal({ hostKey, password: 'wrong' })
   expect(refused).toMatchObject({
     code: 'login_refused',
-    hint: 'Check user name, password and key. It takes: password, publickey.',
+    hint: 'Check the user name, password and SSH key. The host accepts: password, publickey.',
   })
   await expect(readFile(known)).rejects.toThrow('ENOENT')
 })
@@ -103,7 +103,7 @@ test('where nobody listens that is said', async () => {
   await server.close()
   expect(await refusal()).toMatchObject({
     code: 'unreachable',
-    message: `nothing listens at 127.0.0.1 port ${server.port}`,
+    message: `Cannot connect to 127.0.0.1 port ${server.port}: connection refused.`,
   })
   server = await startSshServer()
 })

@@ -6,6 +6,8 @@ import ssh2, {
   type Client,
   type ServerHostKeyAlgorithm,
 } from 'ssh2'
+import type { Message } from '../../contract/messages/catalog.ts'
+import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
 import { type HostKeyJudge, hostKeyJudge } from './host-key.ts'
 import { type Host, type Rights, runOn, tryPassword } from './host.ts'
@@ -14,9 +16,9 @@ import { authMethods, type Login } from './login.ts'
 import { knownName, parseTarget, type Target } from './target.ts'
 
 /**
- * Signs in and makes sure of root's rights. Throws HostError; with these codes the caller asks a person and connects
- * again: `host_key_unknown` (`error.hostKey`, then `login.hostKey`), `passphrase_needed`, `login_refused`,
- * `sudo_password_needed`. Keys that were confirmed are remembered in `knownHosts`; those in `~/.ssh/known_hosts` count too.
+ * Logs in over SSH and verifies root access. Throws HostError. For these codes, the caller asks the user and connects again:
+ * `host_key_unknown` (show `error.hostKey`, then pass `login.hostKey`), `passphrase_needed`, `login_refused` and
+ * `sudo_password_needed`. Confirmed host keys are saved in `knownHosts`; those in `~/.ssh/known_hosts` are also trusted.
  */
 export async function connect(login: Login, knownHosts: string): Promise<Host> {
   const target = parseTarget(login.target)
@@ -24,7 +26,7 @@ export async function connect(login: Login, knownHosts: string): Promise<Host> {
   const files = [knownHosts, path.join(os.homedir(), '.ssh/known_hosts')]
   const key = hostKeyJudge(name, await keysOf(name, files), login.hostKey, knownHosts)
   const { methods, locked } = await authMethods(login, target.user)
-  const client = await signIn(target, key, methods, locked)
+  const client = await logIn(target, key, methods, locked)
   try {
     await key.keep()
     const rights = await rightsOf(client, target, login.sudoPassword ?? login.password)
@@ -45,7 +47,7 @@ export async function connect(login: Login, knownHosts: string): Promise<Host> {
   }
 }
 
-function signIn(
+function logIn(
   target: Target,
   key: HostKeyJudge,
   methods: readonly AnyAuthMethod[],
@@ -56,11 +58,11 @@ function signIn(
   const left = [...methods]
   return new Promise((resolve, reject) => {
     client.on('ready', () => resolve(client))
-    // Also after the sign-in: what runs then hears of it by its own channel.
+    // The listener stays after the login. A running command learns of errors through its own channel.
     client.on('error', (error: Error & { level?: string }) =>
       reject(taken.refusal ?? explain(error, target, { tried: methods, by: taken.by, locked })),
     )
-    client.on('close', () => reject(new HostError('unreachable', `${target.host} ended the connection`)))
+    client.on('close', () => reject(unreachable(target, message('ssh.closed'))))
     client.connect({
       host: target.host,
       port: target.port,
@@ -77,7 +79,7 @@ function signIn(
       },
       authHandler: (methodsLeft: AuthenticationType[] | null, _partial, next) => {
         if (methodsLeft) taken.by = methodsLeft
-        // The first answer tells by which ways the host lets anybody in.
+        // The reply to "none" lists the authentication methods that the host accepts.
         if (!methodsLeft) return next({ type: 'none', username: target.user })
         const one = left.shift()
         next(one ?? (false as unknown as AuthenticationType))
@@ -97,59 +99,54 @@ function explain(
   target: Target,
   { tried, by, locked }: Attempt,
 ): HostError {
-  const at = `${target.host} port ${target.port}`
   if (error.level === 'client-authentication') {
     if (locked[0] !== undefined && !tried.some(({ type }) => type === 'password'))
-      return new HostError(
-        'passphrase_needed',
-        `${locked[0]} is protected by a passphrase, and ${at} took nothing else`,
-      )
-    const ways = by?.filter((one) => one !== 'none') ?? []
-    const takes = ways.length ? ` It takes: ${ways.join(', ')}.` : ''
-    const what = tried.length ? 'did not let' : 'was given no key and no password to let'
-    return new HostError('login_refused', `${at} ${what} ${target.user} in`, {
-      hint: `Check user name, password and key.${takes}`,
-      cause: error,
-    })
+      return new HostError('passphrase_needed', message('key.locked', { file: locked[0] }))
+    const methods = by?.filter((one) => one !== 'none').join(', ')
+    const hint = message('login_refused')
+    const at = { user: target.user, host: knownName(target) }
+    return new HostError(
+      'login_refused',
+      message(tried.length ? 'ssh.loginFailed' : 'ssh.noCredentials', at),
+      {
+        hint: methods ? message('ssh.methods', { hint, methods }) : hint,
+        cause: error,
+      },
+    )
   }
-  const reasons: Record<string, string> = {
-    ECONNREFUSED: `nothing listens at ${at}`,
-    ENOTFOUND: `there is no host named ${target.host}`,
-    EAI_AGAIN: `the name ${target.host} could not be looked up`,
-    EHOSTUNREACH: `there is no way to ${target.host}`,
-    ENETUNREACH: `there is no way to ${target.host}`,
-    ETIMEDOUT: `${at} does not answer`,
+  const reasons: Record<string, Message> = {
+    ECONNREFUSED: message('ssh.refused'),
+    ENOTFOUND: message('ssh.unknownName'),
+    EAI_AGAIN: message('ssh.dnsFailure'),
+    EHOSTUNREACH: message('ssh.noRoute'),
+    ENETUNREACH: message('ssh.noRoute'),
+    ETIMEDOUT: message('ssh.timeout'),
   }
   const reason =
-    reasons[error.code ?? ''] ??
-    (error.level === 'client-timeout' ? `${at} does not answer` : `${at}: ${error.message}`)
-  return new HostError('unreachable', reason, { cause: error })
+    reasons[error.code ?? ''] ?? (error.level === 'client-timeout' ? message('ssh.timeout') : error.message)
+  return unreachable(target, reason, error)
 }
 
-/** Finds out how to become root, without asking for more than is needed. */
+const unreachable = ({ host, port }: Target, reason: Message | string, cause?: Error): HostError =>
+  new HostError('unreachable', message('ssh.cannotConnect', { host, port, reason }), { cause })
+
+/** Finds out how to become root, and uses the password only if sudo requires it. */
 async function rightsOf(client: Client, target: Target, password: string | undefined): Promise<Rights> {
   const who = await runOn(client, { kind: 'root' }, 'id -u')
   if (who.out.trim() === '0') return { kind: 'root' }
   const free = await runOn(client, { kind: 'sudo' }, 'id -u')
   if (free.out.trim() === '0') return { kind: 'sudo' }
-  const at = `${target.user} on ${target.host}`
+  const at = { user: target.user, host: target.host }
   if (free.code === 127)
-    throw new HostError(
-      'sudo_refused',
-      `there is no sudo on ${target.host}, and ${target.user} is not root`,
-      { hint: 'Sign in as root, or install sudo there.' },
-    )
-  if (password === undefined)
-    throw new HostError('sudo_password_needed', `sudo asks for the password of ${at}`)
+    throw new HostError('sudo_refused', message('sudo.missing', at), { hint: message('sudo.missingHint') })
+  if (password === undefined) throw new HostError('sudo_password_needed', message('sudo.passwordNeeded', at))
   const asked = await tryPassword(client, password)
   if (asked.out.trim() === '0') return { kind: 'sudo password', password }
   if (/not in the sudoers|may not run sudo|not allowed/i.test(asked.err))
-    throw new HostError('sudo_refused', `${at} may not use sudo`, {
+    throw new HostError('sudo_refused', message('sudo.denied', at), {
       command: `usermod -aG sudo '${target.user}'`,
     })
   if (/tty/i.test(asked.err))
-    throw new HostError('sudo_refused', `sudo on ${target.host} wants a terminal`, {
-      hint: 'Take "Defaults requiretty" out of its sudoers file, or sign in as root.',
-    })
-  throw new HostError('sudo_password_needed', `sudo refused the password of ${at}`)
+    throw new HostError('sudo_refused', message('sudo.tty', at), { hint: message('sudo.ttyHint') })
+  throw new HostError('sudo_password_needed', message('sudo.wrongPassword', at))
 }

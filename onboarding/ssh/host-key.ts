@@ -1,13 +1,14 @@
+import { message } from '../../contract/messages/hosts.ts'
 import { HostError, type HostKey } from '../host-error.ts'
 import { algorithmOf, fingerprintOf, type KnownKey, remember } from './known-hosts.ts'
 
-/** Decides whether the host is the one that is meant. */
+/** Verifies the key that a host presents. */
 export interface HostKeyJudge {
-  /** Undefined: it is. */
+  /** Returns an error if the key is not trusted. */
   readonly judge: (key: Buffer) => HostError | undefined
-  /** Keeps a key that was confirmed, once the host has let us in. */
+  /** Saves a newly confirmed key. Call it after the login has succeeded. */
   readonly keep: () => Promise<void>
-  /** What to ask the host for: the kinds of keys that are known. */
+  /** The host key algorithms to prefer: those of the known keys. */
   readonly algorithms: readonly string[]
 }
 
@@ -24,21 +25,25 @@ export function hostKeyJudge(
     const same = known.filter((one) => one.key === text)
     const revoked = same.find((one) => one.revoked)
     if (revoked)
-      return new HostError('host_key_changed', `${name} shows a key that was revoked in ${revoked.file}`, {
-        hostKey: shown,
-      })
+      return new HostError(
+        'host_key_changed',
+        message('hostKey.revoked', { host: name, file: revoked.file }),
+        {
+          hostKey: shown,
+        },
+      )
     if (same.length > 0) return undefined
     const other = known.find((one) => !one.revoked)
     if (other) return changed(shown, other)
     if (confirmed === undefined)
-      return new HostError('host_key_unknown', `${name} is not known yet; its key is ${shown.fingerprint}`, {
+      return new HostError('host_key_unknown', message('hostKey.unknown', shown), {
         hostKey: shown,
       })
     if (confirmed !== shown.fingerprint)
       return new HostError(
         'host_key_changed',
-        `${name} shows the key ${shown.fingerprint}, not the confirmed ${confirmed}`,
-        { hostKey: shown, hint: 'Somebody may stand between you and the host. Nothing was sent.' },
+        message('hostKey.mismatch', { ...shown, expected: confirmed }),
+        { hostKey: shown, hint: message('hostKey.mismatchHint') },
       )
     fresh = key
     return undefined
@@ -56,6 +61,6 @@ const signaturesOf = (algorithm: string): string[] =>
 const changed = (shown: HostKey, known: KnownKey): HostError =>
   new HostError(
     'host_key_changed',
-    `${shown.host} shows another key than before: ${shown.fingerprint}, not ${fingerprintOf(Buffer.from(known.key, 'base64'))}`,
+    message('hostKey.mismatch', { ...shown, expected: fingerprintOf(Buffer.from(known.key, 'base64')) }),
     { hostKey: shown, command: `ssh-keygen -R '${shown.host}' -f '${known.file}'` },
   )

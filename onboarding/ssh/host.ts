@@ -1,7 +1,8 @@
 import type { Client, ClientChannel } from 'ssh2'
+import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
 
-/** How a command ended, and what it wrote. */
+/** The exit code and output of a command. */
 export interface Ended {
   readonly code: number
   readonly out: string
@@ -9,27 +10,27 @@ export interface Ended {
 }
 
 export interface RunOptions {
-  /** As the user who signed in, not as root. */
+  /** Runs the script as the login user instead of root. */
   readonly plain?: boolean
-  /** Given each line as it is written, of both streams. */
+  /** Receives each line of stdout and stderr as it is written. */
   readonly onLine?: (line: string) => void
-  /** After so long it counts as hanging. Default: a minute. */
-  readonly patienceMs?: number
+  /** The time limit in milliseconds. Default: one minute. */
+  readonly timeoutMs?: number
 }
 
-/** How commands become root's. */
+/** How commands get root privileges. */
 export type Rights =
   { readonly kind: 'root' | 'sudo' } | { readonly kind: 'sudo password'; readonly password: string }
 
-/** A host that we are signed in to, with root's rights. */
+/** An open SSH connection to a host, with root access. */
 export interface Host {
-  /** As it was asked for: `lab@10.0.0.5`. */
+  /** The address as the user gave it, such as `lab@10.0.0.5`. */
   readonly target: string
   readonly user: string
   readonly rights: Rights['kind']
   /** The host's own address in the network in which it was reached. */
   readonly address: string
-  /** Runs a POSIX shell script, whatever shell the user has. Throws HostError only where the host does not answer. */
+  /** Runs a POSIX shell script, whatever the user's shell is. Throws HostError only on a timeout or a lost connection. */
   readonly run: (script: string, options?: RunOptions) => Promise<Ended>
   readonly client: Client
   readonly close: () => void
@@ -43,9 +44,9 @@ const prefix: Record<Rights['kind'], string> = {
   // -k: the password is asked for each time, so that its line never becomes part of the script.
   'sudo password': 'env LC_ALL=C sudo -k -S -p "" --',
 }
-/** What is root's is found also where a user's PATH does not lead; what programs say is in English, so that we understand it. */
-const surroundings = 'PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin LC_ALL=C; export PATH LC_ALL\n'
-/** What the user's own start files print comes before it, and is none of ours. */
+/** Adds the sbin directories to PATH, and selects the C locale so that output can be parsed. */
+const environment = 'PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin LC_ALL=C; export PATH LC_ALL\n'
+/** Marks the start of our output. Anything before it comes from the user's shell startup files. */
 const begins = 'submarine: begins'
 
 export async function runOn(
@@ -56,12 +57,12 @@ export async function runOn(
 ): Promise<Ended> {
   const own: Rights = options.plain ? { kind: 'root' } : rights
   const password = own.kind === 'sudo password' ? `${own.password}\n` : ''
-  const input = `${password}${surroundings}echo '${begins}'\n${script}\n`
+  const input = `${password}${environment}echo '${begins}'\n${script}\n`
   const what = script.trim().split('\n')[0] ?? ''
   return exchange(client, { command: `${prefix[own.kind]} ${shell}`, input, what }, options)
 }
 
-/** Whether sudo takes the password. It gets nothing else to read: it would try each further line as one more password. */
+/** Tests a sudo password. Nothing else is sent, because sudo would try each further line as another password. */
 export function tryPassword(client: Client, password: string): Promise<Ended> {
   const command = `${prefix['sudo password']} sh -c 'echo "${begins}"; id -u'`
   return exchange(client, { command, input: `${password}\n`, what: 'sudo' })
@@ -70,14 +71,14 @@ export function tryPassword(client: Client, password: string): Promise<Ended> {
 interface Exchange {
   readonly command: string
   readonly input: string
-  /** What people know it by. */
+  /** Names the command in error messages. */
   readonly what: string
 }
 
 async function exchange(
   client: Client,
   { command, input, what }: Exchange,
-  { onLine, patienceMs = 60_000 }: RunOptions = {},
+  { onLine, timeoutMs = 60_000 }: RunOptions = {},
 ): Promise<Ended> {
   const channel = await open(client, command)
   const ended = collect(channel, onLine)
@@ -85,17 +86,21 @@ async function exchange(
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
-      reject(new HostError('not_answering', `a command did not end within ${patienceMs / 1000} s: ${what}`))
+      reject(
+        new HostError(
+          'not_answering',
+          message('ssh.commandTimeout', { seconds: timeoutMs / 1000, command: what }),
+        ),
+      )
       channel.close()
-    }, patienceMs)
+    }, timeoutMs)
   })
   return Promise.race([ended, late]).finally(() => clearTimeout(timer))
 }
 
 const open = (client: Client, command: string): Promise<ClientChannel> =>
   new Promise((resolve, reject) => {
-    const lost = (cause?: Error) =>
-      reject(new HostError('connection_lost', 'the connection to the host ended', { cause }))
+    const lost = (cause?: Error) => reject(new HostError('connection_lost', message('ssh.lost'), { cause }))
     try {
       client.exec(command, (error, channel) => (error ? lost(error) : resolve(channel)))
     } catch (error) {
@@ -104,11 +109,11 @@ const open = (client: Client, command: string): Promise<ClientChannel> =>
   })
 
 function collect(channel: ClientChannel, onLine: ((line: string) => void) | undefined): Promise<Ended> {
-  const said = { out: '', err: '' }
-  const read = (stream: NodeJS.ReadableStream, name: keyof typeof said) => {
+  const output = { out: '', err: '' }
+  const read = (stream: NodeJS.ReadableStream, name: keyof typeof output) => {
     let rest = ''
     const take = (text: string) => {
-      said[name] += text
+      output[name] += text
       if (!onLine) return
       const lines = (rest + text).split('\n')
       rest = lines.pop() ?? ''
@@ -123,14 +128,14 @@ function collect(channel: ClientChannel, onLine: ((line: string) => void) | unde
     channel.on('exit', (status: number | null) => (code = status ?? 128))
     channel.on('error', () => undefined)
     channel.on('close', () => {
-      // Without a word about its end the command was not heard to end: the connection did.
-      if (code === undefined) reject(new HostError('connection_lost', 'the connection to the host ended'))
-      else resolve({ code, ...said })
+      // No exit status means that the connection was lost.
+      if (code === undefined) reject(new HostError('connection_lost', message('ssh.lost')))
+      else resolve({ code, ...output })
     })
   })
 }
 
-/** Only what comes after the line that says where our output begins, however it is cut into pieces. */
+/** Passes on only the text after the start marker, however the output is split into chunks. */
 function afterGreeting(take: (text: string) => void): (text: string) => void {
   let greeting: string | undefined = ''
   return (text) => {

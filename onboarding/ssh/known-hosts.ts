@@ -4,14 +4,14 @@ import path from 'node:path'
 
 export interface KnownKey {
   readonly algorithm: string
-  /** Base64, as it stands in the file. */
+  /** The key in Base64, as in the file. */
   readonly key: string
-  /** The file that says so. */
+  /** The file that lists the key. */
   readonly file: string
   readonly revoked: boolean
 }
 
-/** The keys that these files (known_hosts of OpenSSH) have for a host, also under hashed names. Files may be absent. */
+/** Returns a host's keys from these OpenSSH known_hosts files, including hashed entries. Missing files are ignored. */
 export async function keysOf(name: string, files: readonly string[]): Promise<KnownKey[]> {
   const found: KnownKey[] = []
   for (const file of files)
@@ -19,7 +19,7 @@ export async function keysOf(name: string, files: readonly string[]): Promise<Kn
       const words = line.trim().split(/\s+/)
       const mark = words[0]?.startsWith('@') ? words.shift() : undefined
       const [names, algorithm, key] = words
-      // A certificate authority vouches for certificates, which are not asked for.
+      // Host certificates are never requested, so CA entries do not apply.
       if (!names || !algorithm || !key || names.startsWith('#') || mark === '@cert-authority') continue
       if (names.split(',').some((one) => isNamed(one, name)))
         found.push({ algorithm, key, file, revoked: mark === '@revoked' })
@@ -40,9 +40,9 @@ export async function remember(file: string, name: string, algorithm: string, ke
   await appendFile(file, `${name} ${algorithm} ${key}\n`, { mode: 0o600 })
 }
 
-/** As `ssh-keygen -l` prints it. */
+/** Returns a key's fingerprint as `ssh-keygen -l` prints it. */
 export const fingerprintOf = (key: Buffer): string =>
   `SHA256:${createHash('sha256').update(key).digest('base64').replace(/=+$/, '')}`
 
-/** A public key begins with the name of its algorithm, and the length of that. */
+/** Returns a public key's algorithm, which is its first length-prefixed field. */
 export const algorithmOf = (key: Buffer): string => key.subarray(4, 4 + key.readUInt32BE(0)).toString()

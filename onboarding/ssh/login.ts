@@ -3,19 +3,20 @@ import os from 'node:os'
 import path from 'node:path'
 import type { AnyAuthMethod } from 'ssh2'
 import ssh2 from 'ssh2'
+import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
 
-/** How somebody signs in to a host. Passwords are sent to that host alone, and kept nowhere. */
+/** The credentials for a host. Passwords are sent only to that host, and are never stored. */
 export interface Login {
   /** `user@host` or `user@host:port`. */
   readonly target: string
-  /** Path of a private key. Default: what the SSH agent has, and the usual files in `~/.ssh`. */
+  /** The path of a private key. Default: the SSH agent's keys and the standard files in `~/.ssh`. */
   readonly identity?: string
   readonly passphrase?: string
   readonly password?: string
-  /** What sudo asks for. Default: `password`. */
+  /** The sudo password. Default: `password`. */
   readonly sudoPassword?: string
-  /** The fingerprint (`SHA256:…`) that somebody confirmed, for a host that is not known yet. */
+  /** The fingerprint (`SHA256:…`) that the user confirmed for an unknown host. */
   readonly hostKey?: string
   /** Socket of the SSH agent. Default: SSH_AUTH_SOCK; null: none. */
   readonly agentSocket?: string | null
@@ -23,7 +24,10 @@ export interface Login {
 
 const usual = ['id_ed25519', 'id_ecdsa', 'id_rsa']
 
-/** What is tried, one after the other: what was named first, since a host gives up after some attempts. */
+/**
+ * Returns the authentication methods in the order to try them, and the key files that need a passphrase. Explicit
+ * credentials come first, because hosts limit the number of attempts.
+ */
 export async function authMethods(
   login: Login,
   user: string,
@@ -61,18 +65,21 @@ type Key = ssh2.ParsedKey
 
 async function namedKey(file: string, passphrase: string | undefined): Promise<Key> {
   const key = await readKey(file, passphrase).catch((cause: Error) => {
-    throw new HostError('identity_unreadable', `cannot use ${file}: ${cause.message}`, { cause })
+    throw new HostError('identity_unreadable', message('key.unreadable', { file, reason: cause.message }), {
+      cause,
+    })
   })
   if (key !== 'locked') return key
-  const message =
-    passphrase === undefined ? `${file} is protected by a passphrase` : `the passphrase does not open ${file}`
-  throw new HostError('passphrase_needed', message)
+  throw new HostError(
+    'passphrase_needed',
+    message(passphrase === undefined ? 'key.locked' : 'key.wrongPassphrase', { file }),
+  )
 }
 
 async function readKey(file: string, passphrase: string | undefined): Promise<Key | 'locked'> {
   const parsed = ssh2.utils.parseKey(await readFile(file), passphrase)
   if (!(parsed instanceof Error)) {
-    if (!parsed.isPrivateKey()) throw new Error('it is a public key')
+    if (!parsed.isPrivateKey()) throw new Error('expected a private key, got a public key')
     return parsed
   }
   if (/passphrase|decrypt|integrity|bad decrypt/i.test(parsed.message)) return 'locked'

@@ -1,14 +1,18 @@
 import os from 'node:os'
+import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
 
-/** Where a host is, and as whom one signs in there. */
+/** An SSH address and user name. */
 export interface Target {
   readonly user: string
   readonly host: string
   readonly port: number
 }
 
-/** `user@host:port`; without a user it is this machine's, without a port 22. An IPv6 address with a port stands in brackets. */
+/**
+ * Parses `[user@]host[:port]`. The defaults are the local user and port 22. An IPv6 address with a port needs brackets.
+ * Throws HostError `bad_target`.
+ */
 export function parseTarget(text: string): Target {
   const found =
     /^(?:([^@\s:/]+)@)?(?:\[([0-9a-fA-F:.%\w]+)\]|([^@\s[\]:/]+)|([0-9a-fA-F]*:[0-9a-fA-F:.]*:[0-9a-fA-F.]*))(?::(\d{1,5}))?$/.exec(
@@ -17,9 +21,9 @@ export function parseTarget(text: string): Target {
   const host = found?.[2] ?? found?.[3] ?? found?.[4]
   const port = Number(found?.[5] ?? 22)
   if (!found || !host || host.startsWith('-') || port < 1 || port > 65_535)
-    throw new HostError('bad_target', `not an address to sign in to: ${JSON.stringify(text)}`)
+    throw new HostError('bad_target', message('ssh.badTarget', { text: JSON.stringify(text) }))
   return { user: found[1] ?? os.userInfo().username, host, port }
 }
 
-/** As known_hosts names it: the port only where it is another than 22. */
+/** Returns the host's name as known_hosts has it, which omits port 22. */
 export const knownName = ({ host, port }: Target): string => (port === 22 ? host : `[${host}]:${port}`)

@@ -1,9 +1,10 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import type { Client, SFTPWrapper } from 'ssh2'
+import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
 
 const chunk = 32 * 1024
-/** So many writes are on their way at once: a host some milliseconds away is no slower than one next door. */
+/** The number of concurrent writes, which hides network latency. */
 const window = 64
 
 export interface File {
@@ -13,13 +14,13 @@ export interface File {
 }
 
 /**
- * Sends a file, or what is lacking of it, and tells how far it is. What an earlier run sent counts, but for its last
- * writes, which may have holes. Throws HostError.
+ * Uploads a file over SFTP and reports the bytes sent. It resumes a partial upload, but resends the last window of writes,
+ * which may have holes. Throws HostError.
  */
 export async function upload(client: Client, file: File, progress: (done: number) => void): Promise<void> {
   const lost = Promise.withResolvers<never>()
-  const giveUp = () => lost.reject(new HostError('connection_lost', 'the connection to the host ended'))
-  // What was on its way then is called back by nobody.
+  const giveUp = () => lost.reject(new HostError('connection_lost', message('ssh.lost')))
+  // ssh2 never calls back the writes that were in flight when the connection closed.
   client.once('close', giveUp)
   await Promise.race([send(client, file, progress), lost.promise]).finally(() => client.off('close', giveUp))
 }
@@ -75,8 +76,8 @@ async function sendFrom(
 const openSftp = (client: Client): Promise<SFTPWrapper> =>
   call<SFTPWrapper>((done) => client.sftp(done)).catch((cause: unknown) => {
     if (cause instanceof HostError && cause.code === 'connection_lost') throw cause
-    throw new HostError('step_failed', 'the host takes no files over SSH', {
-      hint: 'Its sshd_config needs the line: Subsystem sftp internal-sftp',
+    throw new HostError('step_failed', message('upload.noSftp'), {
+      hint: message('upload.noSftpHint'),
       cause,
     })
   })
@@ -97,12 +98,16 @@ function call<T>(begin: (done: (error: Error | null | undefined, value: T) => vo
   })
 }
 
-/** SFTP has one code for everything that a disk may say. */
+/** SFTP has a single status code for all disk errors. */
 function explained(error: Error & { code?: unknown }): HostError {
   if (/no response|not connected|channel|closed/i.test(error.message))
-    return new HostError('connection_lost', 'the connection to the host ended', { cause: error })
-  return new HostError('disk_full', `the host could not write what it was sent: ${error.message}`, {
-    command: 'df -h /var/tmp',
-    cause: error,
-  })
+    return new HostError('connection_lost', message('ssh.lost'), { cause: error })
+  return new HostError(
+    'disk_full',
+    message('upload.cannotWrite', { path: '/var/tmp', output: error.message }),
+    {
+      command: 'df -h /var/tmp',
+      cause: error,
+    },
+  )
 }

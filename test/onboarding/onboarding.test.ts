@@ -77,7 +77,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     )
     const { code, stderr } = await submarine('host', 'check', spare.target, ...ways)
     expect(code).toBe(1)
-    expect(stderr).toMatch(/failed +Port 7460 +taken by perl .*\n.*\n +on the host, as root: kill \d+/)
+    expect(stderr).toMatch(/failed +Port 7460 +in use by perl .*\n.*\n +on the host, as root: kill \d+/)
     expect(stderr).toMatch(/failed +Disk +50 MiB free in \/var\/tmp\n.*\n +on the host, as root: du /)
     expect(stderr).toMatch(/failed +Docker Engine +not installed\n/)
     await spare.run('umount /var/tmp; pkill perl')
@@ -87,11 +87,14 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     const wrong = path.join(folder, 'wrong')
     await writeFile(wrong, 'wrong\n')
     const refused = await submarine('host', 'check', spare.target, '--password-file', wrong)
-    expect(refused).toMatchObject({ code: 4, stderr: expect.stringContaining('did not let lab in') })
+    expect(refused).toMatchObject({
+      code: 4,
+      stderr: expect.stringContaining('SSH authentication failed for lab'),
+    })
     const sudo = await submarine('host', 'check', spare.target, ...ways, '--sudo-password-file', wrong)
     expect(sudo).toMatchObject({
       code: 4,
-      stderr: expect.stringContaining('sudo refused the password of lab'),
+      stderr: expect.stringContaining('Incorrect sudo password for lab'),
     })
     const guest = await submarine('host', 'check', `guest@${spare.address}`, ...ways)
     expect(guest).toMatchObject({

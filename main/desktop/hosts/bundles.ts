@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
+import { message } from '../../../contract/messages/hosts.ts'
 import {
   type Bundle,
   findBundles,
@@ -34,12 +35,12 @@ export function bundlesIn(folders: readonly string[]): Bundles {
       const platform = await platformOn(host)
       const file = (await findBundles(folders)).get(platform)
       if (file) return open(file)
-      throw new HostError('bundle_unreadable', `there is no agent for ${platform} in this app`)
+      throw new HostError('bundle_unreadable', message('bundle.missing', { platform }))
     },
   }
 }
 
 const keyBeside = (file: string): Promise<string> =>
   readFile(path.join(path.dirname(file), 'submarine-release.pub'), 'utf8').catch((cause: unknown) => {
-    throw new HostError('bundle_not_signed', `${file} lies there without the key of its release`, { cause })
+    throw new HostError('bundle_not_signed', message('bundle.noKey', { file }), { cause })
   })

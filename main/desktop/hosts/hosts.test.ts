@@ -2,6 +2,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { message, verbatim } from '../../../contract/messages/hosts.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import {
   type Check,
@@ -19,7 +20,7 @@ const good: Check = {
   id: 'docker',
   title: 'Docker Engine',
   state: 'ok',
-  what: 'Docker 27',
+  what: verbatim('Docker 27'),
   why: null,
   command: null,
   fixable: false,
@@ -27,7 +28,7 @@ const good: Check = {
 const bad: Check = {
   ...good,
   state: 'failed',
-  what: 'not running',
+  what: message('docker.stopped'),
   command: 'service docker start',
   fixable: true,
 }
@@ -73,7 +74,7 @@ class DoubleHosts {
       show: (event: Progress) => void = () => undefined,
     ) => {
       show({ type: 'step', step: 'upload', state: 'running', detail: null })
-      if (this.fails.has(target)) throw new HostError('connection_lost', 'the connection to the host ended')
+      if (this.fails.has(target)) throw new HostError('connection_lost', message('ssh.lost'))
       await this.sending
       if (role.kind === 'join') this.tokens.push(await role.token())
       const cluster = { id: 'c1', name: role.kind === 'create' ? role.clusterName : 'lab' }
@@ -147,11 +148,11 @@ describe('hosts on their way into a cluster', () => {
   it('ask for a password once, and for each host’s own key', async () => {
     double.wants = ({ hostKey, sudoPassword }) =>
       hostKey === undefined
-        ? new HostError('host_key_unknown', 'new', {
+        ? new HostError('host_key_unknown', verbatim('new'), {
             hostKey: { host: 'a', algorithm: 'x', fingerprint: 'SHA256:a' },
           })
         : sudoPassword === undefined
-          ? new HostError('sudo_password_needed', 'sudo asks')
+          ? new HostError('sudo_password_needed', verbatim('sudo asks'))
           : undefined
     const hosts = open()
     hosts.add({ target: 'lab@a' })

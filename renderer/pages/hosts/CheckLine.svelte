@@ -3,9 +3,10 @@
   import CircleCheck from '@lucide/svelte/icons/circle-check'
   import CircleHelp from '@lucide/svelte/icons/circle-question-mark'
   import CircleX from '@lucide/svelte/icons/circle-x'
+  import { render } from '../../../contract/messages/hosts.ts'
   import type { HostCheck } from '../../../main/bridge/hosts.ts'
   import { askDesktop } from '../../api/desktop.ts'
-  import { spokenOfHost } from '../../messages/host-speech.ts'
+  import { language } from '../../messages/language.ts'
   import { checkNames, checkStates, t } from '../../messages/hosts.ts'
   import Button from '../../ui/Button.svelte'
   import CleanHost from './CleanHost.svelte'
@@ -32,10 +33,10 @@
     <p class="line">
       <span class="name">{name}</span>
       <span class="visually-hidden">{checkStates[check.state]}:</span>
-      <span class="what">{spokenOfHost(check.what)}</span>
+      <span class="what">{render(check.what, language)}</span>
     </p>
     {#if check.state !== 'ok'}
-      {#if check.why}<p class="why">{spokenOfHost(check.why)}</p>{/if}
+      {#if check.why}<p class="why">{render(check.why, language)}</p>{/if}
       {#if check.command}<Command text={check.command} />{/if}
       <div class="actions">
         {#if check.fixable}

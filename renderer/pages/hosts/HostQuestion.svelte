@@ -1,7 +1,8 @@
 <script lang="ts">
+  import { render } from '../../../contract/messages/hosts.ts'
   import type { HostQuestion } from '../../../main/bridge/hosts.ts'
   import { askDesktop } from '../../api/desktop.ts'
-  import { spokenOfHost } from '../../messages/host-speech.ts'
+  import { language } from '../../messages/language.ts'
   import { t } from '../../messages/hosts.ts'
   import Button from '../../ui/Button.svelte'
   import CopyButton from '../../ui/CopyButton.svelte'
@@ -39,7 +40,7 @@
     <Command text="for key in /etc/ssh/ssh_host_*.pub; do ssh-keygen -lf $key; done" />
     <div><Button kind="primary" type="submit">{t.itIs}</Button></div>
   {:else}
-    <p>{spokenOfHost(question.message)}</p>
+    <p>{render(question.message, language)}</p>
     <Field label={question.kind === 'passphrase' ? t.passphrase : t.password} hint={t.askedOnce}>
       {#snippet children(control)}
         <input {...control} bind:value={secret} type="password" autocomplete="off" required />

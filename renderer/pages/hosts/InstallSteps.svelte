@@ -3,8 +3,9 @@
   import CircleDashed from '@lucide/svelte/icons/circle-dashed'
   import CircleX from '@lucide/svelte/icons/circle-x'
   import LoaderCircle from '@lucide/svelte/icons/loader-circle'
+  import { render } from '../../../contract/messages/hosts.ts'
   import type { HostView } from '../../../main/bridge/hosts.ts'
-  import { spokenOfHost } from '../../messages/host-speech.ts'
+  import { language } from '../../messages/language.ts'
   import { stepNames, t } from '../../messages/hosts.ts'
   import { bytes } from '../../ui/format.ts'
   import Meter from '../../ui/Meter.svelte'
@@ -27,7 +28,7 @@
       <span class="icon"><Icon size={15} /></span>
       <div>
         {id === 'member' && waits ? t.waitsForYou : name}
-        {#if detail}<small>{spokenOfHost(detail)}</small>{/if}
+        {#if detail}<small>{render(detail, language)}</small>{/if}
         {#if id === 'upload' && state === 'running' && host.sent}
           {@const { done, total } = host.sent}
           <Meter slim bare label={name} value={done / total} text={t.sent(bytes(done), bytes(total))} />

@@ -1,6 +1,7 @@
 <script lang="ts">
+  import { render } from '../../../contract/messages/hosts.ts'
   import type { HostTrouble } from '../../../main/bridge/hosts.ts'
-  import { spokenOfHost } from '../../messages/host-speech.ts'
+  import { language } from '../../messages/language.ts'
   import { t } from '../../messages/hosts.ts'
   import ProblemView from '../../ui/ProblemView.svelte'
   import Command from './Command.svelte'
@@ -8,8 +9,8 @@
   const { trouble }: { trouble: HostTrouble } = $props()
   const problem = $derived({
     ...trouble,
-    message: spokenOfHost(trouble.message),
-    hint: spokenOfHost(trouble.hint),
+    message: render(trouble.message, language),
+    hint: render(trouble.hint, language),
   })
 </script>
 
