@@ -18,7 +18,7 @@ function apiOver(...answers: (() => Response)[]) {
       asked.push({ path, key: (init.headers as Record<string, string>)['idempotency-key'] })
       return (answers.length > 1 ? answers.shift() : answers[0])?.() ?? page()
     },
-    onSignedOut: () => signedOut++,
+    onLoggedOut: () => signedOut++,
     withoutLeader: () => leaderless,
     sleep: async () => {},
   })

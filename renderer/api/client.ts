@@ -12,7 +12,7 @@ import { type RouteId, routes } from '../../contract/api/routes.ts'
 import { t } from '../messages/api.ts'
 import { language } from '../messages/language.ts'
 import { translated } from '../messages/problems.ts'
-import { isPassing, Silence, type Sleep, withRetry } from './retry.ts'
+import { isTransient, NoResponseError, type Sleep, withRetry } from './retry.ts'
 
 /** Routes whose reads any agent can answer from its own copy when no leader is there. */
 type LocallyReadable =
@@ -38,20 +38,20 @@ export interface Api extends Client {
 export interface ApiPorts {
   readonly send: Send
   /** Called on every 401 but the sign-in's own. */
-  readonly onSignedOut: () => void
+  readonly onLoggedOut: () => void
   /** No leader is there, as far as is known: to ask for a strong read would be in vain. */
   readonly withoutLeader?: () => boolean
   readonly sleep?: Sleep
 }
 
 /** The contract's client for a person in front of it: passing failures are retried where a repeat cannot do harm. */
-export function createApi({ send, onSignedOut, withoutLeader, sleep }: ApiPorts): Api {
+export function createApi({ send, onLoggedOut, withoutLeader, sleep }: ApiPorts): Api {
   const client = createClient(send)
   const guard = async <T>(operation: Promise<T>): Promise<T> => {
     try {
       return await operation
     } catch (error) {
-      if (error instanceof ProblemError && error.code === 'unauthenticated') onSignedOut()
+      if (error instanceof ProblemError && error.code === 'unauthenticated') onLoggedOut()
       throw error
     }
   }
@@ -75,7 +75,7 @@ export function createApi({ send, onSignedOut, withoutLeader, sleep }: ApiPorts)
       try {
         yield* client.events(id, input)
       } catch (error) {
-        if (error instanceof ProblemError && error.code === 'unauthenticated') onSignedOut()
+        if (error instanceof ProblemError && error.code === 'unauthenticated') onLoggedOut()
         throw error
       }
     },
@@ -89,7 +89,7 @@ export function createApi({ send, onSignedOut, withoutLeader, sleep }: ApiPorts)
       try {
         return { value: await guard(client.call(id, input)), old: false }
       } catch (error) {
-        if (!isPassing(error)) throw error
+        if (!isTransient(error)) throw error
         return own()
       }
     },
@@ -102,7 +102,7 @@ export const sameOrigin: Send = async (path, init) => {
     return await fetch(path, { ...init, credentials: 'same-origin' })
   } catch (cause) {
     if (init.signal?.aborted) throw cause
-    throw new Silence(t.silent, { hint: t.silentHint, cause })
+    throw new NoResponseError(t.silent, { hint: t.silentHint, cause })
   }
 }
 

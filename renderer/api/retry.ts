@@ -19,14 +19,14 @@ export const sleep: Sleep = (ms, signal) =>
 export const backOff = (failures: number): number => Math.min(8000, 400 * 2 ** Math.min(failures, 10))
 
 /** The agent behind the page gave no answer at all. */
-export class Silence extends ProblemError {
+export class NoResponseError extends ProblemError {
   constructor(message: string, options: { hint: string; cause: unknown }) {
     super('node_unreachable', message, options)
   }
 }
 
-export const isPassing = (error: unknown): error is ProblemError =>
-  error instanceof Silence || passesByItself(error)
+export const isTransient = (error: unknown): error is ProblemError =>
+  error instanceof NoResponseError || passesByItself(error)
 
 export interface RetryOptions {
   readonly attempts: number
@@ -39,7 +39,7 @@ export async function withRetry<T>(operation: () => Promise<T>, options: RetryOp
     try {
       return await operation()
     } catch (error) {
-      if (!isPassing(error) || failures + 1 >= options.attempts || options.signal?.aborted) throw error
+      if (!isTransient(error) || failures + 1 >= options.attempts || options.signal?.aborted) throw error
       await (options.sleep ?? sleep)(backOff(failures), options.signal)
     }
 }

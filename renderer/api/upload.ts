@@ -3,7 +3,7 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { t } from '../messages/api.ts'
 
 /** A `Send` that tells how much of a body is sent: `fetch` does not. `signal` aborts it. */
-export const sendingWith =
+export const sendWithProgress =
   (told: (bytes: number) => void): Send =>
   (path, init) =>
     new Promise((resolve, reject) => {

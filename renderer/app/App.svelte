@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import { createApi, sameOrigin } from '../api/client.ts'
-  import SignIn from '../pages/sign-in/SignIn.svelte'
+  import LoginPage from '../pages/login/LoginPage.svelte'
   import { Batches } from '../state/batches.svelte.ts'
   import { ClusterState } from '../state/cluster.svelte.ts'
   import { Notices } from '../state/notices.svelte.ts'
@@ -10,14 +10,14 @@
   import { Uploads } from '../state/uploads.svelte.ts'
   import Toasts from '../ui/Toasts.svelte'
   import { setConsole } from './context.ts'
-  import { letters } from './letters.ts'
-  import Opening from './Opening.svelte'
+  import { loadFonts } from './load-fonts.ts'
+  import Splash from './Splash.svelte'
   import { Router } from './router.svelte.ts'
   import Shell from './Shell.svelte'
 
   const api = createApi({
     send: sameOrigin,
-    onSignedOut: () => login.ended(),
+    onLoggedOut: () => login.ended(),
     withoutLeader: () => cluster.withoutLeader,
   })
   const login = new Login(api)
@@ -42,11 +42,11 @@
   /** The first sight is drawn once and whole, unless the cluster takes longer than this to say what is in it, ms. */
   const patience = 300
   let waited = $state(false)
-  let lettered = $state(false)
-  void letters().then(() => (lettered = true))
+  let fontsLoaded = $state(false)
+  void loadFonts().then(() => (fontsLoaded = true))
 
   $effect(() => {
-    if (login.status !== 'signed-in') return
+    if (login.status !== 'logged-in') return
     untrack(() => cluster.start())
     const timer = setTimeout(() => (waited = true), patience)
     return () => {
@@ -59,11 +59,11 @@
   })
 </script>
 
-{#if login.status === 'signed-out' || login.status === 'must-change'}
-  <SignIn />
-{:else if login.status === 'signed-in' && ((cluster.loaded && lettered) || waited)}
+{#if login.status === 'logged-out' || login.status === 'must-change'}
+  <LoginPage />
+{:else if login.status === 'logged-in' && ((cluster.loaded && fontsLoaded) || waited)}
   <Shell />
 {:else}
-  <Opening problem={login.trouble} />
+  <Splash problem={login.problem} />
 {/if}
 <Toasts {notices} />

@@ -7,7 +7,7 @@
   import Banner from './Banner.svelte'
   import { getConsole } from './context.ts'
   import NotFound from './NotFound.svelte'
-  import PageFault from './PageFault.svelte'
+  import PageError from './PageError.svelte'
   import { loadPage, preloadPages } from './pages.ts'
   import Keyboard from './palette/Keyboard.svelte'
   import Sidebar from './Sidebar.svelte'
@@ -46,7 +46,7 @@
             <!-- A fault of one page leaves the way to all others open. It is still told to whoever looks for it. -->
             <svelte:boundary onerror={(error) => reportError(error)}>
               <Page params={place.params} />
-              {#snippet failed(error, reset)}<PageFault {error} {reset} />{/snippet}
+              {#snippet failed(error, reset)}<PageError {error} {reset} />{/snippet}
             </svelte:boundary>
           {/key}
         {:catch error}

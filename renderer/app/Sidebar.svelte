@@ -26,7 +26,7 @@
   import Choice from '../ui/Choice.svelte'
   import { getConsole } from './context.ts'
   import LanguageChoice from './LanguageChoice.svelte'
-  import Mark from './Mark.svelte'
+  import Logo from './Logo.svelte'
   import Bell from './notices/Bell.svelte'
   import { href, type PageName } from './routes.ts'
 
@@ -54,7 +54,7 @@
     { title: pages.queue, at: href('queue'), icon: Hourglass, covers: ['queue'] },
     { title: pages.images, at: href('images'), icon: Package, covers: ['images'] },
     { title: pages.secrets, at: href('secrets'), icon: KeyRound, covers: ['secrets'] },
-    { title: pages.people, at: href('people'), icon: Users, covers: ['people'] },
+    { title: pages.users, at: href('users'), icon: Users, covers: ['users'] },
     { title: pages.security, at: href('security'), icon: ShieldCheck, covers: ['security'] },
     { title: pages.events, at: href('events'), icon: Activity, covers: ['events'] },
     { title: pages.settings, at: href('settings'), icon: Settings, covers: ['settings', 'about'] },
@@ -72,7 +72,7 @@
 
 <header class="sidebar" bind:this={bar}>
   <a class="brand" href={href('overview')} aria-label={t.home}>
-    <Mark size={26} />
+    <Logo size={26} />
     <span><b>Submarine</b><small>{login.version?.cluster.name ?? ''}</small></span>
   </a>
   <div class="tools">
@@ -103,7 +103,7 @@
     </div>
     <div class="person">
       <span title={t.signedInAs(login.user)}>{login.user}</span>
-      <Button small kind="quiet" icon={LogOut} label={words.signOut} onclick={() => void login.signOut()} />
+      <Button small kind="quiet" icon={LogOut} label={words.logOut} onclick={() => void login.logOut()} />
     </div>
   </div>
 </header>

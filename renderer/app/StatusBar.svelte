@@ -3,7 +3,7 @@
   import { connections, t } from '../messages/app.ts'
   import { getConsole } from './context.ts'
   import { href } from './routes.ts'
-  import WorkLine from './WorkLine.svelte'
+  import ProgressItem from './ProgressItem.svelte'
 
   const { batches, cluster, login, uploads } = getConsole()
   const ready = $derived(cluster.nodes.filter((node) => node.liveness === 'ready').length)
@@ -29,7 +29,7 @@
   {/if}
   <span class="space"></span>
   {#each uploads.items as { name, sent, size, stop } (stop)}
-    <WorkLine
+    <ProgressItem
       label={t.sending(name)}
       {name}
       done={sent}
@@ -40,7 +40,7 @@
     />
   {/each}
   {#each batches.items as { title, done, of, stop } (stop)}
-    <WorkLine
+    <ProgressItem
       label={title}
       name={title}
       {done}

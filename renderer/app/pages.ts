@@ -18,7 +18,7 @@ const loaders: Record<PageName, () => Promise<{ default: Component<never> }>> = 
   queue: () => import('../pages/queue/QueuePage.svelte'),
   images: () => import('../pages/images/ImagesPage.svelte'),
   secrets: () => import('../pages/secrets/SecretsPage.svelte'),
-  people: () => import('../pages/users/UsersPage.svelte'),
+  users: () => import('../pages/users/UsersPage.svelte'),
   security: () => import('../pages/security/SecurityPage.svelte'),
   events: () => import('../pages/events/EventsPage.svelte'),
   settings: () => import('../pages/settings/Settings.svelte'),

@@ -11,7 +11,7 @@ export const paths = {
   queue: '/queue',
   images: '/images',
   secrets: '/secrets',
-  people: '/people',
+  users: '/users',
   security: '/security',
   events: '/events',
   settings: '/settings',

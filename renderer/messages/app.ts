@@ -86,7 +86,7 @@ export const pages = texts({
   queue: ['Queue', '队列'],
   images: ['Images', '镜像'],
   secrets: ['Secrets', '机密'],
-  people: ['People', '成员'],
+  users: ['People', '成员'],
   security: ['Security', '安全'],
   events: ['Events', '事件'],
   settings: ['Settings', '设置'],

@@ -56,7 +56,7 @@ const quiet = (node: Node) =>
   (node.type === 'Attribute' && !spoken.test(String(node['name'])))
 
 const noSpeaker = ({ name, property }: Node) =>
-  ['texts', 'matchMedia', 'includes', 'closest', 'querySelector', 'whenAsked'].includes(
+  ['texts', 'matchMedia', 'includes', 'closest', 'querySelector', 'onUrlAction'].includes(
     String(name ?? (property as Node | undefined)?.['name']),
   )
 

@@ -27,7 +27,7 @@ export const words = texts({
   owner: ['Owner', '所有者'],
   remove: ['Remove', '移除'],
   save: ['Save', '保存'],
-  signOut: ['Sign out', '退出登录'],
+  logOut: ['Sign out', '退出登录'],
   size: ['Size', '大小'],
   state: ['State', '状态'],
   team: ['Team', '团队'],

@@ -11,7 +11,7 @@ import { backOff, sleep } from '../api/retry.ts'
 import { forgetDrafts } from './drafts.ts'
 
 /** must-change: signed in with a one-time password, and good for nothing before another one is chosen. */
-export type LoginStatus = 'asking' | 'signed-out' | 'must-change' | 'signed-in'
+export type LoginStatus = 'asking' | 'logged-out' | 'must-change' | 'logged-in'
 
 /** Not one of the doors that are there before anybody is signed in. */
 const isAction = (access: Access): access is Action => access.includes(':')
@@ -26,7 +26,7 @@ export class Login {
   #source: string | undefined
   #version = $state.raw<Version | undefined>(undefined)
   /** Set while the very first question goes unanswered. */
-  #trouble = $state.raw<ProblemError | undefined>(undefined)
+  #problem = $state.raw<ProblemError | undefined>(undefined)
 
   readonly #leaveTo: (url: string) => void
 
@@ -48,8 +48,8 @@ export class Login {
   get version(): Version | undefined {
     return this.#version
   }
-  get trouble(): ProblemError | undefined {
-    return this.#trouble
+  get problem(): ProblemError | undefined {
+    return this.#problem
   }
 
   /** It is their own work. */
@@ -83,34 +83,34 @@ export class Login {
         const me = await this.#api.call('me.get', {})
         this.#me = me
         this.#source = me.source
-        this.#signedIn(me.name, me.must_change)
+        this.#loggedIn(me.name, me.must_change)
       } catch (error) {
         const problem = problemFrom(error)
-        if (problem.code === 'unauthenticated') this.#status = 'signed-out'
+        if (problem.code === 'unauthenticated') this.#status = 'logged-out'
         else {
-          this.#trouble = problem
+          this.#problem = problem
           await sleep(backOff(failures))
         }
       }
   }
 
-  async signIn(user: string, password: string): Promise<void> {
+  async logIn(user: string, password: string): Promise<void> {
     this.entered(await this.#api.call('login.create', { body: { user, password } }))
   }
 
   /** The cluster let them in, by whatever way. */
   entered({ user, must_change }: LoginReply): void {
-    this.#signedIn(user, must_change)
+    this.#loggedIn(user, must_change)
     void this.readMe()
   }
 
   /** In place of a one-time password. */
   async choosePassword(old: string, chosen: string): Promise<void> {
     await this.#api.call('me.set_password', { body: { old, new: chosen } })
-    this.#status = 'signed-in'
+    this.#status = 'logged-in'
   }
 
-  async signOut(): Promise<void> {
+  async logOut(): Promise<void> {
     const provider = await this.#providerWithPages()
     await this.#api.call('login.delete', {}).catch(() => undefined)
     this.ended()
@@ -128,16 +128,16 @@ export class Login {
 
   /** The server no longer knows us. */
   ended(): void {
-    this.#status = 'signed-out'
+    this.#status = 'logged-out'
     this.#user = undefined
     this.#me = undefined
     this.#source = undefined
   }
 
-  #signedIn(user: string, mustChange = false): void {
-    this.#trouble = undefined
+  #loggedIn(user: string, mustChange = false): void {
+    this.#problem = undefined
     this.#user = user
-    this.#status = mustChange ? 'must-change' : 'signed-in'
+    this.#status = mustChange ? 'must-change' : 'logged-in'
   }
 
   async #readVersion(): Promise<void> {

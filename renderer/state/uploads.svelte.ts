@@ -1,5 +1,5 @@
 import { type Client, createClient } from '../../contract/api/client.ts'
-import { sendingWith } from '../api/upload.ts'
+import { sendWithProgress } from '../api/upload.ts'
 import { askBeforeLeaving } from './leaving.ts'
 
 /** Something on its way to the cluster. */
@@ -26,7 +26,7 @@ export class Uploads {
     this.#items.push({ name, size, sent: 0, stop: () => stopped.abort() })
     // As the state has it: what is changed in the object itself, nobody sees.
     const upload = this.#items.at(-1) as Upload
-    const sending = sendingWith((bytes) => (upload.sent = Math.min(bytes, size)))
+    const sending = sendWithProgress((bytes) => (upload.sent = Math.min(bytes, size)))
     const client = createClient((path, init) => sending(path, { ...init, signal: stopped.signal }))
     try {
       return await askBeforeLeaving(send(client))

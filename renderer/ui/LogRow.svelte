@@ -4,10 +4,10 @@
   import { marked, pieces } from './ansi.ts'
   import { formatUtc } from '../../contract/grammar/duration.ts'
   import { clockTime } from './format.ts'
-  import type { KeptLine } from './log-buffer.ts'
+  import type { BufferedLine } from './log-buffer.ts'
 
   interface Props {
-    row: KeptLine
+    row: BufferedLine
     wrap: boolean
     times: boolean
     showTask: boolean

@@ -1,7 +1,7 @@
 import type { LogLine } from '../../contract/api/objects.ts'
 
 /** A line as the viewer keeps it. */
-export interface KeptLine {
+export interface BufferedLine {
   /** Grows by one per line; never used again. */
   readonly seq: number
   readonly line: LogLine
@@ -14,7 +14,7 @@ export interface KeptLine {
 const ansi = /\u001b(?:\[[0-9;?]*[ -/]*[@-~]|\][^\u0007]*(?:\u0007|\u001b\\)|[@-Z\\-_])/g
 
 /** So many lines are kept, and asked for at first: what is older stays on the node. */
-export const mostLines = 100_000
+export const maxLines = 100_000
 
 /**
  * The newest lines of a log, at most `capacity`. A line that comes again after a reconnect is dropped: per task and
@@ -23,16 +23,16 @@ export const mostLines = 100_000
 export class LogBuffer {
   readonly #capacity: number
   readonly #seen = new Map<string, number>()
-  #lines: readonly KeptLine[] = []
+  #lines: readonly BufferedLine[] = []
   #seq = 0
   #dropped = 0
 
-  constructor(capacity = mostLines) {
+  constructor(capacity = maxLines) {
     this.#capacity = capacity
   }
 
   /** A new array after every change: comparing identity tells whether something changed. */
-  get lines(): readonly KeptLine[] {
+  get lines(): readonly BufferedLine[] {
     return this.#lines
   }
   get dropped(): number {
@@ -41,7 +41,7 @@ export class LogBuffer {
 
   /** `hold`: somebody reads above; let the buffer grow to twice its size rather than pull lines away. */
   push(lines: readonly LogLine[], hold = false): void {
-    const fresh: KeptLine[] = []
+    const fresh: BufferedLine[] = []
     for (const line of lines) {
       const key = `${line.task}#${line.attempt}`
       if (line.offset <= (this.#seen.get(key) ?? -1)) continue
@@ -82,7 +82,7 @@ export class Finder {
   #found: number[] = []
 
   /** Indexes into `lines`, whose numbers grow by one. */
-  find(lines: readonly KeptLine[], text: string): number[] {
+  find(lines: readonly BufferedLine[], text: string): number[] {
     const wanted = text.toLowerCase()
     const first = lines[0]?.seq ?? 0
     if (wanted !== this.#wanted || first + lines.length < this.#next) {

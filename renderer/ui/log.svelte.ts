@@ -1,5 +1,5 @@
 import type { LogLine } from '../../contract/api/objects.ts'
-import { Finder, type KeptLine, LogBuffer } from './log-buffer.ts'
+import { Finder, type BufferedLine, LogBuffer } from './log-buffer.ts'
 
 const flushMs = 80
 
@@ -7,7 +7,7 @@ const flushMs = 80
 export class LogModel {
   readonly #buffer: LogBuffer
   readonly #finder = new Finder()
-  #lines = $state.raw<readonly KeptLine[]>([])
+  #lines = $state.raw<readonly BufferedLine[]>([])
   #pending: LogLine[] = []
   #unread = $state(0)
   #read = $state(false)
@@ -24,7 +24,7 @@ export class LogModel {
     this.#buffer = new LogBuffer(capacity)
   }
 
-  get lines(): readonly KeptLine[] {
+  get lines(): readonly BufferedLine[] {
     return this.#lines
   }
   /** Something was answered: no lines means that there are none. */

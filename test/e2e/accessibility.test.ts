@@ -4,13 +4,13 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { Lab } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
 import { axe, axeInThemes, press, tooWide, write } from './accessible.ts'
-import { launch, notSignedIn, Visit, type VisitOptions } from './browser.ts'
+import { launch, notLoggedIn, Visit, type VisitOptions } from './browser.ts'
 import { startDemoLab } from './demo-lab.ts'
 import { ExperimentPage } from './pages/experiment.ts'
 import { ExperimentsPage } from './pages/experiments.ts'
 import { NewExperimentPage } from './pages/new-experiment.ts'
 import { Shell } from './pages/shell.ts'
-import { SignInPage } from './pages/sign-in.ts'
+import { LoginPage } from './pages/login.ts'
 
 const soon = { timeout: 30_000, interval: 50 }
 
@@ -36,9 +36,9 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/queue?tab=reservations', 'Queue', 'Nothing is reserved'],
   ['/queue?tab=usage', 'Queue', 'GPU-hours'],
   ['/secrets', 'Secrets', 'No secrets'],
-  ['/people', 'People', 'New account'],
-  ['/people?tab=teams', 'People', 'No teams'],
-  ['/people?tab=tokens', 'People', 'New token'],
+  ['/users', 'People', 'New account'],
+  ['/users?tab=teams', 'People', 'No teams'],
+  ['/users?tab=tokens', 'People', 'New token'],
   ['/security', 'Security', 'Nothing beyond the default'],
   ['/security?tab=providers', 'Security', 'Add a directory'],
   ['/security?tab=kerberos', 'Security', 'No Kerberos realms'],
@@ -107,9 +107,9 @@ describe('the console', needs.chromium, () => {
 
   it('has no serious fault that axe knows, in any theme', { timeout: 600_000 }, async () => {
     const page = await open()
-    visit.expect(notSignedIn)
+    visit.expect(notLoggedIn)
     await visit.goto('/')
-    await new SignInPage(page).heading.waitFor()
+    await new LoginPage(page).heading.waitFor()
     const faults = await axeInThemes(page, 'sign-in')
     await page.context().addCookies([{ name: 'submarine_login', value: lab.token, url: visit.origin }])
     for (const one of pages) {

@@ -123,4 +123,4 @@ const reportViolations = `addEventListener('securitypolicyviolation', (event) =>
   console.error('policy violated: ' + event.violatedDirective + ' ' + event.blockedURI))`
 
 /** Answers 401 to the page's question whether someone is signed in. */
-export const notSignedIn = /status of 401.*\/api\/v2\/me$/
+export const notLoggedIn = /status of 401.*\/api\/v2\/me$/

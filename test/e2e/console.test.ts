@@ -5,14 +5,14 @@ import { verifyBackup } from '../../agent/recovery/verify.ts'
 import { releaseBundle } from '../../agent/api/testing/releases.ts'
 import { type Lab, password } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
-import { launch, notSignedIn, Visit, type VisitOptions } from './browser.ts'
+import { launch, notLoggedIn, Visit, type VisitOptions } from './browser.ts'
 import { type DemoLab, startDemoLab } from './demo-lab.ts'
 import { ExperimentPage } from './pages/experiment.ts'
 import { ExperimentsPage } from './pages/experiments.ts'
 import { NewExperimentPage } from './pages/new-experiment.ts'
 import { NodesPage } from './pages/nodes.ts'
 import { Shell } from './pages/shell.ts'
-import { SignInPage } from './pages/sign-in.ts'
+import { LoginPage } from './pages/login.ts'
 
 const soon = { timeout: 30_000, interval: 50 }
 const later = { timeout: 90_000, interval: 100 }
@@ -70,23 +70,23 @@ describe('the console', needs.chromium, () => {
   it('asks who you are, says what is wrong with it, and remembers it until you sign out', async () => {
     const opened = await visit()
     const { page } = opened
-    opened.expect(notSignedIn, /status of 401.*\/api\/v2\/login$/)
+    opened.expect(notLoggedIn, /status of 401.*\/api\/v2\/login$/)
     await opened.goto('/experiments?state=Failed')
-    const signIn = new SignInPage(page)
-    await signIn.signIn('admin', 'wrong')
-    await signIn.problem.waitFor()
-    expect(await signIn.problem.innerText()).toMatch(/Wrong user name or password/)
-    await signIn.signIn('admin', password)
+    const loginPage = new LoginPage(page)
+    await loginPage.logIn('admin', 'wrong')
+    await loginPage.problem.waitFor()
+    expect(await loginPage.problem.innerText()).toMatch(/Wrong user name or password/)
+    await loginPage.logIn('admin', password)
 
     const experiments = new ExperimentsPage(page)
     await experiments.settled('Experiments')
     expect((await experiments.filters()).state).toBe('Failed')
     await page.reload()
     await experiments.settled('Experiments')
-    await experiments.signOut()
-    await signIn.heading.waitFor()
+    await experiments.logOut()
+    await loginPage.heading.waitFor()
     await page.reload()
-    await signIn.heading.waitFor()
+    await loginPage.heading.waitFor()
     expect(await page.context().cookies()).toEqual([])
   })
 
@@ -96,11 +96,11 @@ describe('the console', needs.chromium, () => {
       people.map(async (name) => {
         const { one_time_password } = await lab.client().call('users.create', { body: { name } })
         const opened = await visit()
-        opened.expect(notSignedIn, /status of 40[34].*\/api\/v2\//)
+        opened.expect(notLoggedIn, /status of 40[34].*\/api\/v2\//)
         await opened.goto('/experiments')
-        const signIn = new SignInPage(opened.page)
-        await signIn.signIn(name, one_time_password ?? '')
-        await signIn.choose(`the own password of ${name}`)
+        const loginPage = new LoginPage(opened.page)
+        await loginPage.logIn(name, one_time_password ?? '')
+        await loginPage.choose(`the own password of ${name}`)
         const list = new ExperimentsPage(opened.page)
         await list.settled('Experiments')
         return { opened, list }

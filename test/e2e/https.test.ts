@@ -9,9 +9,9 @@ import type { Browser } from 'playwright'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Lab, password } from '../cluster/lab.ts'
 import { allOf, needs } from '../setup/needs.ts'
-import { launch, notSignedIn, Visit, type VisitOptions } from './browser.ts'
+import { launch, notLoggedIn, Visit, type VisitOptions } from './browser.ts'
 import { NodesPage } from './pages/nodes.ts'
-import { SignInPage } from './pages/sign-in.ts'
+import { LoginPage } from './pages/login.ts'
 
 const exec = promisify(execFile)
 
@@ -54,11 +54,11 @@ describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => 
     await expect(careful.goto('/')).rejects.toThrow('ERR_CERT_AUTHORITY_INVALID')
 
     const careless = await visit(browser, { ignoreHTTPSErrors: true })
-    careless.expect(notSignedIn)
+    careless.expect(notLoggedIn)
     await careless.goto('/')
-    const signIn = new SignInPage(careless.page)
-    await signIn.heading.waitFor()
-    const { text, fingerprint, download } = await signIn.trust()
+    const loginPage = new LoginPage(careless.page)
+    await loginPage.heading.waitFor()
+    const { text, fingerprint, download } = await loginPage.trust()
     const pem = await readFile(authority)
     expect(fingerprint).toBe(new X509Certificate(pem).fingerprint256)
     expect(text).toMatch(/authorities of your browser or system/)
@@ -70,10 +70,10 @@ describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => 
 
   it('opens without a warning, over HTTP/2, in one that does', async () => {
     const opened = await visit(await browserOf(authority))
-    opened.expect(notSignedIn)
+    opened.expect(notLoggedIn)
     await opened.goto('/nodes')
     const { page } = opened
-    await new SignInPage(page).signIn('admin', password)
+    await new LoginPage(page).logIn('admin', password)
     const nodes = new NodesPage(page)
     await nodes.settled('Nodes')
     expect(await nodes.states()).toEqual({ 'host-1': 'Ready' })

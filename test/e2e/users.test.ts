@@ -4,9 +4,9 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { Lab } from '../cluster/lab.ts'
 import { client, startIssuer } from '../setup/issuer.ts'
 import { needs } from '../setup/needs.ts'
-import { launch, notSignedIn, Visit } from './browser.ts'
+import { launch, notLoggedIn, Visit } from './browser.ts'
 import { Shell } from './pages/shell.ts'
-import { SignInPage } from './pages/sign-in.ts'
+import { LoginPage } from './pages/login.ts'
 
 describe('people in the console', needs.chromium, () => {
   let lab: Lab
@@ -32,7 +32,7 @@ describe('people in the console', needs.chromium, () => {
     const opened = await Visit.open(browser, lab.agents[0]?.url ?? '', token === undefined ? {} : { token })
     visits.push(opened)
     // Whoever is disabled is signed out in the midst of watching.
-    if (token === undefined) opened.expect(notSignedIn, /status of 401.*\/watch/)
+    if (token === undefined) opened.expect(notLoggedIn, /status of 401.*\/watch/)
     await opened.goto(path)
     if (token !== undefined) await new Shell(opened.page).settled('People')
     return opened.page
@@ -46,7 +46,7 @@ describe('people in the console', needs.chromium, () => {
       .client()
       .call('users.delete', { params: { user: 'ana' } })
       .catch(() => undefined)
-    const page = await at('/people', lab.token)
+    const page = await at('/users', lab.token)
     await press(page, 'New account')
     await page.getByLabel('User name').fill('ana')
     await page.getByLabel('Display name').fill('Ana Li')
@@ -57,10 +57,10 @@ describe('people in the console', needs.chromium, () => {
     await press(page, 'Done')
     await row(page, 'Ana Li').getByText('one-time password').waitFor()
 
-    const hers = await at('/people')
-    const signIn = new SignInPage(hers)
-    await signIn.signIn('ana', password)
-    await signIn.choose('a password of her own')
+    const hers = await at('/users')
+    const loginPage = new LoginPage(hers)
+    await loginPage.logIn('ana', password)
+    await loginPage.choose('a password of her own')
     await new Shell(hers).settled('People')
     expect(await hers.getByRole('button', { name: /Edit|New account|Delete/ }).count()).toBe(0)
     visits.at(-1)?.expect(/status of 401.*\/me\/password/)
@@ -97,7 +97,7 @@ describe('people in the console', needs.chromium, () => {
 
   it('come into teams, with a role there, and leave them', async () => {
     await lab.client().call('users.create', { body: { name: 'mia' } })
-    const page = await at('/people?tab=teams', lab.token)
+    const page = await at('/users?tab=teams', lab.token)
     await page.getByText('No teams').waitFor()
     await press(page, 'New team')
     await page.getByLabel('Name').fill('bio')
@@ -123,7 +123,7 @@ describe('people in the console', needs.chromium, () => {
     const body = { user: 'noor', password: 'a password of her own' }
     await lab.client().call('users.create', { body: { name: body.user, password: body.password } })
     const { token } = await lab.client().call('login.create', { body })
-    const [his, hers] = [await at('/people', lab.token), await at('/people', token)]
+    const [his, hers] = [await at('/users', lab.token), await at('/users', token)]
     for (const [path, heading, action] of [
       ['/nodes/host-1', 'host-1', 'Drain'],
       ['/queue?tab=quotas', 'Queue', 'New quota'],
@@ -189,7 +189,7 @@ describe('people in the console', needs.chromium, () => {
   })
 
   it('make tokens for programs, and end them', async () => {
-    const page = await at('/people?tab=tokens', lab.token)
+    const page = await at('/users?tab=tokens', lab.token)
     await press(page, 'New token')
     await page.getByLabel('What for').fill('dashboard')
     await page.getByLabel('May do').fill('node:read')

@@ -2,11 +2,11 @@
   import Bell from '@lucide/svelte/icons/bell'
   import { t } from '../../messages/notices.ts'
   import { getConsole } from '../context.ts'
-  import { endedOf } from './ended.ts'
+  import { finishedSince } from './ended.ts'
 
   const { cluster, notices, login } = getConsole()
   let open = $state(false)
-  const ended = $derived(endedOf(cluster.experiments, login, notices.since))
+  const ended = $derived(finishedSince(cluster.experiments, login, notices.since))
   /** What went well was seen when it was asked for. */
   const unseen = $derived(
     notices.past.filter(({ kind, at }) => kind === 'bad' && at > notices.seen).length +

@@ -3,7 +3,7 @@ import { isFinal } from '../../../contract/workload/states.ts'
 import type { Login } from '../../state/login.svelte.ts'
 
 /** One's own experiments that ended after that time, ms. */
-export const endedOf = (
+export const finishedSince = (
   experiments: readonly ExperimentSummary[],
   login: Pick<Login, 'owns'>,
   since: number,

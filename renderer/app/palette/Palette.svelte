@@ -4,7 +4,7 @@
   import Search from '@lucide/svelte/icons/search'
   import { t } from '../../messages/palette.ts'
   import { getConsole } from '../context.ts'
-  import { type Command, commandsFor, type Doers } from './commands.ts'
+  import { type Command, commandsFor, type CommandHandlers } from './commands.ts'
   import { find } from './find.ts'
   import { markdownOf } from './markdown.ts'
   import { recent, used } from './recent.ts'
@@ -22,15 +22,15 @@
   let text = $state('')
   let at = $state(0)
   // As it was when it was opened: what is chosen must not move away under the keys.
-  const doers: Doers = {
+  const handlers: CommandHandlers = {
     may: (route, asked) => login.may(route, asked),
     choose: (what, value) => preferences.choose(what, value),
     speak: (language) => (preferences.language = language),
     copyPage: () => void copyPage(),
-    signOut: () => void login.signOut(),
+    logOut: () => void login.logOut(),
     showShortcuts: () => showShortcuts(),
   }
-  const first = commandsFor(cluster.nodes, cluster.experiments, doers)
+  const first = commandsFor(cluster.nodes, cluster.experiments, handlers)
   let parts = $state.raw<readonly Command[]>([])
   const all = $derived([...first, ...parts])
   const found = $derived(find(all, text, before))
@@ -39,7 +39,10 @@
     dialog.showModal()
     const { partCommands } = await import('./parts.ts')
     const { page, params } = router.place ?? {}
-    parts = partCommands(doers, page === 'experiment' ? cluster.experiment(params?.['id'] ?? '') : undefined)
+    parts = partCommands(
+      handlers,
+      page === 'experiment' ? cluster.experiment(params?.['id'] ?? '') : undefined,
+    )
   })
 
   async function copyPage() {

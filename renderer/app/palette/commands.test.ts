@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest'
 import { experiment, node } from '../../testing/objects.ts'
-import { commandsFor, type Doers } from './commands.ts'
+import { commandsFor, type CommandHandlers } from './commands.ts'
 import { find } from './find.ts'
 import { partCommands } from './parts.ts'
 
 const done: string[] = []
-const doers: Doers = {
+const handlers: CommandHandlers = {
   may: () => true,
   choose: (what, value) => done.push(`${what} ${value}`),
   speak: (language) => done.push(`speak ${language}`),
   copyPage: () => done.push('copied'),
-  signOut: () => done.push('out'),
+  logOut: () => done.push('out'),
   showShortcuts: () => done.push('shortcuts'),
 }
 const all = commandsFor(
@@ -19,7 +19,7 @@ const all = commandsFor(
     experiment({ id: 'exp-1', name: 'resnet-41', state: 'Running' }),
     experiment({ id: 'exp-2', name: 'digits', state: 'Succeeded' }),
   ],
-  doers,
+  handlers,
 )
 const first = (text: string, recent: string[] = []) => find(all, text, recent)[0]
 
@@ -40,7 +40,7 @@ test('what changes something leads to where it is asked again, and is offered on
 })
 
 test('tabs are found by their names, and what can be made there', () => {
-  const parts = partCommands(doers, experiment({ id: 'exp-1', name: 'resnet-41' }))
+  const parts = partCommands(handlers, experiment({ id: 'exp-1', name: 'resnet-41' }))
   const among = (text: string) => find([...all, ...parts], text, [])[0]?.does
   expect(among('quotas')).toEqual({ go: '/queue?tab=quotas' })
   expect(among('new quota')).toEqual({ go: '/queue?tab=quotas&do=new' })
@@ -49,7 +49,7 @@ test('tabs are found by their names, and what can be made there', () => {
 })
 
 test('what somebody may not do is not offered', () => {
-  const viewer = { ...doers, may: () => false }
+  const viewer = { ...handlers, may: () => false }
   const few = [...commandsFor([node()], [experiment({ name: 'resnet-41' })], viewer), ...partCommands(viewer)]
   for (const text of ['drain', 'stop resnet', 'clone', 'new quota', 'audit log'])
     expect(find(few, text, []), text).toEqual([])
@@ -58,7 +58,7 @@ test('what somebody may not do is not offered', () => {
 
 test('experiments of one name are told apart', () => {
   const twice = ['ana', 'ben'].map((owner) => experiment({ id: `exp-${owner}`, name: 'penguins', owner }))
-  const titles = find(commandsFor([], twice, doers), 'penguins', []).map(({ title }) => title)
+  const titles = find(commandsFor([], twice, handlers), 'penguins', []).map(({ title }) => title)
   expect(new Set(titles).size).toBe(titles.length)
   expect(titles.some((title) => title.startsWith('penguins (ben, '))).toBe(true)
 })

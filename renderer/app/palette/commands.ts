@@ -22,42 +22,42 @@ export interface Command {
   readonly does: { readonly go: string } | { readonly run: () => void }
 }
 
-export interface Doers {
+export interface CommandHandlers {
   /** What somebody may not do is not offered. */
   readonly may: (route: RouteId, asked?: AccessTarget) => boolean
   readonly choose: <K extends keyof Choices>(what: K, value: Choices[K]) => void
   readonly speak: (language: Language) => void
   readonly copyPage: () => void
-  readonly signOut: () => void
+  readonly logOut: () => void
   readonly showShortcuts: () => void
 }
 
 export function commandsFor(
   nodes: readonly Node[],
   experiments: readonly ExperimentSummary[],
-  doers: Doers,
+  handlers: CommandHandlers,
 ): readonly Command[] {
   return [
     ...plainPages.map(pageCommand),
-    ...nodes.flatMap((node) => nodeCommands(node, doers)),
-    ...titled(experiments).flatMap(([experiment, name]) => experimentCommands(experiment, name, doers)),
+    ...nodes.flatMap((node) => nodeCommands(node, handlers)),
+    ...titled(experiments).flatMap(([experiment, name]) => experimentCommands(experiment, name, handlers)),
     ...choices.theme.map((theme) =>
-      action(`theme ${theme}`, t.theme(looks[theme]), () => doers.choose('theme', theme), t.look),
+      action(`theme ${theme}`, t.theme(looks[theme]), () => handlers.choose('theme', theme), t.look),
     ),
     ...choices.density.map((density) =>
       action(
         `density ${density}`,
         t.density(densities[density]),
-        () => doers.choose('density', density),
+        () => handlers.choose('density', density),
         t.look,
       ),
     ),
     ...(Object.keys(languages) as Language[]).map((one) =>
-      action(`language ${one}`, t.language(languages[one]), () => doers.speak(one), t.look),
+      action(`language ${one}`, t.language(languages[one]), () => handlers.speak(one), t.look),
     ),
-    action('copy-page', t.copyPage, doers.copyPage),
-    action('shortcuts', t.shortcuts, doers.showShortcuts),
-    action('sign-out', words.signOut, doers.signOut),
+    action('copy-page', t.copyPage, handlers.copyPage),
+    action('shortcuts', t.shortcuts, handlers.showShortcuts),
+    action('log-out', words.logOut, handlers.logOut),
   ]
 }
 
@@ -79,13 +79,13 @@ const action = (key: string, title: string, run: () => void, kind: string = t.ac
 })
 
 /** The page that is gone to asks before it does anything. */
-function nodeCommands({ id, name, cordon }: Node, { may }: Doers): Command[] {
-  const to = (deed: 'drain' | 'change'): Command => ({
-    key: `${deed} ${id}`,
-    title: t[deed](name),
+function nodeCommands({ id, name, cordon }: Node, { may }: CommandHandlers): Command[] {
+  const to = (verb: 'drain' | 'change'): Command => ({
+    key: `${verb} ${id}`,
+    title: t[verb](name),
     kind: t.action,
-    also: deed,
-    does: { go: href('node', { name }, { do: deed }) },
+    also: verb,
+    does: { go: href('node', { name }, { do: verb }) },
   })
   const open = { key: id, title: name, kind: words.node, does: { go: href('node', { name }) } }
   return [
@@ -106,7 +106,11 @@ function titled(experiments: readonly ExperimentSummary[]): [experiment: Experim
   })
 }
 
-function experimentCommands(experiment: ExperimentSummary, name: string, doers: Doers): Command[] {
+function experimentCommands(
+  experiment: ExperimentSummary,
+  name: string,
+  handlers: CommandHandlers,
+): Command[] {
   const { id } = experiment
   const to = (title: string, query: Record<string, string>, also: string): Command => ({
     key: `${also} ${id}`,
@@ -129,8 +133,8 @@ function experimentCommands(experiment: ExperimentSummary, name: string, doers: 
   return [
     open,
     to(t.log(name), { tab: 'log' }, 'log'),
-    ...(doers.may('experiments.create') ? [clone] : []),
-    ...(canStop(doers, experiment) ? [to(t.stop(name), { do: 'stop' }, 'stop')] : []),
-    ...(canDelete(doers, experiment) ? [to(t.delete(name), { do: 'delete' }, 'delete')] : []),
+    ...(handlers.may('experiments.create') ? [clone] : []),
+    ...(canStop(handlers, experiment) ? [to(t.stop(name), { do: 'stop' }, 'stop')] : []),
+    ...(canDelete(handlers, experiment) ? [to(t.delete(name), { do: 'delete' }, 'delete')] : []),
   ]
 }

@@ -4,14 +4,14 @@ import { pages } from '../../messages/app.ts'
 import { t as experiments } from '../../messages/experiments.ts'
 import { registries, t as images } from '../../messages/images.ts'
 import { t } from '../../messages/palette.ts'
-import { t as people } from '../../messages/users.ts'
+import { t as users } from '../../messages/users.ts'
 import { t as queue } from '../../messages/queue.ts'
 import { t as secrets } from '../../messages/secrets.ts'
 import { t as security } from '../../messages/security.ts'
 import { t as settings } from '../../messages/settings.ts'
 import { t as terminal } from '../../messages/terminal.ts'
 import { href, type PlainPage } from '../routes.ts'
-import type { Command, Doers } from './commands.ts'
+import type { Command, CommandHandlers } from './commands.ts'
 
 interface Part {
   readonly page: PlainPage
@@ -19,7 +19,7 @@ interface Part {
   readonly tab?: string
   /** A tab, or what can be done there. */
   readonly title: string
-  readonly deed?: string
+  readonly verb?: string
   readonly needs?: RouteId
 }
 
@@ -27,30 +27,30 @@ interface Part {
 const parts: readonly Part[] = [
   { page: 'queue', title: queue.waiting },
   { page: 'queue', tab: 'queues', title: queue.queues },
-  { page: 'queue', tab: 'queues', title: queue.newQueue, deed: 'new', needs: 'queues.put' },
+  { page: 'queue', tab: 'queues', title: queue.newQueue, verb: 'new', needs: 'queues.put' },
   { page: 'queue', tab: 'quotas', title: queue.quotas },
-  { page: 'queue', tab: 'quotas', title: queue.newQuota, deed: 'new', needs: 'quotas.put' },
+  { page: 'queue', tab: 'quotas', title: queue.newQuota, verb: 'new', needs: 'quotas.put' },
   { page: 'queue', tab: 'reservations', title: queue.reservations },
   {
     page: 'queue',
     tab: 'reservations',
     title: queue.newReservation,
-    deed: 'new',
+    verb: 'new',
     needs: 'reservations.create',
   },
   { page: 'queue', tab: 'usage', title: queue.usageAndWaste },
-  { page: 'queue', tab: 'usage', title: queue.prices, deed: 'prices', needs: 'prices.put' },
-  { page: 'images', title: images.importImage, deed: 'import', needs: 'images.import' },
-  { page: 'images', title: images.getByName, deed: 'pull', needs: 'images.pull' },
+  { page: 'queue', tab: 'usage', title: queue.prices, verb: 'prices', needs: 'prices.put' },
+  { page: 'images', title: images.importImage, verb: 'import', needs: 'images.import' },
+  { page: 'images', title: images.getByName, verb: 'pull', needs: 'images.pull' },
   { page: 'images', tab: 'registries', title: images.registries },
-  { page: 'images', tab: 'registries', title: registries.add, deed: 'new', needs: 'registries.add' },
+  { page: 'images', tab: 'registries', title: registries.add, verb: 'new', needs: 'registries.add' },
   { page: 'images', tab: 'cleanup', title: images.cleanUp, needs: 'imagePolicy.set' },
-  { page: 'secrets', title: secrets.newSecret, deed: 'new', needs: 'secrets.put' },
-  { page: 'people', title: people.newAccount, deed: 'new', needs: 'users.create' },
-  { page: 'people', tab: 'teams', title: people.teams },
-  { page: 'people', tab: 'teams', title: people.newTeam, deed: 'new', needs: 'teams.delete' },
-  { page: 'people', tab: 'tokens', title: people.yourTokens },
-  { page: 'people', tab: 'tokens', title: people.newToken, deed: 'new', needs: 'tokens.create' },
+  { page: 'secrets', title: secrets.newSecret, verb: 'new', needs: 'secrets.put' },
+  { page: 'users', title: users.newAccount, verb: 'new', needs: 'users.create' },
+  { page: 'users', tab: 'teams', title: users.teams },
+  { page: 'users', tab: 'teams', title: users.newTeam, verb: 'new', needs: 'teams.delete' },
+  { page: 'users', tab: 'tokens', title: users.yourTokens },
+  { page: 'users', tab: 'tokens', title: users.newToken, verb: 'new', needs: 'tokens.create' },
   { page: 'security', title: security.containers },
   { page: 'security', tab: 'providers', title: security.providers, needs: 'identityProviders.list' },
   { page: 'security', tab: 'kerberos', title: security.kerberos },
@@ -60,17 +60,20 @@ const parts: readonly Part[] = [
 ]
 
 /** The tabs of pages and what can be made there, as far as somebody may; those of the experiment they look at, too. */
-export function partCommands({ may }: Pick<Doers, 'may'>, here?: ExperimentSummary): readonly Command[] {
+export function partCommands(
+  { may }: Pick<CommandHandlers, 'may'>,
+  here?: ExperimentSummary,
+): readonly Command[] {
   return [...(here ? partsOf(here) : []), ...parts.filter(({ needs }) => !needs || may(needs)).map(commandOf)]
 }
 
-function commandOf({ page, tab, title, deed }: Part): Command {
+function commandOf({ page, tab, title, verb }: Part): Command {
   return {
-    key: `${page} ${tab ?? ''} ${deed ?? ''}`,
+    key: `${page} ${tab ?? ''} ${verb ?? ''}`,
     title: t.part(pages[page], title),
-    kind: deed ? t.action : t.page,
+    kind: verb ? t.action : t.page,
     also: `${page} ${tab ?? ''}`,
-    does: { go: href(page, undefined, { tab, do: deed }) },
+    does: { go: href(page, undefined, { tab, do: verb }) },
   }
 }
 

@@ -13,14 +13,14 @@
   import Loading from '../../ui/Loading.svelte'
   import PageHead from '../../ui/PageHead.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
-  import { listed, mostCompared } from './chosen.ts'
+  import { listed, maxCompared } from './chosen.ts'
   import { Compared } from './compared.svelte.ts'
   import CompareTable from './CompareTable.svelte'
   import { resultsOf } from './results.ts'
   import SharedCharts from './SharedCharts.svelte'
 
   const { api, cluster, router } = getConsole()
-  const ids = $derived(listed(router.query('ids')).slice(0, mostCompared))
+  const ids = $derived(listed(router.query('ids')).slice(0, maxCompared))
   const compared = new Compared(api, cluster, () => ids)
   const runs = $derived(compared.runs)
   const turned = $derived(new Set(listed(router.query('turned'))))
@@ -34,7 +34,7 @@
     if (compared.followed) return untrack(() => compared.follow())
   })
 
-  const takeOut = (id: string) => router.setQuery({ ids: ids.filter((one) => one !== id).join(',') })
+  const remove = (id: string) => router.setQuery({ ids: ids.filter((one) => one !== id).join(',') })
   const pin = (id: string) => router.setQuery({ base: id === router.query('base') ? undefined : id })
   function turn(metric: string) {
     const next = new Set(turned)
@@ -53,7 +53,7 @@
 <div class="parts">
   {#each compared.problems as { id, problem } (id)}
     <ProblemView {problem}>
-      {#snippet actions()}<Button small onclick={() => takeOut(id)}>{t.takeOut(id)}</Button>{/snippet}
+      {#snippet actions()}<Button small onclick={() => remove(id)}>{t.takeOut(id)}</Button>{/snippet}
     </ProblemView>
   {/each}
   {#if runs.length}
@@ -69,7 +69,7 @@
           select={(key) => router.setQuery({ rows: key === 'all' ? key : undefined })}
         />
       {/snippet}
-      <CompareTable {runs} {metrics} {everything} {base} {pin} {takeOut} {turn} />
+      <CompareTable {runs} {metrics} {everything} {base} {pin} {remove} {turn} />
     </Card>
     <SharedCharts
       {runs}
@@ -79,7 +79,7 @@
   {:else if compared.reading}<Loading what={t.reading} />
   {:else}
     <Card>
-      <EmptyState title={t.nothingYet} icon={GitCompare} actions={choose}>{t.howTo(mostCompared)}</EmptyState>
+      <EmptyState title={t.nothingYet} icon={GitCompare} actions={choose}>{t.howTo(maxCompared)}</EmptyState>
     </Card>
   {/if}
 </div>

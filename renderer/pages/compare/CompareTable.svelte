@@ -18,10 +18,10 @@
     /** Index of the run that the others are compared with; -1: none. */
     base: number
     pin: (id: string) => void
-    takeOut: (id: string) => void
+    remove: (id: string) => void
     turn: (metric: string) => void
   }
-  const { runs, metrics, everything, base, pin, takeOut, turn }: Props = $props()
+  const { runs, metrics, everything, base, pin, remove, turn }: Props = $props()
   const settings = $derived(runs.map(({ experiment }) => settingsOf(experiment)))
   const columns = $derived(runs.length + 1)
   const owners = $derived(new Set(runs.map(({ experiment }) => experiment.owner)))
@@ -44,7 +44,7 @@
               {run}
               isBase={run === runs[base]}
               pin={() => pin(run.experiment.id)}
-              takeOut={() => takeOut(run.experiment.id)}
+              remove={() => remove(run.experiment.id)}
             />
           </th>
         {/each}

@@ -11,16 +11,16 @@
     /** The others are shown by how they differ from it. */
     isBase: boolean
     pin: () => void
-    takeOut: () => void
+    remove: () => void
   }
-  const { run, isBase, pin, takeOut }: Props = $props()
+  const { run, isBase, pin, remove }: Props = $props()
 </script>
 
 <span class="head">
   <RunName {run} />
   <span class="actions">
     <Button small kind="quiet" icon={Pin} label={t.baseline(run.label)} pressed={isBase} onclick={pin} />
-    <Button small kind="quiet" icon={X} label={t.takeOut(run.label)} onclick={takeOut} />
+    <Button small kind="quiet" icon={X} label={t.takeOut(run.label)} onclick={remove} />
   </span>
 </span>
 

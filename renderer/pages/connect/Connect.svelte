@@ -2,16 +2,16 @@
   import type { Connection } from '../../../main/bridge/contract.ts'
   import { askDesktop } from '../../api/desktop.ts'
   import LanguageChoice from '../../app/LanguageChoice.svelte'
-  import Mark from '../../app/Mark.svelte'
+  import Logo from '../../app/Logo.svelte'
   import { t } from '../../messages/connect.ts'
   import { Preferences } from '../../state/preferences.svelte.ts'
   import Button from '../../ui/Button.svelte'
-  import Known from './Known.svelte'
+  import SavedClusters from './SavedClusters.svelte'
   import NewConnection from './NewConnection.svelte'
-  import SignIns from './SignIns.svelte'
+  import SavedLogins from './SavedLogins.svelte'
   import ThisComputer from './ThisComputer.svelte'
   import Version from './Version.svelte'
-  import Way from './Way.svelte'
+  import ConnectOption from './ConnectOption.svelte'
 
   // No cluster is chosen, and nobody signed in: this page stands without the rest of the console.
   const preferences = new Preferences()
@@ -25,7 +25,7 @@
 
 <main>
   <header>
-    <Mark size={40} />
+    <Logo size={40} />
     <div>
       <h1>{t.title}</h1>
       <p>{t.intro}</p>
@@ -33,14 +33,16 @@
     <LanguageChoice {preferences} />
   </header>
   {#if unknown}<p class="unknown" role="alert">{t.unknown(unknown)}</p>{/if}
-  {#if connections.length}<Known bind:connections />{/if}
+  {#if connections.length}<SavedClusters bind:connections />{/if}
   <div class="ways">
-    <Way title={t.connect} why={t.connectWhy}><NewConnection /></Way>
-    <Way title={t.create} why={t.createWhy}><Button href="/create">{t.createButton}</Button></Way>
+    <ConnectOption title={t.connect} why={t.connectWhy}><NewConnection /></ConnectOption>
+    <ConnectOption title={t.create} why={t.createWhy}
+      ><Button href="/create">{t.createButton}</Button></ConnectOption
+    >
     <ThisComputer />
   </div>
   <footer>
-    {#if connections.length}<SignIns />{/if}
+    {#if connections.length}<SavedLogins />{/if}
     <Version />
   </footer>
 </main>

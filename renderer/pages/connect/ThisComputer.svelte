@@ -4,7 +4,7 @@
   import { sleep } from '../../api/retry.ts'
   import { t } from '../../messages/connect.ts'
   import Button from '../../ui/Button.svelte'
-  import Way from './Way.svelte'
+  import ConnectOption from './ConnectOption.svelte'
 
   let now = $state.raw<LocalState>()
   let stopping = $state(false)
@@ -33,16 +33,18 @@
 </script>
 
 {#if now?.state === 'impossible'}
-  <Way title={t.here} why={t.notHere}><Button href="/create">{t.createButton}</Button></Way>
+  <ConnectOption title={t.here} why={t.notHere}
+    ><Button href="/create">{t.createButton}</Button></ConnectOption
+  >
 {:else if now}
-  <Way title={t.here} why={t.hereWhy}>
+  <ConnectOption title={t.here} why={t.hereWhy}>
     {#if stopping}<p role="status">{t.stopping}</p>
     {:else if now.state === 'starting'}<p role="status">{t.starting}</p>
     {:else if now.state === 'running'}<p role="status">{t.running}</p>
     {:else if now.state === 'failed'}<p role="alert">{now.step}</p>{/if}
     {#if isOn}<Button busy={stopping} onclick={() => void stop()}>{t.stop}</Button>
     {:else}<Button onclick={() => void follow(askDesktop('local.start', {}))}>{t.start}</Button>{/if}
-  </Way>
+  </ConnectOption>
 {/if}
 
 <style>

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Event } from '../../../contract/api/objects.ts'
 import { experiment, task } from '../../testing/objects.ts'
-import { withoutEchoes } from './events.ts'
+import { withoutDuplicateTaskEvents } from './events.ts'
 
 const about = (kind: Event['subject']['kind'], id: string): Event => ({
   id: `${kind}-${id}`,
@@ -25,7 +25,7 @@ test('a lone task only repeats its experiment; of several each tells its own', (
     about('task', 'deleted-worker-0'),
     about('node', 'lone-worker-0'),
   ]
-  expect(withoutEchoes(events, experiments).map(({ id }) => id)).toEqual([
+  expect(withoutDuplicateTaskEvents(events, experiments).map(({ id }) => id)).toEqual([
     'experiment-lone',
     'task-pair-worker-1',
     'task-deleted-worker-0',

@@ -66,7 +66,7 @@ export function actorName(actor: string, known: Pick<Known, 'nodeName'>): string
 }
 
 /** Without what a lone task tells: its experiment tells the same. */
-export function withoutEchoes(
+export function withoutDuplicateTaskEvents(
   events: readonly Event[],
   experiments: readonly ExperimentSummary[],
 ): readonly Event[] {

@@ -9,7 +9,7 @@
   import Button from '../../ui/Button.svelte'
   import Confirm from '../../ui/Confirm.svelte'
   import { lasting } from '../../ui/motion.ts'
-  import { mostCompared } from '../compare/chosen.ts'
+  import { maxCompared } from '../compare/chosen.ts'
   import { canDelete, canStop, deleteAll, stopAll } from './actions.ts'
 
   interface Props {
@@ -20,7 +20,7 @@
   const shell = getConsole()
   const stoppable = $derived(experiments.filter((one) => canStop(shell.login, one)))
   const deletable = $derived(experiments.filter((one) => canDelete(shell.login, one)))
-  const comparable = $derived(experiments.length > 1 && experiments.length <= mostCompared)
+  const comparable = $derived(experiments.length > 1 && experiments.length <= maxCompared)
   const comparison = $derived(href('compare', undefined, { ids: experiments.map(({ id }) => id).join(',') }))
   let asking = $state<'stop' | 'delete'>()
   const names = (list: readonly ExperimentSummary[]) =>
@@ -38,7 +38,7 @@
       icon={GitCompare}
       disabled={!comparable}
       onclick={() => shell.router.go(comparison)}
-      {...comparable ? {} : { label: t.compareWhich(mostCompared) }}
+      {...comparable ? {} : { label: t.compareWhich(maxCompared) }}
       >{t.compareSome(experiments.length)}</Button
     >
     <Button small disabled={!stoppable.length} onclick={() => (asking = 'stop')}

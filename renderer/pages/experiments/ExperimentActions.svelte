@@ -6,7 +6,7 @@
   import Trash2 from '@lucide/svelte/icons/trash-2'
   import type { Experiment } from '../../../contract/api/objects.ts'
   import { isFinal } from '../../../contract/workload/states.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
@@ -22,7 +22,7 @@
   const shell = getConsole()
   let asking = $state<'stop' | 'kill' | 'delete'>()
 
-  whenAsked({
+  onUrlAction({
     stop: () => (asking = canStop(shell.login, experiment) ? 'stop' : undefined),
     delete: () => (asking = canDelete(shell.login, experiment) ? 'delete' : undefined),
   })

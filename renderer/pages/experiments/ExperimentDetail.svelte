@@ -21,7 +21,7 @@
   import Notes from './Notes.svelte'
   import OverviewTab from './OverviewTab.svelte'
   import SpecTab from './SpecTab.svelte'
-  import Why from './Why.svelte'
+  import StateReason from './StateReason.svelte'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
   const { api, cluster, router } = getConsole()
@@ -63,7 +63,7 @@
     {#snippet below()}<ExperimentLine {experiment} /><Notes {experiment} />{/snippet}
     {#snippet actions()}<ExperimentActions {experiment} />{/snippet}
   </PageHead>
-  {#if current !== 'overview' || !isWaiting(experiment)}<Why {experiment} />{/if}
+  {#if current !== 'overview' || !isWaiting(experiment)}<StateReason {experiment} />{/if}
   <Tabs
     label={t.parts}
     {tabs}

@@ -15,7 +15,7 @@
   import PageHead from '../../ui/PageHead.svelte'
   import BulkActions from './BulkActions.svelte'
   import DemoButton from '../overview/DemoButton.svelte'
-  import { listed, mostCompared } from '../compare/chosen.ts'
+  import { listed, maxCompared } from '../compare/chosen.ts'
   import { filterOf, filters, metricsOf, search, shows } from './experiments.ts'
   import SearchField from '../../ui/SearchField.svelte'
   import ExperimentTable from './ExperimentTable.svelte'
@@ -46,7 +46,7 @@
 
   function tick(ids: ReadonlySet<string>) {
     ticked = ids
-    router.setQuery({ chosen: ids.size <= mostCompared ? [...ids].join(',') : undefined })
+    router.setQuery({ chosen: ids.size <= maxCompared ? [...ids].join(',') : undefined })
   }
 </script>
 

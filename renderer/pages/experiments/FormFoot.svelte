@@ -4,7 +4,7 @@
   import { t } from '../../messages/new-experiment.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
-  import FormAnswer from './FormAnswer.svelte'
+  import FormResult from './FormResult.svelte'
   import type { NewExperiment } from './new-experiment.svelte.ts'
 
   const { form, check }: { form: NewExperiment; check: () => void } = $props()
@@ -13,7 +13,7 @@
 
 <!-- However long the form, what is done with it and what came of it stay in sight. -->
 <div class="foot">
-  <FormAnswer {form} />
+  <FormResult {form} />
   <div class="actions">
     <Button kind="primary" type="submit" icon={Send} busy={form.busy === 'submit' || form.busy === 'upload'}>
       {form.busy ? doing[form.busy] : t.submit}

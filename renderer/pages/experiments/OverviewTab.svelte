@@ -16,8 +16,8 @@
   import EarlierAttempts from './EarlierAttempts.svelte'
   import LatestLog from './LatestLog.svelte'
   import TaskTable from './TaskTable.svelte'
-  import Use from './Use.svelte'
-  import WhyWaiting from './WhyWaiting.svelte'
+  import ResourceUsage from './ResourceUsage.svelte'
+  import PendingReason from './PendingReason.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()
   const { api } = getConsole()
@@ -38,7 +38,7 @@
 </script>
 
 <div class="tab">
-  {#if isWaiting(experiment)}<WhyWaiting {experiment} />{/if}
+  {#if isWaiting(experiment)}<PendingReason {experiment} />{/if}
   {#if experiment.state === 'Failed'}<LatestLog {experiment} />{/if}
   <Card title={t.metrics}>
     {#if feed.problem}<ProblemView problem={feed.problem} />{/if}
@@ -53,7 +53,7 @@
     {/if}
   </Card>
   {#if experiment.state !== 'Failed'}<LatestLog {experiment} />{/if}
-  <Use {experiment} series={feed.series ?? []} />
+  <ResourceUsage {experiment} series={feed.series ?? []} />
   <Card title={t.tasks} flush><TaskTable tasks={experiment.tasks} /></Card>
   <EarlierAttempts {experiment} />
 </div>

@@ -16,7 +16,7 @@
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
   import { explainExit } from './explain.ts'
-  import { cardsOf } from './experiments.ts'
+  import { gpusOfTask } from './experiments.ts'
 
   interface Props {
     tasks: readonly Task[]
@@ -65,7 +65,7 @@
   {:else}{unknown}{/if}
 {/snippet}
 {#snippet gpus(task: Task)}
-  {#each cardsOf(task, task.node ? cluster.node(task.node) : undefined) as { model, indices } (model)}
+  {#each gpusOfTask(task, task.node ? cluster.node(task.node) : undefined) as { model, indices } (model)}
     <div>{indices.join(', ')} <small>{model}</small></div>
   {:else}{unknown}{/each}
 {/snippet}

@@ -61,7 +61,7 @@ export function deleteAll(shell: Console, experiments: readonly ExperimentSummar
   })
 }
 
-interface Deed {
+interface BulkAction {
   readonly title: string
   readonly act: (experiment: ExperimentSummary) => Promise<void>
   readonly done: (name: string) => string
@@ -71,7 +71,7 @@ interface Deed {
 async function toEach(
   { batches, notices }: Console,
   experiments: readonly ExperimentSummary[],
-  { title, act, done, failed }: Deed,
+  { title, act, done, failed }: BulkAction,
 ): Promise<boolean> {
   const [only, second] = experiments
   if (only && !second) return notices.outcome(() => act(only), done(only.name), failed(only.name))

@@ -43,7 +43,7 @@ export const isWaiting = ({ state }: Pick<ExperimentSummary | Task, 'state'>): b
   matches('Queued', state)
 
 /** Some of it has no place yet: of a sweep, a part may run. */
-export const hasWaiting = (experiment: ExperimentSummary): boolean =>
+export const hasPendingTasks = (experiment: ExperimentSummary): boolean =>
   isWaiting(experiment) || (!isFinal(experiment.state) && countTasks(experiment, 'Queued') > 0)
 
 /** The number of its tasks that a filter shows. */
@@ -90,7 +90,7 @@ export function metricsOf(
 }
 
 /** Which cards of its node a task holds or held, by model; of those that it has no more, their ids are known. */
-export function cardsOf({ gpus }: Task, node: Node | undefined) {
+export function gpusOfTask({ gpus }: Task, node: Node | undefined) {
   const byModel = new Map<string, (number | string)[]>()
   for (const uuid of gpus) {
     const card = node?.inventory?.gpus.find((one) => one.uuid === uuid)

@@ -4,7 +4,7 @@ import type { Api } from '../../api/client.ts'
 import { sleep } from '../../api/retry.ts'
 import { t } from '../../messages/tasks.ts'
 import { LogModel } from '../../ui/log.svelte.ts'
-import { mostLines } from '../../ui/log-buffer.ts'
+import { maxLines } from '../../ui/log-buffer.ts'
 import { followLog, type LogStatus } from './log-follow.ts'
 
 /** A log followed for so long without a line has none yet: an open stream says nothing else. */
@@ -28,7 +28,7 @@ export class LogFeed {
   constructor(api: Api, experiment: () => Experiment, tail?: number) {
     this.#api = api
     this.#experiment = experiment
-    this.#tail = tail ?? mostLines
+    this.#tail = tail ?? maxLines
     this.model = new LogModel(tail)
   }
 

@@ -1,13 +1,13 @@
 <script lang="ts">
   import { askDesktop } from '../../api/desktop.ts'
   import { t } from '../../messages/hosts.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
 
   /** For a host that was refused because it is in another cluster: nobody may be signed in there who could remove it. */
   const { target }: { target: string } = $props()
 </script>
 
-<AskedButton
+<ConfirmButton
   verb={t.clean}
   title={t.cleanWhat(target)}
   effect={t.cleanWhy}

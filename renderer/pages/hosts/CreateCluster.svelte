@@ -1,5 +1,5 @@
 <script lang="ts">
-  import Mark from '../../app/Mark.svelte'
+  import Logo from '../../app/Logo.svelte'
   import { t } from '../../messages/hosts.ts'
   import { Preferences } from '../../state/preferences.svelte.ts'
   import HostWizard from './HostWizard.svelte'
@@ -13,7 +13,7 @@
 <main>
   <a href="/connect">{t.back}</a>
   <header>
-    <Mark size={36} />
+    <Logo size={36} />
     <div>
       <h1>{t.create}</h1>
       <p>{t.createWhy}</p>

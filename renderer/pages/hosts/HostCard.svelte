@@ -8,10 +8,10 @@
   import CleanHost from './CleanHost.svelte'
   import CheckLine from './CheckLine.svelte'
   import HostQuestion from './HostQuestion.svelte'
-  import { isBlocked, isHalfMade } from './hosts.ts'
+  import { isBlocked, isPartlyInstalled } from './hosts.ts'
   import InstallSteps from './InstallSteps.svelte'
-  import TakeOff from './TakeOff.svelte'
-  import Trouble from './Trouble.svelte'
+  import RemoveHost from './RemoveHost.svelte'
+  import HostErrorView from './HostErrorView.svelte'
 
   interface Props {
     host: HostView
@@ -39,12 +39,12 @@
     <h2 class="mono">{target}</h2>
     <Badge {tone}>{phase === 'looking' ? t.ofChecks(host.checks.length, all) : word}</Badge>
     {#if !['installing', 'done', 'cleaning'].includes(phase)}
-      <TakeOff {target} isHalfMade={isHalfMade(host, founder)} />
+      <RemoveHost {target} isPartlyInstalled={isPartlyInstalled(host, founder)} />
     {/if}
   </header>
   {#if host.cluster && target !== founder}<p class="joins">{t.joins(host.cluster.name)}</p>{/if}
   {#if host.question}<HostQuestion {target} question={host.question} />{/if}
-  {#if host.trouble}<Trouble trouble={host.trouble} />{/if}
+  {#if host.trouble}<HostErrorView trouble={host.trouble} />{/if}
   {#if phase === 'stopped'}
     <div class="actions">
       <Button kind="primary" onclick={() => void askDesktop('hosts.retry', at)}>{words.tryAgain}</Button>

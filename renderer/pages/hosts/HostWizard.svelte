@@ -2,11 +2,11 @@
   import { onMount } from 'svelte'
   import { askDesktop } from '../../api/desktop.ts'
   import Card from '../../ui/Card.svelte'
-  import Founded from './Founded.svelte'
+  import ClusterCreated from './ClusterCreated.svelte'
   import { HostWork } from './host-work.svelte.ts'
   import HostCard from './HostCard.svelte'
   import HostForm from './HostForm.svelte'
-  import { type ClusterNode, standingOf } from './hosts.ts'
+  import { type ClusterNode, countHosts } from './hosts.ts'
   import NextStep from './NextStep.svelte'
 
   interface Props {
@@ -29,7 +29,7 @@
 
 {#if view}
   <div class="wizard">
-    {#if founded && !founded.passwordKept}<Founded name={founded.name} />{/if}
+    {#if founded && !founded.passwordKept}<ClusterCreated name={founded.name} />{/if}
     {#if view.hosts.length}
       <div class="hosts">
         {#each view.hosts as host (host.target)}
@@ -41,7 +41,7 @@
         {/each}
       </div>
     {/if}
-    {#if !founded && !(aim === 'create' && standingOf(view).working)}
+    {#if !founded && !(aim === 'create' && countHosts(view).working)}
       <Card
         >{#key view.hosts.length > 0}<HostForm first={view.hosts.length === 0} />{/key}</Card
       >

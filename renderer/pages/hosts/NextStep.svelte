@@ -5,7 +5,7 @@
   import { t } from '../../messages/hosts.ts'
   import Button from '../../ui/Button.svelte'
   import Field from '../../ui/Field.svelte'
-  import { type ClusterNode, mayFail, othersThan, standingOf } from './hosts.ts'
+  import { type ClusterNode, mayFail, othersThan, countHosts } from './hosts.ts'
 
   interface Props {
     view: HostsView
@@ -17,7 +17,7 @@
   }
   const { view, nodes, end, finish }: Props = $props()
   let clusterName = $state('lab')
-  const standing = $derived(standingOf(view))
+  const standing = $derived(countHosts(view))
   const all = $derived(standing.ready + standing.working + standing.done + othersThan(view.hosts, nodes))
   const failing = $derived(mayFail(all))
   const creates = $derived(view.aim === 'create' && standing.working === 0)

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { HostView } from '../../../main/bridge/hosts.ts'
-import { othersThan, addressesIn, isHalfMade, mayFail, standingOf } from './hosts.ts'
+import { othersThan, addressesIn, isPartlyInstalled, mayFail, countHosts } from './hosts.ts'
 
 describe('addresses', () => {
   test('are read as people write and paste them', () => {
@@ -23,17 +23,17 @@ test('a host with a failed check is not installed on by the next click', () => {
   const host = (phase: HostView['phase'], state?: 'ok' | 'failed') =>
     ({ phase, checks: state ? [{ id: 'gpu', state }] : [], ignored: [] as string[] }) as HostView
   const hosts = [host('ready', 'ok'), host('ready', 'failed'), host('asking'), host('waiting'), host('done')]
-  expect(standingOf({ hosts })).toEqual({ ready: 1, open: 2, working: 1, done: 1 })
+  expect(countHosts({ hosts })).toEqual({ ready: 1, open: 2, working: 1, done: 1 })
   const ignored = hosts.map((one) => ({ ...one, ignored: ['gpu'] }))
-  expect(standingOf({ hosts: ignored })).toMatchObject({ ready: 2, open: 1 })
+  expect(countHosts({ hosts: ignored })).toMatchObject({ ready: 2, open: 1 })
 })
 
 test('what is to be cleaned before it is given up has no part in a cluster yet, not even as its maker', () => {
   const steps = [{ id: 'member', state: 'failed' }]
   const host = { target: 'lab@a', phase: 'stopped', steps, cluster: null } as unknown as HostView
   const made = { ...host, cluster: { id: 'c1', name: 'lab' } }
-  expect([isHalfMade(host, 'lab@a'), isHalfMade(made, 'lab@b')]).toEqual([true, true])
-  expect(isHalfMade(made, 'lab@a')).toBe(false)
+  expect([isPartlyInstalled(host, 'lab@a'), isPartlyInstalled(made, 'lab@b')]).toEqual([true, true])
+  expect(isPartlyInstalled(made, 'lab@a')).toBe(false)
 })
 
 test('a host that joins is not counted twice, whether it is known by address or by name', () => {

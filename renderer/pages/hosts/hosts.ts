@@ -24,7 +24,10 @@ export const mayIgnore = ({ id, state }: HostCheck): boolean => state === 'faile
  * An installation was begun on the host and did not end. The one that made the cluster is not to be given up by a click, nor
  * one that takes part in it already and lacks the last step alone: what it has may be the cluster's only copy.
  */
-export const isHalfMade = ({ phase, steps, target, cluster }: HostView, founder: string | null): boolean =>
+export const isPartlyInstalled = (
+  { phase, steps, target, cluster }: HostView,
+  founder: string | null,
+): boolean =>
   phase !== 'done' &&
   steps.length > 0 &&
   !(target === founder && cluster) &&
@@ -49,7 +52,7 @@ export const othersThan = (
   return nodes.filter(({ name, address }) => !here.has(name) && !here.has(bare(address))).length
 }
 
-export interface Standing {
+export interface HostCounts {
   /** Hosts that the next click installs on. */
   readonly ready: number
   /** Hosts that are neither ready nor on their way. */
@@ -58,7 +61,7 @@ export interface Standing {
   readonly done: number
 }
 
-export function standingOf({ hosts }: Pick<HostsView, 'hosts'>): Standing {
+export function countHosts({ hosts }: Pick<HostsView, 'hosts'>): HostCounts {
   const count = (test: (host: HostView) => boolean) => hosts.filter(test).length
   const ready = count((host) => host.phase === 'ready' && !isBlocked(host))
   const working = count(({ phase }) => phase === 'installing' || phase === 'waiting')

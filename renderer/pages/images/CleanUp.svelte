@@ -11,7 +11,7 @@
   import Loading from '../../ui/Loading.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
-  import { cleanUpWords, daysOf, secondsOf } from './images.ts'
+  import { cleanupLines, daysOf, secondsOf } from './images.ts'
 
   const { api, notices } = getConsole()
   const reading = new Reading(() => api.call('imagePolicy.get', {}))
@@ -22,7 +22,7 @@
   let found = $state.raw<CallOutput<'images.collect'>>()
   const [engineSeconds, keptSeconds] = $derived([secondsOf(engine), secondsOf(kept)])
   const say = (seconds: number | null | undefined) => (seconds === undefined ? t.expectedDays : undefined)
-  const going = $derived(found ? cleanUpWords(found) : [])
+  const going = $derived(found ? cleanupLines(found) : [])
 
   async function read() {
     await reading.refresh()

@@ -2,7 +2,7 @@
   import { onDestroy } from 'svelte'
   import Package from '@lucide/svelte/icons/package'
   import type { Image } from '../../../contract/cluster/images.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/images.ts'
   import { words } from '../../messages/words.ts'
@@ -31,7 +31,7 @@
   const nodes = $derived(images[0]?.nodes.map(({ node, name }) => ({ node, name })) ?? [])
   let opened = $state<string>()
   let adding = $state<'import' | 'pull'>()
-  whenAsked({ import: () => (adding = 'import'), pull: () => (adding = 'pull') })
+  onUrlAction({ import: () => (adding = 'import'), pull: () => (adding = 'pull') })
   const shown = $derived(images.find(({ id }) => id === opened))
   const columns = $derived<Column<Image>[]>([
     { key: 'name', title: t.image, cell: name, by: nameOf },

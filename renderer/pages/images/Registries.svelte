@@ -1,11 +1,11 @@
 <script lang="ts">
   import KeyRound from '@lucide/svelte/icons/key-round'
   import type { Registry } from '../../../contract/cluster/images.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { registries, t } from '../../messages/images.ts'
   import { words } from '../../messages/words.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
   import List from '../../ui/List.svelte'
@@ -21,7 +21,7 @@
   )
   let making = $state(false)
   const mayChange = $derived(login.may('registries.add'))
-  whenAsked({ new: () => (making = true) })
+  onUrlAction({ new: () => (making = true) })
   const columns = $derived<Column<Registry>[]>([
     { key: 'host', title: registries.registry, cell: host, grow: true },
     { key: 'user', title: registries.signsInAs, cell: user },
@@ -57,7 +57,7 @@
   </RichText>
 {/snippet}
 {#snippet take(row: Registry)}
-  <AskedButton
+  <ConfirmButton
     verb={words.remove}
     label={`${words.remove} ${row.host}`}
     title={registries.removeOne(row.host)}

@@ -75,7 +75,7 @@ export function secondsOf(days: string): number | null | undefined {
 }
 
 /** What a clean-up takes away, in words. */
-export function cleanUpWords({ engines, cluster }: CallOutput<'images.collect'>): string[] {
+export function cleanupLines({ engines, cluster }: CallOutput<'images.collect'>): string[] {
   return [
     ...cluster.map(({ image, bytes: size }) => t.fromCluster(image, bytes(size))),
     ...engines.map(({ image, node, bytes: size }) => t.fromNode(image, node, bytes(size))),

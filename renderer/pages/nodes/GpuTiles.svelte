@@ -25,7 +25,7 @@
   const takesWork = $derived(node.liveness === 'ready' && !node.cordon && login.may('experiments.create'))
 
   /** A free one to a new experiment there, a held one to whose it is; the others to what is wrong. */
-  function doorOf({ gpu, state, tasks }: GpuView): { to: string; does: string } {
+  function linkOf({ gpu, state, tasks }: GpuView): { to: string; does: string } {
     const experiment = cluster.experimentOf(tasks[0] ?? null)
     if (experiment)
       return { to: href('experiment', { id: experiment.id }), does: cards.open(experiment.name) }
@@ -48,7 +48,7 @@
 <div class="gpus">
   <ul aria-label={cards.gpusOf(node.name)}>
     {#each views as view (view.gpu.uuid)}
-      {@const { to, does } = doorOf(view)}
+      {@const { to, does } = linkOf(view)}
       {@const text = `${said(view)}. ${does}`}
       <li>
         <a class={view.state} href={to} title={text} aria-label={text}>

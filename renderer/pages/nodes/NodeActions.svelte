@@ -5,13 +5,13 @@
   import Pencil from '@lucide/svelte/icons/pencil'
   import PowerOff from '@lucide/svelte/icons/power-off'
   import type { Node } from '../../../contract/cluster/nodes.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/nodes.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Confirm from '../../ui/Confirm.svelte'
-  import ChangeNode from './ChangeNode.svelte'
+  import EditNode from './EditNode.svelte'
   import DrainNode from './DrainNode.svelte'
   import RemoveNode from './RemoveNode.svelte'
 
@@ -23,7 +23,7 @@
   let busy = $state(false)
   const params = $derived({ node: node.name })
 
-  whenAsked({ drain: () => (draining = !node.cordon?.drain), change: () => (changing = true) })
+  onUrlAction({ drain: () => (draining = !node.cordon?.drain), change: () => (changing = true) })
 
   async function act(done: string, failed: string, call: () => Promise<unknown>) {
     busy = true
@@ -54,7 +54,7 @@
 {/if}
 <RemoveNode {node} />
 
-{#if changing}<ChangeNode {node} close={() => (changing = false)} />{/if}
+{#if changing}<EditNode {node} close={() => (changing = false)} />{/if}
 {#if draining}<DrainNode {node} close={() => (draining = false)} />{/if}
 <Confirm
   open={confirming}

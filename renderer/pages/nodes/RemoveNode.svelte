@@ -5,7 +5,7 @@
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/nodes.ts'
   import { words } from '../../messages/words.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
 
   const { node }: { node: Node } = $props()
   const { api, cluster, notices, router } = getConsole()
@@ -18,7 +18,7 @@
 
 <!-- Tasks are never given up by a click. -->
 {#if cluster.nodes.length > 1}
-  <AskedButton
+  <ConfirmButton
     verb={words.remove}
     icon={Trash2}
     title={t.removeNode(node.name)}

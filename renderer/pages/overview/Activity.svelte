@@ -6,11 +6,13 @@
   import { t } from '../../messages/overview.ts'
   import Card from '../../ui/Card.svelte'
   import EventRows from '../events/EventRows.svelte'
-  import { merged, withoutEchoes } from '../events/events.ts'
+  import { merged, withoutDuplicateTaskEvents } from '../events/events.ts'
 
   const { api, cluster } = getConsole()
   let read = $state.raw<readonly Event[]>([])
-  const events = $derived(withoutEchoes(merged(cluster.events, read), cluster.experiments).slice(0, 10))
+  const events = $derived(
+    withoutDuplicateTaskEvents(merged(cluster.events, read), cluster.experiments).slice(0, 10),
+  )
 
   onMount(async () => {
     // A glance at the past; the Events page tells when it cannot be read.

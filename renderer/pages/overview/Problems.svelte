@@ -7,12 +7,12 @@
   import { t } from '../../messages/overview.ts'
   import { clock } from '../../state/clock.svelte.ts'
   import Card from '../../ui/Card.svelte'
-  import { troubles } from './problems.ts'
+  import { clusterProblems } from './problems.ts'
 
   const { cluster, login } = getConsole()
   const icons = { bad: CircleX, warn: TriangleAlert, info: Info }
   const found = $derived(
-    troubles(cluster.nodes, cluster.experiments, cluster.info, clock.now, login.version?.demo),
+    clusterProblems(cluster.nodes, cluster.experiments, cluster.info, clock.now, login.version?.demo),
   )
 </script>
 

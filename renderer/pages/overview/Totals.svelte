@@ -3,14 +3,14 @@
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/overview.ts'
   import { unknown } from '../../ui/format.ts'
-  import { hasWaiting, matches } from '../experiments/experiments.ts'
+  import { hasPendingTasks, matches } from '../experiments/experiments.ts'
   import { totals } from './totals.ts'
 
   const { cluster, login } = getConsole()
   // Of others' work only admins are told, while the hosts are reserved for all of it.
   const seesAll = $derived(login.may('experiments.get'))
   const running = $derived(cluster.experiments.filter(({ state }) => matches('Running', state)).length)
-  const queued = $derived(cluster.experiments.filter(hasWaiting).length)
+  const queued = $derived(cluster.experiments.filter(hasPendingTasks).length)
   const all = $derived(totals(cluster.nodes))
 </script>
 

@@ -10,13 +10,13 @@ import {
   nodeNotices,
   reservationNotices,
 } from '../nodes/nodes.ts'
-import { troubles } from './problems.ts'
+import { clusterProblems } from './problems.ts'
 import { totals } from './totals.ts'
 
 const now = Date.parse('2026-01-31T12:30:00Z')
 
 test('what needs somebody comes with the way there, worst first', () => {
-  const found = troubles(
+  const found = clusterProblems(
     [node({ liveness: 'suspect' }), node({ id: 'node-2', name: 'gpu-02', usage: usage({ disk_low: true }) })],
     [
       experiment({ state: 'Failed', finished_at: '2026-01-31T12:10:00Z' }),
@@ -30,7 +30,7 @@ test('what needs somebody comes with the way there, worst first', () => {
     ['gpu-01 has stopped answering', '/nodes/gpu-01'],
     ['digits failed', '/experiments/exp-1'],
   ])
-  expect(troubles([node()], [], undefined, now)).toEqual([])
+  expect(clusterProblems([node()], [], undefined, now)).toEqual([])
 })
 
 test('what a demo is meant to do is a quiet note', () => {
@@ -42,8 +42,8 @@ test('what a demo is meant to do is a quiet note', () => {
     may_fail: 0,
     members: [],
   } as unknown as Cluster
-  expect(troubles([node()], [], info, now)).toMatchObject([{ tone: 'warn', text, at: '/nodes' }])
-  expect(troubles([node()], [], info, now, true)).toMatchObject([{ tone: 'info', text }])
+  expect(clusterProblems([node()], [], info, now)).toMatchObject([{ tone: 'warn', text, at: '/nodes' }])
+  expect(clusterProblems([node()], [], info, now, true)).toMatchObject([{ tone: 'info', text }])
 })
 
 test.each([
@@ -54,7 +54,7 @@ test.each([
   ({ told, ...group }) => {
     const members = [{ role: 'voter', reachable: false }]
     const info = { ...group, warnings: [], leader: 'node-1', members } as unknown as Cluster
-    expect(troubles([node()], [], info, now)).toHaveLength(told)
+    expect(clusterProblems([node()], [], info, now)).toHaveLength(told)
   },
 )
 
@@ -63,7 +63,7 @@ test('what is wrong on a node is said once, and leads there', () => {
   const sick = node({ faults: [text], usage: usage({ warnings: [text] }) })
   expect(nodeNotices(sick, String)).toEqual([{ text, bad: true }])
   const info = { warnings: [`gpu-01: ${text}`, `gpu-01: ${text}`], leader: null } as unknown as Cluster
-  expect(troubles([sick], [], info, now)).toMatchObject([{ verb: 'Open', at: '/nodes/gpu-01' }])
+  expect(clusterProblems([sick], [], info, now)).toMatchObject([{ verb: 'Open', at: '/nodes/gpu-01' }])
 })
 
 test('totals count only nodes that answer, and are unknown without any', () => {

@@ -4,7 +4,7 @@ import { href } from '../../app/routes.ts'
 import { t } from '../../messages/overview.ts'
 import { spoken } from '../../messages/spoken.ts'
 
-export interface Trouble {
+export interface ClusterProblem {
   readonly key: string
   readonly tone: 'info' | 'warn' | 'bad'
   readonly text: string
@@ -18,15 +18,15 @@ const aboutMembers = /voter|leader|certificate authority/
 const recentMs = 24 * 3600_000
 
 /** What somebody should look at, worst first, each with the way there. */
-export function troubles(
+export function clusterProblems(
   nodes: readonly Node[],
   experiments: readonly ExperimentSummary[],
   info: Cluster | undefined,
   now: number,
   demo = false,
-): Trouble[] {
-  const found: Trouble[] = []
-  const add = (tone: Trouble['tone'], key: string, text: string, verb: string, at: string) =>
+): ClusterProblem[] {
+  const found: ClusterProblem[] = []
+  const add = (tone: ClusterProblem['tone'], key: string, text: string, verb: string, at: string) =>
     found.push({ tone, key, text, verb, at })
   for (const node of nodes) {
     const at = href('node', { name: node.name })

@@ -6,7 +6,7 @@
   import FormDialog from '../../ui/FormDialog.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
-  import { boundFrom } from './queue.ts'
+  import { parseLimit } from './queue.ts'
   import { modelPrices, priceLines } from './usage.ts'
 
   const { close }: { close: () => void } = $props()
@@ -18,11 +18,11 @@
   let cpu = $state('')
   let memory = $state('')
   const byModel = $derived(modelPrices(models))
-  const numbers = $derived([gpu, cpu, memory].map(boundFrom))
+  const numbers = $derived([gpu, cpu, memory].map(parseLimit))
   const lacking = $derived(
     !reading.value || !currency.trim() || 'wrong' in byModel || numbers.some((one) => Number.isNaN(one)),
   )
-  const wrong = (typed: string) => (Number.isNaN(boundFrom(typed)) ? t.aPrice : undefined)
+  const wrong = (typed: string) => (Number.isNaN(parseLimit(typed)) ? t.aPrice : undefined)
 
   onMount(async () => {
     await reading.refresh()

@@ -7,11 +7,11 @@
   import Quotas from './Quotas.svelte'
   import Reservations from './Reservations.svelte'
   import Usage from './Usage.svelte'
-  import Waiting from './Waiting.svelte'
-  import { waitingOf } from './queue.ts'
+  import PendingJobs from './PendingJobs.svelte'
+  import { pendingOf } from './queue.ts'
 
   const { cluster, router } = getConsole()
-  const waiting = $derived(waitingOf(cluster.experiments).length)
+  const waiting = $derived(pendingOf(cluster.experiments).length)
   const tabs = $derived([
     { key: 'waiting', title: t.waiting, note: waiting ? String(waiting) : undefined },
     { key: 'queues', title: t.queues },
@@ -21,7 +21,7 @@
   ] as const)
   const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? 'waiting')
   const panels = {
-    waiting: Waiting,
+    waiting: PendingJobs,
     queues: QueueTable,
     quotas: Quotas,
     reservations: Reservations,

@@ -2,11 +2,11 @@
   import ListOrdered from '@lucide/svelte/icons/list-ordered'
   import { formatConstraint } from '../../../contract/grammar/constraint.ts'
   import type { Queue } from '../../../contract/workload/scheduling.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { classes, t } from '../../messages/queue.ts'
   import { words } from '../../messages/words.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
   import { timeSpan } from '../../ui/format.ts'
@@ -20,7 +20,7 @@
   /** What the dialog is open for: a queue, or a new one. */
   let editing = $state.raw<Queue | 'new'>()
   const mayChange = $derived(login.may('queues.put'))
-  whenAsked({ new: () => (editing = 'new') })
+  onUrlAction({ new: () => (editing = 'new') })
   const columns = $derived<Column<Queue>[]>([
     { key: 'name', title: t.queue, cell: name },
     { key: 'priority', title: t.class, cell: priority },
@@ -65,7 +65,7 @@
   <span class="actions">
     {#if queue.open}
       {@const title = t.closeQueue(queue.name)}
-      <AskedButton
+      <ConfirmButton
         verb={t.close}
         label={title}
         title="{title}?"
@@ -78,7 +78,7 @@
     <Button small label={t.changeQueue(queue.name)} onclick={() => (editing = queue)}>{words.change}</Button>
     {#if queue.name !== 'default'}
       {@const title = t.removeQueue(queue.name)}
-      <AskedButton
+      <ConfirmButton
         verb={words.remove}
         label={title}
         title="{title}?"

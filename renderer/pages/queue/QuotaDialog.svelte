@@ -6,7 +6,7 @@
   import { bounds, t } from '../../messages/queue.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
-  import { boundFrom, subjectWords } from './queue.ts'
+  import { parseLimit, subjectLabel } from './queue.ts'
 
   interface Props {
     /** undefined: a new one. */
@@ -34,13 +34,13 @@
 
   /** Sizes are written with their unit, which the cluster reads. */
   const isSize = (kind: Kind) => kind === 'memory' || kind === 'disk'
-  const wrong = (typed: string) => (Number.isNaN(boundFrom(typed)) ? t.aNumber : undefined)
+  const wrong = (typed: string) => (Number.isNaN(parseLimit(typed)) ? t.aNumber : undefined)
   const kinds = Object.keys(limits) as Kind[]
   const lacking = $derived(
     !subject ||
       [...kinds.filter((kind) => !isSize(kind)).map((kind) => limits[kind]), guaranteed, weight].some(wrong),
   )
-  const bound = (kind: Kind) => boundFrom(limits[kind])
+  const bound = (kind: Kind) => parseLimit(limits[kind])
   const sized = (kind: 'memory' | 'disk') => limits[kind].trim() || null
 
   async function save(): Promise<string | undefined> {
@@ -56,8 +56,8 @@
           gpu_hours_month: bound('gpu_hours_month'),
           money_month: bound('money_month'),
         },
-        guaranteed_gpu: boundFrom(guaranteed) ?? 0,
-        weight: boundFrom(weight) ?? 1,
+        guaranteed_gpu: parseLimit(guaranteed) ?? 0,
+        weight: parseLimit(weight) ?? 1,
       },
     })
     notices.good(t.quotaSaved(subject))
@@ -65,7 +65,7 @@
   }
 </script>
 
-<FormDialog title={quota ? t.quotaOf(subjectWords(quota.subject)) : t.newQuota} {close} {save} {lacking}>
+<FormDialog title={quota ? t.quotaOf(subjectLabel(quota.subject)) : t.newQuota} {close} {save} {lacking}>
   {#if !quota}
     <Field label={t.ofWhom} at="/path/subject" hint={t.ofWhomHint}>
       {#snippet children(control)}<input {...control} bind:value={subject} placeholder="user:ana" />{/snippet}

@@ -1,11 +1,11 @@
 <script lang="ts">
   import Scale from '@lucide/svelte/icons/scale'
   import type { QuotaUse } from '../../../contract/cluster/queues.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/queue.ts'
   import { words } from '../../messages/words.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Button from '../../ui/Button.svelte'
   import { unknown } from '../../ui/format.ts'
   import Meter from '../../ui/Meter.svelte'
@@ -13,14 +13,14 @@
   import { Reading } from '../../ui/read.svelte.ts'
   import type { Column } from '../../ui/table.ts'
   import QuotaDialog from './QuotaDialog.svelte'
-  import { boundsOf, subjectWords } from './queue.ts'
+  import { quotaLimits, subjectLabel } from './queue.ts'
 
   const { api, notices, login } = getConsole()
   const reading = new Reading(async () => (await api.call('quotas.list', {})).items)
   /** What the dialog is open for: a quota, or a new one. */
   let editing = $state.raw<QuotaUse | 'new'>()
   const mayChange = $derived(login.may('quotas.put'))
-  whenAsked({ new: () => (editing = 'new') })
+  onUrlAction({ new: () => (editing = 'new') })
   const columns = $derived<Column<QuotaUse>[]>([
     { key: 'who', title: t.ofWhom, cell: who },
     { key: 'bounds', title: t.atMostTitle, cell: bounds, grow: true },
@@ -32,7 +32,7 @@
   async function remove(subject: string) {
     await notices.outcome(
       () => api.call('quotas.delete', { params: { subject } }),
-      t.noQuotaNow(subjectWords(subject)),
+      t.noQuotaNow(subjectLabel(subject)),
       t.quotaNotRemoved,
     )
     await reading.refresh()
@@ -43,10 +43,10 @@
   }
 </script>
 
-{#snippet who({ subject }: QuotaUse)}{subjectWords(subject)}{/snippet}
+{#snippet who({ subject }: QuotaUse)}{subjectLabel(subject)}{/snippet}
 {#snippet bounds({ limits, use }: QuotaUse)}
   <div class="bounds">
-    {#each boundsOf(limits, use) as { name, used, limit, text } (name)}
+    {#each quotaLimits(limits, use) as { name, used, limit, text } (name)}
       <Meter slim label={name} value={used === null ? null : limit ? used / limit : 1} {text} />
     {:else}{t.noBound}{/each}
   </div>
@@ -56,12 +56,12 @@
 {/snippet}
 {#snippet weight({ weight: value }: QuotaUse)}{value}{/snippet}
 {#snippet change(quota: QuotaUse)}
-  {@const title = t.removeQuota(subjectWords(quota.subject))}
+  {@const title = t.removeQuota(subjectLabel(quota.subject))}
   <span class="actions">
-    <Button small label={t.changeQuota(subjectWords(quota.subject))} onclick={() => (editing = quota)}
+    <Button small label={t.changeQuota(subjectLabel(quota.subject))} onclick={() => (editing = quota)}
       >{words.change}</Button
     >
-    <AskedButton
+    <ConfirmButton
       verb={words.remove}
       label={title}
       title="{title}?"

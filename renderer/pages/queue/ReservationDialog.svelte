@@ -4,7 +4,7 @@
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
-  import { boundFrom } from './queue.ts'
+  import { parseLimit } from './queue.ts'
 
   const { close }: { close: () => void } = $props()
   const { api, cluster, notices } = getConsole()
@@ -15,7 +15,7 @@
   let starts = $state('')
   let ends = $state('')
   let overRunning = $state(false)
-  const most = $derived(boundFrom(gpus))
+  const most = $derived(parseLimit(gpus))
   const whole = $derived(name && holders.trim() && nodes.length && ends && !Number.isNaN(most))
   /** The browser's own time, as the field has it, told to the cluster as UTC. */
   const utcOf = (local: string) => new Date(local).toISOString()

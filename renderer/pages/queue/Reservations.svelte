@@ -1,11 +1,11 @@
 <script lang="ts">
   import CalendarClock from '@lucide/svelte/icons/calendar-clock'
   import type { Reservation } from '../../../contract/workload/scheduling.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/queue.ts'
   import { clock } from '../../state/clock.svelte.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
   import List from '../../ui/List.svelte'
@@ -19,14 +19,14 @@
   const reading = new Reading(async () => (await api.call('reservations.list', {})).items)
   let making = $state(false)
   const mayReserve = $derived(login.may('reservations.create'))
-  whenAsked({ new: () => (making = true) })
+  onUrlAction({ new: () => (making = true) })
   const columns = $derived<Column<Reservation>[]>([
     { key: 'name', title: t.reservation, cell: name },
     { key: 'for', title: t.for, cell: holders },
     { key: 'what', title: t.what, cell: what, grow: true },
     { key: 'from', title: t.from, cell: from },
     { key: 'to', title: t.to, cell: to },
-    ...(mayReserve ? [{ key: 'do', title: t.takeBack, cell: takeBack, quiet: true, end: true }] : []),
+    ...(mayReserve ? [{ key: 'do', title: t.takeBack, cell: deleteButton, quiet: true, end: true }] : []),
   ])
   const now = $derived(new Date(clock.now).toISOString())
 
@@ -54,10 +54,10 @@
 {/snippet}
 {#snippet from(row: Reservation)}<Time at={row.starts_at} />{/snippet}
 {#snippet to(row: Reservation)}<Time at={row.ends_at} />{/snippet}
-{#snippet takeBack(row: Reservation)}
+{#snippet deleteButton(row: Reservation)}
   {#if row.ends_at > now}
     {@const title = t.takeBackOne(row.name)}
-    <AskedButton
+    <ConfirmButton
       verb={t.takeBack}
       label={title}
       title="{title}?"

@@ -4,7 +4,7 @@
   import { urlOf } from '../../../contract/api/client.ts'
   import type { UsageRow } from '../../../contract/cluster/queues.ts'
   import { routes } from '../../../contract/api/routes.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { parts, t } from '../../messages/queue.ts'
   import { clock } from '../../state/clock.svelte.ts'
@@ -16,7 +16,7 @@
   import { Reading } from '../../ui/read.svelte.ts'
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
-  import IdleWork from './IdleWork.svelte'
+  import IdleGpus from './IdleGpus.svelte'
   import PricesDialog from './PricesDialog.svelte'
   import { daysOf, type Group, groups, keyOf, monthName, monthsUntil, partOf } from './usage.ts'
 
@@ -43,7 +43,7 @@
   })
   const total = $derived(reading.value?.total)
   let pricing = $state(false)
-  whenAsked({ prices: () => (pricing = true) })
+  onUrlAction({ prices: () => (pricing = true) })
 
   const hours = (value: number) => (Math.round(value * 100) / 100).toString()
   type Figure = 'attempts' | 'gpu_hours' | 'wasted_gpu_hours' | 'idle_gpu_hours' | 'cpu_hours' | 'money'
@@ -84,7 +84,7 @@
   {key === 'money' ? `${row.money.toFixed(2)} ${reading.value?.currency}` : hours(row[key as Figure])}
 {/snippet}
 
-<IdleWork />
+<IdleGpus />
 <div class="head">
   <Choice
     label={t.usage}

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import { experiment, node, task } from '../../testing/objects.ts'
-import { freeGpus, heldBy, idleWork, waitingOf } from './queue.ts'
+import { freeGpus, heldBy, idleWork, pendingOf } from './queue.ts'
 
 const why = (position: number, more: Partial<Explanation> = {}) =>
   ({ position, nodes: [], rules: [], ...more }) as unknown as Explanation
@@ -9,12 +9,12 @@ const waits = (id: string, created_at: string) => experiment({ id, created_at, s
 
 test('what waits stands in the scheduler’s order, and what it was not asked about behind that', () => {
   const all = [waits('new', '3'), waits('old', '1'), waits('next', '2'), experiment({ id: 'runs' })]
-  expect(waitingOf(all).map(({ id }) => id)).toEqual(['old', 'next', 'new'])
+  expect(pendingOf(all).map(({ id }) => id)).toEqual(['old', 'next', 'new'])
   const known = new Map([
     ['new', why(1)],
     ['old', why(2)],
   ])
-  expect(waitingOf(all, known).map(({ id }) => id)).toEqual(['new', 'old', 'next'])
+  expect(pendingOf(all, known).map(({ id }) => id)).toEqual(['new', 'old', 'next'])
 })
 
 test('who holds what it waits for is told once, by name where that may be known', () => {

@@ -4,19 +4,19 @@ import type { Explanation, Limits } from '../../../contract/workload/scheduling.
 import { bounds, t } from '../../messages/queue.ts'
 import { t as tasks } from '../../messages/tasks.ts'
 import { bytes } from '../../ui/format.ts'
-import { hasWaiting } from '../experiments/experiments.ts'
+import { hasPendingTasks } from '../experiments/experiments.ts'
 import { named } from '../sharing/sharing.ts'
 
 const classOrder = { high: 0, normal: 1, low: 2 }
 
 /** What has no place yet: by its place in the scheduler's order, as far as that is known; then as it came, by class. */
-export function waitingOf(
+export function pendingOf(
   experiments: readonly ExperimentSummary[],
   known: ReadonlyMap<string, Explanation> = new Map(),
 ): ExperimentSummary[] {
   const placeOf = ({ id }: ExperimentSummary) => known.get(id)?.position ?? Infinity
   const classOf = ({ spec }: ExperimentSummary) => classOrder[spec.priority ?? 'normal']
-  return experiments.filter(hasWaiting).toSorted((a, b) => {
+  return experiments.filter(hasPendingTasks).toSorted((a, b) => {
     const [first, second] = [placeOf(a), placeOf(b)]
     if (first !== second) return first - second
     return classOf(a) - classOf(b) || (a.created_at < b.created_at ? -1 : 1)
@@ -59,7 +59,7 @@ export function takes({ pending: { gpu, cpu, memory } }: ExperimentSummary): str
   return [...(gpu ? [t.gpus(gpu)] : []), t.cores(cpu), bytes(memory)].join(', ')
 }
 
-export const subjectWords = (subject: string): string => {
+export const subjectLabel = (subject: string): string => {
   if (subject === 'cluster') return t.everybody
   if (subject === 'user:*') return t.otherUsers
   if (subject === 'team:*') return t.otherTeams
@@ -67,7 +67,7 @@ export const subjectWords = (subject: string): string => {
 }
 
 /** One bound of a quota, and how much of it is used. */
-export interface Bound {
+export interface QuotaLimit {
   readonly name: string
   readonly used: number | null
   readonly limit: number
@@ -85,7 +85,7 @@ const kinds: readonly [kind: keyof Limits, write: (value: number) => string][] =
 ]
 
 /** The bounds that a quota sets, each with what is used of it. */
-export function boundsOf(limits: Limits, use: Record<keyof Limits, number> | null): Bound[] {
+export function quotaLimits(limits: Limits, use: Record<keyof Limits, number> | null): QuotaLimit[] {
   return kinds.flatMap(([kind, write]) => {
     const limit = limits[kind]
     if (limit === null) return []
@@ -96,4 +96,4 @@ export function boundsOf(limits: Limits, use: Record<keyof Limits, number> | nul
 }
 
 /** An empty field means: no bound. A text that is no number is told apart by NaN. */
-export const boundFrom = (text: string): number | null => (text.trim() === '' ? null : Number(text))
+export const parseLimit = (text: string): number | null => (text.trim() === '' ? null : Number(text))

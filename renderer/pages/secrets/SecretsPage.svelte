@@ -3,7 +3,7 @@
   import type { Sharing } from '../../../contract/cluster/users.ts'
   import type { Secret } from '../../../contract/kinds/secret.ts'
   import { problemText } from '../../api/client.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { secretKinds, t } from '../../messages/secrets.ts'
@@ -25,7 +25,7 @@
     async () => (await api.call('secrets.list', { query: { page_size: 1000 } })).items,
   )
   let asked = $state.raw<{ what: 'set' | 'share' | 'delete'; secret?: Secret }>()
-  whenAsked({ new: () => (asked = { what: 'set' }) })
+  onUrlAction({ new: () => (asked = { what: 'set' }) })
   const columns: Column<Secret>[] = [
     { key: 'id', title: t.secret, cell: id, by: (one) => one.id, grow: true },
     { key: 'kind', title: t.for, cell: kind, by: (one) => one.kind },

@@ -2,12 +2,12 @@
   import { getConsole } from '../../app/context.ts'
   import { auditLog as a } from '../../messages/security.ts'
   import Choice from '../../ui/Choice.svelte'
-  import { type Wanted, wantedIn } from './audit.ts'
+  import { type AuditFilterValues, filterFromQuery } from './audit.ts'
 
-  const { change }: { change: (wanted: Wanted) => void } = $props()
+  const { change }: { change: (wanted: AuditFilterValues) => void } = $props()
   const { router } = getConsole()
   // It stands in the address, so that it can be passed on and come back to.
-  const before = wantedIn((name) => router.query(name))
+  const before = filterFromQuery((name) => router.query(name))
   let { actor, action, object, from, to } = $state(before)
   let decision = $state<'all' | 'allowed' | 'refused'>(before.decision || 'all')
   const decisions = [
@@ -17,7 +17,14 @@
   ] as const
 
   function tell() {
-    const wanted: Wanted = { actor, action, object, decision: decision === 'all' ? '' : decision, from, to }
+    const wanted: AuditFilterValues = {
+      actor,
+      action,
+      object,
+      decision: decision === 'all' ? '' : decision,
+      from,
+      to,
+    }
     router.setQuery(
       Object.fromEntries(Object.entries(wanted).map(([name, value]) => [name, value || undefined])),
     )

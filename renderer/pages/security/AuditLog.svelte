@@ -16,7 +16,7 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
-  import { actorText, nameOf, objectText, queryOf, wantedIn } from './audit.ts'
+  import { actorText, nameOf, objectText, queryOf, filterFromQuery } from './audit.ts'
   import AuditFilter from './AuditFilter.svelte'
   import AuditTools from './AuditTools.svelte'
 
@@ -26,7 +26,7 @@
   let next = $state<string | null>(null)
   let problem = $state.raw<ProblemError>()
   let busy = $state(false)
-  let wanted = wantedIn((name) => router.query(name))
+  let wanted = filterFromQuery((name) => router.query(name))
   let turn = 0
   const columns: Column<AuditRecord>[] = [
     { key: 'at', title: words.time, cell: at },

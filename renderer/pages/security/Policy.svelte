@@ -4,7 +4,7 @@
   import { getConsole } from '../../app/context.ts'
   import { policy as p, policyKinds, t } from '../../messages/security.ts'
   import { words } from '../../messages/words.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
   import List from '../../ui/List.svelte'
@@ -50,7 +50,7 @@
   {@const title = p.takeBackOf(ruleTitle(rule))}
   <span class="actions">
     <Button small label={p.changeOf(ruleTitle(rule))} onclick={() => (editing = rule)}>{words.change}</Button>
-    <AskedButton
+    <ConfirmButton
       verb={p.takeBack}
       label={title}
       title="{title}?"

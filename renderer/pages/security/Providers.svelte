@@ -4,7 +4,7 @@
   import { getConsole } from '../../app/context.ts'
   import { providers as p, removal, t } from '../../messages/security.ts'
   import { words } from '../../messages/words.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
   import List from '../../ui/List.svelte'
@@ -55,7 +55,7 @@
       label={p.changeOf(one.name)}
       onclick={() => (editing = { kind: one.settings.kind, provider: one })}>{words.change}</Button
     >
-    <AskedButton
+    <ConfirmButton
       verb={words.remove}
       label={removal.button(one.name)}
       title={removal.title(one.name)}

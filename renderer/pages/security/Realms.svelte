@@ -4,7 +4,7 @@
   import { getConsole } from '../../app/context.ts'
   import { kerberos as k, policy as p, removal, t } from '../../messages/security.ts'
   import { words } from '../../messages/words.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Button from '../../ui/Button.svelte'
   import List from '../../ui/List.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
@@ -44,7 +44,7 @@
 {#snippet change(one: Realm)}
   <span class="actions">
     <Button small label={p.changeOf(one.realm)} onclick={() => (editing = one)}>{words.change}</Button>
-    <AskedButton
+    <ConfirmButton
       verb={words.remove}
       label={removal.button(one.realm)}
       title={removal.title(one.realm)}

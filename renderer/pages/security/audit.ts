@@ -1,7 +1,7 @@
 import type { AuditQuery, AuditRecord } from '../../../contract/api/audit.ts'
 
 /** What was written into the fields above the log. */
-export interface Wanted {
+export interface AuditFilterValues {
   readonly actor: string
   readonly action: string
   readonly object: string
@@ -12,7 +12,7 @@ export interface Wanted {
 }
 
 /** As the address has it. */
-export function wantedIn(query: (name: string) => string): Wanted {
+export function filterFromQuery(query: (name: string) => string): AuditFilterValues {
   const [actor = '', action = '', object = '', from = '', to = ''] = [
     'actor',
     'action',
@@ -27,7 +27,14 @@ export function wantedIn(query: (name: string) => string): Wanted {
 const dayMs = 24 * 3600 * 1000
 
 /** Days are those of whoever looks; the last one counts whole. */
-export function queryOf({ actor, action, object, decision, from, to }: Wanted): Partial<AuditQuery> {
+export function queryOf({
+  actor,
+  action,
+  object,
+  decision,
+  from,
+  to,
+}: AuditFilterValues): Partial<AuditQuery> {
   const begin = Date.parse(`${from}T00:00`)
   const end = Date.parse(`${to}T00:00`) + dayMs - 1
   return {

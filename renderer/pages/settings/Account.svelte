@@ -18,7 +18,7 @@
     {#if login.me?.source === 'local'}
       <Button onclick={() => (changing = true)}>{t.changePassword}</Button>
     {/if}
-    <Button onclick={() => void login.signOut()}>{words.signOut}</Button>
+    <Button onclick={() => void login.logOut()}>{words.logOut}</Button>
   </div>
 </Card>
 {#if changing}<PasswordDialog close={() => (changing = false)} />{/if}

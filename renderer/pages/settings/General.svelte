@@ -9,7 +9,7 @@
   import CopyButton from '../../ui/CopyButton.svelte'
   import Facts, { type Fact } from '../../ui/Facts.svelte'
   import { unknown } from '../../ui/format.ts'
-  import { fingerprint } from '../sign-in/fingerprint.ts'
+  import { fingerprint } from '../login/fingerprint.ts'
   import Account from './Account.svelte'
   import Appearance from './Appearance.svelte'
   import CommandLine from './CommandLine.svelte'

@@ -2,7 +2,7 @@
   import { problemFrom } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/settings.ts'
-  import { t as words } from '../../messages/sign-in.ts'
+  import { t as words } from '../../messages/login.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
 

@@ -1,11 +1,11 @@
 <script lang="ts">
-  import Authority from './Authority.svelte'
+  import KeyRotation from './KeyRotation.svelte'
   import Backup from './Backup.svelte'
 </script>
 
 <div class="column">
   <Backup />
-  <Authority />
+  <KeyRotation />
 </div>
 
 <style>

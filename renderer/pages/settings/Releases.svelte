@@ -4,7 +4,7 @@
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/upgrade.ts'
   import { words } from '../../messages/words.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import { bytes } from '../../ui/format.ts'
   import List from '../../ui/List.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
@@ -45,7 +45,7 @@
 {#snippet start(release: Release)}
   {#if runsEverywhere(release.version)}<span class="quiet">{t.runsEverywhere}</span>
   {:else if !busy && isNewer(release.version)}
-    <AskedButton
+    <ConfirmButton
       kind="primary"
       verb={t.start}
       label={t.toVersion(release.version)}

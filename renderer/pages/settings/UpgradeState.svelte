@@ -7,7 +7,7 @@
   import { getConsole } from '../../app/context.ts'
   import { t as app } from '../../messages/app.ts'
   import { said, t } from '../../messages/upgrade.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
   import Meter from '../../ui/Meter.svelte'
@@ -67,7 +67,7 @@
           >
         {/if}
         {#if upgrade.no_way_back === null}
-          <AskedButton
+          <ConfirmButton
             verb={t.rollBack}
             title={t.rollBackAsked(upgrade.version ?? '')}
             effect={t.rollBackEffect}

@@ -4,7 +4,7 @@
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
   import { words } from '../../messages/words.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
   import Members from './Members.svelte'
@@ -53,7 +53,7 @@
   {#if team}<Members {team} {changed} />{/if}
   {#snippet more()}
     {#if before && isAdmin(me)}
-      <AskedButton
+      <ConfirmButton
         verb={words.delete}
         title={t.deleteTeam(before.name)}
         effect={t.deleteTeamEffect}

@@ -2,7 +2,7 @@
   import Users from '@lucide/svelte/icons/users'
   import type { QuotaUse } from '../../../contract/cluster/queues.ts'
   import type { Team, User } from '../../../contract/cluster/users.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
   import { roles as roleWords, words } from '../../messages/words.ts'
@@ -10,7 +10,7 @@
   import List from '../../ui/List.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import type { Column } from '../../ui/table.ts'
-  import { isAdmin, leads } from './users.ts'
+  import { isAdmin, canManageTeam } from './users.ts'
   import TeamDialog from './TeamDialog.svelte'
   import TeamGpus from './TeamGpus.svelte'
 
@@ -30,7 +30,7 @@
   })
   /** By name: what it shows follows what was changed. */
   let editing = $state<string>()
-  whenAsked({ new: () => (editing = '') })
+  onUrlAction({ new: () => (editing = '') })
   const shown = $derived(reading.value?.find(({ name }) => name === editing))
   const columns: Column<Row>[] = [
     { key: 'name', title: words.team, cell: name, by: (team) => team.name },
@@ -54,7 +54,7 @@
 {#snippet gpus({ quota }: Row)}<TeamGpus {quota} />{/snippet}
 {#snippet about({ description }: Team)}{description}{/snippet}
 {#snippet change(team: Team)}
-  {#if leads(me, team)}
+  {#if canManageTeam(me, team)}
     <Button small label={`${t.edit} ${team.name}`} onclick={() => (editing = team.name)}>{t.edit}</Button>
   {/if}
 {/snippet}

@@ -1,17 +1,17 @@
 <script lang="ts">
   import KeyRound from '@lucide/svelte/icons/key-round'
   import type { Token, User } from '../../../contract/cluster/users.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
   import List from '../../ui/List.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
-  import OneTime from './OneTime.svelte'
+  import OneTimeDialog from './OneTimeDialog.svelte'
   import { scopesText, tokenTitle } from './users.ts'
   import TokenDialog from './TokenDialog.svelte'
 
@@ -22,7 +22,7 @@
   )
   let making = $state(false)
   let once = $state<string>()
-  whenAsked({ new: () => (making = true) })
+  onUrlAction({ new: () => (making = true) })
   const columns: Column<Token>[] = [
     { key: 'name', title: t.token, cell: name, grow: true },
     { key: 'may', title: t.may, cell: may },
@@ -54,7 +54,7 @@
 {#snippet until({ expires_at }: Token)}<Time at={expires_at} />{/snippet}
 {#snippet end(token: Token)}
   {#if !token.current}
-    <AskedButton
+    <ConfirmButton
       verb={t.end}
       label={`${t.end} ${tokenTitle(token)} (${token.id})`}
       title={t.endOne(tokenTitle(token))}
@@ -87,7 +87,7 @@
   />
 {/if}
 {#if once}
-  <OneTime
+  <OneTimeDialog
     title={t.yourNewToken}
     secret={once}
     what={t.tokenCopied}

@@ -1,7 +1,7 @@
 <script lang="ts">
   import UsersIcon from '@lucide/svelte/icons/users'
   import type { User } from '../../../contract/cluster/users.ts'
-  import { whenAsked } from '../../app/asked.svelte.ts'
+  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
   import { roles as roleWords, words } from '../../messages/words.ts'
@@ -12,7 +12,7 @@
   import { Reading } from '../../ui/read.svelte.ts'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
-  import OneTime from './OneTime.svelte'
+  import OneTimeDialog from './OneTimeDialog.svelte'
   import { accountState, isAdmin } from './users.ts'
   import UserActions from './UserActions.svelte'
   import UserDialog from './UserDialog.svelte'
@@ -24,7 +24,7 @@
   )
   let editing = $state.raw<User | 'new'>()
   let once = $state.raw<{ name: string; password: string }>()
-  whenAsked({ new: () => (editing = 'new') })
+  onUrlAction({ new: () => (editing = 'new') })
   const columns = $derived<Column<User>[]>([
     { key: 'name', title: words.name, cell: name, by: (user) => user.name, grow: true },
     { key: 'role', title: t.role, cell: role, by: (user) => user.role },
@@ -86,7 +86,7 @@
   />
 {/if}
 {#if once}
-  <OneTime
+  <OneTimeDialog
     title={t.passwordOf(once.name)}
     secret={once.password}
     what={t.password}

@@ -10,12 +10,12 @@
 
   const { login, router } = getConsole()
   const tabs = [
-    { key: 'people', title: t.people },
+    { key: 'users', title: t.people },
     { key: 'teams', title: t.teams },
     { key: 'tokens', title: t.yourTokens },
   ] as const
-  const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? 'people')
-  const panels = { people: Users, teams: Teams, tokens: Tokens }
+  const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? 'users')
+  const panels = { users: Users, teams: Teams, tokens: Tokens }
   const Panel = $derived(panels[current])
 
   onMount(() => void login.readMe())
@@ -26,9 +26,9 @@
   label={t.parts}
   {tabs}
   {current}
-  panel="people-panel"
-  select={(key) => router.turnTo({ tab: key === 'people' ? undefined : key })}
+  panel="users-panel"
+  select={(key) => router.turnTo({ tab: key === 'users' ? undefined : key })}
 />
-<div id="people-panel" role="tabpanel" aria-label={tabs.find(({ key }) => key === current)?.title}>
+<div id="users-panel" role="tabpanel" aria-label={tabs.find(({ key }) => key === current)?.title}>
   <Panel me={login.me} />
 </div>

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Team, User } from '../../../contract/cluster/users.ts'
-import { accountState, leads, scopesFrom, scopesText } from './users.ts'
+import { accountState, canManageTeam, scopesFrom, scopesText } from './users.ts'
 
 const person = (more: Partial<User>): User => ({
   name: 'ana',
@@ -27,10 +27,10 @@ it('a team is led by its admins and those of the cluster', () => {
       { user: 'mia', role: 'member' },
     ],
   }
-  expect(leads(person({}), team)).toBe(true)
-  expect(leads(person({ name: 'mia' }), team)).toBe(false)
-  expect(leads(person({ name: 'root', role: 'admin' }), team)).toBe(true)
-  expect(leads(undefined, team)).toBe(false)
+  expect(canManageTeam(person({}), team)).toBe(true)
+  expect(canManageTeam(person({ name: 'mia' }), team)).toBe(false)
+  expect(canManageTeam(person({ name: 'root', role: 'admin' }), team)).toBe(true)
+  expect(canManageTeam(undefined, team)).toBe(false)
 })
 
 it('scopes are typed as people separate them, and nothing is everything', () => {

@@ -4,7 +4,7 @@ import { t } from '../../messages/users.ts'
 export const isAdmin = (me: User | undefined): boolean => me?.role === 'admin'
 
 /** May they say who belongs to it? */
-export const leads = (me: User | undefined, team: Team): boolean =>
+export const canManageTeam = (me: User | undefined, team: Team): boolean =>
   isAdmin(me) || team.members.some(({ user, role }) => user === me?.name && role === 'admin')
 
 /** What a person's account is at present. */

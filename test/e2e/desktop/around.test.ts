@@ -7,7 +7,7 @@ import { buildDesktop } from '../../../main/build.js'
 import { Lab, password } from '../../cluster/lab.ts'
 import { needs } from '../../setup/needs.ts'
 import { Shell } from '../pages/shell.ts'
-import { SignInPage } from '../pages/sign-in.ts'
+import { LoginPage } from '../pages/login.ts'
 import { DesktopApp } from './app.ts'
 import { authorityOf, connect } from './journeys.ts'
 
@@ -32,7 +32,7 @@ describe('around its window, in a double of Electron, the desktop app', needs.ch
   async function signedIn(env: NodeJS.ProcessEnv = {}): Promise<void> {
     app = await DesktopApp.start({ home, env })
     await connect(app.page, `127.0.0.1:${lab.agents[0]?.tls}`, await authorityOf(lab))
-    await new SignInPage(app.page).signIn('admin', password)
+    await new LoginPage(app.page).logIn('admin', password)
     await new Shell(app.page).settled()
   }
 

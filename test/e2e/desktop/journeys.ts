@@ -9,7 +9,7 @@ import type { DesktopApi } from '../../../main/bridge/contract.ts'
 import { eventually, Lab, password } from '../../cluster/lab.ts'
 import { NodesPage } from '../pages/nodes.ts'
 import { Shell } from '../pages/shell.ts'
-import { SignInPage } from '../pages/sign-in.ts'
+import { LoginPage } from '../pages/login.ts'
 import { type AppOptions, DesktopApp } from './app.ts'
 
 /** Asks the main process as the page does. */
@@ -49,7 +49,7 @@ export async function connect(page: Page, address: string, authority: string): P
   await shown.getByText(':').waitFor()
   expect((await shown.innerText()).replaceAll(':', '').toLowerCase()).toBe(authority)
   await page.getByRole('button', { name: 'It is the same: connect' }).click()
-  await new SignInPage(page).heading.waitFor()
+  await new LoginPage(page).heading.waitFor()
 }
 
 export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
@@ -76,7 +76,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
 
   async function signIn(): Promise<void> {
     await connect(page(), agent(), authority)
-    await new SignInPage(page()).signIn('admin', password)
+    await new LoginPage(page()).logIn('admin', password)
     await new Shell(page()).settled()
   }
 

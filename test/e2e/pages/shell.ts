@@ -46,7 +46,7 @@ export class Shell {
     await reading.first().waitFor({ state: 'detached' })
   }
 
-  async signOut(): Promise<void> {
+  async logOut(): Promise<void> {
     await this.page.locator('.sidebar').getByRole('button', { name: 'Sign out' }).click()
   }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import type { Api } from '../../api/client.ts'
-import { signInByBrowser } from './by-browser.ts'
+import { logInWithDeviceCode } from './device-login.ts'
 
 const provider = { name: 'google', title: 'Google' }
 const begun = { user_code: 'AB-CD', interval: 5, expires_at: '2099-01-01T00:00:00Z', handle: 'h' }
@@ -23,23 +23,23 @@ test('it is asked as seldom as the provider wants until somebody confirmed the c
   const api = answers(begun, { login: null, interval: 10 }, { login: ana, interval: 10 })
   const show = ({ user_code }: { user_code: string }) => shown.push(user_code)
   const wait = async (ms: number) => void waits.push(ms)
-  expect(await signInByBrowser(api, provider, show, new AbortController().signal, wait)).toEqual(ana)
+  expect(await logInWithDeviceCode(api, provider, show, new AbortController().signal, wait)).toEqual(ana)
   expect([shown, waits]).toEqual([['AB-CD'], [5_000, 10_000]])
 })
 
 test('it ends with a word when nobody did in time, and without one when it was given up', async () => {
   const late = answers({ ...begun, expires_at: '2000-01-01T00:00:00Z' })
   const { signal } = new AbortController()
-  await expect(signInByBrowser(late, provider, () => undefined, signal)).rejects.toThrow('in time')
+  await expect(logInWithDeviceCode(late, provider, () => undefined, signal)).rejects.toThrow('in time')
   expect(
-    await signInByBrowser(answers(begun), provider, () => undefined, AbortSignal.abort()),
+    await logInWithDeviceCode(answers(begun), provider, () => undefined, AbortSignal.abort()),
   ).toBeUndefined()
 })
 
 test('a provider that has no such way is left to the browser', async () => {
   const api = answers(new ProblemError('unsupported', 'no devices'))
   const { signal } = new AbortController()
-  const refused = signInByBrowser(api, provider, () => undefined, signal)
+  const refused = logInWithDeviceCode(api, provider, () => undefined, signal)
   await expect(refused).rejects.toMatchObject({
     message: expect.stringContaining('by a browser alone') as string,
   })

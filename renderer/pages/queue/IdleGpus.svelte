@@ -4,7 +4,7 @@
   import { t as experiments } from '../../messages/experiments.ts'
   import { t } from '../../messages/queue.ts'
   import { words } from '../../messages/words.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Card from '../../ui/Card.svelte'
   import Duration from '../../ui/Duration.svelte'
   import Table from '../../ui/Table.svelte'
@@ -30,7 +30,7 @@
 {#snippet stop({ experiment }: Idle)}
   {#if canStop(shell.login, experiment)}
     {@const title = experiments.stopOne(experiment.name)}
-    <AskedButton
+    <ConfirmButton
       verb={experiments.stop}
       label={title}
       {title}

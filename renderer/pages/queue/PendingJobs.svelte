@@ -17,12 +17,12 @@
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
   import { countTasks } from '../experiments/experiments.ts'
-  import { freeGpus, heldBy, takes, waitingOf } from './queue.ts'
-  import { WaitingReasons } from './waiting.svelte.ts'
+  import { freeGpus, heldBy, takes, pendingOf } from './queue.ts'
+  import { PendingReasons } from './pending-reasons.svelte.ts'
 
   const { api, cluster } = getConsole()
-  const reasons = new WaitingReasons(api)
-  const rows = $derived(waitingOf(cluster.experiments, reasons.known))
+  const reasons = new PendingReasons(api)
+  const rows = $derived(pendingOf(cluster.experiments, reasons.known))
   const gpus = $derived(freeGpus(cluster.nodes))
   const columns: Column<ExperimentSummary>[] = [
     { key: 'place', title: t.place, cell: place, end: true },
@@ -38,7 +38,7 @@
     const stop = new AbortController()
     // It looks at what waits as it goes; changes of that must not begin it anew. By class and age: in the order of the known
     // places those asked about first would stay first, and what came since would never be asked about.
-    untrack(() => void reasons.follow(() => waitingOf(cluster.experiments), stop.signal))
+    untrack(() => void reasons.follow(() => pendingOf(cluster.experiments), stop.signal))
     return () => stop.abort()
   })
 

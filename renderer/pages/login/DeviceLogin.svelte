@@ -5,11 +5,11 @@
   import { problemFrom } from '../../api/client.ts'
   import { askDesktop } from '../../api/desktop.ts'
   import { getConsole } from '../../app/context.ts'
-  import { t } from '../../messages/sign-in.ts'
+  import { t } from '../../messages/login.ts'
   import Button from '../../ui/Button.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import RichText from '../../ui/RichText.svelte'
-  import { signInByBrowser } from './by-browser.ts'
+  import { logInWithDeviceCode } from './device-login.ts'
 
   const { name, title }: { name: string; title: string } = $props()
   const { api, login } = getConsole()
@@ -27,7 +27,7 @@
       begun = it
       void open(it)
     }
-    signInByBrowser(api, { name, title }, show, left.signal).then(
+    logInWithDeviceCode(api, { name, title }, show, left.signal).then(
       (signedIn) => signedIn && login.entered(signedIn),
       (error: unknown) => {
         begun = undefined

@@ -4,9 +4,9 @@
   import { urlOf } from '../../../contract/api/client.ts'
   import { inDesktop } from '../../api/desktop.ts'
   import { getConsole } from '../../app/context.ts'
-  import { t } from '../../messages/sign-in.ts'
+  import { t } from '../../messages/login.ts'
   import Button from '../../ui/Button.svelte'
-  import ByBrowser from './ByBrowser.svelte'
+  import DeviceLogin from './DeviceLogin.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
 
   /** Providers with pages of their own; a directory uses the form. */
@@ -26,7 +26,7 @@
         <Button onclick={() => (chosen = { name, tries: (chosen?.tries ?? 0) + 1 })}
           >{t.signInWith(title)}</Button
         >
-        {#if chosen?.name === name}{#key chosen.tries}<ByBrowser {name} {title} />{/key}{/if}
+        {#if chosen?.name === name}{#key chosen.tries}<DeviceLogin {name} {title} />{/key}{/if}
       {:else}
         <Button href={urlOf(routes['login.begin'], { params: { provider: name } })}>
           {t.signInWith(title)}

@@ -2,12 +2,12 @@
   import { untrack } from 'svelte'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/backup.ts'
-  import AskedButton from '../../ui/AskedButton.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Card from '../../ui/Card.svelte'
   import Loading from '../../ui/Loading.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
-  import { fingerprint } from '../sign-in/fingerprint.ts'
+  import { fingerprint } from '../login/fingerprint.ts'
 
   const { api, cluster, notices } = getConsole()
   const reading = new Reading(() => api.call('cluster.authority', {}))
@@ -47,14 +47,14 @@
       {/if}
       <div>
         {#if former === null}
-          <AskedButton
+          <ConfirmButton
             verb={t.replace}
             title={t.replaceAsked}
             effect={t.replaceEffect}
             act={() => act('cluster.rotate_ca', t.replaced, t.notReplaced)}
           />
         {:else}
-          <AskedButton
+          <ConfirmButton
             verb={t.finish}
             title={t.finish}
             effect={t.finishEffect(waiting)}
@@ -70,7 +70,7 @@
   <div class="lines">
     <p>{t.keyWhy}</p>
     <div>
-      <AskedButton
+      <ConfirmButton
         verb={t.replace}
         title={t.keyAsked}
         effect={t.keyEffect}

@@ -8,7 +8,7 @@ const most = 40
 const pauseMs = 10_000
 
 /** What the scheduler says of those that wait, asked one after the other while the page shows them. */
-export class WaitingReasons {
+export class PendingReasons {
   readonly #api: Api
   #known = $state.raw<ReadonlyMap<string, Explanation>>(new Map())
 

@@ -6,11 +6,11 @@
   import Button from '../../ui/Button.svelte'
   import Dialog from '../../ui/Dialog.svelte'
 
-  /** `isHalfMade`: what an installation left there would keep the host out of other clusters, so that is asked about. */
-  const { target, isHalfMade }: { target: string; isHalfMade: boolean } = $props()
+  /** `isPartlyInstalled`: what an installation left there would keep the host out of other clusters, so that is asked about. */
+  const { target, isPartlyInstalled }: { target: string; isPartlyInstalled: boolean } = $props()
   let asking = $state(false)
 
-  const takeOff = () => askDesktop('hosts.remove', { target })
+  const remove = () => askDesktop('hosts.remove', { target })
 
   async function clean() {
     asking = false
@@ -23,13 +23,13 @@
   kind="quiet"
   icon={X}
   label={t.takeOff(target)}
-  onclick={() => (isHalfMade ? (asking = true) : void takeOff())}
+  onclick={() => (isPartlyInstalled ? (asking = true) : void remove())}
 />
 <Dialog open={asking} title={t.halfMade(target)} close={() => (asking = false)}>
   {t.halfMadeWhy}
   {#snippet actions()}
     <Button onclick={() => (asking = false)}>{words.cancel}</Button>
-    <Button onclick={() => void takeOff()}>{t.leaveIt}</Button>
+    <Button onclick={() => void remove()}>{t.leaveIt}</Button>
     <Button kind="danger" onclick={() => void clean()}>{t.clean}</Button>
   {/snippet}
 </Dialog>

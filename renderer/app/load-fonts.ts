@@ -3,4 +3,5 @@
  * first time costs more: the browser asks the system for another font at each weight and waits for every answer.
  * Not asked for while the script itself is first run: to note where a request came from, the browser reads it all again.
  */
-export const letters = (): Promise<unknown> => document.fonts.load('1em "InterLatin"').catch(() => undefined)
+export const loadFonts = (): Promise<unknown> =>
+  document.fonts.load('1em "InterLatin"').catch(() => undefined)

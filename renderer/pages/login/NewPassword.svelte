@@ -2,7 +2,7 @@
   import type { ProblemError } from '../../../contract/api/problem.ts'
   import { problemFrom } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
-  import { t } from '../../messages/sign-in.ts'
+  import { t } from '../../messages/login.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Field from '../../ui/Field.svelte'
@@ -63,5 +63,5 @@
     {/snippet}
   </Field>
   <Button kind="primary" type="submit" {busy}>{t.setPassword}</Button>
-  <Button onclick={() => login.signOut()}>{words.signOut}</Button>
+  <Button onclick={() => login.logOut()}>{words.logOut}</Button>
 </form>

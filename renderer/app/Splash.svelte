@@ -2,13 +2,13 @@
   import type { ProblemError } from '../../contract/api/problem.ts'
   import { t } from '../messages/app.ts'
   import ProblemView from '../ui/ProblemView.svelte'
-  import Mark from './Mark.svelte'
+  import Logo from './Logo.svelte'
 
   const { problem }: { problem: ProblemError | undefined } = $props()
 </script>
 
 <main class="opening">
-  <Mark size={40} />
+  <Logo size={40} />
   {#if problem}
     <div class="problem"><ProblemView {problem} /></div>
     <p>{t.tryingAgain}</p>

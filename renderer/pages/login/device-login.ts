@@ -2,14 +2,14 @@ import type { DeviceLogin } from '../../../contract/cluster/identity.ts'
 import type { LoginReply } from '../../../contract/api/objects.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import type { Api } from '../../api/client.ts'
-import { isPassing, sleep } from '../../api/retry.ts'
-import { t } from '../../messages/sign-in.ts'
+import { isTransient, sleep } from '../../api/retry.ts'
+import { t } from '../../messages/login.ts'
 
 /**
  * The desktop app's way to an identity provider, whose pages it does not show: they are in the person's browser, where a code is
  * confirmed. Undefined: it was given up.
  */
-export async function signInByBrowser(
+export async function logInWithDeviceCode(
   api: Pick<Api, 'call'>,
   { name, title }: { readonly name: string; readonly title: string },
   show: (begun: DeviceLogin) => void,
@@ -29,7 +29,7 @@ export async function signInByBrowser(
       .call('login.poll', { params, body: { handle: begun.handle } })
       .catch((error: unknown) => {
         // The person is confirming just now: an election must not cost them the code.
-        if (!isPassing(error)) throw error
+        if (!isTransient(error)) throw error
       })
     if (answer?.login) return answer.login
     interval = answer?.interval ?? interval

@@ -1,6 +1,6 @@
 import type { Locator, Page } from 'playwright'
 
-export class SignInPage {
+export class LoginPage {
   readonly #page: Page
 
   constructor(page: Page) {
@@ -15,7 +15,7 @@ export class SignInPage {
     return this.#page.getByRole('alert')
   }
 
-  async signIn(user: string, password: string): Promise<void> {
+  async logIn(user: string, password: string): Promise<void> {
     await this.#page.getByLabel('User name').fill(user)
     await this.#page.getByLabel('Password').fill(password)
     await this.#page.getByRole('button', { name: 'Sign in' }).click()

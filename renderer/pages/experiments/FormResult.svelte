@@ -2,12 +2,12 @@
   import CircleCheck from '@lucide/svelte/icons/circle-check'
   import Hourglass from '@lucide/svelte/icons/hourglass'
   import ProblemView from '../../ui/ProblemView.svelte'
-  import { answerOf } from './answer.ts'
+  import { dryRunSummary } from './dry-run.ts'
   import type { NewExperiment } from './new-experiment.svelte.ts'
 
   const { form }: { form: NewExperiment } = $props()
   const rest = $derived(form.errors.rest)
-  const answer = $derived(form.plan === undefined ? undefined : answerOf(form.plan))
+  const answer = $derived(form.plan === undefined ? undefined : dryRunSummary(form.plan))
 </script>
 
 {#if form.problem}<ProblemView problem={form.problem} />{/if}

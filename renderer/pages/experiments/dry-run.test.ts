@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Explanation } from '../../../contract/workload/scheduling.ts'
-import { answerOf } from './answer.ts'
+import { dryRunSummary } from './dry-run.ts'
 
 const plan: Explanation = {
   workload: 'exp-1',
@@ -18,7 +18,7 @@ const plan: Explanation = {
 
 test('what would start says where, and what is to be known all the same', () => {
   const help = ['no node has torch:2: it is pulled first, or `submarine image import` brings it']
-  expect(answerOf({ ...plan, help })).toEqual({
+  expect(dryRunSummary({ ...plan, help })).toEqual({
     text: 'It would start at once, on lab-1.',
     waits: false,
     notes: ['No node has torch:2: it is pulled first, or `submarine image import` brings it.'],
@@ -27,7 +27,7 @@ test('what would start says where, and what is to be known all the same', () => 
 
 test('what would wait says why', () => {
   const reason = { code: 'no_room', message: 'no node has room' }
-  expect(answerOf({ ...plan, placeable: false, reason, placements: [], help: ['wait'] })).toMatchObject({
+  expect(dryRunSummary({ ...plan, placeable: false, reason, placements: [], help: ['wait'] })).toMatchObject({
     text: expect.stringContaining('No node has room') as string,
     waits: true,
     notes: [],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Experiment, MetricSeries } from '../../../contract/api/objects.ts'
-import { advice, useCharts } from './use.ts'
+import { advice, usageCharts } from './resource-usage.ts'
 
 const GiB = 1024 ** 3
 const task = (index: number) => ({
@@ -26,7 +26,7 @@ const series = (key: string, value: number, index = 0): MetricSeries => ({
 })
 
 test('draws what belongs together over minutes, and nothing of the command’s own', () => {
-  const found = useCharts(experiment(), [
+  const found = usageCharts(experiment(), [
     series('loss', 1),
     series('system/memory_bytes', 3 * GiB),
     series('system/network_sent_bytes_per_second', 2e6),
@@ -48,7 +48,7 @@ test('a short run of little is told in seconds and MiB', () => {
     [2, 3 * 1024 ** 2, 't'],
     [12, 4 * 1024 ** 2, 't'],
   ]
-  const [chart] = useCharts(experiment(), [{ ...series('system/memory_bytes', 0), points }])
+  const [chart] = usageCharts(experiment(), [{ ...series('system/memory_bytes', 0), points }])
   expect(chart).toMatchObject({
     title: 'Memory, MiB',
     curves: [
@@ -64,7 +64,7 @@ test('a short run of little is told in seconds and MiB', () => {
 
 test('tells tasks apart', () => {
   const all = [series('system/gpu_0_percent', 90, 0), series('system/gpu_0_percent', 3, 1)]
-  const [chart] = useCharts(experiment(2), all)
+  const [chart] = usageCharts(experiment(2), all)
   expect(chart?.curves.map(({ label }) => label)).toEqual(['worker-0 GPU 0', 'worker-1 GPU 0'])
 })
 

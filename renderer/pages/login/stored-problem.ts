@@ -5,7 +5,7 @@ import { problemIn } from './problem.ts'
 const cookie = 'submarine_login_problem'
 
 /** Why a sign-in by a provider's pages did not succeed, which the agent leaves for the page that one comes back to. Told once. */
-export function problemLeft(): ProblemError | undefined {
+export function takeStoredProblem(): ProblemError | undefined {
   const text = document.cookie
     .split('; ')
     .find((part) => part.startsWith(`${cookie}=`))

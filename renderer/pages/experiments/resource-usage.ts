@@ -3,7 +3,7 @@ import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { isFinal } from '../../../contract/workload/states.ts'
 import { isUse, summariesOf, useKeys } from '../../../contract/workload/task-use.ts'
 import { taskName } from '../../../contract/workload/tasks.ts'
-import { t } from '../../messages/use.ts'
+import { t } from '../../messages/resource-usage.ts'
 import type { Curve } from '../../ui/chart-data.ts'
 import { cores, percent } from '../../ui/format.ts'
 import type { MetricChart } from './metrics.ts'
@@ -49,7 +49,7 @@ const tookGiB = ({ key, points }: MetricSeries): boolean =>
   key === useKeys.memory && points.some(([, value]) => Number(value) >= GiB)
 
 /** One chart for each thing that was measured, over minutes since the begin, or seconds where it is brief. */
-export function useCharts({ tasks }: Experiment, series: readonly MetricSeries[]): MetricChart[] {
+export function usageCharts({ tasks }: Experiment, series: readonly MetricSeries[]): MetricChart[] {
   const shown = tasks
     .filter(({ id }) => series.some(({ task, key }) => task === id && isUse(key)))
     .slice(0, mostTasks)

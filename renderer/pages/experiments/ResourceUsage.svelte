@@ -1,12 +1,12 @@
 <script lang="ts">
   import type { Experiment, MetricSeries } from '../../../contract/api/objects.ts'
-  import { t } from '../../messages/use.ts'
+  import { t } from '../../messages/resource-usage.ts'
   import Card from '../../ui/Card.svelte'
   import Chart from '../../ui/Chart.svelte'
-  import { advice, isBrief, useCharts } from './use.ts'
+  import { advice, isBrief, usageCharts } from './resource-usage.ts'
 
   const { experiment, series }: { experiment: Experiment; series: readonly MetricSeries[] } = $props()
-  const charts = $derived(useCharts(experiment, series))
+  const charts = $derived(usageCharts(experiment, series))
   const hints = $derived(advice(experiment, series))
 </script>
 

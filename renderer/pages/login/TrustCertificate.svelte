@@ -1,7 +1,7 @@
 <script lang="ts">
   import { routes } from '../../../contract/api/routes.ts'
   import { urlOf } from '../../../contract/api/client.ts'
-  import { t } from '../../messages/sign-in.ts'
+  import { t } from '../../messages/login.ts'
   import CopyButton from '../../ui/CopyButton.svelte'
   import RichText from '../../ui/RichText.svelte'
   import { fingerprint } from './fingerprint.ts'

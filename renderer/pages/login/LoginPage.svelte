@@ -3,29 +3,29 @@
   import { problemFrom } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
   import LanguageChoice from '../../app/LanguageChoice.svelte'
-  import Mark from '../../app/Mark.svelte'
-  import { t } from '../../messages/sign-in.ts'
+  import Logo from '../../app/Logo.svelte'
+  import { t } from '../../messages/login.ts'
   import Button from '../../ui/Button.svelte'
   import Field from '../../ui/Field.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import RichText from '../../ui/RichText.svelte'
   import NewPassword from './NewPassword.svelte'
-  import { problemLeft } from './problem-left.ts'
-  import Trust from './Trust.svelte'
-  import Ways from './Ways.svelte'
+  import { takeStoredProblem } from './stored-problem.ts'
+  import TrustCertificate from './TrustCertificate.svelte'
+  import ProviderButtons from './ProviderButtons.svelte'
 
   const { login } = getConsole()
   let user = $state('')
   let password = $state('')
   let busy = $state(false)
-  let problem = $state.raw<ProblemError | undefined>(problemLeft())
+  let problem = $state.raw<ProblemError | undefined>(takeStoredProblem())
 
-  async function signIn(event: SubmitEvent) {
+  async function logIn(event: SubmitEvent) {
     event.preventDefault()
     busy = true
     problem = undefined
     try {
-      await login.signIn(user.trim(), password)
+      await login.logIn(user.trim(), password)
     } catch (error) {
       problem = problemFrom(error)
     }
@@ -37,7 +37,7 @@
 
 <main>
   <div class="box">
-    <Mark size={44} />
+    <Logo size={44} />
     <h1>{login.status === 'must-change' ? t.choosePassword : t.signIn}</h1>
     <p class="cluster">
       {#if login.version && login.status !== 'must-change'}
@@ -47,7 +47,7 @@
     {#if login.status === 'must-change'}
       <NewPassword old={password} />
     {:else}
-      <form onsubmit={signIn}>
+      <form onsubmit={logIn}>
         {#if problem}<ProblemView {problem} />{/if}
         <Field label={t.userName}>
           {#snippet children(control)}
@@ -76,7 +76,7 @@
         </Field>
         <Button kind="primary" type="submit" {busy}>{t.signIn}</Button>
       </form>
-      <Ways />
+      <ProviderButtons />
     {/if}
     {#if login.status !== 'must-change'}
       <div class="help">
@@ -88,7 +88,9 @@
             {t.firstPassword}
           </p>
         {/if}
-        {#if location.protocol === 'https:' && login.version}<Trust digest={login.version.ca_sha256} />{/if}
+        {#if location.protocol === 'https:' && login.version}<TrustCertificate
+            digest={login.version.ca_sha256}
+          />{/if}
       </div>
     {/if}
     <LanguageChoice />

@@ -2,7 +2,7 @@ import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import { t } from '../../messages/editor.ts'
 import { sentence } from '../../ui/sentence.ts'
 
-interface Answer {
+interface DryRunSummary {
   readonly text: string
   readonly waits: boolean
   /** Of what would start: what is to be known all the same, as an image that no node has yet. */
@@ -10,7 +10,7 @@ interface Answer {
 }
 
 /** What a dry run says, in sentences. */
-export function answerOf(plan: Explanation | null): Answer {
+export function dryRunSummary(plan: Explanation | null): DryRunSummary {
   if (!plan) return { text: t.startsNow, waits: false, notes: [] }
   if (!plan.placeable) {
     const why = plan.reason ?? plan.rules[0]
