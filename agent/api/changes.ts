@@ -1,10 +1,12 @@
 import { type Event, holdsResources } from '../../contract/index.ts'
+import type { KindName } from '../../contract/kinds/index.ts'
 import type { Applied } from '../state/commands.ts'
-import type { WorkloadRow, NodeRow, State, TaskRow } from '../state/state.ts'
+import type { WorkloadRow, NodeRow, ResourceRow, State, TaskRow } from '../state/state.ts'
 
 /** One object's change, with the state to show it from: states share what did not change, so keeping one is cheap. */
 export type Change =
   | (Base & { readonly kind: 'experiment'; readonly row: WorkloadRow; readonly was?: WorkloadRow })
+  | (Base & { readonly kind: KindName; readonly row: ResourceRow; readonly was?: ResourceRow })
   | (Base & { readonly kind: 'node'; readonly row: NodeRow })
   | (Base & { readonly kind: 'event'; readonly event: Event })
 export type ChangeKind = Change['kind']
@@ -45,6 +47,11 @@ export function changesOf(
       return found?.row.kind === 'experiment'
         ? [{ kind: 'experiment' as const, index, ...found, ...(was ? { was } : {}) }]
         : []
+    }),
+    ...[...(changed.get('resources') ?? [])].flatMap((key) => {
+      const was = before.resources.get(key)
+      const found = compared(was, after.resources.get(key), before, after)
+      return found ? [{ kind: found.row.kind, index, ...found, ...(was ? { was } : {}) }] : []
     }),
     ...[...nodes].flatMap((id) => {
       const found = compared(before.nodes.get(id), after.nodes.get(id), before, after)

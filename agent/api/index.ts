@@ -19,7 +19,8 @@ import { createMonitoring, type MonitoringService } from './cluster/monitoring.t
 import { createNodes, type NodeService } from './cluster/nodes.ts'
 import { createQueues, type QueueService } from './cluster/queues.ts'
 import { createAccount, type AccountService } from './users/account.ts'
-import { createSecrets, type SecretService } from './secrets.ts'
+import { ResourceService } from './resources.ts'
+import type { KindName } from '../../contract/kinds/index.ts'
 import { createKerberos, type KerberosService } from './cluster/kerberos.ts'
 import { createPolicy, type PolicyService } from './cluster/policy.ts'
 import { createRegistries, type RegistryService } from './images/registries.ts'
@@ -60,7 +61,7 @@ export interface Services {
   readonly registries: RegistryService
   readonly policy: PolicyService
   readonly kerberos: KerberosService
-  readonly secrets: SecretService
+  resources<K extends KindName>(kind: K): ResourceService<K>
   readonly shells: ShellService
   readonly order: QueueService
   readonly usage: UsageService
@@ -101,7 +102,7 @@ export function createServices(deps: ServiceDeps): Services {
     registries: createRegistries(deps),
     policy: createPolicy(deps),
     kerberos: createKerberos(deps),
-    secrets: createSecrets(deps),
+    resources: (kind) => new ResourceService(deps, kind),
     shells,
     order: createQueues(deps),
     upgrade: createUpgrade(deps),

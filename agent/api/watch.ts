@@ -6,10 +6,13 @@ import {
   summaryOf,
   type WatchEvent,
 } from '../../contract/index.ts'
+import { kindNames } from '../../contract/kinds/index.ts'
+import { resourceTarget } from '../state/references.ts'
+import { resourceView } from './resources.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Applied } from '../state/commands.ts'
 import { bytesOfRow } from '../state/rules/limits.ts'
-import type { WorkloadRow, State } from '../state/state.ts'
+import type { WorkloadRow, State, TableName } from '../state/state.ts'
 import type { ServiceDeps } from './context.ts'
 import { type Change, type ChangeKind, changesOf, keyOf } from './changes.ts'
 import { experimentView, livenessOf, nodeView } from './views.ts'
@@ -17,7 +20,7 @@ import { authorize, mayRead } from './access/authorize.ts'
 import { teamsOf } from './access/actors.ts'
 import { liveSeenBy, mayReadEvent, nodeSeenBy } from './access/redact.ts'
 
-const kinds = ['experiment', 'node', 'event', 'usage'] as const
+const kinds = ['experiment', 'node', 'event', 'usage', ...kindNames] as const
 export type WatchKind = (typeof kinds)[number]
 
 export interface WatchItem {
@@ -202,11 +205,11 @@ export class Watch implements WatchService {
 
 /** Weighs an entry by its changes, and by the replaced rows that the ring would keep alive. */
 function countOf({ changed, events }: Applied, before: State): number {
-  const size = (table: 'workloads' | 'nodes' | 'tasks') => changed.get(table)?.size ?? 0
+  const size = (table: TableName) => changed.get(table)?.size ?? 0
   const replaced = [...(changed.get('workloads') ?? [])].flatMap((id) => before.workloads.get(id) ?? [])
   const bytes = replaced.reduce((sum, row) => sum + bytesOfRow(row), 0) + 1024 * size('tasks')
   // Nearly every change of a task is one of its experiment's row too.
-  const changes = events.length + size('nodes') + Math.max(size('workloads'), changed.has('tasks') ? 1 : 0)
+  const changes = events.length + size('nodes') + size('resources') + Math.max(size('workloads'), changed.has('tasks') ? 1 : 0)
   return changes + Math.floor(bytes / bytesPerChange)
 }
 
@@ -351,10 +354,16 @@ function readKinds(text: string): Set<ChangeKind | 'usage'> {
 function seenBy(actor: Actor, change: Change): Change | undefined {
   if (change.kind === 'node') return permits(actor, 'node:read') ? change : undefined
   if (change.kind === 'event') return mayReadEvent(actor, change.state, change.event) ? change : undefined
+  return change.kind === 'experiment'
+    ? visibleChange(change, (row) => mayRead(actor, row))
+    : visibleChange(change, (row) => permits(actor, `${row.kind}:read`, resourceTarget(row)))
+}
+
+function visibleChange<C extends Change & { row: object; was?: C['row'] }>(change: C, isVisible: (row: C['row']) => boolean): C | undefined {
   const { row, was } = change
-  const saw = was !== undefined && mayRead(actor, was)
+  const saw = was !== undefined && isVisible(was)
   if (change.type === 'DELETED') return saw ? change : undefined
-  if (mayRead(actor, row)) return saw || was === undefined ? change : { ...change, type: 'ADDED' }
+  if (isVisible(row)) return saw || was === undefined ? change : { ...change, type: 'ADDED' }
   return saw ? { ...change, type: 'DELETED', row: was } : undefined
 }
 
@@ -371,6 +380,8 @@ function eventOf(cluster: Cluster, actor: Actor, change: Change): WatchEvent {
   const { type, state, index } = change
   if (change.kind === 'experiment')
     return { kind: 'experiment', type, object: withVersion(sharedSummary(state, change.row), type, index) }
+  if (change.kind !== 'node')
+    return { kind: change.kind, type, object: withVersion(resourceView(actor, state, change.row), type, index) }
   // A node shows what its tasks hold, so it changes with them, though its row does not.
   const node = nodeSeenBy(actor, state, nodeView(cluster, state, change.row))
   return { kind: 'node', type, object: { ...node, resource_version: index } }
@@ -386,7 +397,7 @@ function sharedSummary(state: State, row: WorkloadRow): ExperimentSummary {
 }
 
 /** What is gone is shown as it last was; that it went is newer than that. */
-function withVersion(object: ExperimentSummary, type: Change['type'], index: number): ExperimentSummary {
+function withVersion<T extends object>(object: T, type: Change['type'], index: number): T {
   return type === 'DELETED' ? { ...object, resource_version: index } : object
 }
 

@@ -4,6 +4,7 @@ import type { LogLine, queueRoutes, shellRoutes, upgradeRoutes } from '../../con
 import type { Services } from '../api/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import type { FileReply } from './files.ts'
+import { resourceHandlers } from './resource-handlers.ts'
 import { auditHandlers } from './audit.ts'
 import { identityHandlers } from './identity-handlers.ts'
 import { ifMatch, lastEventId } from './headers.ts'
@@ -132,11 +133,7 @@ export function createHandlers(services: Services): Handlers {
     'registries.remove': ({ actor, params }) => registries.remove(actor, params.host),
 
     'policy.get': ({ actor, query }) => services.policy.get(actor, query),
-    'secrets.list': ({ actor, query }) => services.secrets.list(actor, query),
-    'secrets.get': ({ actor, params, query }) => services.secrets.get(actor, params.secret, query),
-    'secrets.put': ({ actor, params, body }) => services.secrets.put(actor, params.secret, body),
-    'secrets.delete': ({ actor, params }) => services.secrets.delete(actor, params.secret),
-    'secrets.share': ({ actor, params, body }) => services.secrets.share(actor, params.secret, body),
+    ...resourceHandlers(services),
 
     'policy.set': ({ actor, body }) => services.policy.set(actor, body),
     'kerberos.get': ({ actor, query }) => services.kerberos.get(actor, query),

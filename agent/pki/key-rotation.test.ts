@@ -6,7 +6,7 @@ import { KeyRing } from './crypto/key-ring.ts'
 import { newClusterKey, newToken, seal } from './crypto/seal.ts'
 import { KeyHandover } from './key-handover.ts'
 import { keepCurrent, KeyRotation } from './key-rotation.ts'
-import { credentialsContext, providerContext, sealedIn, secretContext } from '../state/sealed.ts'
+import { credentialsContext, providerContext, sealedIn, resourceContext } from '../state/sealed.ts'
 import { theCluster } from '../state/state.ts'
 
 const system: Actor = { kind: 'system' }
@@ -76,18 +76,16 @@ function voter(node: string): Voter {
 
 function putSecret(name: string, text: string, key = old, version = 1): void {
   const id = `admin/${name}`
-  const sealed = sealEnvelope(key, text, secretContext(id, version))
+  const sealed = sealEnvelope(key, text, resourceContext({ kind: 'secret', id, version }))
   log.propose(
     {
-      type: 'secret.put',
+      type: 'resource.put',
+ kind: 'secret',
       id,
-      owner: 'admin',
-      name,
       team: null,
-      kind: 'generic',
       description: '',
       version,
-      bytes: text.length,
+      spec: { kind: 'generic', bytes: text.length },
       sealed,
     },
     admin,
@@ -110,12 +108,12 @@ async function expectRotated(texts = secrets): Promise<void> {
 }
 
 it('everything that the old key protected opens by the new one, which all voters have, and the old one is gone', async () => {
-  const [before] = log.state.secrets.values()
+  const [before] = log.state.resources.values()
   await voters[0].rotation.rotate(admin)
   await expectRotated()
-  const [after] = log.state.secrets.values()
+  const [after] = log.state.resources.values()
   // The data key is the same, so its body is too, and nothing else of the row has changed.
-  expect(after?.sealed.split('~')[3]).toBe(before?.sealed.split('~')[3])
+  expect(after?.sealed?.split('~')[3]).toBe(before?.sealed?.split('~')[3])
   expect({ ...after, sealed: '', resource_version: 0 }).toEqual({
     ...before,
     sealed: '',
@@ -182,7 +180,7 @@ it('what cannot be opened stops it by its name, and keys come from the leader al
     code: 'conflict',
     message: expect.stringContaining('admin/lost cannot be opened') as string,
   })
-  log.propose({ type: 'secret.delete', id: 'admin/lost' }, admin)
+  log.propose({ type: 'resource.delete', kind: 'secret', id: 'admin/lost' }, admin)
   await expect(voters[1].handover.give('node-3')).rejects.toMatchObject({ code: 'forbidden' })
   await voters[0].rotation.rotate(admin)
   await expectRotated()

@@ -2,16 +2,17 @@ import { text as textOf } from 'node:stream/consumers'
 import { type Actor, ProblemError } from '../../contract/index.ts'
 import { ask } from '../store/peer-io.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { SecretCommand } from '../state/commands/secrets.ts'
+import type { AuthorityCommand } from '../state/commands/ca.ts'
 import { keyId, rewrap } from './crypto/envelope.ts'
 import type { KeyRing } from './crypto/key-ring.ts'
 import { newClusterKey } from './crypto/seal.ts'
 import type { KeyHandover } from './key-handover.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
-import { type Rewrapped, sealedDigest, sealedIn } from '../state/sealed.ts'
+import { sealedDigest, sealedIn } from '../state/sealed.ts'
+import type { Rewrapped } from '../state/commands/ca.ts'
 import { theCluster } from '../state/state.ts'
 
-type Rotate = Extract<SecretCommand, { type: 'clusterKey.rotate' }>
+type Rotate = Extract<AuthorityCommand, { type: 'clusterKey.rotate' }>
 
 interface Options {
   readonly cluster: Pick<Cluster, 'self' | 'peers' | 'status' | 'state' | 'propose' | 'barrier'>

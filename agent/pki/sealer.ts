@@ -16,7 +16,7 @@ export const loginContext = (provider: string, kind: 'browser' | 'device'): stri
 
 const Asked = z.object({
   text: z.string().max(100_000),
-  context: z.string().regex(/^(registry|identity-provider|sign-in|secret):/),
+  context: z.string().regex(/^(registry|identity-provider|sign-in|resource):/),
 })
 
 const AskedForTask = z.object({ task: z.string(), attempt: z.int(), id: z.string() })
@@ -52,7 +52,7 @@ export class Sealer {
         if (!asked.success) throw new ProblemError('invalid_request', z.prettifyError(asked.error))
         if (!mine) throw new ProblemError('no_leader', 'this agent has no cluster key')
         // A task's secret is asked for by its task.
-        if (what === 'open' && asked.data.context.startsWith('secret:')) throw new ProblemError('forbidden')
+        if (what === 'open' && asked.data.context.startsWith('resource:')) throw new ProblemError('forbidden')
         const { text, context } = asked.data
         response.end(what === 'seal' ? seal(mine, text, context) : keys.open(text, context))
       })

@@ -20,7 +20,8 @@ import {
 import { keyId, openEnvelope } from '../pki/crypto/envelope.ts'
 import { type History, isHistory, readImage } from '../store/snapshot.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
-import { sealedIn, type SealedPlace } from '../state/sealed.ts'
+import { sealedIn } from '../state/sealed.ts'
+import type { SealedPlace } from '../state/rows/security.ts'
 import { caKeyContext } from '../pki/signer.ts'
 import { ClusterStateMachine } from '../cluster/state-machine.ts'
 import { type ClusterRow, type State, theCluster } from '../state/state.ts'
@@ -178,9 +179,9 @@ function planOf({ folder, machine, end, row, lastWritten }: Survivor): RecoveryP
 
 /** The authority's own key is made anew. */
 function nameOf(table: SealedPlace['table'], id: string): string | undefined {
+  if (table === 'resources') return id.replace(':', ' ')
   const kinds = {
     cluster: undefined,
-    secrets: 'secret',
     registries: 'registry',
     identityProviders: 'identity provider',
   } as const

@@ -24,7 +24,7 @@ import * as removal from './rules/removal.ts'
 import * as kerberos from './rules/kerberos.ts'
 import * as policy from './rules/policy.ts'
 import * as reservations from './rules/reservations.ts'
-import * as secrets from './rules/secrets.ts'
+import * as resources from './rules/resources.ts'
 import * as sharing from './rules/sharing.ts'
 import * as tasks from './rules/tasks.ts'
 import * as teams from './rules/teams.ts'
@@ -112,9 +112,9 @@ const rules: Rules = {
   'node.certificate': authority.certificate,
   'kerberos.set': kerberos.set,
   'clusterKey.rotate': clusterKey.rotate,
-  'secret.put': secrets.put,
-  'secret.delete': secrets.remove,
-  'secret.share': secrets.share,
+  'resource.put': resources.put,
+  'resource.delete': resources.remove,
+  'resource.share': resources.share,
   'registry.put': images.putRegistry,
   'registry.remove': images.removeRegistry,
   'release.import': upgrade.importRelease,

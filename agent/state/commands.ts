@@ -24,7 +24,7 @@ import type { ImageCommand } from './commands/image.ts'
 import type { QueueCommand } from './commands/queues.ts'
 import type { UserCommand } from './commands/users.ts'
 import type { PolicyCommand } from './commands/policy.ts'
-import type { SecretCommand } from './commands/secrets.ts'
+import type { Idempotency, ResourceCommand } from './commands/resources.ts'
 import type { UpgradeCommand } from './commands/upgrade.ts'
 import type { Archived, StoredOutput, TableName } from './state.ts'
 
@@ -72,7 +72,7 @@ export type Command =
       parent?: string
       spec: WorkloadSpec
       owner: string
-      idempotency?: { key: string; request_sha256: string }
+      idempotency?: Idempotency
     }
   /** `if_version` is the version that the workload is shown with. */
   | { type: 'workload.edit'; id: string; patch: ExperimentPatch; if_version?: number }
@@ -103,7 +103,7 @@ export type Command =
   | PolicyCommand
   | KerberosCommand
   | IdentityCommand
-  | SecretCommand
+  | ResourceCommand
   | UpgradeCommand
   /** `by`: who uploaded it. */
   | { type: 'blob.create'; sha256: string; bytes: number; holders: readonly string[]; by?: string }

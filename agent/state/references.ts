@@ -1,14 +1,41 @@
-import type { State, WorkloadRow } from './state.ts'
+import { isFinal, type AccessTarget } from '../../contract/index.ts'
+import { resourceId } from '../../contract/kinds/define.ts'
+import type { KindName, SpecOf } from '../../contract/kinds/index.ts'
+import type { Ref, ResourceRow, State, WorkloadRow } from './state.ts'
 import { TableIndex } from './table-index.ts'
 
-/** Workloads by the things that they refer to. */
-export const workloadRefs = new TableIndex<WorkloadRow>(({ parent }) =>
-  parent ? [`workload:${parent}`] : [],
-)
+/** Indexes workloads by what they refer to. Resources count only while the workload is active. */
+export const workloadRefs = new TableIndex<WorkloadRow>(({ parent, owner, state, spec }) => {
+  const refs: Ref[] = []
+  if (parent) refs.push(`workload:${parent}`)
+  if (spec.code) refs.push(`blob:${spec.code.upload}`)
+  if (isFinal(state)) return refs
+  for (const { name } of spec.secrets ?? []) refs.push(`secret:${resourceId(owner, name)}`)
+  return refs
+})
+
+/** Indexes resources by what their retained versions refer to, by `kind:KIND`, and by `owner:USER`. */
+export const resourceRefs = new TableIndex<ResourceRow>((row) => [
+  `kind:${row.kind}`,
+  `owner:${row.owner}`,
+  ...[row, ...row.past].flatMap(({ refs }) => refs),
+])
+
+/** Whether a live workload or a resource refers to something. Archived workloads are not included. */
+export const isReferenced = (state: Pick<State, 'workloads' | 'resources'>, ref: Ref): boolean =>
+  workloadRefs.has(state.workloads, ref) || resourceRefs.has(state.resources, ref)
 
 /** Returns the children of a workload, their children, and so on. Archived workloads are not included. */
 export function descendantsOf(state: Pick<State, 'workloads'>, id: string): WorkloadRow[] {
-  return workloadRefs
-    .find(state.workloads, `workload:${id}`)
-    .flatMap((row) => [row, ...descendantsOf(state, row.id)])
+  return workloadRefs.find(state.workloads, `workload:${id}`).flatMap((row) => [row, ...descendantsOf(state, row.id)])
 }
+
+/** Returns the key of a resource in the `resources` table. */
+export const resourceKey = ({ kind, id }: Pick<ResourceRow, 'kind' | 'id'>): Ref => `${kind}:${id}`
+
+/** Looks up a resource by its ID, `OWNER/NAME`. */
+export function resourceOf<K extends KindName>(state: Pick<State, 'resources'>, kind: K, id: string) {
+  return state.resources.get(resourceKey({ kind, id })) as ResourceRow<SpecOf<K>> | undefined
+}
+
+export const resourceTarget = ({ owner, team, sharing }: ResourceRow): AccessTarget => ({ owner, team, sharing })

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
-import { envelopeKey, type Rewrap, rewrapped } from '../pki/crypto/envelope.ts'
-import { type State, theCluster } from './state.ts'
+import { envelopeKey, rewrapped } from '../pki/crypto/envelope.ts'
+import type { Rewrapped } from './commands/ca.ts'
+import { type ResourceRow, type SealedPlace, type State, theCluster } from './state.ts'
 import type { Transaction } from './transaction.ts'
 
 /** What the sealed CA key is bound to, so that no other sealed text can stand in its place. */
@@ -12,23 +13,16 @@ export const credentialsContext = (host: string): string => `registry:${host}`
 /** What an identity provider's sealed secret is bound to. */
 export const providerContext = (name: string): string => `identity-provider:${name}`
 
-/** What a secret's sealed text is bound to: one of another id or version does not open in its place. */
-export const secretContext = (id: string, version: number): string => `secret:${id}@${version}`
+/** Binds a resource's sealed text to its kind, ID and version, so that it cannot be opened in place of another. */
+export const resourceContext = ({ kind, id, version }: Pick<ResourceRow, 'kind' | 'id' | 'version'>): string =>
+  `resource:${kind}:${id}@${version}`
 
-type SealedTables = Pick<State, 'cluster' | 'registries' | 'identityProviders' | 'secrets'>
+type SealedTables = Pick<State, SealedPlace['table']>
 
-/** Where a sealed text stands. */
-export interface SealedPlace {
-  readonly table: keyof SealedTables
-  readonly id: string
-}
 export interface SealedText extends SealedPlace {
   readonly context: string
   readonly sealed: string
 }
-
-/** A text's new wrapping, for what stood there when it was made. */
-export type Rewrapped = SealedPlace & Rewrap & { readonly from: string }
 
 /** Every text of the state that the cluster key protects. What is missing here is lost with the next cluster key. */
 export function* sealedIn(state: SealedTables): Generator<SealedText> {
@@ -40,8 +34,8 @@ export function* sealedIn(state: SealedTables): Generator<SealedText> {
   for (const { name, sealed } of state.identityProviders.values())
     if (sealed !== null)
       yield { table: 'identityProviders', id: name, context: providerContext(name), sealed }
-  for (const { id, version, sealed } of state.secrets.values())
-    yield { table: 'secrets', id, context: secretContext(id, version), sealed }
+  for (const [id, row] of state.resources)
+    if (row.sealed) yield { table: 'resources', id, context: resourceContext(row), sealed: row.sealed }
 }
 
 /** A sealed text by a digest: enough to see that it is another one. */
@@ -56,7 +50,7 @@ export function rewrapIn(tx: Transaction, key: string, made: Rewrapped): boolean
   if (table === 'cluster')
     tx.put(table, id, { ...tx.getOrThrow(table, id, 'cluster'), sealed_ca_key: sealed })
   else if (table === 'registries') tx.put(table, id, { ...tx.getOrThrow(table, id, 'registry'), sealed })
-  else if (table === 'secrets') tx.put(table, id, { ...tx.getOrThrow(table, id, 'secret'), sealed })
+  else if (table === 'resources') tx.put(table, id, { ...tx.getOrThrow(table, id, 'resource'), sealed })
   else tx.put(table, id, { ...tx.getOrThrow(table, id, 'identity provider'), sealed })
   return true
 }

@@ -1,6 +1,5 @@
 import {
   type Actor,
-  type AccessTarget,
   faultsOfSecrets,
   type FieldError,
   fileOfSecret,
@@ -13,37 +12,34 @@ import {
 import type { KeyRing } from '../pki/crypto/key-ring.ts'
 import { userActorOf } from './user-ids.ts'
 import { kerberosOf } from './rules/kerberos.ts'
-import { secretContext } from './sealed.ts'
-import type { SecretRow, State } from './state.ts'
+import { resourceId } from '../../contract/kinds/define.ts'
+import type { SpecOf } from '../../contract/kinds/index.ts'
+import { resourceOf, resourceTarget } from './references.ts'
+import { resourceContext } from './sealed.ts'
+import type { ResourceRow, State } from './state.ts'
 
-type Readable = Pick<State, 'secrets' | 'users' | 'teams' | 'kerberos'>
-
-export { secretContext } from './sealed.ts'
-
-export const askedOfSecret = ({ owner, team, sharing }: SecretRow): AccessTarget => ({ owner, team, sharing })
+type Readable = Pick<State, 'resources' | 'users' | 'teams' | 'kerberos'>
+type SecretRow = ResourceRow<SpecOf<'secret'>>
 
 /**
- * May their work be given it? Admins of the cluster are asked like everybody else: what they may replace or delete is
- * not theirs to use.
+ * Whether the actor's tasks may get the secret. Cluster admins can replace or delete any secret, but they can use only
+ * those that are shared with them.
  */
 export function mayUse(actor: Actor, row: SecretRow): boolean {
   const plain: Actor = actor.kind === 'user' && actor.role === 'admin' ? { ...actor, role: 'member' } : actor
-  return permits(plain, 'secret:use', askedOfSecret(row))
+  return permits(plain, 'secret:use', resourceTarget(row))
 }
 
-/** The id that a name means to its owner: their own, unless it says whose. */
-export const secretId = (owner: string, ref: string): string => (ref.includes('/') ? ref : `${owner}/${ref}`)
-
-/** Each with where it goes: without a word a keytab with a principal gives a ticket, and all else a file of its own name. */
+/** Fills in the defaults: a keytab with a principal gives a ticket, and any other secret gives a file with its name. */
 export function placedSecrets(
-  state: Pick<State, 'secrets'>,
+  state: Pick<State, 'resources'>,
   uses: readonly SecretUse[],
   owner: string,
 ): SecretUse[] {
   const placed = uses.map((use): SecretUse => {
     const { name, env, file, ticket } = use
     if (env !== undefined || file !== undefined || ticket) return use
-    const principal = state.secrets.get(secretId(owner, name))?.principal
+    const principal = resourceOf(state, 'secret', resourceId(owner, name))?.spec.principal
     return principal === undefined ? { name, file: fileOfSecret(name) } : { name, ticket: true }
   })
   const errors = faultsOfSecrets(placed)
@@ -51,7 +47,7 @@ export function placedSecrets(
   return placed
 }
 
-/** Refuses secrets that are not there, or not for the owner of the work, and tickets that cannot be had. */
+/** Throws ProblemError `invalid_spec` for a secret that is missing, that the owner may not use, or that cannot give a ticket. */
 export function checkSecrets(
   state: Readable,
   uses: readonly SecretUse[] | undefined,
@@ -59,24 +55,24 @@ export function checkSecrets(
   by: Actor | undefined = userActorOf(state, owner),
 ): void {
   const errors = (uses ?? []).flatMap(({ name, ticket }, at): FieldError[] => {
-    const row = state.secrets.get(secretId(owner, name))
+    const row = resourceOf(state, 'secret', resourceId(owner, name))
     if (row && by && mayUse(by, row)) return ticket ? faultOfTicket(state, row, `/secrets/${at}`) : []
-    const message = `there is no secret ${secretId(owner, name)} that ${owner} may use`
+    const message = `secret ${resourceId(owner, name)} not found, or not shared with ${owner}`
     return [{ pointer: `/secrets/${at}`, message }]
   })
   if (errors[0])
     throw new ProblemError('invalid_spec', errors[0].message, {
       errors,
-      hint: 'See `submarine secret list`; `submarine secret set NAME` keeps one, and its owner shares it with `submarine secret share`.',
+      hint: 'Create the secret with `submarine secret set NAME`, or ask its owner to share it with `submarine secret share`.',
     })
 }
 
-function faultOfTicket(state: Readable, { id, principal }: SecretRow, pointer: string): FieldError[] {
+function faultOfTicket(state: Readable, { id, spec: { principal } }: SecretRow, pointer: string): FieldError[] {
   if (principal === undefined)
     return [
       {
         pointer,
-        message: `the secret ${id} has no principal to have a ticket for; set it again with \`--kind keytab --principal\``,
+        message: `the secret ${id} has no Kerberos principal; set it again with \`--kind keytab --principal\``,
       },
     ]
   const realm = realmOf(principal)
@@ -84,7 +80,7 @@ function faultOfTicket(state: Readable, { id, principal }: SecretRow, pointer: s
   return [
     {
       pointer,
-      message: `the cluster does not know the realm ${realm} of ${principal}; an admin names it and its servers with \`submarine kerberos set\``,
+      message: `the realm ${realm} of ${principal} is not configured; an admin can add it with \`submarine kerberos set\``,
     },
   ]
 }
@@ -95,23 +91,23 @@ export interface TaskSecret {
   readonly id: string
 }
 
-/** Opens a secret for the node that its task is on, and nobody else: whoever has it there may read it. */
+/** Decrypts a secret, only for the node that runs the task. Returns base64. Throws ProblemError `forbidden`. */
 export function openForTask(
   state: State,
   node: string,
   asked: TaskSecret,
   keys: Pick<KeyRing, 'open'>,
 ): string {
-  const refuse = (why: string) => new ProblemError('forbidden', `the secret ${asked.id}: ${why}`)
+  const refuse = (why: string) => new ProblemError('forbidden', `Access to the secret ${asked.id} was denied: ${why}.`)
   const task = state.tasks.get(asked.task)
   const workload = task && state.workloads.get(task.workload)
   if (!task || !workload || task.node !== node || task.attempt !== asked.attempt || isFinal(task.state))
-    throw refuse(`no task on the node ${node} is to have it`)
+    throw refuse(`no task on the node ${node} needs it`)
   const uses = workload.spec.secrets ?? []
-  if (!uses.some(({ name }) => secretId(workload.owner, name) === asked.id))
+  if (!uses.some(({ name }) => resourceId(workload.owner, name) === asked.id))
     throw refuse(`${workload.name} was not submitted with it`)
-  const row = state.secrets.get(asked.id)
+  const row = resourceOf(state, 'secret', asked.id)
   const owner = userActorOf(state, workload.owner)
-  if (!row || !owner || !mayUse(owner, row)) throw refuse(`${workload.owner} may not use it, or it is gone`)
-  return keys.open(row.sealed, secretContext(row.id, row.version))
+  if (!row?.sealed || !owner || !mayUse(owner, row)) throw refuse(`${workload.owner} may not use it, or it was deleted`)
+  return keys.open(row.sealed, resourceContext(row))
 }

@@ -1,7 +1,7 @@
 import type { Map } from 'immutable'
 import type { ClusterRow, JoinTokenRow, NodeRow, ReleaseRow, UpgradeRow } from './rows/cluster.ts'
 import type { UserRow, TeamRow, FormerNameRow, TokenRow, IdentityProviderRow } from './rows/users.ts'
-import type { PolicyRow, KerberosRow, SecretRow, AuditHeadRow } from './rows/security.ts'
+import type { PolicyRow, KerberosRow, AuditHeadRow } from './rows/security.ts'
 import type {
   WorkloadRow,
   TaskRow,
@@ -12,7 +12,9 @@ import type {
 } from './rows/workloads.ts'
 import type { QueueRow, QuotaRow, ReservationRow, ShareRow, LedgerRow, PricesRow } from './rows/queues.ts'
 import type { ImageRow, EngineImagesRow, ImageJobRow, ImagePolicyRow, RegistryRow } from './rows/images.ts'
+import type { ResourceRow } from './rows/resources.ts'
 
+export type * from './rows/resources.ts'
 export type * from './rows/cluster.ts'
 export type * from './rows/users.ts'
 export type * from './rows/security.ts'
@@ -54,7 +56,7 @@ export interface Rows {
   auditHead: AuditHeadRow
   policy: PolicyRow
   identityProviders: IdentityProviderRow
-  secrets: SecretRow
+  resources: ResourceRow
   kerberos: KerberosRow
   releases: ReleaseRow
   upgrade: UpgradeRow

@@ -1,6 +1,6 @@
 import { Map as ImmutableMap } from 'immutable'
 import { type Event, ProblemError, type Reason } from '../../contract/index.ts'
-import { workloadRefs } from './references.ts'
+import { resourceRefs, workloadRefs } from './references.ts'
 import { updateAllocations, updateNominations } from './rules/allocations.ts'
 import { updateTotals } from './rules/limits.ts'
 import type { Archived, Rows, State, TableName } from './state.ts'
@@ -31,7 +31,7 @@ export const tableNames = [
   'formerNames',
   'policy',
   'identityProviders',
-  'secrets',
+  'resources',
   'kerberos',
   'releases',
   'upgrade',
@@ -140,6 +140,7 @@ export class Transaction {
     const before = this.#state
     this.#state = { ...before, [table]: change(before[table]) }
     if (table === 'tasks') updateAllocations(before, this.#state, key)
+    if (table === 'resources') resourceRefs.update(before.resources, this.#state.resources, key)
     if (table === 'workloads') {
       updateNominations(before.workloads, this.#state.workloads, key)
       updateTotals(before.workloads, this.#state.workloads, key)

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import type { Sharing } from '../../contract/cluster/users.ts'
+import type { Sharing } from '../../contract/api/sharing.ts'
 import { type Level, levels, visibilities, type Visibility } from '../../contract/api/permission.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import type { Token } from '../../contract/cluster/users.ts'
-import { actions } from '../../contract/api/permission.ts'
+import { actions } from '../../contract/api/actions.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'

@@ -32,7 +32,6 @@ export const limits = {
   pageBytes: MiB,
   /** Metric points in one response. */
   metricPoints: 250_000,
-  secretsPerUser: 200,
   /** Shells that one user has open on one node. */
   shellsPerUser: 32,
   /** Images in one archive, platforms in one index, and names of one image. */

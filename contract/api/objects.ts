@@ -1,8 +1,9 @@
 import { Explanation } from '../workload/scheduling.ts'
 import { z } from 'zod'
+import { type KindName, kindNames, kinds, type ResourceOf } from '../kinds/index.ts'
 import { Allocated, Liveness, Node, RuntimeName, Usage } from '../cluster/nodes.ts'
 import { Resources } from '../grammar/resources.ts'
-import { Sharing } from '../cluster/users.ts'
+import { Sharing } from './sharing.ts'
 import { roles } from './permission.ts'
 import { Reason } from './reason.ts'
 import { seconds } from '../workload/scheduling-input.ts'
@@ -306,7 +307,7 @@ export const Event = z
         'queue',
         'quota',
         'reservation',
-        'secret',
+        ...kindNames,
       ]),
       id: z.string(),
     }),
@@ -384,6 +385,7 @@ export const WatchEvent = z
       object: ExperimentSummary,
     }),
     z.object({ kind: z.literal('node'), type: z.enum(['ADDED', 'MODIFIED', 'DELETED']), object: Node }),
+    ...kindNames.map((kind) => z.object({ kind: z.literal(kind), type: z.enum(['ADDED', 'MODIFIED', 'DELETED']), object: kinds[kind].resource as z.ZodType<ResourceOf<KindName>> })),
     z.object({ kind: z.literal('event'), type: z.literal('ADDED'), object: Event }),
     z.object({
       kind: z.literal('bookmark'),

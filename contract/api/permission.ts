@@ -1,3 +1,6 @@
+import type { KindName } from '../kinds/index.ts'
+import { type Level, levels, type Visibility } from './levels.ts'
+
 /** Who asks. It travels from the first line of a request into the log. */
 export type Actor =
   | UserActor
@@ -27,13 +30,7 @@ export type UserRole = (typeof roles)[number]
 export const teamRoles = ['admin', 'member', 'viewer'] as const
 export type TeamRole = (typeof teamRoles)[number]
 
-/** What one may do with an object, each including those before it. */
-export const levels = ['read', 'run', 'write', 'admin'] as const
-export type Level = (typeof levels)[number]
-
-/** Who besides the owner sees an object: `team`: its team reads and runs it. `everyone`: all who are signed in read it. */
-export const visibilities = ['private', 'team', 'everyone'] as const
-export type Visibility = (typeof visibilities)[number]
+export * from './levels.ts'
 
 interface Sharing {
   readonly visibility: Visibility
@@ -92,10 +89,7 @@ const needs = {
   'token:read': 'logged-in',
   'token:create': 'logged-in',
   'token:delete': 'logged-in',
-  'secret:read': 'read',
   'secret:use': 'run',
-  'secret:create': 'member',
-  'secret:edit': 'admin',
   'policy:read': 'logged-in',
   'policy:admin': 'cluster-admin',
   'kerberos:read': 'logged-in',
@@ -103,8 +97,16 @@ const needs = {
   'audit:read': 'cluster-admin',
 } as const satisfies Record<string, Requirement>
 
-export type Action = keyof typeof needs
-export const actions = Object.keys(needs) as [Action, ...Action[]]
+/** Every kind of resource has these actions, such as `secret:edit`. */
+export const resourceNeeds = { read: 'read', create: 'member', edit: 'write', delete: 'admin', share: 'admin' } as const
+
+export type Action = keyof typeof needs | `${KindName}:${keyof typeof resourceNeeds}`
+/** The actions that do not derive from the list of kinds. `actions.ts` has all of them. */
+export const fixedActions = Object.keys(needs) as [Action, ...Action[]]
+
+/** The list of kinds is not imported here, because its schemas would slow down the console's first load. */
+const requirementOf = (action: Action): Requirement =>
+  needs[action as keyof typeof needs] ?? resourceNeeds[action.split(':')[1] as keyof typeof resourceNeeds] ?? 'cluster-admin'
 
 /** A task may look at its own experiment and report to it; nothing else. */
 const byTask: ReadonlySet<Action> = new Set([
@@ -123,7 +125,7 @@ const beforeChange: ReadonlySet<Action> = new Set(['self:read'])
 export function permits(actor: Actor, action: Action, target?: AccessTarget): boolean {
   switch (actor.kind) {
     case 'user':
-      return inScope(actor, action) && satisfies(actor, needs[action], target)
+      return inScope(actor, action) && satisfies(actor, requirementOf(action), target)
     case 'task':
       return byTask.has(action) && (action === 'self:read' || target?.workload === actor.workload)
     case 'node':
@@ -141,26 +143,12 @@ function inScope({ scopes, must_change }: UserActor, action: Action): boolean {
   return !scopes || action === 'self:read' || covers(scopes, action)
 }
 
-function covers(scopes: readonly string[], action: Action): boolean {
+/** Whether one of a token's scopes matches the action. */
+export function covers(scopes: readonly string[], action: Action): boolean {
   const [kind, verb] = action.split(':')
   return scopes.some((scope) => {
     const [ofKind, ofVerb] = scope.split(':')
     return (ofKind === '*' || ofKind === kind) && (ofVerb === undefined || ofVerb === '*' || ofVerb === verb)
-  })
-}
-
-/** Does the one set of scopes allow nothing that the other does not? */
-export const scopesWithin = (inner: readonly string[], outer: readonly string[]): boolean =>
-  actions.every((action) => !covers(inner, action) || covers(outer, action))
-
-/** Patterns of actions: `*`, `experiment:*`, `*:read`, `experiment:create`. Is it one that means something? */
-export function isScope(text: string): boolean {
-  if (text === '*') return true
-  const [kind, verb, ...rest] = text.split(':')
-  if (verb === undefined || rest.length > 0) return false
-  return actions.some((action) => {
-    const [ofKind, ofVerb] = action.split(':')
-    return (kind === '*' || kind === ofKind) && (verb === '*' || verb === ofVerb)
   })
 }
 

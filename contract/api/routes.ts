@@ -32,7 +32,7 @@ import { User } from '../cluster/users.ts'
 import { userRoutes } from './routes/users.ts'
 import { kerberosRoutes } from './routes/kerberos.ts'
 import { policyRoutes } from './routes/policy.ts'
-import { secretRoutes } from './routes/secrets.ts'
+import { resourceRoutes } from './routes/resources.ts'
 import { queueRoutes } from './routes/queues.ts'
 import { shellRoutes } from './routes/shells.ts'
 import { monitoringRoutes } from './routes/monitoring.ts'
@@ -130,7 +130,7 @@ export const routes = {
     method: 'GET', path: '/watch', summary: 'Every change, as server-sent events; resumes after resource_version or Last-Event-ID', access: 'self:read',
     query: z.object({
       resource_version: z.coerce.number().int().min(0).optional().describe('Default: now.'),
-      kinds: z.string().max(200).default('experiment,node,event,usage').describe('Comma-separated: experiment, node, event, usage.'),
+      kinds: z.string().max(200).default('experiment,node,event,usage').describe('Comma-separated: experiment, node, event, usage, or a kind of resource such as secret.'),
     }),
     status: 200, reply: WatchEvent, stream: 'events', problems: ['watch_expired'],
   },
@@ -140,7 +140,7 @@ export const routes = {
   ...userRoutes,
   ...policyRoutes,
   ...kerberosRoutes,
-  ...secretRoutes,
+  ...resourceRoutes,
   ...upgradeRoutes,
 } as const satisfies Record<string, Route> // prettier-ignore
 

@@ -1,5 +1,6 @@
 import { z } from 'zod'
-import { isScope, levels, roles, teamRoles, visibilities } from '../api/permission.ts'
+import { isScope } from '../api/actions.ts'
+import { roles, teamRoles } from '../api/permission.ts'
 import { line, Name, ResourceVersion, text, Time } from '../grammar/text.ts'
 
 const UserRole = z
@@ -133,21 +134,3 @@ export const MadeToken = Token.extend({ token: z.string().describe('Shown this o
 })
 export type MadeToken = z.infer<typeof MadeToken>
 
-/** Who besides the owner may do something with an object, and what. */
-export const Sharing = z
-  .strictObject({
-    visibility: z.enum(visibilities),
-    shares: z
-      .array(
-        z.strictObject({
-          with: z
-            .string()
-            .regex(/^(user|team):[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'expected user:NAME or team:NAME'),
-          level: z.enum(levels),
-        }),
-      )
-      .max(100)
-      .default([]),
-  })
-  .meta({ id: 'Sharing' })
-export type Sharing = z.infer<typeof Sharing>

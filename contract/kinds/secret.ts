@@ -1,71 +1,50 @@
 import { z } from 'zod'
 import { Principal } from '../cluster/kerberos.ts'
 import { isDeviceVariable } from '../cluster/nodes.ts'
-import { Sharing } from '../cluster/users.ts'
 import type { FieldError } from '../api/problem-schema.ts'
-import { Name, ResourceVersion, text, Time } from '../grammar/text.ts'
+import { defineKind, refPattern } from './define.ts'
 
 export const secretKinds = ['generic', 's3', 'git', 'registry', 'keytab'] as const
-const Kind = z.enum(secretKinds).describe('What it is for; the cluster treats all alike.')
+const Kind = z.enum(secretKinds).describe('What the secret is for. Only a keytab is treated specially.')
 
-/** Largest secret, bytes. */
+/** The maximum size of a secret's value, in bytes. */
 export const mostSecretBytes = 64 * 1024
+
+/** A value that tasks can be given. The API never returns it. */
+export const secretKind = defineKind({
+  kind: 'secret',
+  plural: 'secrets',
+  spec: {
+    kind: Kind,
+    principal: z.string().optional().describe('The Kerberos principal of a keytab. Tasks get a ticket for it.'),
+    bytes: z.int().describe('The size of the value.'),
+  },
+  input: {
+    value: z
+      .string({ error: 'expected the value of the secret' })
+      .min(1, 'expected at least one character')
+      .max(Math.ceil(mostSecretBytes / 3) * 4, `expected at most ${mostSecretBytes / 1024} KiB`),
+    encoding: z.enum(['text', 'base64']).default('text').describe('Use base64 for a binary value.'),
+    kind: Kind.optional(),
+    principal: Principal.optional().describe(
+      'The Kerberos principal of a keytab, such as ana@LAB.EXAMPLE. Tasks get a ticket, and the keytab itself only if they ask for a file.',
+    ),
+  },
+  versioned: false,
+  shareLevels: ['run', 'write', 'admin'],
+  examples: [{ value: 'hunter2' }, { value: 'correct horse', kind: 's3' }],
+})
+export type Secret = z.output<typeof secretKind.resource>
+export type SecretInput = z.output<typeof secretKind.input>
 
 const SecretName = z
   .string({ error: 'expected the name of a secret' })
-  .regex(
-    /^([A-Za-z0-9][A-Za-z0-9._-]{0,62}\/)?[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
-    'expected NAME, or OWNER/NAME for a secret of somebody else',
-  )
-
-/** All that is ever told of a secret; never what it is. */
-export const Secret = z
-  .object({
-    id: z.string().describe('OWNER/NAME.'),
-    name: Name,
-    owner: Name,
-    team: Name.nullable(),
-    kind: Kind,
-    principal: z.string().optional().describe('Of a keytab: tasks are given a ticket for it.'),
-    description: z.string(),
-    version: z.int().describe('How often it was set.'),
-    bytes: z.int(),
-    sharing: Sharing,
-    created_at: Time,
-    updated_at: Time,
-    updated_by: z.string(),
-    used_by: z
-      .array(z.object({ workload: z.string(), name: z.string() }))
-      .optional()
-      .describe(
-        'What waits or runs and asks for it; of others’ private work, whose it is. Absent: an older agent answered.',
-      ),
-    resource_version: ResourceVersion,
-  })
-  .meta({ id: 'Secret' })
-export type Secret = z.infer<typeof Secret>
-
-export const SecretInput = z
-  .strictObject({
-    value: z
-      .string({ error: 'expected the secret' })
-      .min(1, 'expected at least one character')
-      .max(Math.ceil(mostSecretBytes / 3) * 4, `expected at most ${mostSecretBytes / 1024} KiB`),
-    encoding: z.enum(['text', 'base64']).default('text').describe('base64: for a secret that is no text.'),
-    kind: Kind.optional(),
-    principal: Principal.optional().describe(
-      'Of a keytab: who it is for, such as ana@LAB.EXAMPLE. Tasks are given a ticket, and the keytab only if they ask for a file.',
-    ),
-    description: text(500).optional(),
-    team: Name.optional().describe('Its members use it too; only for a new secret.'),
-  })
-  .meta({ id: 'SecretInput' })
-export type SecretInput = z.infer<typeof SecretInput>
+  .regex(refPattern, "expected NAME, or OWNER/NAME for another user's secret")
 
 const EnvName = z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,255}$/, 'expected the name of a variable')
 const FileName = z
   .string()
-  .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/, 'expected the name of a file, which is made in /run/secrets')
+  .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/, 'expected a file name without a directory; the file is created in /run/secrets')
 
 const Use = z.strictObject({
   name: SecretName,
@@ -74,8 +53,8 @@ const Use = z.strictObject({
   ticket: z.literal(true, { error: 'expected true' }).optional(),
 })
 /**
- * A secret that tasks are given: as a file in /run/secrets, as a variable, or, of a keytab, a ticket. Without a word a
- * keytab with a principal gives a ticket, and all else a file of its own name.
+ * How a task gets a secret: as a file in /run/secrets, as a variable, or as a Kerberos ticket. By default, a keytab with
+ * a principal gives a ticket, and any other secret gives a file with the secret's name.
  */
 export type SecretUse = z.output<typeof Use>
 
@@ -88,21 +67,21 @@ export const secretsInput = {
     )
     .max(32, 'expected at most 32 secrets')
     .optional()
-    .describe('Secrets that the tasks are given, in memory: as files in /run/secrets, or as variables.'),
+    .describe('Secrets for the tasks, as in-memory files in /run/secrets or as environment variables.'),
 }
 export const secretsFields = { secrets: z.array(Use).optional() }
 
 /** Files in /run/secrets that come with a ticket. */
 export const ticketFiles = { cache: 'krb5cc', config: 'krb5.conf' } as const
 
-/** The file of a secret for which no other was named. */
+/** Returns the default file name of a secret. */
 export const fileOfSecret = (name: string): string => name.replace(/^.*\//, '')
 
-/** With what was given; where the rest goes depends on what the secrets are. */
+/** Returns the spec's `secrets` field. Defaults are filled in at submission, because they depend on each secret's kind. */
 export const secretUses = (given: readonly SecretUse[] | undefined): { secrets?: SecretUse[] } =>
   given?.length ? { secrets: [...given] } : {}
 
-/** What is wrong with where the secrets go. */
+/** Returns the errors in a list of secrets, such as two secrets with the same file name. */
 export function faultsOfSecrets(given: readonly SecretUse[] | undefined): FieldError[] {
   const seen = new Set<string>()
   return (given ?? []).flatMap((use, at): FieldError[] => {
@@ -121,8 +100,8 @@ export function faultsOfSecrets(given: readonly SecretUse[] | undefined): FieldE
         {
           pointer,
           message: use.ticket
-            ? `a task has one ticket at most, and its files: ${taken} is taken`
-            : `two secrets go to ${taken}`,
+            ? `a task can have only one Kerberos ticket, and ${taken} is already in use`
+            : `two secrets use ${taken}`,
         },
       ]
     for (const place of placesOf(use)) seen.add(place)

@@ -12,8 +12,10 @@ import {
 } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { recall } from '../../cluster/recall.ts'
-import type { WorkloadRow, State, TaskRow } from '../../state/state.ts'
-import { askedOfSecret, secretId } from '../../state/secret-access.ts'
+import type { ResourceRow, WorkloadRow, State, TaskRow } from '../../state/state.ts'
+import { resourceId } from '../../../contract/kinds/define.ts'
+import { isKindName } from '../../../contract/kinds/index.ts'
+import { resourceOf, resourceTarget } from '../../state/references.ts'
 import { sharingOf } from '../../state/visibility.ts'
 import { withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
@@ -88,6 +90,10 @@ export async function mayUseUpload(cluster: Cluster, actor: Actor, sha256: strin
 const mayKnow = (actor: Actor, row: WorkloadRow): boolean =>
   row.kind === 'experiment' && mayRead(actor.kind === 'user' ? unscoped(actor) : actor, row)
 
+/** Whether the actor's user can see the resource, whatever the scopes of the token. */
+export const mayKnowResource = (actor: Actor, row: ResourceRow): boolean =>
+  permits(actor.kind === 'user' ? unscoped(actor) : actor, `${row.kind}:read`, resourceTarget(row))
+
 /** An object that somebody asks about: `submarine can-i experiment:stop experiment ID`. */
 export interface ObjectRef {
   readonly kind: (typeof askedKinds)[number]
@@ -97,9 +103,9 @@ export interface ObjectRef {
 /** Undefined: there is none. */
 export function targetOf(state: State, { kind, id }: ObjectRef, actor: Actor): AccessTarget | undefined {
   if (kind === 'team') return state.teams.has(id) ? { team: id } : undefined
-  if (kind === 'secret') {
-    const secret = state.secrets.get(secretId(actor.kind === 'user' ? actor.name : actor.kind, id))
-    return secret && askedOfSecret(secret)
+  if (isKindName(kind)) {
+    const resource = resourceOf(state, kind, resourceId(actor.kind === 'user' ? actor.name : actor.kind, id))
+    return resource && resourceTarget(resource)
   }
   const row = state.workloads.get(id)
   return row && workloadTarget(row)

@@ -7,10 +7,11 @@ import {
   permits,
 } from '../../../contract/index.ts'
 import type { WorkloadRow, State } from '../../state/state.ts'
-import { askedOfSecret } from '../../state/secret-access.ts'
+import { isKindName } from '../../../contract/kinds/index.ts'
+import { resourceOf, resourceTarget } from '../../state/references.ts'
 import { workloadTarget, mayRead, ownTarget } from './authorize.ts'
 
-type Rows = Pick<State, 'workloads' | 'tasks' | 'secrets'>
+type Rows = Pick<State, 'workloads' | 'tasks' | 'resources'>
 
 /** What is the cluster's own anybody sees who is signed in; what is somebody's, those who see that. */
 export function mayReadEvent(actor: Actor, state: Rows, event: Event): boolean {
@@ -18,6 +19,11 @@ export function mayReadEvent(actor: Actor, state: Rows, event: Event): boolean {
 }
 
 function askedOfEvent(actor: Actor, state: Rows, { subject: { kind, id }, actor: by }: Event): AccessTarget {
+  if (isKindName(kind)) {
+    const row = resourceOf(state, kind, id)
+    // The owner still sees the events of a deleted resource.
+    return row ? resourceTarget(row) : { owner: id.split('/')[0] ?? id }
+  }
   switch (kind) {
     case 'experiment':
     case 'session':
@@ -28,11 +34,6 @@ function askedOfEvent(actor: Actor, state: Rows, { subject: { kind, id }, actor:
       // Of what is gone nobody knows any more who saw it.
       return row ? workloadTarget(row) : {}
     }
-    case 'secret': {
-      const row = state.secrets.get(id)
-      // Of what is gone its owner may know.
-      return row ? askedOfSecret(row) : { owner: id.split('/')[0] ?? id }
-    }
     case 'user':
       return { owner: id }
     case 'team':
@@ -41,8 +42,17 @@ function askedOfEvent(actor: Actor, state: Rows, { subject: { kind, id }, actor:
       return by.startsWith('user:') ? { owner: by.slice('user:'.length) } : {}
     case 'quota':
       return ofSubject(actor, id)
-    default:
+    case 'cluster':
+    case 'node':
+    case 'identity_provider':
+    case 'image':
+    case 'registry':
+    case 'queue':
+    case 'reservation':
       return ownTarget(actor)
+    default:
+      // Only admins see the events of a kind that is not listed here.
+      return {}
   }
 }
 

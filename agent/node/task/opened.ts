@@ -1,5 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { secretId } from '../../state/secret-access.ts'
+import { resourceId } from '../../../contract/kinds/define.ts'
 import { StartFailure } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
@@ -11,7 +11,7 @@ export async function openedSecret(
   name: string,
 ): Promise<Buffer> {
   if (!secretFor) throw new StartFailure('secret_refused', 'This node is given no secrets.')
-  const asked = { task: task.id, attempt: task.attempt, id: secretId(workload.owner, name) }
+  const asked = { task: task.id, attempt: task.attempt, id: resourceId(workload.owner, name) }
   return Buffer.from(await secretFor(asked).catch(refused), 'base64')
 }
 

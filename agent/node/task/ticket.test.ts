@@ -5,7 +5,7 @@ import { Map as Rows } from 'immutable'
 import pino from 'pino'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { isFinal, ProblemError } from '../../../contract/index.ts'
-import type { SecretRow } from '../../state/state.ts'
+import type { ResourceRow } from '../../state/state.ts'
 import { DoubleBlobs, DoubleSpace, DoubleStreams } from '../testing/store.ts'
 import { DoubleCluster } from '../testing/cluster.ts'
 import { DoubleRuntime } from '../testing/runtime.ts'
@@ -37,8 +37,8 @@ beforeEach(async () => {
   const kerberos = Rows([
     ['self', { resource_version: 1, realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc'], domains: [] }] }],
   ])
-  const secret = { id: 'ana/hdfs', principal: 'ana@LAB.EXAMPLE' } as SecretRow
-  cluster.change({ state: { kerberos, secrets: Rows([['ana/hdfs', secret]]) } })
+  const secret = { id: 'ana/hdfs', spec: { principal: 'ana@LAB.EXAMPLE' } } as ResourceRow
+  cluster.change({ state: { kerberos, resources: Rows([['secret:ana/hdfs', secret]]) } })
   runtime = new DoubleRuntime()
   allowed = true
 })

@@ -4,7 +4,8 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { realmOf, type Reason, ticketFiles } from '../../../contract/index.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { kerberosOf } from '../../state/rules/kerberos.ts'
-import { secretId } from '../../state/secret-access.ts'
+import { resourceId } from '../../../contract/kinds/define.ts'
+import { resourceOf } from '../../state/references.ts'
 import { absent } from '../files.ts'
 import { kerberosConfig } from '../kerberos/config.ts'
 import { NoTicket } from '../kerberos/failure.ts'
@@ -110,8 +111,8 @@ async function withTicket(
 /** As they are now: since it was submitted the secret may have got another principal, and the cluster other realms. */
 function settingsOf({ workload }: Attempt, { cluster }: Context, name: string) {
   const state = cluster.state()
-  const id = secretId(workload.owner, name)
-  const principal = state.secrets.get(id)?.principal
+  const id = resourceId(workload.owner, name)
+  const principal = resourceOf(state, 'secret', id)?.spec.principal
   if (principal === undefined)
     throw new NoTicket('kerberos_principal', `The secret ${id} has no principal any more, or is gone.`)
   const settings = kerberosOf(state)

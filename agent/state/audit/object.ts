@@ -1,5 +1,7 @@
 import { type AuditRecord, workloadKinds } from '../../../contract/index.ts'
 import type { Command } from '../commands.ts'
+import type { ResourceCommand } from '../commands/resources.ts'
+import { resourceKey } from '../references.ts'
 import type { State, TableName } from '../state.ts'
 import { tableNames } from '../transaction.ts'
 
@@ -13,8 +15,11 @@ const kinds: Readonly<Record<string, string>> = {
 /** What objects are called by in their commands, when not by their own kind. */
 const idFields = ['id', 'subject', 'host', 'digest', 'name', 'user', 'node', 'task']
 
-/** Returns the command's name in the audit log. Users know a workload by its kind, as in `experiment.stop`. */
+const isResourceCommand = (command: Command): command is ResourceCommand => command.type.startsWith('resource.')
+
+/** Returns the command's name in the audit log. Users know workloads and resources by their kinds, as in `experiment.stop`. */
 export function actionOf(state: State, command: Command): string {
+  if (isResourceCommand(command)) return command.type.replace('resource', command.kind)
   if (!command.type.startsWith('workload.')) return command.type
   const { id = '' } = command as { id?: string }
   const kind = command.type === 'workload.create' ? command.kind : state.workloads.get(id)?.kind
@@ -46,6 +51,7 @@ export function rowOf(
   { kind, id }: AuditRecord['object'],
   command: Command,
 ): object | undefined {
+  if (isResourceCommand(command)) return state.resources.get(resourceKey(command))
   const table = tables.get(kind)
   if (!table) return undefined
   const { sha256 } = command as unknown as Fields

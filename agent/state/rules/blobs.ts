@@ -1,5 +1,6 @@
 import { ProblemError } from '../../../contract/index.ts'
 import type { Command } from '../commands.ts'
+import { isReferenced } from '../references.ts'
 import type { BlobRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { manifestOf } from './upgrade.ts'
@@ -38,10 +39,10 @@ export function use(tx: Transaction, sha256: string): void {
 export function unusedUploads(state: State, since: string): string[] {
   const old = [...state.blobs].filter(([, row]) => usedAt(row) < since)
   if (!old.length) return []
-  const named = new Set<string | undefined>(state.workloads.valueSeq().map(({ spec }) => spec.code?.upload))
+  const named = new Set<string>()
   for (const release of state.releases.values())
     for (const { sha256 } of manifestOf(release).files) named.add(sha256)
-  return old.map(([sha256]) => sha256).filter((sha256) => !named.has(sha256))
+  return old.map(([sha256]) => sha256).filter((sha256) => !named.has(sha256) && !isReferenced(state, `blob:${sha256}`))
 }
 
 /** Each agent frees the bytes by itself once no row tells of them. */

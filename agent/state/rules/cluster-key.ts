@@ -1,11 +1,11 @@
 import { ProblemError } from '../../../contract/index.ts'
-import type { SecretCommand } from '../commands/secrets.ts'
+import type { AuthorityCommand } from '../commands/ca.ts'
 import { envelopeKey } from '../../pki/crypto/envelope.ts'
 import { otherThan, rewrapIn } from '../sealed.ts'
 import { theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 
-type Rotate = Extract<SecretCommand, { type: 'clusterKey.rotate' }>
+type Rotate = Extract<AuthorityCommand, { type: 'clusterKey.rotate' }>
 
 const changed = (what: string) => new ProblemError('conflict', `${what} meanwhile`, { hint: 'Try again.' })
 

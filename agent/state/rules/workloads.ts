@@ -13,6 +13,7 @@ import type { Transaction } from '../transaction.ts'
 import { use as useUpload } from './blobs.ts'
 import { boundedPause } from './end-attempt.ts'
 import { waits, workloadFor } from './gangs.ts'
+import { replayOf } from './idempotency.ts'
 import { bytesOfRow, checkActive, sizeOfSpec } from './limits.ts'
 import { checkQueue } from './admission.ts'
 import { checkSecrets } from '../secret-access.ts'
@@ -24,22 +25,12 @@ import { workloadVersion, updateStatus, requestStop, tasksOf, workloadEvent } fr
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
-/** The newest keys are known: a retry comes within minutes. By their order, as no two clocks are the same. */
-const keysKept = 10_000
-/** Forgotten together, since all are looked at for the oldest. */
-const keysAtOnce = 1000
-
 export function create(
   tx: Transaction,
   { id, kind, parent, spec, owner, idempotency }: Of<'workload.create'>,
 ): Results['workload.create'] {
-  if (idempotency) {
-    const seen = tx.get('idempotency', idempotency.key)
-    if (seen && seen.request_sha256 !== idempotency.request_sha256)
-      throw new ProblemError('idempotency_mismatch', 'this Idempotency-Key was used for another request')
-    if (seen) return { id: seen.made, made: false }
-    remember(tx, idempotency.key, { request_sha256: idempotency.request_sha256, made: id })
-  }
+  const earlier = replayOf(tx, idempotency, id)
+  if (earlier !== undefined) return { id: earlier, made: false }
   if (tx.get('workloads', id)) throw new ProblemError('conflict', `the id ${id} is taken`)
   if (parent !== undefined) checkParent(tx, parent)
   checkQueue(tx.state, spec)
@@ -100,15 +91,6 @@ function addTask(tx: Transaction, workload: string, task: ReturnType<typeof task
     metrics: null,
   })
   return id
-}
-
-function remember(tx: Transaction, key: string, row: { request_sha256: string; made: string }): void {
-  const rows = tx.state.idempotency
-  if (rows.size >= keysKept + keysAtOnce) {
-    const oldest = [...rows].sort(([, a], [, b]) => a.resource_version - b.resource_version)
-    for (const [each] of oldest.slice(0, keysAtOnce)) tx.delete('idempotency', each)
-  }
-  tx.put('idempotency', key, { ...row, at: tx.at })
 }
 
 /** A merge patch (RFC 7396). One that changes nothing leaves the version as it is. */

@@ -1,26 +1,15 @@
 import { z } from 'zod'
-import {
-  MadeToken,
-  MadeUser,
-  MembershipInput,
-  PasswordChange,
-  Sharing,
-  Team,
-  TeamInput,
-  Token,
-  TokenInput,
-  User,
-  UserInput,
-  UserPatch,
-} from '../../cluster/users.ts'
-import { actions } from '../permission.ts'
+import { kindNames } from '../../kinds/index.ts'
+import { MadeToken, MadeUser, MembershipInput, PasswordChange, Team, TeamInput, Token, TokenInput, User, UserInput, UserPatch } from '../../cluster/users.ts'
+import { Sharing } from '../sharing.ts'
+import { actions } from '../actions.ts'
 import { consistency, page, pageOf, type Route } from '../route.ts'
 
 const list = z.object({ ...page, ...consistency })
 const one = z.object(consistency)
 
 /** What one can ask about beside an action: an object that is shared, or a team. */
-export const askedKinds = ['experiment', 'team', 'secret'] as const
+export const askedKinds = ['experiment', 'team', ...kindNames] as const
 
 export const userRoutes = {
   'users.list': { method: 'GET', path: '/users', summary: 'People, by name', access: 'user:read', query: list, status: 200, reply: pageOf(User), problems: [] },

@@ -1,6 +1,6 @@
 <script lang="ts">
   import KeyRound from '@lucide/svelte/icons/key-round'
-  import type { Sharing } from '../../../contract/cluster/users.ts'
+  import type { Sharing } from '../../../contract/api/sharing.ts'
   import type { Secret } from '../../../contract/kinds/secret.ts'
   import { problemText } from '../../api/client.ts'
   import { onUrlAction } from '../../app/url-action.svelte.ts'

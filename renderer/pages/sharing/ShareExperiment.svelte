@@ -1,7 +1,7 @@
 <script lang="ts">
   import Share2 from '@lucide/svelte/icons/share-2'
   import type { Experiment } from '../../../contract/api/objects.ts'
-  import type { Sharing } from '../../../contract/cluster/users.ts'
+  import type { Sharing } from '../../../contract/api/sharing.ts'
   import { levels } from '../../../contract/api/permission.ts'
   import { problemText } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'

@@ -1,6 +1,6 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import type { Sharing } from '../../../contract/cluster/users.ts'
+  import type { Sharing } from '../../../contract/api/sharing.ts'
   import { type Level, visibilities, type Visibility } from '../../../contract/api/permission.ts'
   import { levels as levelWords, t, visibilities as seenBy } from '../../messages/sharing.ts'
   import { words } from '../../messages/words.ts'

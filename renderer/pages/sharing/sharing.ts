@@ -1,4 +1,4 @@
-import type { Sharing } from '../../../contract/cluster/users.ts'
+import type { Sharing } from '../../../contract/api/sharing.ts'
 import { t } from '../../messages/sharing.ts'
 
 export type Share = Sharing['shares'][number]

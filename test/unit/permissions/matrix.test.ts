@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest'
-import { actions } from '../../../contract/api/permission.ts'
+import { actions } from '../../../contract/api/actions.ts'
 import type { Route } from '../../../contract/api/route.ts'
 
 import { routes } from '../../../contract/api/routes.ts'

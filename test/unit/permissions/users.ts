@@ -74,7 +74,7 @@ export async function openScene(): Promise<Scene> {
   world.log.propose({ type: 'quota.put', subject: 'team:nlp', change: {} }, { kind: 'system' })
   world.log.propose({ type: 'queue.put', name: 'night', change: {} }, { kind: 'system' })
   world.log.propose({ type: 'identityProvider.put', name: 'lab', settings: directory }, { kind: 'system' })
-  await served.services.secrets.put({ kind: 'user', name: 'ana', role: 'member' }, 's3', {
+  await served.services.resources('secret').put({ kind: 'user', name: 'ana', role: 'member' }, 's3', {
     value: 'key',
     encoding: 'text',
   })

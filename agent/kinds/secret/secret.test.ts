@@ -1,14 +1,14 @@
 import { beforeEach, expect, it } from 'vitest'
-import type { Actor, ProblemError } from '../../contract/index.ts'
-import { openEnvelope, sealEnvelope } from '../pki/crypto/envelope.ts'
-import { newClusterKey, seal as sealText } from '../pki/crypto/seal.ts'
-import { openForTask } from '../state/secret-access.ts'
-import { plan } from '../scheduler/plan.ts'
-import { calm } from '../scheduler/surroundings.ts'
-import { createExperiments } from './workloads/experiments.ts'
-import { createKerberos } from './cluster/kerberos.ts'
-import { createSecrets } from './secrets.ts'
-import { admin, World } from './testing/world.ts'
+import type { Actor, ProblemError } from '../../../contract/index.ts'
+import { openEnvelope, sealEnvelope } from '../../pki/crypto/envelope.ts'
+import { newClusterKey, seal as sealText } from '../../pki/crypto/seal.ts'
+import { openForTask } from '../../state/secret-access.ts'
+import { plan } from '../../scheduler/plan.ts'
+import { calm } from '../../scheduler/surroundings.ts'
+import { createExperiments } from '../../api/workloads/experiments.ts'
+import { createKerberos } from '../../api/cluster/kerberos.ts'
+import { ResourceService } from '../../api/resources.ts'
+import { admin, World } from '../../api/testing/world.ts'
 
 const key = newClusterKey()
 const value = 'hunter2-hunter2'
@@ -34,7 +34,7 @@ const submit = (actor: Actor, secrets: readonly unknown[]) =>
   )
 
 it('is kept sealed and never told; in no row, event or answer is a byte of it', async () => {
-  const service = createSecrets(deps())
+  const service = new ResourceService(deps(), 'secret')
   const answers = [
     await service.put(ana, 's3', { value, encoding: 'text', kind: 's3' }),
     await service.list(ana, { page_size: 10, consistency: 'strong' }),
@@ -47,7 +47,7 @@ it('is kept sealed and never told; in no row, event or answer is a byte of it', 
 })
 
 it('is for work of its owner and of whom it is shared with, not of every admin', async () => {
-  const service = createSecrets(deps())
+  const service = new ResourceService(deps(), 'secret')
   await service.put(ana, 's3', { value, encoding: 'text' })
   expect((await submit(ana, ['s3'])).spec.secrets).toEqual([{ name: 's3', file: 's3' }])
   for (const other of [ben, admin]) expect(await codeOf(submit(other, ['ana/s3']))).toBe('invalid_spec')
@@ -57,13 +57,13 @@ it('is for work of its owner and of whom it is shared with, not of every admin',
 })
 
 it('tells what waits or runs with it; of others’ private work whose it is alone', async () => {
-  const service = createSecrets(deps())
+  const service = new ResourceService(deps(), 'secret')
   await service.put(ana, 's3', { value, encoding: 'text' })
   await service.share(ana, 's3', { visibility: 'private', shares: [{ with: 'user:ben', level: 'run' }] })
   const mine = await submit(ana, ['s3'])
   await submit(ben, ['ana/s3'])
   const users = async (actor: Actor) =>
-    (await service.get(actor, 'ana/s3', { consistency: 'strong' })).used_by ?? []
+    (await service.get(actor, 'ana/s3', { consistency: 'strong' })).used_by
   expect(await users(ana)).toEqual([
     { workload: mine.id, name: 'x' },
     { workload: '', name: 'work of ben' },
@@ -74,7 +74,7 @@ it('tells what waits or runs with it; of others’ private work whose it is alon
 })
 
 it('of a keytab gives a ticket, the keytab where a file is asked for, and neither of a realm nobody named', async () => {
-  const service = createSecrets(deps())
+  const service = new ResourceService(deps(), 'secret')
   const keytab = Buffer.from([5, 2, 0, 0, 0, 0]).toString('base64')
   const given = { value: keytab, encoding: 'base64', kind: 'keytab' } as const
   expect(await service.put(ana, 'hdfs', { ...given, principal: 'ana@LAB.EXAMPLE' })).toMatchObject({
@@ -107,7 +107,7 @@ it('of a keytab gives a ticket, the keytab where a file is asked for, and neithe
 })
 
 it('with a principal is a keytab, and nothing else', async () => {
-  const service = createSecrets(deps())
+  const service = new ResourceService(deps(), 'secret')
   const principal = 'ana@LAB.EXAMPLE'
   for (const wrong of [
     { value, encoding: 'text', kind: 's3', principal },
@@ -117,7 +117,7 @@ it('with a principal is a keytab, and nothing else', async () => {
 })
 
 it('opens for the node that its task is on, while its owner may use it', async () => {
-  const service = createSecrets(deps())
+  const service = new ResourceService(deps(), 'secret')
   await service.put(ana, 's3', { value, encoding: 'text' })
   const { id, tasks } = await submit(ana, ['s3'])
   world.run(id)

@@ -1,0 +1,173 @@
+import { hash } from 'node:crypto'
+import { type Actor, actorName, permits, ProblemError, type Sharing } from '../../contract/index.ts'
+import { type MetadataInput, refPattern, resourceId, versionedRefPattern } from '../../contract/kinds/define.ts'
+import { type InputOf, isKindName, type KindName, kinds, type ResourceOf } from '../../contract/kinds/index.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { tableOf } from '../kinds/index.ts'
+import { resourceOf, resourceRefs, resourceTarget, workloadRefs, resourceKey } from '../state/references.ts'
+import { resourceContext } from '../state/sealed.ts'
+import type { Ref, ResourceRow, ResourceVersion, State } from '../state/state.ts'
+import { authorize, authorizeOwn, mayKnowResource, mayUseUpload, ownTarget } from './access/authorize.ts'
+import { namesFor } from './access/redact.ts'
+import { awaitConsistency, type Consistency, type ServiceDeps } from './context.ts'
+import { type Page, pageOf, type PageQuery } from './paging.ts'
+
+interface WriteOptions {
+  /** The `resource_version` from an If-Match header. */
+  readonly ifVersion?: number | undefined
+  readonly idempotencyKey?: string | undefined
+}
+
+/**
+ * Lists, reads and writes the resources of one kind. `ref` is `NAME` or `OWNER/NAME`. A resource that the actor may not
+ * see is reported as `not_found`, exactly like one that does not exist.
+ */
+export class ResourceService<K extends KindName> {
+  readonly #cluster: Cluster
+  readonly #seal: ServiceDeps['seal']
+  readonly #kind: K
+
+  constructor({ cluster, seal }: Pick<ServiceDeps, 'cluster' | 'seal'>, kind: K) {
+    this.#cluster = cluster
+    this.#seal = seal
+    this.#kind = kind
+  }
+
+  async list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<ResourceOf<K>>> {
+    const state = await this.#read(actor, query)
+    const rows = resourceRefs
+      .find(state.resources, `kind:${this.#kind}`)
+      .filter((row) => permits(actor, `${row.kind}:read`, resourceTarget(row)))
+    const view = (row: ResourceRow) => resourceView<K>(actor, state, row)
+    return pageOf(rows, query, 'ascending', ({ id }) => id, view, this.#cluster.status().applied)
+  }
+
+  /** For a versioned kind, `ref` can end in `@VERSION`. */
+  async get(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<ResourceOf<K>> {
+    const state = await this.#read(actor, query)
+    return resourceView(actor, state, findVersion(actor, state, this.#kind, ref))
+  }
+
+  async versions(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<{ items: ResourceOf<K>[] }> {
+    const state = await this.#read(actor, query)
+    const row = findResource(actor, state, this.#kind, ref)
+    return { items: [row, ...row.past].map((version) => resourceView(actor, state, { ...row, ...version })) }
+  }
+
+  async put(actor: Actor, ref: string, input: InputOf<K>, options: WriteOptions = {}): Promise<ResourceOf<K>> {
+    const kind: KindName = this.#kind
+    const { team = null, description, ...fields } = input as InputOf<KindName> & MetadataInput
+    authorize(actor, `${kind}:create`, { team })
+    await this.#cluster.barrier()
+    const state = this.#cluster.state()
+    const id = idOf(actor, kind, ref)
+    const before = resourceOf(state, kind, id)
+    const isOwn = actor.kind === 'user' && id.startsWith(`${actor.name}/`)
+    if (before || !isOwn) authorize(actor, `${kind}:edit`, resourceTarget(findResource(actor, state, kind, ref)))
+    const { spec, seal } = tableOf(kind).fromInput?.(fields, before?.spec) ?? { spec: fields }
+    for (const used of tableOf(kind).refs(spec as never))
+      if (!before?.refs.includes(used)) await this.#authorizeRef(actor, used)
+    const version = (before?.version ?? 0) + 1
+    const sealed = seal === undefined ? undefined : await this.#seal(seal, resourceContext({ kind, id, version }))
+    // The digest is stored unencrypted, so it must not cover the confidential text.
+    const request_sha256 = hash('sha256', JSON.stringify([kind, id, spec, description]))
+    const key = options.idempotencyKey
+    const idempotency = key === undefined ? undefined : { key: `${actorName(actor)} ${key}`, request_sha256 }
+    const content = { team, description: description ?? before?.description ?? '', spec, sealed }
+    await this.#cluster.propose(
+      { type: 'resource.put', kind, id, version, ...content, idempotency, if_version: options.ifVersion },
+      actor,
+    )
+    return this.#written(actor, id)
+  }
+
+  async share(actor: Actor, ref: string, sharing: Sharing, options: WriteOptions = {}): Promise<ResourceOf<K>> {
+    const { kind, id } = await this.#authorized(actor, ref, 'share')
+    await this.#cluster.propose({ type: 'resource.share', kind, id, sharing, if_version: options.ifVersion }, actor)
+    return this.#written(actor, id)
+  }
+
+  async delete(actor: Actor, ref: string, options: WriteOptions = {}): Promise<void> {
+    const { kind, id } = await this.#authorized(actor, ref, 'delete')
+    await this.#cluster.propose({ type: 'resource.delete', kind, id, if_version: options.ifVersion }, actor)
+  }
+
+  async #read(actor: Actor, { consistency }: { consistency: Consistency }): Promise<State> {
+    authorizeOwn(actor, `${this.#kind as KindName}:read`)
+    await awaitConsistency(this.#cluster, consistency)
+    return this.#cluster.state()
+  }
+
+  async #authorized(actor: Actor, ref: string, verb: 'share' | 'delete'): Promise<ResourceRow> {
+    const kind: KindName = this.#kind
+    // An actor who can neither change nor read resources of this kind is refused before the lookup.
+    if (!permits(actor, `${kind}:${verb}`, ownTarget(actor))) authorizeOwn(actor, `${kind}:read`)
+    await this.#cluster.barrier()
+    const row = findResource(actor, this.#cluster.state(), kind, ref)
+    authorize(actor, `${kind}:${verb}`, resourceTarget(row))
+    return row
+  }
+
+  /** Knowing a digest or a name is not enough to refer to it. */
+  async #authorizeRef(actor: Actor, ref: Ref): Promise<void> {
+    const [kind = '', id = ''] = ref.split(/:(.*)/, 2)
+    if (isKindName(kind)) findResource(actor, this.#cluster.state(), kind, id)
+    else if (!(await mayUseUpload(this.#cluster, actor, id)))
+      throw new ProblemError('not_found', `The ${kind} ${id} was not found.`)
+  }
+
+  #written(actor: Actor, id: string): ResourceOf<K> {
+    const state = this.#cluster.state()
+    const row = resourceOf(state, this.#kind as KindName, id)
+    if (!row) throw new ProblemError('not_found', `The ${this.#kind} ${id} has just been deleted.`)
+    return resourceView(actor, state, row)
+  }
+}
+
+/** Returns a resource that the actor may see. Throws ProblemError `not_found` or `invalid_request`. */
+export function findResource<K extends KindName>(actor: Actor, state: State, kind: K, ref: string) {
+  const row = resourceOf(state, kind, idOf(actor, kind, ref))
+  if (row && mayKnowResource(actor, row)) return row
+  // A bare name never resolves to another user's resource, because any user could claim that name.
+  const others = resourceRefs
+    .find(state.resources, `kind:${kind}`)
+    .filter((other) => other.id.endsWith(`/${ref}`) && permits(actor, `${other.kind}:read`, resourceTarget(other)))
+  const ids = others.slice(0, 3).map(({ id }) => id)
+  throw new ProblemError('not_found', `${kind.replace(/^./, (first) => first.toUpperCase())} ${ref} not found.`, {
+    hint: ids.length
+      ? `For another user's ${kind}, include its owner: ${ids.join(', ')}.`
+      : `Run \`submarine ${kind} list\` to see the ${kinds[kind].plural} that you can access.`,
+  })
+}
+
+/** Like `findResource`, but for a versioned kind `ref` can end in `@VERSION`. Returns the row as of that version. */
+export function findVersion<K extends KindName>(actor: Actor, state: State, kind: K, ref: string) {
+  const [name = '', wanted] = kinds[kind].versioned && versionedRefPattern.test(ref) ? ref.split('@') : [ref]
+  const row = findResource(actor, state, kind, name)
+  if (wanted === undefined) return row
+  const found = [row, ...row.past].find(({ version }: ResourceVersion) => version === Number(wanted))
+  if (found) return { ...row, ...found }
+  throw new ProblemError('not_found', `Version ${wanted} of the ${kind} ${row.id} not found.`, {
+    hint: `Run \`submarine ${kind} versions ${row.id}\` to see the retained versions.`,
+  })
+}
+
+function idOf(actor: Actor, kind: KindName, ref: string): string {
+  if (refPattern.test(ref)) return resourceId(actor.kind === 'user' ? actor.name : actor.kind, ref)
+  const message = 'expected NAME or OWNER/NAME, with at most 63 letters, digits, ".", "_" or "-" in each part'
+  throw new ProblemError('invalid_request', undefined, { errors: [{ pointer: `/path/${kind}`, message }] })
+}
+
+/** Returns a row as the API shows it to an actor. Only listed fields are copied, so sealed content cannot leak. */
+export function resourceView<K extends KindName>(actor: Actor, state: State, row: ResourceRow): ResourceOf<K> {
+  const { id, owner, team, description, version, sharing, created_at, updated_at, updated_by } = row
+  const named = namesFor(actor, state)
+  const users = workloadRefs.find(state.workloads, resourceKey(row)).sort((a, b) => a.created_at.localeCompare(b.created_at)).slice(0, 100)
+  return {
+    ...{ id, name: id.slice(owner.length + 1), owner, team, description, version },
+    ...row.spec,
+    ...{ sharing, created_at, updated_at, updated_by },
+    used_by: users.map(({ id: workload, name }) => named({ workload, name })),
+    resource_version: row.resource_version,
+  } as ResourceOf<K>
+}

@@ -1,0 +1,11 @@
+import type { KindName } from '../../contract/kinds/index.ts'
+import { secretTable } from './secret/state.ts'
+import type { KindTable } from './table.ts'
+
+/** The table definition of every kind. The compiler reports a kind that is missing. */
+export const kindTables: { readonly [K in KindName]: KindTable<K> } = {
+  secret: secretTable,
+}
+
+/** Returns a kind's table for code that handles all kinds alike. */
+export const tableOf = (kind: KindName) => kindTables[kind] as KindTable<KindName>

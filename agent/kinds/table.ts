@@ -1,0 +1,17 @@
+import type { MetadataInput } from '../../contract/kinds/define.ts'
+import type { InputOf, KindName, SpecOf } from '../../contract/kinds/index.ts'
+import type { Ref, ResourceRow } from '../state/state.ts'
+import type { Transaction } from '../state/transaction.ts'
+
+/** The agent's part of a kind of resource. Every function must be pure. */
+export interface KindTable<K extends KindName> {
+  /** Returns the blobs and resources that a spec depends on. They must exist, and are then protected from deletion. */
+  refs(spec: SpecOf<K>): readonly Ref[]
+  /**
+   * Converts the body of a PUT to the stored spec. `seal` is confidential text, which is encrypted before it enters the
+   * log. By default the body is stored as it is. Throws ProblemError `invalid_request`.
+   */
+  fromInput?(input: Omit<InputOf<K>, keyof MetadataInput>, before: SpecOf<K> | undefined): { spec: SpecOf<K>; seal?: string }
+  /** Throws ProblemError to refuse a change of an existing resource. `after` is undefined for a deletion. */
+  checkChange?(tx: Transaction, before: ResourceRow, after: Pick<ResourceRow, 'sharing'> | undefined): void
+}

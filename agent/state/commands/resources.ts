@@ -1,0 +1,30 @@
+import type { Sharing } from '../../../contract/index.ts'
+import type { KindName } from '../../../contract/kinds/index.ts'
+
+/** Makes a repeated request harmless. `key` is unique per user, and the digest detects a key that was reused. */
+export interface Idempotency {
+  readonly key: string
+  readonly request_sha256: string
+}
+
+interface Target {
+  kind: KindName
+  /** `OWNER/NAME`. */
+  id: string
+  /** The `resource_version` that the caller expects. */
+  if_version?: number | undefined
+}
+
+export type ResourceCommand =
+  | (Target & {
+      type: 'resource.put'
+      /** Must be one more than the current version, because access was checked against that one. */
+      version: number
+      team: string | null
+      description: string
+      spec: object
+      sealed?: string | undefined
+      idempotency?: Idempotency | undefined
+    })
+  | (Target & { type: 'resource.share'; sharing: Sharing })
+  | (Target & { type: 'resource.delete' })

@@ -1,0 +1,31 @@
+import type { Sharing } from '../../../contract/index.ts'
+import type { KindName } from '../../../contract/kinds/index.ts'
+import type { Versioned } from './versioned.ts'
+
+/** Names something that a row depends on: `blob:SHA256`, `workload:ID`, or a resource as `KIND:OWNER/NAME`. */
+export type Ref = `${'blob' | 'workload' | KindName}:${string}`
+
+export interface ResourceVersion<Spec = object> {
+  readonly version: number
+  readonly description: string
+  readonly spec: Spec
+  /** What this version depends on. None of it is deleted or collected while the version is retained. */
+  readonly refs: readonly Ref[]
+  readonly updated_at: string
+  readonly updated_by: string
+}
+
+/** A resource of any kind, at its current version. The key is its `Ref`. */
+export interface ResourceRow<Spec = object> extends ResourceVersion<Spec>, Versioned {
+  readonly kind: KindName
+  /** `OWNER/NAME`. */
+  readonly id: string
+  readonly owner: string
+  readonly team: string | null
+  readonly sharing: Sharing
+  readonly created_at: string
+  /** Confidential content, encrypted with the cluster key. It is never returned, and key rotation re-wraps it. */
+  readonly sealed?: string
+  /** Earlier versions of a versioned kind, newest first. They retain no sealed content. */
+  readonly past: readonly ResourceVersion<Spec>[]
+}

@@ -1,0 +1,105 @@
+import { ProblemError } from '../../../contract/index.ts'
+import { resourcesPerUser, versionsRetained } from '../../../contract/kinds/define.ts'
+import { kinds, type KindName, type SpecOf } from '../../../contract/kinds/index.ts'
+import { tableOf } from '../../kinds/index.ts'
+import type { ResourceCommand } from '../commands/resources.ts'
+import { resourceKey, resourceRefs } from '../references.ts'
+import type { Ref, ResourceRow, ResourceVersion } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import { checkKey } from './cluster-key.ts'
+import { replayOf } from './idempotency.ts'
+import { checkSharing } from './sharing.ts'
+import { checkVersion } from './versions.ts'
+
+type Of<T extends ResourceCommand['type']> = Extract<ResourceCommand, { type: T }>
+
+/** Creates a resource or adds a version. A PUT that changes nothing adds no version. */
+export function put(tx: Transaction, command: Of<'resource.put'>): void {
+  const { kind, id, version, description, spec, sealed } = command
+  if (replayOf(tx, command.idempotency, id) !== undefined) return
+  checkKey(tx, sealed)
+  const before = tx.get('resources', resourceKey(command))
+  checkVersion(id, before?.resource_version ?? 0, command.if_version)
+  if (before && !sealed && JSON.stringify([before.spec, before.description]) === JSON.stringify([spec, description])) return
+  if ((before?.version ?? 0) + 1 !== version)
+    throw new ProblemError('conflict', `Another request changed the ${kind} ${id} at the same time.`, { hint: 'Try again.' })
+  if (before) tableOf(kind).checkChange?.(tx, before, before)
+  const refs = tableOf(kind).refs(spec as SpecOf<KindName>)
+  for (const ref of refs) checkExists(tx, ref)
+  const past = before && kinds[kind].versioned ? [versionOf(before), ...before.past].slice(0, versionsRetained - 1) : []
+  tx.put('resources', resourceKey(command), {
+    ...(before ?? created(tx, command)),
+    ...{ version, description, spec, refs, past, updated_at: tx.at, updated_by: tx.actor },
+    ...(sealed === undefined ? {} : { sealed }),
+  })
+  record(tx, command, before ? 'updated' : 'created')
+}
+
+/** Returns the fields that never change, and the initial sharing. */
+function created(tx: Transaction, { kind, id, team }: Of<'resource.put'>) {
+  const [owner = ''] = id.split('/')
+  tx.getOrThrow('users', owner, 'user')
+  if (team !== null) tx.getOrThrow('teams', team, 'team')
+  if (ownedBy(tx, owner).filter((row) => row.kind === kind).length >= resourcesPerUser)
+    throw new ProblemError('limit_exceeded', `A user can have at most ${resourcesPerUser} ${kinds[kind].plural}.`, {
+      hint: `Delete some with \`submarine ${kind} delete NAME\`.`,
+    })
+  const sharing: ResourceRow['sharing'] = { visibility: team === null ? 'private' : 'team', shares: [] }
+  return { kind, id, owner, team, sharing, created_at: tx.at }
+}
+
+function versionOf({ version, description, spec, refs, updated_at, updated_by }: ResourceRow): ResourceVersion {
+  return { version, description, spec, refs, updated_at, updated_by }
+}
+
+function checkExists(tx: Transaction, ref: Ref): void {
+  const [kind, id = ''] = ref.split(/:(.*)/, 2)
+  const row = kind === 'blob' ? tx.get('blobs', id) : tx.get('resources', ref)
+  if (!row) throw new ProblemError('not_found', `The ${kind} ${id} was not found.`)
+}
+
+export function share(tx: Transaction, command: Of<'resource.share'>): void {
+  const { sharing } = command
+  const row = current(tx, command)
+  checkSharing(tx, sharing, row.team ?? undefined)
+  tableOf(row.kind).checkChange?.(tx, row, { sharing })
+  tx.put('resources', resourceKey(row), { ...row, sharing })
+  record(tx, row, 'shared')
+}
+
+/** Throws ProblemError `conflict` while another resource refers to this one. Workloads never prevent a deletion. */
+export function remove(tx: Transaction, command: Of<'resource.delete'>): void {
+  const row = current(tx, command)
+  const users = resourceRefs.find(tx.state.resources, resourceKey(row))
+  // The names of other users' resources may be private.
+  const names = users.map(({ kind, id, owner }) => (owner === row.owner ? `${kind} ${id}` : `${kind} of ${owner}`))
+  if (users.length)
+    throw new ProblemError('conflict', `The ${row.kind} ${row.id} is in use by: ${names.slice(0, 5).join(', ')}.`, {
+      hint: 'Delete those first.',
+    })
+  drop(tx, row)
+}
+
+/** Deletes a user's personal resources, even those in use. Team resources stay. */
+export function removeOwnedBy(tx: Transaction, owner: string): void {
+  for (const row of ownedBy(tx, owner)) if (row.team === null) drop(tx, row)
+}
+
+function drop(tx: Transaction, row: ResourceRow): void {
+  tableOf(row.kind).checkChange?.(tx, row, undefined)
+  tx.delete('resources', resourceKey(row))
+  record(tx, row, 'deleted')
+}
+
+const ownedBy = (tx: Transaction, owner: string) => resourceRefs.find(tx.state.resources, `owner:${owner}`)
+
+function current(tx: Transaction, command: ResourceCommand): ResourceRow {
+  const row = tx.get('resources', resourceKey(command))
+  if (!row) throw new ProblemError('not_found', `The ${command.kind} ${command.id} was not found.`)
+  checkVersion(row.id, row.resource_version, command.if_version)
+  return row
+}
+
+function record(tx: Transaction, { kind, id }: Pick<ResourceRow, 'kind' | 'id'>, what: 'created' | 'updated' | 'shared' | 'deleted'): void {
+  tx.event(`${kind}.${what}`, { kind, id }, `${tx.who} ${what} the ${kind} ${id}`)
+}

@@ -1,0 +1,14 @@
+import type { Command } from 'commander'
+import type { KindName, ResourceOf } from '../../contract/kinds/index.ts'
+import type { Column } from '../output/table.ts'
+import type { CommonOptions, Tool } from '../tool.ts'
+
+/** The CLI's part of a kind of resource. `list`, `get`, `versions`, `share` and `delete` are generic. */
+export interface KindCommand<K extends KindName> {
+  /** The line in `submarine --help`. */
+  readonly summary: string
+  /** Table columns besides those that every kind has. */
+  readonly columns: readonly Column<ResourceOf<K>>[]
+  /** Adds `set` and any other verbs of this kind. `show` prints a resource in the requested format. */
+  addVerbs(group: Command, tool: Tool, show: (resource: ResourceOf<K>, options: CommonOptions) => void): void
+}

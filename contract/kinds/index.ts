@@ -1,0 +1,19 @@
+import type { z } from 'zod'
+import { secretKind } from './secret.ts'
+
+/** Every kind of resource, by name. CONTRIBUTING.md shows how to add one. */
+export const kinds = {
+  secret: secretKind,
+}
+
+export type KindName = keyof typeof kinds
+export const kindNames = Object.keys(kinds) as KindName[]
+export const isKindName = (name: string): name is KindName => Object.hasOwn(kinds, name)
+
+export type Kind<K extends KindName = KindName> = (typeof kinds)[K]
+/** A resource as the API returns it. */
+export type ResourceOf<K extends KindName> = z.output<Kind<K>['resource']>
+/** The stored fields of a kind. */
+export type SpecOf<K extends KindName> = z.output<Kind<K>['spec']>
+/** The validated body of a PUT. */
+export type InputOf<K extends KindName> = z.output<Kind<K>['input']>
