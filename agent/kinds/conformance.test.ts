@@ -1,0 +1,245 @@
+// Every kind of resource must pass this suite. It runs over HTTP, with the real state machine.
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { createClient, type Sharing, type WatchEvent } from '../../contract/index.ts'
+import { resourcesPerUser, versionsRetained } from '../../contract/kinds/define.ts'
+import { type KindName, kinds, type ResourceOf } from '../../contract/kinds/index.ts'
+import { admin } from '../api/testing/world.ts'
+import { serve, type Served } from '../http/testing/served.ts'
+import { keyId, openEnvelope, rewrap } from '../pki/crypto/envelope.ts'
+import { newClusterKey } from '../pki/crypto/seal.ts'
+import { Backups } from '../recovery/backups.ts'
+import { openBackup } from '../recovery/content.ts'
+import { passphraseKey } from '../recovery/passphrase.ts'
+import { unusedUploads } from '../state/rules/blobs.ts'
+import { resourceContext, sealedDigest, sealedIn } from '../state/sealed.ts'
+import type { Ref } from '../state/state.ts'
+import { imageLines, isHistory, readImage, Tables } from '../store/snapshot.ts'
+import { tableOf } from './index.ts'
+
+type User = 'ana' | 'ben'
+let served: Served
+let tokens: Record<User, string>
+beforeEach(async () => {
+  served = await serve({ nodes: 1 })
+  const { world } = served
+  for (const name of ['ana', 'ben']) world.addUser(name)
+  tokens = { ana: world.apiToken('ana', { id: 'a' }), ben: world.apiToken('ben', { id: 'b' }) }
+})
+afterEach(async () => {
+  vi.restoreAllMocks()
+  await served.close()
+})
+
+const clientOf = (user: User) =>
+  createClient((url, init) =>
+    served.fetch(url, { ...init, headers: { ...(init.headers as object), authorization: `Bearer ${tokens[user]}` } }),
+  )
+const sharedWithBen = (level: Sharing['shares'][number]['level']): Sharing => ({
+  visibility: 'private',
+  shares: [{ with: 'user:ben', level }],
+})
+
+describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, examples: [first, second] }) => {
+  type Reply = ResourceOf<KindName> & { items: ResourceOf<KindName>[]; next_page_token: string | null }
+  async function send(user: User, method: string, url: string, body?: object, more: object = {}) {
+    const json = body ? { 'content-type': 'application/json' } : {}
+    const headers = { authorization: `Bearer ${tokens[user]}`, ...json, ...more }
+    const response = await served.fetch(`/api/v2/${plural}${url}`, { method, headers, body: JSON.stringify(body) })
+    return { status: response.status, body: (await response.json().catch(() => undefined)) as Reply }
+  }
+  const put = (name = 'x', body: object = first, headers = {}) => send('ana', 'PUT', `/${name}`, body, headers)
+  /** The statuses of reading, updating, sharing and deleting ana's resource as ben. */
+  async function asBen(): Promise<number[]> {
+    const { sharing } = (await send('ana', 'GET', '/x')).body
+    return [
+      (await send('ben', 'GET', '/ana%2Fx')).status,
+      (await send('ben', 'PUT', '/ana%2Fx', second)).status,
+      (await send('ben', 'PUT', '/ana%2Fx/sharing', sharing)).status,
+      (await send('ben', 'DELETE', '/ana%2Fx')).status,
+    ]
+  }
+  const rows = () => served.world.log.state.resources
+  /** No shipped example refers to anything, so the tests add a reference to the next resource that is written. */
+  const referringTo = (ref: Ref) => vi.spyOn(tableOf(kind), 'refs').mockReturnValue([ref])
+
+  test('is created, updated and deleted, with an event and an audit record each time', async () => {
+    expect((await put('x', { ...first, description: 'mine' })).body).toMatchObject({ id: 'ana/x', version: 1 })
+    expect((await put('x', second)).body).toMatchObject({ version: 2, description: 'mine' })
+    await send('ana', 'PUT', '/x/sharing', sharedWithBen('read'))
+    expect((await send('ana', 'DELETE', '/x')).status).toBe(204)
+    expect((await send('ana', 'GET', '/x')).status).toBe(404)
+    const { events, audit } = served.world.log
+    expect(events.slice(-4).map(({ code }) => code)).toEqual(['created', 'updated', 'shared', 'deleted'].map((what) => `${kind}.${what}`))
+    const digest = expect.any(String)
+    expect(audit.slice(-4)).toMatchObject([
+      { action: `${kind}.put`, actor: 'user:ana', object: { kind, id: 'ana/x' }, before: null, after: digest },
+      { action: `${kind}.put`, before: audit.at(-4)?.after, after: digest },
+      { action: `${kind}.share` },
+      { action: `${kind}.delete`, before: digest, after: null },
+    ])
+  })
+
+  test('gives a stranger 404, the same as for a missing one, and no list entry or event', async () => {
+    const missing = await send('ben', 'GET', '/ana%2Fx')
+    await put()
+    expect(await asBen()).toEqual([404, 404, 404, 404])
+    expect({ ...(await send('ben', 'GET', '/ana%2Fx')).body, request_id: '' }).toEqual({ ...missing.body, request_id: '' })
+    expect(JSON.stringify(await send('ben', 'GET', '/x'))).not.toContain('ana')
+    expect((await send('ben', 'PUT', '/ana%2Fnew', first)).status).toBe(404)
+    expect((await send('ben', 'GET', '')).body.items).toEqual([])
+    const seen = async (user: User) => (await clientOf(user).call('events.list', {})).items.filter(({ subject }) => subject.kind === kind)
+    expect([(await seen('ana')).length, await seen('ben')]).toEqual([1, []])
+    await send('ana', 'DELETE', '/x')
+    expect([(await seen('ana')).length, await seen('ben')]).toEqual([2, []])
+  })
+
+  test.for([
+    ['read', [200, 403, 403, 403]],
+    ['run', [200, 403, 403, 403]],
+    ['write', [200, 200, 403, 403]],
+    ['admin', [200, 200, 200, 204]],
+  ] as const)('shared at the level %s allows exactly that', async ([level, statuses]) => {
+    await put()
+    await send('ana', 'PUT', '/x/sharing', sharedWithBen(level))
+    expect(await asBen()).toEqual(statuses)
+  })
+
+  test('honors If-Match', async () => {
+    const stale = { 'if-match': `"${(await put()).body.resource_version}"` }
+    const { status, body } = await put('x', second, stale)
+    expect(status).toBe(200)
+    expect((await put('x', first, stale)).status).toBe(412)
+    expect((await put('missing', first, stale)).status).toBe(412)
+    expect((await send('ana', 'PUT', '/x/sharing', sharedWithBen('read'), stale)).status).toBe(412)
+    expect((await send('ana', 'DELETE', '/x', undefined, stale)).status).toBe(412)
+    expect((await send('ana', 'DELETE', '/x', undefined, { 'if-match': `"${body.resource_version}"` })).status).toBe(204)
+  })
+
+  test('applies a request with an Idempotency-Key once', async () => {
+    const key = { 'idempotency-key': 'k' }
+    await put('x', first, key)
+    await put('x', second)
+    expect(await put('x', first, key)).toMatchObject({ status: 200, body: { version: 2 } })
+    expect((await put('y', first, key)).body).toMatchObject({ code: 'idempotency_mismatch' })
+    expect((await send('ben', 'PUT', '/x', first, key)).body).toMatchObject({ id: 'ben/x' })
+  })
+
+  test('is listed in pages, up to the limit per user', async () => {
+    const names = Array.from({ length: resourcesPerUser }, (_, at) => `r${at}`)
+    for (const name of names) await put(name)
+    expect((await put('more')).body).toMatchObject({ code: 'limit_exceeded' })
+    const one = (await send('ana', 'GET', '?page_size=150')).body
+    const two = (await send('ana', 'GET', `?page_size=150&page_token=${one.next_page_token}`)).body
+    expect([...one.items, ...two.items].map(({ name }) => name)).toEqual(names.toSorted())
+    expect(two.next_page_token).toBeNull()
+  })
+
+  test.for(['a%2Fb%2Fc', '-x', 'x%00', 'x@1', 'x'.repeat(64)])('refuses the name %s', async (name) => {
+    expect((await put(name)).status).toBe(400)
+  })
+
+  test('is watched by those who can see it, for as long as they can', async () => {
+    const resource_version = served.world.log.index
+    await put()
+    await send('ana', 'PUT', '/x/sharing', sharedWithBen('read'))
+    await put('x', second)
+    await send('ana', 'PUT', '/x/sharing', { visibility: 'private' })
+    await send('ana', 'DELETE', '/x')
+    async function watched(user: User): Promise<WatchEvent['type'][]> {
+      const types: WatchEvent['type'][] = []
+      const done = new AbortController()
+      onTestFinished(() => done.abort())
+      const query = { kinds: kind, resource_version }
+      for await (const { data } of clientOf(user).events('watch', { query, signal: done.signal })) {
+        if (data.kind === 'bookmark') break
+        expect(data).toMatchObject({ kind, object: { id: 'ana/x' } })
+        expect(kinds[kind].resource.strict().safeParse(data.object).error).toBeUndefined()
+        types.push(data.type)
+      }
+      return types
+    }
+    expect(await watched('ana')).toEqual(['ADDED', 'MODIFIED', 'MODIFIED', 'MODIFIED', 'DELETED'])
+    expect(await watched('ben')).toEqual(['ADDED', 'MODIFIED', 'DELETED'])
+  })
+
+  test('survives a snapshot and a backup', async () => {
+    await put()
+    await put('x', second)
+    const { log, cluster, key } = served.world
+    const tables = new Tables()
+    for await (const line of readImage(imageLines(log.state, []))) if (!isHistory(line)) tables.add(line.table, line.key, line.row)
+    expect(tables.state().resources.toObject()).toEqual(rows().toObject())
+
+    const directory = await mkdtemp(path.join(tmpdir(), 'kinds-'))
+    onTestFinished(() => rm(directory, { recursive: true }))
+    const kdf = { name: 'argon2id', salt: 'A'.repeat(22), memory: 8192, passes: 1, parallelism: 1 } as const
+    const image = () => ({ index: log.index, data: imageLines(log.state, []) })
+    const backups = new Backups({ cluster, image, clusterKey: () => key, version: '1' })
+    const file = path.join(directory, 'backup')
+    await writeFile(file, await backups.make({ key: await passphraseKey('passphrase', kdf), kdf }))
+    expect((await openBackup(file, 'passphrase')).state.resources.toObject()).toEqual(rows().toObject())
+  })
+
+  test('is unchanged by a key rotation, and its sealed text then opens with the new key only', async () => {
+    const { log, key: old } = served.world
+    const { resource_version: _, ...before } = (await put()).body
+    const open = (key: Buffer) => rows().map((row) => row.sealed && openEnvelope(key, row.sealed, resourceContext(row))).first()
+    const plaintext = open(old)
+    const key = newClusterKey()
+    const texts = [...sealedIn(log.state)].map(({ table, id, sealed, context }) => ({
+      ...{ table, id, from: sealedDigest(sealed) },
+      ...rewrap(old, key, sealed, context),
+    }))
+    log.propose({ type: 'clusterKey.rotate', key: keyId(key), texts }, admin)
+    expect((await send('ana', 'GET', '/x')).body).toMatchObject(before)
+    expect(open(key)).toBe(plaintext)
+    if (plaintext) expect(() => open(old)).toThrow()
+  })
+
+  test('protects the blobs that it refers to from collection, and cannot refer to those of others', async () => {
+    const { log } = served.world
+    const sha256 = 'a'.repeat(64)
+    log.propose({ type: 'blob.create', sha256, bytes: 1, holders: ['node-1'], by: 'user:ana' }, admin)
+    const unused = () => unusedUploads(log.state, '2100-01-01T00:00:00.000Z')
+    expect(unused()).toEqual([sha256])
+    referringTo(`blob:${sha256}`)
+    expect((await send('ben', 'PUT', '/x', first)).status).toBe(404)
+    await put()
+    expect(unused()).toEqual([])
+    await send('ana', 'DELETE', '/x')
+    expect(unused()).toEqual([sha256])
+  })
+
+  test('cannot be deleted while another resource refers to it', async () => {
+    await put()
+    referringTo(`${kind}:ana/x`)
+    expect((await send('ben', 'PUT', '/y', first)).status).toBe(404)
+    await put('y')
+    expect(await send('ana', 'DELETE', '/x')).toMatchObject({ status: 409, body: { detail: expect.stringContaining('ana/y') } })
+    await send('ana', 'DELETE', '/y')
+    expect((await send('ana', 'DELETE', '/x')).status).toBe(204)
+  })
+
+  test("is deleted with its owner, unless it is a team's", async () => {
+    served.world.addTeam('vision', { ana: 'member', ben: 'member' })
+    await put('personal')
+    await put('common', { ...first, team: 'vision' })
+    served.world.log.propose({ type: 'user.delete', name: 'ana' }, admin)
+    expect([...rows().keys()]).toEqual([`${kind}:ana/common`])
+    expect((await send('ben', 'GET', '/ana%2Fcommon')).status).toBe(200)
+  })
+
+  test('retains earlier versions only if the kind is versioned', async () => {
+    for (let at = 0; at <= versionsRetained; at++) await put('x', { ...first, description: `v${at + 1}` })
+    if (!versioned) return expect(rows().first()?.past).toEqual([])
+    const { items } = (await send('ana', 'GET', '/x/versions')).body
+    expect([items.length, items[0]?.version]).toEqual([versionsRetained, versionsRetained + 1])
+    expect((await send('ana', 'GET', '/x@2')).body).toMatchObject({ version: 2, description: 'v2' })
+    expect((await send('ana', 'GET', '/x@1')).status).toBe(404)
+    expect((await send('ben', 'GET', '/ana%2Fx/versions')).status).toBe(404)
+    expect((await put()).body.version, 'a PUT that changes nothing').toBe(versionsRetained + 1)
+  })
+})
