@@ -2,6 +2,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, it } from 'vitest'
 import { type RouteId, routes } from '../contract/api/routes.ts'
+import { resourceRoutes } from '../contract/api/routes/resources.ts'
 
 /** Whom else than a person at a terminal a route is for. */
 const forOthers: Partial<Record<RouteId, string>> = {
@@ -22,6 +23,8 @@ it('every route of the API has a verb, or a reason to have none', async () => {
     readFile(path.join(import.meta.dirname, name), 'utf8'),
   )
   const source = (await Promise.all(texts)).join('\n')
-  const without = Object.keys(routes).filter((id) => !source.includes(`'${id}'`))
+  // Every kind of resource gets all verbs but `set` from verbs/resources.ts.
+  const isGeneric = (id: string) => id in resourceRoutes && !id.endsWith('.put')
+  const without = Object.keys(routes).filter((id) => !isGeneric(id) && !source.includes(`'${id}'`))
   expect(without).toEqual(Object.keys(routes).filter((id) => id in forOthers))
 })

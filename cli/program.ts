@@ -12,7 +12,7 @@ import { loginVerbs } from './verbs/login.ts'
 import { meVerbs } from './verbs/me.ts'
 import { kerberosVerbs } from './verbs/kerberos.ts'
 import { policyVerbs } from './verbs/policy.ts'
-import { secretVerbs } from './verbs/secret.ts'
+import { resourceVerbs } from './verbs/resources.ts'
 import { registryVerbs } from './verbs/registry.ts'
 import { queueVerbs } from './verbs/queue.ts'
 import { quotaVerbs } from './verbs/quota.ts'
@@ -56,7 +56,7 @@ export function createProgram(tool: Tool, version: string): Command {
   registryVerbs(program, tool)
   policyVerbs(program, tool)
   kerberosVerbs(program, tool)
-  secretVerbs(program, tool)
+  resourceVerbs(program, tool)
   queueVerbs(program, tool)
   quotaVerbs(program, tool)
   reservationVerbs(program, tool)

@@ -1,7 +1,18 @@
 import { hash } from 'node:crypto'
 import { type Actor, actorName, permits, ProblemError, type Sharing } from '../../contract/index.ts'
-import { type MetadataInput, refPattern, resourceId, versionedRefPattern } from '../../contract/kinds/define.ts'
-import { type InputOf, isKindName, type KindName, kinds, type ResourceOf } from '../../contract/kinds/index.ts'
+import {
+  type MetadataInput,
+  refPattern,
+  resourceId,
+  versionedRefPattern,
+} from '../../contract/kinds/define.ts'
+import {
+  type InputOf,
+  isKindName,
+  type KindName,
+  kinds,
+  type ResourceOf,
+} from '../../contract/kinds/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { tableOf } from '../kinds/index.ts'
 import { resourceOf, resourceRefs, resourceTarget, workloadRefs, resourceKey } from '../state/references.ts'
@@ -45,16 +56,27 @@ export class ResourceService<K extends KindName> {
   /** For a versioned kind, `ref` can end in `@VERSION`. */
   async get(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<ResourceOf<K>> {
     const state = await this.#read(actor, query)
-    return resourceView(actor, state, findVersion(actor, state, this.#kind, ref))
+    return resourceView<K>(actor, state, findVersion(actor, state, this.#kind, ref))
   }
 
-  async versions(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<{ items: ResourceOf<K>[] }> {
+  async versions(
+    actor: Actor,
+    ref: string,
+    query: { consistency: Consistency },
+  ): Promise<{ items: ResourceOf<K>[] }> {
     const state = await this.#read(actor, query)
     const row = findResource(actor, state, this.#kind, ref)
-    return { items: [row, ...row.past].map((version) => resourceView(actor, state, { ...row, ...version })) }
+    return {
+      items: [row, ...row.past].map((version) => resourceView<K>(actor, state, { ...row, ...version })),
+    }
   }
 
-  async put(actor: Actor, ref: string, input: InputOf<K>, options: WriteOptions = {}): Promise<ResourceOf<K>> {
+  async put(
+    actor: Actor,
+    ref: string,
+    input: InputOf<K>,
+    options: WriteOptions = {},
+  ): Promise<ResourceOf<K>> {
     const kind: KindName = this.#kind
     const { team = null, description, ...fields } = input as InputOf<KindName> & MetadataInput
     authorize(actor, `${kind}:create`, { team })
@@ -63,12 +85,14 @@ export class ResourceService<K extends KindName> {
     const id = idOf(actor, kind, ref)
     const before = resourceOf(state, kind, id)
     const isOwn = actor.kind === 'user' && id.startsWith(`${actor.name}/`)
-    if (before || !isOwn) authorize(actor, `${kind}:edit`, resourceTarget(findResource(actor, state, kind, ref)))
+    if (before || !isOwn)
+      authorize(actor, `${kind}:edit`, resourceTarget(findResource(actor, state, kind, ref)))
     const { spec, seal } = tableOf(kind).fromInput?.(fields, before?.spec) ?? { spec: fields }
     for (const used of tableOf(kind).refs(spec as never))
       if (!before?.refs.includes(used)) await this.#authorizeRef(actor, used)
     const version = (before?.version ?? 0) + 1
-    const sealed = seal === undefined ? undefined : await this.#seal(seal, resourceContext({ kind, id, version }))
+    const sealed =
+      seal === undefined ? undefined : await this.#seal(seal, resourceContext({ kind, id, version }))
     // The digest is stored unencrypted, so it must not cover the confidential text.
     const request_sha256 = hash('sha256', JSON.stringify([kind, id, spec, description]))
     const key = options.idempotencyKey
@@ -81,9 +105,17 @@ export class ResourceService<K extends KindName> {
     return this.#written(actor, id)
   }
 
-  async share(actor: Actor, ref: string, sharing: Sharing, options: WriteOptions = {}): Promise<ResourceOf<K>> {
+  async share(
+    actor: Actor,
+    ref: string,
+    sharing: Sharing,
+    options: WriteOptions = {},
+  ): Promise<ResourceOf<K>> {
     const { kind, id } = await this.#authorized(actor, ref, 'share')
-    await this.#cluster.propose({ type: 'resource.share', kind, id, sharing, if_version: options.ifVersion }, actor)
+    await this.#cluster.propose(
+      { type: 'resource.share', kind, id, sharing, if_version: options.ifVersion },
+      actor,
+    )
     return this.#written(actor, id)
   }
 
@@ -120,7 +152,7 @@ export class ResourceService<K extends KindName> {
     const state = this.#cluster.state()
     const row = resourceOf(state, this.#kind as KindName, id)
     if (!row) throw new ProblemError('not_found', `The ${this.#kind} ${id} has just been deleted.`)
-    return resourceView(actor, state, row)
+    return resourceView<K>(actor, state, row)
   }
 }
 
@@ -131,13 +163,19 @@ export function findResource<K extends KindName>(actor: Actor, state: State, kin
   // A bare name never resolves to another user's resource, because any user could claim that name.
   const others = resourceRefs
     .find(state.resources, `kind:${kind}`)
-    .filter((other) => other.id.endsWith(`/${ref}`) && permits(actor, `${other.kind}:read`, resourceTarget(other)))
+    .filter(
+      (other) => other.id.endsWith(`/${ref}`) && permits(actor, `${other.kind}:read`, resourceTarget(other)),
+    )
   const ids = others.slice(0, 3).map(({ id }) => id)
-  throw new ProblemError('not_found', `${kind.replace(/^./, (first) => first.toUpperCase())} ${ref} not found.`, {
-    hint: ids.length
-      ? `For another user's ${kind}, include its owner: ${ids.join(', ')}.`
-      : `Run \`submarine ${kind} list\` to see the ${kinds[kind].plural} that you can access.`,
-  })
+  throw new ProblemError(
+    'not_found',
+    `${kind.replace(/^./, (first) => first.toUpperCase())} ${ref} not found.`,
+    {
+      hint: ids.length
+        ? `For another user's ${kind}, include its owner: ${ids.join(', ')}.`
+        : `Run \`submarine ${kind} list\` to see the ${kinds[kind].plural} that you can access.`,
+    },
+  )
 }
 
 /** Like `findResource`, but for a versioned kind `ref` can end in `@VERSION`. Returns the row as of that version. */
@@ -159,10 +197,17 @@ function idOf(actor: Actor, kind: KindName, ref: string): string {
 }
 
 /** Returns a row as the API shows it to an actor. Only listed fields are copied, so sealed content cannot leak. */
-export function resourceView<K extends KindName>(actor: Actor, state: State, row: ResourceRow): ResourceOf<K> {
+export function resourceView<K extends KindName>(
+  actor: Actor,
+  state: State,
+  row: ResourceRow,
+): ResourceOf<K> {
   const { id, owner, team, description, version, sharing, created_at, updated_at, updated_by } = row
   const named = namesFor(actor, state)
-  const users = workloadRefs.find(state.workloads, resourceKey(row)).sort((a, b) => a.created_at.localeCompare(b.created_at)).slice(0, 100)
+  const users = workloadRefs
+    .find(state.workloads, resourceKey(row))
+    .sort((a, b) => a.created_at.localeCompare(b.created_at))
+    .slice(0, 100)
   return {
     ...{ id, name: id.slice(owner.length + 1), owner, team, description, version },
     ...row.spec,

@@ -209,7 +209,11 @@ function countOf({ changed, events }: Applied, before: State): number {
   const replaced = [...(changed.get('workloads') ?? [])].flatMap((id) => before.workloads.get(id) ?? [])
   const bytes = replaced.reduce((sum, row) => sum + bytesOfRow(row), 0) + 1024 * size('tasks')
   // Nearly every change of a task is one of its experiment's row too.
-  const changes = events.length + size('nodes') + size('resources') + Math.max(size('workloads'), changed.has('tasks') ? 1 : 0)
+  const changes =
+    events.length +
+    size('nodes') +
+    size('resources') +
+    Math.max(size('workloads'), changed.has('tasks') ? 1 : 0)
   return changes + Math.floor(bytes / bytesPerChange)
 }
 
@@ -359,7 +363,10 @@ function seenBy(actor: Actor, change: Change): Change | undefined {
     : visibleChange(change, (row) => permits(actor, `${row.kind}:read`, resourceTarget(row)))
 }
 
-function visibleChange<C extends Change & { row: object; was?: C['row'] }>(change: C, isVisible: (row: C['row']) => boolean): C | undefined {
+function visibleChange<C extends Change & { row: object; was?: C['row'] }>(
+  change: C,
+  isVisible: (row: C['row']) => boolean,
+): C | undefined {
   const { row, was } = change
   const saw = was !== undefined && isVisible(was)
   if (change.type === 'DELETED') return saw ? change : undefined
@@ -381,7 +388,11 @@ function eventOf(cluster: Cluster, actor: Actor, change: Change): WatchEvent {
   if (change.kind === 'experiment')
     return { kind: 'experiment', type, object: withVersion(sharedSummary(state, change.row), type, index) }
   if (change.kind !== 'node')
-    return { kind: change.kind, type, object: withVersion(resourceView(actor, state, change.row), type, index) }
+    return {
+      kind: change.kind,
+      type,
+      object: withVersion(resourceView(actor, state, change.row), type, index),
+    }
   // A node shows what its tasks hold, so it changes with them, though its row does not.
   const node = nodeSeenBy(actor, state, nodeView(cluster, state, change.row))
   return { kind: 'node', type, object: { ...node, resource_version: index } }

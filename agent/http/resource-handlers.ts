@@ -19,12 +19,16 @@ interface Call<Body = undefined> {
 export function resourceHandlers(services: Services): Pick<Handlers, keyof typeof resourceRoutes> {
   const entries = Object.values(kinds).flatMap(({ kind, plural }) => {
     const service = services.resources<KindName>(kind)
-    const write = ({ request, idempotencyKey }: Call<unknown>) => ({ ifVersion: ifMatch(request), idempotencyKey })
+    const write = ({ request, idempotencyKey }: Call<unknown>) => ({
+      ifVersion: ifMatch(request),
+      idempotencyKey,
+    })
     const handlers = {
       list: ({ actor, query }: Call) => service.list(actor, query),
       get: ({ actor, params, query }: Call) => service.get(actor, params[kind], query),
       versions: ({ actor, params, query }: Call) => service.versions(actor, params[kind], query),
-      put: (call: Call<InputOf<KindName>>) => service.put(call.actor, call.params[kind], call.body, write(call)),
+      put: (call: Call<InputOf<KindName>>) =>
+        service.put(call.actor, call.params[kind], call.body, write(call)),
       share: (call: Call<Sharing>) => service.share(call.actor, call.params[kind], call.body, write(call)),
       delete: (call: Call) => service.delete(call.actor, call.params[kind], write(call)),
     }

@@ -12,6 +12,7 @@ import {
 import { layerOf, savedArchive } from '../api/testing/image-archives.ts'
 import { releaseBundle } from '../api/testing/releases.ts'
 import { admin } from '../api/testing/world.ts'
+import { exampleBodies, exampleParams, putExamples } from '../kinds/testing/examples.ts'
 import { fetch2, serve, type Served } from './testing/served.ts'
 
 let served: Served
@@ -32,8 +33,7 @@ beforeAll(async () => {
   world.finish(done, { artifacts: world.keep({ 'model.json': '{}' }) })
   world.addUser('bea')
   world.addUser('gone')
-  for (const name of ['s3', 'old'])
-    await served.services.secrets.put(admin, name, { value: 'hunter2', encoding: 'text' })
+  for (const name of ['example', 'old']) await putExamples(served.services, admin, name)
   world.addTeam('vision')
   world.addTeam('old')
   world.apiToken('admin', { id: 'tok-1' })
@@ -83,8 +83,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
     ends_at: '2030-01-02T00:00:00Z',
   },
   'prices.put': { gpu: 1.5 },
-  'secrets.put': { value: 'hunter2', kind: 's3' },
-  'secrets.share': { visibility: 'private', shares: [{ with: 'user:bea', level: 'run' }] },
+  ...exampleBodies,
   'policy.set': { mounts: [{ path: '/data', for: ['team:vision'] }], root: ['user:bea'] },
   'kerberos.set': {
     realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc.lab.example:88'], domains: ['.lab.example'] }],
@@ -115,7 +114,7 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     user: id === 'users.delete' ? 'gone' : 'bea',
     team: id === 'teams.delete' ? 'old' : 'vision',
     token: 'tok-1',
-    secret: id === 'secrets.delete' ? 'old' : 's3',
+    ...exampleParams(id.endsWith('.delete') ? 'old' : 'example'),
     provider: id === 'identityProviders.delete' ? 'former' : 'lab',
     release: '9.0.0',
     file: 'agent-x64.tar.gz',

@@ -35,7 +35,10 @@ afterEach(async () => {
 
 const clientOf = (user: User) =>
   createClient((url, init) =>
-    served.fetch(url, { ...init, headers: { ...(init.headers as object), authorization: `Bearer ${tokens[user]}` } }),
+    served.fetch(url, {
+      ...init,
+      headers: { ...(init.headers as object), authorization: `Bearer ${tokens[user]}` },
+    }),
   )
 const sharedWithBen = (level: Sharing['shares'][number]['level']): Sharing => ({
   visibility: 'private',
@@ -47,10 +50,15 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   async function send(user: User, method: string, url: string, body?: object, more: object = {}) {
     const json = body ? { 'content-type': 'application/json' } : {}
     const headers = { authorization: `Bearer ${tokens[user]}`, ...json, ...more }
-    const response = await served.fetch(`/api/v2/${plural}${url}`, { method, headers, body: JSON.stringify(body) })
+    const response = await served.fetch(`/api/v2/${plural}${url}`, {
+      method,
+      headers,
+      body: JSON.stringify(body),
+    })
     return { status: response.status, body: (await response.json().catch(() => undefined)) as Reply }
   }
-  const put = (name = 'x', body: object = first, headers = {}) => send('ana', 'PUT', `/${name}`, body, headers)
+  const put = (name = 'x', body: object = first, headers = {}) =>
+    send('ana', 'PUT', `/${name}`, body, headers)
   /** The statuses of reading, updating, sharing and deleting ana's resource as ben. */
   async function asBen(): Promise<number[]> {
     const { sharing } = (await send('ana', 'GET', '/x')).body
@@ -66,16 +74,27 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   const referringTo = (ref: Ref) => vi.spyOn(tableOf(kind), 'refs').mockReturnValue([ref])
 
   test('is created, updated and deleted, with an event and an audit record each time', async () => {
-    expect((await put('x', { ...first, description: 'mine' })).body).toMatchObject({ id: 'ana/x', version: 1 })
+    expect((await put('x', { ...first, description: 'mine' })).body).toMatchObject({
+      id: 'ana/x',
+      version: 1,
+    })
     expect((await put('x', second)).body).toMatchObject({ version: 2, description: 'mine' })
     await send('ana', 'PUT', '/x/sharing', sharedWithBen('read'))
     expect((await send('ana', 'DELETE', '/x')).status).toBe(204)
     expect((await send('ana', 'GET', '/x')).status).toBe(404)
     const { events, audit } = served.world.log
-    expect(events.slice(-4).map(({ code }) => code)).toEqual(['created', 'updated', 'shared', 'deleted'].map((what) => `${kind}.${what}`))
+    expect(events.slice(-4).map(({ code }) => code)).toEqual(
+      ['created', 'updated', 'shared', 'deleted'].map((what) => `${kind}.${what}`),
+    )
     const digest = expect.any(String)
     expect(audit.slice(-4)).toMatchObject([
-      { action: `${kind}.put`, actor: 'user:ana', object: { kind, id: 'ana/x' }, before: null, after: digest },
+      {
+        action: `${kind}.put`,
+        actor: 'user:ana',
+        object: { kind, id: 'ana/x' },
+        before: null,
+        after: digest,
+      },
       { action: `${kind}.put`, before: audit.at(-4)?.after, after: digest },
       { action: `${kind}.share` },
       { action: `${kind}.delete`, before: digest, after: null },
@@ -86,11 +105,15 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     const missing = await send('ben', 'GET', '/ana%2Fx')
     await put()
     expect(await asBen()).toEqual([404, 404, 404, 404])
-    expect({ ...(await send('ben', 'GET', '/ana%2Fx')).body, request_id: '' }).toEqual({ ...missing.body, request_id: '' })
+    expect({ ...(await send('ben', 'GET', '/ana%2Fx')).body, request_id: '' }).toEqual({
+      ...missing.body,
+      request_id: '',
+    })
     expect(JSON.stringify(await send('ben', 'GET', '/x'))).not.toContain('ana')
     expect((await send('ben', 'PUT', '/ana%2Fnew', first)).status).toBe(404)
     expect((await send('ben', 'GET', '')).body.items).toEqual([])
-    const seen = async (user: User) => (await clientOf(user).call('events.list', {})).items.filter(({ subject }) => subject.kind === kind)
+    const seen = async (user: User) =>
+      (await clientOf(user).call('events.list', {})).items.filter(({ subject }) => subject.kind === kind)
     expect([(await seen('ana')).length, await seen('ben')]).toEqual([1, []])
     await send('ana', 'DELETE', '/x')
     expect([(await seen('ana')).length, await seen('ben')]).toEqual([2, []])
@@ -115,7 +138,9 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect((await put('missing', first, stale)).status).toBe(412)
     expect((await send('ana', 'PUT', '/x/sharing', sharedWithBen('read'), stale)).status).toBe(412)
     expect((await send('ana', 'DELETE', '/x', undefined, stale)).status).toBe(412)
-    expect((await send('ana', 'DELETE', '/x', undefined, { 'if-match': `"${body.resource_version}"` })).status).toBe(204)
+    expect(
+      (await send('ana', 'DELETE', '/x', undefined, { 'if-match': `"${body.resource_version}"` })).status,
+    ).toBe(204)
   })
 
   test('applies a request with an Idempotency-Key once', async () => {
@@ -170,7 +195,8 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     await put('x', second)
     const { log, cluster, key } = served.world
     const tables = new Tables()
-    for await (const line of readImage(imageLines(log.state, []))) if (!isHistory(line)) tables.add(line.table, line.key, line.row)
+    for await (const line of readImage(imageLines(log.state, [])))
+      if (!isHistory(line)) tables.add(line.table, line.key, line.row)
     expect(tables.state().resources.toObject()).toEqual(rows().toObject())
 
     const directory = await mkdtemp(path.join(tmpdir(), 'kinds-'))
@@ -186,7 +212,10 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   test('is unchanged by a key rotation, and its sealed text then opens with the new key only', async () => {
     const { log, key: old } = served.world
     const { resource_version: _, ...before } = (await put()).body
-    const open = (key: Buffer) => rows().map((row) => row.sealed && openEnvelope(key, row.sealed, resourceContext(row))).first()
+    const open = (key: Buffer) =>
+      rows()
+        .map((row) => row.sealed && openEnvelope(key, row.sealed, resourceContext(row)))
+        .first()
     const plaintext = open(old)
     const key = newClusterKey()
     const texts = [...sealedIn(log.state)].map(({ table, id, sealed, context }) => ({
@@ -218,7 +247,10 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     referringTo(`${kind}:ana/x`)
     expect((await send('ben', 'PUT', '/y', first)).status).toBe(404)
     await put('y')
-    expect(await send('ana', 'DELETE', '/x')).toMatchObject({ status: 409, body: { detail: expect.stringContaining('ana/y') } })
+    expect(await send('ana', 'DELETE', '/x')).toMatchObject({
+      status: 409,
+      body: { detail: expect.stringContaining('ana/y') },
+    })
     await send('ana', 'DELETE', '/y')
     expect((await send('ana', 'DELETE', '/x')).status).toBe(204)
   })

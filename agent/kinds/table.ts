@@ -11,7 +11,10 @@ export interface KindTable<K extends KindName> {
    * Converts the body of a PUT to the stored spec. `seal` is confidential text, which is encrypted before it enters the
    * log. By default the body is stored as it is. Throws ProblemError `invalid_request`.
    */
-  fromInput?(input: Omit<InputOf<K>, keyof MetadataInput>, before: SpecOf<K> | undefined): { spec: SpecOf<K>; seal?: string }
+  fromInput?(
+    input: Omit<InputOf<K>, keyof MetadataInput>,
+    before: SpecOf<K> | undefined,
+  ): { spec: SpecOf<K>; seal?: string }
   /** Throws ProblemError to refuse a change of an existing resource. `after` is undefined for a deletion. */
   checkChange?(tx: Transaction, before: ResourceRow, after: Pick<ResourceRow, 'sharing'> | undefined): void
 }

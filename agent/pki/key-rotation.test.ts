@@ -80,7 +80,7 @@ function putSecret(name: string, text: string, key = old, version = 1): void {
   log.propose(
     {
       type: 'resource.put',
- kind: 'secret',
+      kind: 'secret',
       id,
       team: null,
       description: '',

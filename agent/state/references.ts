@@ -27,7 +27,9 @@ export const isReferenced = (state: Pick<State, 'workloads' | 'resources'>, ref:
 
 /** Returns the children of a workload, their children, and so on. Archived workloads are not included. */
 export function descendantsOf(state: Pick<State, 'workloads'>, id: string): WorkloadRow[] {
-  return workloadRefs.find(state.workloads, `workload:${id}`).flatMap((row) => [row, ...descendantsOf(state, row.id)])
+  return workloadRefs
+    .find(state.workloads, `workload:${id}`)
+    .flatMap((row) => [row, ...descendantsOf(state, row.id)])
 }
 
 /** Returns the key of a resource in the `resources` table. */
@@ -38,4 +40,8 @@ export function resourceOf<K extends KindName>(state: Pick<State, 'resources'>, 
   return state.resources.get(resourceKey({ kind, id })) as ResourceRow<SpecOf<K>> | undefined
 }
 
-export const resourceTarget = ({ owner, team, sharing }: ResourceRow): AccessTarget => ({ owner, team, sharing })
+export const resourceTarget = ({ owner, team, sharing }: ResourceRow): AccessTarget => ({
+  owner,
+  team,
+  sharing,
+})

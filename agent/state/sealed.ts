@@ -14,8 +14,11 @@ export const credentialsContext = (host: string): string => `registry:${host}`
 export const providerContext = (name: string): string => `identity-provider:${name}`
 
 /** Binds a resource's sealed text to its kind, ID and version, so that it cannot be opened in place of another. */
-export const resourceContext = ({ kind, id, version }: Pick<ResourceRow, 'kind' | 'id' | 'version'>): string =>
-  `resource:${kind}:${id}@${version}`
+export const resourceContext = ({
+  kind,
+  id,
+  version,
+}: Pick<ResourceRow, 'kind' | 'id' | 'version'>): string => `resource:${kind}:${id}@${version}`
 
 type SealedTables = Pick<State, SealedPlace['table']>
 

@@ -67,7 +67,11 @@ export function checkSecrets(
     })
 }
 
-function faultOfTicket(state: Readable, { id, spec: { principal } }: SecretRow, pointer: string): FieldError[] {
+function faultOfTicket(
+  state: Readable,
+  { id, spec: { principal } }: SecretRow,
+  pointer: string,
+): FieldError[] {
   if (principal === undefined)
     return [
       {
@@ -98,7 +102,8 @@ export function openForTask(
   asked: TaskSecret,
   keys: Pick<KeyRing, 'open'>,
 ): string {
-  const refuse = (why: string) => new ProblemError('forbidden', `Access to the secret ${asked.id} was denied: ${why}.`)
+  const refuse = (why: string) =>
+    new ProblemError('forbidden', `Access to the secret ${asked.id} was denied: ${why}.`)
   const task = state.tasks.get(asked.task)
   const workload = task && state.workloads.get(task.workload)
   if (!task || !workload || task.node !== node || task.attempt !== asked.attempt || isFinal(task.state))
@@ -108,6 +113,7 @@ export function openForTask(
     throw refuse(`${workload.name} was not submitted with it`)
   const row = resourceOf(state, 'secret', asked.id)
   const owner = userActorOf(state, workload.owner)
-  if (!row?.sealed || !owner || !mayUse(owner, row)) throw refuse(`${workload.owner} may not use it, or it was deleted`)
+  if (!row?.sealed || !owner || !mayUse(owner, row))
+    throw refuse(`${workload.owner} may not use it, or it was deleted`)
   return keys.open(row.sealed, resourceContext(row))
 }

@@ -199,7 +199,8 @@ function prepared(init: RequestInit, token: string | undefined): RequestInit {
   if (token) headers.set('authorization', `Bearer ${token}`)
   // What a sign-in is called in the list of one's tokens.
   headers.set('user-agent', `submarine on ${hostname()}`)
-  if (['POST', 'PUT'].includes(init.method ?? '') && !headers.has('idempotency-key')) headers.set('idempotency-key', randomUUID())
+  if (['POST', 'PUT'].includes(init.method ?? '') && !headers.has('idempotency-key'))
+    headers.set('idempotency-key', randomUUID())
   return { ...init, headers: Object.fromEntries(headers) }
 }
 

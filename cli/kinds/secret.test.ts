@@ -30,15 +30,15 @@ const secret = (args: string[], input = '') =>
 it('set takes a line or a file, says what it has done, and never what it was given', async () => {
   const line = await secret(['set', 's3', '--value-stdin', '--kind', 's3'], 'hunter2\n')
   expect(line, line.stderr).toMatchObject({ code: 0 })
-  expect(line.stdout).toMatch(/^SECRET .*\nadmin\/s3 +s3 +- +- +1 /)
+  expect(line.stdout).toMatch(/^NAME .*\nadmin\/s3 +s3 +1 +- +private /)
   const bytes = Buffer.from([0, 255, 104, 117, 110, 116, 101, 114, 50])
   await writeFile(path.join(folder, 'key.tab'), bytes)
   const file = await secret(['set', 's3', '--from-file', 'key.tab'])
-  expect(file.stdout).toMatch(/admin\/s3 +s3 +- +- +2 /)
-  const row = served.world.log.state.secrets.get('admin/s3')
-  expect(row).toMatchObject({ version: 2, bytes: bytes.length, owner: 'admin' })
+  expect(file.stdout).toMatch(/admin\/s3 +s3 +2 /)
+  const row = served.world.log.state.resources.get('secret:admin/s3')
+  expect(row).toMatchObject({ version: 2, spec: { bytes: bytes.length }, owner: 'admin' })
   const one = await secret(['get', 's3'])
-  expect(one.stdout, one.stderr).toMatch(/^SECRET .*\nadmin\/s3 +s3 +- +- +2 /)
+  expect(one.stdout, one.stderr).toMatch(/^NAME .*\nadmin\/s3 +s3 +2 /)
   const all = await secret(['list', '--output', 'json'])
   expect(all.stdout).toContain('"id": "admin/s3"')
   for (const { stdout, stderr } of [line, file, one, all]) {
@@ -56,7 +56,7 @@ it('a principal makes it a keytab; realms are named, said anew and forgotten', a
   const kerberos = (...args: string[]) => runCli(['kerberos', ...args], { env, cwd: folder })
   await writeFile(path.join(folder, 'ana.keytab'), Buffer.from([5, 2, 0, 0]))
   const made = await secret(['set', 'hdfs', '--principal', 'ana@LAB.EXAMPLE', '--from-file', 'ana.keytab'])
-  expect(made.stdout, made.stderr).toMatch(/admin\/hdfs +keytab of ana@LAB\.EXAMPLE /)
+  expect(made.stdout, made.stderr).toMatch(/admin\/hdfs +keytab \(ana@LAB\.EXAMPLE\) /)
   await kerberos('set', 'LAB.EXAMPLE', '--kdc', 'kdc1', 'kdc2:88', '--domain', '.lab.example')
   await kerberos('set', 'OTHER.TEST', '--kdc', '10.0.0.5')
   const again = await kerberos('set', 'LAB.EXAMPLE', '--kdc', 'kdc3')
@@ -70,7 +70,7 @@ it('a principal makes it a keytab; realms are named, said anew and forgotten', a
 it('without a value, or with a file that is not there, it says what would be right', async () => {
   const none = await secret(['set', 'git'])
   expect(none.code).toBe(2)
-  expect(none.stderr).toContain('Give it with --from-file or --value-stdin.')
+  expect(none.stderr).toContain('Use --from-file or --value-stdin.')
   const missing = await secret(['set', 'git', '--from-file', 'not-there'])
   expect([missing.code, missing.stderr]).toEqual([
     2,
@@ -80,9 +80,9 @@ it('without a value, or with a file that is not there, it says what would be rig
 
 it('delete takes it away, once', async () => {
   await secret(['set', 'old', '--value-stdin'], 'x\n')
-  expect((await secret(['delete', 'old'])).stdout).toBe('old deleted\n')
-  expect(served.world.log.state.secrets.has('admin/old')).toBe(false)
+  expect((await secret(['delete', 'old'])).stdout).toBe('Deleted secret old.\n')
+  expect(served.world.log.state.resources.has('secret:admin/old')).toBe(false)
   const again = await secret(['delete', 'old'])
   expect(again.code).not.toBe(0)
-  expect(again.stderr).toContain('there is no secret old')
+  expect(again.stderr).toContain('Secret old not found.')
 })

@@ -19,15 +19,23 @@ interface SetOptions extends CommonOptions {
 export const secretCommand: KindCommand<'secret'> = {
   summary: 'Manage secrets',
   columns: [
-    { title: 'KIND', cell: ({ kind, principal }) => (principal === undefined ? kind : `${kind} (${plain(principal)})`) },
+    {
+      title: 'KIND',
+      cell: ({ kind, principal }) => (principal === undefined ? kind : `${kind} (${plain(principal)})`),
+    },
   ],
   addVerbs(group, tool, show) {
     verb(group, 'set', 'Create or update a secret; its value can never be read back')
       .argument('<name>', 'Name of the secret (NAME or OWNER/NAME)')
       .option('--from-file <file>', 'Read the value from a file, which can be binary')
       .option('--value-stdin', 'Read the value from the first line of standard input')
-      .addOption(new Option('--kind <kind>', 'Kind of secret; a new one is generic by default').choices(secretKinds))
-      .option('--principal <principal>', 'Kerberos principal of a keytab, such as ana@LAB.EXAMPLE; tasks get a ticket')
+      .addOption(
+        new Option('--kind <kind>', 'Kind of secret; a new one is generic by default').choices(secretKinds),
+      )
+      .option(
+        '--principal <principal>',
+        'Kerberos principal of a keytab, such as ana@LAB.EXAMPLE; tasks get a ticket',
+      )
       .option('--team <team>', 'Let the members of a team use the new secret')
       .option('--description <text>', 'Description')
       .action(async (secret: string, options: SetOptions) => {
@@ -41,12 +49,18 @@ export const secretCommand: KindCommand<'secret'> = {
   },
 }
 
-async function valueOf({ terminal }: Tool, { fromFile, valueStdin }: SetOptions): Promise<Pick<SecretInput, 'value' | 'encoding'>> {
+async function valueOf(
+  { terminal }: Tool,
+  { fromFile, valueStdin }: SetOptions,
+): Promise<Pick<SecretInput, 'value' | 'encoding'>> {
   if (fromFile !== undefined) {
     const bytes = await readGiven(terminal, fromFile)
     return { value: bytes.toString('base64'), encoding: 'base64' }
   }
   if (valueStdin) return { value: await readLine(terminal), encoding: 'text' }
   if (terminal.interactive) return { value: await askPassword(terminal, 'Secret value: '), encoding: 'text' }
-  throw new UsageError('No value given, and there is no terminal to ask for one.', 'Use --from-file or --value-stdin.')
+  throw new UsageError(
+    'No value given, and there is no terminal to ask for one.',
+    'Use --from-file or --value-stdin.',
+  )
 }

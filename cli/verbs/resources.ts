@@ -27,36 +27,46 @@ function addKind(program: Command, tool: Tool, kind: KindName): void {
   const name = `Name of the ${kind} (NAME, or OWNER/NAME if it is another user's)`
   const api = ({ client }: Connection) => resourceClient(client, kinds[kind])
   const columns = columnsOf(command)
-  const show = (resource: Resource, { output }: CommonOptions) => print(terminal, output, resource, () => table(columns, [resource]))
-  const showAll = (list: { items: Resource[] }, { output }: CommonOptions) => print(terminal, output, list, () => table(columns, list.items))
+  const show = (resource: Resource, { output }: CommonOptions) =>
+    print(terminal, output, resource, () => table(columns, [resource]))
+  const showAll = (list: { items: Resource[] }, { output }: CommonOptions) =>
+    print(terminal, output, list, () => table(columns, list.items))
 
   const group = program.command(kind).description(command.summary)
   command.addVerbs(group, tool, show)
   readVerb(group, 'list', `List ${plural}`).action((options: CommonOptions) =>
     connected(tool, options, async (connection) =>
-      showAll(await collect((query) => api(connection).list({ ...query, ...consistencyOf(options) })), options),
+      showAll(
+        await collect((query) => api(connection).list({ ...query, ...consistencyOf(options) })),
+        options,
+      ),
     ),
   )
   readVerb(group, 'get', `Show ${one}`)
     .argument('<name>', versioned ? `${name}; add @VERSION for an earlier version` : name)
     .action((ref: string, options: CommonOptions) =>
-      connected(tool, options, async (connection) => show(await api(connection).get(ref, consistencyOf(options)), options)),
+      connected(tool, options, async (connection) =>
+        show(await api(connection).get(ref, consistencyOf(options)), options),
+      ),
     )
   if (versioned)
     readVerb(group, 'versions', `List the versions of ${one}`)
       .argument('<name>', name)
       .action((ref: string, options: CommonOptions) =>
-        connected(tool, options, async (connection) => showAll(await api(connection).versions(ref, consistencyOf(options)), options)),
+        connected(tool, options, async (connection) =>
+          showAll(await api(connection).versions(ref, consistencyOf(options)), options),
+        ),
       )
-  shareOptions(verb(group, 'share', `Change who can access ${one}`).argument('<name>', name), shareLevels).action(
-    (ref: string, options: ShareOptions) => {
-      const change = sharingChange(options)
-      return connected(tool, options, async (connection) => {
-        const { sharing } = await api(connection).get(ref)
-        show(await api(connection).share(ref, change(sharing)), options)
-      })
-    },
-  )
+  shareOptions(
+    verb(group, 'share', `Change who can access ${one}`).argument('<name>', name),
+    shareLevels,
+  ).action((ref: string, options: ShareOptions) => {
+    const change = sharingChange(options)
+    return connected(tool, options, async (connection) => {
+      const { sharing } = await api(connection).get(ref)
+      show(await api(connection).share(ref, change(sharing)), options)
+    })
+  })
   verb(group, 'delete', `Delete ${one}`)
     .argument('<name>', name)
     .option('--yes', 'Do not ask for confirmation')
@@ -64,14 +74,21 @@ function addKind(program: Command, tool: Tool, kind: KindName): void {
       connected(tool, options, async (connection) => {
         await sure(terminal, `Delete the ${kind} ${plain(ref)}? This cannot be undone.`, options.yes)
         await api(connection).delete(ref)
-        print(terminal, options.output, { [kind]: ref, deleted: true }, () => `Deleted ${kind} ${plain(ref)}.\n`)
+        print(
+          terminal,
+          options.output,
+          { [kind]: ref, deleted: true },
+          () => `Deleted ${kind} ${plain(ref)}.\n`,
+        )
       }),
     )
 }
 
 function columnsOf({ columns }: KindCommand<KindName>): Column<Resource>[] {
   const usedBy = ({ used_by }: Resource) =>
-    used_by.length > 3 ? `${used_by.length} workloads` : plain(used_by.map(({ name }) => name).join(', ')) || '-'
+    used_by.length > 3
+      ? `${used_by.length} workloads`
+      : plain(used_by.map(({ name }) => name).join(', ')) || '-'
   return [
     { title: 'NAME', cell: ({ id }) => plain(id) },
     ...columns,
@@ -79,6 +96,10 @@ function columnsOf({ columns }: KindCommand<KindName>): Column<Resource>[] {
     { title: 'TEAM', cell: ({ team }) => plain(team ?? '-') },
     { title: 'SHARING', cell: ({ sharing }) => sharingText(sharing) },
     { title: 'USED BY', cell: usedBy },
-    { title: 'UPDATED', cell: ({ updated_at, updated_by }) => `${localTime(updated_at)} by ${plain(updated_by.replace(/^user:/, ''))}` },
+    {
+      title: 'UPDATED',
+      cell: ({ updated_at, updated_by }) =>
+        `${localTime(updated_at)} by ${plain(updated_by.replace(/^user:/, ''))}`,
+    },
   ]
 }

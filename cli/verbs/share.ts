@@ -8,41 +8,54 @@ import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { sharedWith } from './options.ts'
 import { findExperiment } from './resolve.ts'
 
-interface ShareOptions extends CommonOptions {
+export interface ShareOptions extends CommonOptions {
   visibility?: Visibility
   with?: string[]
   level: Level
   without?: string[]
 }
 
-export function shareVerb(experiment: Command, tool: Tool): void {
-  const { terminal } = tool
-  verb(experiment, 'share <id>', 'who besides you sees it, and what they may do')
+/** Adds the options of a `share` verb. The first of `offered` is the default level. */
+export function shareOptions(command: Command, offered: readonly Level[]): Command {
+  return command
     .addOption(
       new Option(
         '--visibility <who>',
-        'private, its team (which reads and runs it), or everyone (who read it)',
+        'Who can see it: only those it is shared with, also its team, or all users',
       ).choices(visibilities),
     )
-    .option('--with <who>', 'share it with user:NAME or team:NAME (repeatable)', sharedWith)
-    .addOption(new Option('--level <level>', 'what those of --with may do').choices(levels).default('read'))
-    .option('--without <who>', 'share it with user:NAME or team:NAME no longer (repeatable)', sharedWith)
-    .action((id: string, options: ShareOptions) =>
-      connected(tool, options, async ({ client }) => {
-        const { visibility, with: added = [], without = [], level } = options
-        if (!visibility && !added.length && !without.length)
-          throw new UsageError('nothing to change', 'Give --visibility, --with or --without.')
-        const found = await findExperiment(client, id)
-        const before: Sharing = found.sharing ?? { visibility: 'private', shares: [] }
-        const others = before.shares.filter((share) => ![...added, ...without].includes(share.with))
-        const body = {
-          visibility: visibility ?? before.visibility,
-          shares: [...others, ...added.map((who) => ({ with: who, level }))],
-        }
-        const shared = await client.call('experiments.share', { params: { experiment: id }, body })
-        print(terminal, options.output, shared, () => `${found.id}: ${sharingText(shared)}\n`)
-      }),
-    )
+    .option('--with <who>', 'Share with user:NAME or team:NAME (repeatable)', sharedWith)
+    .addOption(new Option('--level <level>', 'Access level for --with').choices(offered).default(offered[0]))
+    .option('--without <who>', 'Stop sharing with user:NAME or team:NAME (repeatable)', sharedWith)
+}
+
+/** Returns a function that applies the options to the current sharing. Throws UsageError if they change nothing. */
+export function sharingChange({ visibility, with: added = [], without = [], level }: ShareOptions) {
+  if (!visibility && !added.length && !without.length)
+    throw new UsageError('Nothing to change.', 'Use --visibility, --with or --without.')
+  return (before: Sharing): Sharing => ({
+    visibility: visibility ?? before.visibility,
+    shares: [
+      ...before.shares.filter((share) => ![...added, ...without].includes(share.with)),
+      ...added.map((who) => ({ with: who, level })),
+    ],
+  })
+}
+
+export function shareVerb(experiment: Command, tool: Tool): void {
+  const command = verb(experiment, 'share', 'Change who can access an experiment').argument(
+    '<id>',
+    'Experiment ID or name',
+  )
+  shareOptions(command, levels).action((id: string, options: ShareOptions) => {
+    const change = sharingChange(options)
+    return connected(tool, options, async ({ client }) => {
+      const found = await findExperiment(client, id)
+      const body = change(found.sharing ?? { visibility: 'private', shares: [] })
+      const shared = await client.call('experiments.share', { params: { experiment: id }, body })
+      print(tool.terminal, options.output, shared, () => `${found.id}: ${sharingText(shared)}\n`)
+    })
+  })
 }
 
 export function sharingText({ visibility, shares }: Sharing): string {

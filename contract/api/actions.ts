@@ -21,4 +21,3 @@ export function isScope(text: string): boolean {
     return (kind === '*' || kind === ofKind) && (verb === '*' || verb === ofVerb)
   })
 }
-

@@ -385,7 +385,13 @@ export const WatchEvent = z
       object: ExperimentSummary,
     }),
     z.object({ kind: z.literal('node'), type: z.enum(['ADDED', 'MODIFIED', 'DELETED']), object: Node }),
-    ...kindNames.map((kind) => z.object({ kind: z.literal(kind), type: z.enum(['ADDED', 'MODIFIED', 'DELETED']), object: kinds[kind].resource as z.ZodType<ResourceOf<KindName>> })),
+    ...kindNames.map((kind) =>
+      z.object({
+        kind: z.literal(kind),
+        type: z.enum(['ADDED', 'MODIFIED', 'DELETED']),
+        object: kinds[kind].resource as z.ZodType<ResourceOf<KindName>>,
+      }),
+    ),
     z.object({ kind: z.literal('event'), type: z.literal('ADDED'), object: Event }),
     z.object({
       kind: z.literal('bookmark'),

@@ -98,7 +98,13 @@ const needs = {
 } as const satisfies Record<string, Requirement>
 
 /** Every kind of resource has these actions, such as `secret:edit`. */
-export const resourceNeeds = { read: 'read', create: 'member', edit: 'write', delete: 'admin', share: 'admin' } as const
+export const resourceNeeds = {
+  read: 'read',
+  create: 'member',
+  edit: 'write',
+  delete: 'admin',
+  share: 'admin',
+} as const
 
 export type Action = keyof typeof needs | `${KindName}:${keyof typeof resourceNeeds}`
 /** The actions that do not derive from the list of kinds. `actions.ts` has all of them. */
@@ -106,7 +112,9 @@ export const fixedActions = Object.keys(needs) as [Action, ...Action[]]
 
 /** The list of kinds is not imported here, because its schemas would slow down the console's first load. */
 const requirementOf = (action: Action): Requirement =>
-  needs[action as keyof typeof needs] ?? resourceNeeds[action.split(':')[1] as keyof typeof resourceNeeds] ?? 'cluster-admin'
+  needs[action as keyof typeof needs] ??
+  resourceNeeds[action.split(':')[1] as keyof typeof resourceNeeds] ??
+  'cluster-admin'
 
 /** A task may look at its own experiment and report to it; nothing else. */
 const byTask: ReadonlySet<Action> = new Set([

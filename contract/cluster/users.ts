@@ -133,4 +133,3 @@ export const MadeToken = Token.extend({ token: z.string().describe('Shown this o
   id: 'MadeToken',
 })
 export type MadeToken = z.infer<typeof MadeToken>
-

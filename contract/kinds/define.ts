@@ -36,7 +36,9 @@ const metadata = {
 
 const metadataInput = {
   description: text(500).optional().describe('If omitted, the description stays as it is.'),
-  team: Name.optional().describe('A team whose members can use the resource. Ignored for an existing resource.'),
+  team: Name.optional().describe(
+    'A team whose members can use the resource. Ignored for an existing resource.',
+  ),
 }
 
 /** The fields that resources of every kind have. */
@@ -77,6 +79,9 @@ export function defineKind<
     ...definition,
     spec: z.object(spec),
     resource: z.object(metadata).extend(spec).meta({ id }),
-    input: z.strictObject(metadataInput).extend((input ?? spec) as Input).meta({ id: `${id}Input` }),
+    input: z
+      .strictObject(metadataInput)
+      .extend((input ?? spec) as Input)
+      .meta({ id: `${id}Input` }),
   }
 }

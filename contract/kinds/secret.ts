@@ -16,7 +16,10 @@ export const secretKind = defineKind({
   plural: 'secrets',
   spec: {
     kind: Kind,
-    principal: z.string().optional().describe('The Kerberos principal of a keytab. Tasks get a ticket for it.'),
+    principal: z
+      .string()
+      .optional()
+      .describe('The Kerberos principal of a keytab. Tasks get a ticket for it.'),
     bytes: z.int().describe('The size of the value.'),
   },
   input: {
@@ -44,7 +47,10 @@ const SecretName = z
 const EnvName = z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,255}$/, 'expected the name of a variable')
 const FileName = z
   .string()
-  .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/, 'expected a file name without a directory; the file is created in /run/secrets')
+  .regex(
+    /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/,
+    'expected a file name without a directory; the file is created in /run/secrets',
+  )
 
 const Use = z.strictObject({
   name: SecretName,

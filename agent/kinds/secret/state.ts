@@ -20,7 +20,8 @@ export const secretTable: KindTable<'secret'> = {
 function bytesOf({ value, encoding }: Pick<SecretInput, 'value' | 'encoding'>): Buffer {
   const bytes = Buffer.from(value, encoding === 'base64' ? 'base64' : 'utf8')
   if (encoding === 'base64' && bytes.toString('base64') !== value) throw invalid('/value', 'expected base64')
-  if (bytes.length > mostSecretBytes) throw invalid('/value', `expected at most ${mostSecretBytes / 1024} KiB`)
+  if (bytes.length > mostSecretBytes)
+    throw invalid('/value', `expected at most ${mostSecretBytes / 1024} KiB`)
   return bytes
 }
 

@@ -15,7 +15,8 @@ const kinds: Readonly<Record<string, string>> = {
 /** What objects are called by in their commands, when not by their own kind. */
 const idFields = ['id', 'subject', 'host', 'digest', 'name', 'user', 'node', 'task']
 
-const isResourceCommand = (command: Command): command is ResourceCommand => command.type.startsWith('resource.')
+const isResourceCommand = (command: Command): command is ResourceCommand =>
+  command.type.startsWith('resource.')
 
 /** Returns the command's name in the audit log. Users know workloads and resources by their kinds, as in `experiment.stop`. */
 export function actionOf(state: State, command: Command): string {

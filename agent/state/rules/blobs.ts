@@ -42,7 +42,9 @@ export function unusedUploads(state: State, since: string): string[] {
   const named = new Set<string>()
   for (const release of state.releases.values())
     for (const { sha256 } of manifestOf(release).files) named.add(sha256)
-  return old.map(([sha256]) => sha256).filter((sha256) => !named.has(sha256) && !isReferenced(state, `blob:${sha256}`))
+  return old
+    .map(([sha256]) => sha256)
+    .filter((sha256) => !named.has(sha256) && !isReferenced(state, `blob:${sha256}`))
 }
 
 /** Each agent frees the bytes by itself once no row tells of them. */

@@ -11,12 +11,19 @@ const keysAtOnce = 1000
  * Returns the ID of the object that an earlier request with this key wrote. For a new key, records `id` and returns
  * undefined. Throws ProblemError `idempotency_mismatch` if the earlier request was a different one.
  */
-export function replayOf(tx: Transaction, idempotency: Idempotency | undefined, id: string): string | undefined {
+export function replayOf(
+  tx: Transaction,
+  idempotency: Idempotency | undefined,
+  id: string,
+): string | undefined {
   if (!idempotency) return undefined
   const { key, request_sha256 } = idempotency
   const seen = tx.get('idempotency', key)
   if (seen && seen.request_sha256 !== request_sha256)
-    throw new ProblemError('idempotency_mismatch', 'This Idempotency-Key was already used for a different request.')
+    throw new ProblemError(
+      'idempotency_mismatch',
+      'This Idempotency-Key was already used for a different request.',
+    )
   if (seen) return seen.made
   const rows = tx.state.idempotency
   if (rows.size >= keysRetained + keysAtOnce) {

@@ -20,13 +20,21 @@ export function put(tx: Transaction, command: Of<'resource.put'>): void {
   checkKey(tx, sealed)
   const before = tx.get('resources', resourceKey(command))
   checkVersion(id, before?.resource_version ?? 0, command.if_version)
-  if (before && !sealed && JSON.stringify([before.spec, before.description]) === JSON.stringify([spec, description])) return
+  if (
+    before &&
+    !sealed &&
+    JSON.stringify([before.spec, before.description]) === JSON.stringify([spec, description])
+  )
+    return
   if ((before?.version ?? 0) + 1 !== version)
-    throw new ProblemError('conflict', `Another request changed the ${kind} ${id} at the same time.`, { hint: 'Try again.' })
+    throw new ProblemError('conflict', `Another request changed the ${kind} ${id} at the same time.`, {
+      hint: 'Try again.',
+    })
   if (before) tableOf(kind).checkChange?.(tx, before, before)
   const refs = tableOf(kind).refs(spec as SpecOf<KindName>)
   for (const ref of refs) checkExists(tx, ref)
-  const past = before && kinds[kind].versioned ? [versionOf(before), ...before.past].slice(0, versionsRetained - 1) : []
+  const past =
+    before && kinds[kind].versioned ? [versionOf(before), ...before.past].slice(0, versionsRetained - 1) : []
   tx.put('resources', resourceKey(command), {
     ...(before ?? created(tx, command)),
     ...{ version, description, spec, refs, past, updated_at: tx.at, updated_by: tx.actor },
@@ -41,14 +49,25 @@ function created(tx: Transaction, { kind, id, team }: Of<'resource.put'>) {
   tx.getOrThrow('users', owner, 'user')
   if (team !== null) tx.getOrThrow('teams', team, 'team')
   if (ownedBy(tx, owner).filter((row) => row.kind === kind).length >= resourcesPerUser)
-    throw new ProblemError('limit_exceeded', `A user can have at most ${resourcesPerUser} ${kinds[kind].plural}.`, {
-      hint: `Delete some with \`submarine ${kind} delete NAME\`.`,
-    })
+    throw new ProblemError(
+      'limit_exceeded',
+      `A user can have at most ${resourcesPerUser} ${kinds[kind].plural}.`,
+      {
+        hint: `Delete some with \`submarine ${kind} delete NAME\`.`,
+      },
+    )
   const sharing: ResourceRow['sharing'] = { visibility: team === null ? 'private' : 'team', shares: [] }
   return { kind, id, owner, team, sharing, created_at: tx.at }
 }
 
-function versionOf({ version, description, spec, refs, updated_at, updated_by }: ResourceRow): ResourceVersion {
+function versionOf({
+  version,
+  description,
+  spec,
+  refs,
+  updated_at,
+  updated_by,
+}: ResourceRow): ResourceVersion {
   return { version, description, spec, refs, updated_at, updated_by }
 }
 
@@ -72,11 +91,17 @@ export function remove(tx: Transaction, command: Of<'resource.delete'>): void {
   const row = current(tx, command)
   const users = resourceRefs.find(tx.state.resources, resourceKey(row))
   // The names of other users' resources may be private.
-  const names = users.map(({ kind, id, owner }) => (owner === row.owner ? `${kind} ${id}` : `${kind} of ${owner}`))
+  const names = users.map(({ kind, id, owner }) =>
+    owner === row.owner ? `${kind} ${id}` : `${kind} of ${owner}`,
+  )
   if (users.length)
-    throw new ProblemError('conflict', `The ${row.kind} ${row.id} is in use by: ${names.slice(0, 5).join(', ')}.`, {
-      hint: 'Delete those first.',
-    })
+    throw new ProblemError(
+      'conflict',
+      `The ${row.kind} ${row.id} is in use by: ${names.slice(0, 5).join(', ')}.`,
+      {
+        hint: 'Delete those first.',
+      },
+    )
   drop(tx, row)
 }
 
@@ -100,6 +125,10 @@ function current(tx: Transaction, command: ResourceCommand): ResourceRow {
   return row
 }
 
-function record(tx: Transaction, { kind, id }: Pick<ResourceRow, 'kind' | 'id'>, what: 'created' | 'updated' | 'shared' | 'deleted'): void {
+function record(
+  tx: Transaction,
+  { kind, id }: Pick<ResourceRow, 'kind' | 'id'>,
+  what: 'created' | 'updated' | 'shared' | 'deleted',
+): void {
   tx.event(`${kind}.${what}`, { kind, id }, `${tx.who} ${what} the ${kind} ${id}`)
 }

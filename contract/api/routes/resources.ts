@@ -25,8 +25,14 @@ function routesOf<K extends KindName>(kind: K) {
 }
 
 type RoutesOf<K extends KindName> = ReturnType<typeof routesOf<K>>
-type VerbOf<K extends KindName> = Exclude<keyof RoutesOf<K>, Kind<K>['versioned'] extends true ? never : 'versions'> & string
-type Entry = { [K in KindName]: { [V in VerbOf<K>]: [`${Kind<K>['plural']}.${V}`, RoutesOf<K>[V]] }[VerbOf<K>] }[KindName]
+type VerbOf<K extends KindName> = Exclude<
+  keyof RoutesOf<K>,
+  Kind<K>['versioned'] extends true ? never : 'versions'
+> &
+  string
+type Entry = {
+  [K in KindName]: { [V in VerbOf<K>]: [`${Kind<K>['plural']}.${V}`, RoutesOf<K>[V]] }[VerbOf<K>]
+}[KindName]
 
 /** The routes of every kind, with IDs such as `secrets.list`. */
 export const resourceRoutes = Object.fromEntries(

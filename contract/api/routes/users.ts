@@ -1,6 +1,18 @@
 import { z } from 'zod'
 import { kindNames } from '../../kinds/index.ts'
-import { MadeToken, MadeUser, MembershipInput, PasswordChange, Team, TeamInput, Token, TokenInput, User, UserInput, UserPatch } from '../../cluster/users.ts'
+import {
+  MadeToken,
+  MadeUser,
+  MembershipInput,
+  PasswordChange,
+  Team,
+  TeamInput,
+  Token,
+  TokenInput,
+  User,
+  UserInput,
+  UserPatch,
+} from '../../cluster/users.ts'
 import { Sharing } from '../sharing.ts'
 import { actions } from '../actions.ts'
 import { consistency, page, pageOf, type Route } from '../route.ts'

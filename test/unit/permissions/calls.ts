@@ -1,3 +1,4 @@
+import { exampleBodies, exampleParams } from '../../../agent/kinds/testing/examples.ts'
 import { releaseBundle } from '../../../agent/api/testing/releases.ts'
 import type { routes } from '../../../contract/api/routes.ts'
 import { archive, directory, idOf, type Object } from './users.ts'
@@ -76,8 +77,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'teams.remove_member': () => ({ params: { user: 'mia' } }),
   'tokens.create': () => ({ body: { name: 'laptop', scopes: ['token:create'] } }),
   'experiments.share': () => ({ body: { visibility: 'everyone' } }),
-  'secrets.put': () => ({ body: { value: 'other' } }),
-  'secrets.share': () => ({ body: { visibility: 'private' } }),
+  ...Object.fromEntries(Object.entries(exampleBodies).map(([name, body]) => [name, () => ({ body })])),
   'shells.open': () => ({ body: {} }),
   'shells.input': () => ({ body: { sequence: 1, data: 'bHM=' } }),
   'policy.set': () => ({ body: { root: ['team:bio'] } }),
@@ -98,7 +98,7 @@ export const usual = (object: Object): Readonly<Record<string, string>> => ({
   queue: 'night',
   subject: 'user:ana',
   reservation: 'res-1',
-  secret: 'ana/s3',
+  ...exampleParams('ana/example'),
   user: 'ana',
   team: 'bio',
   token: 'tok-narrow',

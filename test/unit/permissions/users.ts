@@ -1,3 +1,4 @@
+import { putExamples } from '../../../agent/kinds/testing/examples.ts'
 import { Readable } from 'node:stream'
 import type { Usage } from '../../../contract/index.ts'
 import { type Served, serve } from '../../../agent/http/testing/served.ts'
@@ -74,10 +75,7 @@ export async function openScene(): Promise<Scene> {
   world.log.propose({ type: 'quota.put', subject: 'team:nlp', change: {} }, { kind: 'system' })
   world.log.propose({ type: 'queue.put', name: 'night', change: {} }, { kind: 'system' })
   world.log.propose({ type: 'identityProvider.put', name: 'lab', settings: directory }, { kind: 'system' })
-  await served.services.resources('secret').put({ kind: 'user', name: 'ana', role: 'member' }, 's3', {
-    value: 'key',
-    encoding: 'text',
-  })
+  await putExamples(served.services, { kind: 'user', name: 'ana', role: 'member' }, 'example')
   await served.services.registries.add(admin, { host: 'registry.example', insecure: false })
   await served.services.order.reserve(admin, {
     name: 'res-1',
