@@ -93,8 +93,8 @@ export class ResourceService<K extends KindName> {
     const version = (before?.version ?? 0) + 1
     const sealed =
       seal === undefined ? undefined : await this.#seal(seal, resourceContext({ kind, id, version }))
-    // The digest is stored unencrypted, so it must not cover the confidential text.
-    const request_sha256 = hash('sha256', JSON.stringify([kind, id, spec, description]))
+    // The digest is stored unencrypted, so it must not cover a body that is confidential.
+    const request_sha256 = hash('sha256', JSON.stringify([kind, id, description, sealed ? null : fields]))
     const key = options.idempotencyKey
     const idempotency = key === undefined ? undefined : { key: `${actorName(actor)} ${key}`, request_sha256 }
     const content = { team, description: description ?? before?.description ?? '', spec, sealed }
