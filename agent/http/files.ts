@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream'
 import type { FastifyReply, FastifyRequest } from 'fastify'
+import { parse as parseRange } from 'range-parser'
 
 /** A handler's answer that is a file. */
 export interface FileReply {
@@ -53,21 +54,21 @@ async function sendPart(
   return reply.send(isEmpty ? Readable.from([]) : await file.open(range))
 }
 
+/** The bit of range-parser's result code that marks a malformed header. */
+const invalidRange = 1
+
 /** RFC 9110 §14: one range is served; several, or units nobody knows, mean the whole file. */
 function rangeOf(
   { headers, method }: FastifyRequest,
   bytes: number,
   etag: string | undefined,
 ): ByteRange | 'unsatisfiable' | undefined {
-  const match = /^bytes=(\d{0,15})-(\d{0,15})$/.exec(headers.range ?? '')
   const condition = headers['if-range']
-  if (!match || method !== 'GET' || (condition !== undefined && condition !== etag)) return undefined
-  const [, from = '', to = ''] = match
-  if (from === '' && to === '') return undefined
-  const start = from === '' ? Math.max(0, bytes - Number(to)) : Number(from)
-  const end = from === '' || to === '' ? bytes - 1 : Math.min(Number(to), bytes - 1)
-  if (from !== '' && to !== '' && Number(to) < start) return undefined
-  return start < bytes && start <= end ? { start, end } : 'unsatisfiable'
+  if (method !== 'GET' || (condition !== undefined && condition !== etag)) return undefined
+  const header = headers.range ?? ''
+  const { code, type, ranges } = parseRange(bytes, header)
+  if (type !== 'bytes' || code & invalidRange || header.includes(',')) return undefined
+  return ranges[0] ?? 'unsatisfiable'
 }
 
 function matches(header: string | undefined, etag: string): boolean {

@@ -1,3 +1,4 @@
+import { parseCookie, stringifySetCookie } from 'cookie'
 import type { FastifyRequest } from 'fastify'
 import type { Problem } from '../../contract/index.ts'
 
@@ -27,39 +28,37 @@ export function credentialOf(request: WithHeaders): Credential | undefined {
   return token ? { token: token.slice(0, 300), from: 'cookie' } : undefined
 }
 
-function cookieIn({ headers }: WithHeaders, name: string): string | undefined {
-  const parts = headers.cookie?.split(';').map((part) => part.trim())
-  return parts?.find((part) => part.startsWith(`${name}=`))?.slice(name.length + 1)
-}
+const cookieIn = ({ headers }: WithHeaders, name: string): string | undefined =>
+  parseCookie(headers.cookie ?? '')[name]
 
-export function loginCookie(token: string, expires: string, encrypted: boolean): string {
-  return cookie(cookieName, token, `Expires=${new Date(expires).toUTCString()}`, encrypted)
-}
+const login = { name: cookieName, path: '/', httpOnly: true, sameSite: 'strict' } as const
+/** SameSite is Lax because the browser returns from the identity provider's site. */
+const state = { name: stateName, path: '/api/v2/login', httpOnly: true, sameSite: 'lax' } as const
 
-export const endedCookie = (encrypted: boolean): string => cookie(cookieName, '', 'Max-Age=0', encrypted)
+export const loginCookie = (token: string, expires: string, secure: boolean): string =>
+  stringifySetCookie({ ...login, value: token, expires: new Date(expires), secure })
+
+export const endedCookie = (secure: boolean): string =>
+  stringifySetCookie({ ...login, value: '', maxAge: 0, secure })
 
 export const loginState = (request: WithHeaders): string | undefined => cookieIn(request, stateName)
 
-/** Lax: the browser comes back from another site. */
-export const loginStateCookie = (kept: string, encrypted: boolean): string =>
-  written(
-    stateName,
-    kept,
-    ['Path=/api/v2/login', 'HttpOnly', 'SameSite=Lax', `Max-Age=${stateSeconds}`],
-    encrypted,
+export const loginStateCookie = (value: string, secure: boolean): string =>
+  stringifySetCookie({ ...state, value, maxAge: stateSeconds, secure })
+
+export const expiredLoginStateCookie = (secure: boolean): string =>
+  stringifySetCookie({ ...state, value: '', maxAge: 0, secure })
+
+/** Carries a login error to the console. This is the only cookie that scripts can read. */
+export const loginProblemCookie = ({ code, detail, hint }: Problem, secure: boolean): string =>
+  stringifySetCookie(
+    {
+      name: problemName,
+      value: JSON.stringify({ code, detail, hint }),
+      path: '/',
+      sameSite: 'strict',
+      maxAge: problemSeconds,
+      secure,
+    },
+    { encode: encodeURIComponent },
   )
-
-export const expiredLoginStateCookie = (encrypted: boolean): string =>
-  written(stateName, '', ['Path=/api/v2/login', 'HttpOnly', 'SameSite=Lax', 'Max-Age=0'], encrypted)
-
-/** The one cookie that the console's script reads. */
-export function loginProblemCookie({ code, detail, hint }: Problem, encrypted: boolean): string {
-  const text = encodeURIComponent(JSON.stringify({ code, detail, hint }))
-  return written(problemName, text, ['Path=/', 'SameSite=Strict', `Max-Age=${problemSeconds}`], encrypted)
-}
-
-const cookie = (name: string, value: string, until: string, encrypted: boolean): string =>
-  written(name, value, ['Path=/', 'HttpOnly', 'SameSite=Strict', until], encrypted)
-
-const written = (name: string, value: string, attributes: readonly string[], encrypted: boolean): string =>
-  [`${name}=${value}`, ...attributes, ...(encrypted ? ['Secure'] : [])].join('; ')

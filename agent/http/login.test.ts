@@ -109,7 +109,7 @@ describe('sign-in by OpenID Connect', () => {
     const begun = await get('/api/v2/login/campus')
     expect(begun.status).toBe(302)
     cookie = `submarine_login_state=${valueOf(begun.cookies, 'submarine_login_state')}`
-    expect(begun.cookies[0]).toMatch(/; Path=\/api\/v2\/login; HttpOnly; SameSite=Lax; Max-Age=600$/)
+    expect(begun.cookies[0]).toMatch(/; Max-Age=600; Path=\/api\/v2\/login; HttpOnly; SameSite=Lax$/)
     const back = await new Visitor(login).walk(begun.location, callback())
     return back.pathname + back.search
   }

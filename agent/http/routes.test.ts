@@ -254,14 +254,14 @@ describe('every route of the table', () => {
     })
     expect(signedIn.status).toBe(201)
     const cookie = signedIn.headers.get('set-cookie') ?? ''
-    expect(cookie).toMatch(/^submarine_login=sdc_[\w-]+; Path=\/; HttpOnly; SameSite=Strict; Expires=/)
+    expect(cookie).toMatch(/^submarine_login=sdc_[\w-]+; Path=\/; Expires=[^;]+; HttpOnly; SameSite=Strict$/)
     expect(cookie).not.toContain('Secure')
     const headers = { cookie: cookie.split(';')[0] ?? '', origin: served.origin }
     expect(await (await served.fetch('/api/v2/me', { headers })).json()).toMatchObject({ name: 'admin' })
     const out = await served.fetch('/api/v2/login', { method: 'DELETE', headers })
     expect([out.status, out.headers.get('set-cookie')]).toEqual([
       204,
-      'submarine_login=; Path=/; HttpOnly; SameSite=Strict; Max-Age=0',
+      'submarine_login=; Max-Age=0; Path=/; HttpOnly; SameSite=Strict',
     ])
     expect((await served.fetch('/api/v2/me', { headers })).status).toBe(401)
   })

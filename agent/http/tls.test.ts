@@ -72,7 +72,7 @@ describe.each([
   it('the console’s origin is https, and its cookie travels nowhere else', async () => {
     const [status, cookie] = await signIn(`https://127.0.0.1:${port}`)
     expect(status).toBe(201)
-    expect(cookie).toMatch(/^submarine_login=.*; HttpOnly; SameSite=Strict; Expires=.*; Secure$/)
+    expect(cookie).toMatch(/^submarine_login=.*; Expires=.*; HttpOnly; Secure; SameSite=Strict$/)
   })
   it('the same host in plain HTTP is another origin', async () => {
     expect((await signIn(`http://127.0.0.1:${port}`))[0]).toBe(403)

@@ -1,8 +1,8 @@
 import type { Readable } from 'node:stream'
+import pLimit from 'p-limit'
 import { ProblemError } from '../../contract/index.ts'
 import { blobHandler } from './blob-handler.ts'
 import { Damaged, type LocalBlobs, proven, type Range } from './blobs.ts'
-import { fewAtOnce } from './few-at-once.ts'
 import type { Blobs } from './store.ts'
 import {
   ask,
@@ -47,7 +47,7 @@ export class ReplicatedBlobs implements Blobs {
   readonly #closed = new AbortController()
   readonly #replacing = new Set<string>()
   /** Where many tasks end together, each file would open a connection of its own, and that takes longer than the file. */
-  readonly #inTurn = fewAtOnce(8)
+  readonly #inTurn = pLimit(8)
 
   constructor(options: ReplicatedBlobsOptions) {
     this.local = options.local

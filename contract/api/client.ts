@@ -1,3 +1,4 @@
+import { createParser, type EventSourceMessage } from 'eventsource-parser'
 import type { z } from 'zod'
 import { isProblem, ProblemError } from './problem.ts'
 import type { Route } from './route.ts'
@@ -112,32 +113,22 @@ export async function problemOf(response: Response): Promise<ProblemError> {
   return new ProblemError(code, detail ?? title, { hint, ...(errors ? { errors } : {}) })
 }
 
-/** Read server-sent events (WHATWG HTML §9.2): `id:` and `data:` lines, a blank line ends one; comments keep it alive. */
+/** Reads a stream of server-sent events with JSON data. Throws a ProblemError when a `problem` event arrives. */
 export async function* parseEvents<T>(body: ReadableStream<Uint8Array>): AsyncGenerator<ServerEvent<T>> {
   const decoder = new TextDecoder()
   const reader = body.getReader()
-  let rest = ''
-  let id: string | undefined
-  let event = 'message'
-  let data: string[] = []
+  const parsed: EventSourceMessage[] = []
+  const parser = createParser({ onEvent: (event) => parsed.push(event) })
+  // An event without an id keeps the previous one, so that a client can resume from it.
+  let lastId: string | undefined
   try {
-    for (;;) {
-      const { done, value } = await reader.read()
-      if (done) return
-      const lines = (rest + decoder.decode(value, { stream: true })).split('\n')
-      rest = lines.pop() ?? ''
-      for (const raw of lines) {
-        const line = raw.endsWith('\r') ? raw.slice(0, -1) : raw
-        if (line.startsWith('id:')) id = line.slice(3).trim()
-        else if (line.startsWith('event:')) event = line.slice(6).trim()
-        else if (line.startsWith('data:')) data.push(line.slice(5).replace(/^ /, ''))
-        else if (line === '' && data.length) {
-          const payload: unknown = JSON.parse(data.join('\n'))
-          if (event === 'problem') throw await problemOf(Response.json(payload))
-          yield { id, data: payload as T }
-          data = []
-          event = 'message'
-        }
+    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+      parser.feed(decoder.decode(chunk.value, { stream: true }))
+      for (const { id, event, data } of parsed.splice(0)) {
+        const payload: unknown = JSON.parse(data)
+        if (event === 'problem') throw await problemOf(Response.json(payload))
+        lastId = id ?? lastId
+        yield { id: lastId, data: payload as T }
       }
     }
   } finally {

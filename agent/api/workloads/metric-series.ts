@@ -1,6 +1,6 @@
+import pLimit from 'p-limit'
 import { isUse, limits, type MetricSeries, type MetricSource, ProblemError } from '../../../contract/index.ts'
 import type { MetricRecord, StreamKey, Streams } from '../../store/store.ts'
-import { fewAtOnce } from '../../store/few-at-once.ts'
 import { Downsampler } from './downsampler.ts'
 
 export interface SeriesQuery {
@@ -61,14 +61,13 @@ export class SeriesReader {
     const found = new Map<StreamKey, MetricSeries[]>()
     let points = 0
     try {
-      const inTurn = fewAtOnce(4)
       const readOne = async ({ stream, nodes }: (typeof streams)[number]) => {
         if (points > limits.metricPoints) return
         const series = await this.#read(stream, thinned, nodes)
         points += series.reduce((sum, one) => sum + one.points.length, 0)
         found.set(stream, series)
       }
-      await Promise.all(streams.map((one) => inTurn(() => readOne(one))))
+      await pLimit(4).map(streams, readOne)
     } finally {
       this.#forget()
     }

@@ -1,6 +1,7 @@
 import { constants, createReadStream } from 'node:fs'
 import { type FileHandle, open, rm } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
+import { pMapIterable } from 'p-map'
 import { ArtifactPath } from '../../../contract/index.ts'
 import type { StoredOutput } from '../../state/state.ts'
 import type { Blobs, ManifestLine } from '../../store/store.ts'
@@ -51,7 +52,9 @@ export async function collect(folder: string, options: CollectOptions): Promise<
       if (line) await copies.make(line)
       return line
     }
-    for await (const line of inParallel(outputFiles(folder, { notes, links }), keep))
+    for await (const line of pMapIterable(outputFiles(folder, { notes, links }), keep, {
+      concurrency: parallel,
+    }))
       if (line) await write(line)
     for (const line of links.length ? await linkLines(draft, links) : []) await write(line)
   } finally {
@@ -125,20 +128,6 @@ async function keepFile(
   } finally {
     await file.close()
   }
-}
-
-/** Results in the order of the items, a few of which are worked on at a time; the first error ends it. */
-async function* inParallel<T, R>(items: AsyncIterable<T>, work: (item: T) => Promise<R>): AsyncGenerator<R> {
-  const running: Promise<R>[] = []
-  for await (const item of items) {
-    const result = work(item)
-    // Its error is thrown when its turn comes; until then it must not count as unhandled.
-    result.catch(() => undefined)
-    running.push(result)
-    const first = running.length >= parallel ? running.shift() : undefined
-    if (first) yield await first
-  }
-  for (const result of running) yield await result
 }
 
 /** A few of many are enough for people. */
