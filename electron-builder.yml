@@ -56,8 +56,8 @@ linux:
       arch: [x64, arm64]
   category: Science
   maintainer: submarine-docker-cluster
-  synopsis: Console of a submarine-docker-cluster
-  description: Experiments, logs, metrics and machines of a lab's cluster, in a window of their own.
+  synopsis: Desktop console for submarine-docker-cluster
+  description: Manage the experiments, logs, metrics and nodes of a cluster from your desktop.
   executableName: submarine-console
   # The cluster hands it out under this name, so no spaces.
   artifactName: submarine-console_${version}_${arch}.${ext}

@@ -13,17 +13,23 @@ import { soak } from './soak.ts'
 
 const usage = `Usage: npm run bench -- NAME [options]
 
-  raft --vs etcd [--quick] [--json FILE] [--only TEXT]   the Raft library beside etcd, in one run
-  images [--megabytes 300] [--rate 10] [--nodes 3]       an image to further nodes over links of so many MB/s, as root on Debian
-  start --vs swarm [--quick] [--json FILE] [--only TEXT] three agents beside a Docker Swarm on the same three engines
+    raft --vs etcd [--quick] [--json FILE] [--only TEXT]
+      Compare the Raft library with etcd
+  images [--megabytes 300] [--rate 10] [--nodes 3]
+      Measure image replication over links limited to --rate MB/s (requires root on Debian)
+  start --vs swarm [--quick] [--json FILE] [--only TEXT]
+      Compare three agents with Docker Swarm on the same three Docker Engines
   schedule [--nodes 1000] [--pending 10000] [--agents 20] [--quick] [--json FILE]
-                                                         the planner alone, at 95 % load; then whole agents whose engines pretend
-  people [--quick] [--json FILE]                         how long a sign-in takes, and what a permission check costs
-  console [--quick] [--json FILE]                        the built console in Chromium: script, first paint, a large cluster, a busy log
-  soak [--minutes 60] [--rate 2000] [--json FILE]        steady writes for a long time: memory, log, elections
+      Measure the scheduler alone at 95% load, then real agents with simulated Docker Engines
+  people [--quick] [--json FILE]
+      Measure login time and the cost of a permission check
+  console [--quick] [--json FILE]
+      Measure the built console in Chromium: script size, first paint, a large cluster and a busy log
+  soak [--minutes 60] [--rate 2000] [--json FILE]
+      Write at a steady rate, and track memory, log size and elections
   soak cluster [--minutes 60] [--rate 5] [--agents 20] [--fill 12000] [--load 10]
-                                                         whole agents whose engines pretend, and steady tasks on a busy machine: memory, false alarms;
-                                                         before that so many tasks, faster, since memory grows until there is a past`
+      Run tasks at a steady rate on a busy machine with simulated Docker Engines, and track memory and false alarms.
+      First runs --fill tasks quickly, because memory grows until the history is full`
 
 async function main(): Promise<number> {
   const { positionals, values } = readArguments(usage, {
@@ -44,7 +50,7 @@ async function main(): Promise<number> {
   const json = values.json === undefined ? {} : { json: values.json }
   if (positionals[0] === 'raft') {
     if (values.vs !== undefined && values.vs !== 'etcd')
-      misused(`--vs knows etcd only, not ${values.vs}`, usage)
+      misused(`--vs must be etcd, not ${values.vs}.`, usage)
     const only = values.only === undefined ? {} : { only: values.only }
     await report(await compare({ quick: values.quick, ...only }), values.json)
     return 0
@@ -69,7 +75,7 @@ async function main(): Promise<number> {
   }
   if (positionals[0] === 'start') {
     if (values.vs !== undefined && values.vs !== 'swarm')
-      misused(`--vs knows swarm only, not ${values.vs}`, usage)
+      misused(`--vs must be swarm, not ${values.vs}.`, usage)
     const only = values.only === undefined ? {} : { only: values.only }
     await report(await compareStarts({ quick: values.quick, ...only }), values.json, 'swarm', startGoals)
     return 0
@@ -104,12 +110,12 @@ async function main(): Promise<number> {
     })
     return ok ? 0 : 1
   }
-  return misused(positionals[0] ? `There is no bench "${positionals[0]}".` : 'Say which bench.', usage)
+  return misused(positionals[0] ? `Unknown benchmark "${positionals[0]}".` : 'Specify a benchmark.', usage)
 }
 
 function number(text: string, name: string): number {
   const n = Number(text)
-  if (!(n > 0)) misused(`${name} takes a number above 0, not ${text}`, usage)
+  if (!(n > 0)) misused(`${name} must be a positive number, not ${text}.`, usage)
   return n
 }
 

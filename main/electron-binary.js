@@ -13,7 +13,7 @@ export function findElectron(env, modules, platform = process.platform) {
   return existsSync(binary) ? binary : undefined
 }
 
-export const howToGetElectron = `Electron's program is not here. It is not part of the npm package; get it in one of these ways:
-  npx install-electron              downloads it from GitHub into node_modules/electron/dist
-  ELECTRON_OVERRIDE_DIST_PATH=DIR   use an unpacked Electron (electron-v*-linux-x64.zip of its releases) in DIR
-The same console opens in a browser at the address of any agent; nothing else needs Electron.`
+export const howToGetElectron = `Electron binary not found. The npm package does not include it. Use one of these options:
+  npx install-electron              download it from GitHub into node_modules/electron/dist
+  ELECTRON_OVERRIDE_DIST_PATH=DIR   use an unpacked Electron release (electron-v*-linux-x64.zip) in DIR
+Only the desktop app needs Electron. You can also open the console in a browser, at the address of any agent.`

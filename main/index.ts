@@ -41,7 +41,7 @@ const consoleFolder = path.join(here, '../../renderer/dist')
 /** Agents for hosts lie beside the packed app, or where `npm run package:agent` puts them. */
 const agents = [path.join(here, '../../../agents'), path.join(here, '../../dist')]
 
-/** Begun before anything is awaited: macOS tells the link that starts the app before it is ready. */
+/** Must run before any await: macOS delivers the launching link before the app is ready. */
 const takeLinks = holdLinks(app.onLink)
 
 async function start(): Promise<void> {
@@ -72,15 +72,15 @@ async function start(): Promise<void> {
   app.onActivate(window.toFront)
   const hide = () => {
     window.hide()
-    tellOfTray(window)
+    showTrayNoticeOnce(window)
   }
   stayWhenClosed(
     { ...window, onQuitting: app.onQuitting, hide },
     hasTray(process.platform, process.env['XDG_CURRENT_DESKTOP']),
   )
   app.onQuit(() => Promise.allSettled([vault.saved(), local.stop()]))
-  surround(parts, window, go)
-  followNews(cluster, newsPorts(parts, bridge, window, go))
+  setUpMenu(parts, window, go)
+  followNews(cluster, notificationPorts(parts, bridge, window, go))
 
   const open = (link: string) => void followLink(link, store.all, { turnTo, go }).catch(journal.write)
   app.onSecondStart((argv) => {
@@ -95,9 +95,9 @@ async function start(): Promise<void> {
   go(starts || !cluster.profile || vault.protection === 'locked' ? '/connect' : '/')
 }
 
-/** Once in a lifetime: a file says that it was told. */
-function tellOfTray(window: ConsoleWindow): void {
-  writeFile(path.join(app.dataFolder(), 'told-of-tray'), '', { flag: 'wx' }).then(
+/** A marker file records that the notice has been shown. */
+function showTrayNoticeOnce(window: ConsoleWindow): void {
+  writeFile(path.join(app.dataFolder(), 'tray-notice-shown'), '', { flag: 'wx' }).then(
     () => notify(goesOn, window.toFront),
     () => undefined,
   )
@@ -105,13 +105,13 @@ function tellOfTray(window: ConsoleWindow): void {
 
 type Parts = Awaited<ReturnType<typeof openParts>>
 
-/** What the app keeps from one start to the next, the cluster that it shows, and what it came with. */
+/** Opens the app's saved state, the selected cluster and the bundled agent. */
 async function openParts() {
   const file = (name: string) => path.join(app.dataFolder(), name)
   const journal = new Journal(file('desktop.log'))
   journal.write(`started, version ${app.version()}`)
   const store = await ProfileStore.open(file('connections.json'))
-  const vault = await Vault.open(file('sign-ins.json'), keyring)
+  const vault = await Vault.open(file('logins.json'), keyring)
   const cluster = new CurrentCluster(vault, journal.write)
   await cluster.show(store.current)
   const resources = app.isDevelopment() ? undefined : app.resources()
@@ -126,8 +126,8 @@ async function openParts() {
   return { journal, store, vault, cluster, local, installed }
 }
 
-/** The application's menu, and what the system is told of it. */
-function surround(parts: Parts, window: ConsoleWindow, go: (page: string) => void): void {
+/** Sets the application menu and registers the link scheme. */
+function setUpMenu(parts: Parts, window: ConsoleWindow, go: (page: string) => void): void {
   const versions = { app: app.version(), ...process.versions }
   const saveDiagnostics = async () => {
     const file = await desk.askWhereToSave('submarine-diagnostics.txt')
@@ -142,8 +142,8 @@ function surround(parts: Parts, window: ConsoleWindow, go: (page: string) => voi
   if (!app.isDevelopment()) app.openLinksOf(linkScheme)
 }
 
-/** Where news go: the tray, and notifications of what the window would not show whoever looks at it. */
-function newsPorts(
+/** Shows the connection status in the tray, and notifications while the window does not have focus. */
+function notificationPorts(
   parts: Parts,
   bridge: Handlers,
   window: ConsoleWindow,
@@ -153,7 +153,7 @@ function newsPorts(
   const actions = { open: window.toFront, connections: () => go('/connect'), quit: app.quit }
   const tray = openTray(path.join(here, 'tray.png'), window.toFront)
   const tell = (news: News) => notify(news, () => go(news.page))
-  const lookForNewer = newerVersions(bridge, tell)
+  const checkForUpdate = newerVersions(bridge, tell)
   return {
     tell: (news) => {
       if (!window.isLookedAt()) tell(news)
@@ -163,7 +163,7 @@ function newsPorts(
       journal.write(`${name ?? 'no cluster'}: ${standing}`)
       const { tooltip, menu } = trayOf(standing, name, actions)
       tray.show(tooltip, menu)
-      if (standing === 'live') void lookForNewer().catch(journal.write)
+      if (standing === 'connected') void checkForUpdate().catch(journal.write)
     },
   }
 }

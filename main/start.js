@@ -25,7 +25,7 @@ if (!electron) {
 }
 const child = spawn(electron, [root, ...process.argv.slice(2)], { stdio: 'inherit' })
 child.on('error', (error) => {
-  console.error(`Electron did not start: ${error.message}`)
+  console.error(`Failed to start Electron: ${error.message}`)
   process.exit(1)
 })
 child.on('exit', (code) => process.exit(code ?? 1))

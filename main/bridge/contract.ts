@@ -12,7 +12,7 @@ const fingerprint = z.string().regex(/^[0-9a-f]{64}$/)
 const id = z.string().min(1).max(100)
 const nothing = z.strictObject({})
 
-/** A cluster this desktop knows, as the page may see it: no token, no certificate. */
+/** A saved cluster as the page sees it, without its token or certificate. */
 export const Connection = z.strictObject({
   id,
   name: z.string(),
@@ -23,15 +23,15 @@ export const Connection = z.strictObject({
 export type Connection = z.infer<typeof Connection>
 
 /**
- * How sign-ins are kept: by the system's key ring; under a passphrase; under one that was not given yet; not at all, for
- * nothing here would protect them.
+ * How login tokens are protected: by the system keyring, by a passphrase, by a passphrase not entered yet (`locked`), or
+ * `none`, in which case they are not saved.
  */
 const Protection = z.enum(['keyring', 'passphrase', 'locked', 'none'])
 export type Protection = z.infer<typeof Protection>
 const vault = z.strictObject({ protection: Protection })
-const passphrase = z.string().min(8, 'expected 8 characters or more').max(1000)
+const passphrase = z.string().min(8, 'expected at least 8 characters').max(1000)
 
-/** The cluster on this computer; impossible: the app came without an agent. */
+/** The state of the local cluster. `impossible` means that the app was shipped without an agent. */
 const LocalState = z.strictObject({
   state: z.enum(['impossible', 'off', 'starting', 'running', 'failed']),
   step: z.string(),
@@ -48,7 +48,7 @@ export const channels = {
     out: z.strictObject({ address, cluster: z.string(), version: z.string(), fingerprint }),
   },
   'connections.add': { in: z.strictObject({ address, fingerprint }), out: connections },
-  /** `starts`: it is the cluster of this computer, which runs only in a moment. */
+  /** `starts` is true if it is the local cluster and is still starting. */
   'connections.use': { in: z.strictObject({ id }), out: z.strictObject({ starts: z.boolean() }) },
   'connections.remove': { in: z.strictObject({ id }), out: connections },
   'links.open': {

@@ -2,14 +2,14 @@ import { z } from 'zod'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { Name } from '../../contract/grammar/text.ts'
 
-/** `user@host` or `user@host:port`, by which a host is known here. */
+/** `user@host` or `user@host:port`, which identifies a host in the list. */
 const target = z.string().min(1).max(300)
 const secret = z.string().max(1000)
 const checkId = z.string().max(40)
 /** A message of contract/messages/hosts.ts, which the page renders in its language. */
 const text = z.custom<Message>()
 
-/** What was looked at on a host; the same as `Check` of onboarding/. */
+/** The result of a host check. It matches `Check` in onboarding/. */
 export const HostCheck = z.strictObject({
   id: checkId,
   title: z.string(),
@@ -21,7 +21,7 @@ export const HostCheck = z.strictObject({
 })
 export type HostCheck = z.infer<typeof HostCheck>
 
-/** What a person has to say before it goes on. */
+/** Input that the user must provide before the connection can continue. */
 export const HostQuestion = z.strictObject({
   kind: z.enum(['host_key', 'login', 'passphrase', 'sudo']),
   message: text,
@@ -47,12 +47,12 @@ export type HostStep = z.infer<typeof HostStep>
 
 export const JoinedCluster = z.strictObject({ id: z.string(), name: z.string() })
 
-/** A host on its way into a cluster. */
+/** A host that is being added to a cluster. */
 export const HostView = z.strictObject({
   target,
   /**
-   * `waiting`: for the first host, which makes the cluster. `stopped`: by a trouble; it can go on from there. `cleaning`: what
-   * there is of an agent is taken off it.
+   * `waiting`: queued until the first host has created the cluster. `stopped`: failed, and can be retried. `cleaning`: the
+   * agent is being uninstalled.
    */
   phase: z.enum([
     'connecting',
@@ -65,34 +65,34 @@ export const HostView = z.strictObject({
     'stopped',
     'cleaning',
   ]),
-  /** That it was told to join, whichever is shown by now, or that it made; null until then. */
+  /** The cluster that the host joins or has created, even if another one is selected now. Null until then. */
   cluster: JoinedCluster.nullable(),
   question: HostQuestion.nullable(),
   trouble: HostTrouble.nullable(),
   checks: z.array(HostCheck),
-  /** Ids of checks that may fail: somebody said to go on all the same. */
+  /** The IDs of failed checks that the user chose to ignore. */
   ignored: z.array(checkId),
-  /** Ids of checks that are repaired or looked at anew. */
+  /** The IDs of checks that are being fixed or repeated. */
   busy: z.array(checkId),
   steps: z.array(HostStep),
   /** Bytes of the agent that were sent. */
   sent: z.strictObject({ done: z.number(), total: z.number() }).nullable(),
   /** The last lines that commands on the host wrote. */
   lines: z.array(z.string()),
-  /** Its name in the cluster, at the end. */
+  /** The node name, once the host has joined. */
   node: z.string().nullable(),
 })
 export type HostView = z.infer<typeof HostView>
 
 export const HostsView = z.strictObject({
-  /** Goes up with each change; `hosts.watch` answers once it is another than `after`. */
+  /** Increases with each change. `hosts.watch` returns once it differs from `after`. */
   revision: z.number(),
-  /** Whether they make a new cluster or join the one that is shown. */
+  /** Whether the hosts create a cluster or join the selected one. */
   aim: z.enum(['create', 'join']),
   hosts: z.array(HostView),
-  /** The host that makes the cluster; it has done so once it has a `cluster`, of which it may hold the only copy. */
+  /** The host that creates the cluster. Once it has a `cluster`, it may hold the only copy of its data. */
   founder: target.nullable(),
-  /** The cluster that was made, until the person is done with it. */
+  /** The newly created cluster, until the user finishes the wizard. */
   founded: z.strictObject({ name: z.string(), passwordKept: z.boolean() }).nullable(),
 })
 export type HostsView = z.infer<typeof HostsView>
@@ -101,7 +101,7 @@ const nothing = z.strictObject({})
 const one = z.strictObject({ target })
 const oneCheck = z.strictObject({ target, check: checkId })
 
-/** From bare hosts to a cluster. Work goes on in the main process, whatever becomes of the page. */
+/** The channels for adding hosts. The work runs in the main process, and continues if the page is closed. */
 export const hostChannels = {
   'hosts.watch': { in: z.strictObject({ after: z.number() }), out: HostsView },
   'hosts.begin': { in: z.strictObject({ aim: z.enum(['create', 'join']) }), out: nothing },
@@ -125,21 +125,21 @@ export const hostChannels = {
     }),
     out: nothing,
   },
-  /** Connects again and looks at everything. */
+  /** Reconnects and repeats all checks. */
   'hosts.retry': { in: one, out: nothing },
   'hosts.check': { in: oneCheck, out: nothing },
   'hosts.repair': { in: oneCheck, out: nothing },
-  /** Goes on although this check fails, or not after all. */
+  /** Sets whether a failed check is ignored. */
   'hosts.ignore': { in: z.strictObject({ target, check: checkId, ignored: z.boolean() }), out: nothing },
-  /** Takes the agent off the host, with its settings and data; then takes the host off the list, or looks at it anew. */
+  /** Uninstalls the agent with its settings and data, then removes the host from the list or checks it again. */
   'hosts.clean': { in: z.strictObject({ target, remove: z.boolean() }), out: nothing },
   'hosts.remove': { in: one, out: nothing },
-  /** Installs on every host that is ready, or stopped on its way; the first one makes the cluster where there is none. */
+  /** Installs on every ready host. If there is no cluster yet, the first host creates it. */
   'hosts.install': {
     in: z.strictObject({ clusterName: Name.optional() }),
     out: nothing,
   },
-  /** The first admin's password, until `hosts.kept` says that somebody has it. */
+  /** Returns the first admin's password, until the user confirms having saved it. */
   'hosts.password': { in: nothing, out: z.strictObject({ user: z.string(), password: z.string() }) },
   'hosts.kept': { in: nothing, out: nothing },
   'hosts.finish': { in: nothing, out: nothing },

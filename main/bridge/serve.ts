@@ -2,7 +2,7 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { type Answer, type BridgeError, channels, type In, type Out } from './contract.ts'
 import { channelNames, type ChannelName } from './names.ts'
 
-/** What of Electron's ipcMain this needs. */
+/** The part of Electron's ipcMain that the bridge needs. */
 export interface IpcPort {
   handle(channel: string, listener: (event: IpcEvent, argument: unknown) => Promise<unknown>): void
 }
@@ -12,10 +12,10 @@ export interface IpcEvent {
 }
 
 export type Handlers = { readonly [K in ChannelName]: (argument: In<K>) => Promise<Out<K>> }
-/** Those of one group of channels, such as `vault`. */
+/** The handlers of one channel group, such as `vault`. */
 export type HandlersOf<G extends string> = Pick<Handlers, Extract<ChannelName, `${G}.${string}`>>
 
-/** Answers every channel: the sender is ours, the argument is valid, and an error is a value. */
+/** Serves all channels. It verifies the sender, validates the argument, and returns errors as values. */
 export function serveBridge(ipc: IpcPort, handlers: Handlers): void {
   for (const name of channelNames)
     ipc.handle(name, async (event, argument) => answer(name, handlers, event, argument))
@@ -27,13 +27,14 @@ async function answer(
   event: IpcEvent,
   argument: unknown,
 ): Promise<Answer<unknown>> {
-  if (!isOurPage(event)) return refuse('forbidden', 'Only the console itself may ask this')
+  if (!isOurPage(event))
+    return refuse('forbidden', 'Permission denied: only the console can make this request.')
   const parsed = channels[name].in.safeParse(argument)
   if (!parsed.success) {
     const [issue] = parsed.error.issues
     return refuse(
       'invalid_request',
-      `${name}: ${issue?.path.join('.') || 'argument'}: ${issue?.message ?? 'wrong'}`,
+      `${name}: ${issue?.path.join('.') || 'argument'}: ${issue?.message ?? 'invalid'}`,
     )
   }
   try {

@@ -3,22 +3,27 @@ import { ProblemError } from '../../contract/api/problem.ts'
 
 const defaultPort = 7460
 
-/** `host`, `host:port` or a URL → origin. Plain HTTP only for this machine: elsewhere a password could be read. */
+/**
+ * Converts `host`, `host:port` or a URL to an origin. Throws ProblemError for an invalid address, and for plain HTTP to
+ * another machine, which would expose passwords.
+ */
 export function originOf(input: string): string {
   const text = input.trim().replace(/\/+$/, '')
   const host = net.isIPv6(text) ? `[${text}]` : text
   const url = URL.parse(/^https?:\/\//i.test(host) ? host : `https://${host}`)
   if (!url?.hostname || url.pathname !== '/' || url.username || url.password || url.search || url.hash)
-    throw refused(`not an address: ${JSON.stringify(input)}`)
+    throw refused(`Invalid address ${JSON.stringify(input)}.`)
   if (url.protocol === 'http:' && !isLoopback(url.hostname))
-    throw refused(`plain HTTP is only for this machine, not for ${url.hostname}`)
+    throw refused(`Plain HTTP is allowed only for localhost, not for ${url.hostname}.`)
   // URL drops a port that is the scheme's own; ours differs, so it is read from the text.
   const port = /:(\d+)$/.exec(host)?.[1] ?? (url.protocol === 'http:' ? 80 : defaultPort)
   return `${url.protocol}//${url.hostname}:${port}`
 }
 
 const refused = (message: string) =>
-  new ProblemError('invalid_request', message, { hint: `Give HOST or HOST:PORT (default ${defaultPort}).` })
+  new ProblemError('invalid_request', message, {
+    hint: `Use HOST or HOST:PORT (the default port is ${defaultPort}).`,
+  })
 
 function isLoopback(hostname: string): boolean {
   return (

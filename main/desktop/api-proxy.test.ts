@@ -153,7 +153,7 @@ describe('the way to the cluster', () => {
     const answer = await fromPage('/api/v2/version')
     expect(await answer.json()).toMatchObject({
       code: 'no_leader',
-      hint: expect.stringContaining('did not come from this cluster') as string,
+      hint: expect.stringContaining('was not issued by this cluster') as string,
     })
     expect(doubles.agents[0]?.requests).toEqual([])
   })

@@ -8,11 +8,11 @@ import type { CurrentCluster } from './current-cluster.ts'
 import type { Incoming } from './upstream.ts'
 import { consoleOrigin } from './window-policy.ts'
 
-/** Electron's Request, which also tells what page asked; unlike `Origin` and `Referer` the page has no say in it. */
+/** Electron's Request, with the origin of the requesting page. Unlike `Origin` and `Referer`, the page cannot influence it. */
 export type PageRequest = Request & { readonly initiatorOrigin?: string }
 
-/** What the page may say to an agent. Cookies, origins and authorization are not among it. */
-const passedOn = [
+/** The request headers that are forwarded. Cookies, origins and authorization are not. */
+const forwardedHeaders = [
   'accept',
   'content-type',
   'range',
@@ -22,8 +22,8 @@ const passedOn = [
   'idempotency-key',
   'last-event-id',
 ]
-/** What an agent says to this process alone: sign-ins, and the connection's own affairs. */
-const keptBack = new Set([
+/** The response headers that the page must not see: cookies and connection-level headers. */
+const hiddenHeaders = new Set([
   'set-cookie',
   'connection',
   'keep-alive',
@@ -34,9 +34,9 @@ const keptBack = new Set([
   'location',
 ])
 
-const sessionPath = '/api/v2/login'
+const loginPath = '/api/v2/login'
 const passwordPath = '/api/v2/me/password'
-/** A sign-in that is confirmed in a browser: it is begun, then asked for. */
+/** The device login flow, which is started here and confirmed in a browser. */
 const devicePath = /^\/api\/v2\/login\/[^/]+\/device(\/poll)?$/
 
 export interface ApiProxy {
@@ -44,15 +44,15 @@ export interface ApiProxy {
 }
 
 /**
- * Forwards `/api/…` of the page to the current cluster, with the sign-in this process holds. `onSignedIn` may fail, which is
- * noted: whoever signed in is signed in all the same.
+ * Forwards the `/api/…` requests of the page to the current cluster, with the login token that this process holds. If
+ * `onLoggedIn` fails, the error is logged and the login still succeeds.
  */
 export function createApiProxy(
   cluster: CurrentCluster,
-  onSignedIn: () => Promise<void>,
+  onLoggedIn: () => Promise<void>,
   note: (what: unknown) => void = () => undefined,
 ): ApiProxy {
-  const learn = () => onSignedIn().catch(note)
+  const learn = () => onLoggedIn().catch(note)
   return {
     handle: async (request) => {
       try {
@@ -65,7 +65,7 @@ export function createApiProxy(
   }
 }
 
-/** A frame of another origin must not use our sign-in, be it by a form or a fetch without an answer. */
+/** A frame of another origin must not use our login token, whether by a form or by an opaque fetch. */
 function refuseForeign(request: PageRequest): void {
   const from = request.initiatorOrigin ?? request.headers.get('origin') ?? undefined
   const reads = request.method === 'GET' || request.method === 'HEAD'
@@ -76,16 +76,16 @@ function refuseForeign(request: PageRequest): void {
 async function forward(
   request: PageRequest,
   cluster: CurrentCluster,
-  onSignedIn: () => Promise<void>,
+  onLoggedIn: () => Promise<void>,
 ): Promise<Response> {
   const { upstream } = cluster
   // An agent's address would read a backslash as a slash, and leave /api/ by it.
   if (request.url.includes('\\')) throw new ProblemError('not_found')
   if (!upstream)
-    throw new ProblemError('no_leader', 'no cluster is chosen', { hint: 'Connect to a cluster first.' })
+    throw new ProblemError('no_leader', 'No cluster is selected.', { hint: 'Connect to a cluster first.' })
   const url = new URL(request.url)
   const path = url.pathname + url.search
-  // One switch for both ways a page lets go: its signal, and no longer reading.
+  // The page can cancel in two ways: by its signal, or by no longer reading.
   const left = new AbortController()
   const letGo = () => left.abort()
   request.signal.addEventListener('abort', letGo, { once: true })
@@ -98,10 +98,10 @@ async function forward(
     body: await readBody(request.body),
     signal: left.signal,
   })
-  if (url.pathname === sessionPath) return session(request.method, answer, cluster, onSignedIn)
-  if (devicePath.test(url.pathname) && answer.status < 300) return byBrowser(answer, cluster, onSignedIn)
+  if (url.pathname === loginPath) return loginReply(request.method, answer, cluster, onLoggedIn)
+  if (devicePath.test(url.pathname) && answer.status < 300) return deviceLogin(answer, cluster, onLoggedIn)
   // Before that, a one-time password allows nothing else.
-  if (url.pathname === passwordPath && answer.status === 204) await onSignedIn()
+  if (url.pathname === passwordPath && answer.status === 204) await onLoggedIn()
   const bare = request.method === 'HEAD' || answer.status === 204 || answer.status === 304
   const onCancel = () => {
     // That this names the request matters: a collected Request no longer passes its abortion on.
@@ -115,7 +115,7 @@ async function forward(
 function headersFor(request: Request, token: string | undefined): Record<string, string> {
   // Nobody between here and the page would undo a compression.
   const headers: Record<string, string> = { 'accept-encoding': 'identity' }
-  for (const name of passedOn) {
+  for (const name of forwardedHeaders) {
     const value = request.headers.get(name)
     if (value !== null) headers[name] = value
   }
@@ -126,17 +126,17 @@ function headersFor(request: Request, token: string | undefined): Record<string,
 function headersOf(answer: Incoming): Headers {
   const headers = new Headers()
   for (const [name, value] of Object.entries(answer.headers))
-    if (value !== undefined && !keptBack.has(name)) headers.set(name, String(value))
+    if (value !== undefined && !hiddenHeaders.has(name)) headers.set(name, String(value))
   for (const [name, value] of Object.entries(securityHeaders)) headers.set(name, value)
   return headers
 }
 
-/** Signing in and out: the token stays in this process, the page learns who it is. */
-async function session(
+/** Handles login and logout. The token stays in this process; the page only learns the user. */
+async function loginReply(
   method: string,
   answer: Incoming,
   cluster: CurrentCluster,
-  onSignedIn: () => Promise<void>,
+  onLoggedIn: () => Promise<void>,
 ): Promise<Response> {
   const content = await text(answer.body)
   const headers = headersOf(answer)
@@ -147,15 +147,15 @@ async function session(
     return new Response(answer.status === 204 ? null : content, { status: answer.status, headers })
   const reply = JSON.parse(content) as { token?: unknown }
   if (typeof reply.token === 'string') cluster.signedIn(reply.token)
-  await onSignedIn()
+  await onLoggedIn()
   return Response.json({ ...reply, token: '' }, { status: answer.status, headers })
 }
 
 /** The provider's page may be opened in the browser; the token stays in this process, as with a password. */
-async function byBrowser(
+async function deviceLogin(
   answer: Incoming,
   cluster: CurrentCluster,
-  onSignedIn: () => Promise<void>,
+  onLoggedIn: () => Promise<void>,
 ): Promise<Response> {
   const reply = JSON.parse(await text(answer.body)) as Partial<DeviceLogin> & { login?: LoginReply | null }
   const headers = headersOf(answer)
@@ -164,7 +164,7 @@ async function byBrowser(
   if (verification_uri) cluster.signInPages = [verification_uri, verification_uri_complete ?? '']
   if (!login) return Response.json(reply, { status: answer.status, headers })
   cluster.signedIn(login.token)
-  await onSignedIn()
+  await onLoggedIn()
   return Response.json({ ...reply, login: { ...login, token: '' } }, { status: answer.status, headers })
 }
 

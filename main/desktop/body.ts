@@ -1,5 +1,5 @@
-/** How much of a request is kept so that it can be sent again through another agent. */
-const kept = 1024 ** 2
+/** Request bodies up to this size are buffered, so that they can be retried through another agent. */
+const maxBufferedBytes = 1024 ** 2
 
 /** A request's body: whole when small, else a stream that can be sent once. */
 export type Body =
@@ -9,7 +9,7 @@ export async function readBody(stream: ReadableStream<Uint8Array> | null): Promi
   if (!stream) return { kind: 'whole', bytes: undefined }
   const reader = stream.getReader()
   const first: Uint8Array[] = []
-  for (let size = 0; size <= kept;) {
+  for (let size = 0; size <= maxBufferedBytes;) {
     const { done, value } = await reader.read()
     if (done) return { kind: 'whole', bytes: Buffer.concat(first) }
     first.push(value)
@@ -34,7 +34,7 @@ async function* rest(
   }
 }
 
-/** What arrives, handed on as it arrives; when the page stops reading, `onCancel` ends the source. */
+/** Streams `source` without buffering. `onCancel` is called when the page stops reading. */
 export function liveStream(
   source: AsyncIterable<Uint8Array>,
   onCancel: () => void,

@@ -1,7 +1,7 @@
 import { type Client, createClient } from '../../contract/api/client.ts'
 import type { Upstream } from './upstream.ts'
 
-/** The contract's client over the way to a cluster, for what the app asks by itself; answers within 10 s, unless a signal says otherwise. */
+/** Returns an API client for the app's own requests. Requests time out after 10 s unless they have a signal. */
 export const clientOf = (upstream: Upstream, token?: string): Client =>
   createClient(async (path, init) => {
     const headers = {

@@ -1,31 +1,34 @@
 import type { MessageBoxSyncOptions } from 'electron'
 
-/** What of the window and the app around it this needs. */
+/** The window and app functions that `stayWhenClosed` needs. */
 export interface ClosingPorts {
   onQuitting(listener: () => void): void
   onClose(listener: (event: Pick<Event, 'preventDefault'>) => void): void
   onHeld(listener: (event: Pick<Event, 'preventDefault'>) => void): void
   ask(question: MessageBoxSyncOptions): number
-  /** Instead of closing. */
+  /** Hides the window instead of closing it. */
   hide(): void
 }
 
-/** Electron itself asks nothing where a page does not want to be left: it would stay without a word. */
+/** Electron shows no dialog when a page prevents unloading, so the app shows its own. */
 const leaveQuestion = {
   type: 'question',
-  message: 'Stop what is under way?',
-  detail: 'An upload or a batch is not finished. It ends if you leave this page now.',
+  message: 'Leave this page?',
+  detail: 'An upload or batch operation is in progress. Leaving this page cancels it.',
   buttons: ['Stay', 'Leave'],
   defaultId: 0,
   cancelId: 0,
 } satisfies MessageBoxSyncOptions
 
-/** Where a tray brings it back, closing the window hides it, until the app is to end. Work under way is asked about. */
-export function stayWhenClosed(window: ClosingPorts, isBroughtBack: boolean): void {
+/**
+ * Hides the window on close if the tray can restore it, unless the app is quitting. Asks before interrupting work in the
+ * page.
+ */
+export function stayWhenClosed(window: ClosingPorts, hasTray: boolean): void {
   let quitting = false
   window.onQuitting(() => (quitting = true))
   window.onClose((event) => {
-    if (quitting || !isBroughtBack) return
+    if (quitting || !hasTray) return
     event.preventDefault()
     window.hide()
   })

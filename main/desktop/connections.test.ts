@@ -108,8 +108,8 @@ describe('connections', () => {
   })
 
   it.each([
-    ['localhost:1', /no agent answers at port 1$/, /systemctl status submarine/],
-    ['no-such-host.invalid', /^this computer knows no host no-such-host/, /IP address/],
+    ['localhost:1', /no agent is listening on localhost port 1\.$/, /systemctl status submarine/],
+    ['no-such-host.invalid', /^Host no-such-host\S+ not found/, /IP address/],
   ])('say of %s what is wrong and what to do', async (address, message, hint) => {
     const refused = bridge['connections.inspect']({ address })
     await expect(refused).rejects.toMatchObject({
@@ -123,7 +123,7 @@ describe('connections', () => {
     await once(server, 'listening')
     const { port } = server.address() as AddressInfo
     const refused = bridge['connections.inspect']({ address: `127.0.0.1:${port}` })
-    await expect(refused).rejects.toThrow(`what answers at 127.0.0.1:${port} is no agent of a cluster`)
+    await expect(refused).rejects.toThrow(`The server at 127.0.0.1:${port} is not a Submarine agent.`)
     server.close()
   })
 

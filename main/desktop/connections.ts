@@ -11,25 +11,25 @@ import { fetchUnverifiedAuthority, readAuthority } from './trust.ts'
 import { Upstream } from './upstream.ts'
 import { allowsLink } from './window-policy.ts'
 
-/** What of the operating system the bridge needs. */
+/** The operating system functions that the bridge needs. */
 export interface Desk {
   /** Shows the whole address and asks whether to open it. */
   confirmLink(url: string): Promise<boolean>
   openLink(url: string): Promise<void>
 }
 
-/** Shows another cluster that this app knows. `starts`: it is the one of this computer, and runs only in a moment. */
+/** Switches to another saved cluster. `starts` is true if it is the local cluster and is still starting. */
 export type TurnTo = (id: string) => Promise<{ starts: boolean }>
 
 export const turning =
   (store: ProfileStore, cluster: CurrentCluster, local: { startIfShown(): Promise<boolean> }): TurnTo =>
   async (id) => {
-    if (!(await store.use(id))) throw new ProblemError('not_found', 'no such connection')
+    if (!(await store.use(id))) throw new ProblemError('not_found', 'Connection not found.')
     if (cluster.profile?.id !== id) await cluster.show(store.current)
     return { starts: await local.startIfShown() }
   }
 
-/** The bridge's side of connections: find a cluster, have its fingerprint confirmed, keep it, switch. */
+/** Returns the bridge handlers that inspect, add, switch and remove connections, and that open links. */
 export function createConnections(
   store: ProfileStore,
   cluster: CurrentCluster,
@@ -66,7 +66,9 @@ export function createConnections(
     },
     'links.open': async ({ url }) => {
       if (!allowsLink(url, [...(cluster.upstream?.addresses ?? []), ...cluster.signInPages]))
-        throw new ProblemError('forbidden', 'only links to hosts of this cluster are opened', { hint: '' })
+        throw new ProblemError('forbidden', 'Only links to hosts of this cluster can be opened.', {
+          hint: '',
+        })
       const opened = await desk.confirmLink(url)
       if (opened) await desk.openLink(url)
       return { opened }
@@ -83,9 +85,13 @@ const shown = ({ id, name, addresses, fingerprint }: Profile, current: Profile |
 })
 
 const otherFingerprint = () =>
-  new ProblemError('bad_credentials', 'the agent shows another CA certificate than the confirmed one', {
-    hint: 'Somebody may stand between you and the cluster. Ask an admin for the right fingerprint.',
-  })
+  new ProblemError(
+    'bad_credentials',
+    "The agent's CA certificate does not match the confirmed fingerprint.",
+    {
+      hint: 'This could be a man-in-the-middle attack. Check the fingerprint with your admin.',
+    },
+  )
 
 async function readVersion(profile: Pick<Profile, 'addresses' | 'ca'>): Promise<Version> {
   const upstream = new Upstream(profile, { patienceMs: 0 })
@@ -96,7 +102,7 @@ async function readVersion(profile: Pick<Profile, 'addresses' | 'ca'>): Promise<
   }
 }
 
-/** After a sign-in: keep all agents' addresses, so that the next start finds one that runs. */
+/** Saves the addresses of all agents after a login, so that the next start can find one that is running. */
 export async function learnMembers(store: ProfileStore, cluster: CurrentCluster): Promise<void> {
   const { upstream, profile, token } = cluster
   if (!upstream || !profile) return
@@ -104,13 +110,13 @@ export async function learnMembers(store: ProfileStore, cluster: CurrentCluster)
   const { members } = await client.call('cluster.get', { query: { consistency: 'local' } })
   upstream.learn(members.map((m) => originOf(`https://${m.address}`)))
   const authority = await presentAuthority(client, profile)
-  // Another one may be shown by now.
+  // The user may have switched clusters meanwhile.
   await store.put({ ...profile, ...authority, addresses: [...upstream.addresses] }, false)
 }
 
 /**
- * Where the cluster's authority was replaced, the connection that the known one still vouches for says by which: from the
- * next start on that one is trusted, and the old one no more.
+ * Follows a CA rotation. The new CA is fetched over a connection that the saved CA still verifies, and replaces it from the
+ * next start on.
  */
 async function presentAuthority(
   client: Client,

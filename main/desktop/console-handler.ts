@@ -3,7 +3,7 @@ import { securityHeaders } from '../../contract/api/csp.ts'
 import { serveFile } from './files.ts'
 import { isConsole } from './window-policy.ts'
 
-/** Everything under app://console: the API, and the built console, whose files lie in `folder`. */
+/** Returns the handler for app://console, which serves the API and the built console in `folder`. */
 export function createConsoleHandler(
   folder: string,
   api: ApiProxy,

@@ -1,19 +1,19 @@
 import type { Profile } from './profiles.ts'
 import { Upstream } from './upstream.ts'
 
-/** Tokens by the id of their cluster: a Vault, or a Map for as long as the app runs. */
+/** Login tokens by cluster ID: a Vault, or a Map that lasts until the app exits. */
 export interface SignIns {
   get(cluster: string): string | undefined
   set(cluster: string, token: string): unknown
   delete(cluster: string): unknown
 }
 
-/** The cluster the window shows, the way to it, and who is signed in: tokens live here, never in the page. */
+/** The selected cluster, its connection and its login. Tokens are stored here, never in the page. */
 export class CurrentCluster {
   readonly #signIns: SignIns
   readonly #note: (line: string) => void
   readonly #listeners: (() => void)[] = []
-  /** Where its identity provider has a sign-in confirmed that was begun here: opened outside, though on no host of it. */
+  /** The identity provider's pages for a device login in progress. They may be opened although they are outside the cluster. */
   signInPages: readonly string[] = []
   #open: { profile: Profile; upstream: Upstream } | undefined
 
@@ -32,17 +32,17 @@ export class CurrentCluster {
     return this.#open && this.tokenOf(this.#open.profile.id)
   }
 
-  /** Of whoever is signed in to this cluster, shown or not. */
+  /** Returns the login token of any saved cluster. */
   tokenOf(id: string): string | undefined {
     return this.#signIns.get(id)
   }
 
-  /** Called when another cluster is shown, and when somebody signed in or out. */
+  /** Registers a listener for cluster switches, logins and logouts. */
   onChange(listener: () => void): void {
     this.#listeners.push(listener)
   }
 
-  /** `id`: the cluster that gave the token. Default: the one that is shown. */
+  /** Stores a login token. `id` is the cluster that issued it. Default: the selected cluster. */
   signedIn(token: string, id = this.#open?.profile.id): void {
     if (id !== undefined) this.#signIns.set(id, token)
     this.#changed()
@@ -55,7 +55,7 @@ export class CurrentCluster {
     this.#signIns.delete(id)
   }
 
-  /** Turn to another cluster; what was open to the one before ends. */
+  /** Switches to another cluster, and closes the connections to the previous one. */
   async show(profile: Profile | undefined): Promise<void> {
     const before = this.#open
     this.signInPages = []

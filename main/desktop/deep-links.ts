@@ -3,11 +3,14 @@ import type { Profile } from './profiles.ts'
 
 export const linkScheme = 'submarine'
 
-/** The link among what the system started the app with. */
+/** Returns the `submarine://` link in the command-line arguments, if any. */
 export const linkIn = (argv: readonly string[]): string | undefined =>
   argv.find((arg) => arg.startsWith(`${linkScheme}://`))
 
-/** Listens for links. Whoever takes them gets those to come, and at once the last one that came before. */
+/**
+ * Listens for links before the app is ready. The returned function sets the handler for future links, and returns the last
+ * link received so far.
+ */
 export function holdLinks(
   listen: (listener: (link: string) => void) => void,
 ): (open: (link: string) => void) => string | undefined {
@@ -23,13 +26,13 @@ export function holdLinks(
 export interface LinkTarget {
   /** The name or id of a cluster, as the link has it. */
   readonly cluster: string
-  /** Undefined: this app does not know it. */
+  /** Undefined if the cluster is not saved in this app. */
   readonly profile: Profile | undefined
   /** A page of the console, never the API. */
   readonly page: string
 }
 
-/** `submarine://CLUSTER/experiments/ID`: anybody can write such links, so they can do no more than open a page. */
+/** Parses `submarine://CLUSTER/experiments/ID`. Links are untrusted, so they can only open a page. */
 export function readLink(link: string, profiles: readonly Profile[]): LinkTarget | undefined {
   const url = URL.parse(link)
   if (url?.protocol !== `${linkScheme}:` || url.username || url.password) return undefined
@@ -50,7 +53,7 @@ function decoded(text: string): string | undefined {
   }
 }
 
-/** Shows the page that a link names, of a cluster that this app knows; else it says that it does not know it. */
+/** Opens the page that a link names. For an unknown cluster, it opens the connection page with a notice. */
 export async function followLink(
   link: string,
   known: readonly Profile[],

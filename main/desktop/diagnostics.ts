@@ -12,15 +12,15 @@ export interface DiagnosticsParts {
   readonly journal: Pick<Journal, 'read'>
 }
 
-/** One file of plain text, so that its owner can read what it tells before it is sent to anybody. */
+/** Returns the diagnostics report. It is plain text, so that the user can review it before sharing it. */
 export async function diagnostics({ versions, store, vault, journal }: DiagnosticsParts): Promise<string> {
   const connections = await Promise.all(
     store.all.map((profile) => stateOf(profile, profile.id === store.current?.id)),
   )
   const parts = [
     [
-      'Diagnostics of Submarine Console',
-      `made ${new Date().toISOString()}. Passwords, tokens and keys are not in it.`,
+      'Submarine Console diagnostics',
+      `Created ${new Date().toISOString()}. This file contains no passwords, tokens or keys.`,
     ],
     [
       'Versions',
@@ -30,16 +30,16 @@ export async function diagnostics({ versions, store, vault, journal }: Diagnosti
     ],
     [
       'Computer',
-      `${os.type()} ${os.release()} ${os.arch()}, ${os.availableParallelism()} cores, ${Math.round(os.totalmem() / 2 ** 30)} GiB`,
+      `${os.type()} ${os.release()} ${os.arch()}, ${os.availableParallelism()} CPUs, ${Math.round(os.totalmem() / 2 ** 30)} GiB`,
     ],
-    ['Sign-ins are kept by', vault.protection],
+    ['Login token storage', vault.protection],
     ['Clusters', connections.join('\n') || 'none'],
     ['Log', journal.read()],
   ]
   return withoutSecrets(parts.map(([title, text]) => `== ${title}\n${text}\n`).join('\n'))
 }
 
-/** Every agent's answer for itself: a cluster of which one is gone still answers as a whole. */
+/** Queries each agent separately, because failover would hide an agent that is down. */
 async function stateOf(
   { id, name, addresses, ca, fingerprint }: Profile,
   isCurrent: boolean,
@@ -49,13 +49,13 @@ async function stateOf(
     const began = performance.now()
     try {
       const { version } = await clientOf(upstream).call('version.get', {})
-      return `  ${address}: version ${version} after ${Math.round(performance.now() - began)} ms`
+      return `  ${address}: version ${version}, responded in ${Math.round(performance.now() - began)} ms`
     } catch (error) {
       return `  ${address}: ${error instanceof Error ? error.message : String(error)}`
     } finally {
       await upstream.close()
     }
   })
-  const title = `${name} (${id})${isCurrent ? ', shown now' : ''}, authority ${fingerprint ?? 'none'}`
+  const title = `${name} (${id})${isCurrent ? ', selected' : ''}, CA fingerprint ${fingerprint ?? 'none'}`
   return [title, ...(await Promise.all(answers))].join('\n')
 }

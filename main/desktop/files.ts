@@ -16,7 +16,7 @@ const types: Record<string, string> = {
   '.txt': 'text/plain; charset=utf-8',
 }
 
-/** Serves one folder of files; a path without an extension is a page of the console, which draws itself. */
+/** Serves a static file from `folder`. A path without an extension is a console route, and gets index.html. */
 export async function serveFile(folder: string, pathname: string): Promise<Response> {
   const name = decoded(pathname)
   if (name === undefined || (name !== '' && !isInside(name))) return missing()

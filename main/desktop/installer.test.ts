@@ -95,7 +95,9 @@ describe('the installer that the cluster has', () => {
   it.each(['another!', 'short', 'a package and more'])(
     'leaves nothing behind when it arrives as %j',
     async (text) => {
-      await expect(get(cluster('0.2.0', { 'console_amd64.deb': text }))).rejects.toThrow('did not arrive')
+      await expect(get(cluster('0.2.0', { 'console_amd64.deb': text }))).rejects.toThrow(
+        'does not match its signed checksum',
+      )
       expect(await readdir(folder)).toEqual([])
     },
   )

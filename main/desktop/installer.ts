@@ -5,14 +5,14 @@ import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { compareVersions, ReleaseManifest } from '../../contract/cluster/upgrade.ts'
 
-/** The app as it is installed here. */
+/** The installed app. */
 export interface Installed {
   readonly version: string
   /** As releases name it, such as linux-x64. */
   readonly platform: string
   /** The AppImage that runs, if it is one: it is replaced in place. */
   readonly appImage: string | undefined
-  /** PEM of the key that releases are signed with; none in an app that came without. */
+  /** The public release key (PEM), if the app was shipped with one. */
   readonly releaseKey: string | undefined
 }
 
@@ -23,8 +23,8 @@ export interface Offer {
 }
 
 /**
- * What the cluster has for this app: its own version's installer, where that is newer. Nothing of it is believed before
- * the key that came with this app says who signed it.
+ * Returns the installer for the cluster's version, if that is newer than this app. Throws ProblemError unless the release is
+ * signed with the key that shipped with the app.
  */
 export async function findOffer(client: Client, installed: Installed): Promise<Offer | undefined> {
   const { version } = await client.call('version.get', {})
@@ -35,7 +35,7 @@ export async function findOffer(client: Client, installed: Installed): Promise<O
   try {
     text = await textOf('manifest.json')
   } catch (error) {
-    // Its agents were upgraded by hand: it keeps no release.
+    // The agents were upgraded manually, so the cluster stores no release.
     if (error instanceof ProblemError && error.code === 'not_found') return undefined
     throw error
   }
@@ -52,8 +52,8 @@ export async function findOffer(client: Client, installed: Installed): Promise<O
 }
 
 const notSigned = () =>
-  new ProblemError('conflict', 'the cluster’s release is not signed by whoever made this app', {
-    hint: 'Ask an admin of the cluster where the installer comes from, and install it by hand.',
+  new ProblemError('conflict', "The cluster's release is not signed with this app's release key.", {
+    hint: 'Ask your admin where the installer comes from, then install it manually.',
   })
 
 function endingOf({ platform, appImage }: Installed): string {
@@ -64,11 +64,14 @@ function endingOf({ platform, appImage }: Installed): string {
 
 export interface Fetched {
   readonly file: string
-  /** What to type to install it; undefined where it is done, or a double click does it. */
+  /** The command that installs it. Undefined if it is already installed, or if opening the file installs it. */
   readonly command: string | undefined
 }
 
-/** Gets the installer into a folder, or in place of the AppImage that runs. Only a whole and right file has its name. */
+/**
+ * Downloads the installer into a directory, or over the running AppImage. The file gets its final name only after its size
+ * and checksum are verified.
+ */
 export async function fetchOffer(
   client: Client,
   { version, file }: Offer,
@@ -108,8 +111,8 @@ async function save(body: ReadableStream<Uint8Array>, to: string, { bytes, sha25
     await handle.close()
   }
   if (written === bytes && hash.digest('hex') === sha256) return
-  throw new ProblemError('conflict', `${name} did not arrive as it was signed`, {
-    hint: 'Try again. If it happens again, one of the cluster’s disks may be bad.',
+  throw new ProblemError('conflict', `The download of ${name} does not match its signed checksum.`, {
+    hint: 'Try again. If the error persists, a disk in the cluster may be faulty.',
   })
 }
 

@@ -1,9 +1,9 @@
 import { appendFileSync, mkdirSync, readFileSync, renameSync, statSync } from 'node:fs'
 import path from 'node:path'
 
-const mostBytes = 512 * 1024
+const maxBytes = 512 * 1024
 
-/** Wherever in a line they stand: the cluster's tokens, other sign-ins, and passwords in addresses. */
+/** Redacts cluster tokens, other credentials, and passwords in URLs. */
 export const withoutSecrets = (text: string): string =>
   text
     .replaceAll(/sdc_[\w-]+/g, 'sdc_[secret]')
@@ -14,7 +14,7 @@ export const withoutSecrets = (text: string): string =>
     )
     .replaceAll(/:\/\/[^\s/"@]+@/g, '://[secret]@')
 
-/** What the app did, for whoever looks for a fault: on this computer alone, a mebibyte at most. */
+/** The app's local log file, limited to about 1 MiB. */
 export class Journal {
   readonly #file: string
   constructor(file: string) {
@@ -22,11 +22,11 @@ export class Journal {
     mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 })
   }
 
-  /** A line, or what was thrown. */
+  /** Appends a line or an error. */
   readonly write = (what: unknown): void => {
     const text = `${new Date().toISOString()} ${withoutSecrets(String(what)).replaceAll(/[\r\n]+/g, ' | ')}\n`
     try {
-      if ((statSync(this.#file, { throwIfNoEntry: false })?.size ?? 0) > mostBytes)
+      if ((statSync(this.#file, { throwIfNoEntry: false })?.size ?? 0) > maxBytes)
         renameSync(this.#file, `${this.#file}.1`)
       appendFileSync(this.#file, text, { mode: 0o600 })
     } catch {

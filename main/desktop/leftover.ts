@@ -1,19 +1,19 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-/** A process that outlives this app when that is killed. A pid alone comes round again; with the boot and its start it is one. */
+/** A process that would outlive a killed app. PIDs are reused, so the boot ID and start time are recorded too. */
 interface Noted {
   readonly pid: number
   readonly started: string
 }
 
-/** In the moment in which it was started: so the app's next start finds it, whatever becomes of this one. */
+/** Records a process that has just started, so that the next start of the app can find it. */
 export function noteProcess(file: string, pid: number): void {
   const started = startOf(pid)
   if (started) writeFileSync(file, JSON.stringify({ pid, started } satisfies Noted), { mode: 0o600 })
 }
 
-/** Ends the one that was noted, if it still runs, with its whole group where it does not go by itself in time. */
+/** Stops the recorded process if it is still running. After the time limit (ms), it kills the whole process group. */
 export async function endLeftover(file: string, patienceMs = 30_000): Promise<void> {
   const noted = read(file)
   if (!noted) return
@@ -21,7 +21,7 @@ export async function endLeftover(file: string, patienceMs = 30_000): Promise<vo
   const hardAt = Date.now() + patienceMs
   if (runs()) signal(noted.pid, 'SIGTERM')
   while (runs()) {
-    // It is no child of ours, so nothing tells of its end.
+    // It is not our child process, so we have to poll.
     await sleep(50)
     if (Date.now() > hardAt) signal(-noted.pid, 'SIGKILL')
   }

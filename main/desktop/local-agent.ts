@@ -19,8 +19,8 @@ export interface LocalAgent {
 }
 
 /**
- * Starts an agent that is a cluster of its own, or goes on with the one of the last time. Its own agent that outlived a killed
- * app holds the data, and is ended first. `program`: the command line.
+ * Starts the agent of the local single-node cluster, and creates the cluster on first use. An agent left by a killed app is
+ * stopped first. `program` is the command that runs the CLI.
  */
 export async function startAgent(program: readonly string[], folder: string): Promise<LocalAgent> {
   const noted = path.join(folder, 'agent.pid')
@@ -54,12 +54,12 @@ export async function startAgent(program: readonly string[], folder: string): Pr
   })
   closeSync(log)
   if (child.pid !== undefined) noteProcess(noted, child.pid)
-  // Told by whoever waits for its answer.
+  // The caller reports the failure when the agent does not respond.
   child.on('error', () => undefined)
   return { process: child, origin: `http://127.0.0.1:${plain}`, password, docker }
 }
 
-/** It stops its experiments' processes itself where they cannot outlive it. */
+/** Stops the agent, and kills it after 30 s. The agent itself stops the tasks that cannot outlive it. */
 export async function endAgent({ process: child }: LocalAgent): Promise<void> {
   if (hasEnded(child)) return
   const gone = once(child, 'exit')
@@ -70,7 +70,7 @@ export async function endAgent({ process: child }: LocalAgent): Promise<void> {
   clearTimeout(hard)
 }
 
-/** The last that it said, which is mostly why it ended. */
+/** Returns the last line of the agent's log, which usually says why it exited. */
 export async function lastWords(folder: string): Promise<string> {
   const text = await readFile(path.join(folder, 'agent.log'), 'utf8').catch(() => '')
   return text.trim().split('\n').at(-1)?.slice(0, 300) ?? ''
@@ -79,7 +79,7 @@ export async function lastWords(folder: string): Promise<string> {
 export const hasEnded = (child: ChildProcess): boolean =>
   child.pid === undefined || child.exitCode !== null || child.signalCode !== null
 
-/** Made once, of the first administrator of a cluster that only this computer reaches. */
+/** Returns the admin password of the local cluster, and generates it on first use. */
 async function passwordIn(file: string): Promise<string> {
   const known = await readFile(file, 'utf8').catch(() => undefined)
   if (known !== undefined) return known
@@ -88,7 +88,7 @@ async function passwordIn(file: string): Promise<string> {
   return made
 }
 
-/** Whether this user may ask an engine here. */
+/** Returns whether this user can reach Docker Engine. */
 function answersDocker(socketPath = '/var/run/docker.sock'): Promise<boolean> {
   return new Promise((resolve) => {
     const request = http.get({ socketPath, path: '/_ping', timeout: 3_000 }, (answer) => {

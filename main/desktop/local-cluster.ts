@@ -10,11 +10,11 @@ import { endAgent, hasEnded, lastWords, type LocalAgent, startAgent } from './lo
 import type { ProfileStore } from './profiles.ts'
 import { Upstream } from './upstream.ts'
 
-/** A computer that is busy takes its time; whoever has none can stop it. */
-const patience = 5 * 60_000
+/** Generous, because the computer may be busy and the user can cancel. */
+const startTimeoutMs = 5 * 60_000
 
 export interface LocalClusterParts {
-  /** The command line with its first arguments; undefined where the app came without an agent. */
+  /** The command that runs the CLI. Undefined if the app was shipped without an agent. */
   readonly program: readonly string[] | undefined
   readonly folder: string
   readonly store: ProfileStore
@@ -22,11 +22,11 @@ export interface LocalClusterParts {
   readonly note: (line: string) => void
 }
 
-/** The whole system on this computer, for as long as the app runs: one agent, in which its user is signed in. */
+/** A single-node cluster on this computer. It runs while the app does, and the user is logged in as its admin. */
 export class LocalCluster {
   readonly #parts: LocalClusterParts
   #agent: LocalAgent | undefined
-  /** Of the one before: two at once cannot have the same data. */
+  /** The previous agent's shutdown. Two agents cannot share a data directory. */
   #ending = Promise.resolve()
   #state: LocalState
 
@@ -37,26 +37,26 @@ export class LocalCluster {
 
   get state(): LocalState {
     if (this.#state.state === 'running' && this.#agent && hasEnded(this.#agent.process))
-      this.#state = { state: 'failed', step: `The agent ended. Its log is in ${this.#parts.folder}.` }
+      this.#state = { state: 'failed', step: `The agent exited. See its log in ${this.#parts.folder}.` }
     return this.#state
   }
 
-  /** Begins to start it; `state` tells how far it is. */
+  /** Starts the cluster in the background. `state` reports the progress. */
   start(): void {
     const { program } = this.#parts
     if (!program || ['starting', 'running'].includes(this.state.state)) return
-    this.#say('starting', 'Starting the agent …')
+    this.#setState('starting', 'Starting the agent…')
     this.#start(program).catch(async (error: unknown) => {
-      // Its user had enough of it.
+      // The user cancelled the start.
       if (this.#state.state !== 'starting') return
-      this.#parts.note(`the local cluster did not start: ${String(error)}`)
+      this.#parts.note(`failed to start the local cluster: ${String(error)}`)
       await this.stop()
       const why = error instanceof Error ? error.message : String(error)
-      this.#say('failed', `${why}. The agent’s log is in ${this.#parts.folder}.`)
+      this.#setState('failed', `${why.replace(/\.$/, '')}. See the agent's log in ${this.#parts.folder}.`)
     })
   }
 
-  /** The cluster of this computer ends with the app, or when it is stopped: shown again it goes on. Answers whether it starts. */
+  /** Starts the local cluster if it is the selected one. Returns whether it is starting. */
   async startIfShown(): Promise<boolean> {
     const identity = await readFile(path.join(this.#parts.folder, 'data/identity.json'), 'utf8').catch(
       () => '{}',
@@ -71,7 +71,7 @@ export class LocalCluster {
     const agent = this.#agent
     this.#agent = undefined
     if (!agent) return
-    this.#say('off', '')
+    this.#setState('off', '')
     this.#ending = endAgent(agent)
     await this.#ending
   }
@@ -82,25 +82,27 @@ export class LocalCluster {
     await this.#ending
     const agent = await startAgent(program, folder)
     this.#agent = agent
-    const where = agent.docker ? 'in containers' : 'as plain processes: no Docker Engine answers you here'
-    this.#say('starting', `Making a cluster of this computer. Experiments will run ${where}.`)
-    const { profile, token } = await this.#signIn(agent)
-    // Whoever turned to another cluster meanwhile stays there.
+    const where = agent.docker
+      ? 'in containers'
+      : 'as plain processes, because Docker Engine is not available'
+    this.#setState('starting', `Creating a local cluster. Experiments will run ${where}.`)
+    const { profile, token } = await this.#logIn(agent)
+    // If the user switched to another cluster meanwhile, do not switch back.
     const isAwaited = store.current?.id === before
     await store.put(profile, isAwaited)
     if (isAwaited) await cluster.show(profile)
     cluster.signedIn(token, profile.id)
-    this.#say('running', `Runs at ${agent.origin}, until you stop it or quit this app.`)
+    this.#setState('running', `Running at ${agent.origin} until you stop it or quit this app.`)
   }
 
-  /** An agent answers before its cluster is led: asked until it lets its administrator in. */
-  async #signIn({ origin, password, process }: LocalAgent) {
+  /** Retries the login, because an agent responds before its cluster has a leader. */
+  async #logIn({ origin, password, process }: LocalAgent) {
     const upstream = new Upstream({ addresses: [origin] }, { patienceMs: 0 })
     const client = clientOf(upstream)
-    const deadline = Date.now() + patience
+    const deadline = Date.now() + startTimeoutMs
     try {
       for (;;) {
-        if (hasEnded(process)) throw new Error(`The agent ended: ${await lastWords(this.#parts.folder)}`)
+        if (hasEnded(process)) throw new Error(`The agent exited: ${await lastWords(this.#parts.folder)}`)
         try {
           const { token } = await client.call('login.create', { body: { user: 'admin', password } })
           const { id, name } = (await client.call('version.get', {})).cluster
@@ -118,7 +120,7 @@ export class LocalCluster {
     }
   }
 
-  #say(state: LocalState['state'], step: string): void {
+  #setState(state: LocalState['state'], step: string): void {
     this.#state = { state, step }
   }
 }

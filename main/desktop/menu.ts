@@ -5,7 +5,7 @@ export interface MenuActions {
   readonly saveDiagnostics: () => void
 }
 
-/** The application menu as data. Roles bring the platform's own words and keys. */
+/** Returns the application menu. Items with a role get the platform's own labels and shortcuts. */
 export function menuTemplate(actions: MenuActions, development: boolean): MenuItemConstructorOptions[] {
   return [
     {

@@ -6,16 +6,16 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { clientOf } from './client.ts'
 import type { CurrentCluster } from './current-cluster.ts'
 
-/** What somebody wants to know who does not look at the window. */
+/** A desktop notification. */
 export interface News {
   readonly title: string
   readonly body: string
-  /** Where the console shows it. */
+  /** The console page that a click opens. */
   readonly page: string
 }
 
-/** How the app stands to the cluster it shows. */
-export type Standing = 'no cluster' | 'signed out' | 'connecting' | 'live' | 'lost'
+/** The status of the connection to the selected cluster. */
+export type Standing = 'no cluster' | 'logged out' | 'connecting' | 'connected' | 'unreachable'
 
 export interface NewsPorts {
   readonly tell: (news: News) => void
@@ -23,7 +23,7 @@ export interface NewsPorts {
   readonly retryMs?: number
 }
 
-/** Follows the events of whatever cluster is shown, as whoever is signed in there. */
+/** Watches the selected cluster's events as the logged-in user, and reports notifications and status changes. */
 export function followNews(cluster: CurrentCluster, ports: NewsPorts): { stop(): void } {
   let current = new AbortController()
   let of: string | undefined
@@ -51,7 +51,7 @@ function onlyChanges(stands: NewsPorts['stands']): NewsPorts['stands'] {
 async function followOne(cluster: CurrentCluster, ports: NewsPorts, signal: AbortSignal): Promise<void> {
   const { upstream, token } = cluster
   if (!upstream) return ports.stands('no cluster')
-  if (!token) return ports.stands('signed out')
+  if (!token) return ports.stands('logged out')
   ports.stands('connecting')
   const client = clientOf(upstream, token)
   let after: number | undefined
@@ -60,7 +60,7 @@ async function followOne(cluster: CurrentCluster, ports: NewsPorts, signal: Abor
       const me = await client.call('me.get', {})
       const query = { kinds: 'event', ...(after === undefined ? {} : { resource_version: after }) }
       for await (const { id, data } of client.events('watch', { query, signal })) {
-        ports.stands('live')
+        ports.stands('connected')
         after = data.kind === 'bookmark' ? data.object.resource_version : Number(id)
         const news = data.kind === 'event' ? await newsOf(data.object, me, client) : undefined
         if (news) ports.tell(news)
@@ -68,11 +68,11 @@ async function followOne(cluster: CurrentCluster, ports: NewsPorts, signal: Abor
     } catch (error) {
       if (signal.aborted) return
       const code = error instanceof ProblemError ? error.code : undefined
-      if (code === 'unauthenticated') return ports.stands('signed out')
-      // What happened longer ago than the cluster remembers is news no more.
+      if (code === 'unauthenticated') return ports.stands('logged out')
+      // The missed events have expired, so continue from now.
       if (code === 'watch_expired') after = undefined
     }
-    ports.stands('lost')
+    ports.stands('unreachable')
     await sleep(ports.retryMs ?? 3_000, undefined, { signal }).catch(() => undefined)
   }
 }
@@ -82,11 +82,11 @@ const endings: Readonly<Record<string, string>> = {
   'experiment.failed': 'failed',
 }
 
-/** One's own experiments that ended by themselves, and for admins the nodes that are lost. */
+/** Users are notified when their experiments succeed or fail, and admins when a node becomes unreachable. */
 async function newsOf(event: Event, me: User, client: Client): Promise<News | undefined> {
   const { code, subject, message } = event
   if (code === 'node.unreachable' && me.role === 'admin')
-    return { title: 'A node is lost', body: message, page: '/nodes' }
+    return { title: 'Node unreachable', body: message, page: '/nodes' }
   const ended = endings[code]
   if (!ended) return undefined
   // It may have been deleted since.

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { writePrivately } from './private-file.ts'
 
 const Profile = z.strictObject({
-  /** The cluster's id: signing in to the same cluster again replaces its profile. */
+  /** The cluster's ID. Adding the same cluster again replaces its profile. */
   id: z.string().min(1),
   name: z.string(),
   addresses: z.array(z.string()).min(1),
@@ -20,7 +20,7 @@ const Profiles = z.strictObject({
 })
 type Profiles = z.infer<typeof Profiles>
 
-/** The clusters this desktop knows, in one private file. Sign-ins are not in it: see Vault. */
+/** The saved clusters, in one private file. Login tokens are stored in the Vault. */
 export class ProfileStore {
   readonly #file: string
   #data: Profiles
@@ -29,7 +29,7 @@ export class ProfileStore {
     this.#data = data
   }
 
-  /** A damaged file is set aside, not overwritten: it may hold what a person wants back. */
+  /** Opens the store. A damaged file is renamed, not overwritten, so that it can be recovered. */
   static async open(file: string): Promise<ProfileStore> {
     const text = await readFile(file, 'utf8').catch(() => undefined)
     if (text === undefined) return new ProfileStore(file, { version: 1, profiles: [] })
@@ -56,7 +56,7 @@ export class ProfileStore {
     })
   }
 
-  /** Answers whether there is such a profile. */
+  /** Selects a profile. Returns false if it does not exist. */
   async use(id: string): Promise<boolean> {
     if (!this.#data.profiles.some((p) => p.id === id)) return false
     await this.#save({ ...this.#data, current: id })

@@ -3,7 +3,7 @@ import { promisify } from 'node:util'
 import { z } from 'zod'
 
 const base64 = z.base64()
-/** Text under a passphrase: AES-256-GCM with a key that scrypt makes of it. */
+/** Text encrypted with AES-256-GCM, using a key derived from a passphrase with scrypt. */
 export const Sealed = z.strictObject({ salt: base64, nonce: base64, tag: base64, data: base64 })
 export type Sealed = z.infer<typeof Sealed>
 
@@ -31,7 +31,7 @@ export function seal(text: string, { salt, key }: SealingKey): Sealed {
   )
 }
 
-/** Undefined when it is another passphrase's key, or the text was changed. */
+/** Decrypts the text. Returns undefined if the key is wrong or the data was modified. */
 export function open(sealed: Sealed, { key }: SealingKey): string | undefined {
   const decipher = createDecipheriv('aes-256-gcm', key, Buffer.from(sealed.nonce, 'base64'), {
     authTagLength: 16,

@@ -3,14 +3,17 @@ import path from 'node:path'
 import type { Installed } from './installer.ts'
 
 export interface Shipped {
-  /** Begins the command line of the agent that came with the app; undefined where none did. */
+  /** The command that runs the bundled agent. Undefined if there is none. */
   readonly program: readonly string[] | undefined
   readonly installed: Installed
 }
 
 const systems: Partial<Record<NodeJS.Platform, string>> = { win32: 'win', darwin: 'mac' }
 
-/** What lies beside a packaged app, in `resources`; in a checkout, `undefined`, the agent is the one of the source. */
+/**
+ * Finds the agent and release key in a packaged app's `resources`. In a checkout, `resources` is undefined and the agent
+ * runs from source.
+ */
 export function shippedWith(
   resources: string | undefined,
   version: string,
@@ -36,8 +39,8 @@ export function shippedWith(
 }
 
 /**
- * The AppImage that runs `program`, if one does. What an AppImage starts inherits the variables that name it, a terminal and all that
- * is typed there: only what lies where it is mounted came out of it.
+ * Returns the AppImage that `program` runs from, if any. Child processes of any AppImage inherit its variables, so `program`
+ * must also be inside its mount point.
  */
 export function appImageOf({ APPIMAGE, APPDIR }: NodeJS.ProcessEnv, program: string): string | undefined {
   if (!APPIMAGE || !APPDIR || !existsSync(APPDIR)) return undefined

@@ -1,24 +1,24 @@
 import type { MenuItemConstructorOptions } from 'electron'
 import type { Standing } from './news.ts'
 
-const words: Readonly<Record<Standing, (cluster: string) => string>> = {
+const tooltips: Readonly<Record<Standing, (cluster: string) => string>> = {
   'no cluster': () => 'Not connected to a cluster',
-  'signed out': (cluster) => `${cluster}: not signed in`,
-  connecting: (cluster) => `${cluster}: connecting …`,
-  live: (cluster) => `${cluster}: connected`,
-  lost: (cluster) => `${cluster}: no agent answers`,
+  'logged out': (cluster) => `${cluster}: not logged in`,
+  connecting: (cluster) => `${cluster}: connecting…`,
+  connected: (cluster) => `${cluster}: connected`,
+  unreachable: (cluster) => `${cluster}: unreachable`,
 }
 
 /**
- * Whether an icon can bring a hidden window back. GNOME as it comes shows none, and no desktop says so; Ubuntu's, which calls
- * itself `ubuntu:GNOME`, does. macOS has the Dock as well.
+ * Returns whether a tray icon can restore a hidden window. There is no API for this. Stock GNOME has no tray, but Ubuntu's
+ * (`ubuntu:GNOME`) does.
  */
 export const hasTray = (platform: NodeJS.Platform, desktop = ''): boolean =>
   platform !== 'linux' || (desktop !== '' && !/^(GNOME|GNOME-Classic:GNOME)$/i.test(desktop))
 
 export const goesOn = {
-  title: 'Submarine goes on in the tray',
-  body: 'It tells when your experiments end. Its icon opens it again and has Quit.',
+  title: 'Submarine is still running in the tray',
+  body: 'You will be notified when your experiments finish. Use the tray icon to reopen or quit the app.',
 }
 
 export interface TrayActions {
@@ -27,19 +27,19 @@ export interface TrayActions {
   readonly quit: () => void
 }
 
-/** The icon's tooltip, and its menu, which is all that some desktops show. */
+/** Returns the tray icon's tooltip and menu. The menu repeats the tooltip, because some desktops show only the menu. */
 export function trayOf(
   standing: Standing,
   cluster: string | undefined,
   actions: TrayActions,
 ): { tooltip: string; menu: MenuItemConstructorOptions[] } {
-  const tooltip = words[standing](cluster ?? 'the cluster')
+  const tooltip = tooltips[standing](cluster ?? 'the cluster')
   return {
     tooltip,
     menu: [
       { label: tooltip, enabled: false },
       { type: 'separator' },
-      { label: 'Open the console', click: actions.open },
+      { label: 'Open console', click: actions.open },
       { label: 'Connections…', click: actions.connections },
       { type: 'separator' },
       { label: 'Quit', click: actions.quit },

@@ -8,8 +8,8 @@ export interface Authority {
 }
 
 /**
- * The CA as an agent shows it before anything is trusted: nothing secret is sent on this connection, and the answer
- * counts only once a person has confirmed its fingerprint.
+ * Fetches an agent's CA certificate without verification. No secret is sent, and the result must not be trusted until the
+ * user has confirmed its fingerprint. Throws ProblemError `node_unreachable`.
  */
 export async function fetchUnverifiedAuthority(origin: string): Promise<Authority> {
   const dispatcher = new Agent({ connect: { rejectUnauthorized: false, timeout: 5000 } })
@@ -20,33 +20,33 @@ export async function fetchUnverifiedAuthority(origin: string): Promise<Authorit
     if (statusCode !== 200) throw new Error(`HTTP ${statusCode}`)
     return readAuthority(text)
   } catch (cause) {
-    const [message, hint] = whyNot(new URL(origin), cause as NodeJS.ErrnoException)
+    const [message, hint] = explainFailure(new URL(origin), cause as NodeJS.ErrnoException)
     throw new ProblemError('node_unreachable', message, { hint, cause })
   } finally {
     await dispatcher.destroy()
   }
 }
 
-/** What a person can do about it: each of these is mended elsewhere. */
-function whyNot({ hostname, port, host }: URL, { code = '', name }: NodeJS.ErrnoException): [string, string] {
+/** Returns the message and hint for a failed connection. */
+function explainFailure(
+  { hostname, port, host }: URL,
+  { code = '', name }: NodeJS.ErrnoException,
+): [string, string] {
   if (['ENOTFOUND', 'EAI_AGAIN'].includes(code))
-    return [
-      `this computer knows no host ${hostname}`,
-      'Check how it is written, or give its IP address, such as 10.0.0.5.',
-    ]
+    return [`Host ${hostname} not found.`, 'Check the spelling, or use the IP address, such as 10.0.0.5.']
   if (code === 'ECONNREFUSED')
     return [
-      `${hostname} is there, but no agent answers at port ${port}`,
-      'On that host, `systemctl status submarine` tells whether the agent runs. If it has another port, write HOST:PORT.',
+      `Connection refused: no agent is listening on ${hostname} port ${port}.`,
+      'Run `systemctl status submarine` on that host to check the agent. If it uses another port, enter HOST:PORT.',
     ]
   if (name === 'TimeoutError' || /TIMEOUT|TIMEDOUT|UNREACH/.test(code))
     return [
-      `${hostname} does not answer`,
-      `Check that it is switched on and in reach of this computer, and that no firewall closes port ${port}.`,
+      `${hostname} is not responding.`,
+      `Check that the host is running and reachable from this computer, and that no firewall blocks port ${port}.`,
     ]
   return [
-    `what answers at ${host} is no agent of a cluster`,
-    'Check address and port; agents have port 7460 unless they were told otherwise.',
+    `The server at ${host} is not a Submarine agent.`,
+    'Check the address and port. The default port is 7460.',
   ]
 }
 
@@ -63,7 +63,7 @@ export function readAuthority(text: string): Authority {
 export function pinnedAgent(ca: string | undefined): Agent {
   return new Agent({
     connect: { timeout: 3000, ...(ca ? { ca: [ca], checkServerIdentity: () => undefined } : {}) },
-    // Streams carry a comment now and then; one silent for longer has a dead peer.
+    // Streams send keep-alive comments, so a longer pause means that the peer is dead.
     bodyTimeout: 45_000,
   })
 }

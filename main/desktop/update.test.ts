@@ -19,5 +19,5 @@ it('a newer version is told of once, at the first connection that offers it', as
     version = offered
     await look()
   }
-  expect(told.map(({ title }) => title)).toEqual(['Version 0.2.0 of this app', 'Version 0.3.0 of this app'])
+  expect(told.map(({ title }) => title)).toEqual(['Version 0.2.0 is available', 'Version 0.3.0 is available'])
 })

@@ -6,27 +6,27 @@ import type { News } from './news.ts'
 import { fetchOffer, findOffer, type Installed, type Offer } from './installer.ts'
 
 /** An installer may take a while over a slow line. */
-const patience = 60 * 60_000
+const downloadTimeoutMs = 60 * 60_000
 
 /**
- * Looks for a newer version, and tells of each once: also whoever looks at the window, which shows it only on the page that
- * this leads to.
+ * Returns a function that checks for an update and notifies once per version. It notifies even when the window has focus,
+ * because only the connection page shows updates.
  */
 export function newerVersions(
   handlers: HandlersOf<'update'>,
   tell: (news: News) => void,
 ): () => Promise<void> {
-  const told = new Set<string>()
+  const announced = new Set<string>()
   return async () => {
     const { offered } = await handlers['update.look']({})
-    if (!offered || told.has(offered.version)) return
-    told.add(offered.version)
-    const title = `Version ${offered.version} of this app`
-    tell({ title, body: 'The cluster runs it, and has its installer.', page: '/connect' })
+    if (!offered || announced.has(offered.version)) return
+    announced.add(offered.version)
+    const title = `Version ${offered.version} is available`
+    tell({ title, body: 'The cluster has been upgraded. Click to update this app.', page: '/connect' })
   }
 }
 
-/** The page's side of newer versions: what the cluster offers, and getting it. */
+/** Returns the bridge handlers that check for an update and download it. */
 export function updateHandlers(
   cluster: CurrentCluster,
   installed: Installed,
@@ -36,7 +36,7 @@ export function updateHandlers(
   const client = () => {
     const { upstream, token } = cluster
     if (upstream && token) return clientOf(upstream, token)
-    throw new ProblemError('unauthenticated', 'nobody is signed in to a cluster')
+    throw new ProblemError('unauthenticated', 'You are not logged in to a cluster.')
   }
   return {
     'update.look': async () => {
@@ -45,13 +45,13 @@ export function updateHandlers(
       return { version: installed.version, offered: offered ?? null }
     },
     'update.get': async () => {
-      if (!offer) throw new ProblemError('not_found', 'the cluster offers no newer version')
+      if (!offer) throw new ProblemError('not_found', 'No update is available from the cluster.')
       const { file, command } = await fetchOffer(
         client(),
         offer,
         installed,
         downloads,
-        AbortSignal.timeout(patience),
+        AbortSignal.timeout(downloadTimeoutMs),
       )
       return { file, command: command ?? null, isInPlace: installed.appImage !== undefined }
     },

@@ -22,17 +22,17 @@ export interface Incoming {
   readonly body: AsyncIterable<Uint8Array>
 }
 
-/** 503 answers that another agent, or the same a moment later, may turn into a real one. */
-const passing = /"code":\s*"(no_leader|outcome_unknown|busy)"/
+/** The 503 errors that are worth retrying. */
+const retryable = /"code":\s*"(no_leader|outcome_unknown|busy)"/
 
 export interface UpstreamOptions {
-  /** How long agents are asked in turn before nobody answers. */
+  /** How long to retry the agents in turn, in milliseconds. */
   readonly patienceMs?: number
-  /** Told of each agent that failed. */
+  /** Logs each failed request. */
   readonly note?: (line: string) => void
 }
 
-/** One cluster as the desktop reaches it: the CA pinned, the next agent tried where one fails. */
+/** The connection to one cluster. It pins the CA and fails over to the next agent. */
 export class Upstream {
   readonly #patienceMs: number
   readonly #note: (line: string) => void
@@ -71,29 +71,29 @@ export class Upstream {
     if (outgoing.method === 'POST') headers['idempotency-key'] ??= randomUUID()
     const deadline = Date.now() + this.#patienceMs
     let failure: unknown
-    let strangers = 0
+    let untrusted = 0
     for (let tries = 1; ; tries++) {
       const at = this.#at
       try {
         const answer = await this.#request({ ...outgoing, headers })
         if (answer.status !== 503) return answer
         const problem = await text(answer.body)
-        if (!passing.test(problem) || Date.now() > deadline)
+        if (!retryable.test(problem) || Date.now() > deadline)
           return { ...answer, body: Readable.from([Buffer.from(problem)]) }
         failure = new Error('the cluster has no leader')
       } catch (error) {
         outgoing.signal.throwIfAborted()
         failure = error
-        if (isDistrust(error)) strangers++
-        this.#note(`${this.#addressAt(at)} did not answer: ${String(error)}`)
+        if (isCertificateError(error)) untrusted++
+        this.#note(`${this.#addressAt(at)} did not respond: ${String(error)}`)
       }
       // Others may have turned to the next agent already.
       if (this.#at === at) this.#at++
       if (tries % this.#addresses.length !== 0) continue
       // Waiting does not turn another cluster's certificate into ours.
-      if (this.#closed || Date.now() > deadline || strangers === this.#addresses.length)
+      if (this.#closed || Date.now() > deadline || untrusted === this.#addresses.length)
         throw unreachable(failure)
-      strangers = 0
+      untrusted = 0
       await sleep(Math.min(100 * tries, 1000), undefined, { signal: outgoing.signal })
     }
   }
@@ -113,7 +113,9 @@ export class Upstream {
       return await this.#request(outgoing)
     } catch (error) {
       signal.throwIfAborted()
-      throw new ProblemError('outcome_unknown', 'the connection broke during the upload', { cause: error })
+      throw new ProblemError('outcome_unknown', 'The connection was lost during the upload.', {
+        cause: error,
+      })
     }
   }
 
@@ -136,15 +138,15 @@ export class Upstream {
   }
 }
 
-const isDistrust = (error: unknown) =>
+const isCertificateError = (error: unknown) =>
   /CERT|SELF_SIGNED|UNABLE_TO|ERR_TLS|ERR_SSL/.test((error as NodeJS.ErrnoException).code ?? '')
 
 function unreachable(cause: unknown): ProblemError {
   const why = cause instanceof Error ? cause.message : String(cause)
-  return new ProblemError('no_leader', `no agent of the cluster answers (${why})`, {
+  return new ProblemError('no_leader', `Cannot reach any agent of the cluster (${why}).`, {
     cause,
-    hint: isDistrust(cause)
-      ? 'A certificate did not come from this cluster. If it was made anew, connect to it again.'
-      : 'Check that the agents run and that this machine reaches them.',
+    hint: isCertificateError(cause)
+      ? "The certificate was not issued by this cluster's CA. If the cluster was recreated, add the connection again."
+      : 'Check that the agents are running and reachable from this computer.',
   })
 }

@@ -13,7 +13,7 @@ const keyring = (backend: string, isAvailable = true): Keyring => ({
 })
 
 let folder: string
-const file = () => path.join(folder, 'data/sign-ins.json')
+const file = () => path.join(folder, 'data/logins.json')
 const open = (backend = 'basic_text', platform: NodeJS.Platform = 'linux') =>
   Vault.open(file(), keyring(backend), platform)
 beforeEach(async () => {

@@ -6,29 +6,29 @@ import type { HandlersOf } from '../bridge/serve.ts'
 import { writePrivately } from './private-file.ts'
 import { keyOf, open, seal, Sealed, type SealingKey } from './seal.ts'
 
-/** What of Electron's safeStorage this needs: the asynchronous half, for the other one goes with Electron 46. */
+/** The asynchronous part of Electron's safeStorage. The synchronous part is removed in Electron 46. */
 export interface Keyring {
   isAvailable(): Promise<boolean>
-  /** Who keeps the key; Linux only. */
+  /** The name of the key storage backend (Linux only). */
   backend(): string
   encrypt(text: string): Promise<Buffer>
   decrypt(data: Buffer): Promise<string>
 }
 
-const Kept = z.discriminatedUnion('by', [
+const VaultFile = z.discriminatedUnion('by', [
   z.strictObject({ by: z.literal('keyring'), data: z.base64() }),
   z.strictObject({ by: z.literal('passphrase'), sealed: Sealed }),
 ])
 const Secrets = z.record(z.string(), z.string())
 
-/** Without a key ring Chromium writes with a key that everybody knows, and calls that encryption. */
+/** Without a keyring, Chromium encrypts with a publicly known key. */
 const isProtected = async (keyring: Keyring, platform: NodeJS.Platform) =>
   (await keyring.isAvailable()) &&
   (platform !== 'linux' || !['basic_text', 'unknown'].includes(keyring.backend()))
 
 /**
- * Sign-ins from one start of the app to the next, in one private file: by the system's key ring, else under a passphrase,
- * else not at all. Reads are from memory; writes follow one after the other.
+ * Stores login tokens in one private file, encrypted by the system keyring or with a passphrase. With neither, tokens stay
+ * in memory. Reads come from memory, and writes are serialised.
  */
 export class Vault {
   readonly #file: string
@@ -46,11 +46,11 @@ export class Vault {
   static async open(file: string, keyring: Keyring, platform = process.platform): Promise<Vault> {
     const vault = new Vault(file, (await isProtected(keyring, platform)) ? keyring : undefined)
     const text = await readFile(file, 'utf8').catch(() => '')
-    const kept = Kept.safeParse(parseJson(text)).data
-    if (kept?.by === 'passphrase') vault.#locked = kept.sealed
-    // A key ring that was reset cannot open what it kept: one signs in again.
-    if (kept?.by === 'keyring' && vault.#keyring)
-      vault.#take(await keyring.decrypt(Buffer.from(kept.data, 'base64')).catch(() => '{}'))
+    const stored = VaultFile.safeParse(parseJson(text)).data
+    if (stored?.by === 'passphrase') vault.#locked = stored.sealed
+    // A keyring that was reset cannot decrypt the file, so the user logs in again.
+    if (stored?.by === 'keyring' && vault.#keyring)
+      vault.#take(await keyring.decrypt(Buffer.from(stored.data, 'base64')).catch(() => '{}'))
     return vault
   }
 
@@ -87,7 +87,7 @@ export class Vault {
     return true
   }
 
-  /** From now on the file is sealed by this passphrase. What it held under a forgotten one is gone. */
+  /** Encrypts the file with this passphrase. Tokens stored under a forgotten passphrase are lost. */
   async protect(passphrase: string): Promise<void> {
     this.#key = await keyOf(passphrase)
     this.#locked = undefined
@@ -95,7 +95,7 @@ export class Vault {
     await this.#saving
   }
 
-  /** Nothing is left on the disk; who is signed in stays so until the app ends. */
+  /** Deletes the file. Current logins last until the app exits. */
   async forget(): Promise<void> {
     this.#key = undefined
     this.#locked = undefined
@@ -103,7 +103,7 @@ export class Vault {
     await this.#saving
   }
 
-  /** What was set while it was locked is newer than what it held. */
+  /** Tokens set while the vault was locked are newer than the stored ones. */
   #take(text: string): void {
     const held = Secrets.safeParse(parseJson(text)).data ?? {}
     this.#secrets = new Map([...Object.entries(held), ...this.#secrets])
@@ -116,14 +116,14 @@ export class Vault {
 
   async #save(): Promise<void> {
     const text = JSON.stringify(Object.fromEntries(this.#secrets))
-    const kept: z.infer<typeof Kept> | undefined = this.#key
+    const stored: z.infer<typeof VaultFile> | undefined = this.#key
       ? { by: 'passphrase', sealed: seal(text, this.#key) }
       : this.#keyring && { by: 'keyring', data: (await this.#keyring.encrypt(text)).toString('base64') }
-    if (kept) await writePrivately(this.#file, JSON.stringify(kept))
+    if (stored) await writePrivately(this.#file, JSON.stringify(stored))
   }
 }
 
-/** The page's side of it: it sees how sign-ins are kept, never one of them. */
+/** Returns the bridge handlers for the vault. The page sees how tokens are protected, never a token. */
 export function vaultHandlers(vault: Vault): HandlersOf<'vault'> {
   const state = () => ({ protection: vault.protection })
   return {
@@ -134,8 +134,8 @@ export function vaultHandlers(vault: Vault): HandlersOf<'vault'> {
     },
     'vault.unlock': async ({ passphrase }) => {
       if (await vault.unlock(passphrase)) return state()
-      throw new ProblemError('bad_credentials', 'this is not the passphrase', {
-        hint: 'Try again, or go on without: you sign in anew then.',
+      throw new ProblemError('bad_credentials', 'Incorrect passphrase.', {
+        hint: 'Try again, or continue without it and log in again.',
       })
     },
     'vault.forget': async () => {

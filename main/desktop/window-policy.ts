@@ -40,18 +40,18 @@ export function isConsole(address: string): boolean {
   return url?.protocol === 'app:' && url.host === 'console' && url.username === '' && url.password === ''
 }
 
-/** For every kind of navigation, of the window and of frames in it: the console stays, all else is stopped. */
+/** Blocks navigation of the window or its frames to anything but the console. */
 export function guardNavigation(event: { readonly url: string; preventDefault(): void }): void {
   if (!isConsole(event.url)) event.preventDefault()
 }
 
 const allowedPermissions = new Set(['clipboard-sanitized-write', 'notifications'])
 
-/** For the request and the check handler alike: two harmless permissions, for our own page. */
+/** Grants only clipboard writes and notifications, and only to the console. */
 export const allowsPermission = (permission: string, origin: string): boolean =>
   allowedPermissions.has(permission) && isConsole(origin)
 
-/** Links leave the app only over https, to a host of the cluster itself, and after a person confirmed. */
+/** Returns whether a link may be opened in the browser: only HTTPS links to a host of the cluster. */
 export function allowsLink(address: string, clusterAddresses: readonly string[]): boolean {
   const url = URL.parse(address)
   if (url?.protocol !== 'https:' || url.username || url.password) return false

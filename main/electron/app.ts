@@ -1,6 +1,6 @@
 import { app, Menu, protocol, type CustomScheme, type MenuItemConstructorOptions } from 'electron'
 
-/** What must happen before Electron is ready; answers false in a second process, which has to leave. */
+/** Does the set-up that must precede the ready event. Returns false in a second instance, which must quit. */
 export function prepareApp(scheme: CustomScheme): boolean {
   app.enableSandbox()
   protocol.registerSchemesAsPrivileged([scheme])
@@ -8,13 +8,13 @@ export function prepareApp(scheme: CustomScheme): boolean {
 }
 
 export const whenReady = (): Promise<void> => app.whenReady()
-/** A start that failed leaves no window behind that could tell. */
+/** Logs a start-up error and exits. */
 export function fail(error: unknown): void {
   console.error(error)
   app.exit(1)
 }
 export const quit = (): void => app.quit()
-/** Where a packaged app has what lies beside its archive. */
+/** Returns the resources directory of a packaged app. */
 export const resources = (): string => process.resourcesPath
 export const isDevelopment = (): boolean => !app.isPackaged
 export const dataFolder = (): string => app.getPath('userData')
@@ -22,18 +22,18 @@ export const downloadsFolder = (): string => app.getPath('downloads')
 
 export const version = (): string => app.getVersion()
 
-/** A second start hands over what it was called with, and ends. */
+/** Calls the listener with the arguments of a second instance. */
 export const onSecondStart = (listener: (argv: string[]) => void): void =>
   void app.on('second-instance', (_event, argv) => listener(argv))
-/** macOS tells links by an event, the others by the arguments of a start. */
+/** Calls the listener with a link (macOS only; other systems pass links as arguments). */
 export const onLink = (listener: (url: string) => void): void =>
   void app.on('open-url', (_event, url) => listener(url))
 export const openLinksOf = (scheme: string): boolean => app.setAsDefaultProtocolClient(scheme)
-/** It was told to end, by its menu or by the system. */
+/** Calls the listener when the user or the system quits the app. */
 export const onQuitting = (listener: () => void): void => void app.on('before-quit', listener)
-/** macOS: its icon was clicked. */
+/** Calls the listener when the Dock icon is clicked (macOS). */
 export const onActivate = (listener: () => void): void => void app.on('activate', listener)
-/** Whatever ends the app, it first finishes what it began. */
+/** Runs `finish` before the app exits. */
 export const onQuit = (finish: () => Promise<unknown>): void =>
   void app.on('will-quit', (event) => {
     event.preventDefault()

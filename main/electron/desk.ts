@@ -6,12 +6,12 @@ interface FileDesk {
   askWhereToSave(name: string): Promise<string>
 }
 
-/** The desktop around the app. */
+/** Native dialogs and the default browser. */
 export const desk: Desk & FileDesk = {
   confirmLink: async (url) => {
     const { response } = await dialog.showMessageBox({
       type: 'question',
-      message: 'Open this address in the browser?',
+      message: 'Open this link in your browser?',
       detail: url,
       buttons: ['Cancel', 'Open'],
       defaultId: 0,

@@ -1,6 +1,6 @@
 import { Notification } from 'electron'
 
-/** Held until they are closed: one that was collected does not tell of its click. */
+/** Referenced until closed, because a garbage-collected notification emits no click. */
 const shown = new Set<Notification>()
 
 export function notify(text: { readonly title: string; readonly body: string }, onClick: () => void): void {

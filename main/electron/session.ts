@@ -5,7 +5,7 @@ import type { PageRequest } from '../desktop/api-proxy.ts'
 export const serveScheme = (scheme: string, handler: (request: PageRequest) => Promise<Response>): void =>
   protocol.handle(scheme, (request) => handler(request))
 
-/** Both handlers: one is asked when a page requests, the other whenever it merely looks. */
+/** Sets the handlers for permission requests and permission checks, and denies all devices. */
 export function setPermissions(allows: (permission: string, origin: string) => boolean): void {
   const { defaultSession } = session
   defaultSession.setPermissionRequestHandler((_contents, permission, done, details) => {

@@ -9,13 +9,13 @@ export interface ConsoleWindow {
   load(url: string): void
   readonly toFront: () => void
   readonly hide: () => void
-  /** Somebody closes it; the event can be prevented. */
+  /** Called when the user closes the window. The event can be prevented. */
   onClose(listener: (event: Pick<Event, 'preventDefault'>) => void): void
-  /** The page does not want to be left, be it for another one or because the window closes; prevented, the event lets it go. */
+  /** Called when the page blocks a navigation or close. Preventing the event lets the page unload. */
   onHeld(listener: (event: Pick<Event, 'preventDefault'>) => void): void
-  /** Answers which button was clicked; until then the app stands still. */
+  /** Shows a blocking dialog, and returns the index of the clicked button. */
   ask(question: MessageBoxSyncOptions): number
-  /** It has the person's attention: nothing needs to be told beside it. */
+  /** Returns whether the window has focus. */
   isLookedAt(): boolean
 }
 
@@ -24,7 +24,7 @@ export interface NavigationEvent {
   preventDefault(): void
 }
 
-/** The one window. `guard` stops what must not be loaded; no link opens a window, it is given to `onLink`. */
+/** Opens the main window. `guard` filters navigation. Links never open a window; they are passed to `onLink`. */
 export function openWindow(
   options: BrowserWindowConstructorOptions,
   guard: (event: NavigationEvent) => void,

@@ -47,7 +47,7 @@ function modeOf(stat: { mode: number; isDirectory(): boolean; isSymbolicLink(): 
 
 /** One member's header of an `ar` archive: fixed columns, decimal, octal mode. */
 export function arHeader(name: string, size: number): Buffer {
-  if (name.length > 16) throw new Error(`a member's name has at most 16 letters: ${name}`)
+  if (name.length > 16) throw new Error(`Archive member name ${name} is longer than 16 characters.`)
   const columns = [name.padEnd(16), '0'.padEnd(12), '0'.padEnd(6), '0'.padEnd(6), '100644'.padEnd(8)]
   return Buffer.from(`${columns.join('')}${String(size).padEnd(10)}\`\n`, 'latin1')
 }

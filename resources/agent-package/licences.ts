@@ -20,7 +20,7 @@ async function licenceOf(folder: string): Promise<string> {
   }
   const files = (await readdir(folder)).filter((file) => licenceFile.test(file)).sort()
   const texts = await Promise.all(files.map((file) => readFile(path.join(folder, file), 'utf8')))
-  if (!license && !texts.length) throw new Error(`${name} ${version} is shipped but states no licence`)
+  if (!license && !texts.length) throw new Error(`${name} ${version} is bundled but declares no licence.`)
   const head = `${name} ${version}${license ? ` (${license})` : ''}`
   return `${head}\n${'='.repeat(head.length)}\n\n${texts.map((text) => `${text.trim()}\n`).join('\n')}`
 }

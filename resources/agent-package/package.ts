@@ -31,7 +31,7 @@ export interface Packed {
   readonly deb: string
 }
 
-/** Makes the agent's packages in `outDir`, for each architecture whose Node is installed, and returns their paths. */
+/** Builds the agent's packages in `outDir` for each architecture whose Node.js is installed, and returns their paths. */
 export async function packageAgent(
   outDir: string,
   keyFile?: string,
@@ -39,7 +39,10 @@ export async function packageAgent(
   version: string = manifest.version,
 ): Promise<{ files: string[]; packed: Packed[]; key: KeyObject }> {
   const { key, made } = await signingKey(keyFile, path.join(root, '.submarine/release-key.pem'))
-  if (made) say('A signing key was made: .submarine/release-key.pem. Keep it; --key FILE gives another.')
+  if (made)
+    say(
+      'Created the signing key .submarine/release-key.pem. Back it up, or use --key FILE to sign with another key.',
+    )
   const staging = path.join(outDir, 'agent-staging')
   await rm(staging, { recursive: true, force: true })
   const common = path.join(staging, 'common')
@@ -47,7 +50,7 @@ export async function packageAgent(
   const packed: Packed[] = []
   for (const architecture of architectures) {
     if (!existsSync(path.join(modules, architecture.node))) {
-      say(`Not made for ${architecture.name}: ${architecture.node} is not installed here.`)
+      say(`Skipping ${architecture.name}: ${architecture.node} is not installed.`)
       continue
     }
     const tree = path.join(staging, architecture.name)
@@ -170,7 +173,7 @@ async function stageData(data: string, tree: string): Promise<void> {
     await readFile(path.join(tree, 'LICENSE'), 'utf8'),
     await readFile(path.join(tree, 'LICENCES.txt'), 'utf8'),
   ]
-  await writeFile(to(`${doc}/copyright`), `${own}\nParts of other people:\n\n${others}`)
+  await writeFile(to(`${doc}/copyright`), `${own}\nThird-party licences:\n\n${others}`)
 }
 
 async function stageControl(
@@ -210,11 +213,12 @@ Recommends: git
 Suggests: docker.io | docker-ce
 Section: science
 Priority: optional
-Description: agent and command line of a submarine-docker-cluster
- One agent on every host makes a cluster of them that runs experiments in
- containers: a queue, GPUs, logs, metrics and files, with no master.
+Description: agent and CLI for submarine-docker-cluster
+ Turns Linux hosts into a cluster that runs experiments in containers, with
+ job queues, GPU scheduling, logs, metrics and artifacts. Every host runs the
+ same agent; there is no dedicated master.
  .
- Nothing is started before the host makes a cluster or joins one.
+ The agent is not started until it is configured to create or join a cluster.
 `
 
 const digest = (algorithm: string, content: Buffer): string =>

@@ -24,7 +24,7 @@ it('a release takes the installers of its own version, and names those it leaves
     ['win-x64', 'x64.exe'],
     ['linux-x64', 'x86_64.AppImage'],
   ])
-  expect(said).toEqual([expect.stringContaining('submarine-console_0.1.0_amd64.deb is not 0.2.0')])
+  expect(said).toEqual([expect.stringContaining('submarine-console_0.1.0_amd64.deb: expected version 0.2.0')])
   expect(await installersIn(path.join(folder, 'none'), '0.2.0', () => undefined)).toEqual([])
   await rm(folder, { recursive: true })
 })

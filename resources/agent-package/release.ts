@@ -10,7 +10,7 @@ import { ReleaseManifest } from '../../contract/cluster/upgrade.ts'
 import { root } from './code.ts'
 import { packageAgent } from './package.ts'
 
-/** The oldest version that this one can follow in one group: it reads all that older ones wrote. */
+/** The oldest version that can be upgraded to this one. */
 const upgradesFrom = '0.1.0'
 /** Installers of the console as electron-builder.yml names them. */
 const installer = /^submarine-console_(?<version>[^_]+)_(?!\w+_portable\.)\w+\.(?:AppImage|deb|exe|dmg)$/
@@ -22,7 +22,7 @@ export interface ReleaseOptions {
   readonly say?: (line: string) => void
 }
 
-/** One signed file with all that a cluster needs to become this version; returns its path. */
+/** Builds the signed release archive that upgrades a cluster to this version, and returns its path. */
 export async function packageRelease(options: ReleaseOptions): Promise<string> {
   const { outDir, keyFile, version = manifest.version, say = console.log } = options
   const { packed, key } = await packageAgent(outDir, keyFile, say, version)
@@ -62,7 +62,7 @@ export async function packageRelease(options: ReleaseOptions): Promise<string> {
   return file
 }
 
-/** Of this version alone: an older one would be offered as what it is not. */
+/** Returns the desktop installers of this version. Others are skipped, or they would be offered under the wrong version. */
 export async function installersIn(folder: string, version: string, say: (line: string) => void) {
   if (!existsSync(folder)) return []
   const found = (await readdir(folder)).sort().flatMap((name) => {
@@ -70,7 +70,8 @@ export async function installersIn(folder: string, version: string, say: (line: 
     return of === undefined ? [] : [{ name, of }]
   })
   for (const { name, of } of found)
-    if (of !== version) say(`Left out: ${name} is not ${version}. \`npm run package:console\` makes it anew.`)
+    if (of !== version)
+      say(`Skipping ${name}: expected version ${version}. Rebuild it with \`npm run package:console\`.`)
   return found
     .filter(({ of }) => of === version)
     .map(({ name }) => ({

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 
-/** The key that signs: the given one, else one made once at `fallback` and used from then on. */
+/** Returns the given signing key, or else the one at `fallback`, which is generated on first use. */
 export async function signingKey(
   given: string | undefined,
   fallback: string,
@@ -21,7 +21,7 @@ export async function signingKey(
   const key = createPrivateKey(await readFile(file))
   if (key.asymmetricKeyType !== 'ed25519')
     throw new Error(
-      `${file} is a key of the kind ${key.asymmetricKeyType}: it must be Ed25519 (openssl genpkey -algorithm ed25519)`,
+      `${file} has key type ${key.asymmetricKeyType}, but Ed25519 is required. Create one with: openssl genpkey -algorithm ed25519`,
     )
   return { key, made }
 }
@@ -33,6 +33,6 @@ export async function signFile(file: string, key: KeyObject): Promise<string> {
   return `${file}.sig`
 }
 
-/** What others check signatures with. */
+/** Returns the public key (PEM) that verifies the signatures. */
 export const publicPem = (key: KeyObject): string =>
   createPublicKey(key).export({ type: 'spki', format: 'pem' }).toString()

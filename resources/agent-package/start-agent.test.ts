@@ -76,7 +76,9 @@ describe('start-agent', () => {
     for (let times = 0; times < 4; times++) outs.push((await start()).out.split(' ')[0] ?? '')
     expect(outs).toEqual(['2.0.0', '2.0.0', '2.0.0', '1.10.0'])
     expect(await readlink(inVersions('current'))).toBe('1.10.0')
-    expect(await textOf('failed')).toBe('2.0.0\nit ended 3 times before it had caught up with the cluster\n')
+    expect(await textOf('failed')).toBe(
+      '2.0.0\nthe agent exited 3 times before catching up with the cluster\n',
+    )
     expect([await textOf('trial'), await textOf('starts')]).toEqual([undefined, undefined])
   })
 
@@ -104,7 +106,7 @@ describe('start-agent', () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'exec sleep 600')
     await onTrial('2.0.0')
     await start({ SUBMARINE_TRIAL_SECONDS: '1' })
-    expect(await textOf('failed')).toBe('2.0.0\nit had not caught up with the cluster after 1 s\n')
+    expect(await textOf('failed')).toBe('2.0.0\nthe agent did not catch up with the cluster within 1 s\n')
     expect((await start()).out).toMatch(/^1\.9\.0 /)
   })
 

@@ -44,7 +44,7 @@ const { values, positionals } = parseArgs({
     category: text,
   },
 })
-if (values.t !== 'deb') throw new Error(`dpkg-deb makes no ${values.t}`)
+if (values.t !== 'deb') throw new Error(`Unsupported package type ${values.t}. Only deb is supported.`)
 
 const root = mkdtempSync(path.join(tmpdir(), 'submarine-deb-'))
 try {

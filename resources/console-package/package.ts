@@ -54,7 +54,7 @@ export async function packageConsole(options: ConsolePackageOptions): Promise<st
   for (const stream of [builder.stdout, builder.stderr])
     stream.setEncoding('utf8').on('data', (text: string) => said.push(text))
   const [code] = (await once(builder, 'close')) as [number | null]
-  if (code !== 0) throw new Error(`electron-builder ended with ${code}:\n${said.join('')}`)
+  if (code !== 0) throw new Error(`electron-builder exited with code ${code}:\n${said.join('')}`)
   const made = await readdir(outDir)
   return made
     .filter((name) => /\.(deb|AppImage|gz|exe|dmg|zip)$|-unpacked$/.test(name))
@@ -85,7 +85,7 @@ if (import.meta.main) {
   })
   const arch = values.arch === 'arm64' ? 'arm64' : 'x64'
   const binary = findElectron(process.env, modules)
-  if (!binary) console.log(`${howToGetElectron}\n\nelectron-builder tries to download it now.`)
+  if (!binary) console.log(`${howToGetElectron}\n\nelectron-builder will now try to download it.`)
   const electron = binary && arch === process.arch ? path.dirname(binary) : undefined
   const { files } = await packageAgent(path.join(root, 'dist'), values.key)
   const agents = files.filter((file) => !/\.deb(\.sig)?$/.test(file))

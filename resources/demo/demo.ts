@@ -21,7 +21,7 @@ const say = (text = '') => process.stderr.write(`${text}\n`)
 async function main(args: readonly string[]): Promise<number> {
   const unknown = args.filter((arg) => arg !== '--once')
   if (unknown.length) {
-    say(`unknown argument: ${unknown.join(' ')}\nusage: npm run demo [-- --once]`)
+    say(`Unknown argument: ${unknown.join(' ')}\nUsage: npm run demo [-- --once]`)
     return 2
   }
   await mkdir(folder, { recursive: true })
@@ -35,9 +35,9 @@ async function main(args: readonly string[]): Promise<number> {
 }
 
 function alreadyRunning({ address, user, password, pid }: Running): number {
-  say(`The demo is running already (pid ${pid}).`)
-  if (address) say(`  Console   ${address}\n  Sign in   ${user} / ${password}`)
-  say(`Stop it with Ctrl-C in its terminal, or: kill ${pid}`)
+  say(`The demo is already running (PID ${pid}).`)
+  if (address) say(`  Console   ${address}\n  Login     ${user} / ${password}`)
+  say(`Stop it with Ctrl-C in its terminal, or run: kill ${pid}`)
   return 1
 }
 
@@ -53,33 +53,38 @@ async function run(once: boolean, tell: (running: Omit<Running, 'pid'>) => Promi
   let fleet: Fleet | undefined
   try {
     say(
-      engine ? `Docker Engine ${engine.version} found.` : 'Tasks run as plain processes, without isolation.',
+      engine
+        ? `Docker Engine ${engine.version} found.`
+        : 'Tasks will run as plain processes, without isolation.',
     )
     fleet = await startFleet({ data, engine, signal: stop.signal, say })
     await tell({ address: fleet.address, user: fleet.user, password: fleet.password })
     const spec = await demoSpec(fleet.client, engine)
     await writeFile(fleet.demoFile, JSON.stringify({ spec }))
-    say(`\n  Console   ${fleet.address}\n  Sign in   ${fleet.user} / ${fleet.password}\n`)
+    say(`\n  Console   ${fleet.address}\n  Login     ${fleet.user} / ${fleet.password}\n`)
     const experiment = await fleet.client.call('experiments.create', { body: spec })
-    say(`Experiment ${experiment.id} submitted; its log:\n`)
+    say(`Submitted experiment ${experiment.id}. Log output:\n`)
     await follow(fleet.client, experiment.id, stop.signal, (line) => say(`  ${line}`))
     stop.signal.throwIfAborted()
     const outcome = await outcomeOf(fleet.client, experiment.id, performance.now() - started)
     say(`\n${outcome.state} on ${outcome.node} after ${outcome.seconds} s, accuracy ${outcome.accuracy}.`)
     const good = outcome.state === 'Succeeded'
     if (!once && !stop.signal.aborted) {
-      say(`\nThe cluster runs until Ctrl-C. From another terminal:\n\n${fleet.cliHints}\n`)
+      say(
+        `\nThe cluster is running. Press Ctrl-C to stop it. Try these commands in another terminal:\n\n${fleet.cliHints}\n`,
+      )
       await stop.promise
     }
-    say('Stopping …')
+    say('Stopping…')
     await fleet.stop()
     fleet = undefined
     if (once) process.stdout.write(`${JSON.stringify(outcome)}\n`)
-    if (!good) say(`The experiment ended as ${outcome.state}: ${outcome.reason ?? 'no reason given'}`)
+    if (!good)
+      say(`The experiment did not succeed (${outcome.state}): ${outcome.reason ?? 'no reason given'}`)
     return good ? 0 : 1
   } catch (error) {
     if (!stop.signal.aborted) throw error
-    say('\nStopped before the experiment had ended.')
+    say('\nStopped before the experiment finished.')
     return interrupted
   } finally {
     await fleet?.stop()
@@ -122,6 +127,6 @@ try {
     for (const { pointer, message } of error.errors ?? []) say(`  ${pointer}: ${message}`)
     say(error.hint || problems[error.code][2])
   }
-  say(`The agents' logs are in ${path.join(folder, 'data')}.`)
+  say(`See the agent logs in ${path.join(folder, 'data')}.`)
   process.exitCode = 1
 }

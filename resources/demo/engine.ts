@@ -12,7 +12,10 @@ export interface Engine {
   readonly language: Language
 }
 
-/** The Docker Engine of this machine with the demo's image in it, or undefined when none answers; `say` is told why. */
+/**
+ * Connects to the local Docker Engine and loads the demo image. If the engine is unavailable, it reports why to `say` and
+ * returns undefined.
+ */
 export async function findEngine(say: (text: string) => void): Promise<Engine | undefined> {
   const host = process.env['DOCKER_HOST']
   if (host && !host.startsWith('unix://')) return undefined
@@ -27,8 +30,8 @@ export async function findEngine(say: (text: string) => void): Promise<Engine | 
     if (!['ENOENT', 'ECONNREFUSED', 'EACCES'].includes(code)) throw error
     say(
       code === 'EACCES'
-        ? `You may not use the Docker Engine at ${socket}: \`sudo usermod -aG docker $USER\` and a new sign-in to this machine change that.`
-        : `No Docker Engine answers at ${socket}.`,
+        ? `Permission denied: cannot access Docker Engine at ${socket}. Run \`sudo usermod -aG docker $USER\`, then log out and log in again.`
+        : `Docker Engine is not running at ${socket}.`,
     )
     return undefined
   }

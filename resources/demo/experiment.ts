@@ -7,7 +7,7 @@ import type { Engine } from './engine.ts'
 
 const folder = path.dirname(fileURLToPath(import.meta.url))
 
-/** The penguin experiment for this cluster: its code uploaded, its command for the language at hand. */
+/** Uploads the demo's code and returns its spec, using Python if it is available and Node.js otherwise. */
 export async function demoSpec(client: Client, engine: Engine | undefined): Promise<ExperimentInput> {
   const language = engine?.language ?? (hasPython() ? 'python' : 'node')
   const script = language === 'python' ? 'train.py' : 'train.mjs'
@@ -15,7 +15,7 @@ export async function demoSpec(client: Client, engine: Engine | undefined): Prom
     script,
     'penguins.csv',
   ]).read()
-  if (!archive) throw new Error('the demo code could not be packed')
+  if (!archive) throw new Error('Failed to archive the demo code.')
   const response = await client.raw('blobs.create', {}, new Uint8Array(archive))
   const { sha256 } = (await response.json()) as { sha256: string }
   return {
@@ -70,7 +70,7 @@ export interface Outcome {
   readonly reason?: string
 }
 
-/** What became of it, read back through the API. */
+/** Reads the experiment's result from the API. */
 export async function outcomeOf(client: Client, id: string, milliseconds: number): Promise<Outcome> {
   const params = { experiment: id }
   const experiment = await client.call('experiments.get', { params })

@@ -12,8 +12,7 @@ import type { Engine } from './engine.ts'
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const names = ['sub-1', 'sub-2', 'sub-3'] as const
 
-/** ms. */
-const awayMs = 60_000
+const restartDelayMs = 60_000
 
 export interface Fleet {
   readonly address: string
@@ -58,17 +57,17 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
   }
   let stopping = false
   /** As a service would start it again, but late enough for people to see that it is missed. */
-  const comeBack = (at: number) =>
+  const restartOnExit = (at: number) =>
     agents[at]?.process.once('exit', () => {
       if (stopping) return
-      say(`Agent ${names[at] ?? ''} has ended. It is started again in a minute.`)
+      say(`Agent ${names[at] ?? ''} exited. Restarting it in one minute.`)
       const start = () => {
         const agent = agents[at]
         if (stopping || !agent || !hasEnded(agent.process)) return
         agents[at] = agent.again()
-        comeBack(at)
+        restartOnExit(at)
       }
-      setTimeout(start, awayMs).unref()
+      setTimeout(start, restartDelayMs).unref()
     })
   try {
     let ports = await freePorts()
@@ -90,15 +89,15 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
       return found()
     })
     const send = failover(agents)
-    const token = await signIn(send, password, signal)
+    const token = await logIn(send, password, signal)
     const client = createClient((url, init) => send(url, authorized(init, token)))
     for (const index of [1, 2]) {
       const join = await client.call('joinTokens.create', {})
       await start(index, ['--join', join.token])
     }
     await allReady(client, signal)
-    for (const at of agents.keys()) comeBack(at)
-    say(`Three agents are one cluster: ${names.join(', ')}.`)
+    for (const at of agents.keys()) restartOnExit(at)
+    say(`Started a cluster of three nodes: ${names.join(', ')}.`)
     const address = `http://localhost:${first.http}`
     return {
       address,
@@ -187,7 +186,7 @@ async function freePorts(): Promise<number[]> {
     const block = Array.from({ length: count }, (_, at) => from + at)
     if (await areFree(block)) return block
   }
-  throw new Error(`no ${count} free ports side by side from 7460 to 8460`)
+  throw new Error(`Cannot find ${count} consecutive free ports between 7460 and 8460.`)
 }
 
 const areFree = async (ports: readonly number[]) => (await Promise.all(ports.map(isFree))).every(Boolean)
@@ -212,7 +211,7 @@ function failover(agents: readonly Agent[]): Send {
       } catch (error) {
         last = error
       }
-    throw new ProblemError('no_leader', 'no agent of the demo answers', { cause: last })
+    throw new ProblemError('no_leader', 'Cannot reach any of the demo agents.', { cause: last })
   }
 }
 
@@ -226,18 +225,18 @@ async function isUp({ name, process }: Agent, signal: AbortSignal): Promise<void
   let said = ''
   const listen = (text: Buffer) => (said += text.toString())
   process.stdout?.on('data', listen)
-  await eventually(signal, `agent ${name} to be up`, () => {
+  await eventually(signal, `agent ${name} to start`, () => {
     if (process.exitCode !== null)
-      throw new Error(`agent ${name} ended with ${process.exitCode}; see its log`)
+      throw new Error(`Agent ${name} exited with code ${process.exitCode}. See its log.`)
     return Promise.resolve(said.includes('"msg":"agent is up"'))
   })
   process.stdout?.off('data', listen)
 }
 
-async function signIn(send: Send, password: string, signal: AbortSignal): Promise<string> {
+async function logIn(send: Send, password: string, signal: AbortSignal): Promise<string> {
   const client = createClient(send)
   let token = ''
-  await eventually(signal, 'the cluster to be formed', async () => {
+  await eventually(signal, 'the cluster to be created', async () => {
     try {
       token = (await client.call('login.create', { body: { user: 'admin', password } })).token
     } catch (error) {
@@ -265,17 +264,18 @@ async function allReady(client: Client, signal: AbortSignal): Promise<void> {
 }
 
 /** A machine that is busy with other things takes long; an agent that ends is noticed at once. */
-const patienceMs = 180_000
+const timeoutMs = 180_000
 
 async function eventually(
   signal: AbortSignal,
   what: string,
   condition: () => Promise<boolean>,
 ): Promise<void> {
-  const deadline = performance.now() + patienceMs
+  const deadline = performance.now() + timeoutMs
   while (!(await condition())) {
     signal.throwIfAborted()
-    if (performance.now() > deadline) throw new Error(`waited ${patienceMs / 1000} s for ${what}`)
+    if (performance.now() > deadline)
+      throw new Error(`Timed out after ${timeoutMs / 1000} s waiting for ${what}.`)
     await new Promise((resolve) => setTimeout(resolve, 100))
   }
 }

@@ -1,7 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 
-/** What a running demo tells a second one. */
+/** The details that a running demo leaves for a second instance. */
 export interface Running {
   readonly pid: number
   readonly address?: string
@@ -13,7 +13,7 @@ export type Claim =
   | { readonly other: Running }
   | { readonly tell: (running: Omit<Running, 'pid'>) => Promise<void>; readonly release: () => Promise<void> }
 
-/** Be the only demo of this folder, or learn how to reach the one that runs. A file left by a killed demo is taken over. */
+/** Locks the demo directory, or returns the details of the demo that is already running. A stale lock is taken over. */
 export async function claim(folder: string, pid = process.pid): Promise<Claim> {
   const file = path.join(folder, 'running.json')
   const write = (running: Running, flag: string) =>

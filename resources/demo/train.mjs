@@ -1,6 +1,6 @@
-// Learns to tell three species of penguins apart by four measurements: train.py in JavaScript, for hosts that
-// have no Python. Needs nothing but Node. It logs every epoch, reports loss and accuracy to the cluster it runs
-// on, and leaves the model in the output folder.
+// Trains a classifier for three penguin species from four measurements. This is train.py in JavaScript, for hosts
+// without Python, and needs only Node.js. It logs every epoch, reports loss and accuracy to the cluster, and saves
+// the model in the output directory.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import http from 'node:http'
 import https from 'node:https'
@@ -16,7 +16,7 @@ function settings(env = process.env) {
   const { values } = parseArgs({
     options: {
       epochs: { type: 'string', default: env.EPOCHS ?? '50' },
-      // Shortest time of an epoch, so that there is something to watch.
+      // Minimum duration of an epoch in seconds, so that you can watch the training.
       'epoch-seconds': { type: 'string', default: env.EPOCH_SECONDS ?? '0.2' },
       'learning-rate': { type: 'string', default: env.LEARNING_RATE ?? '0.0006' },
       seed: { type: 'string', default: env.SEED ?? '3' },
@@ -69,7 +69,7 @@ function load(draw) {
   return { species, training: penguins.slice(0, cut), unseen: penguins.slice(cut) }
 }
 
-/** Mean and deviation of each measurement. */
+/** Mean and standard deviation of each measurement. */
 function scaleOf(penguins) {
   const average = (values) => values.reduce((sum, value) => sum + value, 0) / values.length
   const mean = features.map((_, index) => average(penguins.map(({ x }) => x[index])))
@@ -133,7 +133,7 @@ class Network {
   }
 }
 
-/** Sends metrics to the cluster. Training never fails for it: what cannot be sent now goes with the next. */
+/** Sends metrics to the cluster. A failure never stops the training; unsent points are retried later. */
 class Reporter {
   constructor({
     SUBMARINE_API: api,
@@ -164,7 +164,7 @@ class Reporter {
     } catch (error) {
       this.nextTry = performance.now() + 2000
       if (!this.complained) {
-        console.log(`Metrics cannot be reported to ${this.url}: ${error.message}. Training goes on.`)
+        console.log(`Cannot report metrics to ${this.url}: ${error.message}. Training continues.`)
         this.complained = true
       }
     }
@@ -179,7 +179,7 @@ class Reporter {
         if (reply.statusCode < 300) resolve()
         else reject(new Error(`HTTP ${reply.statusCode}`))
       })
-      request.on('timeout', () => request.destroy(new Error('no answer in 3 s')))
+      request.on('timeout', () => request.destroy(new Error('timed out after 3 s')))
       request.on('error', reject)
       request.end(body)
     })
@@ -195,7 +195,7 @@ const unseen = scaled(penguins.unseen, scale)
 const network = new Network(features.length, hiddenSize, species.length, draw)
 const reporter = new Reporter(process.env)
 const task = process.env.SUBMARINE_TASK ?? '0'
-console.log(`task ${task}: ${training.length} penguins to learn from, ${unseen.length} to be tested on`)
+console.log(`task ${task}: ${training.length} training samples, ${unseen.length} test samples`)
 
 let loss = 0
 let accuracy = 0
@@ -216,4 +216,4 @@ const model = { species, features, ...scale, first: network.first, second: netwo
 const metrics = { epochs: options.epochs, loss, accuracy }
 writeFileSync(path.join(options.output, 'model.json'), `${JSON.stringify(model, null, 2)}\n`)
 writeFileSync(path.join(options.output, 'metrics.json'), `${JSON.stringify(metrics, null, 2)}\n`)
-console.log(`accuracy ${accuracy.toFixed(4)} on penguins it had not seen`)
+console.log(`accuracy ${accuracy.toFixed(4)} on the test set`)

@@ -1,7 +1,7 @@
-"""Learns to tell three species of penguins apart by four measurements.
+"""Trains a classifier for three penguin species from four measurements.
 
-Needs nothing but Python's standard library: a network with one hidden layer, written out. It logs every epoch,
-reports loss and accuracy to the cluster it runs on, and leaves the model in the output folder.
+The network has one hidden layer and uses only Python's standard library. The script logs every epoch,
+reports loss and accuracy to the cluster, and saves the model in the output directory.
 """
 
 import argparse
@@ -25,7 +25,7 @@ def settings():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--epochs", type=int, default=int(env("EPOCHS", "50")))
     parser.add_argument("--epoch-seconds", type=float, default=float(env("EPOCH_SECONDS", "0.2")),
-                        help="shortest time of an epoch, so that there is something to watch")
+                        help="minimum duration of an epoch in seconds, so that you can watch the training")
     parser.add_argument("--learning-rate", type=float, default=float(env("LEARNING_RATE", "0.0006")))
     parser.add_argument("--seed", type=int, default=int(env("SEED", "3")))
     parser.add_argument("--output", type=Path, default=Path(env("SUBMARINE_OUTPUT", "/output")))
@@ -64,7 +64,7 @@ def load(draw):
 
 
 def scale_of(penguins):
-    """Mean and deviation of each measurement."""
+    """Mean and standard deviation of each measurement."""
     columns = list(zip(*(x for x, _ in penguins)))
     mean = [sum(column) / len(column) for column in columns]
     deviation = [math.sqrt(sum((v - m) ** 2 for v in column) / len(column)) for column, m in zip(columns, mean)]
@@ -108,7 +108,7 @@ class Network:
 
 
 class Reporter:
-    """Sends metrics to the cluster. Training never fails for it: what cannot be sent now goes with the next."""
+    """Sends metrics to the cluster. A failure never stops the training; unsent points are retried later."""
 
     def __init__(self):
         api, experiment = os.environ.get("SUBMARINE_API"), os.environ.get("SUBMARINE_EXPERIMENT_ID")
@@ -131,7 +131,7 @@ class Reporter:
             return
         body = json.dumps({"points": self.waiting}).encode()
         try:
-            # The cluster is near: no proxy, and trust in its own certificate authority.
+            # Connect directly, without a proxy, and trust the cluster's CA.
             context = ssl.create_default_context(cafile=os.environ.get("SUBMARINE_CA") or None)
             handlers = urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)
             request = urllib.request.Request(self.url, data=body, headers=self.headers, method="POST")
@@ -140,7 +140,7 @@ class Reporter:
         except (OSError, ValueError, HTTPException) as error:
             self.next_try = time.monotonic() + 2
             if not self.complained:
-                print(f"Metrics cannot be reported to {self.url}: {error}. Training goes on.", flush=True)
+                print(f"Cannot report metrics to {self.url}: {error}. Training continues.", flush=True)
                 self.complained = True
 
 
@@ -153,7 +153,7 @@ def main():
     network = Network(len(FEATURES), HIDDEN, len(species), draw)
     reporter = Reporter()
     task = os.environ.get("SUBMARINE_TASK", "0")
-    print(f"task {task}: {len(training)} penguins to learn from, {len(unseen)} to be tested on", flush=True)
+    print(f"task {task}: {len(training)} training samples, {len(unseen)} test samples", flush=True)
 
     loss = accuracy = 0.0
     for epoch in range(1, options.epochs + 1):
@@ -172,7 +172,7 @@ def main():
     metrics = {"epochs": options.epochs, "loss": loss, "accuracy": accuracy}
     (options.output / "model.json").write_text(json.dumps(model, indent=2) + "\n")
     (options.output / "metrics.json").write_text(json.dumps(metrics, indent=2) + "\n")
-    print(f"accuracy {accuracy:.4f} on penguins it had not seen", flush=True)
+    print(f"accuracy {accuracy:.4f} on the test set", flush=True)
 
 
 if __name__ == "__main__":

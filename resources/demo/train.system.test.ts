@@ -103,7 +103,7 @@ describe.each([
       expect(epochs[0]).toMatch(/^epoch {3}1\/50 {2}loss \d\.\d{4} {2}accuracy [01]\.\d{4}$/)
       for (const [index, loss] of losses.slice(1).entries()) expect(loss).toBeLessThan(losses[index]!)
 
-      const accuracy = Number(/^accuracy (\S+) on penguins it had not seen$/.exec(lines.at(-1)!)?.[1])
+      const accuracy = Number(/^accuracy (\S+) on the test set$/.exec(lines.at(-1)!)?.[1])
       expect(accuracy).toBeGreaterThan(0.9)
       const metrics = (await written('metrics.json')) as { accuracy: number }
       expect(metrics).toMatchObject({ epochs: 50 })
@@ -133,7 +133,7 @@ describe.each([
         expect(value).toBeGreaterThan(0)
         expect(new Date(time).toISOString()).toBe(time)
       }
-      expect(lines.filter((line) => line.includes('cannot be reported'))).toHaveLength(1)
+      expect(lines.filter((line) => line.includes('Cannot report metrics'))).toHaveLength(1)
     })
 
     test("trusts the cluster's own certificate authority", async () => {
@@ -144,7 +144,7 @@ describe.each([
       const env = { EPOCHS: '1', SUBMARINE_API: `https://127.0.0.1:${port}`, SUBMARINE_EXPERIMENT_ID: 'e-1' }
       const refused = await train(env)
       expect(received).toEqual([])
-      expect(refused.join('\n')).toMatch(/cannot be reported.*certificate/i)
+      expect(refused.join('\n')).toMatch(/Cannot report metrics.*certificate/i)
       await train({ ...env, SUBMARINE_CA: ca })
       expect(received).toHaveLength(1)
       server.close()
@@ -154,7 +154,7 @@ describe.each([
       // Port 9 discards, where anything listens there at all.
       const api = { SUBMARINE_API: 'http://127.0.0.1:9', SUBMARINE_EXPERIMENT_ID: 'e-1' }
       const lines = await train({ ...api, SUBMARINE_CA: '/no/such/file' })
-      expect(lines.filter((line) => line.includes('cannot be reported'))).toHaveLength(1)
+      expect(lines.filter((line) => line.includes('Cannot report metrics'))).toHaveLength(1)
       expect(await written('metrics.json')).toMatchObject({ epochs: 50 })
     })
   })

@@ -16,8 +16,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: submarine, instance: b }
             exp_annotations:
-              summary: 'The agent b does not answer'
-              description: 'Its tasks go on, but nothing new starts there. On that host: systemctl status submarine, or look at its log.'
+              summary: 'Agent b is down'
+              description: 'Its running tasks continue, but no new tasks start on it. Run systemctl status submarine on that host, or check the agent log.'
       - { eval_time: 2m, alertname: SubmarineNoLeader, exp_alerts: [] }
       - eval_time: 3m
         alertname: SubmarineNoLeader
@@ -25,9 +25,9 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: 'The cluster has no leader'
-              description: 'Nothing can be submitted or changed. A majority of the voters must run and reach each other.'
+              description: 'Submissions and changes are rejected. A majority of the voters must be running and able to reach each other.'
 
-  - name: a leader that is known to one of two is a leader
+  - name: one of two agents knows the leader
     interval: 15s
     input_series:
       - { series: 'submarine_raft_has_leader{instance="a"}', values: '1x40' }
@@ -35,7 +35,7 @@ tests:
     alert_rule_test:
       - { eval_time: 5m, alertname: SubmarineNoLeader, exp_alerts: [] }
 
-  - name: leaders that come and go, and a slow disk
+  - name: frequent leader changes, and a slow disk
     interval: 1m
     input_series:
       - { series: 'submarine_raft_leader_changes_seen_total{instance="a"}', values: '0x9 0+1x30' }
@@ -50,17 +50,17 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: 'The leader changed 30 times in half an hour'
-              description: 'Disks that sync slowly or a network that drops packets are the usual reasons; see the panels of Raft.'
+              summary: 'The leader changed 30 times in 30 minutes'
+              description: 'The usual causes are slow disk syncs and packet loss. See the Raft panels of the dashboard.'
       - eval_time: 20m
         alertname: SubmarineLogSyncSlow
         exp_alerts:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
-              summary: 'Writing the log of a takes 300ms'
-              description: 'Its disk is too slow or too busy; every change of the cluster waits for it.'
+              summary: 'Raft log syncs on a take 300ms'
+              description: 'The disk is too slow or too busy. This delays every change to the cluster.'
 
-  - name: a node that is silent, a disk that fills up
+  - name: an unreachable node, and a full disk
     interval: 15s
     input_series:
       - { series: 'submarine_cluster_node_ready{instance="a", node="node-1", name="gpu1"}', values: '1x40' }
@@ -75,17 +75,17 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: a, node: node-2, name: gpu2 }
             exp_annotations:
-              summary: 'Node gpu2 does not answer the leader'
-              description: 'Tasks there keep their places until it returns, unless their loss policy says otherwise. If the host is off for certain: submarine node confirm-down gpu2'
+              summary: 'Node gpu2 is unreachable'
+              description: 'Its tasks stay assigned to it until it returns, unless their loss policy says otherwise. If you are sure that the host is off, run: submarine node confirm-down gpu2'
       - eval_time: 8m
         alertname: SubmarineDiskLow
         exp_alerts:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
               summary: 'The disk of b is nearly full'
-              description: 'The node takes no new work below its floor.'
+              description: 'The node accepts no new tasks while its free space is below the minimum.'
 
-  - name: a GPU that is held and idle, and one that works until it breaks
+  - name: an allocated but idle GPU, and a GPU that fails
     interval: 1m
     input_series:
       - { series: 'submarine_gpu_held{instance="a", gpu="GPU-1"}', values: '1x150' }
@@ -100,17 +100,17 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: a, gpu: GPU-2 }
             exp_annotations:
-              summary: 'GPU GPU-2 at a is sick'
-              description: 'It is not given to tasks, and the task on it has failed. submarine node get says what is wrong with it.'
+              summary: 'GPU GPU-2 on a is unhealthy'
+              description: 'The GPU is excluded from scheduling, and any task that was using it has failed. Run submarine node get for details.'
       - eval_time: 130m
         alertname: SubmarineGpuHeldButIdle
         exp_alerts:
           - exp_labels: { severity: info, instance: a, gpu: GPU-1 }
             exp_annotations:
-              summary: 'GPU GPU-1 at a is held and does nothing'
-              description: 'The task that holds it may have finished its work, or never found the GPU.'
+              summary: 'GPU GPU-1 on a is allocated but idle'
+              description: 'Its task may have finished computing, or may not have detected the GPU.'
 
-  - name: work that waits while nobody plans
+  - name: pending jobs while the scheduler is not running
     interval: 1m
     input_series:
       - {
@@ -129,12 +129,12 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: 'Work waits and the planner does not run'
-              description: 'The leader looks at the queue at least every few seconds. Its log says what keeps it.'
+              summary: 'Jobs are pending but the scheduler is not running'
+              description: 'The scheduler normally runs every few seconds. Check the agent log on the leader.'
       - eval_time: 30m
         alertname: SubmarineWaitsLong
         exp_alerts:
           - exp_labels: { severity: info, queue: default }
             exp_annotations:
-              summary: 'Something in queue default waits for 1d 1h 0m 0s'
-              description: 'submarine experiment why ID says for what.'
+              summary: 'A job in queue default has been pending for 1d 1h 0m 0s'
+              description: 'Run submarine experiment why ID to see the pending reason.'

@@ -1,7 +1,7 @@
-# Prometheus watching a cluster. What to change: the three targets (every agent, by the address that
-# `submarine node list` shows), and the two files, made by
-#   curl --insecure https://HOST:7460/api/v2/ca.pem > /etc/prometheus/submarine-ca.pem    (compare its fingerprint)
-#   submarine cluster monitor-token                                     > its token into /etc/prometheus/submarine.token
+# Example Prometheus configuration. Replace the targets with the address of every agent (see `submarine node list`),
+# and create the CA and token files:
+#   curl --insecure https://HOST:7460/api/v2/ca.pem > /etc/prometheus/submarine-ca.pem    (verify its fingerprint)
+#   submarine cluster monitor-token                     (save the token in /etc/prometheus/submarine.token)
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -6,9 +6,10 @@ import { Fleet } from './fleet.ts'
 import { killDuringGangs, wrongGangs } from './gangs.ts'
 import { describeReport, keep } from './report.ts'
 
-const USAGE = `npm run chaos -- [--minutes 10] [--seed S] [--agents 3|5] [--out DIR]   faults for so long
-npm run chaos -- --once [--seed S] [--agents 3|5]                       each kind of fault once
-npm run chaos -- --gangs 100                                            the leader killed at so many points of a gang's placement`
+const USAGE = `Usage:
+  npm run chaos -- [--minutes 10] [--seed S] [--agents 3|5] [--out DIR]   Inject random faults for this duration
+  npm run chaos -- --once [--seed S] [--agents 3|5]                       Inject each kind of fault once
+  npm run chaos -- --gangs N                                              Kill the leader at N points during gang placement`
 
 const { values } = readArguments(USAGE, {
   minutes: { type: 'string', default: '10' },
@@ -21,11 +22,11 @@ const { values } = readArguments(USAGE, {
 
 function readOptions(): ChaosOptions {
   const agents = Number(values.agents)
-  if (agents !== 3 && agents !== 5) return misused(`--agents is 3 or 5, not ${values.agents}`, USAGE)
+  if (agents !== 3 && agents !== 5) return misused(`--agents must be 3 or 5, not ${values.agents}.`, USAGE)
   const minutes = Number(values.minutes)
-  if (!(minutes > 0)) return misused(`--minutes is a number above 0, not ${values.minutes}`, USAGE)
+  if (!(minutes > 0)) return misused(`--minutes must be a positive number, not ${values.minutes}.`, USAGE)
   const seed = values.seed === undefined ? randomInt(1e9) : Number(values.seed)
-  if (!Number.isSafeInteger(seed)) return misused(`--seed is a whole number, not ${values.seed}`, USAGE)
+  if (!Number.isSafeInteger(seed)) return misused(`--seed must be an integer, not ${values.seed}.`, USAGE)
   const say = (line: string) => console.log(line)
   return { agents, seed, say, ...(values.once ? {} : { seconds: minutes * 60 }) }
 }
@@ -36,7 +37,7 @@ else await runFaults()
 /** Over the first 60 ms, in which all of it happens on an idle machine. */
 async function runGangs(points: number) {
   if (!Number.isSafeInteger(points) || points < 1)
-    return misused(`--gangs is a whole number from 1 on, not ${values.gangs}`, USAGE)
+    return misused(`--gangs must be a positive integer, not ${values.gangs}.`, USAGE)
   const outcomes = await killDuringGangs(points, 60, (line) => console.log(line))
   const wrong = wrongGangs(outcomes)
   const times = outcomes.map(({ resumed }) => resumed).toSorted((a, b) => a - b)
@@ -61,7 +62,7 @@ async function runFaults() {
     const text = describeReport(report)
     console.log(text)
     if (report.verdict !== 'ok') {
-      console.log(`kept in ${await keep(fleet, report, values.out)}\nagain: ${repeat}`)
+      console.log(`Report saved in ${await keep(fleet, report, values.out)}\nTo reproduce: ${repeat}`)
       process.exitCode = 1
     }
   } finally {

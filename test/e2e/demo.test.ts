@@ -112,7 +112,7 @@ describe('the demo', () => {
   describe('without a Docker Engine', () => {
     it('runs its experiment as a process, once, and leaves nothing running', async () => {
       const demo = new Demo(['--once'], noEngine)
-      await demo.says(/(Three agents are one cluster)/)
+      await demo.says(/(Started a cluster of three nodes)/)
       expect((await leftovers()).length).toBeGreaterThanOrEqual(3)
       expect(await demo.ended(), demo.stderr).toBe(0)
       expect(outcomeOf(demo)).toEqual(good('process'))
@@ -123,11 +123,11 @@ describe('the demo', () => {
     it('tells a second one where the first is, and ends all on Ctrl-C, also what an agent that was killed left running', async () => {
       const first = new Demo([], noEngine)
       const address = await first.says(/Console +(http:\/\/localhost:\d+)/)
-      const login = await first.says(/Sign in +(admin \/ \S+)/)
+      const login = await first.says(/Login +(admin \/ \S+)/)
       const second = new Demo(['--once'], noEngine)
       expect(await second.ended()).toBe(1)
       expect(second.stdout).toBe('')
-      expect(second.stderr).toContain('running already')
+      expect(second.stderr).toContain('already running')
       expect(second.stderr).toContain(address)
       expect(second.stderr).toContain(login)
 
@@ -140,7 +140,7 @@ describe('the demo', () => {
       expect(session.ok).toBe(true)
       expect(await (await fetch(`${address}/`)).text()).toContain('<script type="module"')
 
-      await first.says(/(The cluster runs until Ctrl-C)/)
+      await first.says(/(Press Ctrl-C to stop it)/)
       const { token } = (await session.json()) as { token: string }
       await killUnderTask(address, token)
       first.interrupt()
@@ -154,7 +154,7 @@ describe('the demo', () => {
       await demo.says(/(epoch)/)
       demo.interrupt()
       expect(await demo.ended(), demo.stderr).toBe(130)
-      expect(demo.stderr).toContain('Stopped before the experiment had ended.')
+      expect(demo.stderr).toContain('Stopped before the experiment finished.')
       expect(demo.stdout).toBe('')
       expect(await leftovers()).toEqual([])
     })

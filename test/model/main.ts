@@ -4,8 +4,8 @@ import { profiles } from './profiles.ts'
 import { Search, type Report } from './search.ts'
 
 const usage = `Usage: npm run model -- [--states N] [--profile NAME] [--json]
-Searches all states of three members of the real core, within the bounds of each profile, until N distinct states
-are found altogether (default 3,000,000; about 100 MB per million). Profiles: ${Object.keys(profiles).join(', ')}.`
+Model-check the Raft core with three members, within the bounds of each profile. Stops after N distinct states
+in total (default: 3,000,000; about 100 MB of memory per million). Profiles: ${Object.keys(profiles).join(', ')}.`
 
 const { values } = readArguments(usage, {
   states: { type: 'string', default: '3000000' },
@@ -29,14 +29,14 @@ function summary(name: string, r: Report, seconds: number): string {
 async function main(): Promise<number> {
   const wanted = Number(values.states)
   if (!Number.isSafeInteger(wanted) || wanted < 1)
-    return misused(`--states is a positive whole number, not ${values.states}.`, usage)
+    return misused(`--states must be a positive integer, not ${values.states}.`, usage)
   const names = values.profile === undefined ? Object.keys(profiles) : [values.profile]
   const core = await loadCore(JSON.parse(values.edits) as Edit[])
   const reports: Record<string, Report> = {}
   let left = wanted
   for (const [i, name] of names.entries()) {
     const bounds = profiles[name]
-    if (!bounds) return misused(`There is no profile "${name}".`, usage)
+    if (!bounds) return misused(`Unknown profile "${name}".`, usage)
     const begin = performance.now()
     const report = new Search(core, { ...bounds, states: Math.ceil(left / (names.length - i)) }).run()
     left -= report.states

@@ -145,7 +145,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
   it('runs a first experiment with no network but its own, and then whatever one likes', async () => {
     const demo = await submarine('demo')
     expect(demo.code, demo.stderr).toBe(0)
-    expect(demo.stdout).toMatch(/accuracy 0\.9\d* on penguins it had not seen/)
+    expect(demo.stdout).toMatch(/accuracy 0\.9\d* on the test set/)
     const run = ['run', '--image', 'submarine-demo:node', '--cpu', '0.1', '--memory', '64Mi', '--no-upload']
     const ended = await submarine(...run, '--', 'sh', '-c', 'echo "from a bare host"; exit 7')
     expect(ended).toMatchObject({ code: 7, stdout: expect.stringContaining('from a bare host') })
@@ -180,7 +180,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     expect(cleaned.code, cleaned.stderr).toBe(0)
     await host.put(deb, '/root/agent.deb')
     const install = () => host.run('dpkg --install /root/agent.deb')
-    expect(await install()).toContain('nothing was started')
+    expect(await install()).toContain('the agent has not been started')
     const settings = [
       'FIRST_START="--create --cluster-name packaged"',
       `OPTIONS="--advertise ${host.address}:7460"`,
@@ -205,7 +205,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     )
     await host.run('dpkg --remove submarine-agent')
     expect(await host.run('systemctl is-active submarine; pgrep -f lib/[s]ubmarine; true')).toBe('inactive\n')
-    expect(await host.run('dpkg --purge submarine-agent')).toContain('KEPT in /var/lib/submarine')
+    expect(await host.run('dpkg --purge submarine-agent')).toContain('/var/lib/submarine was NOT deleted')
     expect(await host.run('ls -d /etc/submarine /var/lib/submarine 2>/dev/null || true')).toBe(
       '/var/lib/submarine\n',
     )

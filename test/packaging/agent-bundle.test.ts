@@ -132,7 +132,7 @@ describe('the agent as a bundle', () => {
     const at = (name: string) => path.join(root, name)
     expect(await dpkg('--install', deb)).toMatchObject({
       code: 0,
-      out: expect.stringContaining('nothing was started'),
+      out: expect.stringContaining('the agent has not been started'),
     })
     const version = await run(at('usr/bin/submarine'), ['--version'])
     expect(version.code).toBe(0)
@@ -158,7 +158,7 @@ describe('the agent as a bundle', () => {
     ])
     expect(await dpkg('--purge', 'submarine-agent')).toMatchObject({
       code: 0,
-      out: expect.stringContaining('KEPT'),
+      out: expect.stringContaining('was NOT deleted'),
     })
     expect([existsSync(at('etc/submarine')), existsSync(at('var/lib/submarine'))]).toEqual([false, true])
   })

@@ -280,7 +280,7 @@ describe('a rolling upgrade', () => {
     await client.call('upgrade.start', { body: { version: newer } })
     expect(await settled()).toMatchObject({
       state: 'failed',
-      message: expect.stringContaining('it ended 3 times before it had caught up') as string,
+      message: expect.stringContaining('the agent exited 3 times before catching up') as string,
     })
     expect((await versions()).every((version) => version !== newer)).toBe(true)
     const { items } = await client.call('events.list', {})

@@ -5,9 +5,10 @@ import { runSeeds } from './pool.ts'
 import { runSeed } from './run.ts'
 import { Summary, reproduce } from './summary.ts'
 
-const USAGE = `npm run sim -- --seeds N [--from S] [--workers W]   N seeds
-npm run sim -- --seed S [--trace]                   one seed again, with every event
-npm run sim -- --mutations [NAME…] [--seeds N]      known bugs, each simulated until a seed shows it`
+const USAGE = `Usage:
+  npm run sim -- --seeds N [--from S] [--workers W]   Simulate N seeds
+  npm run sim -- --seed S [--trace]                   Replay one seed; --trace prints every event
+  npm run sim -- --mutations [NAME…] [--seeds N]      Inject each known bug and simulate until a seed detects it`
 
 const { values, positionals } = readArguments(USAGE, {
   seeds: { type: 'string' },
@@ -21,7 +22,7 @@ const { values, positionals } = readArguments(USAGE, {
 function positive(name: 'seeds' | 'from' | 'workers' | 'seed'): number {
   const n = Number(values[name])
   if (Number.isSafeInteger(n) && n > 0) return n
-  return misused(`--${name} takes a positive integer, not ${values[name]}.`, USAGE)
+  return misused(`--${name} must be a positive integer, not ${values[name]}.`, USAGE)
 }
 
 async function one(seed: number): Promise<boolean> {
@@ -64,7 +65,7 @@ function run(): Promise<boolean> {
   if (values.mutations) return mutations()
   if (values.seed !== undefined) return one(positive('seed'))
   if (values.seeds !== undefined) return many(positive('seeds'))
-  return misused('Say what to run.', USAGE)
+  return misused('Specify --seeds, --seed or --mutations.', USAGE)
 }
 
 process.exitCode = (await run()) ? 0 : 1

@@ -10,9 +10,9 @@ import { readHosts, readTrace, TraceError } from './trace.ts'
 
 const usage = `Usage: npm run simulate -- --trace FILE.csv --nodes FILE.csv [--weights bio=1,nlp=2]
        npm run simulate -- --generate [--seed 1] [--days 7] [--gpus 64] [--load 0.95] [--weights …]
-       npm run simulate -- --check [NAME…] [--cases N] [--seed 1]   what must always hold, in very many cases
+       npm run simulate -- --check [NAME…] [--cases N] [--seed 1]   Check scheduler invariants on random cases
 
-The columns of the files are told in docs/simulate.md.`
+See docs/simulate.md for the CSV columns.`
 
 const { positionals, values } = readArguments(usage, {
   trace: { type: 'string' },
@@ -33,7 +33,7 @@ async function inputs(): Promise<{ hosts: HostSpec[]; jobs: Job[] }> {
     const mix = { ...usualMix, seed: seed ?? 1, days: days ?? 1, gpus: gpus ?? 8, load: load ?? 1 }
     return { hosts: hostsFor(mix.gpus), jobs: generate(mix) }
   }
-  if (!values.trace || !values.nodes) return misused('Give --trace and --nodes, or --generate.', usage)
+  if (!values.trace || !values.nodes) return misused('Specify --trace and --nodes, or --generate.', usage)
   try {
     const hosts = readHosts(await readFile(values.nodes, 'utf8'))
     return { hosts, jobs: readTrace(await readFile(values.trace, 'utf8')) }
@@ -46,7 +46,7 @@ async function inputs(): Promise<{ hosts: HostSpec[]; jobs: Job[] }> {
 
 function number(name: 'seed' | 'days' | 'gpus' | 'load' | 'cases'): number {
   const value = Number(values[name])
-  if (!(value > 0)) misused(`--${name} takes a number above 0, not ${values[name]}`, usage)
+  if (!(value > 0)) misused(`--${name} must be a positive number, not ${values[name]}.`, usage)
   return value
 }
 
@@ -54,7 +54,7 @@ function weightsOf(text: string): Record<string, number> {
   const weights: Record<string, number> = {}
   for (const part of text.split(',').filter(Boolean)) {
     const [team = '', weight] = part.split('=')
-    if (!(Number(weight) > 0)) misused(`--weights takes TEAM=NUMBER, not ${part}`, usage)
+    if (!(Number(weight) > 0)) misused(`--weights must be TEAM=NUMBER, not ${part}.`, usage)
     weights[team] = Number(weight)
   }
   return weights

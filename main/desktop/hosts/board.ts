@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HostsView, HostView } from '../../bridge/hosts.ts'
 
-/** A page that hears nothing asks again after so long. */
-const patienceMs = 25_000
-/** Changes that come so close upon each other are told at once. */
-const gatherMs = 60
-const mostLines = 300
+/** A watch returns after this time even if nothing has changed. */
+const longPollMs = 25_000
+/** Changes within this time are reported together. */
+const batchMs = 60
+const maxLines = 300
 
-/** What was decided of a host, and outlives the app. */
+/** The choices for a host that are saved across restarts of the app. */
 export type Decided = Partial<Pick<HostView, 'cluster' | 'ignored'>>
 
 export const freshHost = (target: string, { cluster = null, ignored = [] }: Decided = {}): HostView => ({
@@ -25,7 +25,7 @@ export const freshHost = (target: string, { cluster = null, ignored = [] }: Deci
   node: null,
 })
 
-/** All that the page may know of the hosts. It asks for the next change; whatever page asks gets the whole. */
+/** The state of all hosts as the page sees it. The page long-polls for changes and always gets the whole state. */
 export class Board {
   #view: HostsView = { revision: 1, aim: 'create', hosts: [], founder: null, founded: null }
   #next = Promise.withResolvers<void>()
@@ -44,7 +44,7 @@ export class Board {
     this.#next = Promise.withResolvers()
   }
 
-  /** What is said of a host that was taken off meanwhile is lost. */
+  /** Updates a host. Updates for a host that has been removed are ignored. */
   change(target: string, change: Partial<HostView> | ((host: HostView) => Partial<HostView>)): void {
     const changed = (host: HostView) => ({
       ...host,
@@ -54,10 +54,10 @@ export class Board {
   }
 
   say(target: string, line: string): void {
-    this.change(target, ({ lines }) => ({ lines: [...lines.slice(1 - mostLines), line] }))
+    this.change(target, ({ lines }) => ({ lines: [...lines.slice(1 - maxLines), line] }))
   }
 
-  /** Nothing of what was looked at speaks against installing on it. */
+  /** Returns whether every check has passed or is ignored. */
   isFit(target: string): boolean {
     const { checks = [], ignored = [] } = this.host(target) ?? {}
     return !checks.some(({ id, state }) => state === 'failed' && !ignored.includes(id))
@@ -68,10 +68,10 @@ export class Board {
       const late = new AbortController()
       await Promise.race([
         this.#next.promise,
-        delay(patienceMs, undefined, { signal: late.signal, ref: false }),
+        delay(longPollMs, undefined, { signal: late.signal, ref: false }),
       ])
       late.abort()
-      await delay(gatherMs)
+      await delay(batchMs)
     }
     return this.#view
   }

@@ -11,13 +11,13 @@ import {
 } from '../../../onboarding/index.ts'
 
 export interface Bundles {
-  /** Kinds of machines for which there is an agent, such as `linux-x64`. */
+  /** Returns the platforms that have a bundle, such as `linux-x64`. */
   platforms(): Promise<string[]>
-  /** The agent for this host, its signature checked. */
+  /** Returns the verified bundle for this host. Throws HostError. */
   for(host: Host): Promise<Bundle>
 }
 
-/** Agents that came with the app, each folder with the key of their release (`submarine-release.pub`). */
+/** Returns the bundles shipped with the app. Each directory must also contain `submarine-release.pub`. */
 export function bundlesIn(folders: readonly string[]): Bundles {
   const opened = new Map<string, Promise<Bundle>>()
   const open = (file: string): Promise<Bundle> => {

@@ -12,7 +12,7 @@ export interface HostChecksParts {
   readonly wanted: (target: string) => Promise<Wanted>
 }
 
-/** What a person does about single checks of a host, one at a time or several at once. */
+/** The user's actions on single checks: repeat, fix and ignore. Several can run at once. */
 export class HostChecks {
   readonly #parts: HostChecksParts
 

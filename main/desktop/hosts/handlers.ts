@@ -4,10 +4,10 @@ import { ProblemError } from '../../../contract/api/problem.ts'
 import type { HandlersOf } from '../../bridge/serve.ts'
 import type { Hosts } from './hosts.ts'
 
-/** As people write it: a shell would put the home folder there. */
-const atHome = (file: string): string => file.replace(/^~(?=\/)/, os.homedir())
+/** Expands a leading `~/`, as a shell would. */
+const expandHome = (file: string): string => file.replace(/^~(?=\/)/, os.homedir())
 
-/** The page's side of it. What takes long is begun here, and shown by `hosts.watch`. */
+/** Returns the bridge handlers for hosts. Long operations only start here; `hosts.watch` reports their progress. */
 export function hostHandlers(hosts: Hosts): HandlersOf<'hosts'> {
   const done = (work: void | Promise<void>): Record<string, never> => {
     void work
@@ -18,7 +18,7 @@ export function hostHandlers(hosts: Hosts): HandlersOf<'hosts'> {
     'hosts.begin': async ({ aim }) => done(hosts.begin(aim)),
     'hosts.add': async ({ targets, identity, password }) => {
       const login = {
-        ...(identity ? { identity: path.resolve(os.homedir(), atHome(identity)) } : {}),
+        ...(identity ? { identity: path.resolve(os.homedir(), expandHome(identity)) } : {}),
         ...(password ? { password } : {}),
       }
       for (const target of targets) hosts.add({ target, ...login })
@@ -35,8 +35,8 @@ export function hostHandlers(hosts: Hosts): HandlersOf<'hosts'> {
     'hosts.password': async () => {
       const founded = hosts.password
       if (founded) return { user: founded.user, password: founded.password }
-      throw new ProblemError('not_found', 'the password was shown already', {
-        hint: 'Another admin can set a new one: `submarine user reset-password admin`.',
+      throw new ProblemError('not_found', 'The password has already been shown.', {
+        hint: 'Another admin can reset it: `submarine user reset-password admin`.',
       })
     },
     'hosts.kept': async () => done(hosts.kept()),

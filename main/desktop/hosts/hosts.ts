@@ -24,8 +24,8 @@ export interface HostsPorts {
 }
 
 /**
- * Hosts on their way into a cluster. Each goes its own way; they meet at one point: where there is no cluster yet, the first
- * makes it, and the others wait for that. Passwords stay in this process, until the host is done.
+ * Adds hosts to a cluster, each independently. If there is no cluster yet, the first host creates it while the others wait.
+ * Passwords stay in this process until the host is installed.
  */
 export class Hosts {
   readonly board = new Board()
@@ -33,7 +33,7 @@ export class Hosts {
   readonly #ports: HostsPorts
   readonly #engine: NonNullable<HostsPorts['engine']>
   readonly #signIns: HostSignIns
-  /** Those that somebody told to install: after a trouble they go on by themselves. */
+  /** The hosts that the user chose to install. They resume automatically after reconnecting. */
   readonly #chosen = new Set<string>()
   #clusterName = 'lab'
   #password: { founded: Founded; kept: PromiseWithResolvers<void> } | undefined
@@ -58,14 +58,14 @@ export class Hosts {
     for (const { target } of before.logins) this.#chosen.add(target)
   }
 
-  /** A cluster was begun that is not finished. */
+  /** Whether the creation of a cluster is unfinished. */
   get isCreating(): boolean {
     return this.board.view.aim === 'create' && this.#chosen.size > 0
   }
 
   begin(aim: HostsView['aim']): void {
     const { view } = this.board
-    // Somebody who comes back finds the work as it stands.
+    // A user who returns to the page finds the work in progress unchanged.
     if (view.aim === aim || view.founded || this.#chosen.size > 0) return
     this.board.set({ aim })
     for (const { target } of view.hosts) void this.#connect(target)
@@ -79,7 +79,7 @@ export class Hosts {
     void this.#connect(target)
   }
 
-  /** What one host asked for may be what others ask for: a password is asked once. */
+  /** Applies an answer. Passwords are also used for the other hosts, so the user is asked only once. */
   answer({
     target,
     hostKey,
@@ -87,9 +87,9 @@ export class Hosts {
   }: Pick<Login, 'target' | 'hostKey' | 'password' | 'passphrase' | 'sudoPassword'>): void {
     const asked = this.board.host(target)?.question?.kind
     if (asked === undefined) return
-    if (hostKey !== undefined) return this.#again(target, { hostKey })
+    if (hostKey !== undefined) return this.#reconnect(target, { hostKey })
     for (const host of this.board.view.hosts)
-      if (host.question?.kind === asked) this.#again(host.target, secrets)
+      if (host.question?.kind === asked) this.#reconnect(host.target, secrets)
       else if (!['done', 'installing'].includes(host.phase)) this.#signIns.learn(host.target, secrets)
   }
 
@@ -101,20 +101,20 @@ export class Hosts {
   remove(target: string): void {
     const { hosts, founder } = this.board.view
     this.#signIns.forget(target)
-    // The cluster that it made lives on: whoever waits joins that one, and makes no second.
+    // Its cluster still exists, so the waiting hosts join it instead of creating a second one.
     if (founder === target && this.board.host(target)?.cluster) this.board.set({ aim: 'join' })
     this.board.set({ hosts: hosts.filter((host) => host.target !== target) })
-    this.#giveUp(target)
+    this.#cancel(target)
   }
 
-  /** What an installation left there, finished or not, would keep the host out of every other cluster. */
+  /** Uninstalls the agent, because leftovers would prevent the host from joining another cluster. */
   async clean(target: string, remove: boolean): Promise<void> {
     const { aim, founder, hosts } = this.board.view
-    // With the host that made it, the cluster is gone that the others were to join.
+    // Cleaning the first host destroys the cluster that the others were going to join.
     if (aim === 'create' && founder === target)
       for (const host of hosts) this.board.change(host.target, { cluster: null })
     this.board.change(target, { phase: 'cleaning', question: null, trouble: null, cluster: null })
-    this.#giveUp(target)
+    this.#cancel(target)
     try {
       const host = await this.#signIns.connect(target)
       if (!host) return
@@ -135,7 +135,7 @@ export class Hosts {
       this.#chosen.add(target)
       this.board.change(target, { phase: 'waiting', cluster: cluster ?? before })
     }
-    this.#goOn()
+    this.#startWaiting()
   }
 
   get password(): Founded | undefined {
@@ -150,7 +150,7 @@ export class Hosts {
     this.#save()
   }
 
-  /** The person is done; what is still under way goes on. */
+  /** Ends the wizard. Installations in progress continue. */
   finish(): void {
     const under = this.board.view.hosts.filter(
       ({ target, phase }) => this.#chosen.has(target) && phase !== 'done',
@@ -162,12 +162,12 @@ export class Hosts {
     this.#save()
   }
 
-  #again(target: string, more: Partial<Login>): void {
+  #reconnect(target: string, more: Partial<Login>): void {
     this.#signIns.learn(target, more)
     void this.#connect(target)
   }
 
-  /** The cluster that hosts join which are chosen now. */
+  /** Returns the cluster that newly chosen hosts will join. */
   #shown(): HostView['cluster'] {
     const shown = this.board.view.aim === 'join' ? this.#ports.membership.shown() : undefined
     return shown ? { id: shown.id, name: shown.name } : null
@@ -178,11 +178,11 @@ export class Hosts {
     return { platforms: await this.#ports.bundles.platforms(), ...(cluster === undefined ? {} : { cluster }) }
   }
 
-  /** It is not to be installed any more; another one may make the cluster. */
-  #giveUp(target: string): void {
+  /** Cancels a host's installation, so that another host can create the cluster. */
+  #cancel(target: string): void {
     this.#chosen.delete(target)
     if (this.board.view.founder === target && !this.#password) this.board.set({ founder: null })
-    this.#goOn()
+    this.#startWaiting()
   }
 
   async #connect(target: string): Promise<void> {
@@ -194,7 +194,7 @@ export class Hosts {
       await this.#engine.preflight(host, await this.#wanted(target), showCheck(this.board, target))
       const goesOn = this.#chosen.has(target) && this.board.isFit(target)
       this.board.change(target, { phase: goesOn ? 'waiting' : 'ready' })
-      this.#goOn()
+      this.#startWaiting()
     } catch (error) {
       this.#stop(target, error)
     }
@@ -206,8 +206,8 @@ export class Hosts {
     else this.board.change(target, { phase: 'stopped', trouble: troubleOf(error) })
   }
 
-  /** Starts whoever waits and may: all where there is a cluster, else the one that makes it. */
-  #goOn(): void {
+  /** Starts all waiting hosts if the cluster exists, and otherwise only the one that creates it. */
+  #startWaiting(): void {
     for (const { target, phase } of this.board.view.hosts) {
       if (phase !== 'waiting') continue
       if (this.board.view.aim === 'create') {
@@ -216,7 +216,7 @@ export class Hosts {
       }
       void this.#install(target)
     }
-    // Who makes the cluster is written down with it: after a break another one would make a second cluster.
+    // Save the first host, or another one could create a second cluster after a restart.
     this.#save()
   }
 
@@ -253,18 +253,18 @@ export class Hosts {
     return {
       kind: 'create',
       clusterName: this.#clusterName,
-      signIn: (founded) => this.#found(target, founded),
+      signIn: (founded) => this.#onClusterCreated(target, founded),
     }
   }
 
-  /** The host keeps the password until somebody has it: an app that ends before that shows it again. */
-  async #found(target: string, founded: Founded): Promise<void> {
+  /** The host stores the password until the user has saved it, so it is shown again if the app exits first. */
+  async #onClusterCreated(target: string, founded: Founded): Promise<void> {
     const { cluster } = founded
     const wasIn = this.board.host(target)?.cluster?.id === cluster.id
     const passwordKept = await this.#ports.membership.signIn(founded).then(
       () => false,
       (error: unknown) => {
-        // It let this app in before. Whoever chose another one since has that.
+        // The login worked before, so the user has since changed the password.
         if (wasIn && error instanceof ProblemError && error.code === 'bad_credentials') return true
         throw error
       },
@@ -273,11 +273,11 @@ export class Hosts {
     const kept = Promise.withResolvers<void>()
     this.#password = passwordKept ? undefined : { founded, kept }
     this.board.set({ aim: 'join', founded: { name: cluster.name, passwordKept } })
-    this.#goOn()
+    this.#startWaiting()
     if (!passwordKept) await kept.promise
   }
 
-  /** Where to go on after the app was closed: addresses, never a password. */
+  /** Saves the addresses needed to resume after a restart, but never a password. */
   #save(): void {
     const logins = this.board.view.hosts
       .filter(({ target }) => this.#chosen.has(target))

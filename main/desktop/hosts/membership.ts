@@ -7,26 +7,29 @@ import type { ProfileStore } from '../profiles.ts'
 import { readAuthority } from '../trust.ts'
 import { Upstream } from '../upstream.ts'
 
-/** What hosts need of the clusters that they join: each of its own, whichever the app shows by now. */
+/**
+ * The cluster operations needed to add hosts. They address the host's target cluster, which may no longer be the selected
+ * one.
+ */
 export interface Membership {
-  /** The cluster that the app shows. */
+  /** Returns the selected cluster. */
   shown(): { readonly id: string; readonly name: string } | undefined
-  /** Turns the app to a cluster that was made just now, signed in as its first admin. */
+  /** Saves and selects a newly created cluster, and logs in as its first admin. */
   signIn(founded: Founded): Promise<void>
-  /** A fresh one-use join token of this cluster. */
+  /** Creates a single-use join token for this cluster. */
   token(cluster: string): Promise<string>
   ready(cluster: string, node: string): Promise<boolean>
 }
 
-/** A cluster of a minute's age may be busy with itself. */
-const patienceMs = 60_000
+/** A newly created cluster may be slow to respond. */
+const timeoutMs = 60_000
 
 export function membershipOf(store: ProfileStore, cluster: CurrentCluster): Membership {
   const ask = async <T>(id: string, question: (client: Client) => Promise<T>): Promise<T> => {
     const profile = store.all.find((one) => one.id === id)
     if (!profile)
-      throw new ProblemError('not_found', 'this app does not know the cluster any more', {
-        hint: 'Connect to it again, then try again.',
+      throw new ProblemError('not_found', 'The connection to this cluster has been removed from the app.', {
+        hint: 'Add the connection again, then retry.',
       })
     const upstream = new Upstream(profile)
     try {
@@ -41,14 +44,14 @@ export function membershipOf(store: ProfileStore, cluster: CurrentCluster): Memb
       const { fingerprint } = readAuthority(ca)
       await store.put({ id, name, addresses: [origin], ca, fingerprint }, true)
       await cluster.show(store.current)
-      const signal = AbortSignal.timeout(patienceMs)
+      const signal = AbortSignal.timeout(timeoutMs)
       const { token } = await ask(id, (client) =>
         client.call('login.create', { body: { user, password }, signal }),
       )
       cluster.signedIn(token, id)
     },
     token: (id) =>
-      ask(id, (client) => client.call('joinTokens.create', { signal: AbortSignal.timeout(patienceMs) })).then(
+      ask(id, (client) => client.call('joinTokens.create', { signal: AbortSignal.timeout(timeoutMs) })).then(
         ({ token }) => token,
       ),
     // A cluster that has no leader for a moment, or another agent's older copy, does not know it yet.

@@ -6,7 +6,7 @@ import { Hosts } from './hosts.ts'
 import { membershipOf } from './membership.ts'
 import { unfinishedIn } from './unfinished.ts'
 
-/** `data`: the app's own folder. `agents`: folders in which agents for hosts may lie. */
+/** Creates the host manager. `data` is the app's data directory, and `agents` lists the directories that may contain bundles. */
 export const openHosts = (
   data: string,
   agents: readonly string[],

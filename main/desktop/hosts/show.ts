@@ -5,7 +5,7 @@ const order = Object.keys(checkTitles)
 
 export const isCheck = (id: string): id is Check['id'] => order.includes(id)
 
-/** A check takes the place of what was found before, in the order in which all are shown. */
+/** Returns a callback that replaces the previous result of a check, and keeps the display order. */
 export const showCheck =
   (board: Board, target: string) =>
   (found: Check): void =>

@@ -1,6 +1,6 @@
 import type { connect, Host, Login } from '../../../onboarding/index.ts'
 
-/** How to get into each host, and the connections that are open. Passwords are here alone, until the host is done. */
+/** The SSH credentials and open connection of each host. Passwords exist only here, until the host is installed. */
 export class HostSignIns {
   readonly #connect: typeof connect
   readonly #knownHosts: string
@@ -18,7 +18,7 @@ export class HostSignIns {
     this.#logins.set(target, { ...this.#logins.get(target), ...more, target })
   }
 
-  /** Undefined: the host was taken off meanwhile. Throws HostError. */
+  /** Reconnects to a host. Returns undefined if it was removed meanwhile. Throws HostError. */
   async connect(target: string): Promise<Host | undefined> {
     const login = this.#logins.get(target)
     this.#open.get(target)?.close()
@@ -36,7 +36,7 @@ export class HostSignIns {
     this.#open.delete(target)
   }
 
-  /** What of it may be written down: where its key lies. */
+  /** Returns the parts of a login that may be saved to disk: the address and the key path. */
   written(target: string): Pick<Login, 'target' | 'identity'> {
     const identity = this.#logins.get(target)?.identity
     return identity === undefined ? { target } : { target, identity }

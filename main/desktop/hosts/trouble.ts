@@ -3,7 +3,7 @@ import { ProblemError } from '../../../contract/api/problem.ts'
 import { HostError, messageOf } from '../../../onboarding/index.ts'
 import type { HostQuestion, HostTrouble } from '../../bridge/hosts.ts'
 
-/** What only a person can answer, by the code with which it stopped. */
+/** The error codes that need input from the user. */
 const questions: Readonly<Record<string, HostQuestion['kind']>> = {
   host_key_unknown: 'host_key',
   login_refused: 'login',

@@ -3,11 +3,11 @@ import path from 'node:path'
 import { z } from 'zod'
 import { JoinedCluster } from '../../bridge/hosts.ts'
 
-/** Work on hosts that was begun and is not done. Passwords are not in it: they are asked for again. */
+/** An unfinished installation, saved for the next start. It contains no passwords; they are asked for again. */
 const Begun = z.strictObject({
   aim: z.enum(['create', 'join']),
   clusterName: z.string(),
-  /** The host that makes the cluster. */
+  /** The host that creates the cluster. */
   founder: z.string().optional(),
   logins: z
     .array(

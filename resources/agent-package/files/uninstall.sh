@@ -1,5 +1,5 @@
 #!/bin/sh
-# Removes the agent from this host, as root. Tasks that run go on; data and settings stay.
+# Uninstalls the agent. Run it as root. Running tasks are not stopped, and the data and configuration are not deleted.
 set -eu
 root=${ROOT:-}
 if [ -z "$root" ] && [ -d /run/systemd/system ]; then
@@ -9,5 +9,5 @@ if [ -z "$root" ] && [ -d /run/systemd/system ]; then
 fi
 rm -rf "$root/usr/lib/submarine"
 rm -f "$root/usr/local/bin/submarine"
-echo "Removed. This host's part of the cluster is kept in $root/var/lib/submarine, its settings in $root/etc/submarine."
-echo "Delete both only when the host has left its cluster (submarine node remove NAME): what is in them is then lost."
+echo "Uninstalled. The data directory ($root/var/lib/submarine) and the configuration ($root/etc/submarine) were not deleted."
+echo "Delete them only after removing the node from its cluster (submarine node remove NAME). This cannot be undone."

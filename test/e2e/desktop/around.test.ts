@@ -57,7 +57,7 @@ describe('around its window, in a double of Electron, the desktop app', needs.ch
     app = await DesktopApp.start({ home })
     await app.page.getByLabel('Passphrase').fill('another horse')
     await app.page.getByRole('button', { name: 'Unlock' }).click()
-    await app.page.getByText('this is not the passphrase').waitFor()
+    await app.page.getByText('Incorrect passphrase.').waitFor()
     await app.page.getByLabel('Passphrase').fill('correct horse')
     await app.page.getByRole('button', { name: 'Unlock' }).click()
     await new Shell(app.page).settled()
@@ -91,9 +91,9 @@ describe('around its window, in a double of Electron, the desktop app', needs.ch
     const [hidden, notice] = [app.told('hidden'), app.told('notification')]
     app.person('close')
     await hidden
-    expect(await notice).toMatchObject({ title: 'Submarine goes on in the tray' })
+    expect(await notice).toMatchObject({ title: 'Submarine is still running in the tray' })
     const shown = app.told('shown')
-    app.person('choose', 'Open the console')
+    app.person('choose', 'Open console')
     await shown
     app.person('choose', 'Quit')
     await app.gone()
@@ -115,7 +115,7 @@ describe('around its window, in a double of Electron, the desktop app', needs.ch
       const stays = answer === 'Stay' ? app.told('stays') : undefined
       app.person('decide', answer)
       app.person('choose', choice)
-      expect(await asked).toMatchObject({ message: 'Stop what is under way?' })
+      expect(await asked).toMatchObject({ message: 'Leave this page?' })
       await stays
     }
     await tries('Connections…', 'Stay')
@@ -134,13 +134,13 @@ describe('around its window, in a double of Electron, the desktop app', needs.ch
     app.person('choose', 'Save diagnostics…')
     app.person('answer', file)
     const text = () => readFile(file, 'utf8').catch(() => '')
-    await expect.poll(text).toMatch(/lab: live/)
+    await expect.poll(text).toMatch(/lab: connected/)
     expect(await text()).toMatch(/127\.0\.0\.1:\d+: version \d/)
     expect(await text()).not.toMatch(/sdc_\w/)
     expect(await text()).not.toContain(password)
     const lost = app.told('tray')
     await lab.agents[0]?.kill()
-    expect(await lost).toBe('lab: no agent answers')
+    expect(await lost).toBe('lab: unreachable')
     await lab.agents[0]?.start()
   })
 })

@@ -38,7 +38,7 @@ describe('on a computer without a cluster, in a double of Electron, the desktop 
     }).then((response) => response.json())`)
     expect(await told).toMatchObject({ title: 'first succeeded' })
     const origin = await page.evaluate(
-      "desktop['local.state']({}).then(({ value }) => value.step.match(/http:[^,]+/)[0])",
+      "desktop['local.state']({}).then(({ value }) => value.step.match(/http:[^ ]+/)[0])",
     )
     app.person('choose', 'Connections…')
     await page.getByRole('button', { name: 'Stop it' }).click()

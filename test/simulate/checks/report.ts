@@ -14,7 +14,10 @@ export interface CheckOptions {
 export function runChecks({ names, cases, seed }: CheckOptions, usage: string): boolean {
   const unknown = names.find((name) => !checks.some((check) => check.name === name))
   if (unknown !== undefined)
-    misused(`There is no check ${unknown}; there are ${checks.map(({ name }) => name).join(', ')}.`, usage)
+    misused(
+      `Unknown check ${unknown}. Available checks: ${checks.map(({ name }) => name).join(', ')}.`,
+      usage,
+    )
   // Rules refuse by throwing, millions of times.
   Error.stackTraceLimit = 0
   const chosen = names.length ? checks.filter(({ name }) => names.includes(name)) : checks
