@@ -102,7 +102,7 @@ export const sameOrigin: Send = async (path, init) => {
     return await fetch(path, { ...init, credentials: 'same-origin' })
   } catch (cause) {
     if (init.signal?.aborted) throw cause
-    throw new NoResponseError(t.silent, { hint: t.silentHint, cause })
+    throw new NoResponseError(t.noResponse, { hint: t.noResponseHint, cause })
   }
 }
 

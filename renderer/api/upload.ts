@@ -18,11 +18,11 @@ export const sendWithProgress =
         )
       request.onerror = () =>
         reject(
-          new ProblemError('no_leader', t.brokeOff, {
-            hint: t.brokeOffHint,
+          new ProblemError('no_leader', t.uploadInterrupted, {
+            hint: t.uploadInterruptedHint,
           }),
         )
-      request.onabort = () => reject(new DOMException(t.givenUp, 'AbortError'))
+      request.onabort = () => reject(new DOMException(t.uploadCancelled, 'AbortError'))
       init.signal?.addEventListener('abort', () => request.abort(), { once: true })
       request.send(init.body as XMLHttpRequestBodyInit)
     })

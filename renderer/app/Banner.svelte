@@ -32,7 +32,7 @@
   <div class="banner" role="alert">
     <CloudOff size={16} />
     <p>
-      <RichText text={t.agentSilent(since(cluster.silentSince))} />
+      <RichText text={t.agentUnreachable(since(cluster.silentSince))} />
       {#if others.length}
         {t.otherAgents}
         {#each others as member (member.member)}

@@ -22,7 +22,7 @@
 <ProblemView problem={problemFrom(error)}>
   {#snippet more()}<p>{t.pageFailedWhy}</p>{/snippet}
   {#snippet actions()}
-    <Button small onclick={reset}>{words.tryAgain}</Button>
+    <Button small onclick={reset}>{words.retry}</Button>
     <Button small href={href('overview')}>{t.toOverview}</Button>
     <Button small onclick={() => location.reload()}>{t.reload}</Button>
   {/snippet}

@@ -86,7 +86,7 @@
       <a href={at} aria-current={router.place && covers.includes(router.place.page) ? 'page' : undefined}>
         <Icon size={16} strokeWidth={1.85} />
         <span>{title}</span>
-        {#if count}<span class="count number" aria-label={t.open(count)}>{count}</span>{/if}
+        {#if count}<span class="count number" aria-label={t.active(count)}>{count}</span>{/if}
       </a>
     {/each}
   </nav>
@@ -102,7 +102,7 @@
       <LanguageChoice />
     </div>
     <div class="person">
-      <span title={t.signedInAs(login.user)}>{login.user}</span>
+      <span title={t.loggedInAs(login.user)}>{login.user}</span>
       <Button small kind="quiet" icon={LogOut} label={words.logOut} onclick={() => void login.logOut()} />
     </div>
   </div>

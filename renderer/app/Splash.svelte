@@ -11,7 +11,7 @@
   <Logo size={40} />
   {#if problem}
     <div class="problem"><ProblemView {problem} /></div>
-    <p>{t.tryingAgain}</p>
+    <p>{t.retrying}</p>
   {/if}
 </main>
 

@@ -13,7 +13,7 @@
   <span class={['connection', cluster.connection]} role="status">
     <i></i>{connections[cluster.connection]}
   </span>
-  {#if cluster.old}<span class="old" title={t.ownCopy}>{t.mayBeOld}</span>{/if}
+  {#if cluster.old}<span class="old" title={t.staleHint}>{t.stale}</span>{/if}
   {#if cluster.loaded}
     <a href={href('nodes')}>{t.nodesReady(ready, cluster.nodes.length)}</a>
   {/if}
@@ -24,18 +24,18 @@
   {/if}
   {#if cluster.info?.leader && !cluster.old && cluster.info.voters > 1}
     <span class="wide">
-      {cluster.info.may_fail === 0 ? t.noneMayFail : t.mayFail(cluster.info.may_fail, cluster.info.voters)}
+      {cluster.info.may_fail === 0 ? t.noFaultTolerance : t.faultTolerance(cluster.info.may_fail)}
     </span>
   {/if}
   <span class="space"></span>
   {#each uploads.items as { name, sent, size, stop } (stop)}
     <ProgressItem
-      label={t.sending(name)}
+      label={t.uploading(name)}
       {name}
       done={sent}
       of={size}
       note={sent < size ? `${Math.floor((100 * sent) / size)} %` : t.storing}
-      stopLabel={t.stopSending(name)}
+      stopLabel={t.cancelUpload(name)}
       {stop}
     />
   {/each}

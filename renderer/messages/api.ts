@@ -2,19 +2,22 @@ import { texts } from './language.ts'
 
 /** What the page itself says when the agent does not. */
 export const t = texts({
-  silent: ['The agent behind this page does not answer', '提供此页面的 Agent 无响应'],
-  silentHint: [
-    'Check that it runs, or open the console of another agent of the cluster.',
-    '请检查它是否在运行，或打开集群中其他 Agent 的控制台。',
+  noResponse: ['The agent that serves this console is not responding.', '提供此控制台的 Agent 无响应。'],
+  noResponseHint: [
+    'Check that the agent is running, or open the console on another node.',
+    '请检查 Agent 是否在运行，或打开其他节点上的控制台。',
   ],
-  brokeOff: ['The agent behind this page broke off', '提供此页面的 Agent 中断了连接'],
-  brokeOffHint: [
-    'Check that it runs, and that its disk has room; then send the file again.',
-    '请检查它是否在运行、磁盘是否有空间，然后重新发送文件。',
+  uploadInterrupted: [
+    'The connection to the agent was lost during the upload.',
+    '上传期间与 Agent 的连接中断。',
   ],
-  givenUp: ['given up', '已放弃'],
+  uploadInterruptedHint: [
+    'Check that the agent is running and has free disk space, then upload the file again.',
+    '请检查 Agent 是否在运行、磁盘空间是否充足，然后重新上传。',
+  ],
+  uploadCancelled: ['Upload cancelled.', '上传已取消。'],
   unexpectedHint: [
-    'Reload the page; if it comes again, report it with this text.',
-    '请重新加载页面；如果再次出现，请附上这段文字反馈。',
+    'Reload the page. If the error persists, report it and include this message.',
+    '请刷新页面。如果问题仍然存在，请附上此消息反馈。',
   ],
 })

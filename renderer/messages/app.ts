@@ -2,73 +2,70 @@ import { texts } from './language.ts'
 
 /** What surrounds every page. */
 export const t = texts({
-  skip: ['Skip to the page', '跳到正文'],
+  skip: ['Skip to content', '跳到正文'],
   reload: ['Reload', '重新加载'],
-  pageFailed: ['This page has failed', '此页面出错'],
+  pageFailed: ['Page error', '页面出错'],
   pageFailedWhy: [
-    'It is this page alone: the cluster and what runs on it go on, and so do the other pages.',
-    '仅此页面受影响：集群及其任务照常运行，其他页面也可正常使用。',
+    'Only this page is affected. The cluster and its jobs are still running.',
+    '仅此页面受影响，集群及其任务仍在正常运行。',
   ],
-  tryingAgain: ['Trying again…', '正在重试…'],
-  noPage: ['There is no such page', '没有这个页面'],
-  noPageWhy: ['The address names nothing in this console.', '这个地址在控制台中没有对应的内容。'],
-  notAllowed: ['This page is not open to you', '您无权使用此页面'],
+  retrying: ['Retrying…', '正在重试…'],
+  noPage: ['Page not found', '页面不存在'],
+  noPageWhy: ['Check the URL for typos.', '请检查网址是否正确。'],
+  notAllowed: ['Permission denied', '没有权限'],
   notAllowedWhy: [
-    'An admin of the cluster can change what your account may do.',
-    '集群管理员可以调整您账户的权限。',
+    'Your role does not allow access to this page. Ask a cluster admin to change it.',
+    '您的角色无权访问此页面，请联系集群管理员调整。',
   ],
-  toOverview: ['Go to the overview', '前往概览'],
-  home: ['Submarine: to the overview', 'Submarine：前往概览'],
+  toOverview: ['Go to overview', '前往概览'],
+  home: ['Submarine: go to overview', 'Submarine：前往概览'],
   main: ['Main', '主导航'],
-  open: [(count: number) => `${count} open`, (count) => `${count} 个未结束`],
-  signedInAs: [(user: string | undefined) => `Signed in as ${user}`, (user) => `当前用户：${user}`],
+  active: [(count: number) => `${count} active`, (count) => `${count} 个未结束`],
+  loggedInAs: [(user: string | undefined) => `Logged in as ${user}`, (user) => `当前用户：${user}`],
 
-  agentSilent: [
+  agentUnreachable: [
     (age: string) =>
-      `**The agent behind this page does not answer.** What you see is the last it told${age && `, ${age} ago`}; trying again.`,
+      `**The agent that serves this console is not responding.** Showing the last data received${age && ` (${age} ago)`}. Reconnecting…`,
     (age) =>
-      `**提供此页面的 Agent 无响应。** 页面显示的是它最后一次告知的内容${age && `（${age}前）`}；正在重试。`,
+      `**提供此控制台的 Agent 无响应。** 当前显示最后收到的数据${age && `（${age}前）`}。正在重新连接…`,
   ],
-  missing: ['Missing:', '失联：'],
-  lastSeen: [(age: string) => `last seen ${age} ago`, (age) => `${age}前有消息`],
-  neverSeen: ['not seen since this agent started', '自此 Agent 启动以来没有消息'],
+  missing: ['Unreachable voters:', '不可达的投票成员：'],
+  lastSeen: [(age: string) => `last seen ${age} ago`, (age) => `最后在线于 ${age}前`],
+  neverSeen: ['not seen since this agent started', '自此 Agent 启动以来从未在线'],
   otherAgents: ['Other agents:', '其他 Agent：'],
-  anyOther: [
-    'The console of any other agent of the cluster shows the same.',
-    '集群中任何其他 Agent 的控制台都显示同样的内容。',
-  ],
+  anyOther: ['You can open the console on any other node instead.', '您可以改用任意其他节点上的控制台。'],
   noLeader: [
     (voters: number | undefined) =>
-      `**The cluster has no leader.** Running experiments go on; nothing new can start or change until most of the ${voters} voters are back. What you see is this agent’s own copy and may be old`,
+      `**The cluster has no leader.** Running experiments continue, but nothing can be started or changed until a majority of the ${voters} voters is reachable. This page shows the agent’s local data, which may be stale`,
     (voters) =>
-      `**集群没有 Leader。** 运行中的实验不受影响；在 ${voters} 个投票成员的多数恢复之前，无法启动或更改任何内容。页面显示的是此 Agent 自己的副本，可能已过时`,
+      `**集群没有 Leader。** 运行中的实验不受影响，但在 ${voters} 个投票成员的多数恢复之前，无法启动或修改任何内容。当前显示此 Agent 的本地数据，可能已过时`,
   ],
-  asOf: [(age: string) => `: as of ${age} ago.`, (age) => `（${age}前）。`],
+  asOf: [(age: string) => ` (last updated ${age} ago).`, (age) => `（更新于 ${age}前）。`],
   noAge: ['.', '。'],
 
-  mayBeOld: ['may be old', '可能已过时'],
-  ownCopy: [
-    'Read from this agent’s own copy: the cluster has no leader',
-    '读自此 Agent 自己的副本：集群没有 Leader',
+  stale: ['Data may be stale', '数据可能已过时'],
+  staleHint: [
+    'The cluster has no leader. Showing this agent’s local data.',
+    '集群没有 Leader，当前显示此 Agent 的本地数据。',
   ],
   nodesReady: [
     (ready: number, all: number) => `${ready} of ${all} nodes ready`,
     (ready, all) => `${ready}/${all} 个节点就绪`,
   ],
   leader: [
-    'The leader decides what runs where; any agent can take over',
-    'Leader 决定任务在哪里运行；任何 Agent 都可以接任',
+    'Leader: schedules tasks. If it fails, the voters elect a new one.',
+    'Leader：负责调度任务；故障时由投票成员重新选举。',
   ],
-  noneMayFail: ['no voter may fail', '不能再有投票成员失效'],
-  mayFail: [
-    (failing: number, all: number) => `${failing} of ${all} voters may fail`,
-    (failing, all) => `${all} 个投票成员中可失效 ${failing} 个`,
+  noFaultTolerance: ['Cannot tolerate a voter failure', '无法容忍投票成员故障'],
+  faultTolerance: [
+    (failures: number) => `Healthy (tolerates ${failures} node ${failures === 1 ? 'failure' : 'failures'})`,
+    (failures) => `健康（可容忍 ${failures} 个节点故障）`,
   ],
-  sending: [(name: string) => `Sending ${name}`, (name) => `正在发送 ${name}`],
-  storing: ['being stored', '正在保存'],
-  stopSending: [(name: string) => `Stop sending ${name}`, (name) => `停止发送 ${name}`],
+  uploading: [(name: string) => `Uploading ${name}`, (name) => `正在上传 ${name}`],
+  storing: ['saving', '正在保存'],
+  cancelUpload: [(name: string) => `Cancel upload of ${name}`, (name) => `取消上传 ${name}`],
   doneOf: [(done: number, all: number) => `${done} of ${all}`, (done, all) => `${done} / ${all}`],
-  stopBatch: [(what: string) => `Go no further: ${what}`, (what) => `不再继续：${what}`],
+  stopBatch: [(what: string) => `Cancel: ${what}`, (what) => `取消：${what}`],
   theme: ['Theme', '主题'],
   language: ['Language', '语言'],
   demo: ['Demo', '演示'],
@@ -86,7 +83,7 @@ export const pages = texts({
   queue: ['Queue', '队列'],
   images: ['Images', '镜像'],
   secrets: ['Secrets', '机密'],
-  users: ['People', '成员'],
+  users: ['Users', '用户'],
   security: ['Security', '安全'],
   events: ['Events', '事件'],
   settings: ['Settings', '设置'],
@@ -96,11 +93,11 @@ export const pages = texts({
 export const connections = texts({
   connecting: ['Connecting', '连接中'],
   live: ['Live', '实时'],
-  lost: ['Not connected', '未连接'],
+  lost: ['Disconnected', '连接已断开'],
 })
 
 export const looks = texts({
-  system: ['Like the system', '跟随系统'],
+  system: ['System', '跟随系统'],
   light: ['Light', '浅色'],
   dark: ['Dark', '深色'],
   contrast: ['High contrast', '高对比度'],
@@ -112,6 +109,6 @@ export const densities = texts({
 })
 
 export const motions = texts({
-  system: ['Like the system', '跟随系统'],
-  reduced: ['None', '无'],
+  system: ['System', '跟随系统'],
+  reduced: ['Off', '关闭'],
 })

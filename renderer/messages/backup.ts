@@ -2,68 +2,69 @@ import { texts } from './language.ts'
 
 export const t = texts({
   backup: ['Backup', '备份'],
-  whatFor: [
-    'The whole state of the cluster in one file, sealed by a passphrase: users, experiments, nodes, events and the cluster’s keys. Logs, metrics, artifacts and uploaded code are not in it.',
-    '将集群的全部状态保存为一个由口令密封的文件：用户、实验、节点、事件和集群密钥。不包含日志、指标、产物和上传的代码。',
+  description: [
+    'A backup is one passphrase-encrypted file with the cluster state: users, experiments, nodes, events and cluster keys. Logs, metrics, artifacts and uploaded code are not included.',
+    '备份是一个用口令加密的文件，包含集群状态：用户、实验、节点、事件和集群密钥。不包含日志、指标、产物和上传的代码。',
   ],
-  lastTaken: ['The last one was taken {when} by {who}.', '上次备份于{when}由 {who} 创建。'],
-  neverTaken: [
-    'The audit log knows of none yet. If all hosts are lost, only a backup brings the cluster back.',
-    '审计日志中还没有备份记录。如果所有主机都丢失，只有备份才能恢复集群。',
+  lastBackup: ['Last backup: {when} by {who}.', '上次备份：{when}，由 {who} 创建。'],
+  noBackup: [
+    'No backup is recorded in the audit log. If all nodes are lost, you need a backup to restore the cluster.',
+    '审计日志中没有备份记录。如果所有节点都丢失，只能通过备份恢复集群。',
   ],
-  take: ['Download a backup', '下载备份'],
+  downloadBackup: ['Download backup', '下载备份'],
   passphrase: ['Passphrase', '口令'],
   passphraseHint: [
     (shortest: number) =>
-      `At least ${shortest} characters. It never leaves this page, and nobody can open the file without it: keep it in another place.`,
-    (shortest) => `至少 ${shortest} 个字符。口令不会离开此页面，没有它任何人都无法打开文件：请另行保管。`,
+      `At least ${shortest} characters. The passphrase never leaves your browser, and the backup cannot be restored without it. Store it separately.`,
+    (shortest) => `至少 ${shortest} 个字符。口令不会离开浏览器；没有口令将无法恢复备份，请另行保管。`,
   ],
-  again: ['The same once more', '再次输入'],
-  differ: ['The passphrases differ', '两次输入不一致'],
+  confirmPassphrase: ['Confirm passphrase', '确认口令'],
+  mismatch: ['Passphrases do not match.', '两次输入的口令不一致。'],
   download: ['Download', '下载'],
-  taken: [
-    (file: string) => `${file} is downloaded. To try it: submarine cluster backup verify`,
-    (file) => `已下载 ${file}。验证备份：submarine cluster backup verify`,
+  downloaded: [
+    (file: string) => `Downloaded ${file}. To verify it, run \`submarine cluster backup verify\`.`,
+    (file) => `已下载 ${file}。可运行 \`submarine cluster backup verify\` 进行验证。`,
   ],
 
-  authority: ['Certificate authority', '证书颁发机构'],
-  theAuthority: ['the certificate authority', '证书颁发机构'],
-  signs: [
-    'It signs the certificates by which agents know each other. Replace it when somebody may have come by the disk of a voter.',
-    '它签发 Agent 用于相互识别的证书。如果有人可能接触过投票成员的磁盘，请更换它。',
+  ca: ['Certificate authority (CA)', '证书颁发机构（CA）'],
+  loadingCa: ['CA details', 'CA 信息'],
+  caHint: [
+    'The CA signs the certificates that agents use to authenticate each other. Rotate it if a voter’s disk may have been compromised.',
+    'CA 签发 Agent 之间相互认证所用的证书。如果投票成员的磁盘可能已泄露，请轮换 CA。',
   ],
   fingerprint: ['Fingerprint', '指纹'],
-  former: ['The one before', '之前的机构'],
-  counts: [
-    (nodes: string) => `The one before counts until these have new certificates: ${nodes}`,
-    (nodes) => `在以下节点取得新证书之前，之前的机构仍然有效：${nodes}`,
+  previousCa: ['Previous CA', '旧 CA'],
+  previousCaTrusted: [
+    (nodes: string) => `The previous CA stays trusted until these nodes have new certificates: ${nodes}`,
+    (nodes) => `在以下节点获得新证书之前，旧 CA 仍受信任：${nodes}`,
   ],
-  replace: ['Replace', '更换'],
-  replaceAsked: ['Replace the certificate authority?', '更换证书颁发机构？'],
-  replaceEffect: [
-    'Work goes on. All agents get new certificates by themselves, in a moment; browsers must trust the new one, and join tokens made before end.',
-    '工作不受影响。所有 Agent 稍后会自动取得新证书；浏览器需要信任新的机构，之前创建的加入令牌将失效。',
+  rotate: ['Rotate', '轮换'],
+  rotateCaTitle: ['Rotate the certificate authority?', '轮换证书颁发机构？'],
+  rotateCaEffect: [
+    'Running jobs are not affected, and agents renew their certificates automatically. Browsers must trust the new CA. Existing join tokens become invalid.',
+    '运行中的任务不受影响，Agent 会自动更新证书。浏览器需要信任新的 CA，现有的加入令牌将失效。',
   ],
-  replaced: ['The certificate authority is replaced', '已更换证书颁发机构'],
-  notReplaced: ['The certificate authority was not replaced', '未能更换证书颁发机构'],
-  finish: ['End the old one now', '立即停用旧机构'],
+  caRotated: ['CA rotated', '已轮换 CA'],
+  caNotRotated: ['Failed to rotate the CA', '无法轮换 CA'],
+  finish: ['Retire previous CA', '停用旧 CA'],
   finishEffect: [
-    (nodes: string) => `It does not wait for ${nodes}: these get new certificates when they are back.`,
-    (nodes) => `不再等待 ${nodes}：它们恢复后会取得新证书。`,
+    (nodes: string) =>
+      `The rotation finishes without waiting for ${nodes}. These nodes get new certificates when they reconnect.`,
+    (nodes) => `将不再等待 ${nodes}，直接完成轮换。这些节点重新连接后会获得新证书。`,
   ],
-  finished: ['The old authority counts no more', '旧机构已停用'],
-  notFinished: ['The old authority still counts', '旧机构仍然有效'],
+  finished: ['Previous CA retired', '已停用旧 CA'],
+  notFinished: ['Failed to retire the previous CA', '无法停用旧 CA'],
 
   key: ['Cluster key', '集群密钥'],
-  keyWhy: [
-    'It opens every secret. All voters must be up to replace it.',
-    '它可以打开所有机密。更换时所有投票成员都必须在线。',
+  keyHint: [
+    'The cluster key encrypts all secrets. All voters must be online to rotate it.',
+    '集群密钥用于加密所有机密。轮换时所有投票成员都必须在线。',
   ],
-  keyAsked: ['Replace the cluster key?', '更换集群密钥？'],
-  keyEffect: [
-    'Secrets stay, and are kept by the new key from then on. What somebody could have read before should be replaced too.',
-    '机密保持不变，此后由新密钥保护。可能已被他人读取的机密也应更换。',
+  rotateKeyTitle: ['Rotate the cluster key?', '轮换集群密钥？'],
+  rotateKeyEffect: [
+    'Secrets keep their values and are protected by the new key. Also change any secret that may have been exposed.',
+    '机密的值保持不变，并改由新密钥保护。可能已泄露的机密也应一并更换。',
   ],
-  keyReplaced: ['The cluster key is replaced', '已更换集群密钥'],
-  keyNotReplaced: ['The cluster key was not replaced', '未能更换集群密钥'],
+  keyRotated: ['Cluster key rotated', '已轮换集群密钥'],
+  keyNotRotated: ['Failed to rotate the cluster key', '无法轮换集群密钥'],
 })

@@ -2,97 +2,98 @@ import { texts } from './language.ts'
 
 /** The desktop app's first page: which cluster? */
 export const t = texts({
-  title: ['Which cluster?', '使用哪个集群？'],
+  title: ['Choose a cluster', '选择集群'],
   intro: [
-    'This app shows a cluster of your own GPU servers. It talks to no other computer.',
-    '本应用用于管理由您自己的 GPU 服务器组成的集群，不会连接其他任何计算机。',
+    'This app manages a cluster of your own GPU servers. It does not connect to any other service.',
+    '本应用用于管理由您自己的 GPU 服务器组成的集群，不会连接任何其他服务。',
   ],
   unknown: [
     (cluster: string) =>
-      `The link is to the cluster “${cluster}”, which this app does not know yet. Connect to it, then open the link again.`,
-    (cluster) => `该链接指向集群“${cluster}”，本应用尚不认识它。请先连接该集群，然后重新打开链接。`,
+      `The link points to cluster “${cluster}”, which is not in your list. Connect to that cluster, then open the link again.`,
+    (cluster) => `该链接指向的集群“${cluster}”不在您的列表中。请先连接该集群，然后重新打开链接。`,
   ],
 
-  known: ['Your clusters', '您的集群'],
+  savedClusters: ['Your clusters', '您的集群'],
   open: ['Open', '打开'],
   openThat: [(cluster: string) => `Open ${cluster}`, (cluster) => `打开 ${cluster}`],
-  forget: ['Forget', '忘记'],
-  forgetThat: [(cluster: string) => `Forget ${cluster}`, (cluster) => `忘记 ${cluster}`],
+  forget: ['Remove', '移除'],
+  forgetThat: [(cluster: string) => `Remove ${cluster}`, (cluster) => `移除 ${cluster}`],
 
   connect: ['Connect to a cluster', '连接到集群'],
   connectWhy: [
-    'It runs already, and you know the address of one of its hosts.',
-    '集群已在运行，并且您知道其中一台主机的地址。',
+    'Use an existing cluster. You need the address of one of its nodes.',
+    '使用已有的集群。需要其中任意一个节点的地址。',
   ],
-  address: ['Address of any of its hosts', '任意一台主机的地址'],
-  look: ['Connect', '连接'],
-  found: ['This is the cluster **{cluster}**. Is it yours?', '这是集群 **{cluster}**。是您的集群吗？'],
+  address: ['Node address', '节点地址'],
+  connectButton: ['Connect', '连接'],
+  found: ['Found cluster **{cluster}**. Trust this cluster?', '已找到集群 **{cluster}**。是否信任？'],
   compare: [
-    'Your password will go there, so compare this fingerprint with the one that its administrator has, or that `submarine login` shows on a computer that is connected:',
+    'Your password will be sent to this cluster. Check this fingerprint with your admin, or against the output of `submarine login` on a computer that is already connected:',
     '您的密码将发送到该集群，因此请核对以下指纹是否与管理员提供的一致，或与已连接的计算机上 `submarine login` 显示的一致：',
   ],
-  same: ['It is the same: connect', '指纹一致：连接'],
-  different: ['It is another one', '指纹不一致'],
-  isDifferent: [
-    'Then do not connect. It is another cluster, or somebody stands between you and yours and would read your password. Ask its administrator for the address and the fingerprint.',
-    '请勿连接。这可能是另一个集群，或有人在中间窃听您的密码。请向管理员核实地址和指纹。',
+  trust: ['Trust and connect', '信任并连接'],
+  reject: ['Reject', '拒绝'],
+  rejected: [
+    'Do not connect. A different fingerprint means that this is another cluster, or that an attacker is intercepting the connection. Ask your admin for the correct address and fingerprint.',
+    '请勿连接。指纹不一致说明这是另一个集群，或连接遭到中间人攻击。请向管理员核实地址和指纹。',
   ],
 
   create: ['Create a cluster', '创建集群'],
   createWhy: [
-    'From one or more Linux servers that you reach over SSH. The app looks what they lack and installs the rest.',
-    '使用一台或多台可通过 SSH 登录的 Linux 服务器。应用会检查缺少什么，并完成安装。',
+    'Use one or more Linux servers that you can reach over SSH. The app checks the requirements and installs the agent.',
+    '使用一台或多台可通过 SSH 登录的 Linux 服务器。应用会检查环境并安装 Agent。',
   ],
   createButton: ['Choose servers', '选择服务器'],
 
   here: ['Try it on this computer', '在本机试用'],
   hereWhy: [
-    'A whole cluster of one, with queue, logs, metrics and files. It runs while this app runs, and keeps its data.',
-    '仅由本机组成的完整集群，包含队列、日志、指标和文件。它随本应用运行，并保留数据。',
+    'Run a single-node cluster with a queue, logs, metrics and artifacts. It stops when you quit the app, and its data is saved.',
+    '运行一个单节点集群，包含队列、日志、指标和产物。退出应用时集群停止，数据会保留。',
   ],
   notHere: [
-    'Agents run on Linux, and this app brought none that runs here. Choose a Linux server instead: a virtual machine on this computer will do.',
-    'Agent 只能在 Linux 上运行，本应用未附带可在本机运行的 Agent。请改用一台 Linux 服务器，本机上的虚拟机也可以。',
+    'This app includes no agent for this computer. Agents need Linux: use a Linux server or a local virtual machine.',
+    '本应用未附带适用于本机的 Agent。Agent 需要 Linux：请使用 Linux 服务器或本机上的虚拟机。',
   ],
   start: ['Start', '启动'],
-  starting: ['Starting, which takes up to a minute …', '正在启动，最多需要一分钟…'],
-  running: ['It runs, until you stop it or quit this app.', '正在运行，直到您停止它或退出本应用。'],
-  stop: ['Stop it', '停止'],
-  stopping: ['Stopping …', '正在停止…'],
+  starting: ['Starting. This can take up to a minute…', '正在启动，最多需要一分钟…'],
+  running: [
+    'The local cluster runs until you stop it or quit the app.',
+    '本地集群正在运行，直到您停止它或退出应用。',
+  ],
+  stop: ['Stop cluster', '停止集群'],
+  stopping: ['Stopping…', '正在停止…'],
 
-  signIns: ['Sign-ins', '登录信息'],
+  logins: ['Saved logins', '已保存的登录'],
   keyring: [
-    'You stay signed in on this computer. The system’s key ring protects that.',
-    '您在本机保持登录状态，由系统密钥环保护。',
+    'Your logins are saved on this computer and protected by the system keyring.',
+    '登录信息已保存在本机，由系统密钥环保护。',
   ],
   passphrase: [
-    'You stay signed in on this computer, under your passphrase. It is asked for at each start.',
-    '您在本机保持登录状态，由您的口令保护。每次启动时都会要求输入。',
+    'Your logins are saved on this computer and encrypted with your passphrase. Enter it each time the app starts.',
+    '登录信息已保存在本机，并用您的口令加密。每次启动应用时需输入口令。',
   ],
   locked: [
-    'Your sign-ins are locked by your passphrase. Without it you sign in again.',
-    '您的登录信息已由口令锁定。没有口令则需重新登录。',
+    'Your saved logins are locked. Enter your passphrase, or log in again.',
+    '已保存的登录信息已锁定。请输入口令，或重新登录。',
   ],
   none: [
-    'This computer has no key ring, so nothing would protect a sign-in on its disk: you sign in again after each start. With a passphrase it can be kept.',
-    '本机没有密钥环，磁盘上的登录信息无法受到保护：每次启动后都需重新登录。设置口令后即可保留。',
+    'This computer has no keyring, so logins are not saved. Set a passphrase to stay logged in after the app restarts.',
+    '本机没有密钥环，因此不会保存登录信息。设置口令后，重启应用也可保持登录。',
   ],
-  passphraseField: ['Passphrase, 8 characters or more', '口令，至少 8 个字符'],
+  passphraseField: ['Passphrase (at least 8 characters)', '口令（至少 8 个字符）'],
   unlock: ['Unlock', '解锁'],
-  keep: ['Keep sign-ins', '保留登录信息'],
-  forgetAll: ['Forget all sign-ins', '忘记所有登录信息'],
+  saveLogins: ['Save logins', '保存登录信息'],
+  forgetAll: ['Delete saved logins', '删除已保存的登录信息'],
 
-  version: [(version: string) => `This app is version ${version}.`, (version) => `应用版本 ${version}。`],
+  version: [(version: string) => `App version ${version}.`, (version) => `应用版本 ${version}。`],
   newer: [
-    (version: string, size: string) => `The cluster runs ${version}, and has its installer (${size}).`,
+    (version: string, size: string) =>
+      `The cluster runs version ${version} and provides an installer (${size}).`,
     (version, size) => `集群运行的版本为 ${version}，并提供其安装程序（${size}）。`,
   ],
-  get: ['Get the installer', '获取安装程序'],
-  inPlace: [
-    'It is in place of the old one. Quit this app and start it again.',
-    '已替换旧版本。请退出并重新启动应用。',
-  ],
-  saved: [(file: string) => `Saved as ${file}, checked and whole.`, (file) => `已保存为 ${file}，校验完整。`],
+  download: ['Download installer', '下载安装程序'],
+  inPlace: ['Update installed. Restart the app to use it.', '更新已安装，重启应用后生效。'],
+  saved: [(file: string) => `Verified and saved as ${file}.`, (file) => `已校验并保存为 ${file}。`],
   install: ['Install it with:', '安装命令：'],
-  openIt: ['Open it to install it.', '打开该文件即可安装。'],
+  openIt: ['Open the file to install it.', '打开该文件即可安装。'],
 })

@@ -4,18 +4,15 @@ import { texts } from './language.ts'
 export const t = texts({
   spec: ['Spec', '规格'],
   specText: ['Spec as YAML', 'YAML 规格'],
-  same: [
-    'Form and text are the same spec: change either. From a terminal: `submarine experiment submit -f spec.yaml`',
-    '表单与文本是同一份规格，修改任意一边即可。在命令行中：`submarine experiment submit -f spec.yaml`',
+  syncHint: [
+    'The form and the YAML stay in sync, so you can edit either. To submit from a terminal, run `submarine experiment submit -f spec.yaml`.',
+    '表单与 YAML 保持同步，可任选其一编辑。如需在终端中提交，请运行 `submarine experiment submit -f spec.yaml`。',
   ],
   startsOn: [
-    (nodes: string) => `It would start at once, on ${nodes}.`,
-    (nodes) => `将立即在 ${nodes} 上启动。`,
+    (nodes: string) => `The experiment can start now on ${nodes}.`,
+    (nodes) => `实验可立即在 ${nodes} 上启动。`,
   ],
-  startsNow: ['It would start at once.', '将立即启动。'],
-  waits: [(why: string) => `It would wait: ${why}`, (why) => `需要等待：${why}`],
-  faults: [
-    (count: number) => `${count} ${count === 1 ? 'fault' : 'faults'} in the text`,
-    (count) => `文本中有 ${count} 处错误`,
-  ],
+  startsNow: ['The experiment can start now.', '实验可立即启动。'],
+  wouldQueue: [(why: string) => `The experiment will be queued. ${why}`, (why) => `实验将进入队列。${why}`],
+  errors: [(count: number) => `${count} ${count === 1 ? 'error' : 'errors'}`, (count) => `${count} 处错误`],
 })

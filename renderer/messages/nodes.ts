@@ -4,96 +4,94 @@ import { texts } from './language.ts'
 const tasks = (number: number) => count(number, 'task')
 
 export const t = texts({
-  notGiven: ['not given to this node', '未分配给此节点'],
+  notInPool: ['not in this node’s GPU pool', '不在此节点的 GPU 池中'],
   nodes: ['Nodes', '节点'],
-  allNodes: ['All nodes', '全部节点'],
+  allNodes: ['View all nodes', '查看全部节点'],
   noNodes: ['No nodes yet', '还没有节点'],
-  joinsSoon: ['The agent that serves this page joins in a moment.', '提供此页面的 Agent 稍后就会加入。'],
-  legend: [
-    'A mark on a bar shows what tasks have reserved; the bar itself shows what is in use.',
-    '进度条表示实际使用量，条上的标记表示任务已预留的量。',
+  joinsSoon: [
+    'The agent that serves this console is still joining the cluster.',
+    '提供此控制台的 Agent 正在加入集群。',
   ],
-  theNode: ['the node', '节点'],
-  notNamed: [(name: string | undefined) => `No node is named ${name}`, (name) => `没有名为 ${name} 的节点`],
-  silentFor: [(span: string) => `silent for ${span}`, (span) => `已 ${span}无响应`],
+  legend: [
+    'Bars show current usage. The marker on a bar shows the amount allocated to tasks.',
+    '进度条表示当前用量，条上的标记表示已分配给任务的量。',
+  ],
+  loadingNode: ['node', '节点'],
+  notFound: [(name: string | undefined) => `Node ${name} not found`, (name) => `节点 ${name} 不存在`],
+  noResponseFor: [(span: string) => `no response for ${span}`, (span) => `已 ${span}无响应`],
   role: ['Role', '角色'],
   gpus: ['GPUs', 'GPU'],
   tasks: ['Tasks', '任务'],
   none: ['none', '无'],
-  cores: [(cores: number | string) => `${cores} cores`, (cores) => `${cores} 核`],
-  happened: ['What happened here', '此处发生的事件'],
+  cpus: [(cpus: number) => count(cpus, 'CPU'), (cpus) => `${cpus} 核`],
+  viewEvents: ['View node events', '查看节点事件'],
   othersTasks: [
-    (tasks: number) => `${count(tasks, 'task')} of others ${tasks === 1 ? 'runs' : 'run'} here.`,
-    (tasks) => `他人的 ${tasks} 个任务在此运行。`,
+    (tasks: number) => `Other users are running ${count(tasks, 'task')} on this node.`,
+    (tasks) => `其他用户有 ${tasks} 个任务在此节点上运行。`,
   ],
-  noTask: ['No task runs here now.', '当前没有任务在此运行。'],
+  noTask: ['No running tasks.', '没有运行中的任务。'],
 
   leader: ['leader', 'Leader'],
-  leaderDoes: [
-    'Decides what runs where; any voter can take over',
-    '决定任务在哪里运行；任何投票成员都可以接任',
+  leaderHint: [
+    'Schedules tasks. If it fails, the voters elect a new leader.',
+    '负责调度任务；故障时由投票成员重新选举。',
   ],
   noIsolation: ['no isolation', '无隔离'],
   noIsolationWhy: [
-    'No container engine here: tasks run as plain processes',
-    '此处没有容器引擎：任务以普通进程运行',
+    'This node has no container engine, so tasks run as host processes',
+    '此节点没有容器引擎，任务以宿主机进程运行',
   ],
   draining: ['draining', '排空中'],
   drained: ['drained', '已排空'],
   cordoned: ['cordoned', '已停止调度'],
-  diskLow: ['disk low', '磁盘不足'],
+  diskLow: ['low disk space', '磁盘不足'],
 
-  load: ['Load', '负载'],
-  measured: ['measured {when}', '测量于{when}'],
-  notYetMeasured: ['not measured yet', '尚未测量'],
-  noAnswer: ['no answer', '无响应'],
-  notMeasured: ['not measured yet', '尚未测量'],
-  history: ['Load over time', '历史负载'],
-  theLoad: ['how busy it was', '历史负载'],
-  span: ['Time shown', '显示时间'],
-  inPercent: ['In use, percent', '使用率（%）'],
-  sinceStart: [
-    'Kept by its agent since that started; a restart begins anew.',
-    '由其 Agent 自启动起记录；重启后重新开始。',
-  ],
+  load: ['Utilization', '使用率'],
+  measured: ['updated {when}', '更新于{when}'],
+  notYetMeasured: ['no data yet', '暂无数据'],
+  unreachable: ['unreachable', '不可达'],
+  notMeasured: ['no data yet', '暂无数据'],
+  history: ['Utilization history', '历史使用率'],
+  loadingHistory: ['utilization history', '历史使用率'],
+  span: ['Time range', '时间范围'],
+  inPercent: ['Utilization (%)', '使用率（%）'],
+  sinceStart: ['The history is reset when the agent restarts.', 'Agent 重启后历史记录会清空。'],
   loadAverage: ['Load average', '平均负载'],
   cpuInUse: [
-    (used: string, reserved: string, all: string) =>
-      `${used} in use; ${reserved} reserved of ${all} cores for tasks`,
-    (used, reserved, all) => `已使用 ${used}；可供任务使用的 ${all} 核中已预留 ${reserved} 核`,
+    (used: string, reserved: string, all: string) => `${used} in use; ${reserved} of ${all} CPUs allocated`,
+    (used, reserved, all) => `已使用 ${used}；已分配 ${reserved} / ${all} 核`,
   ],
   memoryInUse: [
-    (used: string, reserved: string, all: string) =>
-      `${used} in use; ${reserved} reserved of ${all} for tasks`,
-    (used, reserved, all) => `已使用 ${used}；可供任务使用的 ${all} 中已预留 ${reserved}`,
+    (used: string, reserved: string, all: string) => `${used} in use; ${reserved} of ${all} allocated`,
+    (used, reserved, all) => `已使用 ${used}；已分配 ${reserved} / ${all}`,
   ],
   free: [(size: string) => `${size} free`, (size) => `剩余 ${size}`],
   diskInUse: [
     (used: string, all: string) => `${used} of ${all} in use`,
     (used, all) => `已使用 ${used} / ${all}`,
   ],
-  diskNearlyFull: ['; nearly full: new work is refused', '；即将用尽，不再接受新任务'],
+  diskNearlyFull: ['; nearly full, so new tasks are rejected', '；即将用尽，不再接受新任务'],
 
   host: ['Host', '主机'],
-  hostName: ['Host name', '主机名'],
+  hostName: ['Hostname', '主机名'],
   address: ['Address', '地址'],
-  system: ['System', '操作系统'],
+  system: ['Operating system', '操作系统'],
   kernel: ['Kernel', '内核'],
-  processor: ['Processor', '处理器'],
-  forTasks: ['For tasks', '可供任务使用'],
+  processor: ['CPU', 'CPU'],
+  allocatableLabel: ['Allocatable', '可分配'],
   allocatable: [
     (cores: string, memory: string, gpus: number) =>
-      `${cores} ${cores === '1' ? 'core' : 'cores'}, ${memory}, ${gpus} ${gpus === 1 ? 'GPU' : 'GPUs'}`,
+      `${cores} ${cores === '1' ? 'CPU' : 'CPUs'}, ${memory}, ${gpus} ${gpus === 1 ? 'GPU' : 'GPUs'}`,
     (cores, memory, gpus) => `${cores} 核，${memory}，${gpus} 个 GPU`,
   ],
   docker: ['Docker', 'Docker'],
-  noneFound: ['none found', '未找到'],
+  noneFound: ['not detected', '未检测到'],
   runtimes: ['Runtimes', '运行时'],
-  noRuntime: ['none: tasks cannot run here', '无：此处无法运行任务'],
+  noRuntime: ['none (this node cannot run tasks)', '无（此节点无法运行任务）'],
   defaultImage: ['Default image', '默认镜像'],
   agent: ['Agent', 'Agent'],
   agentOn: [
-    (version: string, node: string) => `${version} on Node ${node}`,
+    (version: string, node: string) => `${version} on Node.js ${node}`,
     (version, node) => `${version}，运行于 Node.js ${node}`,
   ],
   driver: ['GPU driver', 'GPU 驱动'],
@@ -101,96 +99,99 @@ export const t = texts({
     (driver: string, cuda: string | undefined) => driver + (cuda ? `, CUDA ${cuda}` : ''),
     (driver, cuda) => driver + (cuda ? `，CUDA ${cuda}` : ''),
   ],
-  versions: ['Versions and upgrade', '版本与升级'],
+  versions: ['Manage versions', '管理版本'],
   labels: ['Labels', '标签'],
   joined: ['Joined', '加入时间'],
-  nodeId: ['Node id', '节点 ID'],
-  nodeIdCopied: ['node id', '节点 ID'],
+  nodeId: ['Node ID', '节点 ID'],
+  nodeIdCopied: ['node ID', '节点 ID'],
 
-  agentLog: ['What its agent says', 'Agent 日志'],
-  logLevel: ['Lines shown', '显示的日志级别'],
-  agentSilent: ['It wrote nothing of this kind since it started.', '自启动以来没有此类日志。'],
-  readingAgentLog: ['Reading its log…', '正在读取日志…'],
+  agentLog: ['Agent log', 'Agent 日志'],
+  logLevel: ['Log level', '日志级别'],
+  noLogLines: ['No log lines at this level since the agent started.', 'Agent 启动以来没有此级别的日志。'],
+  readingAgentLog: ['Loading log…', '正在加载日志…'],
 
-  changeNode: [(node: string) => `Change ${node}`, (node) => `修改 ${node}`],
-  nodeChanged: [(node: string) => `${node} is changed`, (node) => `已修改 ${node}`],
-  nodeNameHint: ['Its id stays, and so do its tasks.', '节点 ID 和其上的任务保持不变。'],
+  editNode: [(node: string) => `Edit ${node}`, (node) => `编辑 ${node}`],
+  nodeChanged: [(node: string) => `Updated ${node}`, (node) => `已更新 ${node}`],
+  nodeNameHint: ['Renaming does not affect the node ID or its tasks.', '重命名不影响节点 ID 和其上的任务。'],
   labelsHint: [
-    'One a line, such as zone=a. Experiments and queues can ask for them: label.zone = a.',
-    '每行一个，例如 zone=a。实验和队列可以要求它们：label.zone = a。',
+    'One label per line, such as zone=a. Experiments and queues select nodes with a constraint such as label.zone = a.',
+    '每行一个标签，例如 zone=a。实验和队列可通过 label.zone = a 这样的约束选择节点。',
   ],
-  noLabel: [
-    (line: string) => `“${line}” is not written as key=value`,
+  invalidLabel: [
+    (line: string) => `“${line}” is not in key=value format`,
     (line) => `“${line}” 不是 key=value 的形式`,
   ],
 
   cordon: ['Cordon', '停止调度'],
   uncordon: ['Uncordon', '恢复调度'],
   drain: ['Drain', '排空'],
-  confirmDown: ['Confirm down', '确认宕机'],
-  takesNothing: [(node: string) => `${node} takes nothing new`, (node) => `${node} 不再接受新任务`],
-  notCordoned: [(node: string) => `${node} could not be cordoned`, (node) => `无法停止向 ${node} 调度`],
-  takesAgain: [(node: string) => `${node} takes new work again`, (node) => `${node} 重新接受新任务`],
-  notUncordoned: [(node: string) => `${node} could not be uncordoned`, (node) => `无法恢复向 ${node} 调度`],
-  released: [(node: string) => `What waited for ${node} is released`, (node) => `等待 ${node} 的任务已释放`],
-  notConfirmed: [
-    (node: string) => `${node} could not be confirmed down`,
-    (node) => `无法确认 ${node} 已宕机`,
+  confirmDown: ['Mark as down', '标记为宕机'],
+  nodeCordoned: [(node: string) => `Cordoned ${node}`, (node) => `已停止向 ${node} 调度`],
+  notCordoned: [(node: string) => `Failed to cordon ${node}`, (node) => `无法停止向 ${node} 调度`],
+  nodeUncordoned: [(node: string) => `Uncordoned ${node}`, (node) => `已恢复向 ${node} 调度`],
+  notUncordoned: [(node: string) => `Failed to uncordon ${node}`, (node) => `无法恢复向 ${node} 调度`],
+  released: [
+    (node: string) => `Marked ${node} as down and released its tasks`,
+    (node) => `已将 ${node} 标记为宕机并释放其任务`,
   ],
-  reallyDown: [(node: string) => `Is ${node} really down?`, (node) => `${node} 确实已经宕机？`],
-  isDown: ['It is down', '已宕机'],
-  vouch: [
+  notConfirmed: [(node: string) => `Failed to mark ${node} as down`, (node) => `无法将 ${node} 标记为宕机`],
+  markDownTitle: [(node: string) => `Mark ${node} as down?`, (node) => `将 ${node} 标记为宕机？`],
+  markDown: ['Mark as down', '标记为宕机'],
+  markDownEffect: [
     (held: number) =>
-      `You vouch that this host does not run any more: ${tasks(held)} held there count as lost and may start elsewhere. If it does still run, they run twice. It is written into the events under your name.`,
+      `Continue only if you are sure that the node is down. Its ${tasks(held)} will be marked as lost and may restart on other nodes. If the node is still running, tasks may run twice. The event log records this action under your name.`,
     (held) =>
-      `您确认这台主机已不再运行：其上的 ${held} 个任务将视为丢失，并可能在别处启动。如果主机仍在运行，这些任务会重复执行。此操作会以您的名义记入事件。`,
+      `请仅在确认节点已宕机时继续。其上的 ${held} 个任务将被标记为丢失，并可能在其他节点上重启。如果节点仍在运行，任务可能重复执行。此操作会以您的名义记入事件。`,
   ],
 
   drainNode: [(node: string) => `Drain ${node}`, (node) => `排空 ${node}`],
   drainTasks: [
     (running: number) =>
-      `It takes nothing new. ${tasks(running)} may finish until the deadline; what is not done by then is asked to stop and waits for another place.`,
+      `The node stops accepting new tasks. Its ${tasks(running)} can run until the deadline. Unfinished tasks are then stopped and requeued.`,
     (running) =>
-      `它将不再接受新任务。${running} 个任务可以运行到截止时间；届时未完成的任务会被要求停止，并等待其他节点。`,
+      `节点将不再接受新任务。其上的 ${running} 个任务可以运行到截止时间，届时未完成的任务会被停止并重新排队。`,
   ],
   drainEmpty: [
-    'It takes nothing new. No task runs there now.',
-    '它将不再接受新任务。当前没有任务在其上运行。',
+    'The node stops accepting new tasks. It has no running tasks.',
+    '节点将不再接受新任务。当前没有运行中的任务。',
   ],
   deadline: ['Deadline', '截止时间'],
-  deadlineHint: ['Such as 30 mins or 2h; empty: at once.', '例如 30 mins 或 2h；留空表示立即。'],
-  reason: ['Reason', '原因'],
-  reasonHint: ['For the people who wonder.', '供其他人了解情况。'],
-  restarts: [
-    'The host is restarted then; after that it takes work again by itself.',
-    '届时主机会重启；重启后自动恢复接受任务。',
+  deadlineHint: [
+    'For example 30m or 2h. Leave empty to stop tasks immediately.',
+    '例如 30m 或 2h。留空表示立即停止任务。',
   ],
-  emptying: [(node: string) => `${node} is being emptied`, (node) => `正在排空 ${node}`],
-  notDrained: [(node: string) => `${node} could not be drained`, (node) => `无法排空 ${node}`],
+  reason: ['Reason', '原因'],
+  reasonHint: ['Shown to other users.', '会显示给其他用户。'],
+  restarts: [
+    'Planned reboot: uncordon the node automatically after it restarts',
+    '计划重启：节点重启后自动恢复调度',
+  ],
+  drainStarted: [(node: string) => `Draining ${node}`, (node) => `正在排空 ${node}`],
 
   removed: [(node: string) => `Removed ${node}`, (node) => `已移除 ${node}`],
-  notRemoved: [(node: string) => `${node} could not be removed`, (node) => `无法移除 ${node}`],
+  notRemoved: [(node: string) => `Failed to remove ${node}`, (node) => `无法移除 ${node}`],
   removeNode: [(node: string) => `Remove ${node}?`, (node) => `移除 ${node}？`],
   runsTasks: [
-    (running: number) => `It runs ${tasks(running)}, so it will not go yet: stop them first.`,
-    (running) => `它正在运行 ${running} 个任务，暂时无法移除：请先停止这些任务。`,
+    (running: number) =>
+      `The node cannot be removed while it has ${count(running, 'running task')}. Stop its tasks or drain it first.`,
+    (running) => `节点上有 ${running} 个运行中的任务，无法移除。请先停止任务或排空节点。`,
   ],
   removeEffect: [
-    'Its agent stops and its data no longer counts. The host can join again, as a new node, with an empty data folder.',
-    '它的 Agent 将停止，数据不再有效。清空数据目录后，这台主机可以作为新节点重新加入。',
+    'The node’s agent stops, and the cluster no longer uses its data. The host can rejoin as a new node with an empty data directory.',
+    '节点的 Agent 将停止，集群不再使用其数据。清空数据目录后，该主机可以作为新节点重新加入。',
   ],
 
   drainedBy: [
     (by: string, since: string, why: string, deadline: string) =>
-      `Drained by ${by} since ${since}${why && `: ${why}`}. What is not done by ${deadline} is stopped and waits for another place.`,
+      `Drain started by ${by} at ${since}${why && `: ${why}`}. Tasks still running at ${deadline} are stopped and requeued.`,
     (by, since, why, deadline) =>
-      `自 ${since} 起由 ${by} 排空${why && `：${why}`}。${deadline} 前未完成的任务将被停止，并等待其他节点。`,
+      `${by} 于 ${since} 开始排空${why && `：${why}`}。${deadline} 仍在运行的任务将被停止并重新排队。`,
   ],
   restartedBy: [
     (by: string, since: string, why: string, deadline: string) =>
-      `To be restarted by ${by} since ${since}${why && `: ${why}`}. What is not done by ${deadline} is stopped and waits for another place.`,
+      `Reboot scheduled by ${by} at ${since}${why && `: ${why}`}. Tasks still running at ${deadline} are stopped and requeued.`,
     (by, since, why, deadline) =>
-      `自 ${since} 起由 ${by} 准备重启${why && `：${why}`}。${deadline} 前未完成的任务将被停止，并等待其他节点。`,
+      `${by} 于 ${since} 安排重启${why && `：${why}`}。${deadline} 仍在运行的任务将被停止并重新排队。`,
   ],
   reservedFor: [
     (name: string, gpus: number | null, who: string, from: string, to: string) =>
@@ -200,8 +201,8 @@ export const t = texts({
   ],
   cordonedBy: [
     (by: string, since: string, why: string) =>
-      `Takes nothing new since ${since}, cordoned by ${by}${why && `: ${why}`}.`,
-    (by, since, why) => `自 ${since} 起由 ${by} 停止调度，不再接受新任务${why && `：${why}`}。`,
+      `Cordoned by ${by} at ${since}${why && `: ${why}`}. The node accepts no new tasks.`,
+    (by, since, why) => `${by} 于 ${since} 停止调度${why && `：${why}`}。节点不再接受新任务。`,
   ],
 })
 
@@ -214,38 +215,41 @@ export const levels = texts({
 
 /** Cards and who works on them. */
 export const cards = texts({
-  card: ['Card', '卡'],
-  heldBy: ['Held by', '占用者'],
-  load: ['Load', '使用率'],
-  busy: ['busy', '使用率'],
+  gpu: ['GPU', 'GPU'],
+  allocatedTo: ['Allocated to', '分配给'],
+  load: ['Utilization', '使用率'],
+  busy: ['Utilization', '使用率'],
   memory: ['Memory', '显存'],
   temperature: ['Temperature', '温度'],
   power: ['Power', '功耗'],
-  now: ['On the GPUs now', 'GPU 上的进程'],
-  processes: ['Processes on the GPUs', 'GPU 上的进程'],
-  whose: ['Whose', '归属'],
+  processesTitle: ['GPU processes', 'GPU 进程'],
+  processes: ['GPU processes', 'GPU 进程'],
+  owner: ['Owner', '所有者'],
   process: ['Process', '进程'],
   pid: ['PID', 'PID'],
-  somebody: ['somebody', '未知用户'],
-  foreign: ['foreign', '外部'],
-  foreignWhy: ['Started outside the cluster; the card is not handed out', '在集群之外启动；该卡不会分配出去'],
-  outside: ['outside', '集群外'],
+  unknownUser: ['unknown user', '未知用户'],
+  foreign: ['external, blocking', '外部，阻止分配'],
+  foreignWhy: [
+    'Started outside the cluster. This GPU cannot be allocated while the process runs.',
+    '在集群之外启动。该进程运行期间不会分配此 GPU。',
+  ],
+  outside: ['external', '外部'],
   outsideWhy: [
-    'Too small, or graphics: the card is handed out all the same',
-    '占用很小或属于图形进程：该卡仍会分配',
+    'A small or graphics process. This GPU can still be allocated.',
+    '占用很小或属于图形进程，此 GPU 仍可分配。',
   ],
   graphics: [' (graphics)', '（图形）'],
   shared: ['shared, no isolation', '共享，无隔离'],
   sharedWhy: [
-    'Tasks share it by the memory they declare; nothing keeps one from taking more, or all of its time',
-    '任务按声明的显存共享该卡；没有机制阻止某个任务占用更多显存或全部算力',
+    'Tasks share this GPU according to the memory they request. Memory and compute limits are not enforced.',
+    '任务按申请的显存共享此 GPU，不强制限制显存和算力。',
   ],
   gpusOf: [(node: string) => `GPUs of ${node}`, (node) => `${node} 的 GPU`],
-  startHere: ['Start an experiment here', '在此启动实验'],
+  startHere: ['Start an experiment on this node', '在此节点上启动实验'],
   open: [(name: string) => `Open ${name}`, (name) => `查看 ${name}`],
   tile: [
     (card: string, state: string, busy: string, used: string, all: string) =>
-      `${card}: ${state}, ${busy} busy, ${used} of ${all}`,
+      `${card}: ${state}, ${busy} utilization, ${used} of ${all}`,
     (card, state, busy, used, all) => `${card}：${state}，使用率 ${busy}，显存 ${used} / ${all}`,
   ],
 })
@@ -257,22 +261,22 @@ export const spans = texts({
 })
 
 export const gpuStates = texts({
-  faulty: ['kept out', '已停用'],
+  faulty: ['unavailable', '不可用'],
   free: ['free', '空闲'],
-  held: ['in use', '使用中'],
-  foreign: ['busy outside the cluster', '被集群外的程序占用'],
-  cut: ['cut into slices', '已切分为 MIG 实例'],
-  unknown: ['not known', '未知'],
+  held: ['allocated', '已分配'],
+  foreign: ['used by an external process', '被外部进程占用'],
+  cut: ['partitioned (MIG)', '已切分为 MIG 实例'],
+  unknown: ['unknown', '未知'],
 })
 
 /** The same beside a number of cards, where there is little room. */
 export const gpuWords = texts({
-  faulty: [(cards: number) => `${cards} kept out`, (cards) => `${cards} 已停用`],
+  faulty: [(cards: number) => `${cards} unavailable`, (cards) => `${cards} 不可用`],
   free: [(cards: number) => `${cards} free`, (cards) => `${cards} 空闲`],
-  held: [(cards: number) => `${cards} in use`, (cards) => `${cards} 使用中`],
-  foreign: [(cards: number) => `${cards} busy outside`, (cards) => `${cards} 被外部占用`],
-  cut: [(cards: number) => `${cards} cut`, (cards) => `${cards} 已切分`],
-  unknown: [(cards: number) => `${cards} not known`, (cards) => `${cards} 未知`],
+  held: [(cards: number) => `${cards} allocated`, (cards) => `${cards} 已分配`],
+  foreign: [(cards: number) => `${cards} in external use`, (cards) => `${cards} 被外部占用`],
+  cut: [(cards: number) => `${cards} partitioned`, (cards) => `${cards} 已切分`],
+  unknown: [(cards: number) => `${cards} unknown`, (cards) => `${cards} 未知`],
 })
 
 export const roles = texts({

@@ -1,11 +1,11 @@
 import { texts } from './language.ts'
 
 export const t = texts({
-  notices: ['Notices', '通知'],
-  unseen: [(count: number) => `Notices, ${count} new`, (count) => `通知，${count} 条新消息`],
-  lately: ['Lately', '最近'],
+  notices: ['Notifications', '通知'],
+  unseen: [(count: number) => `Notifications, ${count} new`, (count) => `通知，${count} 条新消息`],
+  recent: ['Recent', '最近'],
   none: [
-    'Nothing yet. What this page told you and what became of your experiments stands here until you sign out.',
-    '暂无通知。此页面的提示以及您的实验结果会保留在此处，直到您退出登录。',
+    'No notifications. Console messages and your finished experiments are listed here until you log out.',
+    '暂无通知。控制台消息和您已结束的实验会显示在这里，直到您退出登录。',
   ],
 })

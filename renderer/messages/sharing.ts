@@ -3,32 +3,32 @@ import { texts } from './language.ts'
 export const t = texts({
   share: ['Share', '共享'],
   shareOne: [(name: string) => `Share ${name}`, (name) => `共享 ${name}`],
-  changed: [(name: string) => `Who may see ${name} is changed`, (name) => `已更改 ${name} 的可见范围`],
-  besides: ['Besides its owner', '除所有者外'],
+  changed: [(name: string) => `Updated sharing for ${name}`, (name) => `已更新 ${name} 的共享设置`],
+  visibility: ['Visibility', '可见范围'],
   sharedWith: ['Shared with', '共享给'],
-  noLonger: [(who: string) => `Share with ${who} no longer`, (who) => `不再共享给 ${who}`],
-  takeOut: ['Take out', '移出'],
-  nobodyByName: ['Nobody else by name.', '没有指定其他人。'],
-  personOrTeam: ['A person or a team', '用户或团队'],
-  person: ['person', '用户'],
-  aTeam: ['team', '团队'],
-  name: ['name', '名称'],
-  mayDo: ['What they may do', '权限'],
+  stopSharing: [(who: string) => `Stop sharing with ${who}`, (who) => `停止共享给 ${who}`],
+  remove: ['Remove', '移除'],
+  noShares: ['No users or teams added.', '未添加用户或团队。'],
+  userOrTeam: ['User or team', '用户或团队'],
+  userOption: ['User', '用户'],
+  teamOption: ['Team', '团队'],
+  name: ['Name', '名称'],
+  accessLevel: ['Access level', '访问级别'],
   team: [(name: string) => `team ${name}`, (name) => `团队 ${name}`],
   everyone: ['everyone', '所有人'],
-  nobodyElse: ['nobody else', '没有其他人'],
+  notShared: ['not shared', '未共享'],
 })
 
 /** What a level lets people do, in words that stand after a name. */
 export const levels = texts({
-  read: ['may see it', '可查看'],
-  run: ['may use it', '可使用'],
-  write: ['may change it', '可修改'],
-  admin: ['may do all with it', '拥有全部权限'],
+  read: ['Read', '读取'],
+  run: ['Run', '运行'],
+  write: ['Write', '写入'],
+  admin: ['Admin', '管理'],
 })
 
 export const visibilities = texts({
-  private: ['only those below', '仅限下列对象'],
-  team: ['its team, which may use it too', '所属团队，且可以使用'],
-  everyone: ['everyone, who may see it', '所有人，仅可查看'],
+  private: ['Private: the owner and those listed below', '私有：所有者和下列对象'],
+  team: ['Team: team members have Run access', '团队：团队成员拥有运行权限'],
+  everyone: ['Everyone: all users have Read access', '所有人：所有用户拥有读取权限'],
 })

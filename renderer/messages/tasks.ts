@@ -10,79 +10,96 @@ export const t = texts({
   attempt: ['Attempt', '尝试'],
   exitCode: ['Exit code', '退出码'],
   duration: ['Duration', '时长'],
-  lastHeard: ['Its state is the last that was heard', '此状态为最后一次获知的状态'],
+  lastKnownState: ['Showing the last known state', '显示的是最后已知状态'],
   unreachableSince: ['unreachable since {time}', '自 {time} 起不可达'],
   noIsolation: ['no isolation', '无隔离'],
   noIsolationWhy: [
-    'A plain process: nothing keeps it from its neighbours or the host',
-    '普通进程：与其他任务和主机之间没有隔离',
+    'Runs as a host process, with no isolation from other tasks or the host',
+    '以宿主机进程运行，与其他任务和宿主机之间没有隔离',
   ],
 
-  earlierAttempts: ['Earlier attempts', '之前的尝试'],
+  earlierAttempts: ['Previous attempts', '之前的尝试'],
   lastAttempts: [
-    (shown: number, all: number) => `The last ${shown} of ${all} earlier attempts`,
+    (shown: number, all: number) => `Previous attempts (last ${shown} of ${all})`,
     (shown, all) => `之前 ${all} 次尝试中的最后 ${shown} 次`,
   ],
   logOf: [(attempt: number) => `${attempt} (log)`, (attempt) => `${attempt}（日志）`],
-  whyEnded: ['Why it ended', '结束原因'],
+  endReason: ['Reason', '结束原因'],
   ended: ['Ended', '结束时间'],
 
-  whyWaits: ['Why it waits', '等待原因'],
-  whyNotThere: ['Why not there', '无法在此运行的原因'],
-  heldBy: ['Held by', '占用者'],
-  fits: ['There is room for it; see above what it waits for.', '资源足够；等待原因见上文。'],
-  of: ['{name} of {owner}', '{owner} 的 {name}'],
-  workOf: [(owner: string) => `work of ${owner}`, (owner) => `${owner} 的任务`],
-  ofOwner: [(name: string, owner: string) => `${name} of ${owner}`, (name, owner) => `${owner} 的 ${name}`],
+  pendingReason: ['Pending reason', '排队原因'],
+  nodeReason: ['Reason per node', '各节点的原因'],
+  heldBy: ['In use by', '占用者'],
+  fits: [
+    'This node has enough free resources. See the pending reason above.',
+    '此节点资源充足，排队原因见上文。',
+  ],
+  of: ['{name} ({owner})', '{name}（{owner}）'],
+  jobOf: [(owner: string) => `a job owned by ${owner}`, (owner) => `${owner} 的作业`],
+  ofOwner: [(name: string, owner: string) => `${name} (${owner})`, (name, owner) => `${name}（${owner}）`],
   position: [
-    (position: number, ahead: string) =>
-      `It is number ${position} in the order${ahead && `, behind ${ahead}`}.`,
-    (position, ahead) => `它在队列中排第 ${position} 位${ahead && `，前面是 ${ahead}`}。`,
+    (position: number, ahead: string) => `Queue position: ${position}${ahead && `, behind ${ahead}`}.`,
+    (position, ahead) => `排队位置：第 ${position} 位${ahead && `，前面是 ${ahead}`}。`,
   ],
-  expected: [(time: string) => `Expected to start ${time}.`, (time) => `预计 ${time} 启动。`],
+  expected: [(time: string) => `Estimated start: ${time}.`, (time) => `预计启动时间：${time}。`],
   guessed: [
-    (time: string) => `Expected to start ${time}, a guess.`,
-    (time) => `预计 ${time} 启动（仅为估计）。`,
+    (time: string) => `Estimated start: ${time} (rough estimate).`,
+    (time) => `预计启动时间：${time}（粗略估计）。`,
   ],
-  reasons: ['the reasons', '原因'],
+  loadingReason: ['pending reason', '排队原因'],
 
-  endedWell: ['The command ended well.', '命令正常结束。'],
-  endedWith: [
-    (code: number, advice: string) => `It ended with exit code ${code}. ${advice}`,
-    (code, advice) => `它以退出码 ${code} 结束。${advice}`,
+  succeeded: ['The command succeeded.', '命令执行成功。'],
+  failedWith: [
+    (code: number, advice: string) => `The command failed with exit code ${code}. ${advice}`,
+    (code, advice) => `命令执行失败，退出码 ${code}。${advice}`,
   ],
-  seeLog: ['Its log may say why.', '日志中可能有原因。'],
-  silent: [
-    'Its node does not answer: what stands here is the last that was heard of it.',
-    '其所在节点没有响应：此处为最后一次获知的情况。',
+  seeLog: ['Check the log for details.', '详情请查看日志。'],
+  nodeUnreachable: [
+    'The node is unreachable. Showing the last known state.',
+    '节点不可达，显示的是最后已知状态。',
   ],
-  askedSilent: [
-    'Its node does not answer: the command is asked to end as soon as it does.',
-    '其所在节点没有响应：恢复响应后会立即要求命令结束。',
+  stopPending: [
+    'The node is unreachable. The task will be stopped when the node reconnects.',
+    '节点不可达，任务将在节点重新连接后停止。',
   ],
-  asked: ['Stopping: the command has been asked to end.', '正在停止：已要求命令结束。'],
+  stopping: ['Stopping: waiting for the command to exit.', '正在停止：等待命令退出。'],
 
-  logBegins: ['The log begins when the command starts.', '命令启动后才会有日志。'],
-  readingLog: ['Reading the log…', '正在读取日志…'],
-  wroteNothing: ['It wrote nothing.', '它没有写入任何日志。'],
-  logBeganHere: ['There is nothing before: the log begins here.', '前面没有更多内容：日志从这里开始。'],
-  nothingYet: ['Nothing written yet.', '还没有写入日志。'],
+  logBegins: ['Logs appear when the command starts.', '命令启动后才会有日志。'],
+  readingLog: ['Loading log…', '正在加载日志…'],
+  noOutput: ['No log output.', '没有日志输出。'],
+  startOfLog: ['No earlier lines.', '没有更早的日志。'],
+  noOutputYet: ['No log output yet.', '暂无日志输出。'],
 })
 
 /** What to look at first, by exit code; 128 + n says "killed by signal n", as shells and engines write it. */
 export const exitAdvice: Readonly<Record<string, string | undefined>> = texts({
   125: [
-    'The container could not be created: look at the image, the mounts and the runtime.',
+    'The container could not be created. Check the image, mounts and runtime.',
     '无法创建容器：请检查镜像、挂载和运行时。',
   ],
-  126: ['Check the file’s mode and its first line.', '请检查文件的权限和首行。'],
-  127: ['Check the spelling, and that the image holds the program.', '请检查拼写，并确认镜像中包含该程序。'],
-  132: [
-    'The program used an instruction that this processor does not have.',
-    '程序使用了此处理器不支持的指令。',
+  126: [
+    'Check that the file is executable and has a valid shebang (#!) line.',
+    '请检查文件是否可执行，以及 shebang（#!）行是否正确。',
   ],
-  134: ['The program gave up by itself.', '程序自行中止。'],
-  137: ['A kill comes most often from running out of memory.', '进程被杀死通常是因为内存不足。'],
-  139: ['The program touched memory that is not its own.', '程序访问了不属于它的内存。'],
-  143: ['Somebody or something asked it to end.', '有人或其他程序要求它结束。'],
+  127: [
+    'Check the spelling of the command, and that it is installed in the image.',
+    '请检查拼写，并确认镜像中包含该程序。',
+  ],
+  132: [
+    'Illegal instruction (SIGILL): the program may be built for a different CPU.',
+    '非法指令（SIGILL）：程序可能是为其他 CPU 编译的。',
+  ],
+  134: ['The program aborted (SIGABRT).', '程序异常中止（SIGABRT）。'],
+  137: [
+    'SIGKILL usually means that the task ran out of memory (OOM).',
+    'SIGKILL 通常表示任务内存不足（OOM）。',
+  ],
+  139: [
+    'Segmentation fault (SIGSEGV): the program accessed invalid memory.',
+    '段错误（SIGSEGV）：程序访问了无效内存。',
+  ],
+  143: [
+    'A user or another process terminated the program (SIGTERM).',
+    '程序被用户或其他进程终止（SIGTERM）。',
+  ],
 })

@@ -101,7 +101,7 @@ try {
     const name = (what: string) => path.join(out, `${what}-${view}.png`)
     await page.goto(origin)
     await page.locator('[autocomplete=username]').fill('admin')
-    if (!only || only === 'signin') await page.screenshot({ path: name('signin') })
+    if (!only || only === 'login') await page.screenshot({ path: name('login') })
     await page.locator('[type=password]').fill('submarine')
     await page.locator('[type=submit]').click()
     await page.locator('main#page h1').waitFor()

@@ -5,7 +5,7 @@
   const { what }: { what: string } = $props()
 </script>
 
-<p role="status"><LoaderCircle size={15} />{t.reading(what)}</p>
+<p role="status"><LoaderCircle size={15} />{t.loading(what)}</p>
 
 <style>
   p {

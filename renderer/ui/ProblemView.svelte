@@ -6,20 +6,21 @@
   import RichText from './RichText.svelte'
 
   interface Props {
-    problem: { readonly message: string; readonly code: string; readonly hint: string }
+    problem: { readonly message: string; readonly code?: string; readonly hint: string }
     /** Below the hint. */
     more?: Snippet
     actions?: Snippet
   }
   const { problem, more, actions }: Props = $props()
-  const text = $derived(`${problem.message} (${problem.code})\n${problem.hint}`)
+  const text = $derived(`${problem.message}${problem.code ? ` (${problem.code})` : ''}\n${problem.hint}`)
 </script>
 
 <div class="problem" role="alert">
   <TriangleAlert size={16} />
   <div>
     <p class="message">
-      <RichText text={problem.message} /> <code class="name">{problem.code}</code>
+      <RichText text={problem.message} />
+      {#if problem.code}<code class="name">{problem.code}</code>{/if}
       <CopyButton {text} what={t.error} />
     </p>
     <p class="hint"><RichText text={problem.hint} /></p>

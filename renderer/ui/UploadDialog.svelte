@@ -66,12 +66,12 @@
       {@const { sent, size, stop } = upload}
       <div role="status">
         <Meter
-          label={sent < size ? t.sent : t.storing}
+          label={sent < size ? t.uploaded : t.storing}
           value={size ? sent / size : 1}
           text={t.sentOf(bytes(sent), bytes(size))}
         />
       </div>
-      <p>{t.goesOn} <Button small kind="quiet" onclick={stop}>{t.stopSending}</Button></p>
+      <p>{t.uploadContinues} <Button small kind="quiet" onclick={stop}>{t.cancelUpload}</Button></p>
     {/if}
     {#if problem}<ProblemView {problem} />{/if}
   </div>

@@ -28,30 +28,30 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/experiments/{ended}?tab=artifacts', 'penguins', 'model.json'],
   ['/experiments/{ended}?tab=events', 'penguins', 'admin'],
   ['/experiments/{ended}?tab=spec', 'penguins', 'name: penguins'],
-  ['/experiments/{ended}?tab=terminal', 'penguins', 'No task runs'],
+  ['/experiments/{ended}?tab=terminal', 'penguins', 'No running tasks'],
   ['/experiments/{failed}', 'gone-wrong', 'exit code 3'],
-  ['/queue', 'Queue', 'Nothing waits'],
-  ['/queue?tab=queues', 'Queue', 'Highest class'],
+  ['/queue', 'Queue', 'No pending jobs'],
+  ['/queue?tab=queues', 'Queue', 'Maximum priority'],
   ['/queue?tab=quotas', 'Queue', 'No quotas'],
-  ['/queue?tab=reservations', 'Queue', 'Nothing is reserved'],
+  ['/queue?tab=reservations', 'Queue', 'No reservations'],
   ['/queue?tab=usage', 'Queue', 'GPU-hours'],
   ['/secrets', 'Secrets', 'No secrets'],
-  ['/users', 'People', 'New account'],
-  ['/users?tab=teams', 'People', 'No teams'],
-  ['/users?tab=tokens', 'People', 'New token'],
-  ['/security', 'Security', 'Nothing beyond the default'],
-  ['/security?tab=providers', 'Security', 'Add a directory'],
+  ['/users', 'Users', 'New user'],
+  ['/users?tab=teams', 'Users', 'No teams'],
+  ['/users?tab=tokens', 'Users', 'New token'],
+  ['/security', 'Security', 'No rules'],
+  ['/security?tab=providers', 'Security', 'Add LDAP'],
   ['/security?tab=kerberos', 'Security', 'No Kerberos realms'],
-  ['/security?tab=audit', 'Security', 'Check the chain'],
+  ['/security?tab=audit', 'Security', 'Verify integrity'],
   ['/images', 'Images', 'No images'],
   ['/images?tab=registries', 'Images', 'No registries'],
-  ['/images?tab=cleanup', 'Images', 'In engines'],
+  ['/images?tab=cleanup', 'Images', 'On nodes'],
   ['/events', 'Events', 'gone-wrong'],
   ['/settings', 'Settings', 'CA fingerprint'],
   ['/settings?tab=versions', 'Settings', 'All agents run'],
   ['/settings?tab=recovery', 'Settings', 'Fingerprint'],
   ['/about', 'About', 'fastify'],
-  ['/no/such/page', 'There is no such page', ''],
+  ['/no/such/page', 'Page not found', ''],
 ]
 
 /** An entry of the navigation: in the window, and its word in one line. */
@@ -110,7 +110,7 @@ describe('the console', needs.chromium, () => {
     visit.expect(notLoggedIn)
     await visit.goto('/')
     await new LoginPage(page).heading.waitFor()
-    const faults = await axeInThemes(page, 'sign-in')
+    const faults = await axeInThemes(page, 'login')
     await page.context().addCookies([{ name: 'submarine_login', value: lab.token, url: visit.origin }])
     for (const one of pages) {
       await show(one)
@@ -145,7 +145,7 @@ describe('the console', needs.chromium, () => {
       for (const [path] of pages) {
         await visit.goto(path.replace('{ended}', ids.ended).replace('{failed}', ids.failed))
         await page.getByRole('contentinfo').getByText('实时', { exact: true }).waitFor()
-        const reading = page.locator('main [role="status"]', { hasText: /^正在读取/ })
+        const reading = page.locator('main [role="status"]', { hasText: /^正在加载/ })
         await reading.first().waitFor({ state: 'detached' })
         wide.push(...(await tooWide(page)).map((what) => `${path}: ${what}`))
       }
@@ -188,7 +188,7 @@ describe('the console', needs.chromium, () => {
     await shell.settled('host-2')
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
     await choose('markdown', 'Copy page as Markdown')
-    await page.getByText('The page is copied as Markdown').waitFor()
+    await page.getByText('Page copied as Markdown').waitFor()
     const copied = await page.evaluate<string>('navigator.clipboard.readText()')
     expect(copied).toMatch(/^# host-2$/m)
     expect(copied).toMatch(/^- Address: 127\.0\.0\.1:\d+$/m)
@@ -212,7 +212,7 @@ describe('the console', needs.chromium, () => {
     await show(['/about', 'About', 'fastify'])
     const table = page.getByRole('table', { name: 'Packages' })
     const before = await table.getByRole('row').count()
-    await page.getByRole('searchbox', { name: 'Look for a package' }).fill('apache-2')
+    await page.getByRole('searchbox', { name: 'Search packages' }).fill('apache-2')
     await expect.poll(() => table.getByRole('row').count(), soon).toBeLessThan(before)
     const licences = await table.locator('tbody tr td:last-child').allInnerTexts()
     expect(licences.length).toBeGreaterThan(3)
@@ -224,7 +224,7 @@ describe('the console', needs.chromium, () => {
     await show(['/', 'Overview', 'host-3'])
     const shell = new Shell(page)
     await page.keyboard.press('Tab')
-    expect(await page.locator(':focus').innerText()).toBe('Skip to the page')
+    expect(await page.locator(':focus').innerText()).toBe('Skip to content')
     await page.keyboard.press('Enter')
     expect(await page.locator(':focus').getAttribute('id')).toBe('page')
     await press(

@@ -174,7 +174,7 @@ describe('the console', needs.chromium, () => {
 
     const artifacts = await experiment.tab('Artifacts')
     await artifacts.getByRole('link', { name: 'model.json', exact: true }).waitFor()
-    await expect.poll(async () => (await experiment.artifact('model.json')).copies, soon).toBe('2 copies')
+    await expect.poll(async () => (await experiment.artifact('model.json')).copies, soon).toBe('2 replicas')
     const { sha256 } = await experiment.artifact('model.json')
     const kept = await experiment.download('model.json')
     expect(kept.name).toBe('model.json')
@@ -200,9 +200,9 @@ describe('the console', needs.chromium, () => {
     await main.getByRole('button', { name: 'Run again' }).click()
     await expect.poll(() => experiment.id, soon).not.toBe(id)
     const second = experiment.id
-    await main.getByRole('button', { name: 'Extend time' }).click()
-    await page.getByRole('dialog').getByLabel('How much longer').fill('30 mins')
-    await page.getByRole('dialog').getByRole('button', { name: 'Extend time' }).click()
+    await main.getByRole('button', { name: 'Extend time limit' }).click()
+    await page.getByRole('dialog').getByLabel('Additional time').fill('30 mins')
+    await page.getByRole('dialog').getByRole('button', { name: 'Extend time limit' }).click()
     await expect.poll(async () => (await lab.get(second)).limit_seconds, soon).toBe(5400)
     await lab.client().call('experiments.stop', { params: { experiment: second } })
     await expect.poll(() => experiment.state(), later).toBe('Stopped')
@@ -213,7 +213,12 @@ describe('the console', needs.chromium, () => {
     expect(await form.field('Command').inputValue()).toBe('sleep 600')
     expect(await form.field('Memory').inputValue()).toBe('64Mi')
     expect(await form.field('Retries').inputValue()).toBe('2')
-    await form.fill({ Name: 'sleeper-2', Command: 'echo cloned', Sweep: '1-2%1', 'Time limit': '10 mins' })
+    await form.fill({
+      Name: 'sleeper-2',
+      Command: 'echo cloned',
+      'Job array': '1-2%1',
+      'Time limit': '10 mins',
+    })
     await form.field('Priority').selectOption('high')
     await form.main.getByText('array: 1-2%1').waitFor()
     await form.submit()
@@ -244,7 +249,7 @@ describe('the console', needs.chromium, () => {
     const { id } = await lab.submit({ ...long('twice'), command, retries: { limit: 1, backoff: '1s' } })
     const { page } = await at(`/experiments/${id}`, 'twice')
     await expect.poll(() => new ExperimentPage(page).state(), later).toBe('Succeeded')
-    const earlier = page.getByRole('table', { name: 'Earlier attempts' })
+    const earlier = page.getByRole('table', { name: 'Previous attempts' })
     expect(await earlier.innerText()).toMatch(/exit code 3/)
     await earlier.getByRole('link', { name: '1 (log)' }).click()
     await page.getByRole('tabpanel', { name: 'Log' }).getByText('try 1').waitFor()
@@ -282,7 +287,7 @@ describe('the console', needs.chromium, () => {
     await lab
       .client()
       .call('experiments.edit', { params: { experiment: first }, body: { description: 'Theirs' } })
-    await dialog.getByText(/changed it meanwhile, to “Theirs”/).waitFor()
+    await dialog.getByText(/changed the description to “Theirs”/).waitFor()
     await dialog.getByLabel('Description').fill('The one with\nmore data')
     await dialog.getByRole('button', { name: 'Save' }).click()
     await main.getByText('best=yes').waitFor()
@@ -298,7 +303,7 @@ describe('the console', needs.chromium, () => {
     for (const name of ['note-1', 'note-2'])
       await main.getByRole('checkbox', { name: `Select ${name}` }).check()
     await main.getByRole('button', { name: 'Delete 2' }).click()
-    await dialog.getByText(/cannot be brought back/).waitFor()
+    await dialog.getByText(/cannot be undone/).waitFor()
     await dialog.getByRole('button', { name: 'Delete' }).click()
     await expect
       .poll(async () => (await list.names()).filter((name) => name.startsWith('note-')), soon)
@@ -332,11 +337,11 @@ describe('the console', needs.chromium, () => {
     await expect.poll(() => cells('loss'), soon).toMatch(/2\.5.*last 2\.8.*1\s+best/s)
     await main.getByRole('figure', { name: 'loss' }).waitFor()
     expect(await row('resources.cpu').count()).toBe(0)
-    await main.getByRole('button', { name: 'Show how the others differ from lr-low' }).click()
+    await main.getByRole('button', { name: 'Use lr-low as baseline' }).click()
     await expect.poll(() => cells('loss'), soon).toMatch(/2\.5\s+\+1\.5 \(\+150%\)/)
     const wide = await row('--lr').getByRole('cell').first().boundingBox()
     expect(wide?.width).toBeGreaterThan(150)
-    await main.getByText('Everything').click()
+    await main.getByText('All rows').click()
     await row('resources.cpu').waitFor()
     // Whoever gets the address sees the same.
     await page.reload()
@@ -386,7 +391,7 @@ describe('the console', needs.chromium, () => {
     await write('name: better\ncommand: sleep 1')
     await expect.poll(() => name.inputValue(), soon).toBe('better')
     expect(await name.isDisabled()).toBe(false)
-    await form.main.getByRole('button', { name: 'Start anew' }).click()
+    await form.main.getByRole('button', { name: 'Discard draft' }).click()
     await expect.poll(() => name.inputValue(), soon).toBe('')
   })
 
@@ -434,16 +439,16 @@ describe('the console', needs.chromium, () => {
     const opened = await at('/settings?tab=recovery', 'Settings')
     const { page } = opened
     const dialog = page.getByRole('dialog')
-    await page.getByRole('button', { name: 'Download a backup' }).click()
-    await dialog.getByLabel('Passphrase').fill('a long passphrase')
-    await dialog.getByLabel('The same once more').fill('a long passphrase')
+    await page.getByRole('button', { name: 'Download backup' }).click()
+    await dialog.getByLabel('Passphrase', { exact: true }).fill('a long passphrase')
+    await dialog.getByLabel('Confirm passphrase').fill('a long passphrase')
     const [file] = await Promise.all([
       page.waitForEvent('download', later),
       dialog.getByRole('button', { name: 'Download' }).click(),
     ])
     const { contents } = await verifyBackup(await file.path(), 'a long passphrase')
     expect(contents).toMatchObject({ nodes: 3 })
-    await page.getByText(/The last one was taken .* by admin/).waitFor()
+    await page.getByText(/Last backup: .* by admin/).waitFor()
 
     // The agents of these tests were packed with no key.
     opened.expect(/status of 4\d\d/)
@@ -458,22 +463,22 @@ describe('the console', needs.chromium, () => {
   // Last, since it ends the agents.
   it('takes a node out of service and back, and says so to everybody', async () => {
     const { page } = await at('/nodes/host-3', 'host-3')
-    const said = page.getByRole('region', { name: 'What its agent says' })
+    const said = page.getByRole('region', { name: 'Agent log' })
     await said
       .getByText(/^(INFO|WARN) /)
       .first()
       .waitFor()
     const button = (name: string) => page.getByRole('main').getByRole('button', { name, exact: true })
     await button('Cordon').click()
-    await page.getByText(/Takes nothing new since .*cordoned by admin/).waitFor()
+    await page.getByText(/Cordoned by admin at .*accepts no new tasks/).waitFor()
     await button('Uncordon').click()
     await button('Cordon').waitFor()
 
     const dialog = page.getByRole('dialog')
-    await button('Change').click()
+    await button('Edit').click()
     await dialog.getByLabel('Name').fill('gpu-3')
     await dialog.getByLabel('Labels').fill('fast')
-    await dialog.getByText(/not written as key=value/).waitFor()
+    await dialog.getByText(/not in key=value format/).waitFor()
     await dialog.getByLabel('Labels').fill('zone=a')
     await dialog.getByRole('button', { name: 'Save' }).click()
     await page.getByRole('heading', { name: 'gpu-3' }).waitFor()
@@ -489,7 +494,7 @@ describe('the console', needs.chromium, () => {
     await dialog.getByLabel('Deadline').fill('2h')
     await dialog.getByLabel('Reason').fill('new fans')
     await dialog.getByRole('button', { name: 'Drain' }).click()
-    await page.getByText(/Drained by admin since .*new fans/).waitFor()
+    await page.getByText(/Drain started by admin at .*new fans/).waitFor()
     await new NodesPage(page).go('Nodes')
     await page
       .getByRole('main')
@@ -506,7 +511,7 @@ describe('the console', needs.chromium, () => {
       .waitFor({ state: 'detached' })
 
     await page.getByRole('link', { name: 'host-3' }).click()
-    await page.getByRole('link', { name: 'What happened here' }).click()
+    await page.getByRole('link', { name: 'View node events' }).click()
     const events = page.getByRole('main').getByRole('listitem')
     await events.filter({ hasText: 'new fans' }).first().waitFor()
     expect(await events.filter({ hasText: 'host-1' }).count()).toBe(0)
@@ -515,7 +520,7 @@ describe('the console', needs.chromium, () => {
     await expect.poll(() => events.filter({ hasText: 'takes nothing new' }).count(), soon).toBe(0)
     await events.filter({ hasText: 'new fans' }).first().waitFor()
     await page.getByRole('searchbox').fill('no such event')
-    await page.getByText('Nothing found').waitFor()
+    await page.getByText('No matching events').waitFor()
   })
 
   it('shows what waits and why, and sets queues, quotas and reservations', async () => {
@@ -533,23 +538,23 @@ describe('the console', needs.chromium, () => {
     await api.call('experiments.stop', { params: { experiment: id } })
 
     await tab('Queues')
-    await main.getByRole('button', { name: 'Close the queue default' }).click()
+    await main.getByRole('button', { name: 'Close queue default' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Close queue' }).click()
     await main.getByText('closed', { exact: true }).waitFor()
     const waits = lab.submit(long('too-late'))
     await expect(waits).rejects.toMatchObject({
       errors: [{ pointer: '/queue', message: expect.stringContaining('default') as string }],
     })
-    await main.getByRole('button', { name: 'Open the queue default' }).click()
+    await main.getByRole('button', { name: 'Open queue default' }).click()
     await main.getByText('closed', { exact: true }).waitFor({ state: 'detached' })
     await main.getByRole('button', { name: 'New queue' }).click()
     await page.getByRole('dialog').getByLabel('Name').fill('night')
-    await page.getByRole('dialog').getByLabel('Highest class').selectOption('low')
-    await page.getByRole('dialog').getByLabel('Longest run time').fill('12h')
+    await page.getByRole('dialog').getByLabel('Maximum priority').selectOption('low')
+    await page.getByRole('dialog').getByLabel('Maximum time limit').fill('12h')
     await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
     // A class of its own above the highest: said where it was written, and nothing is lost.
     await page.getByRole('alert').getByText('highest class of the queue').waitFor()
-    await page.getByRole('dialog').getByLabel('Class', { exact: true }).selectOption('low')
+    await page.getByRole('dialog').getByLabel('Default priority').selectOption('low')
     await page.getByRole('dialog').getByLabel('Nodes').fill('arch = x64')
     await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
     const night = main.getByRole('row').filter({ hasText: 'night' })
@@ -562,24 +567,24 @@ describe('the console', needs.chromium, () => {
     await tab('Quotas')
     await main.getByRole('button', { name: 'New quota' }).click()
     const dialog = page.getByRole('dialog')
-    await dialog.getByLabel('Of whom').fill('user:admin')
-    await dialog.getByLabel('Running at once').fill('1')
+    await dialog.getByLabel('Applies to').fill('user:admin')
+    await dialog.getByLabel('Concurrent jobs').fill('1')
     await dialog.getByLabel('Memory').fill('64Gi')
     await dialog.getByRole('button', { name: 'Save' }).click()
     await main.getByRole('row').getByText('admin', { exact: true }).waitFor()
     const first = await lab.submit(long('within-quota'))
     const held = await lab.submit(long('over-quota'))
-    await tab('Waiting')
+    await tab('Pending')
     const row = main.getByRole('row').filter({ hasText: 'over-quota' })
     await row.waitFor()
     await expect.poll(() => row.innerText(), soon).toMatch(/quota/i)
     await row.getByRole('link').click()
-    const reasons = main.locator('section, div').filter({ hasText: 'Why it waits' }).last()
+    const reasons = main.locator('section, div').filter({ hasText: 'Pending reason' }).last()
     await reasons
       .getByText(/quota of user admin/)
       .first()
       .waitFor()
-    await main.getByText(/It is number 1 in the order/).waitFor()
+    await main.getByText(/Queue position: 1\b/).waitFor()
     await page.goBack()
     await tab('Quotas')
     await main.getByRole('button', { name: 'Remove' }).click()
@@ -591,17 +596,17 @@ describe('the console', needs.chromium, () => {
     await tab('Reservations')
     await main.getByRole('button', { name: 'New reservation' }).click()
     await dialog.getByLabel('Name').fill('course')
-    await dialog.getByLabel('For').fill('user:admin')
+    await dialog.getByLabel('Reserved for').fill('user:admin')
     await dialog.getByLabel('Nodes').selectOption({ label: 'host-3' })
-    await dialog.getByLabel('From').fill('2090-01-01T08:00')
-    await dialog.getByLabel('To').fill('2090-01-02T08:00')
+    await dialog.getByLabel('Start time').fill('2090-01-01T08:00')
+    await dialog.getByLabel('End time').fill('2090-01-02T08:00')
     await dialog.getByRole('button', { name: 'Reserve' }).click()
     await main.getByRole('row').filter({ hasText: 'course' }).getByText('host-3').waitFor()
-    await main.getByRole('button', { name: 'Take back' }).click()
-    await dialog.getByRole('button', { name: 'Take back' }).click()
-    await main.getByText('Nothing is reserved').waitFor()
+    await main.getByRole('button', { name: 'Delete' }).click()
+    await dialog.getByRole('button', { name: 'Delete' }).click()
+    await main.getByText('No reservations').waitFor()
 
-    await tab('Usage and waste')
+    await tab('Usage')
     await main.getByRole('row').filter({ hasText: 'admin' }).waitFor()
   })
 
@@ -610,7 +615,7 @@ describe('the console', needs.chromium, () => {
     const opened = await at('/nodes', 'Nodes')
     const nodes = new NodesPage(opened.page)
     await second?.kill()
-    await expect.poll(async () => (await nodes.states())['host-2'], soon).toBe('Not answering')
+    await expect.poll(async () => (await nodes.states())['host-2'], soon).toBe('Not responding')
     await expect.poll(async () => (await nodes.states())['host-2'], soon).toBe('Unreachable')
     expect(await nodes.states()).toMatchObject({ 'host-1': 'Ready', 'host-3': 'Ready' })
     expect((await nodes.bars('host-2')).widths).toEqual([])
@@ -620,11 +625,11 @@ describe('the console', needs.chromium, () => {
     opened.expect(/status of 503.*\/api\/v2\//)
     await third?.kill()
     await nodes.banner.waitFor()
-    expect(await nodes.banner.innerText()).toMatch(/no leader.*may be old: as of \d+s ago/is)
+    expect(await nodes.banner.innerText()).toMatch(/no leader.*may be stale \(last updated \d+s ago/is)
     await expect
       .poll(() => nodes.banner.innerText(), soon)
-      .toMatch(/Missing: host-2 \(last seen \S+ ago\), host-3 \(last seen/)
-    await expect.poll(() => nodes.foot.innerText(), soon).toContain('may be old')
+      .toMatch(/Unreachable voters: host-2 \(last seen \S+ ago\), host-3 \(last seen/)
+    await expect.poll(() => nodes.foot.innerText(), soon).toContain('may be stale')
     await nodes.go('Experiments')
     await expect.poll(() => new ExperimentsPage(opened.page).names(), soon).toContain('sleeper')
 
@@ -638,6 +643,6 @@ describe('the console', needs.chromium, () => {
         'host-2': 'Ready',
         'host-3': 'Ready',
       })
-    await expect.poll(() => nodes.foot.innerText(), soon).not.toContain('may be old')
+    await expect.poll(() => nodes.foot.innerText(), soon).not.toContain('may be stale')
   })
 })

@@ -61,7 +61,7 @@ describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => 
     const { text, fingerprint, download } = await loginPage.trust()
     const pem = await readFile(authority)
     expect(fingerprint).toBe(new X509Certificate(pem).fingerprint256)
-    expect(text).toMatch(/authorities of your browser or system/)
+    expect(text).toMatch(/trust store of your browser or system/)
     const coming = careless.page.waitForEvent('download')
     await download.click()
     expect(await readFile(await (await coming).path(), 'utf8')).toBe(pem.toString())

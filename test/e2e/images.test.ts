@@ -82,7 +82,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
   it('are imported with a name, brought to a node whose link is slow, and removed', async () => {
     const main = await open()
     const name = fresh()
-    await button('Import an image', main).click()
+    await button('Import image', main).click()
     await dialog()
       .getByLabel('File')
       .setInputFiles(await archiveOf(16 * MB))
@@ -97,15 +97,15 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     await dialog().waitFor({ state: 'hidden' })
     const row = main.getByRole('row').filter({ hasText: name })
     await row.waitFor()
-    expect(await row.innerText()).toMatch(/2 copies/)
-    expect(await row.getByText('keeps a copy').count()).toBe(2)
+    expect(await row.innerText()).toMatch(/2 replicas/)
+    expect(await row.getByText('replica only').count()).toBe(2)
 
     const { nodes } = await lab.client().call('images.get', { params: { image: name } })
     const third = nodes.find(({ layers }) => !layers)?.name ?? ''
     for (const link of links) link.rate = 2 * MB
-    await button(`Change ${name}`, row).click()
+    await button(`Edit ${name}`, row).click()
     expect(await axe()).toEqual([])
-    await button(`Get to ${third}`).click()
+    await button(`Pull to ${third}`).click()
     const meter = dialog().getByRole('meter', { name: `${name} on ${third}` })
     await expect.poll(() => meter.getAttribute('aria-valuetext'), soon).toMatch(/ MiB of 15\.\d MiB$/)
     for (const link of links) link.rate = Infinity
@@ -114,12 +114,12 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     expect((await engine?.docker.getImage(name).inspect())?.RepoTags).toEqual([name])
 
     await button(`Remove from ${third}`).click()
-    await button(`Get to ${third}`).waitFor()
-    await button('Remove from the cluster').click()
+    await button(`Pull to ${third}`).waitFor()
+    await button('Remove from cluster').click()
     await dialog().getByRole('alert').waitFor()
-    await button('Keep it').click()
-    await button('Remove from the cluster').click()
-    await button('Remove for good').click()
+    await button('Keep image').click()
+    await button('Remove from cluster').click()
+    await button('Remove permanently').click()
     await row.waitFor({ state: 'detached' })
     await expect(lab.client().call('images.get', { params: { image: name } })).rejects.toMatchObject({
       code: 'not_found',
@@ -131,7 +131,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     const network = await page.context().newCDPSession(page)
     const slow = { offline: false, latency: 0, downloadThroughput: -1, uploadThroughput: MB }
     await network.send('Network.emulateNetworkConditions', slow)
-    await button('Import an image', main).click()
+    await button('Import image', main).click()
     const file = await archiveOf(16 * MB)
     await dialog().getByLabel('File').setInputFiles(file)
     const name = fresh()
@@ -140,10 +140,10 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     await button('Close').first().click()
     await page.getByRole('link', { name: 'Queue' }).click()
     const bar = page.getByRole('contentinfo')
-    const progress = bar.getByRole('progressbar', { name: `Sending ${path.basename(file)}` })
+    const progress = bar.getByRole('progressbar', { name: `Uploading ${path.basename(file)}` })
     await expect.poll(() => progress.getAttribute('value').then(Number), soon).toBeGreaterThan(MB)
     expect(await axe()).toEqual([])
-    await bar.getByRole('button', { name: /^Stop sending/ }).click()
+    await bar.getByRole('button', { name: /^Cancel upload/ }).click()
     await progress.waitFor({ state: 'detached' })
     await expect(lab.client().call('images.get', { params: { image: name } })).rejects.toMatchObject({
       code: 'not_found',
@@ -152,7 +152,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
 
   it('say what is wrong with a file, and why a node could not get one', async () => {
     const main = await open()
-    await button('Import an image', main).click()
+    await button('Import image', main).click()
     visit.expect(/status of 400.*\/api\/v2\/images/)
     const file = path.join(root, 'no-image.tar')
     await writeFile(file, 'hello '.repeat(1000))
@@ -165,7 +165,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     expect(await axe()).toEqual([])
     await page.keyboard.press('Escape')
     await dialog().waitFor({ state: 'hidden' })
-    expect(await page.locator(':focus').innerText()).toBe('Import an image')
+    expect(await page.locator(':focus').innerText()).toBe('Import image')
 
     // The first node's engine has it, so that it stands in the list; nobody else can get it.
     const name = `127.0.0.1:1/${fresh()}`
@@ -183,18 +183,18 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
       .toBeDefined()
     await engines[0]?.docker.getImage('of/the-file:v1').tag({ repo: name.replace(/:v1$/, ''), tag: 'v1' })
     await engines[0]?.docker.getImage('of/the-file:v1').remove()
-    await button('Get one by name', main).click()
+    await button('Pull image', main).click()
     await dialog().getByLabel('Image').fill('Not An Image')
     await dialog()
       .getByText(/expected an image name/)
       .waitFor()
     await dialog().getByLabel('Image').fill(name)
     await dialog().getByLabel('Nodes').selectOption({ label: 'host-2' })
-    await button('Get').click()
+    await button('Pull').click()
     await dialog().waitFor({ state: 'hidden' })
     const row = main.getByRole('row').filter({ hasText: name })
-    await row.getByText('could not get it').waitFor({ timeout: 60_000 })
-    await button(`Change ${name}`, row).click()
+    await row.getByText('pull failed').waitFor({ timeout: 60_000 })
+    await button(`Edit ${name}`, row).click()
     await dialog()
       .getByText(/could not be pulled/)
       .waitFor()
@@ -204,7 +204,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
   it('come from registries that are added and removed by the keyboard alone', async () => {
     const main = await open('/images?tab=registries')
     await main.getByText('No registries').waitFor()
-    await button('Add a registry', main).focus()
+    await button('Add registry', main).focus()
     await page.keyboard.press('Enter')
     await dialog().getByLabel('Host').focus()
     await page.keyboard.type('registry.lab:5000')
@@ -229,12 +229,12 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
 
   it('are kept for so long as is said', async () => {
     const main = await open('/images?tab=cleanup')
-    expect(await main.getByLabel('In engines, days').inputValue()).toBe('28')
-    await main.getByLabel('By the cluster, days').fill('soon')
+    expect(await main.getByLabel('On nodes (days)').inputValue()).toBe('28')
+    await main.getByLabel('In cluster storage (days)').fill('soon')
     await main.getByText('expected a number of days').waitFor()
     expect(await button('Save', main).isDisabled()).toBe(true)
-    await main.getByLabel('By the cluster, days').fill('90')
-    await main.getByLabel('In engines, days').fill('28')
+    await main.getByLabel('In cluster storage (days)').fill('90')
+    await main.getByLabel('On nodes (days)').fill('28')
     await button('Save', main).click()
     await expect
       .poll(() => lab.client().call('imagePolicy.get', {}), soon)

@@ -113,7 +113,7 @@ try {
   await form.fillDemo()
   await take(page, 'new-experiment')
   if (visit.faults.length) throw new Error(visit.faults.join('\n'))
-  await takeSignIn()
+  await takeLogin()
   await takeDesktop()
   await takeTerminal()
 } finally {
@@ -122,13 +122,13 @@ try {
   await rm(folder, { recursive: true, force: true })
 }
 
-async function takeSignIn(): Promise<void> {
+async function takeLogin(): Promise<void> {
   const { page } = await Visit.open(browser, lab.agents[0]?.url ?? '', {
     viewport: size,
     reducedMotion: 'reduce',
   })
   await page.goto(lab.agents[0]?.url ?? '')
-  await page.getByRole('button', { name: 'Sign in', exact: true }).waitFor()
+  await page.getByRole('button', { name: 'Log in', exact: true }).waitFor()
   await page.screenshot({ path: path.join(out, 'sign-in.png') })
 }
 
@@ -165,7 +165,7 @@ async function takeTerminal(): Promise<void> {
     token: withEngine.token,
   })
   await visit.goto(`/experiments/${id}?tab=terminal`)
-  await visit.page.getByText('It goes on while this page is open.').waitFor()
+  await visit.page.getByText('The shell stays open until you close this page.').waitFor()
   await visit.page.locator('.xterm').click()
   await visit.page.keyboard.type('id; pwd; df -h /output; ls /\n')
   await visit.page.waitForTimeout(1000)
@@ -179,7 +179,7 @@ async function take(page: Page, name: string): Promise<void> {
   await new Shell(page).settled()
   await eventually('no toast and no bar without a figure', async () => {
     const toasts = await page.locator('.toast').count()
-    const pending = await page.locator('[role="meter"][aria-valuetext="not measured"]').count()
+    const pending = await page.locator('[role="meter"][aria-valuetext="no data"]').count()
     return toasts + pending === 0
   })
   await page.mouse.move(0, 0)

@@ -47,10 +47,7 @@ describe('attack: the console of one person, opened at the work of another', nee
     const ben = await Visit.open(browser, lab.agents[1]?.url ?? '', { token: his })
     for (const tab of ['', '?tab=log', '?tab=artifacts', '?tab=events', '?tab=spec']) {
       await ben.goto(`/experiments/${id}${tab}`)
-      await ben.page
-        .getByText(/no experiment|No such/i)
-        .first()
-        .waitFor()
+      await ben.page.getByText('Experiment not found').first().waitFor()
       expect(await ben.page.content()).not.toContain('moonshot')
     }
     for (const path of ['/', '/experiments', '/events', '/queue', '/queue?tab=usage', '/nodes/host-1']) {

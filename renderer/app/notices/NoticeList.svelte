@@ -34,8 +34,8 @@
   <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
   <div class="parts" onclick={followed}>
     <Problems />
-    <section aria-label={t.lately}>
-      <h3>{t.lately}</h3>
+    <section aria-label={t.recent}>
+      <h3>{t.recent}</h3>
       {#if lines.length}
         <ul>
           {#each lines as line ('notice' in line ? line.notice.id : line.experiment.id)}

@@ -19,38 +19,38 @@ interface Part {
   readonly tab?: string
   /** A tab, or what can be done there. */
   readonly title: string
-  readonly verb?: string
+  readonly action?: string
   readonly needs?: RouteId
 }
 
 // These words come with their pages, so the palette has them when it is opened, not before.
 const parts: readonly Part[] = [
-  { page: 'queue', title: queue.waiting },
+  { page: 'queue', title: queue.pending },
   { page: 'queue', tab: 'queues', title: queue.queues },
-  { page: 'queue', tab: 'queues', title: queue.newQueue, verb: 'new', needs: 'queues.put' },
+  { page: 'queue', tab: 'queues', title: queue.newQueue, action: 'new', needs: 'queues.put' },
   { page: 'queue', tab: 'quotas', title: queue.quotas },
-  { page: 'queue', tab: 'quotas', title: queue.newQuota, verb: 'new', needs: 'quotas.put' },
+  { page: 'queue', tab: 'quotas', title: queue.newQuota, action: 'new', needs: 'quotas.put' },
   { page: 'queue', tab: 'reservations', title: queue.reservations },
   {
     page: 'queue',
     tab: 'reservations',
     title: queue.newReservation,
-    verb: 'new',
+    action: 'new',
     needs: 'reservations.create',
   },
-  { page: 'queue', tab: 'usage', title: queue.usageAndWaste },
-  { page: 'queue', tab: 'usage', title: queue.prices, verb: 'prices', needs: 'prices.put' },
-  { page: 'images', title: images.importImage, verb: 'import', needs: 'images.import' },
-  { page: 'images', title: images.getByName, verb: 'pull', needs: 'images.pull' },
+  { page: 'queue', tab: 'usage', title: queue.usageTab },
+  { page: 'queue', tab: 'usage', title: queue.prices, action: 'prices', needs: 'prices.put' },
+  { page: 'images', title: images.importImage, action: 'import', needs: 'images.import' },
+  { page: 'images', title: images.pullImage, action: 'pull', needs: 'images.pull' },
   { page: 'images', tab: 'registries', title: images.registries },
-  { page: 'images', tab: 'registries', title: registries.add, verb: 'new', needs: 'registries.add' },
+  { page: 'images', tab: 'registries', title: registries.add, action: 'new', needs: 'registries.add' },
   { page: 'images', tab: 'cleanup', title: images.cleanUp, needs: 'imagePolicy.set' },
-  { page: 'secrets', title: secrets.newSecret, verb: 'new', needs: 'secrets.put' },
-  { page: 'users', title: users.newAccount, verb: 'new', needs: 'users.create' },
+  { page: 'secrets', title: secrets.newSecret, action: 'new', needs: 'secrets.put' },
+  { page: 'users', title: users.newUser, action: 'new', needs: 'users.create' },
   { page: 'users', tab: 'teams', title: users.teams },
-  { page: 'users', tab: 'teams', title: users.newTeam, verb: 'new', needs: 'teams.delete' },
+  { page: 'users', tab: 'teams', title: users.newTeam, action: 'new', needs: 'teams.delete' },
   { page: 'users', tab: 'tokens', title: users.yourTokens },
-  { page: 'users', tab: 'tokens', title: users.newToken, verb: 'new', needs: 'tokens.create' },
+  { page: 'users', tab: 'tokens', title: users.newToken, action: 'new', needs: 'tokens.create' },
   { page: 'security', title: security.containers },
   { page: 'security', tab: 'providers', title: security.providers, needs: 'identityProviders.list' },
   { page: 'security', tab: 'kerberos', title: security.kerberos },
@@ -67,13 +67,13 @@ export function partCommands(
   return [...(here ? partsOf(here) : []), ...parts.filter(({ needs }) => !needs || may(needs)).map(commandOf)]
 }
 
-function commandOf({ page, tab, title, verb }: Part): Command {
+function commandOf({ page, tab, title, action }: Part): Command {
   return {
-    key: `${page} ${tab ?? ''} ${verb ?? ''}`,
+    key: `${page} ${tab ?? ''} ${action ?? ''}`,
     title: t.part(pages[page], title),
-    kind: verb ? t.action : t.page,
+    kind: action ? t.action : t.page,
     also: `${page} ${tab ?? ''}`,
-    does: { go: href(page, undefined, { tab, do: verb }) },
+    does: { go: href(page, undefined, { tab, do: action }) },
   }
 }
 

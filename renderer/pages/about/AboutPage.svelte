@@ -22,7 +22,7 @@
     { name: t.version, value: version ? `${version.version}, API ${version.api}` : unknown },
     { name: t.licence, value: 'Apache-2.0' },
     { name: words.cluster, value: version?.cluster.name ?? unknown },
-    { name: t.pageFrom, value: version?.node.name ?? unknown },
+    { name: t.servedBy, value: version?.node.name ?? unknown },
   ])
   const columns: Column<Dependency>[] = [
     { key: 'name', title: t.package, cell: name, by: (one) => one.name, grow: true },
@@ -38,16 +38,16 @@
 <PageHead title={t.about} />
 <div class="parts">
   <Card title="Submarine"><Facts {facts} /></Card>
-  <Card title={t.inIt} flush>
+  <Card title={t.thirdParty} flush>
     <div class="search">
-      <Field label={t.lookFor}>
+      <Field label={t.search}>
         {#snippet children(field)}<input type="search" {...field} bind:value={dependencies.words} />{/snippet}
       </Field>
     </div>
     {#if dependencies.problem}
       <EmptyState title={t.noList}>{dependencies.problem}</EmptyState>
     {:else if !dependencies.all}
-      <Loading what={t.theList} />
+      <Loading what={t.loading} />
     {:else if dependencies.found.length}
       <Table
         label={t.packages}
@@ -56,7 +56,7 @@
         key={(one) => `${one.name} ${one.version}`}
       />
     {:else}
-      <EmptyState title={t.nothingFound}>{t.noSuch}</EmptyState>
+      <EmptyState title={t.nothingFound}>{t.searchHint}</EmptyState>
     {/if}
   </Card>
 </div>

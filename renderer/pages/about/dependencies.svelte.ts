@@ -25,7 +25,7 @@ export class Dependencies {
       if (!response.ok) throw new Error(`HTTP ${response.status}`)
       this.all = List.parse(await response.json())
     } catch (error) {
-      this.problem = t.notRead(error instanceof Error ? error.message : String(error))
+      this.problem = t.loadFailed(error instanceof Error ? error.message : String(error))
     }
   }
 }

@@ -52,8 +52,12 @@
 />
 <div class="parts">
   {#each compared.problems as { id, problem } (id)}
-    <ProblemView {problem}>
-      {#snippet actions()}<Button small onclick={() => remove(id)}>{t.takeOut(id)}</Button>{/snippet}
+    <ProblemView
+      problem={problem.code === 'not_found'
+        ? { message: t.notFound(id), hint: experiments.notFoundHint }
+        : problem}
+    >
+      {#snippet actions()}<Button small onclick={() => remove(id)}>{t.remove(id)}</Button>{/snippet}
     </ProblemView>
   {/each}
   {#if runs.length}
@@ -76,7 +80,7 @@
       {along}
       choose={(axis) => router.setQuery({ along: axis === 'time' ? axis : undefined })}
     />
-  {:else if compared.reading}<Loading what={t.reading} />
+  {:else if compared.reading}<Loading what={t.loading} />
   {:else}
     <Card>
       <EmptyState title={t.nothingYet} icon={GitCompare} actions={choose}>{t.howTo(maxCompared)}</EmptyState>

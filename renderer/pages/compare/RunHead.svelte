@@ -20,7 +20,7 @@
   <RunName {run} />
   <span class="actions">
     <Button small kind="quiet" icon={Pin} label={t.baseline(run.label)} pressed={isBase} onclick={pin} />
-    <Button small kind="quiet" icon={X} label={t.takeOut(run.label)} onclick={remove} />
+    <Button small kind="quiet" icon={X} label={t.remove(run.label)} onclick={remove} />
   </span>
 </span>
 

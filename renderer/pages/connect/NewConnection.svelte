@@ -53,7 +53,9 @@
       />
     {/snippet}
   </Field>
-  <div><Button kind={found ? 'plain' : 'primary'} type="submit" busy={busy && !found}>{t.look}</Button></div>
+  <div>
+    <Button kind={found ? 'plain' : 'primary'} type="submit" busy={busy && !found}>{t.connectButton}</Button>
+  </div>
 </form>
 {#if problem}<ProblemView {problem} />{/if}
 {#if found}
@@ -62,11 +64,11 @@
     <p><RichText text={t.compare} /></p>
     <code id="fingerprint">{fingerprint}</code>
     {#if isOther}
-      <p class="other" role="alert">{t.isDifferent}</p>
+      <p class="other" role="alert">{t.rejected}</p>
     {:else}
       <div class="answers">
-        <Button kind="primary" {busy} onclick={() => found && void trust(found)}>{t.same}</Button>
-        <Button onclick={() => (isOther = true)}>{t.different}</Button>
+        <Button kind="primary" {busy} onclick={() => found && void trust(found)}>{t.trust}</Button>
+        <Button onclick={() => (isOther = true)}>{t.reject}</Button>
       </div>
     {/if}
   </div>

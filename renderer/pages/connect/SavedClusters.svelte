@@ -17,7 +17,7 @@
   }
 </script>
 
-<Card title={t.known}>
+<Card title={t.savedClusters}>
   <ul>
     {#each connections as { id, name, addresses } (id)}
       <li>

@@ -31,7 +31,7 @@
 </script>
 
 {#if protection}
-  <section aria-label={t.signIns}>
+  <section aria-label={t.logins}>
     <p>{t[protection]}</p>
     {#if protection === 'locked' || protection === 'none'}
       <form onsubmit={give}>
@@ -47,7 +47,7 @@
             />
           {/snippet}
         </Field>
-        <Button type="submit">{protection === 'locked' ? t.unlock : t.keep}</Button>
+        <Button type="submit">{protection === 'locked' ? t.unlock : t.saveLogins}</Button>
       </form>
     {/if}
     {#if problem}<ProblemView {problem} />{/if}

@@ -34,7 +34,7 @@
       {got.isInPlace ? t.inPlace : `${t.saved(got.file)} ${got.command ? t.install : t.openIt}`}
     {:else if found.offered}
       {t.newer(found.offered.version, megabytes(found.offered.bytes))}
-      <Button small {busy} onclick={() => void get()}>{t.get}</Button>
+      <Button small {busy} onclick={() => void get()}>{t.download}</Button>
     {/if}
   </p>
   {#if got?.command}<pre>{got.command}</pre>{/if}

@@ -75,15 +75,15 @@
 
 <PageHead title={t.events} actions={search} />
 {#if problem}<ProblemView {problem}
-    >{#snippet actions()}<Button small onclick={() => void look(token)}>{words.tryAgain}</Button
+    >{#snippet actions()}<Button small onclick={() => void look(token)}>{words.retry}</Button
       >{/snippet}</ProblemView
   >{/if}
 <Card flush>
   {#if events.length}
     <EventRows {events} />
   {:else if busy || (!read && !problem)}<Loading what={t.readingEvents} />
-  {:else if text}<EmptyState title={t.nothingFound} icon={Search}>{t.lookedBack(text)}</EmptyState>
-  {:else if read}<EmptyState title={t.nothingHappened} icon={Activity} />{/if}
+  {:else if text}<EmptyState title={t.nothingFound} icon={Search}>{t.noMatch(text)}</EmptyState>
+  {:else if read}<EmptyState title={t.noEvents} icon={Activity} />{/if}
   {#if token}<div class="more">
       <Button small {busy} onclick={() => void look(token)}>{t.showOlder}</Button>
     </div>{/if}

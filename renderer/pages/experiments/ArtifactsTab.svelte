@@ -42,7 +42,7 @@
     { key: 'task', title: t.task, cell: task, by: (file) => file.task },
     { key: 'bytes', title: words.size, cell: size, by: (file) => file.bytes, end: true },
     { key: 'sha256', title: t.digest, cell: digest },
-    { key: 'copies', title: t.copies, cell: copies, by: (file) => file.copies },
+    { key: 'copies', title: t.replicas, cell: copies, by: (file) => file.copies },
     { key: 'get', title: t.download, cell: get, end: true, quiet: true },
   ]
   const columns = $derived(all.filter(({ key }) => key !== 'task' || experiment.tasks.length > 1))
@@ -59,8 +59,8 @@
   />
 {/snippet}
 {#snippet copies(file: Artifact)}
-  {#if file.copies < 2}<Badge tone="warn" title={t.oneCopyWhy}>{t.oneCopy}</Badge>
-  {:else}{t.manyCopies(file.copies)}{/if}
+  {#if file.copies < 2}<Badge tone="warn" title={t.oneReplicaHint}>{t.oneReplica}</Badge>
+  {:else}{t.replicaCount(file.copies)}{/if}
 {/snippet}
 {#snippet get(file: Artifact)}
   <a class="get" href={address(file)} download={fileName(file.path)} aria-label={t.downloadFile(file.path)}
@@ -70,8 +70,7 @@
 
 {#if reading.problem}
   <ProblemView problem={reading.problem}>
-    {#snippet actions()}<Button small onclick={() => void reading.refresh()}>{words.tryAgain}</Button
-      >{/snippet}
+    {#snippet actions()}<Button small onclick={() => void reading.refresh()}>{words.retry}</Button>{/snippet}
   </ProblemView>
 {/if}
 {#if files.length}

@@ -22,7 +22,7 @@
     { key: 'task', title: t.task, cell: name },
     { key: 'attempt', title: t.attempt, cell: attempt },
     { key: 'node', title: words.node, cell: node },
-    { key: 'why', title: t.whyEnded, cell: why, grow: true },
+    { key: 'why', title: t.endReason, cell: why, grow: true },
     { key: 'ended', title: t.ended, cell: ended, wideOnly: true },
     { key: 'duration', title: t.duration, cell: ran, end: true, wideOnly: true },
   ]

@@ -32,9 +32,9 @@
 
 {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
 {#if events.length}
-  {#if isOld}<p>{t.eventsKept}</p>{/if}
+  {#if isOld}<p>{t.eventRetention}</p>{/if}
   <Card flush><EventRows {events} /></Card>
-{:else if reading.value}<Card><EmptyState title={isOld ? t.eventsKept : t.nothingHappened} /></Card>
+{:else if reading.value}<Card><EmptyState title={isOld ? t.eventRetention : t.noEvents} /></Card>
 {:else if !reading.problem}<Loading what={t.readingEvents} />{/if}
 
 <style>

@@ -65,7 +65,7 @@
   </PageHead>
   {#if current !== 'overview' || !isWaiting(experiment)}<StateReason {experiment} />{/if}
   <Tabs
-    label={t.parts}
+    label={t.tabs}
     {tabs}
     {current}
     panel="experiment-panel"
@@ -75,9 +75,9 @@
     <Panel {experiment} />
   </div>
 {:else if problem?.code === 'not_found'}
-  <EmptyState page title={t.noSuch}>
-    {t.mayBeDeleted}
+  <EmptyState page title={t.notFound}>
+    {t.notFoundHint}
     {#snippet actions()}<Button href={href('experiments')}>{t.allExperiments}</Button>{/snippet}
   </EmptyState>
 {:else if problem}<ProblemView {problem} />
-{:else}<Loading what={t.theExperiment} />{/if}
+{:else}<Loading what={t.loadingExperiment} />{/if}

@@ -106,7 +106,7 @@
       icon={FlaskConical}
       {...mayCreate ? { actions: firstSteps } : {}}
     >
-      {t.whatItIs}
+      {t.emptyHint}
     </EmptyState>
     {#if mayCreate}<div class="templates"><Templates /></div>{/if}
   {/if}

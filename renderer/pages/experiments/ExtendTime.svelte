@@ -31,12 +31,12 @@
   verb={t.extend}
   lacking={wrong !== undefined}
 >
-  <p>{t.mayRun(timeSpan(limit))}</p>
+  <p>{t.currentLimit(timeSpan(limit))}</p>
   <Field
-    label={t.longer}
+    label={t.additionalTime}
     at="/by"
     error={wrong}
-    hint={typeof by === 'number' ? t.inAll(timeSpan(limit + by)) : ''}
+    hint={typeof by === 'number' ? t.newLimit(timeSpan(limit + by)) : ''}
   >
     {#snippet children(control)}<input {...control} bind:value={more} autocomplete="off" />{/snippet}
   </Field>

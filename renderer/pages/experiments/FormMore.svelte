@@ -47,16 +47,16 @@
     <Field label={t.restart} error={fields.restart}>
       {#snippet children(control)}
         <select {...control} bind:value={form.values.restart}>
-          <option value="">{t.stayEnded}</option>
-          <option value="on-failure">{t.startAfterFailure}</option>
-          <option value="always">{t.startAlways}</option>
+          <option value="">{t.restartNever}</option>
+          <option value="on-failure">{t.restartOnFailure}</option>
+          <option value="always">{t.restartAlways}</option>
         </select>
       {/snippet}
     </Field>
     <Field label={t.queue} error={fields.queue} hint={t.queueHint}>
       {#snippet children(control)}
         <select {...control} bind:value={form.values.queue}>
-          <option value="">{t.usualQueue}</option>
+          <option value="">{t.defaultQueue}</option>
           {#each queues as name (name)}<option value={name}>{name}</option>{/each}
         </select>
       {/snippet}
@@ -64,7 +64,7 @@
     <Field label={t.priority} error={fields.priority} hint={t.priorityHint}>
       {#snippet children(control)}
         <select {...control} bind:value={form.values.priority}>
-          <option value="">{t.ofQueue}</option>
+          <option value="">{t.queueDefault}</option>
           {#each Object.entries(classes) as [name, title] (name)}<option value={name}>{title}</option>{/each}
         </select>
       {/snippet}

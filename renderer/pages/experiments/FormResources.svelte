@@ -22,7 +22,7 @@
 
 <div class="grid">
   {#if !form.values.roles}
-    <Field label={words.cpu} error={fields.cpu} hint={t.cores}>
+    <Field label={words.cpu} error={fields.cpu} hint={t.cpuHint}>
       {#snippet children(control)}<input
           {...control}
           bind:value={form.values.cpu}
@@ -36,7 +36,7 @@
           autocomplete="off"
         />{/snippet}
     </Field>
-    <Field label={t.gpus} error={fields.gpus} hint={t.wholeCards}>
+    <Field label={t.gpus} error={fields.gpus} hint={t.gpusHint}>
       {#snippet children(control)}
         <input {...control} bind:value={form.values.gpus} inputmode="numeric" autocomplete="off" />
       {/snippet}

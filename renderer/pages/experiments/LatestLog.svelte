@@ -35,7 +35,7 @@
 <svelte:document onvisibilitychange={() => (hidden = document.hidden)} />
 
 <Card {title}>
-  {#snippet aside()}<a href={href('experiment', { id }, { tab: 'log' })}>{t.wholeLog}</a>{/snippet}
+  {#snippet aside()}<a href={href('experiment', { id }, { tab: 'log' })}>{t.fullLog}</a>{/snippet}
   {#if feed.model.lines.length}
     <div class="lines" role="log" aria-live="off" aria-label={title}>
       {#each feed.model.lines as row (row.seq)}

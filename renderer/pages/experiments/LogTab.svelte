@@ -42,7 +42,7 @@
         <Button
           icon={Columns}
           pressed={beside}
-          onclick={() => router.turnTo({ beside: beside ? undefined : 'yes' })}>{t.besideEachOther}</Button
+          onclick={() => router.turnTo({ beside: beside ? undefined : 'yes' })}>{t.sideBySide}</Button
         >
       {/if}
       {#if beside && experiment.tasks.length > most}

@@ -68,7 +68,7 @@
   {#snippet below()}{#if form.isDraft}<p class="draft">{t.draft}</p>{/if}{/snippet}
   {#snippet actions()}
     {#if form.canUndo}<Button icon={Undo} onclick={() => form.undo()}>{t.undo}</Button>{/if}
-    {#if form.isDraft}<Button icon={FilePlus} onclick={() => form.startAnew()}>{t.startAnew}</Button>{/if}
+    {#if form.isDraft}<Button icon={FilePlus} onclick={() => form.startAnew()}>{t.discardDraft}</Button>{/if}
     {#if form.hasDemo}
       <Button icon={FlaskConical} onclick={() => form.fillDemo()}>{t.demo}</Button>
     {/if}

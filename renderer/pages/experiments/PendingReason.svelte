@@ -26,7 +26,7 @@
   const start = $derived(why?.expected_start)
   const columns = $derived<Column<OnNode>[]>([
     { key: 'node', title: words.node, cell: node },
-    { key: 'why', title: t.whyNotThere, cell: reasons, grow: true },
+    { key: 'why', title: t.nodeReason, cell: reasons, grow: true },
     ...(why?.nodes.some((one) => one.holders.length)
       ? [{ key: 'holders', title: t.heldBy, cell: holders }]
       : []),
@@ -52,12 +52,12 @@
             <a href={href('experiment', { id: workload })}>{called}</a>
           {/snippet}
         </RichText>
-      {:else}{t.workOf(owner)}{/if}
+      {:else}{t.jobOf(owner)}{/if}
     </div>
   {/each}
 {/snippet}
 
-<Card title={t.whyWaits} flush>
+<Card title={t.pendingReason} flush>
   {#if why}
     <ul>
       {#each why.rules as { message }, at (at)}<li>{sentence(message)}</li>{/each}
@@ -66,7 +66,7 @@
             why.position,
             why.ahead
               .slice(0, 3)
-              .map(({ workload, name, owner }) => (workload ? t.ofOwner(name, owner) : t.workOf(owner)))
+              .map(({ workload, name, owner }) => (workload ? t.ofOwner(name, owner) : t.jobOf(owner)))
               .join(', '),
           )}
         </li>{/if}
@@ -79,10 +79,10 @@
         </li>{/each}
     </ul>
     {#if why.nodes.length}
-      <Table label={t.whyNotThere} rows={why.nodes} {columns} key={(one) => one.node} />
+      <Table label={t.nodeReason} rows={why.nodes} {columns} key={(one) => one.node} />
     {/if}
   {:else if reading.problem}<ProblemView problem={reading.problem} />
-  {:else}<Loading what={t.reasons} />{/if}
+  {:else}<Loading what={t.loadingReason} />{/if}
 </Card>
 
 <style>

@@ -22,7 +22,7 @@
 
 <Card title={t.spec}>
   {#snippet aside()}
-    {#if faults.length}<span class="faults">{t.faults(faults.length)}</span>{/if}
+    {#if faults.length}<span class="faults">{t.errors(faults.length)}</span>{/if}
     <CopyButton text={form.text} what={t.spec} />
   {/snippet}
   {#await loading}
@@ -36,7 +36,7 @@
       change={(text) => form.type(text)}
     />
   {:catch}<SpecText value={form.written.input} />{/await}
-  <p><RichText text={t.same} /></p>
+  <p><RichText text={t.syncHint} /></p>
 </Card>
 
 <style>

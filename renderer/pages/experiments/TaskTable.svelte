@@ -56,7 +56,7 @@
       >{cluster.nodeName(task.node)}</a
     >
     {#if task.node_unreachable_since}
-      <Badge tone="bad" icon={Unplug} title={t.lastHeard}>
+      <Badge tone="bad" icon={Unplug} title={t.lastKnownState}>
         <RichText text={t.unreachableSince}>
           {#snippet time()}<Time at={task.node_unreachable_since} />{/snippet}
         </RichText>

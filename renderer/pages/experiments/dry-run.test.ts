@@ -19,7 +19,7 @@ const plan: Explanation = {
 test('what would start says where, and what is to be known all the same', () => {
   const help = ['no node has torch:2: it is pulled first, or `submarine image import` brings it']
   expect(dryRunSummary({ ...plan, help })).toEqual({
-    text: 'It would start at once, on lab-1.',
+    text: 'The experiment can start now on lab-1.',
     waits: false,
     notes: ['No node has torch:2: it is pulled first, or `submarine image import` brings it.'],
   })

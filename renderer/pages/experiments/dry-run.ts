@@ -14,7 +14,7 @@ export function dryRunSummary(plan: Explanation | null): DryRunSummary {
   if (!plan) return { text: t.startsNow, waits: false, notes: [] }
   if (!plan.placeable) {
     const why = plan.reason ?? plan.rules[0]
-    return { text: t.waits(why ? sentence(why.message) : '…'), waits: true, notes: [] }
+    return { text: t.wouldQueue(why ? sentence(why.message) : '…'), waits: true, notes: [] }
   }
   const names = new Map(plan.nodes.map(({ node, name }) => [node, name]))
   const nodes = [...new Set(plan.placements.map(({ node }) => names.get(node) ?? node))]

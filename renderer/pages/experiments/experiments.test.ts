@@ -53,7 +53,7 @@ describe('why an experiment is in its state', () => {
     expect(failed(127, 'exit_code', 'it ended with exit code 127')).toEqual({
       text: 'It ended with exit code 127.',
       code: 'exit_code',
-      hint: 'Check the spelling, and that the image holds the program.',
+      hint: 'Check the spelling of the command, and that it is installed in the image.',
     })
     expect(failed(137, 'oom_killed', 'It needed more memory.')?.hint).toBeNull()
   })
@@ -75,7 +75,7 @@ describe('why an experiment is in its state', () => {
   })
 
   test('exit codes in words', () => {
-    expect(explainExit(0)).toBe('The command ended well.')
+    expect(explainExit(0)).toBe('The command succeeded.')
     expect(explainExit(3)).toContain('exit code 3')
   })
 })

@@ -7,8 +7,8 @@ import { sentence } from '../../ui/sentence.ts'
 
 /** An exit code in words. */
 export function explainExit(code: number): string {
-  if (code === 0) return t.endedWell
-  return t.endedWith(code, exitAdvice[code] ?? t.seeLog)
+  if (code === 0) return t.succeeded
+  return t.failedWith(code, exitAdvice[code] ?? t.seeLog)
 }
 
 export interface Explanation {
@@ -23,8 +23,8 @@ export function explain(experiment: Experiment): Explanation | undefined {
   if (state === 'Succeeded') return undefined
   const silent = tasks.some((task) => task.node_unreachable_since !== null)
   if (stop_requested && !isFinal(state))
-    return { text: silent ? t.askedSilent : t.asked, code: null, hint: null }
-  if (silent) return { text: t.silent, code: 'node_silent', hint: null }
+    return { text: silent ? t.stopPending : t.stopping, code: null, hint: null }
+  if (silent) return { text: t.nodeUnreachable, code: 'node_silent', hint: null }
   const failed = tasks.find((task) => task.state === 'Failed') ?? tasks.find((task) => task.exit_code)
   const cause: Reason | null =
     experiment.reason ?? (state === 'Failed' ? failed?.reason : waiting(tasks)?.reason) ?? null

@@ -42,11 +42,11 @@ export class LogFeed {
 
   /** What to say while there is no line. */
   get waiting(): string {
-    if (this.isEarlier && this.#status === 'ended') return t.logBeganHere
+    if (this.isEarlier && this.#status === 'ended') return t.startOfLog
     const { state, started_at } = this.#experiment()
     if (!started_at && !isFinal(state)) return t.logBegins
-    if (isFinal(state)) return this.#status === 'ended' ? t.wroteNothing : t.readingLog
-    return this.model.read ? t.nothingYet : t.readingLog
+    if (isFinal(state)) return this.#status === 'ended' ? t.noOutput : t.readingLog
+    return this.model.read ? t.noOutputYet : t.readingLog
   }
 
   /** The part before what it shows, in its place; undefined where there is none, or of several tasks together. */

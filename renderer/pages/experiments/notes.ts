@@ -15,7 +15,7 @@ export function tagsFrom(text: string): { tags: Record<string, string> } | { err
     const at = line.includes('=') ? line.indexOf('=') : line.length
     const key = line.slice(0, at).trim()
     if (!key) return { error: t.expectedPair(JSON.stringify(line.trim().slice(0, 60))) }
-    if (Object.hasOwn(tags, key)) return { error: t.givenTwice(key) }
+    if (Object.hasOwn(tags, key)) return { error: t.duplicateTag(key) }
     tags[key] = line.slice(at + 1).trim()
   }
   return { tags }

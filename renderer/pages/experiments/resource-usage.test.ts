@@ -34,8 +34,8 @@ test('draws what belongs together over minutes, and nothing of the command’s o
     series('system/disk_read_bytes_per_second', 0),
   ])
   expect(found.map(({ title, curves }) => [title, curves.map(({ label }) => label)])).toEqual([
-    ['Memory, GiB', ['Memory, GiB']],
-    ['Network, MB/s', ['sent', 'received']],
+    ['Memory (GiB)', ['Memory (GiB)']],
+    ['Network (MB/s)', ['sent', 'received']],
   ])
   expect(found[0]?.curves[0]?.points).toEqual([
     [1, 3],
@@ -50,7 +50,7 @@ test('a short run of little is told in seconds and MiB', () => {
   ]
   const [chart] = usageCharts(experiment(), [{ ...series('system/memory_bytes', 0), points }])
   expect(chart).toMatchObject({
-    title: 'Memory, MiB',
+    title: 'Memory (MiB)',
     curves: [
       {
         points: [
@@ -75,8 +75,8 @@ test('advises to ask for less where it ran long enough and one of all used much'
     series('system/gpu_0_percent', 12),
   ]
   expect(advice(experiment(), idle)).toEqual([
-    'Its GPUs were busy 12% of the time: others could have used them.',
-    'It never used more than 1.2 of the 8 cores it asked for.',
+    'Average GPU utilization was only 12%. Consider requesting fewer GPUs.',
+    'Peak CPU usage was 1.2 of the 8 CPUs requested.',
   ])
   expect(advice(experiment(1, null), idle)).toEqual([])
   expect(advice(experiment(1, '2026-03-01T08:05:00.000Z'), idle)).toEqual([])

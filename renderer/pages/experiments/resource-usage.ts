@@ -26,7 +26,7 @@ function partOf(key: string, isSmall: boolean): Part | undefined {
       ? { title: t.gpu, scale: 1, label: `GPU ${gpu[1]}` }
       : { title: t.gpuMemory, scale: GiB, label: `GPU ${gpu[1]}` }
   const parts: Record<string, Part> = {
-    [useKeys.cpu]: { title: t.cores, scale: 1, label: '' },
+    [useKeys.cpu]: { title: t.cpus, scale: 1, label: '' },
     [useKeys.memory]: isSmall
       ? { title: t.memory('MiB'), scale: MiB, label: '' }
       : { title: t.memory('GiB'), scale: GiB, label: '' },
@@ -94,7 +94,7 @@ export function advice(experiment: Experiment, series: readonly MetricSeries[]):
   return [
     ...(busy.length && mean < 100 * half ? [t.idleGpus(percent(mean))] : []),
     ...(uses.length && cpu < asked('cpu') * half && asked('cpu') > 1
-      ? [t.lessCores(cores(cpu), cores(asked('cpu')))]
+      ? [t.fewerCpus(cores(cpu), cores(asked('cpu')))]
       : []),
     ...(uses.length && memory < asked('memory') * half
       ? [t.lessMemory(formatBytes(Math.round(memory)), formatBytes(asked('memory')))]

@@ -50,7 +50,7 @@
             small
             kind="quiet"
             onclick={() => void askDesktop('hosts.ignore', { ...at, ignored: !ignored })}
-            >{ignored ? t.notAnyway : t.goOnAnyway}</Button
+            >{ignored ? t.stopIgnoring : t.ignore}</Button
           >
         {:else if check.id === 'agent' && check.state === 'failed' && !check.fixable}
           <CleanHost {target} />

@@ -8,8 +8,8 @@
 </script>
 
 <ConfirmButton
-  verb={t.clean}
-  title={t.cleanWhat(target)}
-  effect={t.cleanWhy}
+  verb={t.uninstall}
+  title={t.uninstallTitle(target)}
+  effect={t.uninstallEffect}
   act={async () => void (await askDesktop('hosts.clean', { target, remove: false }))}
 />

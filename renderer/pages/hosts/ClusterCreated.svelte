@@ -16,10 +16,10 @@
 </script>
 
 {#if admin}
-  <Card title={t.made(name)}>
-    <p><RichText text={t.madeWhy.replace('{user}', admin.user)} /></p>
+  <Card title={t.created(name)}>
+    <p><RichText text={t.createdHint.replace('{user}', admin.user)} /></p>
     <p class="password mono">{admin.password} <CopyButton text={admin.password} what={t.password} /></p>
-    <Button kind="primary" onclick={() => void askDesktop('hosts.kept', {})}>{t.kept}</Button>
+    <Button kind="primary" onclick={() => void askDesktop('hosts.kept', {})}>{t.passwordSaved}</Button>
   </Card>
 {/if}
 

@@ -47,7 +47,7 @@
   {#if host.trouble}<HostErrorView trouble={host.trouble} />{/if}
   {#if phase === 'stopped'}
     <div class="actions">
-      <Button kind="primary" onclick={() => void askDesktop('hosts.retry', at)}>{words.tryAgain}</Button>
+      <Button kind="primary" onclick={() => void askDesktop('hosts.retry', at)}>{words.retry}</Button>
       {#if host.trouble?.code === 'other_cluster'}<CleanHost {target} />{/if}
     </div>
   {/if}

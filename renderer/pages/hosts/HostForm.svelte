@@ -58,15 +58,15 @@
     {/snippet}
   </Field>
   <div class="way">
-    <p>{t.signInBy}</p>
-    <Choice label={t.signInBy} options={ways} current={way} select={(key) => (way = key)} />
+    <p>{t.authentication}</p>
+    <Choice label={t.authentication} options={ways} current={way} select={(key) => (way = key)} />
   </div>
   {#if way === 'file'}
     <Field label={t.keyFile} hint={t.keyFileHint}>
       {#snippet children(control)}<input {...control} bind:value={identity} class="mono" required />{/snippet}
     </Field>
   {:else if way === 'password'}
-    <Field label={t.password} hint={t.askedOnce}>
+    <Field label={t.password} hint={t.passwordReuse}>
       {#snippet children(control)}
         <input {...control} bind:value={password} type="password" autocomplete="off" required />
       {/snippet}

@@ -13,7 +13,7 @@
   let secret = $state('')
 
   const titles = {
-    host_key: t.isItThis,
+    host_key: t.verifyHostKey,
     login: t.loginNeeded,
     sudo: t.sudoNeeded,
     passphrase: t.passphraseNeeded,
@@ -38,15 +38,15 @@
     </p>
     <p>{t.fingerprintWhy}</p>
     <Command text="for key in /etc/ssh/ssh_host_*.pub; do ssh-keygen -lf $key; done" />
-    <div><Button kind="primary" type="submit">{t.itIs}</Button></div>
+    <div><Button kind="primary" type="submit">{t.trustHost}</Button></div>
   {:else}
     <p>{render(question.message, language)}</p>
-    <Field label={question.kind === 'passphrase' ? t.passphrase : t.password} hint={t.askedOnce}>
+    <Field label={question.kind === 'passphrase' ? t.passphrase : t.password} hint={t.passwordReuse}>
       {#snippet children(control)}
         <input {...control} bind:value={secret} type="password" autocomplete="off" required />
       {/snippet}
     </Field>
-    <div><Button kind="primary" type="submit">{t.goOn}</Button></div>
+    <div><Button kind="primary" type="submit">{t.continue}</Button></div>
   {/if}
 </form>
 

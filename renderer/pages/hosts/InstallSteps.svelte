@@ -27,7 +27,7 @@
     <li class={state} aria-current={state === 'running' ? 'step' : undefined}>
       <span class="icon"><Icon size={15} /></span>
       <div>
-        {id === 'member' && waits ? t.waitsForYou : name}
+        {id === 'member' && waits ? t.waitingForPassword : name}
         {#if detail}<small>{render(detail, language)}</small>{/if}
         {#if id === 'upload' && state === 'running' && host.sent}
           {@const { done, total } = host.sent}

@@ -19,12 +19,12 @@
     <p>{t.fromTerminalWhy}</p>
     <Command text="submarine cluster join lab@10.0.0.5 lab@10.0.0.6" />
   </Card>
-  <Card title={t.byHand}>
+  <Card title={t.manual}>
     {#if fresh.problem}<ProblemView problem={fresh.problem} />{/if}
     {#if fresh.value}
       {@const { token, expires_at } = fresh.value}
       {#snippet until()}<Time at={expires_at} />{/snippet}
-      <p><RichText text={t.byHandWhy} {until} /></p>
+      <p><RichText text={t.manualSteps} {until} /></p>
       <Command
         text={[
           'apt install ./submarine-agent_*.deb',
@@ -33,7 +33,7 @@
         ].join('\n')}
       />
     {:else}
-      <p>{t.byHandFirst}</p>
+      <p>{t.manualHint}</p>
     {/if}
     <div class="next">
       <Button onclick={() => void fresh.refresh()}>{fresh.value ? t.nextToken : t.firstToken}</Button>

@@ -33,11 +33,11 @@
 <footer>
   <div class="words" role="status">
     {#if standing.ready + standing.working + standing.done > 0}
-      <p>{failing ? t.stands(all, failing) : t.standsNone(all)}</p>
+      <p>{failing ? t.faultTolerance(all, failing) : t.noFaultTolerance(all)}</p>
     {/if}
-    {#if owed}<p>{t.keepFirst}</p>
+    {#if owed}<p>{t.savePasswordFirst}</p>
     {:else if standing.working}<p>{t.working}</p>
-    {:else if standing.open && standing.ready + standing.done > 0}<p>{t.stillOpen(standing.open)}</p>{/if}
+    {:else if standing.open && standing.ready + standing.done > 0}<p>{t.notReadyCount(standing.open)}</p>{/if}
   </div>
   {#if standing.ready === 0 && standing.working > 0 && !owed}
     <Button kind="primary" busy>{t.installing}</Button>

@@ -22,14 +22,14 @@
   small
   kind="quiet"
   icon={X}
-  label={t.takeOff(target)}
+  label={t.removeHost(target)}
   onclick={() => (isPartlyInstalled ? (asking = true) : void remove())}
 />
-<Dialog open={asking} title={t.halfMade(target)} close={() => (asking = false)}>
-  {t.halfMadeWhy}
+<Dialog open={asking} title={t.partialTitle(target)} close={() => (asking = false)}>
+  {t.partialEffect}
   {#snippet actions()}
     <Button onclick={() => (asking = false)}>{words.cancel}</Button>
-    <Button onclick={() => void remove()}>{t.leaveIt}</Button>
-    <Button kind="danger" onclick={() => void clean()}>{t.clean}</Button>
+    <Button onclick={() => void remove()}>{t.keepInstallation}</Button>
+    <Button kind="danger" onclick={() => void clean()}>{t.uninstall}</Button>
   {/snippet}
 </Dialog>

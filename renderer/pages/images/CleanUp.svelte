@@ -42,7 +42,7 @@
       if (dry) found = done
       else notices.good(t.removedCount(done.engines.length + done.cluster.length))
     } catch (error) {
-      notices.bad(t.notLooked, error)
+      notices.bad(t.cleanupFailed, error)
     }
   }
 
@@ -50,12 +50,12 @@
 </script>
 
 {#if reading.value}
-  <Card title={t.howLong}>
+  <Card title={t.retention}>
     <div class="fields">
-      <Field label={t.inEngines} hint={t.inEnginesHint} error={say(engineSeconds)}>
+      <Field label={t.nodeRetention} hint={t.nodeRetentionHint} error={say(engineSeconds)}>
         {#snippet children(control)}<input {...control} inputmode="decimal" bind:value={engine} />{/snippet}
       </Field>
-      <Field label={t.byCluster} hint={t.byClusterHint} error={say(keptSeconds)}>
+      <Field label={t.clusterRetention} hint={t.clusterRetentionHint} error={say(keptSeconds)}>
         {#snippet children(control)}<input {...control} inputmode="decimal" bind:value={kept} />{/snippet}
       </Field>
       <div class="do">
@@ -68,12 +68,12 @@
         <Button onclick={() => void collect(true)}>{t.cleanUpNow}</Button>
       </div>
       <p>
-        {t.never}
+        {t.protectedImages}
       </p>
     </div>
   </Card>
 {:else if reading.problem}<Card><ProblemView problem={reading.problem} /></Card>
-{:else}<Card><Loading what={t.thePolicy} /></Card>{/if}
+{:else}<Card><Loading what={t.loadingPolicy} /></Card>{/if}
 
 <Confirm
   open={found !== undefined}
@@ -87,7 +87,7 @@
   {#if going.length}<ul>
       {#each going as text, at (at)}<li>{text}</li>{/each}
     </ul>
-  {:else}{t.allNeeded}{/if}
+  {:else}{t.nothingToRemoveHint}{/if}
 </Confirm>
 
 <style>

@@ -25,14 +25,14 @@
     try {
       await api.call(kind === 'pull' ? 'images.pull' : 'images.evict', { body })
     } catch (error) {
-      notices.bad(kind === 'pull' ? t.notBrought(name) : t.notTaken(name), error)
+      notices.bad(kind === 'pull' ? t.notPulled(name) : t.notRemovedFromNode(name), error)
     }
     changed()
   }
 
   async function remove() {
     const forget = () => api.call('images.remove', { params: { image: image.id } })
-    if (await notices.outcome(forget, t.notKept(name), t.notRemoved(name))) close()
+    if (await notices.outcome(forget, t.removedFromCluster(name), t.notRemoved(name))) close()
     asking = false
   }
 
@@ -56,7 +56,7 @@
               >{words.remove}</Button
             >
           {:else}
-            <Button small label={t.getTo(on.name)} onclick={() => void ask('pull', [on])}>{t.get}</Button>
+            <Button small label={t.pullTo(on.name)} onclick={() => void ask('pull', [on])}>{t.pull}</Button>
           {/if}
         {/if}
         {#if place.why}<p class="why">{place.why}</p>{/if}
@@ -70,13 +70,13 @@
   {/if}
   {#snippet actions()}
     {#if asking}
-      <Button onclick={() => (asking = false)}>{t.keepIt}</Button>
-      <Button kind="danger" onclick={remove}>{t.removeForGood}</Button>
+      <Button onclick={() => (asking = false)}>{t.keepImage}</Button>
+      <Button kind="danger" onclick={remove}>{t.removePermanently}</Button>
     {:else}
       {#if image.imported}
         <Button kind="danger" onclick={() => (asking = true)}>{t.removeFromCluster}</Button>
       {/if}
-      {#if lacking.length > 1}<Button onclick={() => void ask('pull', lacking)}>{t.getToAll}</Button>{/if}
+      {#if lacking.length > 1}<Button onclick={() => void ask('pull', lacking)}>{t.pullToAll}</Button>{/if}
       <Button kind="primary" onclick={close}>{t.done}</Button>
     {/if}
   {/snippet}

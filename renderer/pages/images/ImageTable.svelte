@@ -36,12 +36,12 @@
   const columns = $derived<Column<Image>[]>([
     { key: 'name', title: t.image, cell: name, by: nameOf },
     { key: 'size', title: words.size, cell: size, by: (image) => image.bytes, end: true },
-    { key: 'copies', title: t.kept, cell: copies, by: (image) => image.copies },
+    { key: 'copies', title: t.replicas, cell: copies, by: (image) => image.copies },
     { key: 'used', title: t.lastUsed, cell: used, by: (image) => image.last_used_at, wideOnly: true },
     ...(nodes.length > mostColumns
       ? [{ key: 'nodes', title: t.nodes, cell: summed }]
       : nodes.map(({ node, name: title }) => ({ key: `on ${node}`, title, cell: place }))),
-    { key: 'do', title: words.change, cell: change, quiet: true, end: true },
+    { key: 'do', title: words.edit, cell: change, quiet: true, end: true },
   ])
 
   // Nothing pushes images: soon again while something moves, now and then else.
@@ -81,8 +81,8 @@
 {/snippet}
 {#snippet change(image: Image)}<Button
     small
-    label={`${words.change} ${nameOf(image)}`}
-    onclick={() => (opened = image.id)}>{words.change}</Button
+    label={`${words.edit} ${nameOf(image)}`}
+    onclick={() => (opened = image.id)}>{words.edit}</Button
   >{/snippet}
 
 <Card flush>
@@ -92,7 +92,7 @@
       <p>{t.imagesHint}</p>
       <div>
         <Button kind="primary" onclick={() => (adding = 'import')}>{t.importImage}</Button>
-        <Button onclick={() => (adding = 'pull')}>{t.getByName}</Button>
+        <Button onclick={() => (adding = 'pull')}>{t.pullImage}</Button>
       </div>
     </div>
   {/if}
@@ -100,7 +100,7 @@
     <Table label={t.images} rows={images} {columns} key={(image) => image.id} />
   {:else if reading.value}
     <EmptyState title={t.noImages} icon={Package} />
-  {:else if !reading.problem}<Loading what={t.theImages} />{/if}
+  {:else if !reading.problem}<Loading what={t.loadingImages} />{/if}
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
 </Card>
 {#if shown}<ImageNodes image={shown} {close} changed={() => void look()} />{/if}

@@ -21,7 +21,7 @@
 
 <PageHead title={t.images} />
 <Tabs
-  label={t.parts}
+  label={t.tabs}
   {tabs}
   {current}
   panel="images-panel"

@@ -9,7 +9,7 @@
 </script>
 
 {#if !place || place.kind === 'none'}<span class="none"
-    >–<span class="visually-hidden">{t.notThere}</span></span
+    >–<span class="visually-hidden">{t.notPresent}</span></span
   >
 {:else if place.kind === 'coming'}
   <div class="bar"><Meter slim {label} value={place.share ?? null} text={place.text} /></div>

@@ -15,23 +15,23 @@
   async function pull(): Promise<undefined> {
     const body = { image: image.trim(), ...(nodes.length ? { nodes } : {}) }
     const asked = await api.call('images.pull', { body })
-    notices.good(t.willGet(asked.nodes.join(', '), asked.image))
+    notices.good(t.pulling(asked.nodes.join(', '), asked.image))
   }
 </script>
 
 <FormDialog
-  title={t.getImage}
+  title={t.pullTitle}
   {close}
   save={pull}
-  verb={t.get}
+  verb={t.pull}
   lacking={!image.trim() || wrong !== undefined}
 >
-  <Field label={t.image} at="/image" hint={t.getHint} error={wrong}>
+  <Field label={t.image} at="/image" hint={t.pullHint} error={wrong}>
     {#snippet children(control)}
       <input {...control} bind:value={image} placeholder="python:3.12" autocomplete="off" />
     {/snippet}
   </Field>
-  <Field label={t.nodes} at="/nodes" hint={t.noneChosen}>
+  <Field label={t.nodes} at="/nodes" hint={t.nodesHint}>
     {#snippet children(control)}
       <select {...control} multiple bind:value={nodes} size={Math.min(6, Math.max(2, able.length))}>
         {#each able as node (node.id)}<option value={node.id}>{node.name}</option>{/each}

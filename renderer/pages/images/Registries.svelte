@@ -24,8 +24,8 @@
   onUrlAction({ new: () => (making = true) })
   const columns = $derived<Column<Registry>[]>([
     { key: 'host', title: registries.registry, cell: host, grow: true },
-    { key: 'user', title: registries.signsInAs, cell: user },
-    { key: 'trust', title: registries.trustedBy, cell: trust },
+    { key: 'user', title: registries.userName, cell: user },
+    { key: 'trust', title: registries.tls, cell: trust },
     { key: 'added', title: registries.added, cell: added },
     ...(mayChange ? [{ key: 'do', title: words.remove, cell: take, quiet: true, end: true }] : []),
   ])
@@ -33,7 +33,7 @@
   async function remove(name: string) {
     await notices.outcome(
       () => api.call('registries.remove', { params: { host: name } }),
-      registries.forgotten(name),
+      registries.removed(name),
       t.notRemoved(name),
     )
     await reading.refresh()
@@ -45,11 +45,11 @@
 </script>
 
 {#snippet host(row: Registry)}{row.host}{/snippet}
-{#snippet user(row: Registry)}{row.user ?? registries.nobody}{/snippet}
+{#snippet user(row: Registry)}{row.user ?? registries.anonymous}{/snippet}
 {#snippet trust({ ca, insecure }: Registry)}
-  {#if insecure}<Badge tone="warn">{registries.notChecked}</Badge>{:else}{ca
-      ? registries.ownAuthority
-      : registries.publicAuthorities}{/if}
+  {#if insecure}<Badge tone="warn">{registries.unverified}</Badge>{:else}{ca
+      ? registries.customCa
+      : registries.publicCas}{/if}
 {/snippet}
 {#snippet added(row: Registry)}
   <RichText text={registries.by} who={row.added_by.replace(/^user:/, '')}>
@@ -70,7 +70,7 @@
 <List
   label={t.registries}
   {reading}
-  what={registries.theRegistries}
+  what={registries.loading}
   {columns}
   key={(row) => row.host}
   hint={registries.hint}

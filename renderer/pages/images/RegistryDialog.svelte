@@ -31,7 +31,7 @@
 
   async function save(): Promise<string | undefined> {
     await api.call('registries.add', { body })
-    notices.good(registries.known(body.host))
+    notices.good(registries.registryAdded(body.host))
     return undefined
   }
 </script>
@@ -55,7 +55,7 @@
       <input {...control} type="password" bind:value={password} autocomplete="new-password" />
     {/snippet}
   </Field>
-  <Field label={registries.authority} optional hint={registries.authorityHint}>
+  <Field label={registries.ca} optional hint={registries.caHint}>
     {#snippet children(control)}<textarea {...control} rows="3" bind:value={ca}></textarea>{/snippet}
   </Field>
   <label>

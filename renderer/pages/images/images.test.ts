@@ -11,12 +11,12 @@ const reason = { code: 'image_missing', message: 'no such image' }
 
 test.each([
   [on(), 'none', '–'],
-  [on({ layers: true }), 'layers', 'keeps a copy'],
+  [on({ layers: true }), 'layers', 'replica only'],
   [on({ engine: true }), 'engine', 'ready'],
-  [on({ engine: true, layers: true }), 'engine', 'ready, keeps a copy'],
-  [on({ job: { kind: 'pull', reason: null } }), 'asked', 'is to get it'],
-  [on({ engine: true, job: { kind: 'remove', reason: null } }), 'asked', 'is to remove it'],
-  [on({ job: { kind: 'pull', reason } }), 'failed', 'could not get it'],
+  [on({ engine: true, layers: true }), 'engine', 'ready, has replica'],
+  [on({ job: { kind: 'pull', reason: null } }), 'asked', 'pull pending'],
+  [on({ engine: true, job: { kind: 'remove', reason: null } }), 'asked', 'removal pending'],
+  [on({ job: { kind: 'pull', reason } }), 'failed', 'pull failed'],
   [
     on({ pull: { bytes: 512, total: 1024 }, job: { kind: 'pull', reason: null } }),
     'coming',
@@ -33,7 +33,7 @@ test('many nodes are summed up, and those that change are noticed', () => {
     on({ pull: { bytes: 1, total: null } }),
     on({ job: { kind: 'pull', reason } }),
   ]
-  expect(summary(nodes)).toBe('ready on 1 of 3, 1 on the way, 1 failed')
+  expect(summary(nodes)).toBe('ready on 1 of 3, 1 in progress, 1 failed')
   expect(isBusy([{ nodes } as Image])).toBe(true)
   expect(isBusy([{ nodes: [on({ job: { kind: 'pull', reason } })] } as Image])).toBe(false)
 })

@@ -18,16 +18,16 @@ export interface Place {
 
 export function placeOf({ engine, layers, pull, job }: OnNode): Place {
   if (job?.reason) {
-    const text = job.kind === 'pull' ? t.notGot : t.notRemovedThere
+    const text = job.kind === 'pull' ? t.pullFailed : t.removalFailed
     return { kind: 'failed', text, why: job.reason.message }
   }
   if (pull) {
     const text = pull.total === null ? bytes(pull.bytes) : t.of(bytes(pull.bytes), bytes(pull.total))
     return { kind: 'coming', text, share: share(pull.bytes, pull.total) }
   }
-  if (job) return { kind: 'asked', text: job.kind === 'pull' ? t.toGet : t.toRemove }
-  if (engine) return { kind: 'engine', text: layers ? t.readyKeeps : t.ready }
-  return layers ? { kind: 'layers', text: t.keepsCopy } : { kind: 'none', text: unknown }
+  if (job) return { kind: 'asked', text: job.kind === 'pull' ? t.pullPending : t.removalPending }
+  if (engine) return { kind: 'engine', text: layers ? t.readyWithReplica : t.ready }
+  return layers ? { kind: 'layers', text: t.replicaOnly } : { kind: 'none', text: unknown }
 }
 
 /** Where there are too many nodes for a column each: `ready on 12 of 40, 1 on its way, 2 failed`. */
@@ -37,7 +37,7 @@ export function summary(nodes: readonly OnNode[]): string {
   const ready = nodes.filter(({ engine }) => engine).length
   const [coming, failed] = [number('coming', 'asked'), number('failed')]
   return (
-    t.readyOn(ready, nodes.length) + (coming ? t.onTheWay(coming) : '') + (failed ? t.failed(failed) : '')
+    t.readyOn(ready, nodes.length) + (coming ? t.inProgress(coming) : '') + (failed ? t.failed(failed) : '')
   )
 }
 
@@ -82,4 +82,5 @@ export function cleanupLines({ engines, cluster }: CallOutput<'images.collect'>)
   ]
 }
 
-export const copiesOf = ({ imported, copies }: Image): string => (imported ? t.copies(copies) : t.enginesOnly)
+export const copiesOf = ({ imported, copies }: Image): string =>
+  imported ? t.replicaCount(copies) : t.notReplicated

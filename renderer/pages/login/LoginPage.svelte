@@ -33,12 +33,12 @@
   }
 </script>
 
-<svelte:head><title>{t.signIn} · Submarine</title></svelte:head>
+<svelte:head><title>{t.logIn} · Submarine</title></svelte:head>
 
 <main>
   <div class="box">
     <Logo size={44} />
-    <h1>{login.status === 'must-change' ? t.choosePassword : t.signIn}</h1>
+    <h1>{login.status === 'must-change' ? t.choosePassword : t.logIn}</h1>
     <p class="cluster">
       {#if login.version && login.status !== 'must-change'}
         <RichText text={t.to} cluster={login.version.cluster.name} node={login.version.node.name} />
@@ -74,7 +74,7 @@
             />
           {/snippet}
         </Field>
-        <Button kind="primary" type="submit" {busy}>{t.signIn}</Button>
+        <Button kind="primary" type="submit" {busy}>{t.logIn}</Button>
       </form>
       <ProviderButtons />
     {/if}

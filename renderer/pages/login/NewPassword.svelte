@@ -57,7 +57,7 @@
       />
     {/snippet}
   </Field>
-  <Field label={t.again} error={differs ? t.differs : undefined}>
+  <Field label={t.confirmPassword} error={differs ? t.mismatch : undefined}>
     {#snippet children(control)}
       <input {...control} bind:value={again} type="password" autocomplete="new-password" required />
     {/snippet}

@@ -20,16 +20,16 @@
 </script>
 
 {#if ways.value?.length}
-  <div class="ways" role="group" aria-label={t.otherWays}>
+  <div class="ways" role="group" aria-label={t.providers}>
     {#each ways.value as { name, title } (name)}
       {#if inDesktop()}
         <Button onclick={() => (chosen = { name, tries: (chosen?.tries ?? 0) + 1 })}
-          >{t.signInWith(title)}</Button
+          >{t.logInWith(title)}</Button
         >
         {#if chosen?.name === name}{#key chosen.tries}<DeviceLogin {name} {title} />{/key}{/if}
       {:else}
         <Button href={urlOf(routes['login.begin'], { params: { provider: name } })}>
-          {t.signInWith(title)}
+          {t.logInWith(title)}
         </Button>
       {/if}
     {/each}

@@ -30,7 +30,7 @@ test('it is asked as seldom as the provider wants until somebody confirmed the c
 test('it ends with a word when nobody did in time, and without one when it was given up', async () => {
   const late = answers({ ...begun, expires_at: '2000-01-01T00:00:00Z' })
   const { signal } = new AbortController()
-  await expect(logInWithDeviceCode(late, provider, () => undefined, signal)).rejects.toThrow('in time')
+  await expect(logInWithDeviceCode(late, provider, () => undefined, signal)).rejects.toThrow('code expired')
   expect(
     await logInWithDeviceCode(answers(begun), provider, () => undefined, AbortSignal.abort()),
   ).toBeUndefined()
@@ -41,6 +41,6 @@ test('a provider that has no such way is left to the browser', async () => {
   const { signal } = new AbortController()
   const refused = logInWithDeviceCode(api, provider, () => undefined, signal)
   await expect(refused).rejects.toMatchObject({
-    message: expect.stringContaining('by a browser alone') as string,
+    message: expect.stringContaining('only from a browser') as string,
   })
 })

@@ -19,7 +19,7 @@ export async function logInWithDeviceCode(
   const params = { provider: name }
   const begun = await api.call('login.device', { params }).catch((error: unknown) => {
     if (!(error instanceof ProblemError) || error.code !== 'unsupported') throw error
-    throw new ProblemError('unsupported', t.browserAlone(title), { hint: t.useBrowser })
+    throw new ProblemError('unsupported', t.browserOnly(title), { hint: t.useBrowser })
   })
   show(begun)
   for (let { interval } = begun; Date.now() < Date.parse(begun.expires_at);) {
@@ -34,5 +34,5 @@ export async function logInWithDeviceCode(
     if (answer?.login) return answer.login
     interval = answer?.interval ?? interval
   }
-  throw new ProblemError('bad_credentials', t.notConfirmed, { hint: t.beginAgain })
+  throw new ProblemError('bad_credentials', t.codeExpired, { hint: t.retryLogin })
 }

@@ -68,7 +68,7 @@
     <LogView
       {model}
       name={`${node.name}-agent`}
-      waiting={model.read ? t.agentSilent : t.readingAgentLog}
+      waiting={model.read ? t.noLogLines : t.readingAgentLog}
       showTask={false}
       withTimes
       {whole}

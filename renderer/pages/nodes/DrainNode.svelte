@@ -18,7 +18,7 @@
     if (typeof seconds !== 'number') return seconds.error
     const body = { reason, deadline_seconds: seconds }
     await api.call(restarts ? 'nodes.reboot_notice' : 'nodes.drain', { params: { node: node.name }, body })
-    notices.good(t.emptying(node.name))
+    notices.good(t.drainStarted(node.name))
     return undefined
   }
 </script>

@@ -15,7 +15,7 @@
   let name = $state(before.name)
   let lines = $state(labelLines(before.labels ?? {}))
   const labels = $derived(labelChanges(before.labels ?? {}, lines))
-  const wrong = $derived('wrong' in labels ? t.noLabel(labels.wrong) : undefined)
+  const wrong = $derived('wrong' in labels ? t.invalidLabel(labels.wrong) : undefined)
 
   async function save(): Promise<string | undefined> {
     if ('wrong' in labels) return wrong
@@ -29,7 +29,7 @@
   }
 </script>
 
-<FormDialog title={t.changeNode(before.name)} {save} {close} lacking={!name.trim() || wrong !== undefined}>
+<FormDialog title={t.editNode(before.name)} {save} {close} lacking={!name.trim() || wrong !== undefined}>
   <Field label={words.name} at="/name" hint={t.nodeNameHint}>
     {#snippet children(control)}<input {...control} bind:value={name} autocomplete="off" />{/snippet}
   </Field>

@@ -15,8 +15,8 @@
   const rows = $derived(gpuProcesses(node))
 
   const columns: Column<Row>[] = [
-    { key: 'card', title: cards.card, cell: card, by: (row) => row.gpu.index },
-    { key: 'whose', title: cards.whose, cell: whose },
+    { key: 'card', title: cards.gpu, cell: card, by: (row) => row.gpu.index },
+    { key: 'whose', title: cards.owner, cell: whose },
     { key: 'name', title: cards.process, cell: name, grow: true },
     { key: 'pid', title: cards.pid, cell: pid, end: true, wideOnly: true },
     { key: 'memory', title: cards.memory, cell: memory, end: true, by: (row) => row.memory ?? 0 },
@@ -28,7 +28,7 @@
   {@const experiment = cluster.experimentOf(task)}
   {#if experiment}<a href={href('experiment', { id: experiment.id })}>{experiment.name}</a>
   {:else if task}{task}
-  {:else}{user ?? cards.somebody}
+  {:else}{user ?? cards.unknownUser}
     {#if blocking}<Badge tone="warn" title={cards.foreignWhy}>{cards.foreign}</Badge>
     {:else}<Badge title={cards.outsideWhy}>{cards.outside}</Badge>{/if}{/if}
 {/snippet}
@@ -39,7 +39,7 @@
 {#snippet memory({ memory: used }: Row)}{used === null ? unknown : bytes(used)}{/snippet}
 
 {#if rows.length}
-  <Card title={cards.now} flush>
+  <Card title={cards.processesTitle} flush>
     <Table label={cards.processes} {rows} {columns} key={(row) => row.key} />
   </Card>
 {/if}

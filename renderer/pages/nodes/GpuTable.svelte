@@ -15,8 +15,8 @@
   const { cluster } = getConsole()
 
   const columns: Column<GpuView>[] = [
-    { key: 'card', title: cards.card, cell: card },
-    { key: 'held', title: cards.heldBy, cell: held },
+    { key: 'card', title: cards.gpu, cell: card },
+    { key: 'held', title: cards.allocatedTo, cell: held },
     { key: 'busy', title: cards.load, cell: busy },
     { key: 'memory', title: cards.memory, cell: memory },
     { key: 'heat', title: cards.temperature, cell: heat, end: true },

@@ -31,16 +31,16 @@
     busy = false
   }
   const cordon = () =>
-    act(t.takesNothing(node.name), t.notCordoned(node.name), () =>
+    act(t.nodeCordoned(node.name), t.notCordoned(node.name), () =>
       api.call('nodes.cordon', { params, body: { reason: '' } }),
     )
   const uncordon = () =>
-    act(t.takesAgain(node.name), t.notUncordoned(node.name), () => api.call('nodes.uncordon', { params }))
+    act(t.nodeUncordoned(node.name), t.notUncordoned(node.name), () => api.call('nodes.uncordon', { params }))
   const confirmDown = () =>
     act(t.released(node.name), t.notConfirmed(node.name), () => api.call('nodes.confirm_down', { params }))
 </script>
 
-<Button icon={Pencil} onclick={() => (changing = true)}>{words.change}</Button>
+<Button icon={Pencil} onclick={() => (changing = true)}>{words.edit}</Button>
 {#if node.cordon}
   <Button icon={CirclePlay} {busy} onclick={() => void uncordon()}>{t.uncordon}</Button>
 {:else}
@@ -58,10 +58,10 @@
 {#if draining}<DrainNode {node} close={() => (draining = false)} />{/if}
 <Confirm
   open={confirming}
-  title={t.reallyDown(node.name)}
-  verb={t.isDown}
+  title={t.markDownTitle(node.name)}
+  verb={t.markDown}
   close={() => (confirming = false)}
   confirm={confirmDown}
 >
-  {t.vouch(node.tasks)}
+  {t.markDownEffect(node.tasks)}
 </Confirm>

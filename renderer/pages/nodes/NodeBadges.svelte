@@ -16,7 +16,7 @@
 </script>
 
 <span class="badges">
-  {#if leader}<Badge tone="accent" icon={Crown} title={t.leaderDoes}>{t.leader}</Badge>{/if}
+  {#if leader}<Badge tone="accent" icon={Crown} title={t.leaderHint}>{t.leader}</Badge>{/if}
   {#if role}<Badge>{roles[node.role]}</Badge>{/if}
   {#if withoutIsolation(node)}
     <Badge tone="warn" icon={ShieldOff} title={t.noIsolationWhy}>{t.noIsolation}</Badge>

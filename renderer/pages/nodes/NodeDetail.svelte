@@ -52,7 +52,7 @@
     if (!node || node.liveness === 'ready' || node.silent_ms === null) return undefined
     // A new leader counts silence from its election.
     const lost = node.unreachable_since ? clock.now - Date.parse(node.unreachable_since) : 0
-    return t.silentFor(timeSpan(Math.max(node.silent_ms, lost) / 1000))
+    return t.noResponseFor(timeSpan(Math.max(node.silent_ms, lost) / 1000))
   })
 </script>
 
@@ -70,7 +70,7 @@
     <NodeHistory {node} />
     {#if node.inventory?.gpus.length}<GpuTable {node} /><GpuProcesses {node} />{/if}
     <Card title={t.tasks} flush>
-      {#snippet aside()}<a href={href('events', undefined, { q: node.name })}>{t.happened}</a>{/snippet}
+      {#snippet aside()}<a href={href('events', undefined, { q: node.name })}>{t.viewEvents}</a>{/snippet}
       {#if tasks.length}
         <TaskTable {tasks} withExperiment />
       {/if}
@@ -81,10 +81,10 @@
     {#if login.may('nodes.log')}<AgentLog {node} />{/if}
   </div>
 {:else if cluster.loaded}
-  <EmptyState page title={t.notNamed(params['name'])}>
+  <EmptyState page title={t.notFound(params['name'])}>
     {#snippet actions()}<Button href={href('nodes')}>{t.allNodes}</Button>{/snippet}
   </EmptyState>
-{:else}<Loading what={t.theNode} />{/if}
+{:else}<Loading what={t.loadingNode} />{/if}
 
 <style>
   .column {

@@ -19,10 +19,10 @@
     { name: t.address, value: address },
     { name: t.system, value: found ? `${found.os}, ${found.arch}` : unknown },
     { name: t.kernel, value: found?.kernel ?? unknown },
-    { name: t.processor, value: found ? `${found.cpu.model}, ${t.cores(found.cpu.cores)}` : unknown },
+    { name: t.processor, value: found ? `${found.cpu.model}, ${t.cpus(found.cpu.cores)}` : unknown },
     { name: words.memory, value: bytes(found?.memory) },
     {
-      name: t.forTasks,
+      name: t.allocatableLabel,
       value: node.allocatable
         ? t.allocatable(cores(node.allocatable.cpu), bytes(node.allocatable.memory), node.allocatable.gpu)
         : unknown,

@@ -52,7 +52,7 @@
     <Chart label={t.inPercent} {curves} height={170} upTo={100} isTime />
     <p>{t.sinceStart}</p>
   {:else if reading.problem}<ProblemView problem={reading.problem} />
-  {:else}<Loading what={t.theLoad} />{/if}
+  {:else}<Loading what={t.loadingHistory} />{/if}
 </Card>
 
 <style>

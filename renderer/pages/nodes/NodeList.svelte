@@ -41,7 +41,7 @@
   <span class="role">{roles[node.role]} <NodeBadges {node} leader={cluster.info?.leader === node.id} /></span>
 {/snippet}
 {#snippet cpu(node: Node)}
-  {@render bar(node.inventory ? t.cores(node.inventory.cpu.cores) : 'CPU', cpuLevel(node))}
+  {@render bar(node.inventory ? t.cpus(node.inventory.cpu.cores) : 'CPU', cpuLevel(node))}
 {/snippet}
 {#snippet memory(node: Node)}{@render bar(bytes(node.inventory?.memory), memoryLevel(node))}{/snippet}
 {#snippet disk(node: Node)}{@render bar(bytes(node.inventory?.disk.total), diskLevel(node))}{/snippet}

@@ -20,7 +20,8 @@ export interface Level {
 const live = (node: Node) => (node.liveness === 'unreachable' ? null : node.usage)
 
 /** Why there is no figure: a dash alone makes people wonder. */
-const noFigure = (node: Node) => `${unknown} ${node.liveness === 'unreachable' ? t.noAnswer : t.notMeasured}`
+const noFigure = (node: Node) =>
+  `${unknown} ${node.liveness === 'unreachable' ? t.unreachable : t.notMeasured}`
 
 export function cpuLevel(node: Node): Level {
   const used = live(node)?.cpu_percent ?? null
@@ -87,7 +88,7 @@ export function gpuViews(node: Node): GpuView[] {
     const memory = share(now?.memory_used, gpu.memory)
     const said = gpu.fault?.message ?? now?.fault?.message
     const isOurs = gpu.mig_mode === true || tasks.length > 0 || (node.gpus_pooled?.includes(gpu.uuid) ?? true)
-    const fault = said === undefined ? (isOurs ? null : t.notGiven) : spoken(said)
+    const fault = said === undefined ? (isOurs ? null : t.notInPool) : spoken(said)
     return {
       gpu,
       state: stateOf(node, {

@@ -23,7 +23,7 @@
 
 <Card title={t.activity} flush>
   {#snippet aside()}<a href={href('events')}>{t.all}</a>{/snippet}
-  {#if events.length}<EventRows {events} brief />{:else}<p>{t.nothingHappened}</p>{/if}
+  {#if events.length}<EventRows {events} brief />{:else}<p>{t.noActivity}</p>{/if}
 </Card>
 
 <style>

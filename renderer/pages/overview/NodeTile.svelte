@@ -19,7 +19,7 @@
   <header>
     <a href={href('node', { name: node.name })}>{node.name}</a>
     {#if cluster.info?.leader === node.id}
-      <span class="leader" role="img" aria-label={t.leader} title={t.leaderDoes}><Crown size={13} /></span>
+      <span class="leader" role="img" aria-label={t.leader} title={t.leaderHint}><Crown size={13} /></span>
     {/if}
     <span class="space"></span>
     <Status state={node.liveness} />

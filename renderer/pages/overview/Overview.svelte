@@ -45,7 +45,7 @@
 
 <PageHead title={t.overview} {...mayCreate ? { actions: newButton } : {}} />
 {#if !cluster.loaded}
-  <Loading what={t.theCluster} />
+  <Loading what={t.loading} />
 {:else}
   <div class="page">
     <Totals />
@@ -62,11 +62,11 @@
               <ExperimentTable label={t.mine} rows={shown} brief />
             {:else}
               <EmptyState
-                title={t.nothingYours}
+                title={t.noExperiments}
                 icon={FlaskConical}
                 {...mayCreate ? { actions: firstSteps } : {}}
               >
-                {login.me && !mayCreate ? t.onlyLooking : t.firstExperiment}
+                {login.me && !mayCreate ? t.readOnly : t.firstExperiment}
               </EmptyState>
             {/if}
           </Card>{/if}

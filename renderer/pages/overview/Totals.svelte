@@ -25,9 +25,9 @@
   </div>
   {#each all as { name, reserved, of, value } (name)}
     <div>
-      <dt>{t.reserved(name)}</dt>
+      <dt>{t.allocated(name)}</dt>
       <dd>
-        {reserved}<small>{of === unknown ? t.noAnswer : t.of(of)}</small>
+        {reserved}<small>{of === unknown ? t.noNodes : t.of(of)}</small>
         <span class="track" aria-hidden="true"><i style:translate="{(value ?? 0) * 100 - 100}%"></i></span>
       </dd>
     </div>

@@ -26,8 +26,8 @@ test('what needs somebody comes with the way there, worst first', () => {
     now,
   )
   expect(found.map(({ text, at }) => [text, at])).toEqual([
-    ['The disk of gpu-02 is nearly full', '/nodes/gpu-02'],
-    ['gpu-01 has stopped answering', '/nodes/gpu-01'],
+    ['gpu-02 is low on disk space', '/nodes/gpu-02'],
+    ['gpu-01 is not responding', '/nodes/gpu-01'],
     ['digits failed', '/experiments/exp-1'],
   ])
   expect(clusterProblems([node()], [], undefined, now)).toEqual([])
@@ -63,7 +63,7 @@ test('what is wrong on a node is said once, and leads there', () => {
   const sick = node({ faults: [text], usage: usage({ warnings: [text] }) })
   expect(nodeNotices(sick, String)).toEqual([{ text, bad: true }])
   const info = { warnings: [`gpu-01: ${text}`, `gpu-01: ${text}`], leader: null } as unknown as Cluster
-  expect(clusterProblems([sick], [], info, now)).toMatchObject([{ verb: 'Open', at: '/nodes/gpu-01' }])
+  expect(clusterProblems([sick], [], info, now)).toMatchObject([{ verb: 'View', at: '/nodes/gpu-01' }])
 })
 
 test('totals count only nodes that answer, and are unknown without any', () => {
@@ -84,7 +84,7 @@ test('use and reservation share one scale: all that the host has', () => {
   const { memory_total } = usage()
   const asked = node({ usage: usage(), allocated: { cpu: 2, memory: memory_total / 64, gpu: 0, disk: 0 } })
   expect(memoryLevel(asked).reserved).toBe(1 / 64)
-  expect(memoryLevel(asked).title).toMatch(/reserved of 4(\.0)? GiB for tasks/)
+  expect(memoryLevel(asked).title).toMatch(/of 4(\.0)? GiB allocated/)
   expect(cpuLevel(asked).scarce).toBe(false)
 })
 
@@ -127,7 +127,7 @@ test('a card busy without a task of ours is told apart', () => {
   )
   expect(views.map(({ state }) => state)).toEqual(['held', 'foreign', 'free'])
   const [, , refused] = gpuViews(node({ inventory, gpus_pooled: ['G0', 'G1'] }))
-  expect(refused).toMatchObject({ state: 'faulty', fault: 'not given to this node' })
+  expect(refused).toMatchObject({ state: 'faulty', fault: 'not in this node’s GPU pool' })
 })
 
 test('a GPU that is cut into slices is not free, and a process on its slices is told once for each', () => {

@@ -31,7 +31,7 @@ export function clusterProblems(
   for (const node of nodes) {
     const at = href('node', { name: node.name })
     if (node.liveness === 'unreachable') add('bad', `${node.id}-silent`, t.unreachable(node.name), t.open, at)
-    if (node.liveness === 'suspect') add('warn', `${node.id}-silent`, t.silent(node.name), t.open, at)
+    if (node.liveness === 'suspect') add('warn', `${node.id}-silent`, t.notResponding(node.name), t.open, at)
     if (node.usage?.disk_low) add('bad', `${node.id}-disk`, t.diskLow(node.name), t.open, at)
     if (node.inventory?.runtimes.length === 0)
       add('warn', `${node.id}-runtime`, t.noRuntime(node.name), t.open, at)

@@ -49,7 +49,7 @@
       key={({ experiment }) => experiment.id}
       href={({ experiment }) => href('experiment', { id: experiment.id })}
     />
-  {:else}<p>{t.nothingIdles}</p>{/if}
+  {:else}<p>{t.noIdleGpus}</p>{/if}
 </Card>
 
 <style>

@@ -25,13 +25,13 @@
   const rows = $derived(pendingOf(cluster.experiments, reasons.known))
   const gpus = $derived(freeGpus(cluster.nodes))
   const columns: Column<ExperimentSummary>[] = [
-    { key: 'place', title: t.place, cell: place, end: true },
+    { key: 'place', title: t.position, cell: place, end: true },
     { key: 'name', title: words.experiment, cell: name, link: true },
     { key: 'owner', title: words.owner, cell: owner, by: (row) => row.owner },
-    { key: 'takes', title: t.asksFor, cell: asks, wideOnly: true },
-    { key: 'since', title: t.since, cell: since, by: (row) => row.created_at, wideOnly: true },
+    { key: 'takes', title: t.requested, cell: asks, wideOnly: true },
+    { key: 'since', title: t.submitted, cell: since, by: (row) => row.created_at, wideOnly: true },
     { key: 'start', title: t.expectedStart, cell: start },
-    { key: 'why', title: t.whyWaits, cell: why, grow: true },
+    { key: 'why', title: t.pendingReason, cell: why, grow: true },
   ]
 
   $effect(() => {
@@ -45,7 +45,7 @@
   /** Every rule in its way, quotas among them; before it is asked about, what the scheduler noted last. */
   function whyOf({ id, reason }: ExperimentSummary): string {
     const rules = reasons.known.get(id)?.rules.map(({ message }) => sentence(message)) ?? []
-    return rules.join(' ') || (reason ? sentence(reason.message) : t.notLookedAt)
+    return rules.join(' ') || (reason ? sentence(reason.message) : t.notEvaluated)
   }
   function holders({ id }: ExperimentSummary): string {
     const known = reasons.known.get(id)
@@ -79,19 +79,19 @@
 
 <Card flush>
   {#if !cluster.loaded}
-    <Loading what={t.whatWaits} />
+    <Loading what={t.loadingPending} />
   {:else if rows.length}
     <Table
-      label={t.waiting}
+      label={t.pending}
       {rows}
       {columns}
       key={(row) => row.id}
       href={(row) => href('experiment', { id: row.id })}
     />
   {:else}
-    <EmptyState title={t.nothingWaits} icon={Hourglass}>
+    <EmptyState title={t.noPending} icon={Hourglass}>
       {gpus.all ? t.gpusFree(gpus.free, gpus.all) : ''}
-      {t.waitingHint}
+      {t.pendingHint}
     </EmptyState>
   {/if}
 </Card>

@@ -22,7 +22,7 @@
   const lacking = $derived(
     !reading.value || !currency.trim() || 'wrong' in byModel || numbers.some((one) => Number.isNaN(one)),
   )
-  const wrong = (typed: string) => (Number.isNaN(parseLimit(typed)) ? t.aPrice : undefined)
+  const wrong = (typed: string) => (Number.isNaN(parseLimit(typed)) ? t.expectedPrice : undefined)
 
   onMount(async () => {
     await reading.refresh()
@@ -35,7 +35,7 @@
   })
 
   async function save(): Promise<string | undefined> {
-    if ('wrong' in byModel) return t.noPrice(byModel.wrong)
+    if ('wrong' in byModel) return t.invalidPrice(byModel.wrong)
     const [ofGpu, ofCore, ofMemory] = numbers
     await api.call('prices.put', {
       body: {
@@ -51,13 +51,13 @@
   }
 </script>
 
-<FormDialog title={t.pricesOfAnHour} {close} {save} {lacking}>
+<FormDialog title={t.hourlyPrices} {close} {save} {lacking}>
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
   <p>{t.pricesHint}</p>
   <Field label={t.currency} at="/currency">
     {#snippet children(control)}<input {...control} bind:value={currency} placeholder="EUR" />{/snippet}
   </Field>
-  <Field label={t.anyGpu} at="/gpu" error={wrong(gpu)} hint={t.anyGpuHint}>
+  <Field label={t.perGpu} at="/gpu" error={wrong(gpu)} hint={t.perGpuHint}>
     {#snippet children(control)}<input {...control} inputmode="decimal" bind:value={gpu} />{/snippet}
   </Field>
   <Field
@@ -65,17 +65,17 @@
     at="/gpu_models"
     optional
     hint={t.gpuModelsHint}
-    error={'wrong' in byModel ? t.noPrice(byModel.wrong) : undefined}
+    error={'wrong' in byModel ? t.invalidPrice(byModel.wrong) : undefined}
   >
     {#snippet children(control)}
       <textarea {...control} rows="3" bind:value={models} spellcheck="false" placeholder="A100=1.50"
       ></textarea>
     {/snippet}
   </Field>
-  <Field label={t.core} at="/cpu" error={wrong(cpu)}>
+  <Field label={t.perCpu} at="/cpu" error={wrong(cpu)}>
     {#snippet children(control)}<input {...control} inputmode="decimal" bind:value={cpu} />{/snippet}
   </Field>
-  <Field label={t.gibOfMemory} at="/memory_gib" error={wrong(memory)}>
+  <Field label={t.perGib} at="/memory_gib" error={wrong(memory)}>
     {#snippet children(control)}<input {...control} inputmode="decimal" bind:value={memory} />{/snippet}
   </Field>
 </FormDialog>

@@ -61,21 +61,21 @@
     </Field>
   {/if}
   {@render chosen(
-    t.class,
-    t.classHint,
+    t.defaultPriority,
+    t.defaultPriorityHint,
     () => priority,
     (to) => (priority = to),
   )}
   {@render chosen(
-    t.highest,
-    t.highestHint,
+    t.maxPriority,
+    t.maxPriorityHint,
     () => most,
     (to) => (most = to),
   )}
-  <Field label={t.usual} at="/default_runtime" hint={t.usualHint}>
+  <Field label={t.defaultTimeLimit} at="/default_runtime" hint={t.defaultTimeLimitHint}>
     {#snippet children(control)}<input {...control} bind:value={usual} placeholder="2h" />{/snippet}
   </Field>
-  <Field label={t.longest} at="/max_runtime" hint={t.noBoundHint}>
+  <Field label={t.maxTimeLimit} at="/max_runtime" hint={t.noLimitHint}>
     {#snippet children(control)}<input {...control} bind:value={longest} placeholder="12h" />{/snippet}
   </Field>
   <Field label={t.nodes} at="/constraints" hint={t.nodesHint}>

@@ -13,11 +13,11 @@
   const { cluster, router } = getConsole()
   const waiting = $derived(pendingOf(cluster.experiments).length)
   const tabs = $derived([
-    { key: 'waiting', title: t.waiting, note: waiting ? String(waiting) : undefined },
+    { key: 'waiting', title: t.pending, note: waiting ? String(waiting) : undefined },
     { key: 'queues', title: t.queues },
     { key: 'quotas', title: t.quotas },
     { key: 'reservations', title: t.reservations },
-    { key: 'usage', title: t.usageAndWaste },
+    { key: 'usage', title: t.usageTab },
   ] as const)
   const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? 'waiting')
   const panels = {
@@ -32,7 +32,7 @@
 
 <PageHead title={t.queue} />
 <Tabs
-  label={t.parts}
+  label={t.tabs}
   {tabs}
   {current}
   panel="queue-panel"

@@ -23,18 +23,18 @@
   onUrlAction({ new: () => (editing = 'new') })
   const columns = $derived<Column<Queue>[]>([
     { key: 'name', title: t.queue, cell: name },
-    { key: 'priority', title: t.class, cell: priority },
-    { key: 'most', title: t.highest, cell: most },
-    { key: 'usual', title: t.usual, cell: usual },
-    { key: 'longest', title: t.longest, cell: longest },
+    { key: 'priority', title: t.defaultPriority, cell: priority },
+    { key: 'most', title: t.maxPriority, cell: most },
+    { key: 'usual', title: t.defaultTimeLimit, cell: usual },
+    { key: 'longest', title: t.maxTimeLimit, cell: longest },
     { key: 'nodes', title: t.nodes, cell: nodes, grow: true },
-    ...(mayChange ? [{ key: 'open', title: words.change, cell: change, quiet: true, end: true }] : []),
+    ...(mayChange ? [{ key: 'open', title: words.edit, cell: change, quiet: true, end: true }] : []),
   ])
 
   async function set(queue: Queue) {
     await notices.outcome(
       () => api.call('queues.put', { params: { queue: queue.name }, body: { open: !queue.open } }),
-      queue.open ? t.takesNothing(queue.name) : t.takesWork(queue.name),
+      queue.open ? t.queueClosed(queue.name) : t.queueOpened(queue.name),
       t.notChanged(queue.name),
     )
     await reading.refresh()
@@ -42,7 +42,7 @@
   async function remove(queue: string) {
     await notices.outcome(
       () => api.call('queues.delete', { params: { queue } }),
-      t.queueGone(queue),
+      t.queueRemoved(queue),
       t.notChanged(queue),
     )
     await reading.refresh()
@@ -51,7 +51,7 @@
     editing = undefined
     void reading.refresh()
   }
-  const span = (seconds: number | null) => (seconds === null ? t.notBounded : timeSpan(seconds))
+  const span = (seconds: number | null) => (seconds === null ? t.unlimited : timeSpan(seconds))
 </script>
 
 {#snippet name({ name: text, open }: Queue)}{text}
@@ -75,7 +75,7 @@
     {:else}
       <Button small label={t.openQueue(queue.name)} onclick={() => void set(queue)}>{t.open}</Button>
     {/if}
-    <Button small label={t.changeQueue(queue.name)} onclick={() => (editing = queue)}>{words.change}</Button>
+    <Button small label={t.editQueue(queue.name)} onclick={() => (editing = queue)}>{words.edit}</Button>
     {#if queue.name !== 'default'}
       {@const title = t.removeQueue(queue.name)}
       <ConfirmButton
@@ -93,7 +93,7 @@
 <List
   label={t.queues}
   {reading}
-  what={t.theQueues}
+  what={t.loadingQueues}
   {columns}
   key={(queue) => queue.name}
   hint={t.queuesHint}

@@ -34,7 +34,7 @@
 
   /** Sizes are written with their unit, which the cluster reads. */
   const isSize = (kind: Kind) => kind === 'memory' || kind === 'disk'
-  const wrong = (typed: string) => (Number.isNaN(parseLimit(typed)) ? t.aNumber : undefined)
+  const wrong = (typed: string) => (Number.isNaN(parseLimit(typed)) ? t.expectedNumber : undefined)
   const kinds = Object.keys(limits) as Kind[]
   const lacking = $derived(
     !subject ||
@@ -67,13 +67,13 @@
 
 <FormDialog title={quota ? t.quotaOf(subjectLabel(quota.subject)) : t.newQuota} {close} {save} {lacking}>
   {#if !quota}
-    <Field label={t.ofWhom} at="/path/subject" hint={t.ofWhomHint}>
+    <Field label={t.appliesTo} at="/path/subject" hint={t.appliesToHint}>
       {#snippet children(control)}<input {...control} bind:value={subject} placeholder="user:ana" />{/snippet}
     </Field>
   {/if}
   <fieldset>
-    <legend>{t.atMostTitle}</legend>
-    <p>{t.noBoundHint}</p>
+    <legend>{t.limits}</legend>
+    <p>{t.noLimitHint}</p>
     <div>
       {#each kinds as kind (kind)}
         <Field

@@ -22,17 +22,17 @@
   const mayChange = $derived(login.may('quotas.put'))
   onUrlAction({ new: () => (editing = 'new') })
   const columns = $derived<Column<QuotaUse>[]>([
-    { key: 'who', title: t.ofWhom, cell: who },
-    { key: 'bounds', title: t.atMostTitle, cell: bounds, grow: true },
+    { key: 'who', title: t.appliesTo, cell: who },
+    { key: 'bounds', title: t.limits, cell: bounds, grow: true },
     { key: 'sure', title: t.guaranteed, cell: sure },
     { key: 'weight', title: t.weight, cell: weight, end: true },
-    ...(mayChange ? [{ key: 'do', title: words.change, cell: change, quiet: true, end: true }] : []),
+    ...(mayChange ? [{ key: 'do', title: words.edit, cell: change, quiet: true, end: true }] : []),
   ])
 
   async function remove(subject: string) {
     await notices.outcome(
       () => api.call('quotas.delete', { params: { subject } }),
-      t.noQuotaNow(subjectLabel(subject)),
+      t.quotaRemoved(subjectLabel(subject)),
       t.quotaNotRemoved,
     )
     await reading.refresh()
@@ -48,7 +48,7 @@
   <div class="bounds">
     {#each quotaLimits(limits, use) as { name, used, limit, text } (name)}
       <Meter slim label={name} value={used === null ? null : limit ? used / limit : 1} {text} />
-    {:else}{t.noBound}{/each}
+    {:else}{t.noLimits}{/each}
   </div>
 {/snippet}
 {#snippet sure({ guaranteed_gpu: gpus, borrowed_gpu: borrowed }: QuotaUse)}
@@ -58,8 +58,8 @@
 {#snippet change(quota: QuotaUse)}
   {@const title = t.removeQuota(subjectLabel(quota.subject))}
   <span class="actions">
-    <Button small label={t.changeQuota(subjectLabel(quota.subject))} onclick={() => (editing = quota)}
-      >{words.change}</Button
+    <Button small label={t.editQuota(subjectLabel(quota.subject))} onclick={() => (editing = quota)}
+      >{words.edit}</Button
     >
     <ConfirmButton
       verb={words.remove}
@@ -75,7 +75,7 @@
 <List
   label={t.quotas}
   {reading}
-  what={t.theQuotas}
+  what={t.loadingQuotas}
   {columns}
   key={(quota) => quota.subject}
   hint={t.noQuotasHint}

@@ -41,7 +41,7 @@
   <Field label={words.name} at="/name">
     {#snippet children(control)}<input {...control} bind:value={name} placeholder="course-week-1" />{/snippet}
   </Field>
-  <Field label={t.for} at="/holders" hint={t.forHint}>
+  <Field label={t.reservedFor} at="/holders" hint={t.reservedForHint}>
     {#snippet children(control)}<input
         {...control}
         bind:value={holders}
@@ -56,10 +56,10 @@
     {/snippet}
   </Field>
   <Field
-    label={t.gpusOfEach}
+    label={t.gpusPerNode}
     at="/gpus"
     hint={t.wholeNodes}
-    error={Number.isNaN(most) ? t.aNumber : undefined}
+    error={Number.isNaN(most) ? t.expectedNumber : undefined}
   >
     {#snippet children(control)}<input {...control} inputmode="numeric" bind:value={gpus} />{/snippet}
   </Field>

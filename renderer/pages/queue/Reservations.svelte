@@ -22,19 +22,21 @@
   onUrlAction({ new: () => (making = true) })
   const columns = $derived<Column<Reservation>[]>([
     { key: 'name', title: t.reservation, cell: name },
-    { key: 'for', title: t.for, cell: holders },
-    { key: 'what', title: t.what, cell: what, grow: true },
+    { key: 'for', title: t.reservedFor, cell: holders },
+    { key: 'what', title: t.resources, cell: what, grow: true },
     { key: 'from', title: t.from, cell: from },
     { key: 'to', title: t.to, cell: to },
-    ...(mayReserve ? [{ key: 'do', title: t.takeBack, cell: deleteButton, quiet: true, end: true }] : []),
+    ...(mayReserve
+      ? [{ key: 'do', title: t.deleteReservation, cell: deleteButton, quiet: true, end: true }]
+      : []),
   ])
   const now = $derived(new Date(clock.now).toISOString())
 
   async function remove({ id, name: called }: Reservation) {
     await notices.outcome(
       () => api.call('reservations.delete', { params: { reservation: id } }),
-      t.takenBack(called),
-      t.notTakenBack(called),
+      t.reservationDeleted(called),
+      t.reservationNotDeleted(called),
     )
     await reading.refresh()
   }
@@ -50,18 +52,18 @@
 {#snippet holders(row: Reservation)}{row.holders.map(named).join(', ')}{/snippet}
 {#snippet what({ nodes, gpus }: Reservation)}
   {@const names = nodes.map((node) => cluster.nodeName(node) ?? node).join(', ')}
-  {gpus === null ? names : t.ofEachOf(gpus, names)}
+  {gpus === null ? names : t.gpusOnNodes(gpus, names)}
 {/snippet}
 {#snippet from(row: Reservation)}<Time at={row.starts_at} />{/snippet}
 {#snippet to(row: Reservation)}<Time at={row.ends_at} />{/snippet}
 {#snippet deleteButton(row: Reservation)}
   {#if row.ends_at > now}
-    {@const title = t.takeBackOne(row.name)}
+    {@const title = t.deleteReservationTitle(row.name)}
     <ConfirmButton
-      verb={t.takeBack}
+      verb={t.deleteReservation}
       label={title}
       title="{title}?"
-      effect={t.takeBackEffect}
+      effect={t.deleteReservationEffect}
       act={() => remove(row)}
     />{/if}
 {/snippet}
@@ -70,11 +72,11 @@
 <List
   label={t.reservations}
   {reading}
-  what={t.theReservations}
+  what={t.loadingReservations}
   {columns}
   key={(row) => row.id}
   hint={t.reservationHint}
-  empty={t.nothingReserved}
+  empty={t.noReservations}
   icon={CalendarClock}
   add={mayReserve ? add : undefined}
   follows="reservation"

@@ -66,7 +66,7 @@
     figure('gpu_hours', t.gpuHoursUsed),
     figure('wasted_gpu_hours', t.wasted),
     figure('idle_gpu_hours', t.idle),
-    figure('cpu_hours', t.coreHours),
+    figure('cpu_hours', t.cpuHours),
     figure('money', t.cost),
   ])
 
@@ -78,7 +78,7 @@
 
 {#snippet name(row: UsageRow, part: string)}
   {#if row !== total}{partOf(row, part as keyof typeof parts)}
-  {:else if part === columns[0]?.key}{t.all}{/if}
+  {:else if part === columns[0]?.key}{t.total}{/if}
 {/snippet}
 {#snippet value(row: UsageRow, key: string)}
   {key === 'money' ? `${row.money.toFixed(2)} ${reading.value?.currency}` : hours(row[key as Figure])}
@@ -114,7 +114,7 @@
     <p>
       {t.usageNote(reading.value.from, reading.value.to)}
     </p>
-  {:else if !reading.problem}<Loading what={t.theUsage} />{/if}
+  {:else if !reading.problem}<Loading what={t.loadingUsage} />{/if}
 </Card>
 {#if pricing}
   <PricesDialog

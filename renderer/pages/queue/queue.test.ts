@@ -27,7 +27,7 @@ test('who holds what it waits for is told once, by name where that may be known'
   })
   const nodes = [{ holders: [holder('e1', 'ana'), holder('', 'ben')] }, { holders: [holder('e1', 'ana')] }]
   const told = heldBy(why(1, { nodes: nodes as unknown as Explanation['nodes'] }))
-  expect(told).toEqual(['unet of ana', 'ben'])
+  expect(told).toEqual(['unet (ana)', 'ben'])
   const reason = { code: 'over_quota', message: '' }
   expect(heldBy(why(1, { reason, nodes: nodes as unknown as Explanation['nodes'] }))).toEqual([])
 })

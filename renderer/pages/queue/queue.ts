@@ -56,11 +56,11 @@ export function idleWork(experiments: readonly ExperimentSummary[]): Idle[] {
 
 /** What its tasks take that wait: `2 GPUs, 8 cores, 32 GiB`. */
 export function takes({ pending: { gpu, cpu, memory } }: ExperimentSummary): string {
-  return [...(gpu ? [t.gpus(gpu)] : []), t.cores(cpu), bytes(memory)].join(', ')
+  return [...(gpu ? [t.gpus(gpu)] : []), t.cpus(cpu), bytes(memory)].join(', ')
 }
 
 export const subjectLabel = (subject: string): string => {
-  if (subject === 'cluster') return t.everybody
+  if (subject === 'cluster') return t.wholeCluster
   if (subject === 'user:*') return t.otherUsers
   if (subject === 'team:*') return t.otherTeams
   return named(subject)

@@ -13,7 +13,7 @@ test('workloads are told by their own names, and apart when two people call thei
   ]
   expect([first, second, third].map((one) => partOf(one, 'workload'))).toEqual(['unet', 'bert', 'unet'])
   expect(new Set([first, second, third].map(keyOf)).size).toBe(3)
-  expect(partOf(row({}), 'team')).toBe('without a team')
+  expect(partOf(row({}), 'team')).toBe('no team')
   expect(partOf(row({}), 'workload')).toBe('Earlier workloads')
 })
 

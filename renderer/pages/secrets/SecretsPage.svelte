@@ -32,7 +32,7 @@
     { key: 'who', title: t.usedBy, cell: who },
     { key: 'now', title: t.now, cell: now },
     { key: 'set', title: t.set, cell: set, by: (one) => one.updated_at },
-    { key: 'do', title: words.change, cell: actions, quiet: true, end: true },
+    { key: 'do', title: words.edit, cell: actions, quiet: true, end: true },
   ]
   const mine = (secret: Secret) => login.may('secrets.delete', secret)
 

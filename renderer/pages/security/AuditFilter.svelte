@@ -39,15 +39,15 @@
   }}
 >
   <input
-    aria-label={a.who}
-    placeholder={a.whoHint}
+    aria-label={a.actor}
+    placeholder={a.actorHint}
     bind:value={actor}
     onchange={tell}
     autocapitalize="none"
   />
   <input
-    aria-label={a.what}
-    placeholder={a.whatHint}
+    aria-label={a.action}
+    placeholder={a.actionHint}
     bind:value={action}
     onchange={tell}
     autocapitalize="none"

@@ -30,8 +30,8 @@
   let turn = 0
   const columns: Column<AuditRecord>[] = [
     { key: 'at', title: words.time, cell: at },
-    { key: 'who', title: a.who, cell: who },
-    { key: 'what', title: a.what, cell: what },
+    { key: 'who', title: a.actor, cell: who },
+    { key: 'what', title: a.action, cell: what },
     { key: 'object', title: a.object, cell: object, grow: true },
     { key: 'result', title: a.result, cell: result },
   ]
@@ -94,8 +94,8 @@
         <Button {busy} onclick={() => void read(records ?? [], next)}>{a.older}</Button>
       </div>
     {/if}
-  {:else if records}<EmptyState title={a.none} icon={ScrollText}>{a.noneWhy}</EmptyState>
-  {:else}<Loading what={a.reading} />{/if}
+  {:else if records}<EmptyState title={a.none} icon={ScrollText}>{a.hint}</EmptyState>
+  {:else}<Loading what={a.loading} />{/if}
 </Card>
 <AuditTools />
 

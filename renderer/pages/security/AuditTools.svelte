@@ -24,7 +24,7 @@
       })
       told =
         fault === undefined
-          ? { text: a.whole(records, sha256), isWrong: false }
+          ? { text: a.intact(records, sha256), isWrong: false }
           : { text: a.broken(fault), isWrong: true }
     } catch (error) {
       notices.bad(t.audit, error)

@@ -18,9 +18,9 @@
   const reading = new Reading(async () => rulesOf(await api.call('policy.get', {})))
   let editing = $state.raw<Rule | 'new'>()
   const columns = $derived<Column<Rule>[]>([
-    { key: 'what', title: p.what, cell: what, grow: true },
-    { key: 'who', title: t.forWhom, cell: who },
-    ...(admin ? [{ key: 'do', title: words.change, cell: change, quiet: true, end: true }] : []),
+    { key: 'what', title: p.permission, cell: what, grow: true },
+    { key: 'who', title: t.appliesTo, cell: who },
+    ...(admin ? [{ key: 'do', title: words.edit, cell: change, quiet: true, end: true }] : []),
   ])
 
   async function remove(rule: Rule) {
@@ -28,9 +28,9 @@
       // As it is by now: somebody else may have changed another part.
       const now = rulesOf(await api.call('policy.get', {}))
       await api.call('policy.set', { body: ContainerPolicy.parse(policyOf(now, rule, undefined)) })
-      notices.good(p.takenBack(ruleTitle(rule)))
+      notices.good(p.revoked(ruleTitle(rule)))
     } catch (error) {
-      notices.bad(t.could(ruleTitle(rule)), error)
+      notices.bad(t.updateFailed(ruleTitle(rule)), error)
     }
     await reading.refresh()
   }
@@ -47,27 +47,27 @@
 {/snippet}
 {#snippet who(rule: Rule)}{subjectsText(rule.for)}{/snippet}
 {#snippet change(rule: Rule)}
-  {@const title = p.takeBackOf(ruleTitle(rule))}
+  {@const title = p.revokeOne(ruleTitle(rule))}
   <span class="actions">
-    <Button small label={p.changeOf(ruleTitle(rule))} onclick={() => (editing = rule)}>{words.change}</Button>
+    <Button small label={p.editOne(ruleTitle(rule))} onclick={() => (editing = rule)}>{words.edit}</Button>
     <ConfirmButton
-      verb={p.takeBack}
+      verb={p.revoke}
       label={title}
       title="{title}?"
-      effect={p.takeBackWhy}
+      effect={p.revokeEffect}
       act={() => remove(rule)}
     />
   </span>
 {/snippet}
 
-{#snippet add()}<Button onclick={() => (editing = 'new')}>{p.allow}</Button>{/snippet}
+{#snippet add()}<Button onclick={() => (editing = 'new')}>{p.addRule}</Button>{/snippet}
 <List
   label={t.containers}
   {reading}
-  what={p.reading}
+  what={p.loading}
   {columns}
   key={(rule) => JSON.stringify(rule)}
-  hint={p.noneWhy}
+  hint={p.hint}
   empty={p.none}
   icon={ShieldCheck}
   add={admin ? add : undefined}

@@ -50,16 +50,16 @@
         <ul>
           {#each found.steps as { what, ok, message }, at (at)}
             <li class={{ ok }}>
-              {#if ok}<CircleCheck size={14} aria-label={p.right} />{:else}<CircleX
+              {#if ok}<CircleCheck size={14} aria-label={p.passed} />{:else}<CircleX
                   size={14}
-                  aria-label={p.wrong}
+                  aria-label={p.failed}
                 />{/if}
               <span><b>{what}</b> {message}</span>
             </li>
           {/each}
         </ul>
         {#if found.user}
-          <p>{p.asPerson(found.user.name, found.user.role, found.user.teams.join(', '))}</p>
+          <p>{p.asUser(found.user.name, found.user.role, found.user.teams.join(', '))}</p>
         {/if}
         {#if found.redirect_uris.length}
           <p>{p.redirects}</p>

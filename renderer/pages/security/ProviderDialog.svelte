@@ -38,7 +38,7 @@
 </script>
 
 <FormDialog
-  title={before ? p.changeOf(before.name) : kind === 'ldap' ? p.addLdap : p.addOidc}
+  title={before ? p.editOne(before.name) : kind === 'ldap' ? p.addLdap : p.addOidc}
   {close}
   {save}
   lacking={!name.trim()}

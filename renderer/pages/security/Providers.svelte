@@ -31,7 +31,7 @@
     await notices.outcome(
       () => api.call('identityProviders.delete', { params: { provider } }),
       removal.done(provider),
-      t.could(provider),
+      t.updateFailed(provider),
     )
     await reading.refresh()
   }
@@ -52,14 +52,14 @@
     <Button small label={p.checkOf(one.name)} onclick={() => (checking = one)}>{p.check}</Button>
     <Button
       small
-      label={p.changeOf(one.name)}
-      onclick={() => (editing = { kind: one.settings.kind, provider: one })}>{words.change}</Button
+      label={p.editOne(one.name)}
+      onclick={() => (editing = { kind: one.settings.kind, provider: one })}>{words.edit}</Button
     >
     <ConfirmButton
       verb={words.remove}
       label={removal.button(one.name)}
       title={removal.title(one.name)}
-      effect={p.removeWhy}
+      effect={p.removeEffect}
       act={() => remove(one)}
     />
   </span>
@@ -72,10 +72,10 @@
 <List
   label={t.providers}
   {reading}
-  what={p.reading}
+  what={p.loading}
   {columns}
   key={(one) => one.name}
-  hint={p.noneWhy}
+  hint={p.hint}
   empty={p.none}
   icon={Contact}
   {add}

@@ -31,7 +31,7 @@
 </script>
 
 <FormDialog
-  title={before ? p.changeOf(before.realm) : k.add}
+  title={before ? p.editOne(before.realm) : k.add}
   {close}
   {save}
   lacking={!name.trim() || !kdcs.trim()}

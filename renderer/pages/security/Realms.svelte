@@ -21,7 +21,7 @@
     { key: 'realm', title: k.realm, cell: realm, grow: true },
     { key: 'kdcs', title: k.servers, cell: kdcs },
     { key: 'domains', title: k.domains, cell: domains },
-    ...(admin ? [{ key: 'do', title: words.change, cell: change, quiet: true, end: true }] : []),
+    ...(admin ? [{ key: 'do', title: words.edit, cell: change, quiet: true, end: true }] : []),
   ])
 
   async function remove({ realm: name }: Realm) {
@@ -29,7 +29,7 @@
       const { realms } = await api.call('kerberos.get', {})
       await api.call('kerberos.set', { body: { realms: realms.filter((one) => one.realm !== name) } })
     }
-    await notices.outcome(forget, removal.done(name), t.could(name))
+    await notices.outcome(forget, removal.done(name), t.updateFailed(name))
     await reading.refresh()
   }
   function closed() {
@@ -43,12 +43,12 @@
 {#snippet domains(one: Realm)}{one.domains.join(', ') || '–'}{/snippet}
 {#snippet change(one: Realm)}
   <span class="actions">
-    <Button small label={p.changeOf(one.realm)} onclick={() => (editing = one)}>{words.change}</Button>
+    <Button small label={p.editOne(one.realm)} onclick={() => (editing = one)}>{words.edit}</Button>
     <ConfirmButton
       verb={words.remove}
       label={removal.button(one.realm)}
       title={removal.title(one.realm)}
-      effect={k.removeWhy}
+      effect={k.removeEffect}
       act={() => remove(one)}
     />
   </span>
@@ -58,10 +58,10 @@
 <List
   label={t.kerberos}
   {reading}
-  what={k.reading}
+  what={k.loading}
   {columns}
   key={(one) => one.realm}
-  hint={k.noneWhy}
+  hint={k.hint}
   empty={k.none}
   icon={Ticket}
   add={admin ? add : undefined}

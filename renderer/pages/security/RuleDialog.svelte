@@ -43,7 +43,7 @@
   }
 </script>
 
-<FormDialog title={before ? p.changeOf(ruleTitle(before)) : p.allow} {close} {save} {lacking}>
+<FormDialog title={before ? p.editOne(ruleTitle(before)) : p.addRule} {close} {save} {lacking}>
   {#if !before}
     <Field label={p.kind}>
       {#snippet children(control)}
@@ -61,7 +61,7 @@
   {#if kind === 'mount'}
     <label><input type="checkbox" bind:checked={readOnly} />{p.readOnly}</label>
   {/if}
-  <Field label={t.forWhom} hint={t.forWhomHint}>
+  <Field label={t.appliesTo} hint={t.appliesToHint}>
     {#snippet children(control)}<input {...control} bind:value={subjects} autocapitalize="none" />{/snippet}
   </Field>
   {#if kind === 'root'}<p>{p.rootWarning}</p>{/if}

@@ -27,11 +27,11 @@
 <PageHead title={pages.security} />
 {#if login.me}
   <Tabs
-    label={t.parts}
+    label={t.tabs}
     {tabs}
     current={current.key}
     panel="security-panel"
     select={(key) => router.turnTo({ tab: key === 'containers' ? undefined : key })}
   />
   <div id="security-panel" role="tabpanel" aria-label={current.title}><Panel {admin} /></div>
-{:else}<Loading what={policy.reading} />{/if}
+{:else}<Loading what={policy.loading} />{/if}

@@ -54,7 +54,7 @@ export function policyOf(rules: readonly Rule[], old: Rule | undefined, rule: Ru
 }
 
 export const subjectsText = (subjects: readonly string[]): string =>
-  subjects.includes('*') ? t.everybody : subjects.map(named).join(', ')
+  subjects.includes('*') ? t.allUsers : subjects.map(named).join(', ')
 
 /** Words with spaces or commas between them. */
 export const listFrom = (text: string): string[] => text.split(/[\s,]+/).filter((word) => word !== '')

@@ -45,5 +45,5 @@ it('names the first record that was altered, left out or is none', async () => {
   const fault = async (lines: readonly string[]) => (await verifyExport(body(lines), () => undefined)).fault
   expect(await fault(asLines(altered))).toBe('record 3 was altered')
   expect(await fault(asLines(records.filter(({ seq }) => seq !== 4)))).toBe('record 4 is missing')
-  expect(await fault([...asLines(records), 'x'])).toBe('line 6 is no record')
+  expect(await fault([...asLines(records), 'x'])).toBe('line 6 is not an audit record')
 })

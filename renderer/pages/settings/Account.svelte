@@ -12,7 +12,7 @@
 </script>
 
 <Card title={t.account}>
-  <p><RichText text={t.signedInAs} user={login.user} /></p>
+  <p><RichText text={t.loggedInAs} user={login.user} /></p>
   <div class="buttons">
     <!-- A provider keeps the others' passwords. -->
     {#if login.me?.source === 'local'}

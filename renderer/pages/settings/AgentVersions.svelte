@@ -17,8 +17,8 @@
   const { upgrade }: { upgrade: Upgrade } = $props()
   const columns: Column<Agent>[] = [
     { key: 'name', title: words.node, cell: name, by: (agent) => agent.name, link: true },
-    { key: 'version', title: t.runs, cell: version, by: (agent) => agent.version },
-    { key: 'before', title: t.before, cell: before },
+    { key: 'version', title: t.currentVersion, cell: version, by: (agent) => agent.version },
+    { key: 'before', title: t.previousVersion, cell: before },
     { key: 'state', title: t.upgrade, cell: state, grow: true },
   ]
   const looks = {
@@ -33,7 +33,7 @@
 {#snippet before(agent: Agent)}{agent.before ?? unknown}{/snippet}
 {#snippet state({ state: at, by_itself }: Agent)}
   {#if at}<Badge {...looks[at]}>{t[at]}</Badge>{/if}
-  {#if !by_itself && at !== 'done'}<Badge tone="warn" icon={Hand} title={t.byHandWhy}>{t.byHand}</Badge>{/if}
+  {#if !by_itself && at !== 'done'}<Badge tone="warn" icon={Hand} title={t.manualHint}>{t.manual}</Badge>{/if}
 {/snippet}
 
 <Card title={t.agents} flush>

@@ -52,7 +52,7 @@
       />
     </dd>
   </dl>
-  <p>{t.keptHere}</p>
+  <p>{t.savedLocally}</p>
 </Card>
 
 <style>

@@ -37,15 +37,15 @@
 
 <Card title={t.backup}>
   <div class="lines">
-    <p>{t.whatFor}</p>
+    <p>{t.description}</p>
     {#if last.value}
       <p>
-        <RichText text={t.lastTaken} who={last.value.actor.replace(/^user:/, '')}
+        <RichText text={t.lastBackup} who={last.value.actor.replace(/^user:/, '')}
           >{#snippet when()}<Time at={last.value?.at ?? null} relative />{/snippet}</RichText
         >
       </p>
-    {:else if last.value === null}<p class="warn">{t.neverTaken}</p>{/if}
-    <div><Button icon={Download} onclick={() => (taking = true)}>{t.take}</Button></div>
+    {:else if last.value === null}<p class="warn">{t.noBackup}</p>{/if}
+    <div><Button icon={Download} onclick={() => (taking = true)}>{t.downloadBackup}</Button></div>
   </div>
 </Card>
 {#if taking}<BackupDialog close={closed} />{/if}

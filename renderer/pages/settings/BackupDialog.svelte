@@ -22,24 +22,24 @@
     const file = `${login.version?.cluster.name ?? 'cluster'}-${day}.backup`
     // Whole before it bears its name: one that is cut off on the way is no backup.
     save(file, await response.blob())
-    notices.good(t.taken(file))
+    notices.good(t.downloaded(file))
   }
 </script>
 
 <FormDialog
-  title={t.take}
+  title={t.downloadBackup}
   save={take}
   {close}
   verb={t.download}
   lacking={passphrase.length < shortestPassphrase || again !== passphrase}
 >
-  <p>{t.whatFor}</p>
+  <p>{t.description}</p>
   <Field label={t.passphrase} hint={t.passphraseHint(shortestPassphrase)}>
     {#snippet children(control)}
       <input {...control} type="password" autocomplete="new-password" bind:value={passphrase} />
     {/snippet}
   </Field>
-  <Field label={t.again} error={differs ? t.differ : undefined}>
+  <Field label={t.confirmPassphrase} error={differs ? t.mismatch : undefined}>
     {#snippet children(control)}
       <input {...control} type="password" autocomplete="new-password" bind:value={again} />
     {/snippet}

@@ -6,12 +6,12 @@
   // In the desktop app the page's own origin is no address that a terminal could reach.
   const address = location.protocol.startsWith('http') ? location.origin : 'https://HOST:7460'
   const lines = [
-    { does: t.signInOnce, text: `submarine login ${address}` },
+    { does: t.logIn, text: `submarine login ${address}` },
     {
       does: t.runCommand,
       text: 'submarine run --gpu 1 -- python train.py',
     },
-    { does: t.lookAround, text: 'submarine node list\nsubmarine experiment list' },
+    { does: t.listResources, text: 'submarine node list\nsubmarine experiment list' },
   ]
 </script>
 

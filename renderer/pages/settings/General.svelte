@@ -22,7 +22,7 @@
     { name: words.cluster, value: version?.cluster.name ?? unknown },
     { name: t.clusterId, value: id },
     { name: t.version, value: version ? `${version.version}, API ${version.api}` : unknown },
-    { name: t.pageFrom, value: version?.node.name ?? unknown },
+    { name: t.servedBy, value: version?.node.name ?? unknown },
     { name: t.caFingerprint, value: ca },
     { name: t.apiDescription, value: api },
     ...(cluster.info

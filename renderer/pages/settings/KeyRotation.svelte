@@ -36,22 +36,22 @@
   }
 </script>
 
-<Card title={t.authority}>
+<Card title={t.ca}>
   <div class="lines">
-    <p>{t.signs}</p>
+    <p>{t.caHint}</p>
     {#if reading.value}
       <p>{t.fingerprint} <code>{fingerprint(reading.value.ca_sha256)}</code></p>
       {#if former !== null}
-        <p>{t.former} <code>{fingerprint(former)}</code></p>
-        <p role="status">{t.counts(waiting)}</p>
+        <p>{t.previousCa} <code>{fingerprint(former)}</code></p>
+        <p role="status">{t.previousCaTrusted(waiting)}</p>
       {/if}
       <div>
         {#if former === null}
           <ConfirmButton
-            verb={t.replace}
-            title={t.replaceAsked}
-            effect={t.replaceEffect}
-            act={() => act('cluster.rotate_ca', t.replaced, t.notReplaced)}
+            verb={t.rotate}
+            title={t.rotateCaTitle}
+            effect={t.rotateCaEffect}
+            act={() => act('cluster.rotate_ca', t.caRotated, t.caNotRotated)}
           />
         {:else}
           <ConfirmButton
@@ -63,18 +63,18 @@
         {/if}
       </div>
     {:else if reading.problem}<ProblemView problem={reading.problem} />
-    {:else}<Loading what={t.theAuthority} />{/if}
+    {:else}<Loading what={t.loadingCa} />{/if}
   </div>
 </Card>
 <Card title={t.key}>
   <div class="lines">
-    <p>{t.keyWhy}</p>
+    <p>{t.keyHint}</p>
     <div>
       <ConfirmButton
-        verb={t.replace}
-        title={t.keyAsked}
-        effect={t.keyEffect}
-        act={() => act('cluster.rotate_key', t.keyReplaced, t.keyNotReplaced)}
+        verb={t.rotate}
+        title={t.rotateKeyTitle}
+        effect={t.rotateKeyEffect}
+        act={() => act('cluster.rotate_key', t.keyRotated, t.keyNotRotated)}
       />
     </div>
   </div>

@@ -18,7 +18,7 @@
     try {
       await login.choosePassword(old, chosen)
     } catch (error) {
-      if (problemFrom(error).code === 'bad_credentials') return t.notPresentPassword
+      if (problemFrom(error).code === 'bad_credentials') return t.wrongPassword
       throw error
     }
     notices.good(t.passwordChanged)
@@ -33,7 +33,7 @@
   verb={words.setPassword}
   lacking={!old || chosen.length < 10 || again !== chosen}
 >
-  <Field label={t.presentPassword}>
+  <Field label={t.currentPassword}>
     {#snippet children(control)}
       <input {...control} type="password" autocomplete="current-password" bind:value={old} />
     {/snippet}
@@ -43,7 +43,7 @@
       <input {...control} type="password" autocomplete="new-password" bind:value={chosen} />
     {/snippet}
   </Field>
-  <Field label={words.again} error={differs ? words.differs : undefined}>
+  <Field label={words.confirmPassword} error={differs ? words.mismatch : undefined}>
     {#snippet children(control)}
       <input {...control} type="password" autocomplete="new-password" bind:value={again} />
     {/snippet}

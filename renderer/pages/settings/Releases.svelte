@@ -16,9 +16,9 @@
   const reading = new Reading(async () => (await api.call('releases.list', {})).items)
   const columns: Column<Release>[] = [
     { key: 'version', title: t.version, cell: version },
-    { key: 'follows', title: t.follows, cell: follows, wideOnly: true },
+    { key: 'follows', title: t.upgradesFrom, cell: follows, wideOnly: true },
     { key: 'size', title: words.size, cell: size, end: true },
-    { key: 'copies', title: t.copies, cell: copies, end: true, wideOnly: true },
+    { key: 'copies', title: t.replicas, cell: copies, end: true, wideOnly: true },
     { key: 'imported', title: t.importedAt, cell: imported, grow: true },
     { key: 'start', title: t.start, cell: start, quiet: true, end: true },
   ]
@@ -49,7 +49,7 @@
       kind="primary"
       verb={t.start}
       label={t.toVersion(release.version)}
-      title={t.startAsked(release.version)}
+      title={t.startTitle(release.version)}
       effect={t.startEffect}
       act={() => begin(release.version)}
     />
@@ -59,7 +59,7 @@
 <List
   label={t.releases}
   {reading}
-  what={t.theReleases}
+  what={t.loadingReleases}
   {columns}
   key={(release) => release.version}
   hint={t.releasesHint}

@@ -34,7 +34,7 @@
   {/snippet}
 </PageHead>
 {#if admin}
-  <Tabs label={t.parts} tabs={all} current={current.key} panel="settings-panel" select={open} />
+  <Tabs label={t.tabs} tabs={all} current={current.key} panel="settings-panel" select={open} />
 {/if}
 <div id="settings-panel" role={admin ? 'tabpanel' : undefined} aria-label={admin ? current.title : undefined}>
   <Panel />

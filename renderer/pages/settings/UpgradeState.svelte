@@ -44,7 +44,7 @@
     {#if isOpen}
       <Meter label={t.agents} value={done / concerned.length} text={t.doneOf(done, concerned.length)} />
       <p class={{ bad: upgrade.state === 'failed' }} role={upgrade.state === 'failed' ? 'alert' : 'status'}>
-        {upgrade.message ? said(upgrade.message) : t.goesOn}
+        {upgrade.message ? said(upgrade.message) : t.inProgress}
       </p>
     {:else}
       <p>{versions.length === 1 ? t.allRun(versions[0] ?? '') : t.differ}</p>
@@ -69,11 +69,11 @@
         {#if upgrade.no_way_back === null}
           <ConfirmButton
             verb={t.rollBack}
-            title={t.rollBackAsked(upgrade.version ?? '')}
+            title={t.rollBackTitle(upgrade.version ?? '')}
             effect={t.rollBackEffect}
             act={() => act('upgrade.rollback', t.rollingBack, t.notRolledBack)}
           />
-        {:else}<p class="quiet">{t.noWayBack(said(upgrade.no_way_back))}</p>{/if}
+        {:else}<p class="quiet">{t.cannotRollBack(said(upgrade.no_way_back))}</p>{/if}
       </div>
     {/if}
   </div>

@@ -32,7 +32,7 @@
     <UpgradeState {upgrade} changed={refresh} />
     <AgentVersions {upgrade} />
   {:else if reading.problem}<ProblemView problem={reading.problem} />
-  {:else}<Loading what={t.theVersions} />{/if}
+  {:else}<Loading what={t.loadingVersions} />{/if}
   <Releases {upgrade} changed={refresh} />
 </div>
 

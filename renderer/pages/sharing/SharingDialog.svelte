@@ -49,7 +49,7 @@
 <Dialog open title={t.shareOne(name)} {close}>
   <div class="fields">
     {#if visible}
-      <Field label={t.besides}>
+      <Field label={t.visibility}>
         {#snippet children(control)}
           <select {...control} bind:value={visibility}>
             {#each seen as one (one)}<option value={one}>{seenBy[one]}</option>{/each}
@@ -64,19 +64,19 @@
           <span>{levelWords[share.level]}</span>
           <Button
             small
-            label={t.noLonger(share.with)}
-            onclick={() => (shares = withoutShare(shares, share.with))}>{t.takeOut}</Button
+            label={t.stopSharing(share.with)}
+            onclick={() => (shares = withoutShare(shares, share.with))}>{t.remove}</Button
           >
         </li>
-      {:else}<li>{t.nobodyByName}</li>{/each}
+      {:else}<li>{t.noShares}</li>{/each}
     </ul>
     <div class="add">
-      <select aria-label={t.personOrTeam} bind:value={kind}>
-        <option value="user">{t.person}</option>
-        <option value="team">{t.aTeam}</option>
+      <select aria-label={t.userOrTeam} bind:value={kind}>
+        <option value="user">{t.userOption}</option>
+        <option value="team">{t.teamOption}</option>
       </select>
       <input aria-label={words.name} placeholder={t.name} autocapitalize="none" bind:value={added} />
-      <select aria-label={t.mayDo} bind:value={level}>
+      <select aria-label={t.accessLevel} bind:value={level}>
         {#each levels as one (one)}<option value={one}>{levelWords[one]}</option>{/each}
       </select>
       <Button disabled={!added.trim()} onclick={add}>{words.add}</Button>

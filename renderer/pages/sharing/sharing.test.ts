@@ -17,7 +17,7 @@ describe('who something is shared with', () => {
       { with: 'user:ana', level: 'read' },
       { with: 'team:bio', level: 'run' },
     ] as const
-    expect(sharingText({ visibility: 'private', shares: [] }, null)).toBe('nobody else')
+    expect(sharingText({ visibility: 'private', shares: [] }, null)).toBe('not shared')
     expect(sharingText({ visibility: 'private', shares: [...shares] }, null)).toBe('ana, team bio')
     expect(sharingText({ visibility: 'team', shares: [] }, 'vision')).toBe('team vision')
     expect(sharingText({ visibility: 'everyone', shares: [...shares] }, 'vision')).toBe(

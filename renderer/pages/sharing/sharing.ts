@@ -19,5 +19,5 @@ export const named = (who: string): string =>
 /** Who besides its owner has to do with it, in a line. */
 export function sharingText({ visibility, shares }: Sharing, team: string | null): string {
   const seen = { private: '', team: team === null ? '' : t.team(team), everyone: t.everyone }[visibility]
-  return [seen, ...shares.map((share) => named(share.with))].filter(Boolean).join(', ') || t.nobodyElse
+  return [seen, ...shares.map((share) => named(share.with))].filter(Boolean).join(', ') || t.notShared
 }

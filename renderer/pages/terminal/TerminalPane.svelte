@@ -30,7 +30,7 @@
   const said = $derived.by(() => {
     if (terminal.status === 'opening') return t.opening
     if (terminal.status === 'broken') return t.broken
-    if (terminal.status === 'open') return t.stays
+    if (terminal.status === 'open') return t.connected
     const { reason, exit_code: code } = terminal.end ?? {}
     return reason?.message ?? (code ? t.endedWith(code) : t.ended)
   })

@@ -30,7 +30,7 @@
 </script>
 
 {#if !task}
-  <EmptyState icon={SquareTerminal} title={t.nothingRuns}>{t.onlyWhileRunning}</EmptyState>
+  <EmptyState icon={SquareTerminal} title={t.noRunningTasks}>{t.onlyWhileRunning}</EmptyState>
 {:else if task.runtime === 'process'}
   <EmptyState icon={SquareTerminal} title={t.noContainer}>{t.noContainerHint}</EmptyState>
 {:else}

@@ -47,7 +47,7 @@
       {#snippet children(control)}<input {...control} bind:value={name} autocapitalize="none" />{/snippet}
     </Field>
   {/if}
-  <Field label={t.whatFor} at="/description" optional>
+  <Field label={t.description} at="/description" optional>
     {#snippet children(control)}<input {...control} bind:value={description} />{/snippet}
   </Field>
   {#if team}<Members {team} {changed} />{/if}

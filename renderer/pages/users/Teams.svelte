@@ -36,8 +36,8 @@
     { key: 'name', title: words.team, cell: name, by: (team) => team.name },
     { key: 'members', title: t.members, cell: members, grow: true },
     { key: 'gpus', title: t.gpus, cell: gpus },
-    { key: 'about', title: t.purpose, cell: about, wideOnly: true },
-    { key: 'do', title: words.change, cell: change, quiet: true, end: true },
+    { key: 'about', title: t.description, cell: about, wideOnly: true },
+    { key: 'do', title: words.edit, cell: change, quiet: true, end: true },
   ]
 
   function closed() {
@@ -49,7 +49,7 @@
 {#snippet name(team: Team)}{team.name}{/snippet}
 {#snippet members({ members: all }: Team)}
   {all.map(({ user, role }) => (role === 'member' ? user : `${user} (${roleWords[role]})`)).join(', ') ||
-    t.nobody}
+    t.noMembers}
 {/snippet}
 {#snippet gpus({ quota }: Row)}<TeamGpus {quota} />{/snippet}
 {#snippet about({ description }: Team)}{description}{/snippet}
@@ -63,7 +63,7 @@
 <List
   label={t.teams}
   {reading}
-  what={t.theTeams}
+  what={t.loadingTeams}
   {columns}
   key={(team) => team.name}
   hint={t.teamsHint}

@@ -24,11 +24,11 @@
   }
 </script>
 
-<FormDialog title={t.newToken} {close} {save} verb={t.makeIt} lacking={!name || badDays !== undefined}>
-  <Field label={t.tokenFor} at="/name" hint={t.tokenForHint}>
+<FormDialog title={t.newToken} {close} {save} verb={t.createToken} lacking={!name || badDays !== undefined}>
+  <Field label={t.tokenName} at="/name" hint={t.tokenNameHint}>
     {#snippet children(control)}<input {...control} bind:value={name} />{/snippet}
   </Field>
-  <Field label={t.mayDo} at="/scopes" hint={t.mayDoHint}>
+  <Field label={t.scopes} at="/scopes" hint={t.scopesHint}>
     {#snippet children(control)}<input {...control} bind:value={scopes} autocapitalize="none" />{/snippet}
   </Field>
   <Field label={t.days} at="/days" error={badDays}>

@@ -25,17 +25,17 @@
   onUrlAction({ new: () => (making = true) })
   const columns: Column<Token>[] = [
     { key: 'name', title: t.token, cell: name, grow: true },
-    { key: 'may', title: t.may, cell: may },
+    { key: 'may', title: t.scopes, cell: may },
     { key: 'used', title: t.lastUsed, cell: used },
-    { key: 'until', title: t.until, cell: until },
-    { key: 'do', title: t.end, cell: end, quiet: true, end: true },
+    { key: 'until', title: t.expires, cell: until },
+    { key: 'do', title: t.revoke, cell: end, quiet: true, end: true },
   ]
 
   async function finish({ id }: Token) {
     try {
       await api.call('tokens.delete', { params: { token: id } })
     } catch (error) {
-      notices.bad(t.notEnded, error)
+      notices.bad(t.notRevoked, error)
     }
     await reading.refresh()
   }
@@ -43,8 +43,8 @@
 
 {#snippet name(token: Token)}
   {tokenTitle(token)}
-  {#if token.current}<Badge tone="accent">{t.thisWindow}</Badge>{:else if token.kind === 'login'}<Badge
-      >{t.signIn}</Badge
+  {#if token.current}<Badge tone="accent">{t.currentLogin}</Badge>{:else if token.kind === 'login'}<Badge
+      >{t.login}</Badge
     >{/if}
 {/snippet}
 {#snippet may({ scopes }: Token)}{scopesText(scopes)}{/snippet}
@@ -55,10 +55,10 @@
 {#snippet end(token: Token)}
   {#if !token.current}
     <ConfirmButton
-      verb={t.end}
-      label={`${t.end} ${tokenTitle(token)} (${token.id})`}
-      title={t.endOne(tokenTitle(token))}
-      effect={t.endEffect}
+      verb={t.revoke}
+      label={`${t.revoke} ${tokenTitle(token)} (${token.id})`}
+      title={t.revokeTitle(tokenTitle(token))}
+      effect={t.revokeEffect}
       act={() => finish(token)}
     />
   {/if}

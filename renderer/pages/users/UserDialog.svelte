@@ -38,7 +38,7 @@
 </script>
 
 <FormDialog
-  title={before ? t.accountOf(before.name) : t.newAccount}
+  title={before ? t.editUser(before.name) : t.newUser}
   {close}
   {save}
   verb={before ? words.save : t.create}

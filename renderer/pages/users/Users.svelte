@@ -32,8 +32,8 @@
     { key: 'state', title: t.account, cell: account },
     ...(isAdmin(me)
       ? [
-          { key: 'seen', title: t.lastSignIn, cell: seen, wideOnly: true },
-          { key: 'do', title: words.change, cell: change, quiet: true, end: true },
+          { key: 'seen', title: t.lastLogin, cell: seen, wideOnly: true },
+          { key: 'do', title: words.edit, cell: change, quiet: true, end: true },
         ]
       : []),
   ])
@@ -65,15 +65,15 @@
   />
 {/snippet}
 
-{#snippet add()}<Button onclick={() => (editing = 'new')}>{t.newAccount}</Button>{/snippet}
+{#snippet add()}<Button onclick={() => (editing = 'new')}>{t.newUser}</Button>{/snippet}
 <List
-  label={t.people}
+  label={t.users}
   {reading}
-  what={t.thePeople}
+  what={t.loadingUsers}
   {columns}
   key={(user) => user.name}
-  hint={t.peopleHint}
-  empty={t.people}
+  hint={t.usersHint}
+  empty={t.users}
   icon={UsersIcon}
   add={isAdmin(me) ? add : undefined}
   follows="user"

@@ -10,7 +10,7 @@
 
   const { login, router } = getConsole()
   const tabs = [
-    { key: 'users', title: t.people },
+    { key: 'users', title: t.users },
     { key: 'teams', title: t.teams },
     { key: 'tokens', title: t.yourTokens },
   ] as const
@@ -21,9 +21,9 @@
   onMount(() => void login.readMe())
 </script>
 
-<PageHead title={t.people} />
+<PageHead title={t.users} />
 <Tabs
-  label={t.parts}
+  label={t.tabs}
   {tabs}
   {current}
   panel="users-panel"

@@ -36,5 +36,5 @@ it('a team is led by its admins and those of the cluster', () => {
 it('scopes are typed as people separate them, and nothing is everything', () => {
   expect(scopesFrom(' experiment:*,  *:read ')).toEqual(['experiment:*', '*:read'])
   expect(scopesFrom('')).toEqual(['*'])
-  expect(scopesText(['*'])).toBe('all that you may')
+  expect(scopesText(['*'])).toBe('all your permissions')
 })

@@ -18,10 +18,10 @@ export function accountState({ disabled, must_change }: User): {
 
 /** What a token is called by: a sign-in by the program it was made with. */
 export const tokenTitle = ({ kind, name }: Token): string =>
-  name || (kind === 'login' ? t.signInToken : t.noName)
+  name || (kind === 'login' ? t.loginToken : t.noName)
 
 export const scopesText = (scopes: readonly string[]): string =>
-  scopes.includes('*') ? t.allYouMay : scopes.join(', ')
+  scopes.includes('*') ? t.allScopes : scopes.join(', ')
 
 /** `experiment:*, *:read` as a list; nothing stands for all. */
 export const scopesFrom = (text: string): string[] => {

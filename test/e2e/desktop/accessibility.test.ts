@@ -45,7 +45,7 @@ describe('without a cluster, the desktop app', allOf(needs.chromium, needs.root)
     { retry: 0 },
     async () => {
       const { page } = app
-      await page.getByRole('heading', { name: 'Which cluster?' }).waitFor()
+      await page.getByRole('heading', { name: 'Choose a cluster' }).waitFor()
       const faults = await faultsOf('connect')
       await press(page, 'Enter', page.getByRole('link', { name: 'Choose servers' }))
       await write(page, page.getByLabel('Servers'), host.target)
@@ -56,14 +56,14 @@ describe('without a cluster, the desktop app', allOf(needs.chromium, needs.root)
       await write(page, page.getByRole('textbox', { name: 'Password' }), host.password)
       await page.keyboard.press('Enter')
       const card = page.getByRole('region', { name: host.target })
-      const same = card.getByRole('button', { name: 'It is the same' })
+      const same = card.getByRole('button', { name: 'Trust and continue' })
       await same.waitFor()
       faults.push(...(await faultsOf('fingerprint')))
       await press(page, 'Enter', same, 'Shift+Tab')
       // A busy machine takes its time to look at itself.
-      await card.getByText(/Ready to install|Needs fixing/).waitFor({ timeout: 90_000 })
+      await card.getByText(/Ready to install|Checks failed/).waitFor({ timeout: 90_000 })
       faults.push(...(await faultsOf('checks')))
-      await press(page, 'Enter', card.getByRole('button', { name: /^Take .* off the list$/ }), 'Shift+Tab')
+      await press(page, 'Enter', card.getByRole('button', { name: /^Remove .* from the list$/ }), 'Shift+Tab')
       await card.waitFor({ state: 'detached' })
       expect(faults).toEqual([])
     },

@@ -48,10 +48,10 @@ describe('around its window, in a double of Electron, the desktop app', needs.ch
     await signedIn()
     app.person('choose', 'Connections…')
     const { page } = app
-    await page.getByText('This computer has no key ring').waitFor()
+    await page.getByText('This computer has no keyring').waitFor()
     await page.getByLabel('Passphrase').fill('correct horse')
-    await page.getByRole('button', { name: 'Keep sign-ins' }).click()
-    await page.getByText('under your passphrase').waitFor()
+    await page.getByRole('button', { name: 'Save logins' }).click()
+    await page.getByText('encrypted with your passphrase').waitFor()
     await app.stop()
 
     app = await DesktopApp.start({ home })
@@ -79,7 +79,7 @@ describe('around its window, in a double of Electron, the desktop app', needs.ch
     app.person('second-instance', ['/opt/submarine-console', 'submarine://lab/nodes'])
     await app.page.waitForURL('**/nodes')
     app.person('second-instance', ['/opt/submarine-console', 'submarine://other/nodes'])
-    await app.page.getByText('the cluster “other”, which this app does not know yet').waitFor()
+    await app.page.getByText('cluster “other”, which is not in your list').waitFor()
     // On macOS the link that starts the app comes before it is ready.
     await app.stop()
     app = await DesktopApp.start({ home, env: { DOUBLE_OPEN_URL: 'submarine://lab/experiments' } })

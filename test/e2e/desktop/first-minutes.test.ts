@@ -53,12 +53,12 @@ describe('from bare hosts to a cluster', allOf(needs.engine, needs.chromium), ()
   /** To the hosts' checks. */
   async function signInTo(some: BareHost[]): Promise<void> {
     await page.getByLabel('Servers').fill(some.map(({ target }) => target).join(' '))
-    await page.getByText('A password', { exact: true }).click()
+    await page.getByText('Password', { exact: true }).click()
     await page.getByRole('textbox', { name: 'Password' }).fill(some[0]?.password ?? '')
     await button('Connect').click()
     for (const host of some) {
       await card(host).getByText(host.hostKey).waitFor()
-      await button('It is the same', card(host)).click()
+      await button('Trust and continue', card(host)).click()
     }
   }
 
@@ -70,7 +70,7 @@ describe('from bare hosts to a cluster', allOf(needs.engine, needs.chromium), ()
       await signInTo(hosts.slice(0, 2))
       await button('Install on 2 hosts').click(patience)
 
-      const kept = button('I have kept it')
+      const kept = button('Confirm password is saved')
       await kept.waitFor(patience)
       const password = (await page.locator('.password').innerText()).trim()
       expect(password).toMatch(/^[a-z2-9]{24}$/)
@@ -78,7 +78,7 @@ describe('from bare hosts to a cluster', allOf(needs.engine, needs.chromium), ()
       await page.reload()
       await page.locator('.password', { hasText: password }).waitFor()
       await kept.click()
-      await button('Open the console').click(patience)
+      await button('Open console').click(patience)
     },
   )
 
@@ -88,9 +88,9 @@ describe('from bare hosts to a cluster', allOf(needs.engine, needs.chromium), ()
     await page.getByRole('link', { name: 'Add hosts' }).click()
     const [, , third] = hosts as [BareHost, BareHost, BareHost]
     await signInTo([third])
-    await button('Fix it for me', card(third)).click(patience)
+    await button('Fix automatically', card(third)).click(patience)
     await button('Install on 1 host').click(patience)
-    await button('See the nodes').click(patience)
+    await button('View nodes').click(patience)
     await expect
       .poll(() => nodes.states(), patience)
       .toEqual({ 'gpu-1': 'Ready', 'gpu-2': 'Ready', 'gpu-3': 'Ready' })
@@ -99,7 +99,7 @@ describe('from bare hosts to a cluster', allOf(needs.engine, needs.chromium), ()
   it('shows a first experiment to its chart, with no network but its own', { timeout: 600_000 }, async () => {
     const experiment = new ExperimentPage(page)
     await experiment.go('Overview')
-    await button('Run the demo').click()
+    await button('Run demo').click()
     await page.waitForURL('**/experiments/*', patience)
     await expect.poll(() => experiment.state(), patience).toBe('Succeeded')
     const { last } = await experiment.chart('accuracy')

@@ -43,12 +43,12 @@ export const authorityOf = async (lab: Lab): Promise<string> =>
 
 /** From an address to the console, as a person goes who compares the fingerprint. */
 export async function connect(page: Page, address: string, authority: string): Promise<void> {
-  await page.getByLabel('Address of any of its hosts').fill(address)
+  await page.getByLabel('Node address').fill(address)
   await page.getByRole('button', { name: 'Connect', exact: true }).click()
   const shown = page.locator('#fingerprint')
   await shown.getByText(':').waitFor()
   expect((await shown.innerText()).replaceAll(':', '').toLowerCase()).toBe(authority)
-  await page.getByRole('button', { name: 'It is the same: connect' }).click()
+  await page.getByRole('button', { name: 'Trust and connect' }).click()
   await new LoginPage(page).heading.waitFor()
 }
 

@@ -41,7 +41,7 @@ describe('on a computer without a cluster, in a double of Electron, the desktop 
       "desktop['local.state']({}).then(({ value }) => value.step.match(/http:[^ ]+/)[0])",
     )
     app.person('choose', 'Connections…')
-    await page.getByRole('button', { name: 'Stop it' }).click()
+    await page.getByRole('button', { name: 'Stop cluster' }).click()
     await page.getByRole('button', { name: 'Start', exact: true }).waitFor()
     await expect(fetch(`${String(origin)}/livez`)).rejects.toThrow()
     // Opened as any other known cluster, it starts again and goes on where it was.

@@ -44,7 +44,7 @@ export class ExperimentPage extends Shell {
       .getByRole('row')
       .filter({ has: this.page.getByRole('link', { name: path, exact: true }) })
     const columns = await this.main.getByRole('columnheader').allInnerTexts()
-    const copies = row.getByRole('cell').nth(columns.findIndex((title) => title.trim() === 'Copies'))
+    const copies = row.getByRole('cell').nth(columns.findIndex((title) => title.trim() === 'Replicas'))
     const sha256 = (await row.locator('code').getAttribute('title')) ?? ''
     return { row, sha256, copies: (await copies.innerText()).trim() }
   }

@@ -8,7 +8,7 @@ export class LoginPage {
   }
 
   get heading(): Locator {
-    return this.#page.getByRole('heading', { level: 1, name: 'Sign in' })
+    return this.#page.getByRole('heading', { level: 1, name: 'Log in' })
   }
 
   get problem(): Locator {
@@ -18,15 +18,15 @@ export class LoginPage {
   async logIn(user: string, password: string): Promise<void> {
     await this.#page.getByLabel('User name').fill(user)
     await this.#page.getByLabel('Password').fill(password)
-    await this.#page.getByRole('button', { name: 'Sign in' }).click()
+    await this.#page.getByRole('button', { name: 'Log in' }).click()
   }
 
   /** In place of a one-time one. */
   async choose(password: string): Promise<void> {
     await this.#page.getByRole('heading', { level: 1, name: 'Choose a password' }).waitFor()
     await this.#page.getByLabel('New password').fill(password)
-    await this.#page.getByLabel('The same again').fill(password)
-    await this.#page.getByRole('button', { name: 'Set the password' }).click()
+    await this.#page.getByLabel('Confirm password').fill(password)
+    await this.#page.getByRole('button', { name: 'Set password' }).click()
   }
 
   /** How to trust the cluster's certificates, opened. */

@@ -15,7 +15,7 @@ export class NewExperimentPage extends Shell {
   }
 
   async fillDemo(): Promise<void> {
-    await this.main.getByRole('button', { name: 'Demo' }).click()
+    await this.main.getByRole('button', { name: 'Load demo' }).click()
   }
 
   /** Submit and come to the new experiment's page. */

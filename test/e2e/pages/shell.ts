@@ -42,12 +42,12 @@ export class Shell {
   async settled(heading?: string): Promise<void> {
     await this.page.getByRole('heading', heading ? { name: heading, exact: true } : { level: 1 }).waitFor()
     await this.page.getByRole('contentinfo').getByText('Live', { exact: true }).waitFor()
-    const reading = this.page.locator('main [role="status"]', { hasText: /^Reading / })
+    const reading = this.page.locator('main [role="status"]', { hasText: /^Loading / })
     await reading.first().waitFor({ state: 'detached' })
   }
 
   async logOut(): Promise<void> {
-    await this.page.locator('.sidebar').getByRole('button', { name: 'Sign out' }).click()
+    await this.page.locator('.sidebar').getByRole('button', { name: 'Log out' }).click()
   }
 
   /** Press a button of the page's head, and in the dialog that asks again the one of the same name. */
