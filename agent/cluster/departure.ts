@@ -6,7 +6,7 @@ import type { PeerWire } from '../peers/peers.ts'
 
 /**
  * Some election timeouts: members that have not heard of the removal yet can learn it from the removed one, should
- * their leader die just now (raft/README.md, "What the caller owes").
+ * their leader die just now (raft/README.md, "Requirements for callers").
  */
 const lingerMs = 3_000
 
