@@ -1,10 +1,20 @@
 import { defineConfig } from 'vitest/config'
 import { SkipReport } from './test/setup/skips.ts'
 
-/** Slow system tests that only `npm run test:system -- --full` runs. */
-const extended = ['test/bench/**/*.test.ts', 'test/packaging/upgrade.test.ts']
+/** Slow or peripheral system tests, which only `npm run test:system -- --full` runs. */
+const extended = [
+  'test/{bench,chaos,onboarding}/**/*.test.ts',
+  'test/cluster/recovery.test.ts',
+  'test/docker/{base-image,engine,usual-images}.test.ts',
+  'test/e2e/{accessibility,images}.test.ts',
+  'test/e2e/desktop/{accessibility,around,double,first-minutes}.test.ts',
+  'test/packaging/upgrade.test.ts',
+]
 
-/** Tests with real processes run one file at a time, because they measure time and share the machine's network. */
+/** Agents run their background checks four times as often (agent/time-scale.ts). */
+const env = { SUBMARINE_TEST_TIME_SCALE: '0.25' }
+
+/** Tests with real processes run one file at a time, because they are sensitive to load. */
 const serial = { testTimeout: 180_000, hookTimeout: 180_000, fileParallelism: false }
 
 // CONTRIBUTING.md describes the tiers. No project retries tests: see test/setup/quarantine.ts.
@@ -17,14 +27,15 @@ export default defineConfig({
         test: {
           ...serial,
           name: 'system',
+          env,
           include: [
-            'test/{cluster,docker,e2e,chaos,isolation,onboarding,packaging}/**/*.test.ts',
+            'test/{cluster,docker,e2e,isolation,packaging}/**/*.test.ts',
             '{raft,contract,agent,onboarding,cli,main,resources}/**/*.system.test.ts',
           ],
           exclude: extended,
         },
       },
-      { test: { ...serial, name: 'extended', include: extended } },
+      { test: { ...serial, name: 'extended', env, include: extended } },
       { test: { ...serial, name: 'interop', include: ['test/interop/**/*.test.ts'] } },
       { test: { name: 'proofs', include: ['test/proofs/**/*.test.ts'], testTimeout: 30 * 60_000 } },
       { test: { ...serial, name: 'electron', include: ['test/electron/**/*.test.ts'] } },

@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
 import { ProblemError } from '../../contract/index.ts'
 import type { Cluster } from './cluster.ts'
+import { period } from '../time-scale.ts'
 
 const system = { kind: 'system' } as const
 const Asked = z.object({ index: z.int().min(0) })
@@ -64,7 +65,7 @@ export class ReplicaCheck {
     const { peers } = options.cluster
     peers.serve('/state-digest', (_from, request, response) => this.#answer(request, response))
     peers.serve('/state-rebuild', (from, request, response) => this.#obey(from, request, response))
-    this.#timer = setInterval(() => void this.check(), options.everyMs ?? 10_000)
+    this.#timer = setInterval(() => void this.check(), options.everyMs ?? period(10_000))
   }
 
   stop(): void {

@@ -18,6 +18,7 @@ import type { ClusterSigner } from './signer.ts'
 import { type State, theCluster } from '../state/state.ts'
 import type { AddressBook } from '../peers/address-book.ts'
 import { alpn, dial, type Log, type Self } from '../peers/tls.ts'
+import { period } from '../time-scale.ts'
 
 interface Options {
   readonly credentials: Credentials
@@ -100,7 +101,7 @@ export class Certificates {
   }
 
   start(): void {
-    this.#timer = setInterval(() => void this.look(), this.#options.everyMs ?? 5_000)
+    this.#timer = setInterval(() => void this.look(), this.#options.everyMs ?? period(5_000))
   }
 
   stop(): void {

@@ -5,6 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import type { Experiment, ExperimentInput } from '../../contract/index.ts'
 import { faketime, needs } from '../setup/needs.ts'
 import { eventually, Lab } from './lab.ts'
+import { sharedLab } from './shared-lab.ts'
 
 let lab: Lab | undefined
 afterEach(async () => {
@@ -28,8 +29,10 @@ const codesOf = async (of: Lab, id: string) => {
 }
 
 describe('a task that fails', () => {
+  const cluster = sharedLab({ agents: 1 })
+
   it('is tried again after pauses that double; every attempt and its log stay to be seen', async () => {
-    const here = (lab = await Lab.start({ agents: 1 }))
+    const here = await cluster()
     const script = 'echo attempt $SUBMARINE_ATTEMPT; [ $SUBMARINE_ATTEMPT = 3 ]'
     const retries = { limit: 3, backoff: 1, max_backoff: 60 }
     const { id } = await here.submit(shell('again', script, { retries }))
@@ -50,7 +53,7 @@ describe('a task that fails', () => {
   })
 
   it('takes its gang along: all start again together', async () => {
-    const here = (lab = await Lab.start({ agents: 1 }))
+    const here = await cluster()
     const script = '[ $SUBMARINE_ATTEMPT = 2 ] && exit 0; [ $SUBMARINE_INDEX = 1 ] && exit 9; exec sleep 600'
     const roles = { worker: { replicas: 3 } }
     const { id } = await here.submit(

@@ -6,6 +6,7 @@ import { isAlive } from '../../agent/node/process/proc.ts'
 import { findNode } from '../../cli/node24.js'
 import { type Experiment, ProblemError } from '../../contract/index.ts'
 import { eventually, Lab } from './lab.ts'
+import { sharedLab } from './shared-lab.ts'
 
 let lab: Lab | undefined
 afterEach(async () => {
@@ -38,8 +39,10 @@ async function eventCodes(of: Lab, id: string): Promise<string[]> {
 }
 
 describe('kill -9', () => {
+  const cluster = sharedLab()
+
   it('of the leader while an experiment runs elsewhere: it finishes and is counted once', async () => {
-    const here = (lab = await Lab.start())
+    const here = await cluster()
     // First fit takes host-1; the leader must be another, or the experiment moves with it.
     const { id } = await here.submit(counting(60))
     const running = await here.until(id, ({ state }) => state === 'Running')
@@ -60,7 +63,7 @@ describe('kill -9', () => {
   })
 
   it('of the agent that runs it: the same process goes on, the log has no gap, the end is told once', async () => {
-    const here = (lab = await Lab.start())
+    const here = await cluster()
     const { id } = await here.submit(counting(50))
     const running = await here.until(id, ({ state }) => state === 'Running')
     const agent = here.agentOf(running.tasks[0]?.node ?? null)
@@ -74,7 +77,7 @@ describe('kill -9', () => {
   })
 
   it('of the agent that ran it, after the end: log, points and files are read from the second node', async () => {
-    const here = (lab = await Lab.start())
+    const here = await cluster()
     const { id } = await here.submit(counting(40))
     const running = await here.until(id, ({ state }) => state === 'Running')
     const points = [{ key: 'loss', value: 0.5, step: 1 }]
@@ -89,7 +92,7 @@ describe('kill -9', () => {
   })
 
   it('of all three: everything acknowledged is there afterwards', async () => {
-    const here = (lab = await Lab.start())
+    const here = await cluster()
     const first = await here.ended((await here.submit(counting(5, 'first'))).id)
     const points = numbers(20).map((step) => ({ key: 'loss', value: 1 / Number(step), step: Number(step) }))
     const running = await here.submit(counting(100, 'running'))
@@ -123,7 +126,7 @@ describe('kill -9', () => {
   })
 
   it('of the leader under a POST that is retried with its key: one experiment', async () => {
-    const here = (lab = await Lab.start())
+    const here = await cluster()
     for (const round of [1, 2, 3]) {
       const leader = await here.leader()
       const submit = () => here.submit(counting(1, `once-${round}`), { 'idempotency-key': `round-${round}` })

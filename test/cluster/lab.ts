@@ -1,4 +1,4 @@
-// A cluster of real agent processes on this machine, for tests: started, killed and started again.
+// A cluster of real agent processes on this machine, which tests can start, kill and restart.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createWriteStream } from 'node:fs'
@@ -25,7 +25,7 @@ export const password = 'correct horse battery staple'
 
 export interface LabEngine {
   readonly socket: string
-  /** Of tasks that name none. */
+  /** The default image. */
   readonly image?: string
 }
 
@@ -35,14 +35,14 @@ export interface LabOptions {
   readonly docker?: LabEngine | readonly LabEngine[]
   readonly cpu?: number
   readonly memory?: number
-  /** Where the data folders go; default: a new folder below the system's temporary one. */
+  /** The parent of the data directories. The default is a new temporary directory. */
   readonly folder?: string
   readonly demoFile?: string
-  /** Puts something between an agent and the others; answers the port where they reach it. */
+  /** Puts a proxy in front of an agent, and returns the port that the other agents must use. */
   readonly link?: (agent: Agent) => Promise<number>
-  /** More of every agent's environment. */
+  /** Extra environment variables for every agent. */
   readonly env?: NodeJS.ProcessEnv
-  /** More options of `agent start`. */
+  /** Extra options for `agent start`. */
   readonly args?: readonly string[]
 }
 
@@ -52,11 +52,11 @@ export class Agent {
   readonly data: string
   /** The port for agents (TLS) and the one for plain HTTP on loopback. */
   tls = 0
-  /** Where the others reach it; default: at that port itself. */
+  /** The port that other agents use. The default is `tls`. */
   advertised: number | undefined
   http = 0
   process: ChildProcess | undefined
-  /** Its node id, from its first start on. */
+  /** The node ID, set after the first start. */
   node = ''
   readonly #args: readonly string[]
   readonly #env: NodeJS.ProcessEnv
@@ -72,7 +72,7 @@ export class Agent {
     return `http://127.0.0.1:${this.http}`
   }
 
-  /** Start it and wait until it answers. `how` is what only the first start says: --create or --join. */
+  /** Starts the agent and waits until it responds. `how` holds the options of a first start: --create or --join. */
   async start(how: readonly string[] = [], env: NodeJS.ProcessEnv = {}): Promise<void> {
     this.spawn(how, env)
     await eventually(`${this.name} answers`, async () => {
@@ -112,7 +112,7 @@ export class Agent {
     return child
   }
 
-  /** kill -9, or another signal; resolves when the process is gone. */
+  /** Sends the signal and waits for the process to exit. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const child = this.process
     if (!child || child.exitCode !== null || child.signalCode !== null) return
@@ -121,7 +121,7 @@ export class Agent {
     await gone
   }
 
-  /** What it has started as plain processes and not cleared away yet. */
+  /** Returns the task processes that the agent has started and not yet cleaned up. */
   processes(): Promise<NonNullable<Running['leader']>[]> {
     return processesIn(this.data)
   }
@@ -135,7 +135,7 @@ export class Agent {
   }
 }
 
-/** What an agent ran as plain processes outlives it, which is right for an agent and wrong for a test. */
+/** Kills the task processes of a data directory. Tasks outlive their agent, so tests must clean them up. */
 export async function endTasksIn(data: string): Promise<void> {
   for (const leader of await processesIn(data)) if (isAlive(leader)) signalGroup(leader.pid, 'SIGKILL')
 }
@@ -167,7 +167,7 @@ export class Lab {
     this.agents = agents
   }
 
-  /** A cluster whose nodes are all ready, with every agent a voter that should be one. */
+  /** Starts a cluster and waits until all nodes are ready and the voters are chosen. */
   static async start(options: LabOptions = {}): Promise<Lab> {
     const folder = options.folder ?? (await mkdtemp(join(tmpdir(), 'submarine-lab-')))
     await mkdir(folder, { recursive: true })
@@ -205,14 +205,14 @@ export class Lab {
     await this.ready()
   }
 
-  /** Let an agent with an empty data folder in; it may have been another node before. */
+  /** Joins an agent with an empty data directory to the cluster. */
   async join(agent: Agent, env: NodeJS.ProcessEnv = {}): Promise<void> {
     const { token } = await this.client().call('joinTokens.create', {})
     await agent.start(['--join', token], env)
     agent.node = (await this.client().call('nodes.get', { params: { node: agent.name } })).id
   }
 
-  /** Every node is ready, and as many vote as should. */
+  /** Waits until `count` nodes are ready and the cluster has the expected number of voters. */
   async ready(count = this.agents.length): Promise<Node[]> {
     const voters = count >= 5 ? 5 : count >= 3 ? 3 : 1
     let items: Node[] = []
@@ -240,7 +240,7 @@ export class Lab {
     return this.#token
   }
 
-  /** Talks to the given agent alone, or to whichever answers; waits out elections. */
+  /** Returns a client for one agent, or by default one that tries all agents and waits for elections. */
   client(only?: Agent): Client {
     return createClient(async (path, init) => {
       const headers = {
@@ -302,7 +302,7 @@ export class Lab {
     return this.until(id, ({ state }) => isFinal(state), seconds)
   }
 
-  /** Every kept log line of an experiment. */
+  /** Returns all stored log lines of an experiment. */
   async logOf(id: string, query: Record<string, unknown> = {}): Promise<string[]> {
     const lines: string[] = []
     for await (const { data } of this.client().events('experiments.logs', {
@@ -313,7 +313,7 @@ export class Lab {
     return lines
   }
 
-  /** The given agents listen elsewhere from their next start on. */
+  /** Assigns new ports, which the agents use from their next start. */
   async newPorts(agents = this.agents): Promise<void> {
     const ports = await freePorts(agents.length * 2)
     for (const [at, agent] of agents.entries()) {
@@ -329,16 +329,16 @@ export class Lab {
   }
 }
 
-/** Wait for a condition that will come; fails with its name when it does not. */
+/** Polls until the condition is true. Throws an error that names `what` after the time limit. */
 export async function eventually(what: string, condition: () => unknown, seconds = 60): Promise<void> {
   const deadline = performance.now() + seconds * 1000
   while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`waited ${seconds} s in vain: ${what}`)
+    if (performance.now() > deadline) throw new Error(`Timed out after ${seconds} s waiting until: ${what}`)
     await new Promise((resolve) => setTimeout(resolve, 50))
   }
 }
 
-/** Ports nobody listens on. All are held open until the last is found, so that they differ. */
+/** Returns distinct free ports. */
 export async function freePorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
   await Promise.all(servers.map((server) => once(server, 'listening')))

@@ -109,8 +109,8 @@ describe('a lease', () => {
     expect((await here.get(held)).tasks[0]).toMatchObject({ state: 'Running', attempt: 1 })
   })
 
-  it('ends on a node whose agent is dead, before the task runs elsewhere', async () => {
-    const here = (lab = await Lab.start())
+  it('ends on a node whose agent is dead, before the task runs elsewhere (with the real timers)', async () => {
+    const here = (lab = await Lab.start({ env: { SUBMARINE_TEST_TIME_SCALE: '1' } }))
     const dead = await follower(here)
     const id = await on(here, dead, endless('leased', { loss_policy: 'lease 10 s' }))
     const [task] = await dead.processes()

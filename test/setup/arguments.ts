@@ -2,7 +2,7 @@ import { parseArgs, type ParseArgsConfig } from 'node:util'
 
 type Options = NonNullable<ParseArgsConfig['options']>
 
-/** The arguments of a long command. What is wrong with them is said with the usage, and `--help` prints it; both end the process. */
+/** Parses the command line. Prints the usage and exits on `--help` or on invalid arguments. */
 export function readArguments<T extends Options>(usage: string, options: T) {
   const args = process.argv.slice(2)
   if (args.includes('--help')) {

@@ -1,5 +1,5 @@
-// What a test needs of the machine, as options for `describe` and `test`: where it is lacking, the test is
-// skipped and test/setup/skips.ts names it with the way to get it.
+// Requirements of a test, as options for `describe` and `test`. If one is not met, the test is skipped, and the
+// summary (test/setup/skips.ts) names the test and says how to meet the requirement.
 //
 //   describe('containers', needs.engine, () => { … })
 //   test('in a browser on real containers', allOf(needs.engine, needs.chromium), () => { … })
@@ -15,11 +15,11 @@ declare module 'vitest' {
 }
 
 export interface Lacking {
-  /** What is not there. */
+  /** The missing program or capability. */
   what: string
   /** How to get it. */
   remedy: string
-  /** Whether a run in CI may lack it too: only what no package of the distribution brings. */
+  /** Whether CI may skip the test too. True only for things that no Debian package provides. */
   allowedInCi: boolean
 }
 
@@ -28,10 +28,10 @@ export interface Need {
   meta?: { lacking: Lacking }
 }
 
-/** Preloaded into a process, it reads the offset of its clock from a file. */
+/** The path of libfaketime, which shifts the clock of a process that preloads it. */
 export const faketime = `/usr/lib/${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu/faketime/libfaketimeMT.so.1`
 
-const setup = 'run "npm test -- --setup" as root on Debian'
+const setup = 'run the tests with --setup, as root on Debian'
 
 const root = need(process.getuid?.() === 0, { what: 'root', remedy: 'run the tests as root' })
 const namespaces = allOf(
@@ -49,32 +49,32 @@ export const needs = {
   namespaces,
   /** A private Docker Engine (test/docker/engine.ts). */
   engine: allOf(namespaces, commands('dockerd', 'containerd', 'runc', 'iptables')),
-  /** Whole hosts of Debian, with an SSH server (test/onboarding/host.ts). */
+  /** Bare Debian hosts with an SSH server (test/onboarding/host.ts). */
   bareHosts: allOf(namespaces, commands('debootstrap', 'ssh-keygen')),
-  /** Agents on hosts of their own that are cut off, filled up, and given wrong clocks and failing disks (test/chaos). */
+  /** Network partitions, full disks, clock jumps and disk errors (test/chaos). */
   chaos: allOf(
     namespaces,
     commands('iptables', 'strace'),
     need(existsSync(faketime), { what: 'libfaketime', remedy: setup }),
   ),
-  /** Wrong clocks. */
+  /** Shifted clocks. */
   faketime: need(existsSync(faketime), { what: 'libfaketime', remedy: setup }),
-  /** The peer of bench/, beside ours on hosts of their own. */
+  /** etcd in network namespaces, for the Raft benchmark. */
   etcd: allOf(namespaces, commands('etcd', 'etcdctl')),
-  /** Scrapes agents; promtool comes with it. */
+  /** Prometheus and its rule checker. */
   prometheus: commands('prometheus', 'promtool'),
-  /** Debian's directory server and its tools, which a test runs by itself (test/interop/ldap/slapd.ts). */
+  /** OpenLDAP, which the test starts itself (test/interop/ldap/slapd.ts). */
   slapd: commands('slapd', 'slapadd'),
-  /** Debian's Kerberos realm and its tools, which a test runs by itself (test/setup/realm.ts). */
+  /** MIT Kerberos, which the test starts itself (test/setup/realm.ts). */
   kerberos: commands('krb5kdc', 'kdb5_util', 'kadmin.local', 'kinit', 'kvno'),
   /** Debian's docker-registry, for images behind a password. */
   registry: commands('docker-registry'),
   chromium: need(chromium() !== undefined, { what: 'Chromium', remedy: setup }),
-  /** Writes the databases in which Chromium keeps whom it trusts. */
+  /** Edits Chromium's certificate store. */
   certutil: commands('certutil'),
   python: need(() => succeeds('python3', ['-c', '']), { what: 'Python 3', remedy: setup }),
   git: commands('git'),
-  /** Shows what a real terminal has on its screen. */
+  /** Captures the screen of a real terminal. */
   tmux: commands('tmux'),
   /** Small ext4 file systems in files. */
   loopDisks: allOf(
@@ -94,22 +94,22 @@ export const needs = {
   }),
 }
 
-/** A need for something outside the machine that a test found to be refused, such as a registry. */
+/** Requires an external service, such as a package registry. CI may skip the test if the service is unreachable. */
 export function outside(reachable: boolean, what: string): Need {
   return need(reachable, { what, remedy: 'run where it can be reached', allowedInCi: true })
 }
 
-/** All of several needs; the first that is lacking is the reason. */
+/** Combines requirements. The first one that is not met is reported. */
 export function allOf(...all: Need[]): Need {
   return all.find((one) => one.skip) ?? {}
 }
 
-/** Debian's Chromium, or the one that CHROMIUM names. */
+/** Returns the path of Chromium: $CHROMIUM, or the one on the PATH. */
 export function chromium(): string | undefined {
   return process.env['CHROMIUM'] ?? onPath('chromium')
 }
 
-/** Where Electron's binary lies once its package has fetched it. */
+/** Returns the path that Electron's binary has once it is downloaded. */
 export function electronBinary(): string {
   const folder = path.dirname(createRequire(import.meta.url).resolve('electron/package.json'))
   const names: Partial<Record<NodeJS.Platform, string>> = {
@@ -128,7 +128,8 @@ function need(
   return { skip: true, meta: { lacking: { allowedInCi: false, ...lacking } } }
 }
 
-function commands(...names: string[]): Need {
+/** Requires these programs on the PATH. */
+export function commands(...names: string[]): Need {
   const absent = names.find((name) => !onPath(name))
   return need(absent === undefined, { what: `the command ${absent}`, remedy: setup })
 }
@@ -138,7 +139,7 @@ function succeeds(command: string, args: string[]) {
 }
 
 function onPath(name: string): string | undefined {
-  // Debian keeps dockerd and iptables where only root's PATH leads.
+  // Debian installs dockerd and iptables in directories that are only on root's PATH.
   const folders = [...(process.env['PATH'] ?? '').split(path.delimiter), '/usr/sbin', '/sbin']
   return folders.map((folder) => path.join(folder, name)).find(isExecutable)
 }

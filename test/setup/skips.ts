@@ -1,5 +1,5 @@
-// Ends a test run with every skipped test by name, why it was skipped and how to have it run, every test that passed
-// only when it was tried again, with what it said the first time, and one line of counts. In CI a skip fails the run, unless what it lacks is something that CI may lack.
+// Prints a summary after a test run: every skipped test with its reason, every test that passed only on a retry, and
+// the counts. In CI a skipped test fails the run, unless its requirement is marked `allowedInCi`.
 import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node'
 import type { Lacking } from './needs.ts'
 
@@ -9,8 +9,8 @@ interface Skip {
 }
 
 const unexplained: Lacking = {
-  what: 'no reason given',
-  remedy: 'name it with test/setup/needs.ts',
+  what: 'a stated reason',
+  remedy: 'declare the requirement with test/setup/needs.ts',
   allowedInCi: false,
 }
 
@@ -27,7 +27,7 @@ export class SkipReport implements Reporter {
     const unsteady: TestCase[] = []
     for (const module of modules) {
       const tests = [...module.children.allTests()]
-      // A module that could not even be loaded, or whose hooks failed, has no failed test to show for it.
+      // A file that fails to load, or whose hooks fail, has no failed test. Count it as one failure.
       if (module.state() === 'failed' && !tests.some((test) => test.result().state === 'failed'))
         counts.failed++
       for (const test of tests) {
@@ -38,7 +38,7 @@ export class SkipReport implements Reporter {
           skips.push({ name: `${module.relativeModuleId} > ${test.fullName}`, lacking: reasonOf(test) })
       }
     }
-    // Tests that a name pattern leaves out were not asked for.
+    // Do not list the tests that a name pattern (-t) filtered out.
     const asked = this.#vitest?.config.testNamePattern
       ? skips.filter(({ lacking }) => lacking !== unexplained)
       : skips
@@ -46,20 +46,22 @@ export class SkipReport implements Reporter {
     for (const test of unsteady) console.log(describeUnsteady(test))
     const forbidden = process.env['CI'] === 'true' ? skips.filter(({ lacking }) => !lacking.allowedInCi) : []
     if (forbidden.length > 0) {
-      console.log(`\nIn CI these may not be skipped:\n${forbidden.map(({ name }) => `  ${name}`).join('\n')}`)
+      console.log(
+        `\nThese tests must not be skipped in CI:\n${forbidden.map(({ name }) => `  ${name}`).join('\n')}`,
+      )
       process.exitCode = 1
     }
-    const again = unsteady.length ? ` (${unsteady.length} of them only when tried again)` : ''
+    const again = unsteady.length ? ` (${unsteady.length} of them only on a retry)` : ''
     console.log(`\n${counts.passed} passed${again}, ${counts.failed} failed, ${counts.skipped} skipped`)
   }
 }
 
 function describeUnsteady(test: TestCase): string {
   const said = (test.result().errors ?? []).map(({ message }) => message).join('\n')
-  return `\nPassed only when tried again: ${test.module.relativeModuleId} > ${test.fullName}\n${said}`
+  return `\nPassed only on a retry: ${test.module.relativeModuleId} > ${test.fullName}\n${said}`
 }
 
-/** Why a test was skipped: what it or one of its suites needs, or what it said itself. */
+/** Returns why a test was skipped: an unmet requirement of the test or its suites, or the test's own note. */
 function reasonOf(test: TestCase): Lacking {
   for (let at: TestCase | TestCase['parent'] = test; at.type !== 'module'; at = at.parent) {
     const { lacking } = at.meta()
@@ -69,11 +71,11 @@ function reasonOf(test: TestCase): Lacking {
   return result.state === 'skipped' && result.note ? { ...unexplained, what: result.note } : unexplained
 }
 
-/** The skipped tests under what they lack. */
+/** Lists the skipped tests, grouped by reason. */
 function describeSkips(skips: Skip[]) {
-  const byReason = Map.groupBy(skips, ({ lacking }) => `${lacking.what} (to have it: ${lacking.remedy})`)
+  const byReason = Map.groupBy(skips, ({ lacking }) => `${lacking.what} (fix: ${lacking.remedy})`)
   return [...byReason].flatMap(([reason, group]) => [
-    `\nSkipped for want of ${reason}:`,
+    `\nSkipped, missing ${reason}:`,
     ...group.map(({ name }) => `  ${name}`),
   ])
 }

@@ -5,7 +5,7 @@ import { findScript } from '../../cli/node24.js'
 
 const config = path.join(import.meta.dirname, '../setup/fixture/vitest.config.ts')
 
-/** Runs tests of the fixture as CI does or as a person does. */
+/** Runs fixture tests with or without CI=true. */
 function run({ ci }: { ci: boolean }, ...files: string[]) {
   const args = [findScript('vitest'), 'run', '--config', config, ...files]
   const env = { ...process.env, CI: String(ci), NO_COLOR: '1', FORCE_COLOR: undefined }
@@ -16,7 +16,7 @@ function run({ ci }: { ci: boolean }, ...files: string[]) {
 test('a skipped test is named with its reason and the way to have it run, and the counts come last', () => {
   const { status, lines } = run({ ci: true }, 'allowed')
   expect(lines.slice(-4)).toEqual([
-    'Skipped for want of a ship (to have it: run where it can be reached):',
+    'Skipped, missing a ship (fix: run where it can be reached):',
     '  allowed.test.ts > on a ship > sails',
     '',
     '2 passed, 0 failed, 1 skipped',
@@ -28,7 +28,7 @@ test('in CI alone, a skip without a good reason fails the run', () => {
   const inCi = run({ ci: true }, 'forbidden')
   expect(inCi.status).toBe(1)
   expect(inCi.lines.slice(-5)).toEqual([
-    'In CI these may not be skipped:',
+    'These tests must not be skipped in CI:',
     '  forbidden.test.ts > is skipped for no reason',
     '  forbidden.test.ts > says why it cannot run',
     '',
@@ -36,7 +36,7 @@ test('in CI alone, a skip without a good reason fails the run', () => {
   ])
   const atHome = run({ ci: false }, 'forbidden')
   expect(atHome.status).toBe(0)
-  expect(atHome.lines.join('\n')).toContain('Skipped for want of the moon')
+  expect(atHome.lines.join('\n')).toContain('Skipped, missing the moon')
   expect(atHome.lines.at(-1)).toBe('0 passed, 0 failed, 2 skipped')
 })
 

@@ -7,6 +7,7 @@ import type { EngineImage } from '../../state/state.ts'
 import { type DockerEngine, gone } from '../docker/engine.ts'
 import { idleImage } from '../docker/idle-image.ts'
 import type { PulledImages } from './pulled.ts'
+import { period } from '../../time-scale.ts'
 
 export interface ImageReporterOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose'>
@@ -37,7 +38,7 @@ export class ImageReporter {
   }
 
   start(): void {
-    this.#timer = setInterval(() => void this.check(), this.#options.intervalMs ?? 15_000)
+    this.#timer = setInterval(() => void this.check(), this.#options.intervalMs ?? period(15_000))
     void this.check()
   }
 

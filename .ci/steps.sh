@@ -1,0 +1,25 @@
+# Functions shared by .ci/run and .ci/full. Time limits are whole minutes, such as 15m.
+set -uo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+install=(node --input-type=module -e 'import("./cli/install.js").then(({ ensureInstalled }) => ensureInstalled())')
+
+# deadline LIMIT: sets the time limit for all steps together.
+deadline() {
+  total=$((${1%m} * 60))
+}
+
+# step NAME LIMIT COMMAND…: runs the command within its limit, prints its duration, and exits if it fails.
+step() {
+  local name=$1 limit=$((${2%m} * 60)) started=$SECONDS code=0
+  shift 2
+  local left=$((total > SECONDS ? total - SECONDS : 1))
+  echo "=== $name"
+  timeout --kill-after=30s "$((limit < left ? limit : left))s" "$@" || code=$?
+  echo "=== $name: $([ $code -eq 0 ] && echo passed || echo "failed ($code)") after $((SECONDS - started)) s"
+  [ $code -eq 0 ] || exit $code
+}
+
+finish() {
+  echo "=== all passed after $SECONDS s"
+}
