@@ -31,8 +31,8 @@ const COMPILER: ts.CompilerOptions = {
 }
 
 /**
- * Makes `submarine-raft-VERSION.tgz` in `outDir` and returns its path. What index.ts reaches goes in, so neither tests
- * nor what they stand on do. The same source gives the same bytes.
+ * Builds `submarine-raft-VERSION.tgz` in `outDir` and returns its path. It includes only the modules that index.ts
+ * imports, so no tests or test support. The build is reproducible.
  */
 export async function packageRaft(outDir: string): Promise<string> {
   const { version, license, dependencies, devDependencies } = JSON.parse(

@@ -1,6 +1,6 @@
 import { RaftError } from './types.ts'
 
-/** Bytes of an integer that Writer writes. */
+/** Returns the number of bytes that `Writer` uses for an integer. */
 export function intLength(n: number): number {
   let length = 1
   for (; n >= 0x8000_0000; n = Math.floor(n / 128)) length++
@@ -8,7 +8,7 @@ export function intLength(n: number): number {
   return length
 }
 
-/** Little end first, without the checks of Buffer's own way. */
+/** Writes a little-endian 32-bit integer, without the bounds checks of `Buffer`. */
 export function putU32(buf: Uint8Array, at: number, n: number): void {
   buf[at] = n
   buf[at + 1] = n >>> 8
@@ -16,7 +16,7 @@ export function putU32(buf: Uint8Array, at: number, n: number): void {
   buf[at + 3] = n >>> 24
 }
 
-/** Appends to a growing buffer. Integers are varints up to 2^53, little end first. */
+/** Appends to a growing buffer. Integers are little-endian varints up to 2^53. */
 export class Writer {
   #buf: Buffer
   #pos = 0
@@ -75,7 +75,7 @@ export class Writer {
     return this
   }
 
-  /** What was written, without a copy. Write no more afterwards. */
+  /** Returns the written bytes without copying them. Do not write afterwards. */
   done(): Buffer {
     return this.#pos === this.#buf.length ? this.#buf : this.#buf.subarray(0, this.#pos)
   }
@@ -88,7 +88,10 @@ export class Writer {
   }
 }
 
-/** Reads what Writer wrote. Anything malformed is a RaftError 'codec'; byte strings share memory with the input. */
+/**
+ * Reads the output of `Writer`. Throws RaftError `codec` for malformed input. Byte strings share memory with the
+ * input.
+ */
 export class Reader {
   readonly #data: Uint8Array
   #pos = 0
@@ -130,7 +133,7 @@ export class Reader {
     throw new RaftError('codec', 'integer out of range')
   }
 
-  /** A count of things that take at least one byte each, so garbage cannot make us allocate. */
+  /** Reads a count of items that take at least one byte each, so that corrupt input cannot cause a large allocation. */
   count(): number {
     const n = this.int()
     this.#need(n)
@@ -171,8 +174,8 @@ export class Reader {
 }
 
 /**
- * Bytes that are kept for long, without what they were cut from: small buffers of Node share one of 64 KiB, and each
- * would keep all of it.
+ * Detaches bytes for long-term storage. Node's small buffers share a 64 KiB pool, and each would keep the whole pool
+ * alive.
  */
 export function own(data: Uint8Array): Uint8Array {
   if (data.buffer.byteLength <= 2 * data.length) return data

@@ -75,7 +75,10 @@ export function readMeta(r: Reader): SnapshotMeta {
   return { index: r.int(), term: r.int(), bytes: r.int(), crc32c: r.u32(), conf: readConf(r) }
 }
 
-/** The data of a config entry. Leaving a joint configuration is the empty string, which no size limit can refuse. */
+/**
+ * Encodes the data of a config entry. Leaving a joint configuration is encoded as zero bytes, so no size limit can
+ * reject it.
+ */
 export function encodeConfChange(c: ConfChange): Uint8Array {
   if (c.changes.length === 0) return new Uint8Array(0)
   const w = new Writer(64).int(c.changes.length)
@@ -83,7 +86,7 @@ export function encodeConfChange(c: ConfChange): Uint8Array {
   return w.done()
 }
 
-/** Throws RaftError `codec` for anything that encodeConfChange did not write. */
+/** Decodes the data of a config entry. Throws RaftError `codec` for malformed input. */
 export function decodeConfChange(data: Uint8Array): ConfChange {
   if (data.length === 0) return { changes: [] }
   const r = new Reader(data)
@@ -92,7 +95,7 @@ export function decodeConfChange(data: Uint8Array): ConfChange {
   return { changes }
 }
 
-/** A message as it goes over the wire, without frame. */
+/** Encodes a message in the wire format, without a frame. */
 export function encodeMessage(m: Message): Buffer {
   const size = m.type === 'append' ? m.entries.reduce((n, e) => n + e.data.length + 24, 64) : 128
   const w = new Writer(size)
@@ -156,7 +159,7 @@ function writeCommands(w: Writer, commands: readonly Uint8Array[]): void {
   for (const c of commands) w.bytes(c)
 }
 
-/** Throws RaftError 'codec' for anything that is not exactly one message. */
+/** Decodes a message. Throws RaftError `codec` unless the data is exactly one message. */
 export function decodeMessage(data: Uint8Array): Message {
   const r = new Reader(data)
   const type = pick(messageTypes, r.byte(), 'message type')

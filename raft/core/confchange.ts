@@ -34,7 +34,7 @@ function invalid(why: string): never {
   throw new RaftError('conf_invalid', why)
 }
 
-/** Refuses configurations that could elect two leaders or none. */
+/** Throws for a configuration that could elect two leaders, or none. */
 export function checkConf(c: ConfState): void {
   for (const id of c.learners)
     if (c.voters.includes(id) || c.votersOutgoing.includes(id)) invalid(`member ${id} is learner and voter`)
@@ -45,22 +45,22 @@ export function checkConf(c: ConfState): void {
     invalid('joint fields in a simple configuration')
 }
 
-/** Whether two halves must agree (thesis 4.3). */
+/** Returns whether the configuration is joint, so that both halves must agree (thesis 4.3). */
 export function isJoint(c: ConfState): boolean {
   return c.votersOutgoing.length > 0
 }
 
-/** Everybody the leader replicates to (and itself), sorted. */
+/** Returns the sorted IDs of all voters and learners. */
 export function members(c: ConfState): NodeId[] {
   return sorted(new Set([...c.voters, ...c.votersOutgoing, ...c.learners]))
 }
 
-/** Whether the member’s vote counts, in either half. */
+/** Returns whether the member is a voter in either half of the configuration. */
 export function isVoter(c: ConfState, id: NodeId): boolean {
   return c.voters.includes(id) || c.votersOutgoing.includes(id)
 }
 
-/** Whether two configurations are the same. */
+/** Returns whether two configurations are equal. */
 export function confEqual(a: ConfState, b: ConfState): boolean {
   const same = (x: readonly NodeId[], y: readonly NodeId[]) =>
     x.length === y.length && x.every((id, i) => id === y[i])
@@ -100,7 +100,10 @@ function applyItems(d: Draft, items: readonly ConfChangeItem[]): void {
   if (d.voters.size === 0) invalid('the change would leave no voters')
 }
 
-/** A change of at most one voter, which keeps old and new majorities overlapping without a joint state (thesis 4.1). */
+/**
+ * Applies a change of at most one voter. Old and new majorities then overlap without a joint configuration (thesis
+ * 4.1).
+ */
 export function simple(c: ConfState, items: readonly ConfChangeItem[]): ConfState {
   if (isJoint(c)) invalid('a simple change is not possible in a joint configuration')
   const d = draftOf(c)
@@ -129,7 +132,7 @@ export function leaveJoint(c: ConfState): ConfState {
   return finish(d, false)
 }
 
-/** The one meaning of a ConfChange; every member computes it when the entry is applied. */
+/** Returns the configuration that results from a change. Every member calls this when it applies the entry. */
 export function applyConfChange(c: ConfState, change: ConfChange): ConfState {
   if (change.changes.length === 0) return leaveJoint(c)
   if (change.changes.length === 1) return simple(c, change.changes)

@@ -21,7 +21,7 @@ import {
   type VoteMessage,
 } from './types.ts'
 
-/** What the core tells its `trace` function. */
+/** An event that the core passes to its `trace` function. */
 export type TraceEvent =
   | { readonly event: 'role'; readonly id: NodeId; readonly role: Role; readonly term: Term }
   | { readonly event: 'commit'; readonly id: NodeId; readonly term: Term; readonly commit: Index }
@@ -32,10 +32,10 @@ const MAX_PATIENCE = 8
 /** After so many election timeouts with a leader, patience is halved: what was slow once often is again. */
 const CALM = 500
 
-/** By pre-vote; by a vote, after a pre-vote was won; or at the leader's wish (thesis 3.10). */
+/** The kind of campaign: a pre-vote, a vote after a successful pre-vote, or a leadership transfer (thesis 3.10). */
 export type Campaign = 'preVote' | 'vote' | 'transfer'
 
-/** What the roles do, and how a vote is asked for and given. The core knows them by this interface only. */
+/** The behavior of each role, including voting. The core uses the roles only through this interface. */
 export interface RoleHandlers {
   leaderElected(r: Raft): void
   leaderFlush(r: Raft): void
@@ -54,7 +54,10 @@ export interface RoleHandlers {
 
 export type Unaddressed<M> = M extends Message ? Omit<M, 'from' | 'term'> & { term?: Term } : never
 
-/** The state of one member and the rules that hold in every role (thesis 3). Deterministic: time is `tick`, chance is `rng`. */
+/**
+ * The state of one member, and the rules that apply in every role (thesis 3). It is deterministic: time comes from
+ * `tick`, and randomness from `rng`.
+ */
 export class Raft {
   readonly id: NodeId
   readonly config: RaftConfig
@@ -69,7 +72,7 @@ export class Raft {
   leader: NodeId = NONE
   role: Role = 'follower'
   conf: ConfState
-  /** Everybody in `conf`, in id order. Only a leader keeps it up to date. */
+  /** The progress of every member of `conf`, in ID order. Only a leader keeps it up to date. */
   progress = new Map<NodeId, Progress>()
   votes = new Map<NodeId, boolean>()
   leading: LeaderState
@@ -79,8 +82,8 @@ export class Raft {
   heartbeatElapsed = 0
   electionTimeout = 0
   /**
-   * Timeouts and quorum checks last so many times the usual. Where hosts, disks or the network are so slow that an answer
-   * takes longer than a timeout, nobody would ever lead.
+   * The multiplier for timeouts and quorum checks. Without it, no leader could be elected when responses take longer
+   * than a timeout.
    */
   patience = 1
   /** Ticks with a leader since it last changed. */
@@ -90,9 +93,11 @@ export class Raft {
   /** The last term that changed it: one election says one thing, however many messages tell it. */
   #hastyTerm: Term = 0
 
-  /** May leave at once. */
+  /** Messages that can be sent immediately. */
   messages: Message[] = []
-  /** Must not leave before everything accepted so far is durable. May be addressed to this member. */
+  /**
+   * Messages that can be sent only when everything accepted so far is durable. Some may be addressed to this member.
+   */
   afterSync: Message[] = []
   reads: { id: string; index: Index }[] = []
   /** A member needs a snapshot that storage does not have yet. */
@@ -148,7 +153,9 @@ export class Raft {
     this.#trackMembers()
   }
 
-  /** Votes, promises about the log, and vote requests wait for the disk; everything else may leave at once. */
+  /**
+   * Queues a message. Votes, vote requests and acknowledgements of entries wait for the disk. Other messages do not.
+   */
   send(m: Unaddressed<Message>): void {
     const full = { term: this.term, ...m, from: this.id } as Message
     switch (full.type) {
@@ -180,7 +187,10 @@ export class Raft {
     }
   }
 
-  /** How many of the next ticks surely neither send anything nor change the role; no more than a heartbeat's. */
+  /**
+   * The number of upcoming ticks that will neither send a message nor change the role. It is at most one heartbeat
+   * interval.
+   */
   get quietTicks(): number {
     const { heartbeatTicks, electionTicks } = this.config
     const leads = this.role === 'leader'
@@ -193,7 +203,7 @@ export class Raft {
     return Math.max(0, Math.min(toTimeout, toHeartbeat, toCalm) - 1)
   }
 
-  /** In that term something was given up too soon. */
+  /** Increases `patience`, because a timeout in that term expired too early. */
   waitLonger(term: Term): void {
     if (term <= this.#hastyTerm) return
     this.#hastyTerm = term
@@ -201,7 +211,10 @@ export class Raft {
     this.#calm = 0
   }
 
-  /** This term's leader hands over: that it still speaks afterwards is no sign of haste. */
+  /**
+   * Records that this term's leader is transferring leadership, so its later messages do not indicate an early
+   * timeout.
+   */
   handOver(): void {
     this.#hastyTerm = Math.max(this.#hastyTerm, this.term)
   }
@@ -212,7 +225,7 @@ export class Raft {
     this.#calm = 0
   }
 
-  /** Voters campaign; one that waits for a snapshot does not, its log says nothing. */
+  /** Whether this member may campaign: it must be a voter, and must not be waiting for a snapshot. */
   get promotable(): boolean {
     return isVoter(this.conf, this.id) && !this.log.hasPendingSnapshot
   }
@@ -223,7 +236,10 @@ export class Raft {
     this.#become('follower')
   }
 
-  /** Neither term nor vote changes before a quorum has said that the election could be won (thesis 9.6). */
+  /**
+   * Starts a pre-vote. The term and vote do not change until a quorum says that the election could be won (thesis
+   * 9.6).
+   */
   becomePreCandidate(): void {
     assertInvariant(this.role !== 'leader', 'a leader does not campaign')
     this.votes.clear()
@@ -293,7 +309,7 @@ export class Raft {
     }
   }
 
-  /** Called before messages are taken. */
+  /** Queues pending appends. It is called before the outgoing messages are collected. */
   flush(): void {
     if (this.role === 'leader' && this.leading.unsent) this.roles.leaderFlush(this)
   }
@@ -349,7 +365,7 @@ export class Raft {
     this.trace?.({ event: 'commit', id: this.id, term: this.term, commit: this.log.committed })
   }
 
-  /** Called when the entry is applied. A change that is not possible changes nothing, on every member alike. */
+  /** Applies a committed configuration change. An invalid change has no effect on any member. */
   applyConf(change: ConfChange): ConfState {
     this.switchConf(nextConf(this.conf, change))
     return this.conf

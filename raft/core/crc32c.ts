@@ -28,7 +28,10 @@ function fold(t: Int32Array, word: number, slice: number): number {
   )
 }
 
-/** Continues from `previous`, so that crc32c(b, crc32c(a)) is the checksum of a followed by b. */
+/**
+ * Returns the CRC-32C checksum. It continues from `previous`, so crc32c(b, crc32c(a)) is the checksum of a followed
+ * by b.
+ */
 export function crc32c(data: Uint8Array, previous = 0): number {
   const t = table
   let c = ~previous
@@ -48,8 +51,8 @@ export function crc32c(data: Uint8Array, previous = 0): number {
 }
 
 /**
- * Whether data of this length can get from one checksum to another that differs by `difference` by a change of a single
- * bit. The checksum is linear: what a bit changes depends on its distance from the end alone.
+ * Returns whether flipping one bit in data of this length can change its checksum by `difference`. The checksum is
+ * linear, so the effect of a bit depends only on its distance from the end.
  */
 export function oneBitAway(length: number, difference: number): boolean {
   const effects = Int32Array.from({ length: 8 }, (_, bit) => table[1 << bit] as number)

@@ -2,7 +2,7 @@ import { decodeConfChange } from './codec.ts'
 import type { PeerStatus, Ready, Status } from './node.ts'
 import type { ConfChange, ConfState, Entry, Message } from './types.ts'
 
-/** Stable texts for logs and tests. Nothing is built unless asked for. */
+/** Formats a configuration as stable text for logs and tests. */
 export function describeConf(c: ConfState): string {
   const list = (ids: readonly number[]) => `(${ids.join(' ')})`
   const parts = [`voters=${list(c.voters)}`]
@@ -17,7 +17,7 @@ export function describeChange(c: ConfChange): string {
   return c.changes.length === 0 ? 'leave joint' : c.changes.map((i) => `${i.type} ${i.id}`).join(', ')
 }
 
-/** One line, the same for the same entry. */
+/** Formats an entry as one line of stable text. */
 export function describeEntry(e: Entry): string {
   if (e.kind === 'config') return `${e.term}/${e.index} config [${describeChange(decodeConfChange(e.data))}]`
   return `${e.term}/${e.index} ${describeData(e.data)}`
@@ -30,7 +30,7 @@ function describeData(data: Uint8Array): string {
   return /^[\w.-]+$/.test(text) ? `"${text}"` : `${data.length} bytes`
 }
 
-/** One line, the same for the same message. */
+/** Formats a message as one line of stable text. */
 export function describeMessage(m: Message): string {
   const head = `${m.from}->${m.to} ${m.type} term=${m.term}`
   switch (m.type) {
@@ -65,7 +65,7 @@ export function describeMessage(m: Message): string {
   }
 }
 
-/** Lines, the same for the same Ready. */
+/** Formats a Ready as lines of stable text. */
 export function describeReady(r: Ready): string {
   const lines: string[] = []
   if (r.soft) lines.push(`leader=${r.soft.leader} role=${r.soft.role}`)
@@ -82,7 +82,7 @@ export function describeReady(r: Ready): string {
   return lines.join('\n')
 }
 
-/** Lines, the same for the same status. */
+/** Formats a status as stable text. */
 export function describeStatus(s: Status): string {
   const peers = [...s.progress].map(([id, p]) => `${id}:${describePeer(p)}`)
   return `${s.id} ${s.role} term=${s.term} leader=${s.leader} commit=${s.commit} applied=${s.applied} last=${s.lastIndex} ${describeConf(s.conf)}${peers.length > 0 ? ` {${peers.join(', ')}}` : ''}`

@@ -56,7 +56,10 @@ function recordVote(r: Raft, from: NodeId, granted: boolean): VoteResult {
   return quorumVote(r.conf, r.votes)
 }
 
-/** While a leader is alive nobody else is heard, or a member that lost touch would depose it (thesis 4.2.3). */
+/**
+ * Returns whether to ignore a vote request because a leader is alive. Otherwise, a disconnected member could depose
+ * that leader (thesis 4.2.3).
+ */
 export function refusesToHear(r: Raft, m: VoteMessage): boolean {
   return !m.transfer && r.leader !== NONE && r.electionElapsed < r.config.electionTicks * r.patience
 }
@@ -77,7 +80,9 @@ export function voteStep(r: Raft, m: VoteMessage): void {
   }
 }
 
-/** With the own term, so that an asker of an older one catches up. */
+/**
+ * Rejects a vote request. The response carries this member's term, so that a candidate with an older term catches up.
+ */
 export function refuseVote(r: Raft, m: VoteMessage): void {
   r.send({ type: replyTo[m.type], to: m.from, granted: false, ...commitHint(r) })
 }
@@ -87,7 +92,7 @@ function commitHint(r: Raft): { commit: Index; commitTerm: Term } {
   return { commit: committed, commitTerm: r.log.term(committed) ?? 0 }
 }
 
-/** What is committed stays committed, whoever says so, if it is the same entry here. */
+/** Advances the commit index to an entry that any member reports as committed, if the local log has the same entry. */
 export function learnCommit(r: Raft, index: Index, term: Term): void {
   if (r.role === 'leader' || term === 0 || !r.log.maybeCommit(index, term)) return
   r.traceCommit()

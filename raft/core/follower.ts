@@ -23,7 +23,7 @@ export function followerStep(r: Raft, m: Message): void {
   }
 }
 
-/** What every member does with what the leader of its term says. */
+/** Handles a message from the leader of the current term. */
 export function fromLeader(r: Raft, m: AppendMessage | HeartbeatMessage | SnapshotMessage): void {
   if (m.type === 'append') handleAppend(r, m)
   else if (m.type === 'heartbeat') handleHeartbeat(r, m)

@@ -24,7 +24,7 @@ import {
   type Term,
 } from './types.ts'
 
-/** Where a proposal stands in the log, unless another leader replaces it. */
+/** The position of a proposal in the log. Another leader can still overwrite it. */
 export interface Proposed {
   readonly index: Index
   readonly term: Term
@@ -139,7 +139,7 @@ function acknowledgeOwn(r: Raft, index: Index): void {
   else r.send({ type: 'appendReply', to: r.id, index, rejected: false, hintIndex: 0, hintTerm: 0 })
 }
 
-/** Leaves a joint configuration as soon as it is applied, whoever is leader by then (thesis 4.3). */
+/** Leaves a joint configuration as soon as it is applied, even if another leader proposed it (thesis 4.3). */
 export function leaderApplied(r: Raft): void {
   if (!r.conf.autoLeave || r.log.applied < r.leading.pendingConfIndex || !canPropose(r)) return
   proposeConf(r, { changes: [] })
@@ -161,8 +161,8 @@ export function leaderConfChanged(r: Raft): void {
 }
 
 /**
- * Thesis 3.10. To itself, it takes an earlier wish back. Ignored by others than the leader: who asks can find it by
- * `leader`.
+ * Starts a leadership transfer (thesis 3.10). A transfer to the leader itself cancels the previous one. Other roles
+ * ignore the call.
  */
 export function transferLeadership(r: Raft, to: NodeId): void {
   const pr = r.progress.get(to)

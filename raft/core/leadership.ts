@@ -1,16 +1,19 @@
 import { NONE, type Index, type NodeId } from './types.ts'
 
-/** What only a leader has; thrown away with leadership. */
+/** State that only a leader has. It is discarded when the leader steps down. */
 export interface LeaderState {
-  /** Leadership is being handed to this member; proposals are refused meanwhile (thesis 3.10). */
+  /** The target of a leadership transfer. Proposals are rejected during the transfer (thesis 3.10). */
   transferee: NodeId
-  /** Ticks since then. */
+  /** Ticks since the transfer began. */
   transferElapsed: number
   /** No configuration change may be proposed before this index is applied: at most one is under way. */
   pendingConfIndex: Index
   /** Bytes of proposals appended and not yet applied. An underestimate after an election. */
   uncommittedBytes: number
-  /** Entries or a commit index wait to be sent. Done once per Ready, so proposals of one moment share a message. */
+  /**
+   * Whether entries or a commit index are waiting to be sent. They are sent once per Ready, so concurrent proposals
+   * share a message.
+   */
   unsent: boolean
   readonly reads: ReadQueue
 }
@@ -18,7 +21,7 @@ export interface LeaderState {
 export interface ReadRequest {
   readonly id: string
   readonly from: NodeId
-  /** The commit index when the request came in: what the reader must have applied. */
+  /** The commit index when the request arrived. The reader must have applied it. */
   readonly index: Index
 }
 

@@ -76,12 +76,12 @@ class Unstable {
 }
 
 /**
- * The log as the core sees it: storage with the unstable tail on top.
- * Invariants: applied ≤ applying ≤ committed ≤ lastIndex; applying never passes what is durable here.
+ * The core's view of the log: storage, followed by the unstable tail. Invariants: applied ≤ applying ≤ committed ≤
+ * lastIndex, and `applying` never exceeds the locally durable index.
  */
 export class RaftLog {
   committed: Index
-  /** Handed out for applying. */
+  /** The last index that was handed out to be applied. */
   applying: Index
   applied: Index
   readonly #view: LogView
@@ -113,7 +113,7 @@ export class RaftLog {
     return t
   }
 
-  /** Undefined when compacted or beyond the end. */
+  /** Returns the term of an entry, or undefined if the index is compacted or beyond the end. */
   term(i: Index): Term | undefined {
     const t = this.#unstable.term(i)
     if (t !== undefined) return t
@@ -125,7 +125,10 @@ export class RaftLog {
     return this.term(index) === term
   }
 
-  /** Last term first, then length (thesis 3.6.1). */
+  /**
+   * Returns whether a candidate's log is at least as up to date, comparing the last term and then the length (thesis
+   * 3.6.1).
+   */
   isUpToDate(lastIndex: Index, lastTerm: Term): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex)
   }
@@ -140,7 +143,7 @@ export class RaftLog {
     this.#unstable.append(entries)
   }
 
-  /** Follower's append: undefined when the logs do not match at prev, else the last index known to match. */
+  /** Appends on a follower. Returns the last index known to match, or undefined if the logs differ at `prevIndex`. */
   maybeAppend(prevIndex: Index, prevTerm: Term, entries: readonly Entry[], commit: Index): Index | undefined {
     if (!this.matches(prevIndex, prevTerm)) return undefined
     // Truncate at the first conflict only: a reordered older append must not cut off entries it does not know of.
@@ -173,14 +176,17 @@ export class RaftLog {
     this.committed = index
   }
 
-  /** Only an entry of the leader's own term commits by counting (thesis 3.6.2, figure 3.7). */
+  /**
+   * Commits up to `index` if that entry has the given term. A leader commits only entries of its own term by counting
+   * replicas (thesis 3.6.2, figure 3.7).
+   */
   maybeCommit(index: Index, term: Term): boolean {
     if (index <= this.committed || !this.matches(index, term)) return false
     this.commitTo(index)
     return true
   }
 
-  /** Entries from `lo`; undefined when compacted. */
+  /** Returns the entries from `lo`, or undefined if they are compacted. */
   entries(lo: Index, maxBytes: number): readonly Entry[] | undefined {
     if (lo > this.lastIndex) return []
     if (lo < this.firstIndex) return undefined
@@ -214,7 +220,7 @@ export class RaftLog {
     this.#unstable.restore(meta)
   }
 
-  /** The next thing to write; `accept` it when it is handed out. */
+  /** Returns the data to write next. Accept it when it is handed out. */
   nextUnstable(): { entries: readonly Entry[]; snapshot: SnapshotMeta | undefined } {
     const u = this.#unstable
     return { entries: u.next(), snapshot: u.snapshotInProgress ? undefined : u.snapshot }

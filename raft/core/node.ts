@@ -23,48 +23,54 @@ import {
   type Term,
 } from './types.ts'
 
-/** Work for the caller, in the order in which the fields stand here. README.md says what it owes. */
+/** Work for the caller, to be done in the order of the fields. See "Process a Ready" in README.md. */
 export interface Ready {
   readonly soft?: { readonly leader: NodeId; readonly role: Role }
-  /** May leave now. */
+  /** Messages that can be sent immediately. */
   readonly messages: readonly Message[]
-  /** Store before anything of `entries`; then replace the state machine's state by it. */
+  /** A snapshot to store before `entries`. Then replace the state machine's state with it. */
   readonly snapshot?: SnapshotMeta
   readonly entries: readonly Entry[]
   readonly hard?: HardState
-  /** Whether it all must be on disk, or the hard state may be written lazily (only the commit index changed). */
+  /**
+   * Whether the write must be synced. If false, only the commit index changed, and the hard state can be written
+   * lazily.
+   */
   readonly mustSync: boolean
-  /** May leave only after entries, hard state and snapshot are durable. */
+  /** Messages that can be sent only after the entries, hard state and snapshot are durable. */
   readonly afterSync: readonly Message[]
-  /** To apply, in order; then call `applied`. */
+  /** Entries to apply in order. Call `applied` afterwards. */
   readonly committed: readonly Entry[]
   /** Reads that may be served as soon as `index` is applied. */
   readonly reads: readonly { readonly id: string; readonly index: Index }[]
-  /** Something has to be reported back by `persisted`. */
+  /** Whether the caller must call `persisted` for this Ready. */
   readonly persist: boolean
 }
 
-/** How far another member is, as its leader knows it. */
+/** The leader's view of another member's progress. */
 export interface PeerStatus {
   readonly match: Index
   readonly next: Index
   readonly state: ProgressState
-  /** Heard from of late: not only since the last quorum check, after which everybody is silent for a moment. */
+  /**
+   * Whether the member responded recently. This also covers the interval before the last quorum check, which resets
+   * activity.
+   */
   readonly recentActive: boolean
   readonly isLearner: boolean
-  /** Nothing is sent to it at the moment: a probe or a snapshot is out, or the window is full. */
+  /** Whether sending is paused, because a probe or snapshot is outstanding or the window is full. */
   readonly paused: boolean
-  /** Appends under way, in `replicate`. */
+  /** The number of appends in flight, in the state `replicate`. */
   readonly inflight: number
-  /** In `snapshot`: which one is under way. 0 otherwise. */
+  /** The index of the snapshot in flight, in the state `snapshot`. Otherwise 0. */
   readonly pendingSnapshot: Index
 }
 
-/** What a member knows of itself and, leading, of the others. */
+/** The status of a member. On a leader, it includes the progress of the other members. */
 export interface Status {
   readonly id: NodeId
   readonly role: Role
-  /** 0 when unknown. */
+  /** The leader's ID, or 0 if it is unknown. */
   readonly leader: NodeId
   readonly term: Term
   readonly commit: Index
@@ -72,16 +78,16 @@ export interface Status {
   readonly firstIndex: Index
   readonly lastIndex: Index
   readonly conf: ConfState
-  /** On the leader: every other member. Empty elsewhere. */
+  /** The progress of every other member. It is empty except on the leader. */
   readonly progress: ReadonlyMap<NodeId, PeerStatus>
 }
 
 const roles: RoleHandlers = { ...leader, ...election, leaderFlush, followerStep }
 
 /**
- * One member of a cluster: pure, synchronous, deterministic. The caller delivers messages and ticks, takes a Ready,
- * does what it says, and reports back. At most one Ready with something to persist is out at a time; while it is,
- * `ready(false)` hands out only what needs no disk, so heartbeats never wait for one.
+ * One member of a cluster. It is pure, synchronous and deterministic. The caller delivers messages and ticks,
+ * processes each Ready, and reports back. At most one Ready with data to persist can be outstanding. In the meantime,
+ * `ready(false)` returns only work that needs no disk, so heartbeats are never delayed.
  */
 export class RaftNode {
   readonly #raft: Raft
@@ -107,7 +113,7 @@ export class RaftNode {
   get term(): Term {
     return this.#raft.term
   }
-  /** Whom this member voted for in its term; 0 for nobody. */
+  /** The member that this one voted for in the current term, or 0. */
   get vote(): NodeId {
     return this.#raft.vote
   }
@@ -124,7 +130,7 @@ export class RaftNode {
   get hasPendingSnapshot(): boolean {
     return this.#raft.log.hasPendingSnapshot
   }
-  /** Leadership is being handed over; proposals are dropped meanwhile. */
+  /** The target of a leadership transfer, or 0. Proposals are dropped during a transfer. */
   get transferring(): NodeId {
     return this.#raft.leading.transferee
   }
@@ -133,11 +139,16 @@ export class RaftNode {
   get electionElapsed(): number {
     return this.#raft.electionElapsed
   }
-  /** How many of the next ticks lead to nothing: a driver may sleep through them, and count them before the next input. */
+  /**
+   * The number of upcoming ticks that have no effect. A driver can sleep through them, and deliver them before the
+   * next input.
+   */
   get quietTicks(): number {
     return this.#raft.quietTicks
   }
-  /** For tests: ticks until the next campaign. Drawn anew, in [electionTicks, 2·electionTicks), with each change of role. */
+  /**
+   * The election timeout in ticks, for tests. Each role change draws a new one from [electionTicks, 2·electionTicks).
+   */
   get electionTimeout(): number {
     return this.#raft.electionTimeout
   }
@@ -145,7 +156,10 @@ export class RaftNode {
     this.#raft.electionTimeout = ticks
   }
 
-  /** Entries of [from, to) that are in the log, stored or not. By default all that are not compacted. */
+  /**
+   * Returns the entries in [from, to), whether or not they are stored yet. By default, it returns all uncompacted
+   * entries.
+   */
   entries(from = this.#raft.log.firstIndex, to = this.#raft.log.lastIndex + 1): readonly Entry[] {
     return from < to ? this.#raft.log.slice(from, to, Infinity) : []
   }
@@ -154,7 +168,10 @@ export class RaftNode {
     this.#raft.tick()
   }
 
-  /** Answers of strangers are ignored: a removed member's late answer must not count. */
+  /**
+   * Delivers a message. Responses from non-members are ignored, so that a removed member's late response does not
+   * count.
+   */
   step(m: Message): void {
     if (m.to !== this.id || m.from === this.id) return
     this.#raft.step(m)
@@ -164,22 +181,31 @@ export class RaftNode {
     election.campaign(this.#raft, 'preVote')
   }
 
-  /** Appends on the leader. 'dropped' elsewhere and during a transfer; 'busy' when too much is uncommitted. */
+  /**
+   * Appends a command on the leader. Returns 'dropped' on other members and during a transfer, and 'busy' if too much
+   * is uncommitted.
+   */
   propose(data: Uint8Array): Proposed | 'dropped' | 'busy' {
     return leader.propose(this.#raft, data)
   }
 
-  /** Throws RaftError not_leader, conf_pending or conf_invalid. */
+  /** Proposes a configuration change. Throws RaftError `not_leader`, `conf_pending` or `conf_invalid`. */
   proposeConf(change: ConfChange): Proposed {
     return leader.proposeConf(this.#raft, change)
   }
 
-  /** To be called for every committed config entry, in order, also for those found in a restart's replay. */
+  /**
+   * Applies a configuration change. Call it for every committed config entry in order, including entries replayed
+   * after a restart.
+   */
   applyConf(change: ConfChange): ConfState {
     return this.#raft.applyConf(change)
   }
 
-  /** Asks for a read index; the answer comes in a Ready, or never. Ids must never be used twice. False without a leader. */
+  /**
+   * Requests a read index, which arrives in a later Ready unless the request is lost. Never reuse an ID. Returns
+   * false if there is no leader.
+   */
   readIndex(id: string): boolean {
     const r = this.#raft
     if (r.role === 'leader') requestRead(r, id, r.id)
@@ -192,7 +218,7 @@ export class RaftNode {
     leader.transferLeadership(this.#raft, id)
   }
 
-  /** The caller knows that the leader is gone: votes are granted without waiting for the timeout. */
+  /** Reports that the leader is gone, so that this member grants votes without waiting for the timeout. */
   forgetLeader(): void {
     if (this.#raft.role === 'follower') this.#raft.leader = NONE
   }
@@ -201,12 +227,12 @@ export class RaftNode {
     reportUnreachable(this.#raft, id)
   }
 
-  /** The fate of a snapshot message. Without it the member would wait for ever. */
+  /** Reports whether a snapshot was delivered. Replication to that member is paused until this call. */
   reportSnapshot(id: NodeId, ok: boolean): void {
     reportSnapshot(this.#raft, id, ok)
   }
 
-  /** True once after a member was found to need a snapshot that storage does not have. */
+  /** Returns true, once, when a member needs a snapshot that storage does not have. */
   takeSnapshotWanted(): boolean {
     const wanted = this.#raft.snapshotWanted
     this.#raft.snapshotWanted = false
@@ -258,7 +284,10 @@ export class RaftNode {
     return { ...(snapshot && { snapshot }), entries, ...(hard && { hard }), mustSync, afterSync, persist }
   }
 
-  /** Entries, hard state and snapshot of this Ready are durable (and a snapshot's state is in the state machine). */
+  /**
+   * Reports that the entries, hard state and snapshot of a Ready are durable, and that the state machine has loaded
+   * the snapshot.
+   */
   persisted(ready: Ready): void {
     const r = this.#raft
     const was = this.#persisting
@@ -273,7 +302,7 @@ export class RaftNode {
     r.log.stableTo(was.lastIndex, was.lastTerm)
   }
 
-  /** Everything handed out up to here is applied. */
+  /** Reports that all committed entries up to this index are applied. */
   applied(upTo: Index): void {
     this.#raft.appliedTo(upTo)
   }

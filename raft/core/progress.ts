@@ -2,7 +2,7 @@ import { assertInvariant, type Index } from './types.ts'
 
 export type ProgressState = 'probe' | 'replicate' | 'snapshot'
 
-/** Appends under way to one follower, bounded by count and bytes. */
+/** The appends in flight to one follower, limited by count and bytes. */
 export class Inflights {
   readonly #maxCount: number
   readonly #maxBytes: number
@@ -46,10 +46,9 @@ export class Inflights {
 }
 
 /**
- * The leader's view of one member. Three states:
- * `probe` – the match point is unknown, one append at a time;
- * `replicate` – appends are pipelined, `next` runs ahead of acknowledgements;
- * `snapshot` – the log needed is gone, nothing is sent until the snapshot's fate is known.
+ * The leader's view of one member. In the state `probe`, the match index is unknown and one append is sent at a time.
+ * In `replicate`, appends are pipelined and `next` runs ahead of acknowledgements. In `snapshot`, the required
+ * entries are compacted, and nothing is sent until the snapshot's result is known.
  */
 export class Progress {
   /** Known to be stored by the member. Never decreases within a term. */
@@ -61,7 +60,7 @@ export class Progress {
   pendingSnapshot: Index = 0
   /** Heard from since the last quorum check. */
   recentActive = false
-  /** Heard from between the two last quorum checks. */
+  /** Whether the member responded between the last two quorum checks. */
   activeBefore = false
   /** Probe: one append is out. Replicate: the window was full at the last send. Cleared by any answer. */
   paused = false
@@ -100,20 +99,20 @@ export class Progress {
     this.#sentCommit = index
   }
 
-  /** The snapshot did not arrive: probe from where the member was, after the next heartbeat. */
+  /** Handles a failed snapshot: probing resumes from the member's previous position after the next heartbeat. */
   snapshotFailed(): void {
     this.pendingSnapshot = 0
     this.becomeProbe()
     this.paused = true
   }
 
-  /** Delivered; the member's own answer, or a heartbeat's, resumes the flow. */
+  /** Handles a delivered snapshot. Replication resumes when the member responds to it or to a heartbeat. */
   snapshotDelivered(): void {
     this.becomeProbe()
     this.paused = true
   }
 
-  /** Appends may have been lost: stop guessing and probe. */
+  /** Returns to probing, because appends may have been lost. */
   unreachable(): void {
     if (this.state === 'replicate') this.becomeProbe()
   }
@@ -136,12 +135,12 @@ export class Progress {
     this.#sentCommit = commit
   }
 
-  /** Whether an append carrying this commit index would teach the member anything. */
+  /** Returns whether an append with this commit index would advance the member's commit index. */
   canBumpCommit(commit: Index): boolean {
     return commit > this.#sentCommit && this.#sentCommit < this.next - 1
   }
 
-  /** The member stores everything up to `index`. False for stale answers. */
+  /** Records that the member has stored all entries up to `index`. Returns false for a stale response. */
   acked(index: Index): boolean {
     if (index <= this.match) return false
     this.match = index
@@ -150,7 +149,10 @@ export class Progress {
     return true
   }
 
-  /** The member rejected an append after `rejected` and may match at `hint`. False for stale answers. */
+  /**
+   * Records that the member rejected an append after `rejected` and may match at `hint`. Returns false for a stale
+   * response.
+   */
   rejected(rejected: Index, hint: Index): boolean {
     if (this.state === 'replicate') {
       if (rejected <= this.match) return false

@@ -9,7 +9,10 @@ export function majorityIndex(voters: readonly NodeId[], acked: (id: NodeId) => 
   return sorted[voters.length >> 1] as Index
 }
 
-/** In a joint configuration both halves must agree (thesis 4.3). */
+/**
+ * Returns the largest index that a quorum has acknowledged. In a joint configuration, both halves must agree (thesis
+ * 4.3).
+ */
 export function quorumIndex(conf: ConfState, acked: (id: NodeId) => Index): Index {
   const index = Math.min(majorityIndex(conf.voters, acked), majorityIndex(conf.votersOutgoing, acked))
   return index === Infinity ? 0 : index

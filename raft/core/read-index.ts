@@ -14,7 +14,10 @@ export function requestRead(r: Raft, id: string, from: NodeId): void {
   else enqueueRead(r, id, from)
 }
 
-/** Called whenever something may have been committed. */
+/**
+ * Starts the reads that were waiting for the first commit of this term. Call it whenever the commit index may have
+ * advanced.
+ */
 export function releaseEarlyReads(r: Raft): void {
   const { reads } = r.leading
   if (reads.early.length === 0 || r.log.term(r.log.committed) !== r.term) return
@@ -38,7 +41,10 @@ export function readAcknowledged(r: Raft, { from, read }: HeartbeatReply): void 
   confirmReads(r)
 }
 
-/** Positions only grow within a term, so one acknowledgement confirms every read before it and never a later one. */
+/**
+ * Completes the reads that a quorum has confirmed. Positions only grow within a term, so an acknowledgement confirms
+ * all earlier reads and no later ones.
+ */
 export function confirmReads(r: Raft): void {
   const { reads } = r.leading
   const position = quorumIndex(r.conf, (id) => reads.acks.get(id) ?? 0)

@@ -20,7 +20,10 @@ export function leaderFlush(r: Raft): void {
   }
 }
 
-/** Sends the next entries, or without any just the commit index if `evenEmpty`. True if something was sent. */
+/**
+ * Sends the next entries. If there are none and `evenEmpty` is set, it sends only the commit index. Returns whether
+ * it sent a message.
+ */
 export function sendAppend(r: Raft, to: NodeId, evenEmpty: boolean): boolean {
   if (to === r.id) return false
   const pr = r.progress.get(to)

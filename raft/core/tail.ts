@@ -16,7 +16,7 @@ interface Kept {
   readonly before: number
 }
 
-/** The retained log in memory: compaction bounds it, so answering from memory is affordable and keeps the core synchronous. */
+/** The retained log, held in memory so that the core can be synchronous. Compaction limits its size. */
 export class LogTail {
   /** The entry before the first one: its term is still known. */
   #baseIndex: Index
@@ -48,7 +48,7 @@ export class LogTail {
     return this.#entries[index - this.firstIndex]?.term
   }
 
-  /** Those of [lo, hi) that fit into `maxBytes`, and the first in any case. */
+  /** Returns the entries in [lo, hi) that fit into `maxBytes`. The first entry is always included. */
   slice(lo: Index, hi: Index, maxBytes: number): readonly Entry[] {
     assertInvariant(
       lo >= this.firstIndex && lo <= hi && hi <= this.lastIndex + 1,

@@ -1,19 +1,19 @@
-/** Member ids are positive integers, never reused: a member that lost its data must come back under a new id. */
+/** A member ID is a positive integer and is never reused. A member that lost its data must rejoin with a new ID. */
 export type NodeId = number
-/** Terms number elections; each has at most one leader. */
+/** An election term. Each term has at most one leader. */
 export type Term = number
-/** Places in the log, from 1 on; 0 is before the first. */
+/** A position in the log, starting at 1. Index 0 is before the first entry. */
 export type Index = number
 
-/** The id that means "nobody": no leader, no vote. */
+/** The ID that stands for no member, as in no leader or no vote. */
 export const NONE: NodeId = 0
 
-/** What a member is at the moment. A learner is a follower. */
+/** The current role of a member. A learner is a follower. */
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader'
 /** Commands are `normal`; a `config` entry holds an encoded ConfChange. */
 export type EntryKind = 'normal' | 'config'
 
-/** One place of the log. Index and term together determine it. */
+/** A log entry. Its index and term identify it. */
 export interface Entry {
   readonly term: Term
   readonly index: Index
@@ -22,14 +22,17 @@ export interface Entry {
   readonly data: Uint8Array
 }
 
-/** Term and vote are one record: storing them apart lets a crash in between give two votes in one term. */
+/**
+ * The durable state of a member. Store it as one record: a crash between writing the term and the vote could allow
+ * two votes in one term.
+ */
 export interface HardState {
   readonly term: Term
   readonly vote: NodeId
   readonly commit: Index
 }
 
-/** Who belongs to the cluster. All lists are sorted; `votersOutgoing` is non-empty only in a joint configuration. */
+/** The members of the cluster. All lists are sorted. `votersOutgoing` is non-empty only in a joint configuration. */
 export interface ConfState {
   readonly voters: readonly NodeId[]
   readonly votersOutgoing: readonly NodeId[]
@@ -39,7 +42,7 @@ export interface ConfState {
   readonly autoLeave: boolean
 }
 
-/** Nobody: what a member that joins later starts with. */
+/** The empty configuration. A member that joins an existing cluster starts with it. */
 export const EMPTY_CONF: ConfState = {
   voters: [],
   votersOutgoing: [],
@@ -48,18 +51,21 @@ export const EMPTY_CONF: ConfState = {
   autoLeave: false,
 }
 
-/** `voter` adds or promotes, `learner` adds or demotes. */
+/** A change to one member. `voter` adds or promotes it, and `learner` adds or demotes it. */
 export interface ConfChangeItem {
   readonly type: 'voter' | 'learner' | 'remove'
   readonly id: NodeId
 }
 
-/** One item is a simple change; several go through joint consensus, left automatically; none leaves a joint configuration. */
+/**
+ * A membership change. One item is a simple change. Several items use joint consensus, which is left automatically.
+ * An empty list leaves a joint configuration.
+ */
 export interface ConfChange {
   readonly changes: readonly ConfChangeItem[]
 }
 
-/** A snapshot without its bytes: what it stands for, and how to check them. */
+/** The metadata of a snapshot: its position in the log, its configuration, and the size and checksum of its data. */
 export interface SnapshotMeta {
   readonly index: Index
   readonly term: Term
@@ -85,20 +91,20 @@ interface CommitHint {
   readonly commitTerm: Term
 }
 
-/** Asks for a vote, or whether there would be one. */
+/** Requests a vote or a pre-vote. */
 export interface VoteMessage extends Addressed, CommitHint {
   readonly type: 'vote' | 'preVote'
   readonly lastIndex: Index
   readonly lastTerm: Term
-  /** Sent at the leader's wish (thesis 3.10), so it is heard although a leader is alive. */
+  /** Whether the leader requested this election (thesis 3.10). If so, members vote even though a leader is alive. */
   readonly transfer: boolean
 }
-/** A vote or its refusal. */
+/** Grants or rejects a vote or a pre-vote. */
 export interface VoteReply extends Addressed, CommitHint {
   readonly type: 'voteReply' | 'preVoteReply'
   readonly granted: boolean
 }
-/** Entries after `prevIndex`, or none to tell a commit index. */
+/** Carries the entries after `prevIndex`. Without entries, it only announces the commit index. */
 export interface AppendMessage extends Addressed {
   readonly type: 'append'
   readonly prevIndex: Index
@@ -106,71 +112,74 @@ export interface AppendMessage extends Addressed {
   readonly commit: Index
   readonly entries: readonly Entry[]
 }
-/** What became of an append or a snapshot. */
+/** Accepts or rejects an append or a snapshot. */
 export interface AppendReply extends Addressed {
   readonly type: 'appendReply'
-  /** Accepted: the last index known to match. Rejected: the prevIndex that did not. */
+  /** If accepted, the last index known to match. If rejected, the `prevIndex` that did not match. */
   readonly index: Index
   readonly rejected: boolean
   /** With a rejection: the largest (index, term) at which the logs may still agree. */
   readonly hintIndex: Index
   readonly hintTerm: Term
 }
-/** The leader is there. */
+/** Tells a follower that the leader is alive. */
 export interface HeartbeatMessage extends Addressed {
   readonly type: 'heartbeat'
   readonly commit: Index
-  /** Position in the leader's read queue that an answer confirms; 0 for none. */
+  /** The position in the leader's read queue that a response confirms, or 0. */
   readonly read: number
 }
-/** So is the follower. */
+/** Responds to a heartbeat. */
 export interface HeartbeatReply extends Addressed {
   readonly type: 'heartbeatReply'
   readonly read: number
 }
-/** The follower needs entries that are gone: the state instead. Its bytes travel apart. */
+/** Offers a snapshot to a follower that needs compacted entries. The snapshot's data is sent separately. */
 export interface SnapshotMessage extends Addressed {
   readonly type: 'snapshot'
   readonly meta: SnapshotMeta
 }
-/** The leader wants the receiver to take over. */
+/** Tells the receiver to start an election immediately, to complete a leadership transfer. */
 export interface TimeoutNowMessage extends Addressed {
   readonly type: 'timeoutNow'
 }
-/** A follower asks what must be applied before it may answer a read. */
+/** Asks the leader which index a follower must apply before it serves a read. */
 export interface ReadIndexMessage extends Addressed {
   readonly type: 'readIndex'
   readonly id: string
 }
-/** The answer, once a quorum has confirmed the leader. */
+/** Returns the read index, after a quorum has confirmed the leader. */
 export interface ReadIndexReply extends Addressed {
   readonly type: 'readIndexReply'
   readonly id: string
   readonly index: Index
 }
 /**
- * Driver to driver: commands of a follower's clients, for the leader of `term` and no other. The core never sees it.
- * The leader appends at most one copy of a message: else what it says of one copy would not hold for the next.
+ * Forwards commands from a follower to the leader of `term`. Only drivers handle this message. The leader appends at
+ * most one copy of it, so that its response is true for every copy.
  */
 export interface ProposeMessage extends Addressed {
   readonly type: 'propose'
-  /** Names the sending process: a restart counts its messages anew. */
+  /** Identifies the sending process, because message numbers start again after a restart. */
   readonly origin: number
-  /** Of this message, from 1 on; never used twice. */
+  /** The number of this message. Numbers start at 1 and are never reused by a process. */
   readonly number: number
   readonly commands: readonly Uint8Array[]
 }
-/** Driver to driver: commands of message `number` that the answering member did not append just now. */
+/**
+ * Lists the commands of forwarded message `number` that the receiver did not append this time. Only drivers handle
+ * this message.
+ */
 export interface ProposeRefused extends Addressed {
   readonly type: 'proposeRefused'
   readonly number: number
   readonly commands: readonly Uint8Array[]
-  /** No copy of the message brought them, or will bring them, into any log. */
+  /** Whether it is certain that no copy of the message has appended these commands, or ever will. */
   readonly certain: boolean
   readonly busy: boolean
 }
 
-/** Everything that members say to each other. */
+/** Any message between members. */
 export type Message =
   | VoteMessage
   | VoteReply
@@ -185,37 +194,37 @@ export type Message =
   | ProposeMessage
   | ProposeRefused
 
-/** What the pure core may ask about durable storage, synchronously. */
+/** The synchronous, read-only view of durable storage that the core uses. */
 export interface LogView {
-  /** The stored hard state, and the configuration as of `index`: everything later is found in the entries. */
+  /** Returns the stored hard state, and the configuration as of `index`. Later changes are in the entries. */
   initial(): { readonly hard: HardState; readonly conf: ConfState; readonly index: Index }
   firstIndex(): Index
   lastIndex(): Index
-  /** Defined for firstIndex-1 … lastIndex. */
+  /** Returns the term of an entry. It is defined from firstIndex-1 to lastIndex. */
   term(index: Index): Term | undefined
-  /** Entries of [lo, hi), at least one, then as many as fit into maxBytes. */
+  /** Returns the entries in [lo, hi) that fit into `maxBytes`, and always at least one. */
   entries(lo: Index, hi: Index, maxBytes: number): readonly Entry[]
   /** The newest stored snapshot that can be sent; never older than firstIndex-1. */
   snapshot(): SnapshotMeta | undefined
 }
 
-/** What a core must know of itself; times in ticks. */
+/** The settings of a core. Times are in ticks. */
 export interface RaftConfig {
   readonly id: NodeId
-  /** A follower that hears nothing for [electionTicks, 2·electionTicks) ticks campaigns. */
+  /** A follower starts an election after [electionTicks, 2·electionTicks) ticks without a leader. */
   readonly electionTicks: number
   readonly heartbeatTicks: number
   readonly maxMessageBytes: number
   readonly maxInflightMessages: number
   readonly maxInflightBytes: number
   readonly maxUncommittedBytes: number
-  /** Most bytes of committed entries handed out and not yet reported applied. */
+  /** The maximum size, in bytes, of committed entries that are handed out but not yet reported as applied. */
   readonly maxApplyingBytes: number
-  /** What the state machine already holds. */
+  /** The last index that the state machine has already applied. */
   readonly applied: Index
 }
 
-/** With ticks of 100 ms: fit for a LAN. */
+/** Default settings, which suit a LAN with ticks of 100 ms. */
 export const defaultRaftConfig: Omit<RaftConfig, 'id' | 'applied'> = {
   electionTicks: 10,
   heartbeatTicks: 1,
@@ -236,7 +245,7 @@ export function validateConfig(c: RaftConfig): void {
   assertInvariant(c.maxApplyingBytes >= 1, 'maxApplyingBytes must be at least 1')
 }
 
-/** Why something was refused, or what is known of its fate. */
+/** The reason why a request was rejected, or why its outcome is unknown. */
 export type RaftErrorCode =
   | 'no_leader'
   | 'not_leader'
@@ -250,7 +259,7 @@ export type RaftErrorCode =
   | 'conf_invalid'
   | 'codec'
 
-/** Everything this library refuses or fails with, except broken invariants and storage. */
+/** The error for every failure except broken invariants (InvariantError) and storage failures (StoreError). */
 export class RaftError extends Error {
   readonly code: RaftErrorCode
   constructor(code: RaftErrorCode, message: string, options?: ErrorOptions) {
@@ -260,7 +269,7 @@ export class RaftError extends Error {
   }
 }
 
-/** A state that must not exist. The member stops; going on could lose acknowledged data. */
+/** The error for an impossible state. The member stops, because continuing could lose acknowledged data. */
 export class InvariantError extends Error {
   readonly code = 'invariant'
   constructor(message: string) {
@@ -269,17 +278,20 @@ export class InvariantError extends Error {
   }
 }
 
-/** Always on: the cost is a comparison, the alternative is silent divergence. */
+/**
+ * Throws InvariantError if the condition is false. The check is always enabled, because replicas could otherwise
+ * diverge unnoticed.
+ */
 export function assertInvariant(condition: boolean, message: string | (() => string)): asserts condition {
   if (!condition) throw new InvariantError(typeof message === 'string' ? message : message())
 }
 
-/** Accounted size of an entry; the constant stands for its header. */
+/** Returns the size of an entry in bytes, including a fixed allowance for its header. */
 export function entryBytes(e: Entry): number {
   return e.data.length + 16
 }
 
-/** The prefix that fits into maxBytes, never empty. */
+/** Returns the longest prefix that fits into `maxBytes`. The first entry is always included. */
 export function limitBytes(entries: readonly Entry[], maxBytes: number): readonly Entry[] {
   let size = 0
   for (let i = 0; i < entries.length; i++) {

@@ -12,14 +12,14 @@ import { assertInvariant, type Entry, type HardState, type Index } from '../core
 /** Flushed at once after so many entries; fewer wait for the next tick, so that a lone write costs no second one. */
 const FLUSH_ENTRIES = 2048
 
-/** Who waits for something to be applied. */
+/** The components that wait for entries to be applied. */
 export interface Waiting {
   readonly proposals: Proposals
   readonly reads: Reads
   readonly confWaiters: ConfWaiters
 }
 
-/** Runs committed entries through sessions and state machine, and lets the state machine's storage follow. */
+/** Applies committed entries to the session table and the state machine, and flushes the state machine. */
 export class Applier {
   readonly #m: Member
   readonly #waiting: Waiting
@@ -36,7 +36,7 @@ export class Applier {
     this.#flushed = at.applied
   }
 
-  /** What the state machine's storage holds. */
+  /** The last index that the state machine has flushed. */
   get flushed(): Index {
     return this.#flushed
   }
@@ -48,7 +48,7 @@ export class Applier {
     return this.#sessions.rows()
   }
 
-  /** True when the members changed. */
+  /** Applies the entries. Returns whether the membership changed. */
   apply(entries: readonly Entry[]): boolean {
     const last = entries.at(-1)
     if (!last) return false
@@ -82,7 +82,7 @@ export class Applier {
     this.#waiting.proposals.onOutcome(outcome)
   }
 
-  /** One flush at a time; what is applied meanwhile shares the next one. */
+  /** Starts a flush. Only one runs at a time, and entries applied in the meantime share the next one. */
   flush(): void {
     if (this.#flushing || this.#m.stopped || this.#flushed === this.#m.node.appliedIndex) return
     const run = this.#flushOnce(false)
@@ -104,7 +104,7 @@ export class Applier {
     this.#m.metrics.flushes++
   }
 
-  /** Everything applied so far is in the state machine's storage; with sync, for good. */
+  /** Flushes everything applied so far. With `sync`, it is durable when the promise resolves. */
   async flushAll(sync: boolean): Promise<void> {
     while (this.#flushing) await this.#flushing
     if (this.#m.failed) throw this.#m.failed
@@ -113,7 +113,10 @@ export class Applier {
     await this.#flushing
   }
 
-  /** Log first, then state: a crash in between is repaired at open from the stored snapshot. */
+  /**
+   * Installs a snapshot in the log store, then in the state machine. After a crash in between, opening restores the
+   * state from the stored snapshot.
+   */
   async install(ready: Ready, hard: HardState | undefined): Promise<void> {
     const { env, metrics, node, o } = this.#m
     const { store, stateMachine } = o

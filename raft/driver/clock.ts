@@ -12,8 +12,8 @@ export interface ClockHost {
 }
 
 /**
- * Turns time into ticks. Waking up is most of what an idle member costs, so it sleeps through ticks that lead to nothing
- * and counts them when it wakes: a leader wakes for its heartbeats, a follower only by them.
+ * Converts time into ticks. Wake-ups are most of an idle member's cost, so the clock sleeps through ticks that have
+ * no effect and delivers them later. A leader wakes to send heartbeats, and a follower only when it receives them.
  */
 export class Clock {
   readonly #m: Member
@@ -32,7 +32,7 @@ export class Clock {
     this.#setTimer()
   }
 
-  /** Gives the core a message, after the ticks that were slept through before it came. */
+  /** Delivers any skipped ticks to the core, and then the message. */
   step(message: Message): void {
     const [due, wake] = [this.#due(), this.#timer?.tick ?? 0]
     this.#countQuiet(Math.min(due, wake - 1))

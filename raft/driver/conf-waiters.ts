@@ -14,7 +14,7 @@ interface Waiter {
   applied: boolean
 }
 
-/** Membership changes of this process, from proposal to the configuration that results. */
+/** Tracks this process's membership changes from the proposal until the resulting configuration is applied. */
 export class ConfWaiters {
   readonly #env: Env
   readonly #waiters = new Set<Waiter>()
@@ -94,8 +94,8 @@ export class ConfWaiters {
 }
 
 /**
- * Stricter than the algorithm: a voter must have been a learner that has caught up. A voter that is far behind, or not
- * there at all, would lower what the cluster survives, down to nothing when it is the second one.
+ * Checks a change more strictly than Raft requires: a new voter must be a learner that has caught up. A lagging or
+ * absent voter would reduce fault tolerance, and would stop the cluster if it were the second voter.
  */
 export function checkChange(change: ConfChange, s: Status, maxLag: number): void {
   if (s.role !== 'leader') throw new RaftError('not_leader', 'only the leader can change members')

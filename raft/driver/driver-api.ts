@@ -4,79 +4,90 @@ import type { SessionRow } from './sessions.ts'
 import type { LogStore, SnapshotBytes } from '../storage/store.ts'
 import type { Index, Message, NodeId, SnapshotMessage, Term } from '../core/types.ts'
 
-/** A committed command and where it stands in the log. */
+/** A committed command and its position in the log. */
 export interface Applied {
   readonly index: Index
   readonly term: Term
   readonly data: Uint8Array
 }
 
-/** What the log is for. `apply` decides everything; the rest keeps its effects durable. */
+/** The replicated application. `apply` holds all of its logic, and the other methods make the effects durable. */
 export interface StateMachine {
-  /** Durable applied index at open; the driver replays committed entries after it. */
+  /** The durable applied index when the driver opens. The driver replays the committed entries after it. */
   readonly applied: Index
-  /** Session rows written by earlier flushes; read once, at open. */
+  /** Returns the session rows written by earlier flushes. The driver calls this once, when it opens. */
   sessions(): Promise<readonly SessionRow[]>
-  /** Synchronous, deterministic, never throws for a bad command: throwing stops the member. */
+  /**
+   * Applies a command and returns its result. It must be deterministic, and must not throw for an invalid command: an
+   * exception stops the member.
+   */
   apply(entry: Applied): Uint8Array
   /**
    * Writes the effects of every apply() since the last flush, the applied index and the session rows in one atomic
-   * batch. With `sync` it must survive a power cut when resolved, and so must everything before: the log it could be
-   * replayed from is about to go.
+   * batch. With `sync`, this batch and all earlier ones must survive a power failure once the promise resolves,
+   * because the log is compacted next.
    */
   flush(applied: Index, rows: readonly SessionRow[], sync: boolean): Promise<void>
-  /** A consistent image of the state at `index`, the last applied one; read later, while apply goes on. */
+  /**
+   * Returns a consistent snapshot of the state at the last applied index. Its data is read later, while apply()
+   * continues.
+   */
   snapshot(): { readonly index: Index; readonly data: AsyncIterable<Uint8Array> }
-  /** Replaces everything, the rows too; durable when resolved, with applied = index. May be repeated after a crash. */
+  /**
+   * Replaces the whole state and the session rows, and sets the applied index. The result must be durable when the
+   * promise resolves. It can be called again after a crash.
+   */
   restore(index: Index, rows: readonly SessionRow[], data: AsyncIterable<Uint8Array>): Promise<void>
 }
 
-/** Carries messages to members; may lose, delay, repeat and reorder them, but not change them. */
+/** Delivers messages to members. It may lose, delay, duplicate and reorder them, but must not alter them. */
 export interface Transport {
-  /** Best effort; never throws, never blocks. */
+  /** Sends messages on a best-effort basis. It must not throw or block. */
   send(messages: readonly Message[]): void
   onMessage(f: (m: Message) => void): void
   /**
-   * On a stream of its own, so that heartbeats never queue behind it. Resolves when the receiver has stored it,
-   * rejects when it did not; must do one of them (a receiver that stalls is to be given up), or it gets nothing else.
+   * Sends a snapshot on a separate stream, so that it never delays heartbeats. Resolves when the receiver has stored
+   * it, and rejects otherwise. The promise must settle, even if the receiver stalls, because that member gets nothing
+   * else until then.
    */
   sendSnapshot(m: SnapshotMessage, data: SnapshotBytes): Promise<void>
-  /** The receiver names the offset from which it needs the data, and is given it from there. */
+  /** Registers the handler for incoming snapshots. The handler requests the data from the offset that it needs. */
   onSnapshot(f: (m: SnapshotMessage, data: SnapshotBytes) => Promise<void>): void
 }
 
-/** Where a driver tells what happens to it. */
+/** Receives the driver's log messages. */
 export interface Logger {
   info(message: string, fields?: Record<string, unknown>): void
   warn(message: string, fields?: Record<string, unknown>): void
 }
 
-/** Times and sizes of a driver. */
+/** The timeouts and size limits of a driver. */
 export interface DriverOptions {
-  /** The clock's grain. Finer than the heartbeat, so that election timeouts differ. */
+  /** The length of a tick. It is shorter than the heartbeat interval, so that election timeouts can differ. */
   readonly tickMs: number
   readonly heartbeatMs: number
-  /** A follower campaigns after a silence of one to two times this. */
+  /** A follower starts an election after one to two times this period without a leader. */
   readonly electionMs: number
   /**
-   * A snapshot is taken after so many entries or bytes of log, or up to half as many more: members take turns. Of a state larger than 1 MiB only when the log is about
-   * twice as long as its last snapshot, or four times `snapshotBytes`.
+   * A snapshot is taken after this many entries or `snapshotBytes` of log, plus up to 50% so that members take turns.
+   * For a state over 1 MiB, the log must also reach about twice the size of the last snapshot, or four times
+   * `snapshotBytes`.
    */
   readonly snapshotEntries: number
   readonly snapshotBytes: number
-  /** Of each snapshot that is sent; Infinity for no limit. */
+  /** The rate limit for each snapshot transfer, or Infinity for no limit. */
   readonly snapshotBytesPerSecond: number
-  /** Entries kept before it, so that a member that was away shortly needs no snapshot. */
+  /** The number of entries retained before a snapshot, so that a member needs no snapshot after a short absence. */
   readonly trailingEntries: number
   readonly maxMessageBytes: number
   readonly maxUncommittedBytes: number
   readonly maxCommandBytes: number
-  /** How far behind a learner may be to be promoted. */
+  /** The maximum number of entries by which a learner can lag and still be promoted. */
   readonly promoteLag: number
   readonly timeoutMs: number
 }
 
-/** For a few members on one LAN. */
+/** Default options, which suit a few members on one LAN. */
 export const defaultDriverOptions: DriverOptions = {
   tickMs: 50,
   heartbeatMs: 100,
@@ -92,7 +103,7 @@ export const defaultDriverOptions: DriverOptions = {
   timeoutMs: 10_000,
 }
 
-/** What a driver is made of. */
+/** The arguments of `RaftDriver.open`. */
 export interface OpenOptions {
   readonly id: NodeId
   readonly store: LogStore
@@ -100,9 +111,11 @@ export interface OpenOptions {
   readonly stateMachine: StateMachine
   readonly options?: Partial<DriverOptions>
   readonly env?: Env
-  /** Called once. The member has stopped and must be opened anew, after whatever failed is understood. */
+  /** Called once, after a fatal error has stopped the member. Reopen the member only when the cause is understood. */
   readonly onFatal: (e: Error) => void
   readonly log?: Logger
-  /** Sees every change of role, commit index and members, and every message that the core gets. For checks in tests. */
+  /**
+   * Receives every change of role, commit index or membership, and every message to the core. It is meant for tests.
+   */
   readonly trace?: (e: TraceEvent) => void
 }

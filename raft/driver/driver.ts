@@ -21,8 +21,9 @@ import { NONE, RaftError, type ConfChange, type ConfState, type Index, type Node
 const MAX_TURNS = 8
 
 /**
- * Runs one member: clock, disk, network and state machine around the pure core. Everything happens in `#pump`, which
- * is deferred so that all input of a moment shares one Ready, one write and one message per peer (group commit).
+ * Runs one member by connecting the pure core to a clock, disk, network and state machine. All work happens in
+ * `#pump`, which is deferred so that concurrent input shares one Ready, one write and one message per peer (group
+ * commit).
  */
 export class RaftDriver {
   readonly #member: Member
@@ -79,7 +80,10 @@ export class RaftDriver {
     return driver
   }
 
-  /** Runs a command exactly once on every member, and returns what it gave here. Any member may be asked. */
+  /**
+   * Applies a command exactly once on every member, and returns its index and local result. It works on any member.
+   * Rejects with a RaftError: after `timeout` or `stopped`, the command may or may not have run.
+   */
   propose(data: Uint8Array, o?: { timeoutMs?: number }): Promise<{ index: Index; result: Uint8Array }> {
     if (this.#stopped) return Promise.reject(this.#notRunning(this.#stopped))
     const { maxCommandBytes, timeoutMs } = this.#member.options
@@ -105,7 +109,10 @@ export class RaftDriver {
     return done
   }
 
-  /** On the leader only. Resolves when the new configuration is applied here, and not joint any more. */
+  /**
+   * Changes the membership. It works only on the leader, and resolves when the final, non-joint configuration is
+   * applied locally.
+   */
   async changeMembers(change: ConfChange, o?: { timeoutMs?: number }): Promise<ConfState> {
     this.#checkRunning()
     const propose = () => {
@@ -118,7 +125,9 @@ export class RaftDriver {
     return done
   }
 
-  /** Hands leadership to `to`, or to the member that is furthest. Resolves when another leader is known. */
+  /**
+   * Transfers leadership to `to`, or by default to the most up-to-date member. Resolves when another leader is known.
+   */
   async transferLeadership(to?: NodeId): Promise<void> {
     this.#checkRunning()
     const status = this.#member.node.status()
@@ -135,7 +144,7 @@ export class RaftDriver {
     )
   }
 
-  /** The state as it is applied now, in a snapshot's form: for a member whose own state is not to be trusted. */
+  /** Returns a snapshot of the currently applied state, for example to repair a member whose own state is corrupt. */
   image(): SnapshotPoint & { readonly data: SnapshotSource } {
     this.#checkRunning()
     return this.#snapshots.image()
@@ -166,7 +175,10 @@ export class RaftDriver {
     }
   }
 
-  /** Stops, writes what is pending, closes the store. Not a hand-over: a leader should transfer leadership first. */
+  /**
+   * Stops the member, writes pending data and closes the store. It does not transfer leadership, so a leader should
+   * do that first.
+   */
   async close(): Promise<void> {
     this.#stop(new RaftError('stopped', 'the member was closed'))
     try {

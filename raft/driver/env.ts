@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto'
 
-/** Time and chance for the driver. A simulation passes its own. */
+/** The driver's source of time and randomness. A simulation passes its own. */
 export interface Env {
-  /** Milliseconds on a clock that never jumps. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   now(): number
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   random(): number
-  /** Returns a function that cancels. */
+  /** Calls `f` after `ms` milliseconds. Returns a function that cancels the call. */
   after(ms: number, f: () => void): () => void
-  /** Runs f soon, after the input that is already waiting: what it brings is handled as one batch. */
+  /** Calls `f` after the input that is already waiting, so that all of that input is handled as one batch. */
   defer(f: () => void): void
 }
 

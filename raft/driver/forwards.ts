@@ -6,7 +6,7 @@ interface Outgoing {
   bytes: number
 }
 
-/** Commands for the leader, collected so that those of a moment share a message, in messages of bounded size. */
+/** Collects commands for the leader, so that concurrent commands share messages of limited size. */
 export class Outbox {
   readonly #maxBytes: number
   #last = 0
@@ -16,7 +16,7 @@ export class Outbox {
     this.#maxBytes = maxBytes
   }
 
-  /** Returns the number of the message in which the command will leave. */
+  /** Adds a command, and returns the number of the message that will carry it. */
   add(command: Uint8Array): number {
     let m = this.#messages.at(-1)
     if (!m || m.bytes + command.length > this.#maxBytes)
@@ -36,13 +36,16 @@ export class Outbox {
 /** By so many a message may be overtaken by later ones; then it counts as lost. */
 const WINDOW = 64
 
-/** Which forwarded messages this member, as leader of a term, has handled: of those it has not, a refusal is certain. */
+/**
+ * Records which forwarded messages this leader has handled in its term. Rejecting a message that it has not handled
+ * is certain.
+ */
 export class Arrivals {
   #term: Term = 0
   /** By origin; at n modulo WINDOW the highest number n handled. */
   readonly #handled = new Map<number, number[]>()
 
-  /** True at most once for a message. */
+  /** Returns whether this is the first copy of the message. It returns true at most once per message. */
   first({ term, origin, number }: ProposeMessage): boolean {
     if (term !== this.#term) this.#handled.clear()
     this.#term = term

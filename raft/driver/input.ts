@@ -7,7 +7,7 @@ import type { Snapshots } from './snapshots.ts'
 import type { SnapshotBytes } from '../storage/store.ts'
 import { NONE, RaftError, type Message, type ProposeMessage, type SnapshotMessage } from '../core/types.ts'
 
-/** What comes in from other members, and the commands that leave for the leader. */
+/** Handles incoming messages, and forwards commands to the leader. */
 export class Input {
   readonly #m: Member
   readonly #clock: Clock
@@ -75,7 +75,7 @@ export class Input {
     this.#m.send([{ type: 'proposeRefused', from: this.#m.o.id, to, term: 0, number, commands, ...how }])
   }
 
-  /** Returns the number of the message in which the command leaves. */
+  /** Forwards a command, and returns the number of the message that carries it. */
   forward(command: Uint8Array): number {
     return this.#outbox.add(command)
   }

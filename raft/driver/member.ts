@@ -4,23 +4,23 @@ import type { Metrics } from './metrics.ts'
 import type { RaftNode } from '../core/node.ts'
 import type { Message } from '../core/types.ts'
 
-/** What the driver's parts share: one member's core, its surroundings, and the ways to make it go on or stop. */
+/** The context shared by the driver's components: the core, its environment, and functions to schedule work or stop. */
 export interface Member {
   readonly o: OpenOptions
   readonly options: DriverOptions
   readonly env: Env
   readonly node: RaftNode
   readonly metrics: Metrics
-  /** Nothing may be started any more. */
+  /** Whether the member has stopped. No new work may start. */
   readonly stopped: boolean
-  /** An error that ended it; what is pending must not be written. */
+  /** The error that stopped the member. If it is set, pending data must not be written. */
   readonly failed: Error | undefined
   send(messages: readonly Message[]): void
-  /** Looks for work soon. */
+  /** Schedules a check for new work. */
   schedule(): void
   /** Runs f; an error ends the member. */
   guard(f: () => void): void
   fatal(e: unknown): void
-  /** Tells the listeners of a change of leader, role or members. */
+  /** Notifies the listeners of a change of leader, role or membership. */
   notify(): void
 }

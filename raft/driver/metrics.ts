@@ -1,4 +1,4 @@
-/** Counters since open. Plain numbers: whoever exports them knows their format. */
+/** Counters since the driver was opened. They are plain numbers, which the caller can export in any format. */
 export class Metrics {
   proposals = 0
   barriers = 0

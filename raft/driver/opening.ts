@@ -23,7 +23,10 @@ export function coreConfig(
   }
 }
 
-/** Brings state machine and log together: after a crash, or a state that was thrown away, the snapshot fills the gap. */
+/**
+ * Brings the state machine up to date with the log. If the state is missing or too old, it is restored from the
+ * snapshot.
+ */
 export async function openState({
   store,
   stateMachine,

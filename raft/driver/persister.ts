@@ -2,7 +2,7 @@ import type { Member } from './member.ts'
 import type { Ready } from '../core/node.ts'
 import type { HardState, Index } from '../core/types.ts'
 
-/** Brings what a Ready says to the log store, one write at a time, and reports it back to the core. */
+/** Writes each Ready to the log store, one at a time, and reports completion to the core. */
 export class Persister {
   readonly #m: Member
   readonly #install: (ready: Ready, hard: HardState | undefined) => Promise<void>
@@ -23,12 +23,12 @@ export class Persister {
     return this.#writing !== undefined
   }
 
-  /** No write is under way any more. */
+  /** Resolves when no write is in progress. */
   async idle(): Promise<void> {
     await this.#writing
   }
 
-  /** Before closing: nothing else rides on a later write any more. */
+  /** Writes everything that was deferred to a later write. Call it before closing. */
   async finish(): Promise<void> {
     if (this.#lazyHard) await this.#m.o.store.append([], this.#lazyHard, true)
   }
@@ -48,8 +48,8 @@ export class Persister {
   }
 
   /**
-   * The members changed at this applied index. Forgetting that in a power cut could be for ever: who goes by the old
-   * members again may need the vote of one that is gone for good.
+   * Makes sure that the membership change at this applied index survives a power failure. With the old configuration,
+   * the member could wait forever for the vote of a removed member.
    */
   settle(index: Index): void {
     this.#settleUpTo = Math.max(this.#settleUpTo, index)

@@ -29,8 +29,8 @@ interface Pending {
 }
 
 /**
- * The commands of this process on their way through the log. Each is sent again after a leader change or a silence,
- * and the session table makes sure that it runs once.
+ * Tracks this process's commands until they are applied. A command is resent after a leader change or a timeout, and
+ * the session table ensures that it runs once.
  */
 export class Proposals {
   readonly #host: ProposalHost
@@ -77,7 +77,7 @@ export class Proposals {
     })
   }
 
-  /** The leader changed: what was sent may be lost with the old one. */
+  /** Handles a leader change. Commands sent to the old leader may have been lost. */
   onLeader(): void {
     this.#registerAt = 0
     this.#pending.each((p) => (p.retryAt = 0))
@@ -105,7 +105,7 @@ export class Proposals {
     }
   }
 
-  /** A snapshot replaced the state: answers may lie in its session table without having been seen applied. */
+  /** Handles a restored snapshot, whose session table may hold results of commands that were never applied locally. */
   onRestored(sessions: Sessions): void {
     const client = this.#client
     if (client === undefined) return

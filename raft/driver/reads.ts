@@ -14,7 +14,10 @@ interface Round {
   retryAt: number
 }
 
-/** Barriers of this process: grouped into rounds, each with an id of its own, then held until the index is applied. */
+/**
+ * Tracks this process's read barriers. They are grouped into rounds with unique IDs, and resolve when the read index
+ * is applied.
+ */
 export class Reads {
   readonly #env: Env
   readonly #retryMs: number
@@ -44,7 +47,7 @@ export class Reads {
     return this.#waiting.length > 0
   }
 
-  /** Starts a round for everybody who waits. Later callers need a later round. */
+  /** Starts a round for all waiting callers. Later callers need a later round. */
   flush(): void {
     this.#waiting = this.#waiting.filter((w) => !w.done)
     if (this.#waiting.length === 0) return
@@ -71,8 +74,8 @@ export class Reads {
   }
 
   /**
-   * Messages may be lost, and a deposed leader answers nobody: ask again under a new id. An answer to the old one still
-   * counts, or nothing would ever be read where answers take longer than this.
+   * Retries under a new ID, because messages can be lost and a deposed leader does not respond. A response to the old
+   * ID still counts, so that reads also complete when responses are slow.
    */
   retry(all: boolean): void {
     const now = this.#env.now()
@@ -85,7 +88,7 @@ export class Reads {
     }
   }
 
-  /** On each tick: whose time is over, and rounds that were not answered. */
+  /** Expires overdue barriers and retries unanswered rounds. Call it on each tick. */
   tick(): void {
     const now = this.#env.now()
     for (const w of this.#all())

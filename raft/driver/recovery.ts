@@ -9,20 +9,20 @@ import { RaftError, type ConfState, type Entry, type Index, type LogView, type T
 
 const READ_BYTES = 4 << 20
 
-/** Where a log ends when all of it counts. */
+/** The end of a log after all of its entries are applied. */
 export interface Replayed {
   readonly index: Index
   readonly term: Term
-  /** What this member knew to be committed; whether entries after it were acknowledged is not known here. */
+  /** The last index that this member knew to be committed. Later entries may or may not have been acknowledged. */
   readonly commit: Index
-  /** With every change of members that stands in the log. */
+  /** The configuration after every membership change in the log. */
   readonly conf: ConfState
 }
 
 /**
- * Applies everything in the log, committed or not: for a member that outlived the majority of its group and is to found
- * a new one. What it cannot have is what only the others acknowledged. Neither log nor state machine's storage is
- * written to, except that a state that was lost is restored from the snapshot.
+ * Applies every entry in the log, committed or not, so that the survivor of a lost majority can start a new group.
+ * Entries that only other members had are lost. It writes to neither the log nor the state machine's storage, except
+ * to restore a missing state from the snapshot.
  */
 export async function replayAll(o: { store: LogStore; stateMachine: StateMachine }): Promise<Replayed> {
   const { store, stateMachine } = o
@@ -49,8 +49,8 @@ function* entriesAfter(store: LogView, index: Index): Generator<Entry> {
 }
 
 /**
- * Makes a store that was just created, with an empty configuration, begin with this state at this index: the first
- * member of a new group opens it, and those that join get the state from there. `image` is read twice.
+ * Initializes a new store, which must have an empty configuration, with a state at an index. The first member of a
+ * new group opens that store, and members that join copy the state from it. `image` is read twice.
  */
 export async function beginWith(
   store: LogStore,

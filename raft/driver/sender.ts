@@ -16,8 +16,8 @@ interface Follower {
 }
 
 /**
- * Messages on their way out. One that carries only a commit index waits a moment: mostly the next entries follow at
- * once and say it too, which halves the messages of a client that writes one thing after another.
+ * Sends messages. An append that carries only a commit index is delayed briefly, because the next entries usually
+ * follow and carry it too. This halves the messages for a client that writes sequentially.
  */
 export class Sender {
   readonly #m: Member
@@ -46,12 +46,12 @@ export class Sender {
     this.#leave(now)
   }
 
-  /** An entry was appended for a client of this follower. */
+  /** Records that a client of this follower is waiting for the entry at `index`. */
   awaits(id: NodeId, index: Index): void {
     this.#follower(id).wanted = index
   }
 
-  /** Nothing is held any more. */
+  /** Sends all delayed messages. */
   release(): void {
     this.#stopTimer?.()
     this.#stopTimer = undefined

@@ -2,13 +2,13 @@ import { intLength, own, Reader, Writer } from '../core/bytes.ts'
 import { RaftError, type Entry, type Index } from '../core/types.ts'
 
 /**
- * Exactly-once commands (thesis 6.3). A client is registered by a log entry and named by that entry's index, so a
- * client id is never used twice and a forgotten session is told from a new one. The table is part of the replicated
- * state: every rule here must be deterministic.
+ * A row of the session table, which makes commands run exactly once (thesis 6.3). A client's ID is the index of the
+ * entry that registered it, so IDs are never reused and an evicted session differs from a new one. The table is
+ * replicated state, so every rule in this file must be deterministic.
  */
 export interface SessionRow {
   readonly key: string
-  /** Undefined deletes. */
+  /** The new value, or undefined to delete the row. */
   readonly value: Uint8Array | undefined
 }
 
@@ -41,7 +41,7 @@ interface Session {
   readonly answers: Map<number, Answer>
 }
 
-/** Not an option: members that evict differently would diverge. */
+/** The size of the session table. It is not configurable, because members with different limits would diverge. */
 export const MAX_SESSIONS = 1024
 
 export function encodeCommand(c: Command): Uint8Array {
@@ -101,7 +101,7 @@ export class Sessions {
     return this.#sessions.size
   }
 
-  /** What changed since the last call. */
+  /** Returns the rows that changed since the last call. */
   takeDirty(): SessionRow[] {
     const rows = [...this.#dirty].map((id) => this.#row(id))
     this.#dirty.clear()
@@ -151,7 +151,7 @@ function decodeSession(value: Uint8Array): Session {
   return s
 }
 
-/** A snapshot's bytes: [length u32][rows] and then the state machine's own image. */
+/** Encodes a snapshot as [length u32][session rows], followed by the state machine's own data. */
 export async function* withRows(
   rows: readonly SessionRow[],
   image: AsyncIterable<Uint8Array>,

@@ -29,7 +29,7 @@ export interface SnapshotHost {
 /** How many times `snapshotBytes` of log may be kept for members that are being sent a snapshot. */
 const RETAINED = 8
 
-/** When snapshots are taken, sent and received. Taking one is the only thing that lets the log be cut. */
+/** Takes, sends and receives snapshots. The log can be compacted only after a snapshot is taken. */
 export class Snapshots {
   readonly #o: OpenOptions
   readonly #options: DriverOptions
@@ -57,7 +57,7 @@ export class Snapshots {
     })
   }
 
-  /** Nothing of ours writes any more, until asked again. */
+  /** Resolves when no snapshot work is writing to the disk. */
   async idle(): Promise<void> {
     await this.#taking
   }
@@ -120,7 +120,7 @@ export class Snapshots {
     this.#o.log?.info('snapshot taken', { index, firstIndex: store.firstIndex() })
   }
 
-  /** What a snapshot at the applied index holds; read later, while apply goes on. */
+  /** Returns a snapshot at the applied index. Its data is read later, while entries continue to be applied. */
   image(index = this.#host.node.appliedIndex): SnapshotPoint & { readonly data: SnapshotSource } {
     const { store, stateMachine } = this.#o
     const term = store.term(index)
@@ -149,8 +149,8 @@ export class Snapshots {
   }
 
   /**
-   * Stores the bytes of a snapshot that the core may be told of. One at a time, the newest: who sends another one has
-   * given up the one before, and its line may be dead without anybody telling.
+   * Stores an incoming snapshot before the core is told about it. A new transfer cancels the previous one, whose
+   * sender has given up and whose connection may be dead.
    */
   async receive(m: SnapshotMessage, data: SnapshotBytes): Promise<void> {
     while (this.#receiving && this.#isNews(m)) {

@@ -33,8 +33,8 @@ const MAX_BACKOFF_MS = 2_000
 const KEEP_MS = 60_000
 
 /**
- * Snapshots under way to members. A member that was sent half of one is sent the other half, not a newer one from its
- * beginning: else a state that takes longer to send than connections last would never arrive.
+ * Tracks outgoing snapshots. An interrupted transfer resumes with the same snapshot. Restarting with a newer one
+ * would never finish if a transfer takes longer than a connection lasts.
  */
 export class Transfers {
   readonly #o: OpenOptions
@@ -46,12 +46,15 @@ export class Transfers {
     this.#host = host
   }
 
-  /** Entries after these are needed by members next, or they would have to be sent another snapshot at once. */
+  /**
+   * Returns the indexes after which receivers will need entries. Compacting those entries would require another
+   * snapshot.
+   */
   needed(): Index[] {
     return [...this.#byMember].map(([to, { held }]) => Math.max(held.meta.index, this.#match(to)))
   }
 
-  /** Forgets those that nobody will go on with, and members that have got past what the log is cut to. */
+  /** Drops abandoned transfers, and those whose receiver has passed the compaction point. */
   tidy(): void {
     if (this.#byMember.size === 0) return
     const { node, env } = this.#host
@@ -67,7 +70,7 @@ export class Transfers {
     return this.#host.node.status().progress.get(to)?.match ?? 0
   }
 
-  /** While an attempt runs or the next one waits, its end is the answer to this one too. */
+  /** Sends a snapshot. If an attempt is already running or scheduled, its result also answers this request. */
   send(m: SnapshotMessage): void {
     const state = this.#byMember.get(m.to)?.state
     if (state === 'running' || state === 'waiting') return
@@ -155,7 +158,7 @@ export class Transfers {
   }
 }
 
-/** The same bytes, no faster than so many in a second. */
+/** Yields the same bytes, limited to `bytesPerSecond`. */
 export async function* paced(data: SnapshotSource, env: Env, bytesPerSecond: number): SnapshotSource {
   const start = env.now()
   let sent = 0

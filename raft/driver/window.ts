@@ -1,6 +1,6 @@
 /**
- * Values numbered as they are added, found by number, taken out mostly in that order. A Map would do, were its oldest
- * key not found by walking over all that were deleted before it.
+ * A queue of consecutively numbered values, which are looked up by number and removed mostly in order. A Map is too
+ * slow, because finding its oldest key walks over all deleted keys.
  */
 export class Window<T> {
   #items: (T | undefined)[] = []
@@ -21,7 +21,7 @@ export class Window<T> {
   get next(): number {
     return this.#base + this.#items.length
   }
-  /** The smallest number that is there; `next` when none is. */
+  /** The smallest number in the window, or `next` if the window is empty. */
   get first(): number {
     return this.#base + this.#head
   }
@@ -46,7 +46,7 @@ export class Window<T> {
     return value
   }
 
-  /** Values may be taken out meanwhile; those added meanwhile come too. */
+  /** Calls `f` for each value. `f` may remove values, and values that it adds are also visited. */
   each(f: (value: T) => void): void {
     for (let n = this.first; n < this.next; n++) {
       const value = this.get(n)

@@ -11,8 +11,8 @@ export interface Batch {
 }
 
 /**
- * Which entries stand under which key. One value per append, not one per entry: a quarter of the cost. The list changes
- * when the operations are made, not when they are written: a compaction may run while an append is under way.
+ * Maps entries to database keys. Each append is stored as one value, which costs a quarter of one value per entry.
+ * The map changes when operations are created, not when they are written, so compaction can run during an append.
  */
 export class Batches {
   #list: Batch[]
@@ -21,7 +21,10 @@ export class Batches {
     this.#list = list
   }
 
-  /** Where new entries replace old ones, later batches go and the one that straddles the cut is written again. */
+  /**
+   * Returns the operations that store entries. If they overwrite old entries, later batches are deleted and a partly
+   * overwritten batch is rewritten.
+   */
   place(entries: readonly Entry[], tail: LogTail): KvOp[] {
     const first = entries[0]
     if (!first) return []

@@ -9,7 +9,7 @@ export interface Written {
 /** Small pieces are joined up to this, so that an image of many rows is not as many writes. */
 const PIECE = 128 << 10
 
-/** Writes a whole file that after a crash is either complete or not there. */
+/** Writes a file atomically: after a crash, it is either complete or absent. */
 export async function writeDurably(
   disk: Disk,
   name: string,
@@ -38,7 +38,7 @@ export function extend(so: Written, piece: Uint8Array): Written {
   return { bytes: so.bytes + piece.length, crc32c: crc32c(piece, so.crc32c) }
 }
 
-/** Length and checksum of a file as it is. */
+/** Returns the length and checksum of a file. */
 export async function measure(disk: Disk, name: string): Promise<Written> {
   let found: Written = { bytes: 0, crc32c: 0 }
   for await (const piece of disk.read(name)) found = extend(found, piece)

@@ -7,7 +7,7 @@ import { REJOIN, StoreError } from './store.ts'
 import { LogTail } from '../core/tail.ts'
 import type { Entry, HardState, SnapshotMeta } from '../core/types.ts'
 
-/** Whose data it is; a store of anybody else is refused. */
+/** Identifies the owner of a store. A store with another identity cannot be opened. */
 export interface StoreIdentity {
   readonly id: number
   readonly clusterId: string
@@ -23,7 +23,7 @@ export async function writeIdentity(disk: Disk, o: StoreIdentity): Promise<void>
   await writeDurably(disk, names.identity, [Buffer.from(text)])
 }
 
-/** Throws a StoreError unless this is the data of that member. */
+/** Throws a StoreError unless the data belongs to this member. */
 export async function checkIdentity(disk: Disk, o: StoreIdentity): Promise<void> {
   const file = `${disk.where}/${names.identity}`
   const found = await readIdentity(disk, file)
@@ -70,7 +70,7 @@ export interface Loaded {
   readonly batches: Batch[]
 }
 
-/** Everything that was acknowledged, or a StoreError: every record is looked at, and none may be missing. */
+/** Loads everything that was acknowledged. Throws a StoreError if any record is damaged or missing. */
 export async function load(where: string, kv: KeyValue): Promise<Loaded> {
   const record = async <T>(key: string, decode: (r: Reader) => T): Promise<T | undefined> => {
     const value = await kv.get(key)

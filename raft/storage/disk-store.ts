@@ -35,10 +35,9 @@ import {
 } from '../core/types.ts'
 
 /**
- * Log store on a disk. LevelDB's own checks let lost and changed records pass, so every record has a checksum, `open`
- * looks at every one, and the hard state names the last entry that must be there.
- *
- * Layout: `identity.json` (outside of the database, so that losing one is noticed), the database `log`, `snapshots/`.
+ * A log store on disk. LevelDB does not detect all lost or changed records, so every record has a checksum that
+ * `open` verifies, and the hard state names the last entry that must exist. The directory holds the database `log`,
+ * `snapshots/`, and `identity.json`, which is outside the database so that the loss of either is detected.
  */
 export class DiskStore extends BaseStore implements LogStore {
   readonly #kv: KeyValue
@@ -55,7 +54,10 @@ export class DiskStore extends BaseStore implements LogStore {
     this.#batches = new Batches(state.batches)
   }
 
-  /** The only way to a new database. Founders give the first configuration, members who join later an empty one. */
+  /**
+   * Creates a new store. Founding members pass the initial configuration, and members that join later pass an empty
+   * one.
+   */
   static async create(disk: Disk, o: StoreIdentity & { conf: ConfState }): Promise<DiskStore> {
     if (await disk.exists(names.identity))
       throw new StoreError(
@@ -74,7 +76,7 @@ export class DiskStore extends BaseStore implements LogStore {
     return DiskStore.open(disk, o)
   }
 
-  /** Refuses with a StoreError whatever is not exactly what was acknowledged. */
+  /** Opens an existing store. Throws a StoreError unless it contains exactly the acknowledged data. */
   static async open(disk: Disk, o: StoreIdentity): Promise<DiskStore> {
     await checkIdentity(disk, o)
     const kv = await disk.openDatabase(names.log, { create: false }).catch((cause: unknown) => {

@@ -3,9 +3,12 @@ export type KvOp =
   | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: string }
 
-/** An ordered key-value database: what the log store needs of LevelDB. */
+/** An ordered key-value database, with the LevelDB features that the log store needs. */
 export interface KeyValue {
-  /** All of it or nothing. With `sync` durable when resolved, together with every batch before it; without, a crash may lose it. */
+  /**
+   * Writes the operations atomically. With `sync`, this batch and all earlier ones are durable when the promise
+   * resolves. Without it, a crash may lose the batch.
+   */
   batch(ops: readonly KvOp[], sync: boolean): Promise<void>
   get(key: string): Promise<Buffer | undefined>
   /** Keys of [from, to) with their values, in order. */
@@ -13,39 +16,39 @@ export interface KeyValue {
   close(): Promise<void>
 }
 
-/** A file being written, from its end on. Nothing of it is durable before `sync`, nor is its name; then both are. */
+/** A file that is open for appending. Its content and its name become durable only with `sync`. */
 export interface FileWriter {
-  /** The caller may change `data` once this is resolved. */
+  /** Appends data. The caller may modify `data` after the promise resolves. */
   write(data: Uint8Array): Promise<void>
   sync(): Promise<void>
   close(): Promise<void>
 }
 
 /**
- * One folder of a machine's disk: databases and files, by names relative to it. The real one is level-disk.ts; a
- * simulation passes one that forgets, tears, flips and fills up.
+ * A directory of databases and files, addressed by relative names. `levelDisk` is the real implementation. A
+ * simulation passes one that loses, tears and corrupts writes, and fills up.
  */
 export interface Disk {
-  /** Where it is, for messages. */
+  /** The location, for use in messages. */
   readonly where: string
   /**
-   * With `create` whatever an interrupted creation left is thrown away; without, the database must be there, and is
-   * checked for what the database itself would let pass. Throws StoreError `missing`, `locked` or `corrupt`. Its
-   * folder's entries are durable when resolved.
+   * Opens a database. With `create`, it discards the remains of an interrupted creation. Otherwise, the database must
+   * exist and is checked for damage. Throws StoreError `missing`, `locked` or `corrupt`. Its directory entries are
+   * durable when the promise resolves.
    */
   openDatabase(name: string, o: { readonly create: boolean }): Promise<KeyValue>
   /** Whether there is a database or file of this name. */
   exists(name: string): Promise<boolean>
-  /** Bytes of a file; undefined when there is none. */
+  /** Returns the size of a file in bytes, or undefined if it does not exist. */
   size(name: string): Promise<number | undefined>
-  /** Names in a folder; none when it does not exist. */
+  /** Returns the names in a directory, or an empty list if it does not exist. */
   list(folder: string): Promise<readonly string[]>
-  /** A file's bytes from `offset` on, in pieces. */
+  /** Reads a file in chunks, starting at `offset`. */
   read(name: string, offset?: number): AsyncIterable<Uint8Array>
-  /** Makes the file, or goes on at its end with `append`. Folders on the way are made. */
+  /** Creates a file, or appends to it with `append`. Missing parent directories are created. */
   write(name: string, o?: { readonly append?: boolean }): Promise<FileWriter>
-  /** Durable when resolved; what stood at `to` is replaced. The file itself must have been synced. */
+  /** Renames a file that has been synced, replacing `to`. The rename is durable when the promise resolves. */
   rename(from: string, to: string): Promise<void>
-  /** Nothing happens when it is not there. */
+  /** Removes a file. It does nothing if the file does not exist. */
   remove(name: string): Promise<void>
 }

@@ -6,7 +6,7 @@ import type { Disk, FileWriter, KeyValue } from './disk.ts'
 import { findLevelDamage } from './leveldb-check.ts'
 import { REJOIN, StoreError } from './store.ts'
 
-/** A folder of the file system, its databases in LevelDB. Nothing is made there before the first write. */
+/** Returns a Disk for a directory, with databases in LevelDB. Nothing is created before the first write. */
 export function levelDisk(dir: string): Disk {
   const at = (name: string) => path.join(dir, name)
   return {

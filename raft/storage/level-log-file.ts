@@ -8,15 +8,15 @@ const FULL = 1
 const LAST = 4
 
 export interface LogFile {
-  /** The data of whole records, their fragments joined. */
+  /** The data of all complete records, with their fragments joined. */
   readonly records: readonly Buffer[]
-  /** Where something stands that neither was written so nor is what a power cut leaves. */
+  /** The offset of damage that a power failure cannot explain, if there is any. */
   readonly damage: number | undefined
 }
 
 /**
- * Reads such a file. What a power cut may leave at its end is accepted: a record that is incomplete, or wrong with no
- * right one after it. But one of full length of which a single bit is wrong was written whole: that is rot.
+ * Reads a LevelDB log file. It accepts a torn write at the end: an incomplete record, or an invalid one with no valid
+ * record after it. A full-length record with a single wrong bit was written completely, and counts as damage.
  */
 export function readLogFile(file: Buffer): LogFile {
   const records: Buffer[] = []
@@ -84,7 +84,10 @@ function hasOneWrongBit(file: Buffer, pos: number): boolean {
 
 const isOneBit = (n: number): boolean => n !== 0 && (n & (n - 1)) === 0
 
-/** LevelDB stores checksums so that one over data that holds checksums is a good one too. */
+/**
+ * Returns the plain checksum. LevelDB masks stored checksums, so that data containing checksums can itself be
+ * checksummed reliably.
+ */
 export function unmask(masked: number): number {
   const rot = (masked - 0xa282ead8) >>> 0
   return ((rot >>> 17) | (rot << 15)) >>> 0

@@ -1,7 +1,7 @@
 import { Reader } from '../core/bytes.ts'
 import { RaftError } from '../core/types.ts'
 
-/** The files that a database is made of, as its manifest says. */
+/** The files of a database, according to its manifest. */
 export interface LiveFiles {
   /** Number and size of each table. */
   readonly tables: ReadonlyMap<number, number>
@@ -9,7 +9,10 @@ export interface LiveFiles {
   readonly log: number | undefined
 }
 
-/** Replays a manifest: each record is a list of tagged changes. Throws RaftError 'codec' for what is none. */
+/**
+ * Replays a manifest, in which each record is a list of tagged changes. Throws RaftError `codec` for a malformed
+ * record.
+ */
 export function readManifest(records: readonly Buffer[]): LiveFiles {
   const tables = new Map<number, number>()
   let log: number | undefined

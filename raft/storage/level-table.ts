@@ -14,7 +14,10 @@ interface Handle {
   readonly size: number
 }
 
-/** What is wrong with a table, if anything: every block is checked, which LevelDB does not do when it reads one. */
+/**
+ * Checks every block of a table, which LevelDB does not do when it reads. Returns a description of the damage, if
+ * there is any.
+ */
 export function tableDamage(table: Buffer): string | undefined {
   try {
     checkTable(table)

@@ -5,10 +5,10 @@ import { readManifest, type LiveFiles } from './level-manifest.ts'
 import { tableDamage } from './level-table.ts'
 
 /**
- * What is wrong with a LevelDB database that is not open, if anything. LevelDB answers a damaged record in its
- * write-ahead log or manifest by silently dropping the rest of the 32 KiB block, a damaged table by wrong values, a lost
- * log or CURRENT by an older or empty database, and offers no option against any of it through this binding. So its
- * files are looked at before it opens them. Tables can be checked where they are not compressed.
+ * Checks the files of a closed LevelDB database, and returns a description of the damage, if there is any. LevelDB
+ * does not report damage through this binding: it drops the rest of a 32 KiB block after a damaged log or manifest
+ * record, returns wrong values from a damaged table, and opens an older or empty database if a log or CURRENT is
+ * lost. Only uncompressed tables can be checked.
  */
 export async function findLevelDamage(dir: string, o: { tables: boolean }): Promise<string | undefined> {
   const names = await readdir(dir)

@@ -26,7 +26,10 @@ interface State {
   image: Uint8Array
 }
 
-/** A store for tests and simulations. Remembers what a crash would leave: everything up to the last synced write. */
+/**
+ * An in-memory store for tests and simulations. It tracks what would survive a crash: everything up to the last
+ * synced write.
+ */
 export class MemoryStore extends BaseStore implements LogStore {
   #image: Uint8Array = new Uint8Array(0)
   #received: { meta: SnapshotMeta; image: Uint8Array } | undefined
@@ -45,13 +48,13 @@ export class MemoryStore extends BaseStore implements LogStore {
     this.#durable = { ...s, tail: copyTail(s.tail) }
   }
 
-  /** The store as found after a crash of the machine. */
+  /** Returns the store as it would be after a power failure. */
   crashed(): MemoryStore {
     this.#closed = true
     return new MemoryStore(this.#durable.meta?.conf ?? this.initial().conf, this.#durable)
   }
 
-  /** What `initial` would say then. */
+  /** Returns the hard state that would survive a power failure. */
   afterPowerCut(): { hard: HardState } {
     return { hard: this.#durable.hard }
   }

@@ -4,7 +4,7 @@ import { crc32c } from '../core/crc32c.ts'
 import { REJOIN, StoreError } from './store.ts'
 import type { Entry, HardState, Index, SnapshotMeta, Term } from '../core/types.ts'
 
-/** The last entry stands with the hard state, so that a log that lost its end is recognized. */
+/** The stored hard state. It also names the last entry, so that a truncated log is detected. */
 export interface HardRecord extends HardState {
   readonly lastIndex: Index
   readonly lastTerm: Term
@@ -39,7 +39,7 @@ export const seal = {
   },
 }
 
-/** Fixed width, so that LevelDB's order is the log's. */
+/** Returns the key of a batch. Keys have a fixed width, so that LevelDB sorts them in log order. */
 export function batchKey(first: Index): string {
   return `e${first.toString(16).padStart(14, '0')}`
 }

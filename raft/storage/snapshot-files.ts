@@ -13,8 +13,8 @@ const SYNC_EVERY = 8 << 20
 type Point = Pick<SnapshotMeta, 'index' | 'term'>
 
 /**
- * The snapshots' bytes: `<index>-<term>.snap`, and what has arrived of one that is being received as
- * `<index>-<term>-<bytes>-<crc>.part`, so that a transfer goes on with exactly the same snapshot or begins anew.
+ * Stores snapshot data in `<index>-<term>.snap`. A partly received snapshot is in
+ * `<index>-<term>-<bytes>-<crc>.part`, so a transfer resumes only for exactly the same snapshot.
  */
 export class SnapshotFiles {
   readonly #disk: Disk
@@ -28,7 +28,7 @@ export class SnapshotFiles {
     this.#guard = guard
   }
 
-  /** What a crash left is removed; a part that is still worth something stays. */
+  /** Removes files left by a crash, except a partial snapshot that can still be resumed. */
   static async tidy(disk: Disk, meta: SnapshotMeta | undefined): Promise<void> {
     const keep = meta && meta.bytes > 0 ? whole(meta) : undefined
     if (keep && (await disk.size(keep)) !== meta?.bytes)
@@ -39,12 +39,14 @@ export class SnapshotFiles {
     }
   }
 
-  /** An image of the own state. */
+  /** Writes a snapshot of the local state. */
   write(at: Point, data: SnapshotSource): Promise<Written> {
     return this.#guard.run(() => writeDurably(this.#disk, whole(at), data))
   }
 
-  /** Adds what is missing to what came before. An error of the sender's leaves the part for the next time. */
+  /**
+   * Receives the missing part of a snapshot. If the sender fails, the partial file is retained for the next attempt.
+   */
   async receive(meta: SnapshotMeta, data: SnapshotBytes): Promise<void> {
     const name = part(meta)
     const had = await this.#guard.run(() => this.#begin(name, meta))
@@ -83,12 +85,15 @@ export class SnapshotFiles {
     }
   }
 
-  /** A received snapshot becomes one of this member's own. */
+  /** Turns a completely received file into a regular snapshot. */
   accept(meta: SnapshotMeta): Promise<void> {
     return this.#guard.run(() => this.#disk.rename(part(meta), whole(meta)))
   }
 
-  /** The bytes from `from` on. All of them are read and checked, or a rotten beginning would be sent again and again. */
+  /**
+   * Yields the bytes starting at `from`. The whole file is read and verified, so that a corrupt snapshot is not
+   * retried forever.
+   */
   async *read(meta: SnapshotMeta, from = 0): SnapshotSource {
     let seen: Written = { bytes: 0, crc32c: 0 }
     const pieces = this.#disk.read(whole(meta))[Symbol.asyncIterator]()
@@ -147,7 +152,7 @@ export class SnapshotFiles {
     if (left === 0 && this.#doomed.delete(name)) await this.#guard.run(() => this.#disk.remove(name))
   }
 
-  /** Removed now, or when nobody holds it any more. */
+  /** Removes a snapshot, as soon as no reader holds it. */
   async remove(at: Point): Promise<void> {
     const name = whole(at)
     if (this.#holds.has(name)) this.#doomed.add(name)

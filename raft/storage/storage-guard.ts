@@ -1,8 +1,8 @@
 import { StoreError } from './store.ts'
 
 /**
- * Lets storage work through until the first error, and never again: after one failed write LevelDB may acknowledge
- * later ones that are lost on reopen.
+ * Rejects all storage work after the first error. After a failed write, LevelDB may acknowledge later writes that are
+ * lost when it reopens.
  */
 export class StorageGuard {
   readonly #where: string

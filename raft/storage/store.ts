@@ -10,10 +10,10 @@ import {
   type Term,
 } from '../core/types.ts'
 
-/** Why storage is not to be trusted or not to be had. */
+/** The reason why a store is unavailable or cannot be trusted. */
 export type StoreErrorCode = 'corrupt' | 'foreign' | 'missing' | 'exists' | 'locked' | 'io' | 'closed'
 
-/** Fatal, always: after one of these nothing that the store says may be trusted, and no write may be tried again. */
+/** A fatal storage error. Afterwards, do not trust the store or retry any write. */
 export class StoreError extends Error {
   readonly code: StoreErrorCode
   constructor(code: StoreErrorCode, message: string, options?: ErrorOptions) {
@@ -23,45 +23,48 @@ export class StoreError extends Error {
   }
 }
 
-/** What to do about data that is not as it was written. */
+/** The advice included in errors about corrupt data. */
 export const REJOIN =
   'Do not repair it: remove this member, delete its data and let it join again under a new id; the others have everything.'
 
-/** The bytes of a snapshot, in pieces. */
+/** The data of a snapshot, in chunks. */
 export type SnapshotSource = AsyncIterable<Uint8Array>
-/** A snapshot's bytes from an offset on: a transfer that broke off goes on where it was. */
+/** Returns the data of a snapshot starting at an offset, so that an interrupted transfer can resume. */
 export type SnapshotBytes = (from: number) => SnapshotSource
-/** What an image of the state stands for. */
+/** The log position and configuration that a snapshot represents. */
 export type SnapshotPoint = Pick<SnapshotMeta, 'index' | 'term' | 'conf'>
 
-/** A snapshot that stays readable. */
+/** A snapshot that stays readable until it is released. */
 export interface HeldSnapshot {
   readonly meta: SnapshotMeta
-  /** What is being read when it is released is read to its end. */
+  /** Reads the data. A read that is in progress continues to its end after a release. */
   readonly read: SnapshotBytes
-  /** May be called again. */
+  /** Releases the snapshot. It is safe to call this more than once. */
   release(): Promise<void>
 }
 
-/** Durable log, hard state and newest snapshot of one member. Writes do not overlap, except those about snapshots' bytes. */
+/**
+ * The durable log, hard state and newest snapshot of one member. Writes do not overlap, except writes of snapshot
+ * data.
+ */
 export interface LogStore extends LogView {
   /**
-   * Entries replace everything from the first one's index on; all of it and `hard` in one atomic write. With `sync`,
-   * durable when resolved. The view shows the entries when resolved, not before.
+   * Writes the entries and `hard` atomically, replacing all entries from the first new index. With `sync`, the write
+   * is durable when the promise resolves. The view shows the entries only after that promise resolves.
    */
   append(entries: readonly Entry[], hard: HardState | undefined, sync: boolean): Promise<void>
-  /** Stores an image of the own state. Ignored when a newer snapshot has been installed meanwhile. */
+  /** Stores a snapshot of the local state. It is ignored if a newer snapshot was installed in the meantime. */
   createSnapshot(at: SnapshotPoint, data: SnapshotSource): Promise<void>
   /**
-   * Stores a snapshot's bytes durably and checks them; nothing else changes before `installSnapshot`. What came before
-   * `data` failed is kept, and the next call for exactly this snapshot asks for the rest.
+   * Stores and verifies the data of a snapshot. Nothing else changes until `installSnapshot`. If `data` fails, the
+   * received part is retained, and the next call for the same snapshot requests only the rest.
    */
   receiveSnapshot(meta: SnapshotMeta, data: SnapshotBytes): Promise<void>
-  /** A received snapshot becomes the log's beginning and all entries go, in one durable write. */
+  /** Replaces the whole log with a received snapshot, in one durable write. */
   installSnapshot(meta: SnapshotMeta, hard: HardState | undefined): Promise<void>
-  /** The bytes of the snapshot that `snapshot()` names. Fails at the end if they are not what was stored. */
+  /** Reads the data of the snapshot that `snapshot()` returns. The stream fails at its end if the data is corrupt. */
   openSnapshot(): SnapshotSource
-  /** The same snapshot, to be read until it is released, whatever newer ones come meanwhile. */
+  /** Keeps the current snapshot readable until it is released, even if newer snapshots are taken. */
   holdSnapshot(): HeldSnapshot
   /** Forgets entries up to `to`, which must be covered by the snapshot. */
   compact(to: Index): Promise<void>
@@ -70,7 +73,10 @@ export interface LogStore extends LogView {
   close(): Promise<void>
 }
 
-/** A founding member starts as if from a snapshot of an empty state, so that later members get the founders with theirs. */
+/**
+ * Returns the initial state of a founding member: a snapshot of an empty state. Members that join later learn the
+ * founders from a snapshot.
+ */
 export function foundation(conf: ConfState): { hard: HardState; snapshot: SnapshotMeta | undefined } {
   if (conf.voters.length === 0) return { hard: { term: 0, vote: 0, commit: 0 }, snapshot: undefined }
   return {
@@ -79,7 +85,7 @@ export function foundation(conf: ConfState): { hard: HardState; snapshot: Snapsh
   }
 }
 
-/** The part of a store that both implementations share: answers about the log, from memory. */
+/** The base of both store implementations. It answers queries about the log from memory. */
 export abstract class BaseStore implements LogView {
   protected tail: LogTail
   protected hard: HardState

@@ -13,7 +13,7 @@ export class Hub {
   readonly #ports = new Map<NodeId, Port>()
   /** False drops the message. */
   filter: (m: Message) => boolean = () => true
-  /** What becomes of a snapshot's bytes on the way. */
+  /** Transforms the data of a snapshot in transit. */
   transfer: (m: SnapshotMessage, data: SnapshotBytes) => SnapshotBytes = (_m, data) => data
   #down = new Set<NodeId>()
 
@@ -35,14 +35,14 @@ export class Hub {
     }
   }
 
-  /** A member that is cut off, in both directions. */
+  /** Disconnects a member in both directions. */
   isolate(id: NodeId): void {
     this.#down.add(id)
   }
   heal(id: NodeId): void {
     this.#down.delete(id)
   }
-  /** The process is gone; what its transport still sends is lost. */
+  /** Removes a member as if its process had died. Messages that it still sends are lost. */
   remove(id: NodeId): void {
     this.#ports.delete(id)
   }

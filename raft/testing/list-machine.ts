@@ -8,7 +8,7 @@ export interface Durable {
   rows: Map<string, Uint8Array>
 }
 
-/** A state machine for tests: the list of all commands, so that a command that ran twice or not at all is seen. */
+/** A state machine for tests. It lists all commands, so that a duplicated or missing command is visible. */
 export class ListMachine implements StateMachine {
   readonly #durable: Durable
   #list: readonly string[]
@@ -21,12 +21,12 @@ export class ListMachine implements StateMachine {
     this.#index = durable.applied
   }
 
-  /** What a restart finds. */
+  /** Returns the state machine as it would be after a crash and restart. */
   crashed(): ListMachine {
     return new ListMachine({ ...this.#durable, rows: new Map(this.#durable.rows) })
   }
 
-  /** The durable part as text, and back: for a process that has to survive. */
+  /** Serializes the durable state, so that it can survive a process restart. */
   dump(): string {
     const { applied, list, rows } = this.#durable
     return JSON.stringify({

@@ -14,10 +14,10 @@ export interface Member {
   readonly failures: Error[]
 }
 
-/** Short times: the clocks of one idle process agree well enough. */
+/** Short timeouts for tests whose members share one idle process. */
 export const fast: Partial<DriverOptions> = { tickMs: 5, heartbeatMs: 15, electionMs: 75, timeoutMs: 8000 }
 
-/** Drivers of one process with their stores and state machines, which survive restarts. */
+/** A set of drivers in one process. Their stores and state machines survive restarts. */
 export class Members {
   readonly hub = new Hub()
   readonly running = new Map<NodeId, Member>()
@@ -29,7 +29,7 @@ export class Members {
     this.#reopen = reopen
   }
 
-  /** Founders of one cluster; all of them voters. */
+  /** Starts a new cluster in which all the given members are voters. */
   async found(ids: readonly NodeId[]): Promise<void> {
     const conf: ConfState = { ...EMPTY_CONF, voters: ids }
     for (const id of ids) await this.start(id, new MemoryStore(conf))
@@ -60,7 +60,7 @@ export class Members {
     return m
   }
 
-  /** The process dies: what was not synced is lost. */
+  /** Simulates a crash of the member. Unsynced data is lost. */
   async kill(id: NodeId): Promise<{ store: LogStore; machine: ListMachine }> {
     const { driver, store, machine } = this.get(id)
     this.hub.remove(id)
@@ -95,7 +95,7 @@ export class Members {
   }
 }
 
-/** Polls for a condition that must come true; the test's time limit is its end. */
+/** Polls until a condition is true. Only the test's time limit ends the wait. */
 export async function until<T>(condition: () => T | undefined | false): Promise<T> {
   for (let waited = 0; ; waited += 2) {
     const value = condition()

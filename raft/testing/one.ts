@@ -28,7 +28,7 @@ export interface OneOptions {
   readonly store?: MemoryStore
 }
 
-/** One core with a disk that always works, driven by hand. */
+/** A single core with a reliable disk, which a test drives step by step. */
 export class One {
   readonly store: MemoryStore
   readonly node: RaftNode

@@ -43,7 +43,7 @@ const LIMITS = {
   applyingBytes: 'maxApplyingBytes',
 } as const satisfies Record<string, keyof RaftConfig>
 
-/** Members and the messages between them, moved by commands. scenarios/README.md explains those. */
+/** A set of members and their messages, driven by the commands in scenarios/README.md. */
 export class Scenario {
   readonly #members = new Map<NodeId, Member>()
   readonly #cut = new Set<NodeId>()
@@ -53,7 +53,7 @@ export class Scenario {
   #config: Partial<RaftConfig> = {}
   #out: string[] = []
 
-  /** What a command answers, line by line. */
+  /** Runs a command and returns its output lines. */
   run(line: string): string[] {
     const words = line.split(/\s+/)
     const quiet = words[0] === 'quietly'
@@ -290,7 +290,7 @@ export class Scenario {
   }
 }
 
-/** Runs a script of prose, commands and what they answer; gives it back with what they really answer. */
+/** Runs a scenario script, and returns it with the actual output of each command. */
 export function replay(script: string): string {
   const scenario = new Scenario()
   const out: string[] = []

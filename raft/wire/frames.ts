@@ -3,11 +3,14 @@ import { writeMessage } from '../core/codec.ts'
 import { crc32c } from '../core/crc32c.ts'
 import { RaftError, type Message } from '../core/types.ts'
 
-/** Frames are [length u32][crc32c u32][payload]. Longer ones are refused before anything is kept of them. */
+/**
+ * The maximum frame size in bytes. A frame is [length u32][crc32c u32][payload]. Longer frames are rejected before
+ * they are buffered.
+ */
 export const MAX_FRAME = 64 << 20
 const HEADER = 8
 
-/** Cuts a byte stream into checked frames. */
+/** Splits a byte stream into frames and verifies their checksums. */
 export class FrameParser {
   readonly #maxFrame: number
   #chunks: Buffer[] = []
@@ -17,7 +20,7 @@ export class FrameParser {
     this.#maxFrame = maxFrame
   }
 
-  /** Whole frames' payloads, sharing memory with the input where they lie in one piece. */
+  /** Yields the payload of each complete frame. A payload within one chunk shares memory with that chunk. */
   *push(chunk: Buffer): Generator<Buffer> {
     this.#chunks.push(chunk)
     this.#bytes += chunk.length
@@ -51,7 +54,7 @@ export class FrameParser {
   }
 }
 
-/** One frame around what `body` writes. */
+/** Returns a frame whose payload is what `body` writes. */
 export function frame(sizeHint: number, body: (w: Writer) => void): Buffer {
   const w = new Writer(sizeHint + HEADER).u32(0).u32(0)
   body(w)
@@ -62,7 +65,7 @@ export function frame(sizeHint: number, body: (w: Writer) => void): Buffer {
   return all
 }
 
-/** A message as a frame. */
+/** Encodes a message as a frame. */
 export function messageFrame(m: Message): Buffer {
   const hint = m.type === 'append' ? m.entries.reduce((n, e) => n + e.data.length + 24, 64) : 128
   return frame(hint, (w) => writeMessage(w, m))

@@ -3,7 +3,7 @@ import { decodeMessage } from '../core/codec.ts'
 import { FrameParser, messageFrame } from './frames.ts'
 import type { Message } from '../core/types.ts'
 
-/** Messages over one authenticated duplex to one member. Who that is, and that it may speak, is the caller's business. */
+/** Exchanges messages with one member over a duplex stream. The caller must authenticate and authorize the peer. */
 export class PeerStream {
   readonly #duplex: Duplex
   readonly #maxQueued: number
@@ -41,7 +41,10 @@ export class PeerStream {
     this.#onClose = f
   }
 
-  /** Best effort: false, and nothing sent, when the stream is closed or the peer does not read. */
+  /**
+   * Sends messages on a best-effort basis. Returns false, and sends nothing, if the stream is closed or the peer is
+   * not reading.
+   */
   send(messages: readonly Message[]): boolean {
     if (this.#closed || this.#duplex.destroyed || this.#duplex.writableLength > this.#maxQueued) return false
     this.#duplex.cork()

@@ -16,7 +16,10 @@ const CHUNK = 256 << 10
 const MAX_SNAPSHOT_FRAME = 1 << 20
 const MAX_ANSWER = 1024
 
-/** Sends a snapshot over a duplex of its own. Resolves when the receiver has stored it; ends the duplex in any case. */
+/**
+ * Sends a snapshot over a dedicated duplex stream. Resolves when the receiver has stored it. The stream is always
+ * ended.
+ */
 export async function writeSnapshot(duplex: Duplex, m: SnapshotMessage, data: SnapshotBytes): Promise<void> {
   const answers = frames(duplex, MAX_ANSWER)
   try {
@@ -74,8 +77,8 @@ function stored({ kind }: Answer): void {
 }
 
 /**
- * Hands an incoming snapshot to a handler and answers the sender. Data flows when the handler asks for it, from the
- * offset it names and as fast as it is taken; a handler that fails or returns before its end has refused it.
+ * Passes an incoming snapshot to a handler, and reports the result to the sender. The handler chooses the starting
+ * offset and the pace. If it fails or returns before the end of the data, the snapshot is rejected.
  */
 export async function receiveSnapshot(
   duplex: Duplex,
