@@ -1,14 +1,14 @@
-import { type Event, holdsResources } from '../../contract/index.ts'
+import { holdsResources } from '../../contract/index.ts'
 import type { KindName } from '../../contract/kinds/index.ts'
 import type { Applied } from '../state/commands.ts'
-import type { WorkloadRow, NodeRow, ResourceRow, State, TaskRow } from '../state/state.ts'
+import type { EventRow, NodeRow, ResourceRow, State, TaskRow, WorkloadRow } from '../state/state.ts'
 
 /** One object's change, with the state to show it from: states share what did not change, so keeping one is cheap. */
 export type Change =
   | (Base & { readonly kind: 'experiment'; readonly row: WorkloadRow; readonly was?: WorkloadRow })
   | (Base & { readonly kind: KindName; readonly row: ResourceRow; readonly was?: ResourceRow })
   | (Base & { readonly kind: 'node'; readonly row: NodeRow })
-  | (Base & { readonly kind: 'event'; readonly event: Event })
+  | (Base & { readonly kind: 'event'; readonly event: EventRow })
 export type ChangeKind = Change['kind']
 
 interface Base {

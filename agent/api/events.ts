@@ -9,6 +9,7 @@ import { withArchived } from './workloads/archive.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency } from './context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from './paging.ts'
 import { mayReadEvent } from './access/redact.ts'
+import { eventView } from './views.ts'
 
 type Query = PageQuery & { consistency: Consistency }
 type SearchQuery = Query & { readonly search?: string | undefined }
@@ -69,7 +70,7 @@ export function createEvents({ cluster }: ServiceDeps): EventService {
       ...(position ? { after: position.after } : {}),
     })
     const next_page_token = next === null ? null : writeToken({ version, after: next })
-    return { items, next_page_token, resource_version: version }
+    return { items: items.map(eventView), next_page_token, resource_version: version }
   }
   return {
     async list(actor, query) {

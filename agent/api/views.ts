@@ -1,4 +1,5 @@
 import {
+  type Event,
   type Experiment,
   holdsResources,
   isolationOf,
@@ -8,13 +9,14 @@ import {
   type Task,
   type Usage,
 } from '../../contract/index.ts'
+import { render } from '../../contract/messages/cluster.ts'
 import type { Cluster, NodeLiveness } from '../cluster/cluster.ts'
 import { withFiles } from '../state/rules/attempts.ts'
 import { deviceFaults } from '../state/rules/devices.ts'
 import { add, nothing } from '../state/rules/capacity.ts'
 import { occupantsOf } from '../state/rules/allocations.ts'
 import { workloadVersion } from '../state/rules/status.ts'
-import type { WorkloadRow, StoredOutput, NodeRow, State, TaskRow } from '../state/state.ts'
+import type { EventRow, NodeRow, State, StoredOutput, TaskRow, WorkloadRow } from '../state/state.ts'
 import { sharingOf } from '../state/visibility.ts'
 import { limitOf } from '../state/workloads.ts'
 import { tasksOf } from './access/authorize.ts'
@@ -114,7 +116,7 @@ export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
     gpus_pooled: [...row.gpus],
     gpus_held: holders.flatMap((task) => task.gpus.map((uuid) => ({ uuid, task: task.id }))),
     tasks: holders.length,
-    state_differs: row.state_differs ?? null,
+    state_differs: row.state_differs ? render(row.state_differs) : null,
     resource_version: row.resource_version,
   }
 }
@@ -144,3 +146,5 @@ export function livenessOf(
   const lost = (state.nodes.get(node)?.unreachable_since ?? null) !== null
   return { liveness: lost ? 'unreachable' : liveness, silent_ms, usage }
 }
+
+export const eventView = (row: EventRow): Event => ({ ...row, message: render(row.text) })

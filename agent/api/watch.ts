@@ -15,7 +15,7 @@ import { bytesOfRow } from '../state/rules/limits.ts'
 import type { WorkloadRow, State, TableName } from '../state/state.ts'
 import type { ServiceDeps } from './context.ts'
 import { type Change, type ChangeKind, changesOf, keyOf } from './changes.ts'
-import { experimentView, livenessOf, nodeView } from './views.ts'
+import { eventView, experimentView, livenessOf, nodeView } from './views.ts'
 import { authorize, mayRead } from './access/authorize.ts'
 import { teamsOf } from './access/actors.ts'
 import { liveSeenBy, mayReadEvent, nodeSeenBy } from './access/redact.ts'
@@ -383,7 +383,7 @@ function moved(before: State, after: State): string[] {
 }
 
 function eventOf(cluster: Cluster, actor: Actor, change: Change): WatchEvent {
-  if (change.kind === 'event') return { kind: 'event', type: 'ADDED', object: change.event }
+  if (change.kind === 'event') return { kind: 'event', type: 'ADDED', object: eventView(change.event) }
   const { type, state, index } = change
   if (change.kind === 'experiment')
     return { kind: 'experiment', type, object: withVersion(sharedSummary(state, change.row), type, index) }

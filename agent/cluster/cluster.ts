@@ -1,10 +1,10 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Readable } from 'node:stream'
-import type { Actor, AuditRecord, Event, Liveness, Usage } from '../../contract/index.ts'
+import type { Actor, StoredAuditRecord, Liveness, Usage } from '../../contract/index.ts'
 import type { Archive } from '../store/archive.ts'
 import type { AuditPage, AuditRead } from './audit/read.ts'
 import type { Applied, Command, ResultOf } from '../state/commands.ts'
-import type { State } from '../state/state.ts'
+import type { EventRow, State } from '../state/state.ts'
 
 /** The cluster as services, the planner and the node see it: one log, one state, the other agents. */
 export interface Cluster {
@@ -26,11 +26,11 @@ export interface Cluster {
   onApplied(listener: (applied: Applied) => void): () => void
   status(): ClusterStatus
   onStatus(listener: (status: ClusterStatus) => void): () => void
-  events(query: EventQuery): Promise<{ items: Event[]; next: string | null }>
+  events(query: EventQuery): Promise<{ items: EventRow[]; next: string | null }>
   /** A page of the audit log, newest first. */
   audit(read: AuditRead): Promise<AuditPage>
   /** The records after one, oldest first, up to the newest there is now. */
-  auditAfter(seq: number): AsyncIterable<AuditRecord>
+  auditAfter(seq: number): AsyncIterable<StoredAuditRecord>
   readonly peers: Peers
 }
 
@@ -49,7 +49,7 @@ export interface ClusterStatus {
 
 export interface EventQuery {
   /** Only events of this object; of an experiment: of its tasks too. */
-  readonly subject?: { readonly kind: Event['subject']['kind']; readonly id: string }
+  readonly subject?: { readonly kind: EventRow['subject']['kind']; readonly id: string }
   /** Event id to go on after. */
   readonly after?: string
   readonly limit: number

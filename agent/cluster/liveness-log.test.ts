@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { render } from '../../contract/messages/cluster.ts'
 import { World } from '../api/testing/world.ts'
 import { LivenessLog } from './liveness-log.ts'
 
@@ -24,7 +25,7 @@ async function after(ms: number): Promise<void> {
 const told = () =>
   world.log.events
     .filter(({ code }) => /leader_changed|unreachable|returned/.test(code))
-    .map(({ message }) => message)
+    .map(({ text }) => render(text))
 const since = (node: string) => world.cluster.state().nodes.get(node)?.unreachable_since
 
 it('a node that falls silent and returns is told of once each, a flapping one at most once a minute', async () => {

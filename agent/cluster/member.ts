@@ -1,10 +1,4 @@
-import {
-  type Actor,
-  type AuditRecord,
-  type Event,
-  formatDuration,
-  ProblemError,
-} from '../../contract/index.ts'
+import { type Actor, type StoredAuditRecord, formatDuration, ProblemError } from '../../contract/index.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import { NONE, type RaftDriver, RaftError, type Status } from '../../raft/index.ts'
 import type { Archive } from '../store/archive.ts'
@@ -15,7 +9,7 @@ import type { Applied, Command, ResultOf } from '../state/commands.ts'
 import { Freshness } from './freshness.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { type ClusterStateMachine, encodeEntry, readAnswer } from './state-machine.ts'
-import type { State } from '../state/state.ts'
+import type { EventRow, State } from '../state/state.ts'
 
 const proposeTimeoutMs = 10_000
 const barrierTimeoutMs = 5_000
@@ -148,7 +142,7 @@ export class Member implements Cluster {
     return this.#machine.audit(read)
   }
 
-  auditAfter(seq: number): AsyncIterable<AuditRecord> {
+  auditAfter(seq: number): AsyncIterable<StoredAuditRecord> {
     return this.#machine.auditAfter(seq)
   }
 
@@ -157,7 +151,7 @@ export class Member implements Cluster {
     after,
     limit,
     order,
-  }: EventQuery): Promise<{ items: Event[]; next: string | null }> {
+  }: EventQuery): Promise<{ items: EventRow[]; next: string | null }> {
     const items = await this.#machine.events({
       limit: limit + 1,
       newest: order === 'newest',

@@ -3,6 +3,8 @@ import { json } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
 import { ProblemError } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import type { Cluster } from './cluster.ts'
 import { period } from '../time-scale.ts'
 
@@ -110,17 +112,15 @@ export class ReplicaCheck {
 
   async #judge({ right, wrong, undecided }: Verdict): Promise<void> {
     const { cluster, log } = this.#options
-    for (const node of right)
-      await this.#note(node, false, 'its copy of the state is as the others are again')
+    for (const node of right) await this.#note(node, false, message('replica.equal'))
     if (!wrong.length) return
     if (undecided) {
       log.error({ right, wrong }, 'replicas differ, and no majority says which is right')
-      const message = 'it differs from the leader’s, and no majority says which is right'
-      for (const node of wrong) await this.#note(node, true, message)
+      for (const node of wrong) await this.#note(node, true, message('replica.undecided'))
       return
     }
     log.error({ right, wrong }, 'replicas differ from the majority and make their state anew')
-    for (const node of wrong) await this.#note(node, true, 'it differs from the majority’s and is made anew')
+    for (const node of wrong) await this.#note(node, true, message('replica.rebuilding'))
     const self = cluster.self.node
     // The new leader will find it in its turn.
     if (wrong.includes(self) && (await this.#options.handOver(right))) return
@@ -128,11 +128,11 @@ export class ReplicaCheck {
   }
 
   /** Said once, when it changes. */
-  async #note(node: string, differs: boolean, message: string): Promise<void> {
+  async #note(node: string, differs: boolean, text: Message): Promise<void> {
     const { cluster } = this.#options
     const row = cluster.state().nodes.get(node)
     if (!row || differs === Boolean(row.state_differs)) return
-    await cluster.propose({ type: 'node.replica', node, differs, message }, system)
+    await cluster.propose({ type: 'node.replica', node, differs, text }, system)
   }
 
   async #order(node: string, right: readonly string[]): Promise<void> {

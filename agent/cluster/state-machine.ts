@@ -1,4 +1,4 @@
-import { type AuditRecord, type Event, type Problem, ProblemError } from '../../contract/index.ts'
+import { type StoredAuditRecord, type Problem, ProblemError } from '../../contract/index.ts'
 import type { Applied as RaftApplied, SessionRow, StateMachine } from '../../raft/index.ts'
 import { EventSweep } from '../store/event-sweep.ts'
 import { type EventRead, eventsFrom } from '../store/event-table.ts'
@@ -12,7 +12,7 @@ import type { Applied, Entry } from '../state/commands.ts'
 import { DigestHistory } from './digests.ts'
 import { type History, imageLines, readImage, Tables } from '../store/snapshot.ts'
 import { oldestKept } from '../state/rules/event-days.ts'
-import type { Archived, State } from '../state/state.ts'
+import type { Archived, EventRow, State } from '../state/state.ts'
 import { type ArchiveChange, tableNames } from '../state/transaction.ts'
 
 /** What `apply` answers, as it travels from the log to whoever proposed. */
@@ -31,7 +31,7 @@ export class ClusterStateMachine implements StateMachine {
   /** Events LevelDB may not have yet; only the driver flushes, since its session rows belong in the same batch. */
   #unwritten: readonly StoredEvent[] = []
   /** Likewise, without gaps. */
-  #unwrittenAudit: readonly AuditRecord[] = []
+  #unwrittenAudit: readonly StoredAuditRecord[] = []
   readonly #archive: NewestArchive
   readonly #sweep: EventSweep
   #flushing: Promise<void> = Promise.resolve()
@@ -122,7 +122,7 @@ export class ClusterStateMachine implements StateMachine {
   }
 
   /** None that are kept no longer: a page that would go on among them is the last one, or goes on with the oldest. */
-  async events(query: EventRead): Promise<Event[]> {
+  async events(query: EventRead): Promise<EventRow[]> {
     const unwritten = this.#unwritten
     const written = await this.#db.events.find(query, this.#oldestEvent)
     return withUnwritten(written, unwritten, query)
@@ -135,7 +135,7 @@ export class ClusterStateMachine implements StateMachine {
   }
 
   /** The audit log from after a record to the newest of now, oldest first. */
-  auditAfter(seq: number): AsyncIterable<AuditRecord> {
+  auditAfter(seq: number): AsyncIterable<StoredAuditRecord> {
     const newest = this.#state.auditHead.get(theHead)?.seq ?? 0
     return auditAfter(this.#db, this.#unwrittenAudit, seq, newest)
   }
@@ -163,7 +163,7 @@ export class ClusterStateMachine implements StateMachine {
     await this.#db.clear()
     const tables = new Tables()
     let events: StoredEvent[] = []
-    let audit: AuditRecord[] = []
+    let audit: StoredAuditRecord[] = []
     let archived: ArchiveChange[] = []
     let lines = 0
     // Applied stays 0 until the last batch, so a crash half-way leaves a database that is restored again.
@@ -220,7 +220,7 @@ async function* closing(
 
 async function* historyOf(
   events: AsyncIterable<StoredEvent>,
-  records: AsyncIterable<AuditRecord>,
+  records: AsyncIterable<StoredAuditRecord>,
   archive: AsyncIterable<Archived>,
 ): AsyncGenerator<History> {
   yield* events
@@ -244,10 +244,10 @@ async function* eventsBetween(
 
 /** Events still on their way to LevelDB belong to the answer: whoever was acknowledged must see them. */
 function withUnwritten(
-  written: readonly Event[],
+  written: readonly EventRow[],
   unwritten: readonly StoredEvent[],
   query: EventRead,
-): Event[] {
+): EventRow[] {
   const known = new Set(written.map((event) => event.id))
   const more = unwritten
     .filter(
@@ -264,7 +264,7 @@ function withUnwritten(
 }
 
 /** The experiment an event is shown under: its own, or its task's. */
-function workloadOf(event: Event, before: State, after: State): string | undefined {
+function workloadOf(event: EventRow, before: State, after: State): string | undefined {
   if (event.subject.kind !== 'task') return undefined
   return (after.tasks.get(event.subject.id) ?? before.tasks.get(event.subject.id))?.workload
 }

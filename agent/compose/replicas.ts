@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import { message } from '../../contract/messages/cluster.ts'
 import type { RaftDriver } from '../../raft/index.ts'
 import type { Member } from '../cluster/member.ts'
 import { fetchImage, serveImage } from '../cluster/rebuild.ts'
@@ -40,11 +41,11 @@ async function giveLeadership(raft: RaftDriver, nodes: readonly string[]): Promi
 }
 
 async function tellOfDamage(cluster: Member, damage: string, log: Logger): Promise<void> {
-  const message = `its state was damaged on disk and was made again from its log: ${damage}`
+  const text = message('replica.repaired', { cause: damage })
   const { node } = cluster.self
   await cluster
     .propose(
-      { type: 'node.replica', node, differs: false, message },
+      { type: 'node.replica', node, differs: false, text },
       { kind: 'node', node },
       { timeoutMs: 60_000 },
     )

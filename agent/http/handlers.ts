@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream'
 import type { FastifyRequest } from 'fastify'
 import type { LogLine, queueRoutes, shellRoutes, upgradeRoutes } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
 import type { Services } from '../api/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import type { FileReply } from './files.ts'
@@ -213,7 +214,7 @@ function upgradeHandlers({ upgrade }: Services): Pick<Handlers, UpgradeRoute> {
 const backupTaken = {
   action: 'cluster.backup',
   object: { kind: 'cluster', id: null },
-  message: 'took a backup of the whole state',
+  text: message('audit.backup'),
 }
 
 const pemFile = (pem: string) => textFile('submarine-ca.pem', 'application/x-pem-file', pem)

@@ -1,6 +1,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ProblemError, holdsResources } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
 import {
   DiskStore,
   isVoter,
@@ -208,7 +209,6 @@ async function carryOut({ folder, machine, end, row }: Survivor, plan: RecoveryP
   const cluster = { id: newClusterId(), name: row.name }
   const authority = await authorityOf(folder, row)
   const at = { cluster: cluster.id, index: end.index + indexGap, term: end.term + 1 }
-  const message = `the cluster was founded anew from ${identity.name}, at entry ${end.index}: the majority was lost`
   const { name } = identity
   const { address } = plan
   const group = regroup(machine.state, at.index, now, {
@@ -216,8 +216,7 @@ async function carryOut({ folder, machine, end, row }: Survivor, plan: RecoveryP
     node: { name, address },
     survivor: identity.node,
     keepTokens: true,
-    event: { code: 'cluster.recovered', message },
-    lost: `it was lost with the majority of the cluster`,
+    event: { code: 'cluster.recovered', text: message('cluster.recovered', { name, index: end.index }) },
   })
   const { member, node } = group
   const made = await beginSwap(data)

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { message } from '../../contract/messages/cluster.ts'
 import { recall } from '../state/rules/archive.ts'
 import type { Archived, StoredOutput } from '../state/state.ts'
 import { type Replica, cluster, hour } from '../cluster/testing/replica.ts'
@@ -12,8 +13,7 @@ const group: NewGroup = {
   node: { name: 'host-1', address: 'h1:7460' },
   survivor: 'node-1',
   keepTokens: true,
-  event: { code: 'cluster.recovered', message: 'founded anew' },
-  lost: 'it was lost',
+  event: { code: 'cluster.recovered', text: message('cluster.recovered', { name: 'host-1', index: 9 }) },
 }
 const recovered = ({ state }: Replica) => regroup(state, 1000, at, group)
 

@@ -1,4 +1,6 @@
-import { holdsResources, isFinal, type Reason } from '../../contract/index.ts'
+import { type EventCode, holdsResources, isFinal, type Reason } from '../../contract/index.ts'
+import { message, render } from '../../contract/messages/cluster.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import { archiveOf, theArchive } from '../state/rules/archive.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { failGang, taskEvent } from '../state/rules/status.ts'
@@ -28,9 +30,7 @@ export interface NewGroup {
   readonly survivor?: string
   /** Sign-ins of the old cluster go on. */
   readonly keepTokens: boolean
-  readonly event: { readonly code: string; readonly message: string }
-  /** Why tasks that ran elsewhere are counted as failed. */
-  readonly lost: string
+  readonly event: { readonly code: EventCode; readonly text: Message }
 }
 
 export interface Regrouped {
@@ -54,7 +54,7 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   // Who trusts an older authority goes on to follow, unless this one has nothing to do with it.
   const links = ca_links && row.ca === group.cluster.ca ? { ca_links } : {}
   tx.put('cluster', theCluster, { ...kept, ...links, ...group.cluster, next_member: member + 1 })
-  tx.event(group.event.code, { kind: 'cluster', id: group.cluster.id }, group.event.message)
+  tx.event(group.event.code, { kind: 'cluster', id: group.cluster.id }, group.event.text)
   for (const key of tx.state.joinTokens.keys()) tx.delete('joinTokens', key)
   if (!group.keepTokens) for (const key of tx.state.tokens.keys()) tx.delete('tokens', key)
   const lostNodes = replaceNodes(tx, group, member, node)
@@ -82,7 +82,7 @@ function replaceNodes(tx: Transaction, group: NewGroup, member: number, id: stri
     tx.event(
       'node.lost',
       { kind: 'node', id: row.id },
-      `node ${row.name} is no longer a member: ${group.lost}`,
+      message('node.lost', { name: row.name, cause: group.event.text }),
     )
   const { name, address } = group.node
   tx.put('nodes', id, {
@@ -96,7 +96,7 @@ function replaceNodes(tx: Transaction, group: NewGroup, member: number, id: stri
     gpus: old?.gpus ?? [],
     ...(old?.labels ? { labels: old.labels } : {}),
   })
-  tx.event('node.joined', { kind: 'node', id }, `node ${name} is the first member, as ${id}`)
+  tx.event('node.joined', { kind: 'node', id }, message('node.joined', { name, id }))
   return lost.map((row) => row.name)
 }
 
@@ -173,12 +173,12 @@ function keepArchive(tx: Transaction, here: Here): void {
 }
 
 /** What ran on a lost host, and what waits for code that was only there, will never end by itself. */
-function failLost(tx: Transaction, { lost }: NewGroup, node: string): string[] {
+function failLost(tx: Transaction, { event }: NewGroup, node: string): string[] {
   const failed: string[] = []
   for (const { id } of tx.state.tasks.values()) {
     // Failing one of a gang may have ended others.
     const task = tx.getOrThrow('tasks', id, 'task')
-    const reason = isFinal(task.state) ? undefined : reasonToFail(tx, task, node, lost)
+    const reason = isFinal(task.state) ? undefined : reasonToFail(tx, task, node, render(event.text))
     if (!reason) continue
     tx.put('tasks', id, { ...task, state: 'Failed', reason, token_sha256: null, finished_at: tx.at })
     taskEvent(tx, task, 'Failed', reason)

@@ -1,3 +1,4 @@
+import { message } from '../../contract/messages/cluster.ts'
 import { addressesOf, defaultName } from '../address.ts'
 import { checkUnused, initFolder } from '../store/identity/data-folder.ts'
 import { theCluster } from '../state/state.ts'
@@ -55,13 +56,11 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
     ? await newAuthority(cluster.name)
     : { ca: { cert: old?.ca ?? '', key: caKey }, clusterKey }
   const index = header.index + indexGap
-  const lost = `the cluster was restored from a backup of ${header.taken_at}`
   const group = regroup(state, index, now.toISOString(), {
     cluster: { ...cluster, ca: authority.ca.cert, ...sealedBy(authority, cluster.id) },
     node: { name, address },
     keepTokens: !newCluster,
-    event: { code: 'cluster.restored', message: lost },
-    lost,
+    event: { code: 'cluster.restored', text: message('cluster.restored', { at: header.taken_at }) },
   })
   const { member, node } = group
   await initFolder(data, {

@@ -1,6 +1,5 @@
 import {
   type Actor,
-  type Event,
   type ExperimentPatch,
   type Inventory,
   type ProblemCode,
@@ -12,6 +11,7 @@ import {
   type WorkloadKind,
   type WorkloadSpec,
 } from '../../contract/index.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import type { Origin } from './audit/origin.ts'
 import type { AttemptCommand } from './commands/attempt.ts'
 import type { AuthorityCommand } from './commands/ca.ts'
@@ -26,7 +26,7 @@ import type { UserCommand } from './commands/users.ts'
 import type { PolicyCommand } from './commands/policy.ts'
 import type { Idempotency, ResourceCommand } from './commands/resources.ts'
 import type { UpgradeCommand } from './commands/upgrade.ts'
-import type { Archived, StoredOutput, TableName } from './state.ts'
+import type { Archived, EventRow, StoredOutput, TableName } from './state.ts'
 
 /**
  * Every change to the replicated state. Time, ids and digests travel inside the command, so every member applies it
@@ -56,7 +56,7 @@ export type Command =
       gpus: readonly string[]
     }
   /** Its copy of the state was compared with the others': what is wrong with it, or that nothing is any more. */
-  | { type: 'node.replica'; node: string; differs: boolean; message: string }
+  | { type: 'node.replica'; node: string; differs: boolean; text: Message }
   /** `force`: although it runs tasks, or holds the only copy of something. */
   | { type: 'node.remove'; node: string; force: boolean }
   /** The leader tells that a node fell silent, so many ms ago, or is heard again. */
@@ -176,7 +176,7 @@ export interface Applied {
   readonly index: number
   /** Keys of changed rows by table; a key missing from the new state was deleted. */
   readonly changed: ReadonlyMap<TableName, ReadonlySet<string>>
-  readonly events: readonly Event[]
+  readonly events: readonly EventRow[]
   /** Workloads whose rows only went to the archive, or came from it. */
   readonly archived?: ReadonlySet<string>
   /** The whole state was replaced by a snapshot: watchers must start over. */

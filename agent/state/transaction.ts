@@ -1,9 +1,10 @@
 import { Map as ImmutableMap } from 'immutable'
-import { type Event, ProblemError, type Reason } from '../../contract/index.ts'
+import { type Event, type EventCode, ProblemError, type Reason } from '../../contract/index.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import { resourceRefs, workloadRefs } from './references.ts'
 import { updateAllocations, updateNominations } from './rules/allocations.ts'
 import { updateTotals } from './rules/limits.ts'
-import type { Archived, Rows, State, TableName } from './state.ts'
+import type { Archived, EventRow, Rows, State, TableName } from './state.ts'
 
 export const tableNames = [
   'cluster',
@@ -49,7 +50,7 @@ type Row<T extends TableName> = Omit<Rows[T], 'resource_version'>
 export interface Changes {
   readonly state: State
   readonly changed: Map<TableName, Set<string>>
-  readonly events: Event[]
+  readonly events: EventRow[]
   /** By workload. */
   readonly archived: ReadonlyMap<string, ArchiveChange>
 }
@@ -68,7 +69,7 @@ export class Transaction {
   readonly actor: string
   #state: State
   readonly #changed = new Map<TableName, Set<string>>()
-  readonly #events: Event[] = []
+  readonly #events: EventRow[] = []
   readonly #archived = new Map<string, ArchiveChange>()
 
   constructor(state: State, index: number, at: string, actor: string) {
@@ -78,11 +79,11 @@ export class Transaction {
     this.actor = actor
   }
 
-  /** Who asked, in a sentence for people. */
+  /** The name of the user, task or node that proposed the command, or `system`. */
   get who(): string {
     const [kind, name = ''] = this.actor.split(/:(.*)/, 2)
     if (kind === 'node') return this.get('nodes', name)?.name ?? name
-    return kind === 'user' || kind === 'task' ? name : 'the cluster'
+    return kind === 'user' || kind === 'task' ? name : 'system'
   }
 
   get state(): State {
@@ -118,9 +119,10 @@ export class Transaction {
     this.#replace(table, (rows) => rows.delete(key), key)
   }
 
-  event(code: string, subject: Event['subject'], message: string, reason: Reason | null = null): void {
+  /** Records an event. `text` comes from `message()`: the state never contains a rendered sentence. */
+  event(code: EventCode, subject: Event['subject'], text: Message, reason: Reason | null = null): void {
     const id = `${String(this.index).padStart(14, '0')}.${String(this.#events.length).padStart(3, '0')}`
-    this.#events.push({ id, at: this.at, code, subject, message, reason, actor: this.actor })
+    this.#events.push({ id, at: this.at, code, subject, text, reason, actor: this.actor })
   }
 
   end(): Changes {

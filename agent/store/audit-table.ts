@@ -1,4 +1,4 @@
-import type { AuditRecord } from '../../contract/index.ts'
+import type { StoredAuditRecord } from '../../contract/index.ts'
 import { actorOf, type AuditRead, nameOf } from '../cluster/audit/read.ts'
 
 /** Keys of the audit log in the state database: records by number, and their numbers by actor and by object. */
@@ -11,7 +11,7 @@ const byObject = (object: string) => `b!${safe(object)}!`
 export const auditKey = (seq: number): string => `a!${numbered(seq)}`
 
 /** Keys under which a record is found again. */
-export function auditIndexKeys(record: AuditRecord): string[] {
+export function auditIndexKeys(record: StoredAuditRecord): string[] {
   return [byActor(record.actor) + numbered(record.seq), byObject(nameOf(record)) + numbered(record.seq)]
 }
 

@@ -1,10 +1,10 @@
 import type { Level } from 'level'
-import type { Event } from '../../contract/index.ts'
 import { decode, encode, keyOnly } from './checked.ts'
+import type { EventRow } from '../state/state.ts'
 
 /** An event with the experiment it is shown under, if any. */
 export interface StoredEvent {
-  readonly event: Event
+  readonly event: EventRow
   readonly workload?: string | undefined
 }
 
@@ -36,7 +36,7 @@ export class EventTable {
   }
 
   /** Events after the cursor, oldest or newest first, of one subject or all; none that are older than `oldest`. */
-  async find({ subject, after, limit, newest }: EventRead, oldest: string): Promise<Event[]> {
+  async find({ subject, after, limit, newest }: EventRead, oldest: string): Promise<EventRow[]> {
     const prefix = subject ? found(subject) : records
     const from = !newest && after && after > oldest ? after : oldest
     const to = newest && after ? after : '\uffff'

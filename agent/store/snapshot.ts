@@ -1,11 +1,11 @@
 import { Map as ImmutableMap } from 'immutable'
 import type { Archived, State, TableName } from '../state/state.ts'
 import { emptyState, tableNames } from '../state/transaction.ts'
-import type { AuditRecord } from '../../contract/index.ts'
+import type { StoredAuditRecord } from '../../contract/index.ts'
 import type { StoredEvent } from './event-table.ts'
 
 export interface StoredAudit {
-  readonly audit: AuditRecord
+  readonly audit: StoredAuditRecord
 }
 
 export interface StoredArchived {

@@ -3,9 +3,9 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Event } from '../../contract/index.ts'
 import { eventsFrom } from './event-table.ts'
 import { StateDb } from './state-db.ts'
+import type { EventRow } from '../state/state.ts'
 
 /** MiB of this process's address space that are files of the folder. */
 async function mapped(dir: string): Promise<number> {
@@ -19,14 +19,18 @@ test('a long history that was read whole does not stay in memory', { timeout: 12
   const db = await StateDb.open(dir)
   onTestFinished(() => db.close().then(() => rm(dir, { recursive: true })))
   // 160 MiB that cannot be compressed.
-  const [count, message] = [2560, randomBytes(48 << 10).toString('base64')]
+  const [count, key] = [2560, randomBytes(48 << 10).toString('base64')]
   for (let applied = 1; applied <= count; applied++) {
-    const event = { id: eventsFrom(applied), subject: { kind: 'node', id: 'node-1' }, message } as Event
+    const event = {
+      id: eventsFrom(applied),
+      subject: { kind: 'node', id: 'node-1' },
+      text: { key },
+    } as EventRow
     await db.write({ applied, staged: db.takeStaged(), events: [{ event }], sessions: [], sync: false })
   }
   let read = 0
   for await (const { event } of db.events.between('', eventsFrom(count + 1)))
-    if (event.message === message) read++
+    if (event.text.key === key) read++
   expect(read).toBe(count)
   // Tables are larger until they are compacted.
   await expect.poll(() => mapped(dir), { timeout: 30_000 }).toBeLessThan(100)

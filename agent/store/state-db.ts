@@ -1,7 +1,7 @@
 import { Level } from 'level'
 import { readdir } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
-import type { AuditRecord } from '../../contract/index.ts'
+import type { StoredAuditRecord } from '../../contract/index.ts'
 import { findLevelDamage } from '../../raft/index.ts'
 import { Tables } from './snapshot.ts'
 import type { AuditRead } from '../cluster/audit/read.ts'
@@ -18,7 +18,7 @@ export interface Flush {
   readonly applied: number
   readonly staged: Staged
   readonly events: readonly StoredEvent[]
-  readonly audit?: readonly AuditRecord[]
+  readonly audit?: readonly StoredAuditRecord[]
   /** Into the archive, or out of it. */
   readonly archived?: Iterable<ArchiveChange>
   readonly sessions: readonly { readonly key: string; readonly value: Uint8Array | undefined }[]
@@ -152,25 +152,25 @@ export class StateDb {
   }
 
   /** Records of the audit log before one, newest first, as far as an index can tell which are meant. */
-  async *auditBefore(before: number, read: AuditRead): AsyncGenerator<AuditRecord> {
+  async *auditBefore(before: number, read: AuditRead): AsyncGenerator<StoredAuditRecord> {
     const index = auditIndexOf(read)
     if (index === undefined) {
       const range = { gt: 'a!', lt: auditKey(before), reverse: true }
-      for await (const [key, value] of this.#db.iterator(range)) yield decode(key, value) as AuditRecord
+      for await (const [key, value] of this.#db.iterator(range)) yield decode(key, value) as StoredAuditRecord
       return
     }
     const range = { gt: index, lt: index + numbered(before), reverse: true }
     for await (const key of this.#db.keys(range)) {
       const name = auditKey(seqOf(key))
       const value = await this.#db.get(name)
-      if (value) yield decode(name, value) as AuditRecord
+      if (value) yield decode(name, value) as StoredAuditRecord
     }
   }
 
   /** Records of the audit log after one and up to another, in order. */
-  async *auditAfter(after: number, upTo: number): AsyncGenerator<AuditRecord> {
+  async *auditAfter(after: number, upTo: number): AsyncGenerator<StoredAuditRecord> {
     const range = { gt: auditKey(after), lte: auditKey(upTo) }
-    for await (const [key, value] of this.#db.iterator(range)) yield decode(key, value) as AuditRecord
+    for await (const [key, value] of this.#db.iterator(range)) yield decode(key, value) as StoredAuditRecord
   }
 
   clear(): Promise<void> {

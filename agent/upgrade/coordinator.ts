@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import { message } from '../../contract/messages/cluster.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { upgradeOf, waitingOf } from '../state/rules/upgrade.ts'
 import type { NodeRow, State, UpgradeRow } from '../state/state.ts'
@@ -71,6 +72,5 @@ export function upgradeController(cluster: View, log: Pick<Logger, 'info'>): Con
 }
 
 function removedNode({ version }: UpgradeRow, node: string): Command {
-  const message = 'it was removed from the cluster'
-  return { type: 'upgrade.failed', node, version, message }
+  return { type: 'upgrade.failed', node, version, message: message('upgrade.node_removed') }
 }

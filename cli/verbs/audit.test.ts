@@ -28,6 +28,7 @@ function chain(length: number): AuditRecord[] {
       decision: 'allowed' as const,
       code: null,
       message: null,
+      text: null,
       before: null,
       after: null,
       count: 1,

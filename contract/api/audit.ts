@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { line, Sha256, Time } from '../grammar/text.ts'
+import { MessageSchema } from './reason.ts'
 
 const decisions = ['allowed', 'refused'] as const
 
@@ -17,23 +18,26 @@ export const AuditRecord = z
     object: z.object({ kind: z.string(), id: z.string().nullable() }),
     decision: z.enum(decisions),
     code: z.string().nullable().describe('Why it was refused.'),
-    message: z.string().nullable(),
+    message: z.string().nullable().describe('The English rendering of `text`. It is not part of the digest.'),
+    text: MessageSchema.nullable().describe('What happened, as a key and arguments.'),
     before: Sha256.nullable().describe('Digest of the object as it was; null when there was none.'),
     after: Sha256.nullable().describe('Digest of the object as it became; null when there is none any more.'),
     count: z.int().min(1).describe('So many alike, counted as one.'),
     previous: Sha256.describe('Digest of the record before; zeros for the first.'),
-    sha256: Sha256.describe('Digest of all the other fields.'),
+    sha256: Sha256.describe('Digest of all other fields except `message`.'),
   })
   .meta({ id: 'AuditRecord' })
 export type AuditRecord = z.infer<typeof AuditRecord>
+/** An audit record as it is stored and hashed. */
+export type StoredAuditRecord = Omit<AuditRecord, 'message'>
 
 /** What stands before the first record. */
 export const auditOrigin = '0'.repeat(64)
 
 /** What a record's digest is made of: its fields in this order, as JSON. */
-export function auditText(record: Omit<AuditRecord, 'sha256'>): string {
+export function auditText(record: Omit<StoredAuditRecord, 'sha256'>): string {
   const { seq, at, index, actor, token, address, request, action, object } = record
-  const { decision, code, message, before, after, count, previous } = record
+  const { decision, code, text, before, after, count, previous } = record
   return JSON.stringify([
     seq,
     at,
@@ -47,7 +51,8 @@ export function auditText(record: Omit<AuditRecord, 'sha256'>): string {
     object.id,
     decision,
     code,
-    message,
+    text?.key ?? null,
+    text?.args ?? null,
     before,
     after,
     count,
@@ -57,7 +62,7 @@ export function auditText(record: Omit<AuditRecord, 'sha256'>): string {
 
 /** What is wrong with a record that should follow another; undefined: nothing. `sha256` makes a digest in hex. */
 export function chainFault(
-  record: AuditRecord,
+  record: StoredAuditRecord,
   before: Pick<AuditRecord, 'seq' | 'sha256'> | undefined,
   sha256: (text: string) => string,
 ): string | undefined {

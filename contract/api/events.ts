@@ -1,4 +1,7 @@
-interface EventCode {
+import type { WorkloadKind } from '../workload/states.ts'
+import type { KindName } from '../kinds/index.ts'
+
+interface EventType {
   /** The kind of its subject. */
   readonly subject: string
   readonly meaning: string
@@ -127,14 +130,22 @@ export const eventCodes = {
   'task.idle': { subject: 'task', meaning: 'It does nothing: its GPUs idle or, without GPUs, its cores.' },
   'task.troubled': { subject: 'task', meaning: 'It runs, but something that it was given begins to fail; the reason says what.' },
   'task.lost': { subject: 'task', meaning: 'Its attempt was given up together with its node.' },
-} as const satisfies Record<string, EventCode> // prettier-ignore
+} as const satisfies Record<string, EventType> // prettier-ignore
+
+type ListedCode = keyof typeof eventCodes
+/** What can happen to a workload. Every kind of workload has the events that are listed for experiments. */
+export type WorkloadEvent<Code = ListedCode> = Code extends `experiment.${infer Name}` ? Name : never
+export type EventCode =
+  | ListedCode
+  | `${KindName}.${'created' | 'updated' | 'shared' | 'deleted'}`
+  | `${WorkloadKind}.${WorkloadEvent}`
 
 /** So many days long; longer where the cluster was off meanwhile. */
 export const eventsKeptDays = 90
 
 /** docs/events.md. */
 export function eventsPage(): string {
-  const entries = Object.entries<EventCode>(eventCodes)
+  const entries = Object.entries<EventType>(eventCodes)
   const rows = entries.map(([code, { subject, meaning }]) => [`\`${code}\``, subject, meaning])
   const all = [['Code', 'About', 'What happened'], ...rows]
   const widths = [0, 1, 2].map((column) => Math.max(...all.map((cells) => cells[column]?.length ?? 0)))

@@ -5,7 +5,7 @@ import { Allocated, Liveness, Node, RuntimeName, Usage } from '../cluster/nodes.
 import { Resources } from '../grammar/resources.ts'
 import { Sharing } from './sharing.ts'
 import { roles } from './permission.ts'
-import { Reason } from './reason.ts'
+import { MessageSchema, Reason } from './reason.ts'
 import { seconds } from '../workload/scheduling-input.ts'
 import { ExperimentSpec } from '../workload/spec.ts'
 import { runStates, workloadKinds } from '../workload/states.ts'
@@ -311,7 +311,8 @@ export const Event = z
       ]),
       id: z.string(),
     }),
-    message: z.string(),
+    message: z.string().describe('In English.'),
+    text: MessageSchema.optional(),
     reason: Reason.nullable(),
     actor: z.string(),
   })

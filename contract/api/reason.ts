@@ -1,5 +1,13 @@
 import { z } from 'zod'
+import type { Message } from '../messages/catalog.ts'
 
-/** Why something is in the state it is in: a stable code and a sentence. */
-export const Reason = z.object({ code: z.string(), message: z.string() }).meta({ id: 'Reason' })
+/** A sentence as a key and arguments, from which a client can render it in another language. */
+export const MessageSchema = z
+  .object({ key: z.string(), args: z.record(z.string(), z.unknown()).optional() })
+  .meta({ id: 'Message' }) as z.ZodType<Message, Message>
+
+/** Why something is in its state: a stable code and an English sentence. */
+export const Reason = z
+  .object({ code: z.string(), message: z.string(), text: MessageSchema.optional() })
+  .meta({ id: 'Reason' })
 export type Reason = z.infer<typeof Reason>

@@ -43,8 +43,13 @@ export function catalog<T extends Record<string, Template>>(pairs: Templates<T>)
   function render({ key, args = {} }: Message, language: Language = 'en'): string {
     const template = Object.hasOwn(pairs, key) ? pairs[key]?.[language === 'en' ? 0 : 1] : key
     if (typeof template === 'string') return template
-    const resolved = Object.entries(args).map(([name, arg]) => [name, resolve(arg, language)])
-    return (template as (args: unknown) => string)(Object.fromEntries(resolved))
+    try {
+      const resolved = Object.entries(args).map(([name, arg]) => [name, resolve(arg, language)])
+      return (template as (args: unknown) => string)(Object.fromEntries(resolved))
+    } catch {
+      // Another version may have stored other arguments. One such message must not break a whole list.
+      return key
+    }
   }
 
   function message<K extends keyof T & string>(key: K, ...[args]: Args<T[K]>): Message {
@@ -52,4 +57,19 @@ export function catalog<T extends Record<string, Template>>(pairs: Templates<T>)
   }
 
   return { message, render }
+}
+
+/** Returns whether two messages have the same key and arguments. */
+export function sameMessage(a: Message | null | undefined, b: Message | null | undefined): boolean {
+  return same(a, b)
+}
+
+/** An argument that is undefined equals one that is missing, because only the latter survives storage. */
+function same(a: unknown, b: unknown): boolean {
+  if (a === b) return true
+  if (typeof a !== 'object' || typeof b !== 'object' || !a || !b) return false
+  const [x, y] = [a, b] as [Record<string, unknown>, Record<string, unknown>]
+  for (const name in x) if (!same(x[name], y[name])) return false
+  for (const name in y) if (x[name] === undefined && y[name] !== undefined) return false
+  return true
 }

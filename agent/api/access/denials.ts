@@ -1,4 +1,5 @@
 import { type Actor, actorName, type ProblemError, type Route } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { AuditNote } from '../../state/commands/audit.ts'
 
 /** A call that was not allowed. */
@@ -56,7 +57,7 @@ export class Refusals {
     const known = this.#counted.get(key)
     if (known && (known.until > this.#now() || known.untold > 0)) {
       known.untold++
-      known.note = { ...note, object: known.note.object, message: known.note.message }
+      known.note = { ...note, object: known.note.object, text: known.note.text }
       return
     }
     if (this.#counted.size >= mostWaiting) return
@@ -112,7 +113,7 @@ const many = 'many '
 const summed = (note: AuditNote): AuditNote => ({
   ...note,
   object: { kind: note.object.kind, id: null },
-  message: 'more calls than are told one by one were refused; this is the last of them',
+  text: message('audit.denied_many'),
 })
 
 /** Who tries to do what, as the audit log has it. */
@@ -131,7 +132,7 @@ export function noteOf(call: RefusedCall, at: string): AuditNote {
     object: { kind, id: id === undefined ? null : printable(id) },
     decision: 'refused',
     code: problem.code,
-    message: printable(`${method} ${path}: ${problem.message}`),
+    text: message('audit.denied', { request: printable(`${method} ${path}`), code: problem.code }),
     count: 1,
   }
 }

@@ -11,14 +11,19 @@ import { isKindName } from '../../../contract/kinds/index.ts'
 import { resourceOf, resourceTarget } from '../../state/references.ts'
 import { workloadTarget, mayRead, ownTarget } from './authorize.ts'
 
+type EventScope = Pick<Event, 'subject' | 'actor'>
 type Rows = Pick<State, 'workloads' | 'tasks' | 'resources'>
 
 /** What is the cluster's own anybody sees who is signed in; what is somebody's, those who see that. */
-export function mayReadEvent(actor: Actor, state: Rows, event: Event): boolean {
+export function mayReadEvent(actor: Actor, state: Rows, event: EventScope): boolean {
   return permits(actor, 'event:read', askedOfEvent(actor, state, event))
 }
 
-function askedOfEvent(actor: Actor, state: Rows, { subject: { kind, id }, actor: by }: Event): AccessTarget {
+function askedOfEvent(
+  actor: Actor,
+  state: Rows,
+  { subject: { kind, id }, actor: by }: EventScope,
+): AccessTarget {
   if (isKindName(kind)) {
     const row = resourceOf(state, kind, id)
     // The owner still sees the events of a deleted resource.

@@ -5,7 +5,10 @@ import {
   type AuditQuery,
   type AuditRecord,
   type ProblemCode,
+  type StoredAuditRecord,
 } from '../../../contract/index.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import { currentOrigin } from '../../cluster/audit/origin.ts'
 import { authorize } from '../access/authorize.ts'
 import { type ServiceDeps, awaitConsistency } from '../context.ts'
@@ -17,7 +20,7 @@ export interface AuditService {
   /** The records after one, oldest first. */
   export(actor: Actor, after: number): Promise<AsyncIterable<AuditRecord>>
   /** Something was done that changes nothing in the log: a file was read, a command was run in a task. It counts when resolved. */
-  note(actor: Actor, what: { action: string; object: AuditRecord['object']; message: string }): Promise<void>
+  note(actor: Actor, what: { action: string; object: AuditRecord['object']; text: Message }): Promise<void>
   /** A call was refused, whoever asked. */
   refused(call: RefusedCall): void
   close(): void
@@ -39,11 +42,11 @@ export function createAudit({ cluster, strangers, now = Date.now }: ServiceDeps)
   const self: Actor = { kind: 'node', node: cluster.self.node }
   const refusals = new Refusals((notes) => cluster.propose({ type: 'audit.note', notes }, self), now)
   const at = () => new Date(now()).toISOString()
-  const note: AuditService['note'] = async (actor, { action, object, message }) => {
+  const note: AuditService['note'] = async (actor, { action, object, text }) => {
     const { address = null, request = null } = currentOrigin() ?? {}
     const token = actor.kind === 'user' ? (actor.token ?? null) : null
     const who = { at: at(), actor: actorName(actor), token, address, request }
-    const note = { ...who, action, object, decision: 'allowed' as const, code: null, message, count: 1 }
+    const note = { ...who, action, object, decision: 'allowed' as const, code: null, text, count: 1 }
     await cluster.propose({ type: 'audit.note', notes: [note] }, self)
   }
   return {
@@ -55,7 +58,7 @@ export function createAudit({ cluster, strangers, now = Date.now }: ServiceDeps)
       const from = position ? { before: position.before } : {}
       const { items, next } = await cluster.audit({ ...query, ...from, limit: page_size })
       const next_page_token = next === null ? null : writeToken({ version, before: next })
-      return { items, next_page_token, resource_version: version }
+      return { items: items.map(recordView), next_page_token, resource_version: version }
     },
     async export(actor, after) {
       authorize(actor, 'audit:read')
@@ -63,9 +66,9 @@ export function createAudit({ cluster, strangers, now = Date.now }: ServiceDeps)
       await note(actor, {
         action: 'audit.export',
         object,
-        message: `exported the audit log from record ${after + 1}`,
+        text: message('audit.exported', { from: after + 1 }),
       })
-      return cluster.auditAfter(after)
+      return recordViews(cluster.auditAfter(after))
     },
     note,
     refused(call) {
@@ -78,4 +81,13 @@ export function createAudit({ cluster, strangers, now = Date.now }: ServiceDeps)
     },
     close: () => refusals.close(),
   }
+}
+
+const recordView = (record: StoredAuditRecord): AuditRecord => ({
+  ...record,
+  message: record.text && render(record.text),
+})
+
+async function* recordViews(records: AsyncIterable<StoredAuditRecord>): AsyncGenerator<AuditRecord> {
+  for await (const record of records) yield recordView(record)
 }

@@ -7,6 +7,7 @@ import {
   type Release,
   type Upgrade,
 } from '../../../contract/index.ts'
+import { render } from '../../../contract/messages/cluster.ts'
 import { levelOf, manifestOf, noWayBack, upgradeOf, waitingOf, wantedOf } from '../../state/rules/upgrade.ts'
 import type { UpgradeCommand } from '../../state/commands/upgrade.ts'
 import type { ReleaseRow, State } from '../../state/state.ts'
@@ -158,7 +159,7 @@ function upgradeView({ cluster }: ServiceDeps): Upgrade {
     started_at: row?.started_at ?? null,
     started_by: row?.started_by ?? null,
     turn: row?.turn ?? null,
-    message: row?.message ?? (next && 'wait' in next ? next.wait : null),
+    message: row?.message ? render(row.message) : next && 'wait' in next ? next.wait : null,
     no_way_back: noWayBack(row) ?? null,
     state_level: levelOf(state),
     nodes: [...state.nodes.values()]

@@ -1,3 +1,4 @@
+import { render } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { withoutCertificate } from '../../state/rules/ca.ts'
 import { type NodeRow, type State, theCluster } from '../../state/state.ts'
@@ -75,7 +76,8 @@ function aboutNodes(cluster: Cluster, nodes: readonly NodeRow[], isAdmin: boolea
   const open = nodes.filter(({ inventory }) => inventory?.runtimes.includes('process'))
   return [
     ...different.map(
-      ({ name, state_differs }) => `The copy of the state on ${name} is not to be trusted: ${state_differs}`,
+      ({ name, state_differs }) =>
+        `The copy of the state on ${name} is not to be trusted: ${state_differs && render(state_differs)}`,
     ),
     ...(low.length
       ? [

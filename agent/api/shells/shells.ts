@@ -9,6 +9,7 @@ import {
   type ShellOutput,
   type ShellRequest,
 } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { currentOrigin, withOrigin } from '../../cluster/audit/origin.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { workloadTarget, experimentFor, taskOf } from '../access/authorize.ts'
@@ -73,9 +74,9 @@ export function createShells(deps: ServiceDeps, audit: AuditService): ShellServi
       if (task.state !== 'Running' || node === null) throw notRunning(task)
       if (task.runtime === 'process') throw uncontained(task)
       const object = { kind: 'experiment', id: row.id }
-      const what = request.command.length ? 'runs a command' : 'opens a shell'
+      const text = message(request.command.length ? 'audit.command' : 'audit.shell', { task: nameOf(task) })
       // First: what nobody could be told of is not done.
-      await audit.note(actor, { action: 'experiment.exec', object, message: `${what} in ${nameOf(task)}` })
+      await audit.note(actor, { action: 'experiment.exec', object, text })
       const { id, attempt } = task
       const origin = currentOrigin() ?? {}
       await at(node).open({ id: ref.shell, actor, origin, experiment: row.id, task: id, attempt, request })
@@ -134,12 +135,17 @@ function refusalOf(state: State, { actor, experiment, task, attempt }: Wanted): 
 async function tellEnd(audit: AuditService, order: ShellOrder, seconds: number, why: Reason | null) {
   const { actor, origin, experiment, task } = order
   const short = task.startsWith(`${experiment}-`) ? task.slice(experiment.length + 1) : task
-  const message = `a shell of ${actorName(actor)} in ${short} ended after ${seconds} s${why ? `: ${why.message}` : ''}`
+  const text = message('audit.shell_ended', {
+    actor: actorName(actor),
+    task: short,
+    seconds,
+    code: why?.code,
+  })
   const object = { kind: 'experiment', id: experiment }
   for (let tries = 0; tries < 20; tries++)
     try {
       return await withOrigin(origin, () =>
-        audit.note(actor, { action: 'experiment.exec_end', object, message }),
+        audit.note(actor, { action: 'experiment.exec_end', object, text }),
       )
     } catch {
       await new Promise((resolve) => setTimeout(resolve, 3000).unref())

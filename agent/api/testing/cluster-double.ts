@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, request as httpRequest, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
-import { type Actor, type AuditRecord, type Event, Problem, ProblemError } from '../../../contract/index.ts'
+import { type Actor, type StoredAuditRecord, Problem, ProblemError } from '../../../contract/index.ts'
 import { apply } from '../../state/apply.ts'
 import { actorInLog, originOf } from '../../cluster/audit/origin.ts'
 import { type AuditPage, type AuditRead, pageFrom } from '../../cluster/audit/read.ts'
@@ -17,7 +17,7 @@ import type {
 } from '../../cluster/cluster.ts'
 import type { Applied, Command, ResultOf } from '../../state/commands.ts'
 import type { Archive } from '../../store/archive.ts'
-import type { Archived, State } from '../../state/state.ts'
+import type { Archived, EventRow, State } from '../../state/state.ts'
 import { emptyState } from '../../state/transaction.ts'
 import { archiveOrder } from '../../store/archive-table.ts'
 
@@ -29,8 +29,8 @@ export class LogDouble {
   state: State = emptyState
   index = 0
   leader: string | null = 'node-1'
-  readonly events: Event[] = []
-  readonly audit: AuditRecord[] = []
+  readonly events: EventRow[] = []
+  readonly audit: StoredAuditRecord[] = []
   readonly archived = new Map<string, Archived>()
   readonly agents: ClusterDouble[] = []
   readonly liveness = new Map<string, NodeLiveness>()
@@ -153,8 +153,8 @@ export class ClusterDouble implements Cluster {
     after,
     limit,
     order,
-  }: EventQuery): Promise<{ items: Event[]; next: string | null }> {
-    const workload = (event: Event) => this.#log.state.tasks.get(event.subject.id)?.workload
+  }: EventQuery): Promise<{ items: EventRow[]; next: string | null }> {
+    const workload = (event: EventRow) => this.#log.state.tasks.get(event.subject.id)?.workload
     const all = this.#log.events.filter(
       (event) => !subject || event.subject.id === subject.id || workload(event) === subject.id,
     )
@@ -169,7 +169,7 @@ export class ClusterDouble implements Cluster {
     return pageFrom(this.#log.audit.filter(({ seq }) => seq < before).toReversed(), read)
   }
 
-  async *auditAfter(after: number): AsyncGenerator<AuditRecord> {
+  async *auditAfter(after: number): AsyncGenerator<StoredAuditRecord> {
     yield* this.#log.audit.filter(({ seq }) => seq > after)
   }
 

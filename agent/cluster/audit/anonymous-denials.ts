@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { appendFile, mkdir, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { message, render } from '../../../contract/messages/cluster.ts'
 import type { AuditNote } from '../../state/commands/audit.ts'
 import { hasCode } from '../../store/identity/files.ts'
 
@@ -52,10 +53,12 @@ export class AnonymousDenials {
     this.#refilled = now
     if (this.#allowance < 1) return void this.#dropped++
     this.#allowance--
-    const { at, address, action, code, message } = note
+    const { at, address, action, code, text } = note
     const left_out = this.#dropped ? { left_out: this.#dropped } : {}
     this.#dropped = 0
-    this.#lines.push(JSON.stringify({ at, address, action, code, message, ...left_out }) + '\n')
+    this.#lines.push(
+      JSON.stringify({ at, address, action, code, message: text && render(text), ...left_out }) + '\n',
+    )
     if (this.#lines.length === 1) void this.#then(() => this.#write())
   }
 
@@ -82,7 +85,7 @@ export class AnonymousDenials {
         code: null,
         count: 1,
         after: sha256,
-        message: `${lines} refused calls of callers who were not signed in stand in ${name} on this node`,
+        text: message('audit.sealed', { lines, file: name }),
       })
       await rename(this.#file, join(folder, name))
       await this.#forgetOld()

@@ -3,7 +3,8 @@ import { hash } from 'node:crypto'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { type Actor, type AuditRecord, chainFault } from '../../../contract/index.ts'
+import { type Actor, type StoredAuditRecord, chainFault } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { StateDb } from '../../store/state-db.ts'
 import type { Command } from '../../state/commands.ts'
 import { ClusterStateMachine, encodeEntry, readAnswer } from '../state-machine.ts'
@@ -60,10 +61,10 @@ function run(on: ClusterStateMachine, command: Command, actor = ana, from: Origi
   return readAnswer(on.apply({ index: on.applied + 1, term: 1, data: encodeEntry(entry) }))
 }
 
-const all = (on: ClusterStateMachine): Promise<AuditRecord[]> => Array.fromAsync(on.auditAfter(0))
+const all = (on: ClusterStateMachine): Promise<StoredAuditRecord[]> => Array.fromAsync(on.auditAfter(0))
 const sha256 = (text: string) => hash('sha256', text)
 
-function faultIn(records: readonly AuditRecord[]): string | undefined {
+function faultIn(records: readonly StoredAuditRecord[]): string | undefined {
   for (const [at, record] of records.entries()) {
     const fault = chainFault(record, records[at - 1], sha256)
     if (fault) return fault
@@ -127,7 +128,7 @@ describe('the audit log', () => {
       object: { kind: 'node', id: 'node-1' },
       decision: 'refused',
       code: 'forbidden',
-      message: 'no',
+      text: message('audit.refused', { code: 'forbidden' }),
       count: 7,
     }
     run(log, { type: 'audit.note', notes: [note, { ...note, count: 1 }] }, system, null)
@@ -140,18 +141,20 @@ describe('the audit log', () => {
   it.each([
     [
       'altered',
-      (records: AuditRecord[]) => records.with(1, { ...(records[1] as AuditRecord), actor: 'user:eve' }),
+      (records: StoredAuditRecord[]) =>
+        records.with(1, { ...(records[1] as StoredAuditRecord), actor: 'user:eve' }),
       'record 2 was altered',
     ],
-    ['left out', (records: AuditRecord[]) => records.toSpliced(1, 1), 'record 2 is missing'],
+    ['left out', (records: StoredAuditRecord[]) => records.toSpliced(1, 1), 'record 2 is missing'],
     [
       'left out, the rest numbered anew',
-      (records: AuditRecord[]) => records.toSpliced(1, 1).map((record, at) => ({ ...record, seq: at + 1 })),
+      (records: StoredAuditRecord[]) =>
+        records.toSpliced(1, 1).map((record, at) => ({ ...record, seq: at + 1 })),
       'record 2 does not follow record 1',
     ],
     [
       'replaced with a digest of its own',
-      (records: AuditRecord[]) => records.with(1, forged(records[1] as AuditRecord)),
+      (records: StoredAuditRecord[]) => records.with(1, forged(records[1] as StoredAuditRecord)),
       'record 3 does not follow record 2',
     ],
   ] as const)('shows that a record was %s', async (_, change, fault) => {
@@ -200,7 +203,7 @@ describe('the audit log', () => {
   })
 })
 
-function forged(record: AuditRecord): AuditRecord {
+function forged(record: StoredAuditRecord): StoredAuditRecord {
   const { sha256: _, ...rest } = { ...record, actor: 'user:eve' }
   const text = JSON.stringify([
     rest.seq,
@@ -215,7 +218,8 @@ function forged(record: AuditRecord): AuditRecord {
     rest.object.id,
     rest.decision,
     rest.code,
-    rest.message,
+    rest.text?.key ?? null,
+    rest.text?.args ?? null,
     rest.before,
     rest.after,
     rest.count,

@@ -1,4 +1,4 @@
-import type { AuditRecord } from '../../../contract/index.ts'
+import type { StoredAuditRecord } from '../../../contract/index.ts'
 import type { StateDb } from '../../store/state-db.ts'
 import type { AuditRead } from './read.ts'
 
@@ -7,9 +7,9 @@ type Db = Pick<StateDb, 'auditBefore' | 'auditAfter'>
 /** Records on their way to LevelDB are the newest; there, only those before them are looked for. */
 export async function* auditBefore(
   db: Db,
-  unwritten: readonly AuditRecord[],
+  unwritten: readonly StoredAuditRecord[],
   read: AuditRead,
-): AsyncGenerator<AuditRecord> {
+): AsyncGenerator<StoredAuditRecord> {
   const before = read.before ?? Number.MAX_SAFE_INTEGER
   for (const record of unwritten.toReversed()) if (record.seq < before) yield record
   const written = unwritten[0]?.seq ?? lastSeq
@@ -19,10 +19,10 @@ export async function* auditBefore(
 /** Up to the newest when it was asked for, whatever is written while it is read. */
 export async function* auditAfter(
   db: Db,
-  unwritten: readonly AuditRecord[],
+  unwritten: readonly StoredAuditRecord[],
   seq: number,
   newest: number,
-): AsyncGenerator<AuditRecord> {
+): AsyncGenerator<StoredAuditRecord> {
   const written = (unwritten[0]?.seq ?? newest + 1) - 1
   yield* db.auditAfter(seq, written)
   for (const record of unwritten) if (record.seq > seq) yield record

@@ -1,4 +1,4 @@
-import type { AuditQuery, AuditRecord } from '../../../contract/index.ts'
+import type { AuditQuery, StoredAuditRecord } from '../../../contract/index.ts'
 
 /** Which records, and how many at most. */
 export interface AuditRead extends AuditQuery {
@@ -8,7 +8,7 @@ export interface AuditRead extends AuditQuery {
 }
 
 export interface AuditPage {
-  readonly items: AuditRecord[]
+  readonly items: StoredAuditRecord[]
   /** Go on before this record; null when there is nothing more. */
   readonly next: number | null
 }
@@ -18,10 +18,10 @@ export const mostScanned = 20_000
 
 /** The records among `source`, newest first, that are asked for. */
 export async function pageFrom(
-  source: AsyncIterable<AuditRecord> | Iterable<AuditRecord>,
+  source: AsyncIterable<StoredAuditRecord> | Iterable<StoredAuditRecord>,
   read: AuditRead,
 ): Promise<AuditPage> {
-  const items: AuditRecord[] = []
+  const items: StoredAuditRecord[] = []
   let scanned = 0
   let last: number | undefined
   for await (const record of source) {
@@ -35,7 +35,7 @@ export async function pageFrom(
 }
 
 export function matches(
-  record: AuditRecord,
+  record: StoredAuditRecord,
   { actor, action, object, decision, from, to }: AuditQuery,
 ): boolean {
   if (actor !== undefined && record.actor !== actorOf(actor)) return false
@@ -54,4 +54,5 @@ export function matches(
 export const actorOf = (actor: string): string =>
   actor.includes(':') || actor === 'anonymous' || actor === 'system' ? actor : `user:${actor}`
 
-export const nameOf = ({ object: { kind, id } }: Pick<AuditRecord, 'object'>): string => `${kind}/${id ?? ''}`
+export const nameOf = ({ object: { kind, id } }: Pick<StoredAuditRecord, 'object'>): string =>
+  `${kind}/${id ?? ''}`

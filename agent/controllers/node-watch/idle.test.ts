@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { type WorkloadSpec, ProblemError, type Usage } from '../../../contract/index.ts'
+import { render } from '../../../contract/messages/cluster.ts'
 import { admin, GiB, World } from '../../api/testing/world.ts'
 import { NodeWatch } from './watch.ts'
 
@@ -64,7 +65,7 @@ async function after(
   return told().slice(before)
 }
 const told = (): string[] =>
-  world.log.events.filter(({ code }) => code === 'task.idle').map(({ message }) => message)
+  world.log.events.filter(({ code }) => code === 'task.idle').map(({ text }) => render(text))
 const task = () => world.log.state.tasks.get('e-worker-0')
 
 describe('the watch over GPUs that do nothing', () => {

@@ -1,17 +1,17 @@
 import { hash } from 'node:crypto'
-import { actorName, auditOrigin, type AuditRecord, auditText } from '../../../contract/index.ts'
+import { actorName, auditOrigin, type StoredAuditRecord, auditText } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Entry, Outcome } from '../commands.ts'
 import type { State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { actionOf, objectOf, rowOf } from './object.ts'
 
 type Result = ReturnType<Transaction['end']> & { readonly outcome: Outcome }
-export type Audited = Result & { readonly audit: readonly AuditRecord[] }
-type Content = Omit<AuditRecord, 'seq' | 'previous' | 'sha256'>
+export type Audited = Result & { readonly audit: readonly StoredAuditRecord[] }
+type Content = Omit<StoredAuditRecord, 'seq' | 'previous' | 'sha256'>
 
 /** The key of the only row of `auditHead`: the newest record's number and digest. */
 export const theHead = 'self'
-const longest = 300
 
 /**
  * The result of an entry with its audit records, and the head of their chain in the state: whoever alters, drops or
@@ -52,7 +52,6 @@ function contentOf(before: State, index: number, entry: Entry, { state, outcome,
   const action = actionOf(before, command)
   const object = objectOf(action, command)
   const refused = 'problem' in outcome ? outcome.problem : undefined
-  const message = refused?.message ?? events[0]?.message ?? null
   return {
     at,
     index,
@@ -64,7 +63,7 @@ function contentOf(before: State, index: number, entry: Entry, { state, outcome,
     object,
     decision: refused ? 'refused' : 'allowed',
     code: refused?.code ?? null,
-    message: message && message.slice(0, longest),
+    text: refused ? message('audit.refused', { code: refused.code }) : (events[0]?.text ?? null),
     before: digestOf(rowOf(before, object, command)),
     after: digestOf(rowOf(state, object, command)),
     count: 1,

@@ -1,3 +1,5 @@
+import type { Message } from '../../../contract/messages/catalog.ts'
+
 /** How the agents come to another version, one after the other. */
 export type UpgradeCommand =
   /** Its files are durable on `holders`. */
@@ -14,7 +16,7 @@ export type UpgradeCommand =
   /** A node runs what it was to, and has caught up. */
   | { type: 'upgrade.done'; node: string; version: string }
   /** A node runs what it ran before. */
-  | { type: 'upgrade.failed'; node: string; version: string; message: string }
+  | { type: 'upgrade.failed'; node: string; version: string; message: string | Message }
   | { type: 'upgrade.pause' }
   | { type: 'upgrade.resume' }
   | { type: 'upgrade.rollback' }

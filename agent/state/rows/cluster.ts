@@ -1,4 +1,5 @@
-import type { Inventory, Resources } from '../../../contract/index.ts'
+import type { Event, Inventory, Reason, Resources } from '../../../contract/index.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import type { Versioned } from './versioned.ts'
 
 export interface ClusterRow extends Versioned {
@@ -45,7 +46,7 @@ export interface NodeRow extends Versioned {
   /** As the leader judged; absent or null while it answers. For people, never for decisions. */
   readonly unreachable_since?: string | null
   /** What is wrong with its copy of the state; absent or null when nothing is known to be. */
-  readonly state_differs?: string | null
+  readonly state_differs?: Message | null
   readonly labels?: Readonly<Record<string, string>>
   /** The key of its certificates, which never changes, and the authority of the one it has: SHA-256, hex. */
   readonly certificate?: { readonly key: string; readonly ca: string }
@@ -95,8 +96,14 @@ export interface UpgradeRow extends Versioned {
   /** Never more than one. */
   readonly turn: string | null
   /** Why it stopped. */
-  readonly message: string | null
+  readonly message: Message | null
   /** Form of the state that is written, and that was written when it began: once higher, no agent may go back. */
   readonly level: number
   readonly level_before: number
+}
+
+/** An event as it is stored. Its sentence is rendered from `text` when it is read. */
+export interface EventRow extends Omit<Event, 'message' | 'text' | 'reason'> {
+  readonly text: Message
+  readonly reason: Reason | null
 }

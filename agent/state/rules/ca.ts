@@ -1,4 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { AuthorityCommand } from '../commands/ca.ts'
 import { fingerprint } from '../../pki/crypto/ca.ts'
 import { type ClusterRow, type State, theCluster } from '../state.ts'
@@ -32,8 +33,11 @@ export function rotate(tx: Transaction, { from, ca, sealed_ca_key, link }: Of<'a
   tx.put('cluster', theCluster, { ...row, ca, sealed_ca_key, former_ca: row.ca, ca_links })
   // They name the old authority, and whoever joined by one would not find it.
   for (const key of tx.state.joinTokens.keys()) tx.delete('joinTokens', key)
-  const message = `${tx.who} replaced the certificate authority; the old one counts until all nodes have new certificates`
-  tx.event('cluster.ca_replaced', { kind: 'cluster', id: row.id }, message)
+  tx.event(
+    'cluster.ca_replaced',
+    { kind: 'cluster', id: row.id },
+    message('cluster.ca_replaced', { who: tx.who }),
+  )
 }
 
 export function finish(tx: Transaction): void {
@@ -63,10 +67,10 @@ export function retireIfDone(tx: Transaction): void {
 function retire(tx: Transaction, row: ClusterRow, late: readonly string[]): void {
   const { former_ca: _, ...rest } = row
   tx.put('cluster', theCluster, rest)
-  const message = late.length
-    ? `${tx.who} ended what the old certificate authority counts for; without a new certificate yet: ${late.join(', ')}`
-    : 'all nodes have certificates of the new authority; the old one counts no more'
-  tx.event('cluster.ca_retired', { kind: 'cluster', id: row.id }, message)
+  const text = late.length
+    ? message('cluster.ca_retired_early', { who: tx.who, nodes: late })
+    : message('cluster.ca_retired')
+  tx.event('cluster.ca_retired', { kind: 'cluster', id: row.id }, text)
 }
 
 function underWay(tx: Transaction): ProblemError {

@@ -1,4 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { AuthorityCommand } from '../commands/ca.ts'
 import { envelopeKey } from '../../pki/crypto/envelope.ts'
 import { otherThan, rewrapIn } from '../sealed.ts'
@@ -18,8 +19,11 @@ export function rotate(tx: Transaction, { key, from, texts }: Rotate): void {
   const left = otherThan(tx.state, key)
   if (left) throw changed(`${left.table} ${left.id} was added`)
   tx.put('cluster', theCluster, { ...tx.getOrThrow('cluster', theCluster, 'cluster'), key })
-  const message = `${tx.who} replaced the cluster key; ${texts.length} sealed texts are wrapped by the new one`
-  tx.event('cluster.key_rotated', { kind: 'cluster', id: row.id }, message)
+  tx.event(
+    'cluster.key_rotated',
+    { kind: 'cluster', id: row.id },
+    message('cluster.key_rotated', { who: tx.who, count: texts.length }),
+  )
 }
 
 /** What was sealed just before a rotation, and arrives after it, would never be opened again. */

@@ -1,4 +1,5 @@
 import type { Gpu, Inventory } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { NodeRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { occupantsOf } from './allocations.ts'
@@ -58,17 +59,24 @@ export function tellOfDevices(
   inventory: Inventory,
   refused: readonly Refused[],
 ): void {
+  const { name } = before
   const subject = { kind: 'node', id: before.id } as const
   for (const { uuid, owner } of refused)
     if (!before.refused_gpus?.includes(uuid))
-      tx.event('node.gpu_refused', subject, `${uuid} of ${before.name} belongs to ${owner} already`)
+      tx.event('node.gpu_refused', subject, message('node.gpu_refused', { name, uuid, owner }))
   const earlier = new Map(before.inventory?.gpus.map((gpu) => [gpu.uuid, gpu]))
   for (const gpu of inventory.gpus) {
     const was = earlier.get(gpu.uuid)?.fault ?? null
     const fault = gpu.fault ?? null
     if (fault && was?.code !== fault.code)
-      tx.event('node.gpu_fault', subject, `${nameOf(gpu)} of ${before.name}: ${fault.message}`, fault)
-    if (was && !fault) tx.event('node.gpu_well', subject, `${nameOf(gpu)} of ${before.name} is well again`)
+      tx.event(
+        'node.gpu_fault',
+        subject,
+        message('node.gpu_fault', { name, gpu: nameOf(gpu), cause: fault.message }),
+        fault,
+      )
+    if (was && !fault)
+      tx.event('node.gpu_well', subject, message('node.gpu_well', { name, gpu: nameOf(gpu) }))
   }
 }
 

@@ -1,4 +1,5 @@
 import { holdsResources, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import type { Eviction, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -30,7 +31,7 @@ function evict(tx: Transaction, id: string, eviction: Eviction): void {
   tx.event(
     'task.evicted',
     { kind: 'task', id },
-    `${id} is asked to leave its node: ${eviction.reason.message}`,
+    message('task.evicted', { id, cause: eviction.reason.message }),
     eviction.reason,
   )
 }

@@ -1,4 +1,5 @@
 import { formatDuration, isFinal, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -43,7 +44,7 @@ export function extend(
     tx,
     row,
     'extended',
-    `${tx.who} gave ${row.name} more time: ${formatDuration(timeout_seconds)} in all`,
+    message('workload.extended', { who: tx.who, name: row.name, seconds: timeout_seconds }),
   )
 }
 

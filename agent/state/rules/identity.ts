@@ -1,4 +1,5 @@
 import { ProblemError, type ProviderSettings } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { IdentityCommand } from '../commands/identity.ts'
 import type { IdentityProviderRow, TeamRow, UserRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -25,10 +26,12 @@ export function put(
     added_at: before?.added_at ?? tx.at,
     added_by: before?.added_by ?? tx.actor,
   })
-  const [code, did] = before
-    ? (['identity_provider.changed', 'changed what is told of'] as const)
-    : (['identity_provider.added', 'added'] as const)
-  tx.event(code, subject(name), `${tx.who} ${did} the identity provider ${name}`)
+  const text = message(before ? 'resource.updated' : 'resource.added', {
+    who: tx.who,
+    kind: 'identity_provider',
+    id: name,
+  })
+  tx.event(before ? 'identity_provider.changed' : 'identity_provider.added', subject(name), text)
 }
 
 /** The ids by which people are known mean somebody else at another provider. */
@@ -52,7 +55,11 @@ export function remove(tx: Transaction, { name }: Of<'identityProvider.delete'>)
   tx.getOrThrow('identityProviders', name, 'identity provider')
   tx.delete('identityProviders', name)
   for (const user of tx.state.users.values()) if (user.source === name) endTokens(tx, user.name)
-  tx.event('identity_provider.removed', subject(name), `${tx.who} removed the identity provider ${name}`)
+  tx.event(
+    'identity_provider.removed',
+    subject(name),
+    message('resource.removed', { who: tx.who, kind: 'identity_provider', id: name }),
+  )
 }
 
 /** Makes the person if there is none, and brings role and teams up to what their groups say. Answers their name. */
@@ -96,8 +103,7 @@ function whoIs({ state }: Transaction, { provider, external_id, name }: Sync): U
 
 function newUser(tx: Transaction, { provider, name }: Sync, role: UserRow['role']): UserRow {
   const user = addUser(tx, { name, role, password_hash: '', source: provider })
-  const message = `${name} came by ${provider} for the first time, as ${role === 'admin' ? 'an' : 'a'} ${role}`
-  tx.event('user.created', { kind: 'user', id: name }, message)
+  tx.event('user.created', { kind: 'user', id: name }, message('user.first_login', { name, provider, role }))
   return user
 }
 
@@ -124,8 +130,7 @@ function refresh(
   if (keys.every((key) => before[key] === next[key])) return
   tx.put('users', name, next)
   if (before.role === role) return
-  const message = `${name} is ${role === 'admin' ? 'an admin' : `a ${role}`} now, as their groups say`
-  tx.event('user.changed', { kind: 'user', id: name }, message)
+  tx.event('user.changed', { kind: 'user', id: name }, message('user.role_synced', { name, role }))
 }
 
 const isSynced = (team: TeamRow, user: string): boolean => team.synced?.includes(user) ?? false
@@ -140,15 +145,21 @@ function join(tx: Transaction, team: TeamRow, user: string, isIn: boolean): void
       members: { ...team.members, [user]: 'member' },
       synced: [...others, user],
     })
-    const message = `${user} is a member of the team ${team.name}, by a group`
-    return tx.event('team.member_set', { kind: 'team', id: team.name }, message)
+    return tx.event(
+      'team.member_set',
+      { kind: 'team', id: team.name },
+      message('team.group_joined', { user, team: team.name }),
+    )
   }
   if (isIn || !isSynced(team, user)) return
   const { [user]: _, ...members } = team.members
   tx.put('teams', team.name, { ...team, members, synced: others })
   if (!isMember) return
-  const message = `${user} is a member of the team ${team.name} no longer: they are in none of its groups`
-  tx.event('team.member_removed', { kind: 'team', id: team.name }, message)
+  tx.event(
+    'team.member_removed',
+    { kind: 'team', id: team.name },
+    message('team.group_left', { user, team: team.name }),
+  )
 }
 
 /**

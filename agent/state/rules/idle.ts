@@ -1,4 +1,5 @@
 import { formatDuration, isFinal, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -20,7 +21,7 @@ export function idle(
   }
   const what = task.gpus.length ? 'its GPUs have' : 'it has'
   const reason = { code: 'idle', message: `${what} done nothing for ${formatDuration(idle_seconds)}` }
-  tx.event('task.idle', { kind: 'task', id }, `${id}: ${reason.message}`, reason)
+  tx.event('task.idle', { kind: 'task', id }, message('about', { name: id, text: reason.message }), reason)
   const since = new Date(Date.parse(tx.at) - idle_seconds * 1000).toISOString()
   // A new leader counts anew: what was known before is the longer time.
   tx.put('tasks', id, { ...task, idle_since: task.idle_since ?? since })

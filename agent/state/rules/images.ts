@@ -1,4 +1,5 @@
 import { limits, normalImage, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { idsOf, isWanted } from '../images.ts'
 import type { ImageCommand } from '../commands/image.ts'
 import type { ImageRow } from '../state.ts'
@@ -38,7 +39,7 @@ export function importImage(tx: Transaction, command: Of<'image.import'>): void 
   tx.event(
     'image.imported',
     { kind: 'image', id: digest },
-    `${tx.who} imported ${names.join(', ') || digest}`,
+    message('image.imported', { who: tx.who, names: names.length ? names : [digest] }),
   )
 }
 
@@ -56,8 +57,11 @@ function takeName(tx: Transaction, name: string, digest: string, replaces: reado
     if (row.digest === digest || !row.names.includes(name)) continue
     if (!replaces.includes(row.digest)) throw overtaken(name)
     tx.put('images', row.digest, { ...row, names: row.names.filter((one) => one !== name) })
-    const message = `${name} is another image from now on: ${digest.slice(0, 19)} instead of ${row.digest.slice(0, 19)}`
-    tx.event('image.renamed', { kind: 'image', id: row.digest }, message)
+    tx.event(
+      'image.renamed',
+      { kind: 'image', id: row.digest },
+      message('image.retagged', { name, digest: digest.slice(0, 19), before: row.digest.slice(0, 19) }),
+    )
   }
 }
 
@@ -83,11 +87,15 @@ export function remove(tx: Transaction, { digest, name }: Of<'image.remove'>): v
     return tx.event(
       'image.renamed',
       subject,
-      `${tx.who} took the name ${normal} from ${shown({ digest, names })}`,
+      message('image.untagged', { who: tx.who, name: normal, image: shown({ digest, names }) }),
     )
   }
   tx.delete('images', digest)
-  tx.event('image.removed', subject, `${tx.who} removed the image ${shown(row)}`)
+  tx.event(
+    'image.removed',
+    subject,
+    message('resource.removed', { who: tx.who, kind: 'image', id: shown(row) }),
+  )
 }
 
 /** A task started from it. */
@@ -115,14 +123,8 @@ export function ask(tx: Transaction, { kind, image: given, nodes }: Of<'image.jo
       asked_by: tx.actor,
       reason: null,
     })
-    const subject = { kind: 'node', id } as const
-    if (kind === 'pull') tx.event('image.pull_asked', subject, `${tx.who} asked ${node.name} to get ${image}`)
-    else
-      tx.event(
-        'image.remove_asked',
-        subject,
-        `${tx.who} asked ${node.name} to remove ${image} from its engine`,
-      )
+    const code = kind === 'pull' ? 'image.pull_asked' : 'image.remove_asked'
+    tx.event(code, { kind: 'node', id }, message(code, { who: tx.who, name: node.name, image }))
   }
 }
 
@@ -155,24 +157,25 @@ export function done(tx: Transaction, { kind, node: id, image, reason }: Of<'ima
   const pull = kind === 'pull'
   if (reason) {
     tx.put('imageJobs', key, { ...job, reason })
-    const what = pull ? `could not get ${image}` : `could not remove ${image}`
-    return tx.event(
-      pull ? 'image.pull_failed' : 'image.remove_failed',
-      subject,
-      `${name} ${what}: ${reason.message}`,
-      reason,
-    )
+    const code = pull ? 'image.pull_failed' : 'image.remove_failed'
+    return tx.event(code, subject, message(code, { name, image, cause: reason.message }), reason)
   }
   tx.delete('imageJobs', key)
-  if (pull) tx.event('image.pulled', subject, `${name} has ${image} now`)
-  else tx.event('image.evicted', subject, `${name} has removed ${image} from its engine`)
+  if (pull) tx.event('image.pulled', subject, message('image.pulled', { name, image }))
+  else tx.event('image.evicted', subject, message('image.evicted', { name, image }))
 }
 
 export function setPolicy(tx: Transaction, { policy }: Of<'image.policy'>): void {
   tx.put('imagePolicy', 'self', policy)
-  const words = (seconds: number | null) => (seconds === null ? 'for ever' : `${seconds / 86_400} days`)
-  const message = `${tx.who} has unused images kept: ${words(policy.engine_unused_seconds)} in engines, ${words(policy.cluster_unused_seconds)} by the cluster`
-  tx.event('image.policy_changed', { kind: 'cluster', id: 'self' }, message)
+  tx.event(
+    'image.policy_changed',
+    { kind: 'cluster', id: 'self' },
+    message('image.policy_changed', {
+      who: tx.who,
+      engine: policy.engine_unused_seconds,
+      cluster: policy.cluster_unused_seconds,
+    }),
+  )
 }
 
 export function report(tx: Transaction, { node, images }: Of<'node.images'>): void {
@@ -190,12 +193,19 @@ export function putRegistry(tx: Transaction, { type: _, ...given }: Of<'registry
   checkKey(tx, given.sealed)
   const known = tx.get('registries', given.host) !== undefined
   tx.put('registries', given.host, { ...given, added_at: tx.at, added_by: tx.actor })
-  const message = `${tx.who} ${known ? 'changed what is told to' : 'added'} the registry ${given.host}`
-  tx.event(known ? 'registry.changed' : 'registry.added', { kind: 'registry', id: given.host }, message)
+  tx.event(
+    known ? 'registry.changed' : 'registry.added',
+    { kind: 'registry', id: given.host },
+    message(known ? 'resource.updated' : 'resource.added', { who: tx.who, kind: 'registry', id: given.host }),
+  )
 }
 
 export function removeRegistry(tx: Transaction, { host }: Of<'registry.remove'>): void {
   tx.getOrThrow('registries', host, 'registry')
   tx.delete('registries', host)
-  tx.event('registry.removed', { kind: 'registry', id: host }, `${tx.who} removed the registry ${host}`)
+  tx.event(
+    'registry.removed',
+    { kind: 'registry', id: host },
+    message('resource.removed', { who: tx.who, kind: 'registry', id: host }),
+  )
 }

@@ -1,4 +1,5 @@
 import type { KerberosSettings } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { KerberosCommand } from '../commands/kerberos.ts'
 import type { State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -16,6 +17,6 @@ export function set(tx: Transaction, { settings }: KerberosCommand): void {
   tx.event(
     'kerberos.changed',
     { kind: 'cluster', id: key },
-    `${tx.who} lets tasks have Kerberos tickets of ${named.slice(0, 20).join(', ') || 'no realm'}`,
+    message('kerberos.changed', { who: tx.who, realms: named.slice(0, 20) }),
   )
 }

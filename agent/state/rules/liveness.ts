@@ -1,4 +1,4 @@
-import { formatDuration } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import { theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -14,18 +14,21 @@ export function liveness(tx: Transaction, { node, unreachable, silent_ms }: Of<'
   if (unreachable) {
     const from = new Date(Date.parse(tx.at) - silent_ms).toISOString()
     tx.put('nodes', node, { ...row, unreachable_since: from })
-    return tx.event('node.unreachable', subject, `${row.name} does not answer since ${from}`)
+    return tx.event('node.unreachable', subject, message('node.unreachable', { name: row.name, since: from }))
   }
   tx.put('nodes', node, { ...row, unreachable_since: null })
   const away = Math.max(0, Date.parse(tx.at) - Date.parse(since ?? tx.at)) / 1000
-  tx.event('node.returned', subject, `${row.name} answers again, after ${formatDuration(away)}`)
+  tx.event('node.returned', subject, message('node.returned', { name: row.name, seconds: away }))
 }
 
 export function limitVoters(tx: Transaction, { most }: Of<'cluster.voters'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, most_voters: most })
-  const message = `${tx.who} lets at most ${most} hosts vote`
-  tx.event('cluster.voters_changed', { kind: 'cluster', id: cluster.id }, message)
+  tx.event(
+    'cluster.voters_changed',
+    { kind: 'cluster', id: cluster.id },
+    message('cluster.voters_changed', { who: tx.who, most }),
+  )
 }
 
 /** Who leads, told when it is another than before. */
@@ -39,6 +42,6 @@ export function lead(tx: Transaction, { node }: Of<'cluster.lead'>): void {
     tx.event(
       'cluster.leader_changed',
       { kind: 'cluster', id: cluster.id },
-      `${name} leads now, before it ${before}`,
+      message('cluster.leader_changed', { name, before }),
     )
 }

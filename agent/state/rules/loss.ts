@@ -1,4 +1,5 @@
 import { holdsResources, ProblemError, type Reason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command, TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -42,7 +43,12 @@ export function lossOf(tx: Transaction, { node, reason }: TaskReport): Reason | 
 /** An attempt ends by no fault of its own, most often without its node's word: its own reports come too late from here on. */
 export function lose(tx: Transaction, task: TaskRow, reason: Reason): void {
   const workload = workloadFor(tx, task)
-  tx.event('task.lost', { kind: 'task', id: task.id }, `${task.id} is lost: ${reason.message}`, reason)
+  tx.event(
+    'task.lost',
+    { kind: 'task', id: task.id },
+    message('task.lost', { id: task.id, cause: reason.message }),
+    reason,
+  )
   if (workload.stop_requested) return finish(tx, task, { state: 'Stopped', reason })
   if (task.evict) return endAttempt(tx, task, { state: 'Failed', reason })
   if (!hasBegun(task)) return requeueGang(tx, task, reason)
@@ -51,8 +57,8 @@ export function lose(tx: Transaction, task: TaskRow, reason: Reason): void {
   const recent = (task.past ?? []).filter(({ finished_at }) => finished_at > since)
   const losses = recent.filter((past) => lossCodes.has(past.reason?.code ?? '')).length + 1
   if (losses < mostLosses) return requeueGang(tx, task, reason)
-  const message = `${reason.message}; it lost its node ${losses} times within a day`
-  finish(tx, task, { state: 'Failed', reason: { ...reason, message } })
+  const text = `${reason.message}; it lost its node ${losses} times within a day`
+  finish(tx, task, { state: 'Failed', reason: { ...reason, message: text } })
 }
 
 /** Everything placed on a node is lost. */

@@ -1,3 +1,4 @@
+import { message } from '../../../contract/messages/cluster.ts'
 import type { MonitoringCommand } from '../commands/monitoring.ts'
 import type { Transaction } from '../transaction.ts'
 import { theCluster } from '../state.ts'
@@ -13,16 +14,19 @@ export function createMonitorToken(
   tx.event(
     'monitoring.token_created',
     subjectOf(tx),
-    `${tx.who} made a token that reads metrics, good until ${expires_at}`,
+    message('monitoring.token_created', { who: tx.who, until: expires_at }),
   )
 }
 
 export function revokeMonitorTokens(tx: Transaction): void {
   const keys = [...tx.state.tokens].flatMap(([key, token]) => (token.only === 'monitoring' ? [key] : []))
   for (const key of keys) tx.delete('tokens', key)
-  const which = keys.length === 1 ? 'the token that reads' : `the ${keys.length} tokens that read`
   if (keys.length)
-    tx.event('monitoring.tokens_revoked', subjectOf(tx), `${tx.who} took back ${which} metrics`)
+    tx.event(
+      'monitoring.tokens_revoked',
+      subjectOf(tx),
+      message('monitoring.tokens_revoked', { who: tx.who, count: keys.length }),
+    )
 }
 
 const subjectOf = (tx: Transaction) =>

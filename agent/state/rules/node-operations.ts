@@ -1,28 +1,36 @@
 import { mostLabels, ProblemError } from '../../../contract/index.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import type { Cordon, NodeRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { noticeDrained, tellOf } from './drained.ts'
+import { noticeDrained } from './drained.ts'
 import { loseAllOn } from './loss.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
-const because = (reason: string) => (reason ? `: ${reason}` : '')
+const subject = ({ id }: NodeRow) => ({ kind: 'node', id }) as const
 
 /** A drain is a cordon already, and goes on: only `uncordon` calls it off. */
 export function cordon(tx: Transaction, { node: id, reason }: Of<'node.cordon'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   if (node.cordon?.drain || node.cordon?.reason === reason) return
   putCordon(tx, node, { reason, drain: null })
-  tellOf(tx, node, 'node.cordoned', `takes nothing new, says ${tx.who}${because(reason)}`)
+  tx.event(
+    'node.cordoned',
+    subject(node),
+    message('node.cordoned', { who: tx.who, name: node.name, note: reason }),
+  )
 }
 
 export function drain(tx: Transaction, command: Of<'node.drain'>): void {
   const node = tx.getOrThrow('nodes', command.node, 'node')
   const { reason, deadline, grace_seconds, power_off } = command
   putCordon(tx, node, { reason, drain: { deadline, grace_seconds, ...(power_off ? { power_off } : {}) } })
-  const off = power_off ? ', to be switched off' : ''
-  tellOf(tx, node, 'node.draining', `is emptied until ${deadline}${off}, says ${tx.who}${because(reason)}`)
+  tx.event(
+    'node.draining',
+    subject(node),
+    message('node.draining', { who: tx.who, name: node.name, deadline, note: reason, power_off }),
+  )
   noticeDrained(tx, node.id)
 }
 
@@ -30,11 +38,10 @@ export function rebootNotice(tx: Transaction, command: Of<'node.reboot_notice'>)
   const node = tx.getOrThrow('nodes', command.node, 'node')
   const { reason, deadline, grace_seconds } = command
   putCordon(tx, node, { reason, drain: { deadline, grace_seconds, reboot: true } })
-  tellOf(
-    tx,
-    node,
+  tx.event(
     'node.reboot_notice',
-    `will be restarted after ${deadline}, says ${tx.who}${because(reason)}`,
+    subject(node),
+    message('node.reboot_notice', { who: tx.who, name: node.name, deadline, note: reason }),
   )
   noticeDrained(tx, node.id)
 }
@@ -51,19 +58,19 @@ export function uncordon(tx: Transaction, { node: id }: Of<'node.uncordon'>): vo
   const node = tx.getOrThrow('nodes', id, 'node')
   if (!node.cordon) return
   tx.put('nodes', id, { ...node, cordon: null })
-  tellOf(tx, node, 'node.uncordoned', `takes new work again, says ${tx.who}`)
+  tx.event('node.uncordoned', subject(node), message('node.uncordoned', { who: tx.who, name: node.name }))
 }
 
 /** A merge patch (RFC 7396). */
 export function label(tx: Transaction, { node: id, labels }: Of<'node.label'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   const next = new Map(Object.entries(node.labels ?? {}))
-  const changes: string[] = []
+  const changes: [string, string | null][] = []
   for (const [key, value] of Object.entries(labels)) {
     if ((next.get(key) ?? null) === value) continue
     if (value === null) next.delete(key)
     else next.set(key, value)
-    changes.push(value === null ? `${key} taken away` : `${key}=${value}`)
+    changes.push([key, value])
   }
   if (!changes.length) return
   if (next.size > mostLabels)
@@ -73,7 +80,11 @@ export function label(tx: Transaction, { node: id, labels }: Of<'node.label'>): 
       ],
     })
   tx.put('nodes', id, { ...node, labels: Object.fromEntries(next) })
-  tellOf(tx, node, 'node.labelled', `was labelled by ${tx.who}: ${changes.join(', ')}`)
+  tx.event(
+    'node.labelled',
+    subject(node),
+    message('node.labelled', { who: tx.who, name: node.name, labels: changes }),
+  )
 }
 
 export function rename(tx: Transaction, { node: id, name }: Of<'node.rename'>): void {
@@ -86,7 +97,7 @@ export function rename(tx: Transaction, { node: id, name }: Of<'node.rename'>): 
       taken.name === name ? `a node is named ${name} already` : `${name} is the id of the node ${taken.name}`,
     )
   tx.put('nodes', id, { ...node, name })
-  tellOf(tx, node, 'node.renamed', `is now named ${name}, says ${tx.who}`)
+  tx.event('node.renamed', subject(node), message('node.renamed', { who: tx.who, before: node.name, name }))
 }
 
 export function confirmDown(tx: Transaction, { node: id }: Of<'node.confirm_down'>): void {
@@ -95,15 +106,15 @@ export function confirmDown(tx: Transaction, { node: id }: Of<'node.confirm_down
     throw new ProblemError('conflict', `${node.name} answers: it is not down`, {
       hint: 'To empty a host that works, drain it. To take it out for good, remove it.',
     })
-  const message = `${tx.who} confirmed that ${node.name} is down`
-  tx.event('node.confirmed_down', { kind: 'node', id }, message)
-  loseAllOn(tx, id, { code: 'node_down', message })
+  const text = message('node.confirmed_down', { who: tx.who, name: node.name })
+  tx.event('node.confirmed_down', subject(node), text)
+  loseAllOn(tx, id, { code: 'node_down', message: render(text) })
 }
 
 /** Another boot: a restart that was announced is over. */
 export function rebooted(tx: Transaction, node: NodeRow, boot: string): NodeRow {
-  tellOf(tx, node, 'node.rebooted', 'was restarted')
+  tx.event('node.rebooted', subject(node), message('node.rebooted', { name: node.name }))
   if (!node.cordon?.drain?.reboot) return { ...node, boot_id: boot }
-  tellOf(tx, node, 'node.uncordoned', 'takes new work again after its restart')
+  tx.event('node.uncordoned', subject(node), message('node.uncordoned_by_reboot', { name: node.name }))
   return { ...node, boot_id: boot, cordon: null }
 }

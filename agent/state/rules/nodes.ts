@@ -1,4 +1,5 @@
-import { counted, formatBytes, ProblemError } from '../../../contract/index.ts'
+import { ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command, Results } from '../commands.ts'
 import { type NodeRow, theCluster } from '../state.ts'
 import { ownedOf, tellOfDevices } from './devices.ts'
@@ -18,7 +19,7 @@ export function createCluster(tx: Transaction, command: Of<'cluster.create'>): v
   const { id, name, ca, sealed_ca_key, admin } = command
   tx.put('cluster', theCluster, { id, name, created_at: tx.at, ca, sealed_ca_key, next_member: 1 })
   addUser(tx, { role: 'admin', ...admin })
-  tx.event('cluster.created', { kind: 'cluster', id }, `cluster ${name} was created`)
+  tx.event('cluster.created', { kind: 'cluster', id }, message('cluster.created', { name }))
   addNode(tx, command.node.name, command.node.address)
 }
 
@@ -68,14 +69,14 @@ function addNode(tx: Transaction, name: string, address: string): Results['node.
     allocatable: null,
     gpus: [],
   })
-  tx.event('node.joined', { kind: 'node', id: node }, `node ${name} joined as ${node}`)
+  tx.event('node.joined', { kind: 'node', id: node }, message('node.joined', { name, id: node }))
   return { member, node }
 }
 
-export function reportReplica(tx: Transaction, { node, differs, message }: Of<'node.replica'>): void {
+export function reportReplica(tx: Transaction, { node, differs, text }: Of<'node.replica'>): void {
   const row = tx.getOrThrow('nodes', node, 'node')
-  tx.put('nodes', node, { ...row, state_differs: differs ? message : null })
-  tx.event(differs ? 'node.state_differs' : 'node.state_equal', { kind: 'node', id: node }, message)
+  tx.put('nodes', node, { ...row, state_differs: differs ? text : null })
+  tx.event(differs ? 'node.state_differs' : 'node.state_equal', { kind: 'node', id: node }, text)
 }
 
 /** A host that was restarted runs nothing of before; what it has of that it tells itself, task by task. */
@@ -100,9 +101,12 @@ export function reportNode(
     refused_gpus: refused.map(({ uuid }) => uuid),
   })
   if (!row.inventory) {
-    const [cores, devices] = [counted(allocatable.cpu, 'core'), counted(owned.length, 'GPU')]
-    const message = `node ${row.name} offers ${cores}, ${formatBytes(allocatable.memory)} of memory and ${devices}`
-    tx.event('node.ready', { kind: 'node', id: node }, message)
+    const { cpu, memory } = allocatable
+    tx.event(
+      'node.ready',
+      { kind: 'node', id: node },
+      message('node.ready', { name: row.name, cpu, memory, gpu: owned.length }),
+    )
   }
   tellOfDevices(tx, row, inventory, refused)
 }

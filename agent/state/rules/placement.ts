@@ -1,4 +1,5 @@
 import { formatConstraint, holdsResources, isFinal, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command, Placement } from '../commands.ts'
 import type { NodeRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -172,6 +173,6 @@ function start(
   tx.event(
     'task.placed',
     { kind: 'task', id: task.id },
-    `${task.id} was placed on ${nodeName}, attempt ${attempt}`,
+    message('task.placed', { id: task.id, node: nodeName, attempt }),
   )
 }

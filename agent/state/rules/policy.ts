@@ -5,6 +5,7 @@ import {
   policyFaults,
   ProblemError,
 } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { PolicyCommand } from '../commands/policy.ts'
 import { teamsOf } from '../user-ids.ts'
 import type { State } from '../state.ts'
@@ -24,16 +25,17 @@ export function set(tx: Transaction, { policy }: PolicyCommand): void {
   tx.put('policy', key, policy)
   const { mounts, devices, capabilities, host_network, root } = policy
   const named = [
-    ...mounts.map(({ path, read_only }) => `${path}${read_only ? '' : ' (to write)'}`),
+    ...mounts.map(({ path, read_only }) => (read_only ? path : message('policy.writable', { path }))),
     ...devices.map(({ path }) => path),
     ...capabilities.map(({ name }) => name),
-    ...(host_network.length ? ["the host's network"] : []),
+    ...(host_network.length ? [message('policy.host_network')] : []),
     ...(root.length ? ['root'] : []),
   ]
-  const allowed = named.length
-    ? `some people: ${named.slice(0, 20).join(', ')}`
-    : 'everybody nothing of their host'
-  tx.event('policy.changed', { kind: 'cluster', id: key }, `${tx.who} allows the containers of ${allowed}`)
+  tx.event(
+    'policy.changed',
+    { kind: 'cluster', id: key },
+    message('policy.changed', { who: tx.who, allowed: named.slice(0, 20) }),
+  )
 }
 
 type Readable = Pick<State, 'policy' | 'teams'>

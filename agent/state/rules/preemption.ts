@@ -1,9 +1,9 @@
-import { holdsResources, isFinal, ProblemError } from '../../../contract/index.ts'
+import { holdsResources, isFinal, ProblemError, type Reason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import type { Victim } from '../commands/attempt.ts'
 import type { Nomination, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { publicName } from '../public-name.ts'
 import { gangsOf, type Workload, workloadOf } from '../workloads.ts'
 import { evictGang } from './eviction.ts'
 import { tasksFor, waits } from './gangs.ts'
@@ -40,7 +40,7 @@ export function preempt(
     checkReason(tx, preemptor, waiting, checked.workload, leaving)
     return checked
   })
-  for (const { workload, tasks } of chosen) yieldPlace(tx, preemptor, workload, tasks, reason)
+  for (const { workload, tasks } of chosen) yieldPlace(tx, workload, tasks, reason)
   const graceMs = Math.max(...chosen.map(({ workload }) => workload.grace_seconds)) * 1000
   const until = new Date(Date.parse(tx.at) + graceMs + preemptionBounds.nominatedMs).toISOString()
   const row = tx.getOrThrow('workloads', id, 'workload')
@@ -114,24 +114,12 @@ function checkReason(
 const refusal = (workload: Workload, why: string) =>
   new ProblemError('conflict', `${workload.name} is not made to give way: ${why}`)
 
-function yieldPlace(
-  tx: Transaction,
-  preemptor: Workload,
-  workload: Workload,
-  tasks: readonly TaskRow[],
-  reason: { code: string; message: string },
-): void {
+function yieldPlace(tx: Transaction, workload: Workload, tasks: readonly TaskRow[], reason: Reason): void {
   const { id, name, grace_seconds } = workload
   const row = tx.getOrThrow('workloads', id, 'workload')
   const preempted = [...(row.preempted ?? []), tx.at].slice(-preemptionBounds.most)
   tx.put('workloads', id, { ...row, preempted })
-  workloadEvent(
-    tx,
-    row,
-    'preempted',
-    `${name} gives way to ${publicName(preemptor)}: ${reason.message}`,
-    reason,
-  )
+  workloadEvent(tx, row, 'preempted', message('workload.preempted', { name, cause: reason.message }), reason)
   for (const task of tasks) evictGang(tx, task, { cause: 'preempted', reason, grace_seconds, then: 'queue' })
   failGang(tx, id)
 }

@@ -1,11 +1,11 @@
 import { counted } from '../../../contract/grammar/counted.ts'
 import { formatDuration, isFinal, priorityClasses, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { QueueCommand } from '../commands/queues.ts'
 import type { QueueRow, QuotaRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { defaultQueue, queueOf } from '../workloads.ts'
 import { free, thePrices } from './prices.ts'
-import { whose } from './fair-share.ts'
 import { checkVersion } from './versions.ts'
 
 type Of<T extends QueueCommand['type']> = Extract<QueueCommand, { type: T }>
@@ -29,7 +29,7 @@ export function putQueue(tx: Transaction, { name, change, if_version }: Of<'queu
   tx.event(
     isNew ? 'queue.created' : 'queue.changed',
     { kind: 'queue', id: name },
-    `${tx.who} ${isNew ? 'made' : 'changed'} the queue ${name}`,
+    message(isNew ? 'resource.created' : 'resource.updated', { who: tx.who, kind: 'queue', id: name }),
   )
 }
 
@@ -51,9 +51,11 @@ export function deleteQueue(tx: Transaction, { name }: Of<'queue.delete'>): void
       },
     )
   tx.delete('queues', name)
-  const back =
-    name === defaultQueue ? `set the queue ${name} back to how it was made` : `deleted the queue ${name}`
-  tx.event('queue.deleted', { kind: 'queue', id: name }, `${tx.who} ${back}`)
+  const text =
+    name === defaultQueue
+      ? message('queue.reset', { who: tx.who, name })
+      : message('resource.deleted', { who: tx.who, kind: 'queue', id: name })
+  tx.event('queue.deleted', { kind: 'queue', id: name }, text)
 }
 
 const noLimits: QuotaRow['limits'] = {
@@ -83,18 +85,12 @@ export function putQuota(tx: Transaction, { subject, change, if_version }: Of<'q
       'expected none: the cluster shares with nobody',
     )
   tx.put('quotas', subject, { limits, guaranteed_gpu, weight })
+  const values = Object.entries({ ...limits, guaranteed_gpu, weight }).filter(([, value]) => value !== null)
   tx.event(
     'quota.set',
     { kind: 'quota', id: subject },
-    `${tx.who} set the quota of ${whose(subject)}: ${inWords({ limits, guaranteed_gpu, weight })}`,
+    message('quota.set', { who: tx.who, subject, values }),
   )
-}
-
-function inWords({ limits, guaranteed_gpu, weight }: Without<QuotaRow>): string {
-  const bound = Object.entries(limits).flatMap(([kind, value]) =>
-    value === null ? [] : [`${kind} ${value}`],
-  )
-  return [...bound, `guaranteed GPUs ${guaranteed_gpu}`, `weight ${weight}`].join(', ')
 }
 
 export function deleteQuota(tx: Transaction, { subject }: Of<'quota.delete'>): void {
@@ -103,7 +99,7 @@ export function deleteQuota(tx: Transaction, { subject }: Of<'quota.delete'>): v
   tx.event(
     'quota.deleted',
     { kind: 'quota', id: subject },
-    `${tx.who} took away the quota of ${whose(subject)}`,
+    message('quota.deleted', { who: tx.who, subject }),
   )
 }
 
@@ -111,12 +107,11 @@ export function putPrices(tx: Transaction, { change }: Of<'prices.put'>): void {
   const next = { ...free, ...tx.get('prices', thePrices), ...given(change) }
   tx.put('prices', thePrices, next)
   const { currency, gpu, gpu_models, cpu, memory_gib } = next
-  const models = Object.entries(gpu_models).map(([model, price]) => `${model} ${price}`)
-  const list = [`GPU ${gpu}`, ...models, `core ${cpu}`, `GiB of memory ${memory_gib}`].join(', ')
+  const gpus = [['GPU', gpu], ...Object.entries(gpu_models)]
   tx.event(
     'prices.set',
     { kind: 'cluster', id: 'prices' },
-    `${tx.who} set the prices of an hour in ${currency}: ${list}`,
+    message('prices.set', { who: tx.who, currency, gpus, cpu, memory: memory_gib }),
   )
 }
 

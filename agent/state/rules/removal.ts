@@ -1,4 +1,5 @@
 import { holdsResources, ProblemError, type Reason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import type { NodeRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -32,7 +33,11 @@ export function removeNode(
   leaveReservations(tx, node)
   tx.delete('nodes', id)
   forgetNode(tx, id)
-  tx.event('node.removed', { kind: 'node', id }, `${tx.who} removed node ${node.name}`)
+  tx.event(
+    'node.removed',
+    { kind: 'node', id },
+    message('resource.removed', { who: tx.who, kind: 'node', id: node.name }),
+  )
   retireIfDone(tx)
 }
 
@@ -43,12 +48,11 @@ function leaveReservations(tx: Transaction, { id, name }: NodeRow): void {
     const nodes = row.nodes.filter((node) => node !== id)
     if (nodes.length) tx.put('reservations', row.id, { ...row, nodes })
     else tx.delete('reservations', row.id)
-    const left = nodes.length ? `has ${name} no more` : `ends, as ${name} was its only node`
     const subject = { kind: 'reservation', id: row.id } as const
     tx.event(
       nodes.length ? 'reservation.shrunk' : 'reservation.deleted',
       subject,
-      `the reservation ${row.name} ${left}`,
+      message(nodes.length ? 'reservation.shrunk' : 'reservation.emptied', { name: row.name, node: name }),
     )
   }
 }

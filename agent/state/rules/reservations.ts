@@ -1,4 +1,5 @@
 import { counted, formatUtc, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { QueueCommand } from '../commands/queues.ts'
 import type { NodeRow, ReservationRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -29,12 +30,19 @@ export function create(
   const row = { ...asked, starts_at, ends_at, created_by: tx.actor, resource_version: tx.index }
   for (const node of nodes) checkNode(tx, tx.getOrThrow('nodes', node, 'node'), row, over_running)
   tx.put('reservations', id, row)
-  const names = nodes.map((node) => tx.get('nodes', node)?.name ?? node).join(', ')
-  const what = row.gpus === null ? names : `${counted(row.gpus, 'GPU')} on each of ${names}`
+  const names = nodes.map((node) => tx.get('nodes', node)?.name ?? node)
   tx.event(
     'reservation.created',
     { kind: 'reservation', id },
-    `${tx.who} reserved ${what} for ${holders.join(', ')} ${during(row)} (${name})`,
+    message('reservation.created', {
+      who: tx.who,
+      name,
+      gpus: row.gpus,
+      nodes: names,
+      holders,
+      from: starts_at,
+      to: ends_at,
+    }),
   )
 }
 
@@ -79,7 +87,11 @@ function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunn
 export function remove(tx: Transaction, { id }: Of<'reservation.delete'>): void {
   const { name } = tx.getOrThrow('reservations', id, 'reservation')
   tx.delete('reservations', id)
-  tx.event('reservation.deleted', { kind: 'reservation', id }, `${tx.who} took back the reservation ${name}`)
+  tx.event(
+    'reservation.deleted',
+    { kind: 'reservation', id },
+    message('resource.deleted', { who: tx.who, kind: 'reservation', id: name }),
+  )
 }
 
 /** Times are compared as texts, so there is one text for each. */

@@ -1,6 +1,7 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { resourcesPerUser, versionsRetained } from '../../../contract/kinds/define.ts'
 import { kinds, type KindName, type SpecOf } from '../../../contract/kinds/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { tableOf } from '../../kinds/index.ts'
 import type { ResourceCommand } from '../commands/resources.ts'
 import { resourceKey, resourceRefs } from '../references.ts'
@@ -130,5 +131,5 @@ function record(
   { kind, id }: Pick<ResourceRow, 'kind' | 'id'>,
   what: 'created' | 'updated' | 'shared' | 'deleted',
 ): void {
-  tx.event(`${kind}.${what}`, { kind, id }, `${tx.who} ${what} the ${kind} ${id}`)
+  tx.event(`${kind}.${what}`, { kind, id }, message(`resource.${what}`, { who: tx.who, kind, id }))
 }

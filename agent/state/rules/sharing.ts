@@ -1,4 +1,6 @@
 import { ProblemError, type Sharing } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import type { UserCommand } from '../commands/users.ts'
 import type { Transaction } from '../transaction.ts'
 import { workloadVersion, tasksOf, workloadEvent } from './status.ts'
@@ -12,7 +14,12 @@ export function shareWorkload(tx: Transaction, { id, sharing, if_version }: Of<'
   checkSharing(tx, sharing, row.spec.team)
   if (JSON.stringify(row.sharing) === JSON.stringify(sharing)) return
   tx.put('workloads', id, { ...row, sharing })
-  workloadEvent(tx, row, 'shared', `${tx.who} shared ${row.name} ${wordsOf(sharing)}`)
+  workloadEvent(
+    tx,
+    row,
+    'shared',
+    message('workload.shared', { who: tx.who, name: row.name, targets: targetsOf(sharing) }),
+  )
 }
 
 /** Refuses shares with nobody. For every kind of object that is shared. */
@@ -36,10 +43,10 @@ export function checkSharing(
 const refusal = (pointer: string, message: string) =>
   new ProblemError('invalid_request', message, { errors: [{ pointer, message }] })
 
-function wordsOf({ visibility, shares }: Sharing): string {
-  const base = { private: 'with nobody', team: 'with its team', everyone: 'with everyone' }[visibility]
-  const named = shares.map(({ with: whom, level }) => `${whom.replace(':', ' ')} (${level})`)
-  if (!named.length) return base
-  const list = named.length > 5 ? `${named.length} others` : named.join(', ')
-  return visibility === 'private' ? `with ${list}` : `${base} and ${list}`
+function targetsOf({ visibility, shares }: Sharing): Message[] {
+  const named =
+    shares.length > 5
+      ? [message('share.many', { count: shares.length })]
+      : shares.map(({ with: subject, level }) => message('share.with', { subject, level }))
+  return visibility === 'private' ? named : [message('share.audience', { visibility }), ...named]
 }

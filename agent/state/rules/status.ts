@@ -1,11 +1,14 @@
 import {
-  workloadState,
   holdsResources,
   isFinal,
   isLegal,
   type Reason,
   type RunState,
+  type WorkloadEvent,
+  workloadState,
 } from '../../../contract/index.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { WorkloadRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 
@@ -43,7 +46,7 @@ export function updateStatus(tx: Transaction, id: string): void {
   }
   // Every change of a task is a change of the workload that shows it, so its version moves too.
   tx.put('workloads', id, next)
-  if (state !== workload.state) stateEvent(tx, next, state)
+  if (state !== workload.state && state !== 'Accepted') stateEvent(tx, next, state)
 }
 
 function waitingFor(state: RunState, workload: WorkloadRow, tasks: readonly TaskRow[]): Reason | null {
@@ -68,41 +71,34 @@ const latest = (times: readonly (string | null)[]) =>
     .toSorted()
     .at(-1) ?? null
 
-function stateEvent(tx: Transaction, workload: Omit<WorkloadRow, 'resource_version'>, state: RunState): void {
-  const why = workload.reason ? `: ${workload.reason.message}` : ''
-  workloadEvent(
-    tx,
-    workload,
-    state.toLowerCase(),
-    `${workload.name} ${state === 'Queued' && why ? 'waits' : `is ${state}`}${why}`,
-    workload.reason,
-  )
+type NewState = Exclude<RunState, 'Accepted'>
+const lowerCase = (state: NewState) => state.toLowerCase() as Lowercase<NewState>
+
+function stateEvent(tx: Transaction, workload: Omit<WorkloadRow, 'resource_version'>, state: NewState): void {
+  const { name, reason } = workload
+  const text = message('workload.state', { name, state, cause: reason?.message })
+  workloadEvent(tx, workload, lowerCase(state), text, reason)
 }
 
 /** Records an event whose code begins with the workload's kind, for example `experiment.accepted`. */
 export function workloadEvent(
   tx: Transaction,
   { kind, id }: Pick<WorkloadRow, 'kind' | 'id'>,
-  what: string,
-  message: string,
+  what: WorkloadEvent,
+  text: Message,
   reason: Reason | null = null,
 ): void {
-  tx.event(`${kind}.${what}`, { kind, id }, message, reason)
+  tx.event(`${kind}.${what}`, { kind, id }, text, reason)
 }
 
 export function taskEvent(
   tx: Transaction,
   task: Pick<TaskRow, 'id'>,
-  state: RunState,
+  state: NewState,
   reason: Reason | null,
 ): void {
-  const why = reason ? `: ${reason.message}` : ''
-  tx.event(
-    `task.${state.toLowerCase()}`,
-    { kind: 'task', id: task.id },
-    `${task.id} is ${state}${why}`,
-    reason,
-  )
+  const text = message('workload.state', { name: task.id, state, cause: reason?.message })
+  tx.event(`task.${lowerCase(state)}`, { kind: 'task', id: task.id }, text, reason)
 }
 
 /** Tasks not placed yet end here; the nodes see `stop_requested` and end the others. */

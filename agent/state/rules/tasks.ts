@@ -1,4 +1,5 @@
 import { isFinal, isLegal, type ProblemCode, ProblemError, type Reason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command, TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -44,7 +45,12 @@ export function report(tx: Transaction, command: TaskReport): void {
 
 /** It goes on, without something that it was given. */
 function troubled(tx: Transaction, { id }: TaskRow, reason: Reason): void {
-  tx.event('task.troubled', { kind: 'task', id }, `${id} runs on, but ${reason.message}`, reason)
+  tx.event(
+    'task.troubled',
+    { kind: 'task', id },
+    message('task.troubled', { id, cause: reason.message }),
+    reason,
+  )
 }
 
 /** Each for itself: one that comes too late does not keep the others from being taken. */

@@ -1,4 +1,5 @@
 import { isFinal, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { UserCommand } from '../commands/users.ts'
 import type { TeamRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -16,13 +17,21 @@ export function put(tx: Transaction, { name, change, if_version }: Of<'team.put'
   if (!before) {
     checkNew(tx, 'team', name)
     tx.put('teams', name, { name, description: '', members: {}, groups: [], created_at: tx.at, ...change })
-    return tx.event('team.created', subject(name), `${tx.who} made the team ${name}`)
+    return tx.event(
+      'team.created',
+      subject(name),
+      message('resource.created', { who: tx.who, kind: 'team', id: name }),
+    )
   }
   const next = { ...before, ...change }
   const same = next.description === before.description && next.groups.join('\n') === before.groups.join('\n')
   if (same) return
   tx.put('teams', name, next)
-  tx.event('team.changed', subject(name), `${tx.who} changed the team ${name}`)
+  tx.event(
+    'team.changed',
+    subject(name),
+    message('resource.updated', { who: tx.who, kind: 'team', id: name }),
+  )
 }
 
 /** Nothing may run that is charged to a team which is no more. */
@@ -40,7 +49,11 @@ export function remove(tx: Transaction, { name }: Of<'team.delete'>): void {
     })
   tx.delete('teams', name)
   retire(tx, 'team', name)
-  tx.event('team.deleted', subject(name), `${tx.who} deleted the team ${name}`)
+  tx.event(
+    'team.deleted',
+    subject(name),
+    message('resource.deleted', { who: tx.who, kind: 'team', id: name }),
+  )
 }
 
 export function setMember(tx: Transaction, { team, user, role }: Of<'team.member'>): void {
@@ -55,17 +68,12 @@ export function setMember(tx: Transaction, { team, user, role }: Of<'team.member
   if (Object.keys(others).length >= mostMembers)
     throw new ProblemError('conflict', `a team has at most ${mostMembers} members`)
   tx.put('teams', team, { ...row, members: { ...others, [user]: role } })
-  tx.event(
-    'team.member_set',
-    subject(team),
-    `${tx.who} made ${user} ${role === 'admin' ? 'an' : 'a'} ${role} of the team ${team}`,
-  )
+  tx.event('team.member_set', subject(team), message('team.member_set', { who: tx.who, user, team, role }))
 }
 
 function left(tx: Transaction, row: TeamRow, members: TeamRow['members'], user: string): void {
   tx.put('teams', row.name, { ...row, members })
-  const message = `${user} is a member of the team ${row.name} no longer`
-  tx.event('team.member_removed', subject(row.name), message)
+  tx.event('team.member_removed', subject(row.name), message('team.member_removed', { user, team: row.name }))
 }
 
 /** Out of all of them. */

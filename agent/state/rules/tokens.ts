@@ -1,4 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { UserCommand } from '../commands/users.ts'
 import type { TokenRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -28,7 +29,7 @@ export function create(tx: Transaction, command: Of<'token.create'>): void {
   tx.put('tokens', sha256, { ...token, created_at: tx.at })
   ensureUid(tx, user.name)
   tx.put('users', user.name, { ...tx.getOrThrow('users', user.name, 'user'), last_login: tx.at })
-  tx.event('user.signed_in', { kind: 'user', id: user.name }, `${user.name} signed in`)
+  tx.event('user.signed_in', { kind: 'user', id: user.name }, message('user.signed_in', { name: user.name }))
 }
 
 function createApi(
@@ -43,8 +44,11 @@ function createApi(
     })
   tx.put('tokens', sha256, { ...token, created_at: tx.at })
   const { name = '', user, expires_at } = token
-  const message = `${user} made the API token ${name}, good until ${expires_at}`
-  tx.event('token.created', { kind: 'token', id: tokenId(sha256, token) }, message)
+  tx.event(
+    'token.created',
+    { kind: 'token', id: tokenId(sha256, token) },
+    message('token.created', { user, name, until: expires_at }),
+  )
 }
 
 const kindOf = ({ kind, only }: Pick<TokenRow, 'kind' | 'only'>) => only ?? kind ?? 'login'
@@ -56,9 +60,12 @@ export function remove(tx: Transaction, { sha256 }: Of<'token.delete'>): void {
   const own = tx.actor === `user:${token.user}`
   // Signing out is no news, but for somebody else's doing.
   if (own && kindOf(token) === 'login') return
-  const what = kindOf(token) === 'login' ? 'a sign-in' : `the token ${token.name ?? tokenId(sha256, token)}`
-  const message = `${tx.who} ended ${what} of ${token.user}`
-  tx.event('token.revoked', { kind: 'token', id: tokenId(sha256, token) }, message)
+  const { user, name = tokenId(sha256, token) } = token
+  const text =
+    token.kind || token.only
+      ? message('token.revoked', { who: tx.who, name, user })
+      : message('token.login_revoked', { who: tx.who, user })
+  tx.event('token.revoked', { kind: 'token', id: tokenId(sha256, token) }, text)
 }
 
 /** Agents tell now and then; a token that is gone meanwhile stays so. */

@@ -1,4 +1,5 @@
 import { compareVersions, ProblemError, ReleaseManifest } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { UpgradeCommand } from '../commands/upgrade.ts'
 import type { NodeRow, ReleaseRow, State, UpgradeRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -38,7 +39,8 @@ export function importRelease(
   const first = before ?? { imported_at: tx.at, imported_by: tx.who }
   const { imported_at, imported_by } = first
   tx.put('releases', id, { manifest, signature, holders: all, imported_at, imported_by })
-  if (!before) tx.event('release.imported', cluster, `${tx.who} imported version ${id}`)
+  if (!before)
+    tx.event('release.imported', cluster, message('release.imported', { who: tx.who, version: id }))
 }
 
 export function start(tx: Transaction, { version }: Of<'upgrade.start'>): void {
@@ -68,7 +70,7 @@ export function start(tx: Transaction, { version }: Of<'upgrade.start'>): void {
     started_by: tx.who,
     done: done.map(({ id }) => id),
   })
-  tx.event('upgrade.started', cluster, `${tx.who} upgrades the agents to ${version}`)
+  tx.event('upgrade.started', cluster, message('upgrade.started', { who: tx.who, version }))
 }
 
 /** Refused as a whole before anything happens: half an upgrade helps nobody. */
@@ -116,7 +118,11 @@ export function turn(tx: Transaction, { node: id }: Of<'upgrade.turn'>): void {
   const from = { ...row.from, [id]: row.from[id] ?? node.inventory?.agent_version ?? '' }
   tx.put('upgrade', key, { ...row, turn: id, from })
   const to = wantedOf({ ...row, from }, id) ?? row.version
-  tx.event('upgrade.node_started', { kind: 'node', id }, `${node.name} changes to ${to}; its tasks go on`)
+  tx.event(
+    'upgrade.node_started',
+    { kind: 'node', id },
+    message('upgrade.node_started', { name: node.name, version: to }),
+  )
 }
 
 export function done(tx: Transaction, { node: id, version }: Of<'upgrade.done'>): void {
@@ -125,28 +131,32 @@ export function done(tx: Transaction, { node: id, version }: Of<'upgrade.done'>)
   // Told twice, or of an upgrade that is over.
   if (!row || row.turn !== id || wantedOf(row, id) !== version) return
   tx.put('upgrade', key, { ...row, turn: null, done: [...row.done, id] })
-  tx.event('upgrade.node_done', { kind: 'node', id }, `${node.name} runs ${version} and has caught up`)
+  tx.event(
+    'upgrade.node_done',
+    { kind: 'node', id },
+    message('upgrade.node_done', { name: node.name, version }),
+  )
 }
 
-export function failed(tx: Transaction, { node: id, version, message }: Of<'upgrade.failed'>): void {
+export function failed(tx: Transaction, { node: id, version, message: cause }: Of<'upgrade.failed'>): void {
   const row = tx.get('upgrade', key)
   if (!row || row.turn !== id) return
   const name = tx.get('nodes', id)?.name ?? id
-  const why = `${name} could not change to ${version}: ${message}`
+  const why = message('upgrade.failure', { name, version, cause })
   tx.put('upgrade', key, { ...row, state: 'failed', turn: null, message: why })
-  tx.event('upgrade.node_failed', { kind: 'node', id }, `${why}. The upgrade is stopped`)
+  tx.event('upgrade.node_failed', { kind: 'node', id }, message('upgrade.node_failed', { cause: why }))
 }
 
 export function pause(tx: Transaction): void {
   tx.put('upgrade', key, { ...running(tx), state: 'paused' })
-  tx.event('upgrade.paused', cluster, `${tx.who} paused the upgrade`)
+  tx.event('upgrade.paused', cluster, message('upgrade.paused', { who: tx.who }))
 }
 
 export function resume(tx: Transaction): void {
   const row = tx.get('upgrade', key)
   if (row?.state !== 'paused') throw new ProblemError('conflict', 'no upgrade is paused')
   tx.put('upgrade', key, { ...row, state: 'running' })
-  tx.event('upgrade.resumed', cluster, `${tx.who} lets the upgrade to ${row.version} go on`)
+  tx.event('upgrade.resumed', cluster, message('upgrade.resumed', { who: tx.who, version: row.version }))
 }
 
 /** Why no agent may go back; undefined when they may. */
@@ -165,7 +175,11 @@ export function rollback(tx: Transaction): void {
   // Who is in the midst of it is asked again, since nobody knows yet what it runs.
   const next = { ...row, direction: 'back', state: 'running', turn: null, message: null, done: [] } as const
   tx.put('upgrade', key, next)
-  tx.event('upgrade.rolling_back', cluster, `${tx.who} rolls the upgrade to ${row.version} back`)
+  tx.event(
+    'upgrade.rolling_back',
+    cluster,
+    message('upgrade.rolling_back', { who: tx.who, version: row.version }),
+  )
 }
 
 export function finish(tx: Transaction): void {
@@ -176,14 +190,9 @@ export function finish(tx: Transaction): void {
   const release = tx.get('releases', row.version)
   const level = back || !release ? row.level : Math.max(row.level, manifestOf(release).state_level)
   tx.put('upgrade', key, { ...row, state: 'done', level })
-  if (back) tx.event('upgrade.rolled_back', cluster, `the upgrade to ${row.version} is rolled back`)
-  else tx.event('upgrade.finished', cluster, `all agents run ${row.version}`)
-  if (level > row.level)
-    tx.event(
-      'upgrade.level_raised',
-      cluster,
-      `the state is written in form ${level} from now on: there is no way back`,
-    )
+  if (back) tx.event('upgrade.rolled_back', cluster, message('upgrade.rolled_back', { version: row.version }))
+  else tx.event('upgrade.finished', cluster, message('upgrade.finished', { version: row.version }))
+  if (level > row.level) tx.event('upgrade.level_raised', cluster, message('upgrade.level_raised', { level }))
 }
 
 function running(tx: Transaction): UpgradeRow {

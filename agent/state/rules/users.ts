@@ -1,4 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { UserCommand, UserChange } from '../commands/users.ts'
 import type { State, UserRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -14,7 +15,11 @@ export type NewUser = Omit<Of<'user.create'>, 'type'>
 
 export function create(tx: Transaction, { type: _, ...user }: Of<'user.create'>): void {
   addUser(tx, user)
-  tx.event('user.created', subject(user.name), `${tx.who} made the account of ${user.name}, a ${user.role}`)
+  tx.event(
+    'user.created',
+    subject(user.name),
+    message('user.created', { who: tx.who, name: user.name, role: user.role }),
+  )
 }
 
 /** Whoever makes people, makes them here. The caller tells of it. */
@@ -37,24 +42,18 @@ export function edit(tx: Transaction, { name, change, if_version }: Of<'user.edi
   if (!told.length) return
   tx.put('users', name, next)
   if (told.includes('disabled')) tellDisabled(tx, next)
-  const others = told.filter((key) => key !== 'disabled')
-  if (others.length)
-    tx.event(
-      'user.changed',
-      subject(name),
-      `${tx.who} changed ${others.map(wordOf(next)).join(', ')} of ${name}`,
-    )
+  const fields = told
+    .filter((key) => key !== 'disabled')
+    .map((key) => (key === 'role' || key === 'uid' ? [key, next[key] ?? null] : [key]))
+  if (fields.length)
+    tx.event('user.changed', subject(name), message('resource.edited', { who: tx.who, name, fields }))
 }
 
-const wordOf =
-  (next: UserRow) =>
-  (key: keyof UserChange): string =>
-    key === 'role' || key === 'uid' ? `the ${key} (${next[key]})` : key.replace('_', ' ')
-
 function tellDisabled(tx: Transaction, { name, disabled }: UserRow): void {
-  if (!disabled) return tx.event('user.enabled', subject(name), `${tx.who} enabled ${name}`)
+  if (!disabled)
+    return tx.event('user.enabled', subject(name), message('user.enabled', { who: tx.who, name }))
   endTokens(tx, name)
-  tx.event('user.disabled', subject(name), `${tx.who} disabled ${name}: every token of theirs ended`)
+  tx.event('user.disabled', subject(name), message('user.disabled', { who: tx.who, name }))
 }
 
 export function setPassword(
@@ -68,10 +67,8 @@ export function setPassword(
     })
   tx.put('users', name, { ...before, password_hash, must_change })
   endTokens(tx, name, ([key, token]) => key !== keep && token.kind !== 'api' && token.only === undefined)
-  const [code, did] = must_change
-    ? (['user.password_reset', `${tx.who} gave ${name} a one-time password`] as const)
-    : (['user.password_changed', `${tx.who} changed the password of ${name}`] as const)
-  tx.event(code, subject(name), did)
+  const code = must_change ? 'user.password_reset' : 'user.password_changed'
+  tx.event(code, subject(name), message(code, { who: tx.who, name }))
 }
 
 export function rehash(tx: Transaction, { name, before, password_hash }: Of<'user.rehash'>): void {
@@ -89,7 +86,11 @@ export function remove(tx: Transaction, { name }: Of<'user.delete'>): void {
   removeOwnedBy(tx, name)
   tx.delete('users', name)
   retire(tx, 'user', name, row.uid)
-  tx.event('user.deleted', subject(name), `${tx.who} deleted the account of ${name}`)
+  tx.event(
+    'user.deleted',
+    subject(name),
+    message('resource.deleted', { who: tx.who, kind: 'user', id: name }),
+  )
 }
 
 /** An admin who can sign in whatever becomes of identity providers. */

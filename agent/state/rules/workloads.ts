@@ -5,6 +5,7 @@ import {
   ProblemError,
   type Reason,
 } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command, Results } from '../commands.ts'
 import { tasksOfSpec } from '../spec-tasks.ts'
 import { descendantsOf } from '../references.ts'
@@ -59,7 +60,7 @@ export function create(
     ...(spec.description ? { description: spec.description } : {}),
     ...(usual === null ? {} : { usual_limit_seconds: usual }),
   })
-  workloadEvent(tx, { kind, id }, 'accepted', `${owner} submitted ${spec.name}`)
+  workloadEvent(tx, { kind, id }, 'accepted', message('workload.accepted', { who: owner, name: spec.name }))
   return { id, made: true }
 }
 
@@ -116,7 +117,7 @@ export function edit(tx: Transaction, { id, patch, if_version }: Of<'workload.ed
     tx,
     workload,
     'edited',
-    `${tx.who} changed the ${changed.join(' and the ')} of ${workload.name}`,
+    message('resource.edited', { who: tx.who, name: workload.name, fields: changed.map((field) => [field]) }),
   )
 }
 
@@ -156,7 +157,12 @@ function stopOne(tx: Transaction, workload: WorkloadRow, force = false): void {
   const marked = force ? { ...workload, kill_requested: true } : workload
   if (force) tx.put('workloads', workload.id, marked)
   if (workload.stop_requested) return
-  workloadEvent(tx, workload, 'stop_requested', `${tx.who} asked to stop ${workload.name}`)
+  workloadEvent(
+    tx,
+    workload,
+    'stop_requested',
+    message('workload.stop_requested', { who: tx.who, name: workload.name }),
+  )
   requestStop(tx, marked, { code: 'stopped', message: `stopped by ${tx.who}` })
 }
 
@@ -170,7 +176,7 @@ export function remove(tx: Transaction, { id, if_version }: Of<'workload.delete'
       throw new ProblemError('conflict', `${row.name} is ${row.state}`, { hint: 'Stop it first.' })
     for (const task of row.tasks) tx.delete('tasks', task)
     tx.delete('workloads', row.id)
-    workloadEvent(tx, row, 'deleted', `${tx.who} deleted ${row.name}`)
+    workloadEvent(tx, row, 'deleted', message('workload.deleted', { who: tx.who, name: row.name }))
   }
 }
 
@@ -190,7 +196,13 @@ export function queue(tx: Transaction, { id, reason }: Of<'workload.wait'>): voi
   // That it waits now was told with its state. The sentence may name figures that change every second: only a new cause is told.
   const isNew = first.state !== 'Queued' || first.reason?.code !== reason.code
   if (isNew && tx.get('workloads', id)?.state === workload.state)
-    workloadEvent(tx, workload, 'queued', `${workload.name} waits: ${reason.message}`, reason)
+    workloadEvent(
+      tx,
+      workload,
+      'queued',
+      message('workload.state', { name: workload.name, state: 'Queued', cause: reason.message }),
+      reason,
+    )
 }
 
 const sameReason = (a: Reason | null, b: Reason) => a?.code === b.code && a.message === b.message
