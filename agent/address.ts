@@ -12,10 +12,11 @@ export function addressesOf(options: Pick<AgentOptions, 'bind' | 'advertise'>): 
   advertise: string
 } {
   const bind = parseAddress(options.bind ?? defaultBind)
-  if (!bind) throw new ProblemError('invalid_request', `--bind: expected HOST:PORT, not ${options.bind}`)
+  if (!bind)
+    throw new ProblemError('invalid_request', `Invalid --bind address ${options.bind}: expected HOST:PORT.`)
   const advertise = options.advertise ?? formatAddress(isAny(bind.host) ? ownAddress() : bind.host, bind.port)
   if (!parseAddress(advertise))
-    throw new ProblemError('invalid_request', `--advertise: expected HOST:PORT, not ${advertise}`)
+    throw new ProblemError('invalid_request', `Invalid --advertise address ${advertise}: expected HOST:PORT.`)
   return { ...bind, advertise }
 }
 

@@ -77,7 +77,7 @@ async function runOnceWritable(options: AgentOptions, log: Logger, recent: Recen
       return await run(options, log, recent)
     } catch (error) {
       if (!isDiskFull(error)) throw error
-      log.warn({ err: error }, 'the agent could not start on a full disk; trying again')
+      log.warn({ err: error }, 'cannot start because the disk is full; retrying')
       await delay(1000, undefined, { signal })
     }
   }
@@ -85,7 +85,7 @@ async function runOnceWritable(options: AgentOptions, log: Logger, recent: Recen
 
 /** What is in memory may differ from what is on disk: only a fresh start is right again. */
 function fail(log: Logger, error: unknown): void {
-  log.fatal({ err: error }, 'the agent cannot go on and ends; tasks keep running')
+  log.fatal({ err: error }, 'the agent is exiting after a fatal error; tasks keep running')
   process.exitCode = 70
   log.flush(() => process.exit(70))
 }
@@ -122,13 +122,13 @@ function refusal(error: unknown, data: string, name: string): unknown {
   if (!(error instanceof StoreError)) return portTaken(error)
   if (error.code === 'locked')
     return new ProblemError('busy', error.message, { hint: 'Stop the other process first.', cause: error })
-  const hint = wayBack(data, name, 'Move the data folder away and join again as a new member:', true)
+  const hint = wayBack(data, name, 'Move the data directory away and join again as a new node:', true)
   return new ProblemError('conflict', error.message, { hint, cause: error })
 }
 
 /** Another version is there to take over: its service starts that when this one has ended. */
 async function giveWay(agent: RunningAgent, log: Logger): Promise<void> {
-  await agent.stop().catch((error: unknown) => log.error({ err: error }, 'the agent did not stop in order'))
+  await agent.stop().catch((error: unknown) => log.error({ err: error }, 'the agent did not stop cleanly'))
   log.flush(() => process.exit(0))
 }
 
@@ -136,8 +136,8 @@ async function giveWay(agent: RunningAgent, log: Logger): Promise<void> {
 async function leave(agent: RunningAgent, data: string, log: Logger): Promise<void> {
   const { message, hint } = removedFrom(data, agent.folder.identity)
   log.warn(message)
-  process.stderr.write(`\n${message}. Its tasks were ended and it stops.\nhint: ${hint}\n`)
-  await agent.stop().catch((error: unknown) => log.error({ err: error }, 'the agent did not stop in order'))
+  process.stderr.write(`\n${message} Its tasks were stopped, and the agent is exiting.\nhint: ${hint}\n`)
+  await agent.stop().catch((error: unknown) => log.error({ err: error }, 'the agent did not stop cleanly'))
   process.exitCode = 5
   log.flush(() => process.exit(5))
 }
@@ -153,7 +153,7 @@ function announce(agent: RunningAgent, given: AgentOptions): void {
   void agent.founded.then((password) => {
     if (password === undefined || fromEnvironment(given).create?.adminPassword !== undefined) return
     process.stderr.write(
-      `The cluster is formed. Sign in as admin with this one-time password, shown only now:\n\n  ${password}\n\n`,
+      `Cluster created. Log in as admin with this one-time password. It is shown only once:\n\n  ${password}\n\n`,
     )
   })
 }
@@ -207,9 +207,9 @@ function memberOf(rows: readonly NodeRow[] | undefined, node: string): number {
   const row = rows?.find((one) => one.name === node) ?? rows?.find((one) => one.member === member)
   if (row) return row.member
   const names = rows?.map(({ name, id }) => `${name} (${id})`) ?? []
-  throw new ProblemError('not_found', `no node is named ${node}`, {
+  throw new ProblemError('not_found', `Node ${node} not found.`, {
     hint: names.length
-      ? `Known here: ${names.join(', ')}.`
-      : 'Give its id, such as node-2, or stop the agent first.',
+      ? `Known nodes: ${names.join(', ')}.`
+      : 'Use the node ID, such as node-2, or stop the agent first.',
   })
 }

@@ -8,7 +8,7 @@ type Resolve = (host: string, options: object, done: Found) => void
 const all: Resolve = (host, options, done) => lookup(host, { ...options, all: true }, done)
 
 const refused = (address: string) =>
-  new Error(`${address} is not asked: it is a link-local address, where hosts keep credentials`)
+  new Error(`refusing to connect to ${address}: link-local addresses can expose the host’s credentials`)
 
 /** Finds addresses, but none where hosts keep credentials, whatever a name says. */
 export function guardedLookup(resolve: Resolve = all) {

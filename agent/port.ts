@@ -29,15 +29,19 @@ export function portTaken(error: unknown): unknown {
   const why: Record<string, [ProblemCode, string, string]> = {
     EADDRINUSE: [
       'busy',
-      `another process listens at ${at} already`,
-      'Is an agent running here? Stop it first, or choose another port with --bind.',
+      `Address ${at} is already in use.`,
+      'Stop the agent or other process that uses it, or choose another port with --bind.',
     ],
     EADDRNOTAVAIL: [
       'busy',
-      `${address} is no address of this host`,
-      'Give --bind an address that this host has, or 0.0.0.0 for all.',
+      `${address} is not an address of this host.`,
+      'Set --bind to an address of this host, or to 0.0.0.0 for all addresses.',
     ],
-    EACCES: ['conflict', `no permission to listen at ${at}`, 'Choose a port above 1023 with --bind.'],
+    EACCES: [
+      'conflict',
+      `Permission denied: cannot listen on ${at}.`,
+      'Choose a port above 1023 with --bind.',
+    ],
   }
   const [problem, message, hint = ''] = why[code ?? ''] ?? []
   return problem ? new ProblemError(problem, message, { cause: error, hint }) : error

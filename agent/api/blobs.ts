@@ -96,10 +96,10 @@ async function replicated(
 ): Promise<string[]> {
   const holders = await blobs.replicate(sha256, signal, together).catch((cause: unknown) => {
     if (cause instanceof ProblemError) throw cause
-    throw new ProblemError('node_unreachable', 'no second node took a copy', { cause })
+    throw new ProblemError('node_unreachable', 'Could not replicate the upload to a second node.', { cause })
   })
   if (holders.length < 2 && cluster.state().nodes.size > 1)
-    throw new ProblemError('node_unreachable', 'no second node took a copy')
+    throw new ProblemError('node_unreachable', 'Could not replicate the upload to a second node.')
   return holders
 }
 
@@ -117,7 +117,7 @@ export function limited(body: Readable, most: number): Readable {
   counter.once('close', () => clearTimeout(idle))
   body.once('error', (error) => counter.destroy(error))
   // A client that leaves half-way must not leave half a file that looks whole.
-  const closed = () => body.readableEnded || counter.destroy(new Error('the upload was cut off'))
+  const closed = () => body.readableEnded || counter.destroy(new Error('the upload was interrupted'))
   // The error is thrown to whoever reads the stream, also if that begins later.
   counter.on('error', () => undefined)
   if (body.destroyed) closed()
@@ -126,4 +126,4 @@ export function limited(body: Readable, most: number): Readable {
 }
 
 export const tooLarge = (most: number) =>
-  new ProblemError('too_large', `an upload may have at most ${formatBytes(most)}`)
+  new ProblemError('too_large', `The upload is larger than the limit of ${formatBytes(most)}.`)

@@ -22,7 +22,7 @@ export function readToken<T extends z.ZodType>(shape: T, token: string | undefin
   if (token === undefined) return undefined
   const parsed = shape.safeParse(parseJson(Buffer.from(token, 'base64url').toString('utf8')))
   if (parsed.success) return parsed.data
-  throw new ProblemError('invalid_request', 'the page token is not one of this list', {
+  throw new ProblemError('invalid_request', 'The page token is not valid for this list.', {
     errors: [{ pointer: '/query/page_token', message: 'expected the next_page_token of an earlier page' }],
   })
 }

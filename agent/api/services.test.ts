@@ -154,7 +154,7 @@ describe('nodes', () => {
     ])
     await expect(services.nodes.get(admin, 'host-9', strong)).rejects.toMatchObject({
       code: 'not_found',
-      hint: 'See `submarine node list`.',
+      hint: 'Run `submarine node list` to see all nodes.',
     })
   })
 

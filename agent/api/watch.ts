@@ -110,10 +110,10 @@ export class Watch implements WatchService {
     const now = Math.max(this.#cluster.status().applied, this.#ring.at(-1)?.applied.index ?? 0)
     const after = query.after ?? now
     if (after < this.#from)
-      throw new ProblemError('watch_expired', `changes are kept here since version ${this.#from}`)
+      throw new ProblemError('watch_expired', `This agent retains changes only since version ${this.#from}.`)
     const name = actor.kind === 'user' ? actor.name : undefined
     if (after < (this.#movedAt.get(name ?? '') ?? 0))
-      throw new ProblemError('watch_expired', 'what you may see has changed since')
+      throw new ProblemError('watch_expired', 'Your permissions have changed since that version.')
     const sees = (change: Change) =>
       change.index > after && wanted.has(change.kind) ? seenBy(actor, change) : undefined
     const usage = wanted.has('usage') && permits(actor, 'node:read')
@@ -350,7 +350,7 @@ function readKinds(text: string): Set<ChangeKind | 'usage'> {
   const unknown = names.find((name) => !(kinds as readonly string[]).includes(name))
   if (unknown === undefined) return new Set(names as WatchKind[])
   throw new ProblemError('invalid_request', undefined, {
-    errors: [{ pointer: '/query/kinds', message: `expected some of: ${kinds.join(', ')}` }],
+    errors: [{ pointer: '/query/kinds', message: `expected one or more of: ${kinds.join(', ')}` }],
   })
 }
 

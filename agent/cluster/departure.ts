@@ -26,6 +26,6 @@ export async function departure({ folder, roster, peers, endTasks, log }: Depart
   })
   // First: whatever happens from here on, it does not take part again.
   await markRemoved(folder)
-  log.warn('this node was removed from the cluster; its tasks are ended')
+  log.warn('this node was removed from the cluster; stopping its tasks')
   await Promise.all([endTasks(), pause(lingerMs)])
 }

@@ -53,7 +53,7 @@ export class LivenessLog {
     } catch (error) {
       // Written by whoever leads then, or with the next heartbeat.
       if (!(error instanceof ProblemError))
-        this.#log.warn({ err: error }, 'a change of health was not written')
+        this.#log.warn({ err: error }, 'failed to record a change in node health')
     } finally {
       this.#busy = false
     }

@@ -45,7 +45,7 @@ it('waits out an election, and answers no_leader at once when there is none for 
   for (const refused of [made.propose(command, system), made.barrier()])
     await expect(refused).rejects.toMatchObject({
       code: 'no_leader',
-      message: 'no leader for 12s: 2 of the 3 voters must reach each other',
+      message: 'The cluster has had no leader for 12s: 2 of the 3 voters must be able to reach each other.',
     })
   expect(asked).toHaveLength(4)
   // Who chose how long to wait, waits.

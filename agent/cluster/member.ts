@@ -75,7 +75,7 @@ export class Member implements Cluster {
     await this.#freshness.confirm(read).catch((error: unknown) => {
       // Nothing was changed by a read, so its end is never unknown.
       if (error instanceof RaftError && (error.code === 'timeout' || error.code === 'stopped'))
-        throw new ProblemError('no_leader', 'no majority of the voters answered', {
+        throw new ProblemError('no_leader', 'A majority of the voters did not respond.', {
           cause: error,
           hint: staleReadHint,
         })
@@ -116,12 +116,12 @@ export class Member implements Cluster {
     if (silent < electionMs) return withoutLeader
     const voters = this.#raft.status().conf.voters.length
     if (!voters)
-      throw new ProblemError('no_leader', 'this agent joined and has heard nothing of its cluster since', {
-        hint: 'The others must reach it at the address that it joined with: see `submarine node list` there.',
+      throw new ProblemError('no_leader', 'This agent has had no contact with the cluster since it joined.', {
+        hint: 'Make sure that the other nodes can reach the address it joined with. Run `submarine node list` on another node to see that address.',
       })
     throw new ProblemError(
       'no_leader',
-      `no leader for ${formatDuration(silent / 1000)}: ${Math.floor(voters / 2) + 1} of the ${voters} voters must reach each other`,
+      `The cluster has had no leader for ${formatDuration(silent / 1000)}: ${Math.floor(voters / 2) + 1} of the ${voters} voters must be able to reach each other.`,
       hint === undefined ? {} : { hint },
     )
   }
@@ -163,7 +163,7 @@ export class Member implements Cluster {
   }
 }
 
-const staleReadHint = 'Ask for consistency=local to read this agent’s own copy, which may be old.'
+const staleReadHint = 'Use consistency=local to read this agent’s local state, which may be stale.'
 
 function toStatus(status: Status, self: number): ClusterStatus {
   return {
@@ -188,7 +188,7 @@ function throwProblem(error: unknown): never {
     case 'busy':
       throw new ProblemError('busy', undefined, { cause: error })
     case 'too_large':
-      throw new ProblemError('too_large', 'the change is too large for the log', { cause: error })
+      throw new ProblemError('too_large', 'The change is too large for the Raft log.', { cause: error })
     default:
       throw new ProblemError('no_leader', undefined, { cause: error })
   }

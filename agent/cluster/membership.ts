@@ -98,7 +98,7 @@ export class Membership {
     } catch (error) {
       // A learner is away, or leadership was lost: looked at again in a moment, and said once.
       const refusal = String(error)
-      if (refusal !== this.#refusal) this.#options.log.warn({ err: error }, 'membership change was not made')
+      if (refusal !== this.#refusal) this.#options.log.warn({ err: error }, 'membership change failed')
       this.#refusal = refusal
     }
   }
@@ -119,7 +119,7 @@ export class Membership {
     if ('handTo' in step) {
       log.info(
         { to: nodeIdOf(step.handTo) },
-        'this host was removed or is to be switched off: leadership is handed over',
+        'transferring leadership because this node was removed or is about to be powered off',
       )
       return raft.transferLeadership(step.handTo)
     }

@@ -65,7 +65,7 @@ export async function fetchImage(
       const image = await fetchFrom(data, cluster, node)
       // Our own log must hold the entry that the image ends with.
       for (const until = performance.now() + waitMs; raft.status().lastIndex < image.index; await delay(50))
-        if (performance.now() > until) throw new Error(`entry ${image.index} did not arrive here`)
+        if (performance.now() > until) throw new Error(`entry ${image.index} did not reach this node`)
       return await writeFileDurably(join(data, markFile), JSON.stringify(image))
     } catch (error) {
       failure = error
@@ -84,7 +84,7 @@ async function fetchFrom(data: string, cluster: Cluster, node: string): Promise<
   const image = Image.parse(JSON.parse(String(headers[header])))
   const { image: lines } = await splitRows(createReadStream(`${file}.tmp`))
   if ((await digestOf(rowsOf(lines))) !== image.digest)
-    throw new Error(`the state of ${node} arrived damaged`)
+    throw new Error(`the state received from ${node} is corrupt`)
   await rename(`${file}.tmp`, file)
   return image
 }
@@ -105,7 +105,7 @@ export async function useImage(data: string, state: string, store: LogStore, log
   if (store.term(index) === term && index >= (store.snapshot()?.index ?? 0)) {
     await store.createSnapshot({ index, term, conf }, createReadStream(join(data, imageFile)))
     await rm(state, { recursive: true, force: true })
-    log.warn({ index }, 'the state is made anew from another replica’s')
+    log.warn({ index }, 'rebuilding the state from another replica')
   }
   await rm(mark, { force: true })
   await rm(join(data, imageFile), { force: true })

@@ -82,7 +82,7 @@ export class ReplicaCheck {
     try {
       await this.#judge(verdictOf(await this.#ask(), cluster.self.node))
     } catch (error) {
-      log.warn({ err: error }, 'the replicas could not be compared')
+      log.warn({ err: error }, 'failed to compare replicas')
     } finally {
       this.#checking = false
     }
@@ -115,11 +115,11 @@ export class ReplicaCheck {
     for (const node of right) await this.#note(node, false, message('replica.equal'))
     if (!wrong.length) return
     if (undecided) {
-      log.error({ right, wrong }, 'replicas differ, and no majority says which is right')
+      log.error({ right, wrong }, 'replicas have diverged, and there is no majority')
       for (const node of wrong) await this.#note(node, true, message('replica.undecided'))
       return
     }
-    log.error({ right, wrong }, 'replicas differ from the majority and make their state anew')
+    log.error({ right, wrong }, 'replicas have diverged from the majority and will rebuild their state')
     for (const node of wrong) await this.#note(node, true, message('replica.rebuilding'))
     const self = cluster.self.node
     // The new leader will find it in its turn.
@@ -142,7 +142,7 @@ export class ReplicaCheck {
       .request(node, { method: 'POST', path: '/state-rebuild', body })
       .then(({ body: answer }) => answer.resume())
       .catch((error: unknown) =>
-        log.warn({ err: error, node }, 'a replica could not be told to make its state anew'),
+        log.warn({ err: error, node }, 'failed to ask a replica to rebuild its state'),
       )
   }
 
@@ -150,14 +150,14 @@ export class ReplicaCheck {
     const { cluster, digestAt } = this.#options
     const { index } = Asked.parse(await json(request))
     for (const until = performance.now() + waitMs; cluster.status().applied < index; await delay(20))
-      if (performance.now() > until) throw new ProblemError('busy', 'this replica is behind')
+      if (performance.now() > until) throw new ProblemError('busy', 'This replica has not caught up yet.')
     response.setHeader('content-type', 'application/json')
     response.end(JSON.stringify({ digest: digestAt(index) ?? null } satisfies z.input<typeof Answer>))
   }
 
   async #obey(from: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     if (from !== this.#options.cluster.status().leader)
-      throw new ProblemError('forbidden', 'only the leader may order that')
+      throw new ProblemError('forbidden', 'Permission denied: only the leader can request a rebuild.')
     const { right } = Order.parse(await json(request))
     response.writeHead(202).end()
     void this.#rebuild(right)
@@ -168,10 +168,10 @@ export class ReplicaCheck {
     if (this.#rebuilding) return
     this.#rebuilding = true
     try {
-      log.error({ right }, 'this replica differs from the majority: its state is made anew')
+      log.error({ right }, 'this replica has diverged from the majority; rebuilding its state')
       await rebuild(right)
     } catch (error) {
-      log.warn({ err: error }, 'the state could not be made anew; tried again when the leader finds it again')
+      log.warn({ err: error }, 'failed to rebuild the state; will retry after the next replica check')
     } finally {
       this.#rebuilding = false
     }

@@ -66,7 +66,7 @@ export async function openCluster(basis: AgentContext, { machine, raftLog }: Sto
     keys,
     handover,
     alone: (work) => {
-      if (!voters.membership) throw new ProblemError('busy', 'this agent is just starting')
+      if (!voters.membership) throw new ProblemError('busy', 'This agent is still starting.')
       return voters.membership.alone(work)
     },
   })

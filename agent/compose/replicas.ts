@@ -49,5 +49,5 @@ async function tellOfDamage(cluster: Member, damage: string, log: Logger): Promi
       { kind: 'node', node },
       { timeoutMs: 60_000 },
     )
-    .catch((error: unknown) => log.warn({ err: error }, 'the damage could not be told'))
+    .catch((error: unknown) => log.warn({ err: error }, 'failed to report the state corruption'))
 }

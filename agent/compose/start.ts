@@ -110,10 +110,10 @@ function onLeader(cluster: Pick<Member, 'status' | 'onStatus'>, changed: () => v
 /** Best effort: without it the others elect a leader when they miss this one. */
 async function handOver(cluster: Member, log: Logger): Promise<void> {
   const node = await cluster.handOver().catch((err: unknown) => {
-    log.warn({ err }, 'leadership could not be handed over; the others elect a leader in a moment')
+    log.warn({ err }, 'failed to transfer leadership; the other nodes will elect a new leader')
   })
   const name = node && cluster.state().nodes.get(node)?.name
-  if (node) log.info({ node }, `leadership was handed over to ${name ?? node}`)
+  if (node) log.info({ node }, `transferred leadership to ${name ?? node}`)
 }
 
 /** How a task reaches the API of its agent: by the name its container has for the host, or on this host itself. */

@@ -34,7 +34,7 @@ async function openMachine(
     return { machine: await open() }
   } catch (error) {
     if (!(error instanceof StateDamaged) || isDiskFull(error)) throw error
-    log.error({ err: error }, 'the state is damaged on disk: it is made again from the log')
+    log.error({ err: error }, 'the state on disk is corrupt; rebuilding it from the Raft log')
     await rm(`${folder}.damaged`, { recursive: true, force: true })
     await rename(folder, `${folder}.damaged`)
     return { machine: await open(), damage: error.message }

@@ -19,8 +19,8 @@ const browserLogin = /^\/api\/v2\/login\//
 /** Addresses end up in histories, in logs of proxies and in what is sent to other sites: nothing secret is taken from one. */
 export function checkAddress(url: string): void {
   if (!carriesSecret(url)) return
-  throw new ProblemError('invalid_request', 'the address holds a token or a password', {
-    hint: 'Send it as `Authorization: Bearer …`. It may be known to others by now: revoke it (`submarine token delete`).',
+  throw new ProblemError('invalid_request', 'The URL contains a token or a password.', {
+    hint: 'Send tokens in the `Authorization: Bearer …` header. This one may have leaked, so revoke it with `submarine token delete`.',
   })
 }
 

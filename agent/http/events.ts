@@ -49,10 +49,10 @@ export async function sendEvents(
   let ended: unknown
   const heartbeat = setInterval(() => {
     if (stillAllowed()) {
-      if (!asText && !out.writableNeedDrain && !out.destroyed) out.write(': still here\n\n')
+      if (!asText && !out.writableNeedDrain && !out.destroyed) out.write(': keep-alive\n\n')
       return
     }
-    ended = new ProblemError('unauthenticated', 'the session ended')
+    ended = new ProblemError('unauthenticated', 'The login has expired or was revoked.')
     abort.abort()
   }, heartbeatMs)
   try {
@@ -85,7 +85,7 @@ function finish(request: FastifyRequest, out: ServerResponse, ended: unknown, is
     return
   }
   const problem = toProblem(ended)
-  if (problem.code === 'internal') request.log.error({ err: ended, url: request.url }, 'a stream failed')
+  if (problem.code === 'internal') request.log.error({ err: ended, url: request.url }, 'stream failed')
   if (isText) out.destroy()
   else out.end(`event: problem\ndata: ${JSON.stringify(problem.toProblem(request.id))}\n\n`)
 }

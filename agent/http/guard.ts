@@ -49,7 +49,10 @@ function checkHost(
       if (allowed?.name === asked.name && allowed.port === asked.port) return
     }
   }
-  throw new ProblemError('foreign_host', `this agent is not known as ${host.slice(0, 260) || '(no host)'}`)
+  throw new ProblemError(
+    'foreign_host',
+    `This agent does not serve the host name ${host.slice(0, 260) || '(no host)'}.`,
+  )
 }
 
 /** Name without brackets and final dot, and the port. */
@@ -72,14 +75,17 @@ function checkOrigin({ headers }: FastifyRequest, own: string): void {
   const { origin } = headers
   const site = headers['sec-fetch-site']
   if (origin !== undefined && origin.toLowerCase() !== own)
-    throw new ProblemError('foreign_origin', `requests from ${origin.slice(0, 260)} may change nothing here`)
+    throw new ProblemError(
+      'foreign_origin',
+      `Cross-origin requests from ${origin.slice(0, 260)} are not allowed to make changes.`,
+    )
   if (site !== undefined && site !== 'same-origin' && site !== 'none')
     throw new ProblemError('foreign_origin')
   // A browser sends the cookie by itself, so it proves nothing about who asks; programs send a bearer token.
   const byCookie = headers.cookie !== undefined && headers.authorization === undefined
   if (byCookie && origin === undefined && site !== 'same-origin')
-    throw new ProblemError('foreign_origin', 'a request with a cookie must say its origin', {
-      hint: 'Programs send `Authorization: Bearer …` instead of the cookie.',
+    throw new ProblemError('foreign_origin', 'A request with a login cookie must have an Origin header.', {
+      hint: 'In scripts, send `Authorization: Bearer …` instead of the cookie.',
     })
 }
 
@@ -87,7 +93,10 @@ function checkOrigin({ headers }: FastifyRequest, own: string): void {
 function checkReader({ headers }: FastifyRequest, own: string): void {
   const { origin } = headers
   if (origin !== undefined && origin.toLowerCase() !== own)
-    throw new ProblemError('foreign_origin', `pages of ${origin.slice(0, 260)} may read nothing here`)
+    throw new ProblemError(
+      'foreign_origin',
+      `Cross-origin requests from ${origin.slice(0, 260)} are not allowed.`,
+    )
   const site = headers['sec-fetch-site']
   // Following a link, or coming back from an identity provider, gives the page that it was on nothing to read.
   const isLink = headers['sec-fetch-mode'] === 'navigate'

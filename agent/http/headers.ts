@@ -7,7 +7,7 @@ export function ifMatch({ headers }: FastifyRequest): number | undefined {
   if (header === undefined || header === '*') return undefined
   const match = /^"(\d{1,15})"$/.exec(header)
   if (match) return Number(match[1])
-  throw wrong('if-match', 'expected one ETag, as an answer gave it')
+  throw wrong('if-match', 'expected a single ETag from an earlier response')
 }
 
 export function idempotencyKey({ headers }: FastifyRequest): string | undefined {

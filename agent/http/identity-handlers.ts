@@ -78,7 +78,7 @@ async function forBrowsers({ reply, request, encrypted }: BrowserCall, work: () 
     await work()
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
-    request.log.warn({ err: error, request: request.id }, 'a sign-in by an identity provider failed')
+    request.log.warn({ err: error, request: request.id }, 'login through an identity provider failed')
     setCookies(
       reply,
       loginProblemCookie(error.toProblem(request.id), encrypted),

@@ -19,14 +19,14 @@ export function toProblem(error: unknown): ProblemError {
       `A JSON body can be at most ${formatBytes(limits.bodyBytes)}, or ${formatBytes(limits.anonymousBodyBytes)} before login.`,
     )
   if (code === 'FST_ERR_CTP_INVALID_MEDIA_TYPE')
-    return new ProblemError('invalid_request', 'expected the content type application/json')
+    return new ProblemError('invalid_request', 'The content type must be application/json.')
   if (statusCode >= 400 && statusCode < 500) return new ProblemError('invalid_request', message.slice(0, 300))
   return new ProblemError('internal', undefined, { cause: error })
 }
 
 export function sendProblem(error: unknown, request: FastifyRequest, reply: FastifyReply): void {
   const problem = toProblem(error)
-  if (problem.code === 'internal') request.log.error({ err: error, url: request.url }, 'failed to answer')
+  if (problem.code === 'internal') request.log.error({ err: error, url: request.url }, 'request failed')
   else if (problem.status >= 500) {
     const cause = problem.cause instanceof Error ? { cause: problem.cause.message } : {}
     request.log.warn({ code: problem.code, url: request.url, ...cause }, problem.message)

@@ -280,7 +280,7 @@ describe('reading', () => {
     const change = (method: string, path: string) =>
       served.fetch(`/api/v2/experiments/unique${path}`, { method, headers: bearer })
     const found = await problem(await change('DELETE', ''))
-    expect(found).toMatchObject({ code: 'conflict', detail: '2 experiments are named unique' })
+    expect(found).toMatchObject({ code: 'conflict', detail: '2 experiments are named unique.' })
     expect(found.hint).toContain('exp-named-2, exp-named')
     expect((await problem(await change('POST', '/stop'))).code).toBe('conflict')
     served.world.run('exp-named-2')

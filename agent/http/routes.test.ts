@@ -182,7 +182,7 @@ describe('every route of the table', () => {
     if (id === 'nodes.confirm_down') {
       expect(await problemOf(response)).toMatchObject({
         code: 'conflict',
-        message: 'host-1 answers: it is not down',
+        message: 'Cannot mark node host-1 as down: it is still responding.',
       })
       return
     }
@@ -305,7 +305,7 @@ describe('every route of the table', () => {
     const refused = await remove('?force=1')
     expect(await problemOf(refused)).toMatchObject({
       code: 'conflict',
-      message: expect.stringContaining('1 of 3 voters would answer') as string,
+      message: expect.stringContaining('1 of 3 voters would be reachable') as string,
     })
     served.world.log.liveness.set('node-1', { liveness: 'ready', silent_ms: 0, usage: null })
     expect((await remove('')).status).toBe(204)

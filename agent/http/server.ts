@@ -69,7 +69,7 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
   serveMetrics(app, deps.services)
   await serveConsole(app, deps)
   await app.ready()
-  if (!handler) throw new Error('the server made no handler')
+  if (!handler) throw new Error('the server created no request handler')
   return { handler: limitOpenRequests(handler), close: () => app.close() }
 }
 

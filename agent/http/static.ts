@@ -30,7 +30,7 @@ export async function serveConsole(app: FastifyInstance, deps: ConsoleDeps): Pro
     return reply.status(state.ready ? 200 : 503).send(state)
   })
   app.get('/demo.json', async (_request, reply) => {
-    if (demoFile === undefined) throw new ProblemError('not_found', 'this is not a demo')
+    if (demoFile === undefined) throw new ProblemError('not_found', 'This cluster is not a demo.')
     return reply.type('application/json').send(await readFile(demoFile, 'utf8'))
   })
   app.setNotFoundHandler(async (request, reply) => {
@@ -38,7 +38,7 @@ export async function serveConsole(app: FastifyInstance, deps: ConsoleDeps): Pro
     const isPage = request.method === 'GET' || request.method === 'HEAD'
     if (!isPage || path === '/api' || path.startsWith('/api/'))
       return sendProblem(
-        new ProblemError('not_found', `there is no ${request.method} ${clip(path)}`),
+        new ProblemError('not_found', `Route ${request.method} ${clip(path)} not found.`),
         request,
         reply,
       )
@@ -52,8 +52,7 @@ async function sendPage(reply: FastifyReply, folder: string, path: string): Prom
   const isAsset = file.startsWith('assets/')
   if (file !== '' && (await exists(join(folder, file))))
     return reply.sendFile(file, folder, isAsset ? { immutable: true, maxAge: '365d' } : { maxAge: 0 })
-  if (isAsset || /\.\w{1,5}$/.test(file))
-    throw new ProblemError('not_found', `there is no file ${clip(path)}`)
+  if (isAsset || /\.\w{1,5}$/.test(file)) throw new ProblemError('not_found', `File ${clip(path)} not found.`)
   if (await exists(join(folder, 'index.html')))
     return reply.header('cache-control', 'no-cache').sendFile('index.html', folder, { cacheControl: false })
   return reply.type('text/html; charset=utf-8').send(notBuilt)

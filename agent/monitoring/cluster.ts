@@ -33,19 +33,19 @@ function queueFamilies(state: State, now: number): Family[] {
     family(
       'gauge',
       'submarine_cluster_workloads',
-      'Workloads by state, queue and priority; of those that ended the newest few thousand.',
+      'Number of workloads by state, queue and priority. Includes only the latest few thousand finished workloads.',
       countWorkloads(state, all),
     ),
     family(
       'gauge',
       'submarine_cluster_tasks',
-      'Tasks by state; of those that ended the newest few thousand.',
+      'Number of tasks by state. Includes only the latest few thousand finished tasks.',
       runStates.map((each) => ({ labels: { state: each }, value: tasks.get(each) ?? 0 })),
     ),
     family(
       'gauge',
       'submarine_cluster_oldest_wait_seconds',
-      'How long the workload waits that waits longest, by queue; 0 when none waits.',
+      'Wait time of the oldest pending workload in each queue, or 0 if none is pending.',
       oldestWaits(state, all, now),
     ),
   ]
@@ -104,20 +104,22 @@ function nodeFamilies(cluster: Cluster, state: State): Family[] {
     family(
       'gauge',
       'submarine_cluster_nodes',
-      'Nodes by how the leader judges them.',
+      'Number of nodes by liveness, as seen by the leader.',
       lives.map((life) => ({
         labels: { liveness: life },
         value: rows.filter(({ id }) => lifeOf(id) === life).length,
       })),
     ),
-    each('ready', 'Whether the node answers the leader.', ({ id }) => (lifeOf(id) === 'ready' ? 1 : 0)),
-    each('silent_seconds', 'Since the leader last heard from the node.', ({ id }) =>
+    each('ready', 'Whether the node is responding to the leader.', ({ id }) =>
+      lifeOf(id) === 'ready' ? 1 : 0,
+    ),
+    each('silent_seconds', 'Time since the leader last heard from the node.', ({ id }) =>
       seconds(table.get(id)?.silent_ms),
     ),
-    each('cordoned', 'Whether the node takes nothing new.', ({ cordon }) => (cordon ? 1 : 0)),
-    each('draining', 'Whether the node is being emptied.', ({ cordon }) => (cordon?.drain ? 1 : 0)),
-    each('voter', 'Whether the node votes in Raft.', ({ member }) => (isVoter(member) ? 1 : 0)),
-    each('state_differs', 'Whether its copy of the replicated state is known to be wrong.', (row) =>
+    each('cordoned', 'Whether the node is cordoned.', ({ cordon }) => (cordon ? 1 : 0)),
+    each('draining', 'Whether the node is draining.', ({ cordon }) => (cordon?.drain ? 1 : 0)),
+    each('voter', 'Whether the node is a Raft voter.', ({ member }) => (isVoter(member) ? 1 : 0)),
+    each('state_differs', 'Whether the node’s replica of the state has diverged.', (row) =>
       row.state_differs ? 1 : 0,
     ),
   ]
@@ -131,11 +133,11 @@ function capacityFamilies(state: State): Family[] {
     .filter((task) => holdsResources(task.state))
     .reduce((sum, task) => add(sum, task.resources), nothing)
   return [
-    count('allocatable_gpus', 'GPUs that all nodes together give to tasks.', total.gpu),
-    count('allocated_gpus', 'GPUs that tasks hold.', held.gpu),
-    count('allocatable_cpu_cores', 'Cores that all nodes together give to tasks.', total.cpu),
-    count('allocated_cpu_cores', 'Cores that tasks hold.', held.cpu),
-    count('allocatable_memory_bytes', 'Memory that all nodes together give to tasks.', total.memory),
-    count('allocated_memory_bytes', 'Memory that tasks hold.', held.memory),
+    count('allocatable_gpus', 'Allocatable GPUs on all nodes.', total.gpu),
+    count('allocated_gpus', 'GPUs allocated to tasks.', held.gpu),
+    count('allocatable_cpu_cores', 'Allocatable CPUs on all nodes.', total.cpu),
+    count('allocated_cpu_cores', 'CPUs allocated to tasks.', held.cpu),
+    count('allocatable_memory_bytes', 'Allocatable memory on all nodes.', total.memory),
+    count('allocated_memory_bytes', 'Memory allocated to tasks.', held.memory),
   ]
 }

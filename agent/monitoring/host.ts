@@ -21,13 +21,13 @@ const gauge = (name: string, help: string, value: number) =>
 
 function usageFamilies(usage: Usage): Family[] {
   return [
-    gauge('cpu_utilization_ratio', 'Busy share of all cores of the host.', usage.cpu_percent / 100),
-    gauge('load1', 'Processes that run or wait to, on average over a minute.', usage.load1),
-    gauge('memory_used_bytes', 'Memory of the host that is taken.', usage.memory_used),
-    gauge('memory_size_bytes', 'Memory of the host.', usage.memory_total),
-    gauge('disk_free_bytes', 'Free on the disk of the data folder.', usage.disk_free),
-    gauge('disk_size_bytes', 'Size of the disk of the data folder.', usage.disk_total),
-    gauge('disk_low', 'Whether the disk is so full that no new work is taken.', usage.disk_low ? 1 : 0),
+    gauge('cpu_utilization_ratio', 'CPU utilization of the node, from 0 to 1.', usage.cpu_percent / 100),
+    gauge('load1', 'One-minute load average.', usage.load1),
+    gauge('memory_used_bytes', 'Memory in use on the node.', usage.memory_used),
+    gauge('memory_size_bytes', 'Total memory of the node.', usage.memory_total),
+    gauge('disk_free_bytes', 'Free space on the disk of the data directory.', usage.disk_free),
+    gauge('disk_size_bytes', 'Size of the disk of the data directory.', usage.disk_total),
+    gauge('disk_low', 'Whether the disk is too full to accept new work.', usage.disk_low ? 1 : 0),
   ]
 }
 
@@ -41,8 +41,8 @@ const kinds = [
 function capacityFamilies(row: NodeRow, allocatable: Resources, holders: readonly TaskRow[]): Family[] {
   const held = subtract(allocatable, freeOf(row, holders).resources)
   return kinds.flatMap(([kind, name, text]) => [
-    gauge(`allocatable_${name}`, `What the node gives to tasks: ${text}.`, allocatable[kind]),
-    gauge(`allocated_${name}`, `What tasks hold here: ${text}.`, held[kind]),
+    gauge(`allocatable_${name}`, `Allocatable on this node: ${text}.`, allocatable[kind]),
+    gauge(`allocated_${name}`, `Allocated to tasks on this node: ${text}.`, held[kind]),
   ])
 }
 
@@ -65,12 +65,12 @@ function taskFamilies(state: State, holders: readonly TaskRow[], usage: Usage | 
       family(
         'gauge',
         `submarine_task_${name}`,
-        `What a task on this node holds: ${text}.`,
+        `Allocated to a task on this node: ${text}.`,
         holders.map((task) => ({ labels: labels(task), value: task.resources[kind] })),
       ),
     ),
-    used('cpu_cores', 'Cores that are busy for a task on this node.', 'cpu'),
-    used('memory_bytes', 'Memory that a task on this node takes.', 'memory'),
+    used('cpu_cores', 'CPUs in use by a task on this node.', 'cpu'),
+    used('memory_bytes', 'Memory in use by a task on this node.', 'memory'),
   ]
 }
 
@@ -99,7 +99,7 @@ function gpuFamilies(
     family(
       'gauge',
       'submarine_gpu_info',
-      'What the GPU is; the value is always 1.',
+      'Information about the GPU. The value is always 1.',
       gpus.map((gpu) => ({
         labels: {
           gpu: gpu.uuid,
@@ -111,40 +111,38 @@ function gpuFamilies(
         value: 1,
       })),
     ),
-    each('utilization_ratio', 'Share of time in which the GPU was busy.', (_gpu, now) =>
+    each('utilization_ratio', 'GPU utilization, from 0 to 1.', (_gpu, now) =>
       ratio(now?.utilization_percent),
     ),
-    each(
-      'memory_used_bytes',
-      'Memory of the GPU that is taken, by whomever.',
-      (_gpu, now) => now?.memory_used,
+    each('memory_used_bytes', 'GPU memory in use by all processes.', (_gpu, now) => now?.memory_used),
+    each('memory_size_bytes', 'Total GPU memory.', (gpu) => gpu.memory),
+    each('temperature_celsius', 'GPU temperature.', (_gpu, now) => now?.temperature_c),
+    each('power_watts', 'GPU power draw.', (_gpu, now) => now?.power_w),
+    each('in_pool', 'Whether the GPU is in the pool that tasks can use.', (gpu) =>
+      pool.has(gpu.uuid) ? 1 : 0,
     ),
-    each('memory_size_bytes', 'Memory of the GPU.', (gpu) => gpu.memory),
-    each('temperature_celsius', 'Temperature of the GPU.', (_gpu, now) => now?.temperature_c),
-    each('power_watts', 'What the GPU draws.', (_gpu, now) => now?.power_w),
-    each('in_pool', 'Whether the node gives this GPU to tasks.', (gpu) => (pool.has(gpu.uuid) ? 1 : 0)),
-    each(
-      'faulty',
-      'Whether something is wrong with it: sick, vanished, or owned by another node.',
-      (gpu, now) => (gpu.fault || now?.fault ? 1 : 0),
+    each('faulty', 'Whether the GPU is unhealthy, missing, or owned by another node.', (gpu, now) =>
+      gpu.fault || now?.fault ? 1 : 0,
     ),
     each(
       'blocked',
-      'Whether processes from outside the cluster keep it from being handed out.',
+      'Whether processes from outside the cluster prevent the GPU from being allocated.',
       (_gpu, now) => blocked(now),
     ),
     family(
       'gauge',
       'submarine_gpu_processes',
-      'Processes that compute or draw on it: of tasks, and foreign ones.',
+      'Number of compute and graphics processes on the GPU, from tasks and from outside the cluster.',
       processCounts(gpus, live),
     ),
-    each('foreign_memory_bytes', 'Memory that foreign processes take.', (_gpu, now) => foreignMemory(now)),
-    each('held', 'Whether tasks of this cluster hold it.', (gpu) => (held.has(gpu.uuid) ? 1 : 0)),
+    each('foreign_memory_bytes', 'GPU memory in use by processes from outside the cluster.', (_gpu, now) =>
+      foreignMemory(now),
+    ),
+    each('held', 'Whether the GPU is allocated to a task.', (gpu) => (held.has(gpu.uuid) ? 1 : 0)),
     family(
       'gauge',
       'submarine_gpu_holder',
-      'Which task holds the GPU; the value is always 1.',
+      'The task that the GPU is allocated to. The value is always 1.',
       holders.flatMap((task) =>
         task.gpus.map((gpu) => ({
           labels: {

@@ -76,10 +76,10 @@ export function createMonitor(options: MonitorOptions): Monitor {
 function requestMeter() {
   const durations = histogram(
     'submarine_http_request_duration_seconds',
-    'Requests of people and programs, by route, until they were answered.',
+    'Duration of API requests, by route.',
     requestBounds,
   )
-  const streams = counter('submarine_http_streams_total', 'Streams of events and logs that have ended.')
+  const streams = counter('submarine_http_streams_total', 'Number of event and log streams that have ended.')
   return {
     answered: ({ method, route, status, seconds, isStream }: Answered) =>
       isStream ? streams.add({ route }) : durations.observe(seconds, { method, route, status }),
@@ -90,12 +90,12 @@ function requestMeter() {
 function plannerMeter() {
   const passes = histogram(
     'submarine_planner_pass_duration_seconds',
-    'Passes of the planner on this agent, while it led.',
+    'Duration of scheduling passes while this agent was the leader.',
     passBounds,
   )
   const refusals = counter(
     'submarine_planner_refusals_total',
-    'Plans that were refused when they were applied, by code.',
+    'Number of scheduling plans rejected when applied, by code.',
   )
   let placed = 0
   return {
@@ -107,7 +107,7 @@ function plannerMeter() {
       family(
         'counter',
         'submarine_planner_placements_total',
-        'Tasks that the planner of this agent has placed.',
+        'Number of tasks placed by the scheduler on this agent.',
         placed,
       ),
       refusals.family(),
@@ -119,7 +119,7 @@ function plannerMeter() {
 function watchLog(cluster: Cluster) {
   const events = counter(
     'submarine_events_total',
-    'Events of the cluster by code, counted by the agent that led.',
+    'Number of cluster events by code, counted while this agent was the leader.',
   )
   let { leader } = cluster.status()
   let changes = 0

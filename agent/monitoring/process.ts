@@ -11,7 +11,7 @@ const lookEveryMs = 1000
 export function watchLoop(): { lag: Histogram; stop(): void } {
   const lag = histogram(
     'submarine_event_loop_lag_seconds',
-    'How much later than asked for a timer fired.',
+    'Event loop lag, measured as the delay of a timer.',
     lagBounds,
   )
   let due = performance.now() + lookEveryMs
@@ -29,30 +29,35 @@ export function processFamilies(version: string): Family[] {
   const cpu = process.cpuUsage()
   const { active } = performance.eventLoopUtilization()
   return [
-    family('gauge', 'submarine_build_info', 'Version of the agent; the value is always 1.', [
+    family('gauge', 'submarine_build_info', 'Version of the agent. The value is always 1.', [
       { labels: { version, node_version: process.versions.node }, value: 1 },
     ]),
     family(
       'counter',
       'process_cpu_seconds_total',
-      'CPU time of the agent, user and system.',
+      'User and system CPU time of the agent.',
       (cpu.user + cpu.system) / 1e6,
     ),
-    family('gauge', 'process_resident_memory_bytes', 'Memory of the agent that is in RAM.', memory.rss),
+    family('gauge', 'process_resident_memory_bytes', 'Resident memory of the agent.', memory.rss),
     family(
       'gauge',
       'process_start_time_seconds',
-      'When the agent started, since the epoch.',
+      'Start time of the agent, in seconds since the Unix epoch.',
       performance.timeOrigin / 1000,
     ),
-    family('gauge', 'process_open_fds', 'Open file descriptors.', openFiles()),
-    family('gauge', 'nodejs_heap_size_total_bytes', 'Memory that V8 holds for JavaScript.', memory.heapTotal),
-    family('gauge', 'nodejs_heap_size_used_bytes', 'Memory that JavaScript uses.', memory.heapUsed),
-    family('gauge', 'nodejs_external_memory_bytes', 'Memory of buffers and native objects.', memory.external),
+    family('gauge', 'process_open_fds', 'Number of open file descriptors.', openFiles()),
+    family('gauge', 'nodejs_heap_size_total_bytes', 'Size of the V8 heap.', memory.heapTotal),
+    family('gauge', 'nodejs_heap_size_used_bytes', 'V8 heap memory in use.', memory.heapUsed),
+    family(
+      'gauge',
+      'nodejs_external_memory_bytes',
+      'Memory used by buffers and native objects.',
+      memory.external,
+    ),
     family(
       'counter',
       'submarine_event_loop_busy_seconds_total',
-      'Time that the event loop did not wait.',
+      'Time that the event loop was busy.',
       active / 1000,
     ),
   ]

@@ -102,7 +102,7 @@ test('damaged learned addresses are forgotten, not fatal', async () => {
   await writeFile(join(folder, 'peers-learned.json'), 'x')
   const { book: it, lines } = await book(folder)
   expect(await it.of(2)).toEqual(['10.0.0.2:7460'])
-  await lines.with('learned addresses are unreadable')
+  await lines.with('cannot read the saved peer addresses')
 })
 
 test('what another member says it learned is tried last, is news once, and is not passed on', async () => {

@@ -45,7 +45,7 @@ export class AddressBook {
   static async open(options: AddressBookOptions): Promise<AddressBook> {
     const found = await read(join(options.data, learnedFile), Learned).catch((error: unknown) => {
       // Only hints, learned again with the next connection.
-      options.log.warn({ error: String(error) }, 'learned addresses are unreadable and forgotten')
+      options.log.warn({ error: String(error) }, 'cannot read the saved peer addresses; discarding them')
     })
     const book = new AddressBook(options, byMember(found))
     await book.#refresh()
@@ -121,7 +121,7 @@ export class AddressBook {
       this.#dirty = false
       const text = JSON.stringify(Object.fromEntries(this.#learned), null, 2) + '\n'
       await writeFileDurably(join(this.#options.data, learnedFile), text).catch((error: unknown) => {
-        this.#options.log.warn({ error: String(error) }, 'learned addresses could not be saved')
+        this.#options.log.warn({ error: String(error) }, 'failed to save peer addresses')
       })
     })
   }
@@ -135,10 +135,7 @@ export class AddressBook {
       this.#overridesStamp = stamp
       this.#overrides = byMember(await read(path, Overrides))
     } catch (error) {
-      this.#options.log.warn(
-        { error: String(error) },
-        `${path} is unreadable; what it said before still counts`,
-      )
+      this.#options.log.warn({ error: String(error) }, `cannot read ${path}; using its previous contents`)
     }
   }
 }
@@ -146,9 +143,9 @@ export class AddressBook {
 /** `submarine agent set-peer MEMBER HOST:PORT`: where this agent shall look for a member first; undefined takes it back. */
 export async function setPeer(data: string, member: number, address: string | undefined): Promise<void> {
   if (!Number.isSafeInteger(member) || member < 1)
-    throw new ProblemError('invalid_request', `expected a member number, not ${member}`)
+    throw new ProblemError('invalid_request', `Invalid member number: ${member}.`)
   if (address !== undefined && !parseAddress(address))
-    throw new ProblemError('invalid_request', `expected HOST:PORT, not ${address}`)
+    throw new ProblemError('invalid_request', `Invalid address ${address}: expected HOST:PORT.`)
   const path = join(data, overridesFile)
   const overrides = byMember(await read(path, Overrides))
   if (address === undefined) overrides.delete(member)

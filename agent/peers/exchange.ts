@@ -30,7 +30,7 @@ export async function exchange(
       // A kept connection may have been closed by the other side just as it was used again.
       if (sent.reusedSocket && isRepeatable(request) && isReset(cause) && tries < 3) continue
       const reason = cause instanceof Error ? cause.message : String(cause)
-      throw new ProblemError('node_unreachable', `${node} is not reachable: ${reason}`, { cause })
+      throw new ProblemError('node_unreachable', `Node ${node} is unreachable: ${reason}.`, { cause })
     }
   }
 }
@@ -38,7 +38,7 @@ export async function exchange(
 function attempt(sent: ClientRequest, request: PeerRequest): Promise<PeerResponse> {
   const { signal, timeoutMs = 5_000 } = request
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => sent.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs)
+    const timer = setTimeout(() => sent.destroy(new Error(`no response within ${timeoutMs} ms`)), timeoutMs)
     const aborted = () => sent.destroy(new Error('aborted'))
     signal?.addEventListener('abort', aborted)
     const over = () => {

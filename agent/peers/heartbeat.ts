@@ -183,7 +183,7 @@ export class Heartbeat {
       this.#publish(new Map(nodes.map(({ node, ...judged }) => [node, judged])))
       return true
     } catch (error) {
-      this.#options.log.debug({ leader, error: String(error) }, 'no answer to the heartbeat')
+      this.#options.log.debug({ leader, error: String(error) }, 'no response to the heartbeat')
       return false
     }
   }
@@ -268,7 +268,7 @@ export class Heartbeat {
     try {
       this.#usage = this.#options.usage()
     } catch (error) {
-      this.#options.log.warn({ error: String(error) }, 'usage could not be measured')
+      this.#options.log.warn({ error: String(error) }, 'failed to measure resource usage')
     }
   }
 }

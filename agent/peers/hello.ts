@@ -31,9 +31,9 @@ const Answer = z.union([Hello, z.object({ refused: z.string() })])
 export async function greet(socket: Duplex, own: Hello, member: number, timeoutMs: number): Promise<Hello> {
   socket.write(encode(own))
   const answer = Answer.parse(await readFrame(socket, timeoutMs))
-  if ('refused' in answer) throw new Error(`refused by the other side: ${answer.refused}`)
+  if ('refused' in answer) throw new Error(`rejected by the peer: ${answer.refused}`)
   const wrong = mismatch(answer, own, member)
-  if (wrong) throw new Error(`refused, ${wrong}`)
+  if (wrong) throw new Error(`peer rejected: ${wrong}`)
   return answer
 }
 
@@ -45,10 +45,10 @@ export async function answerHello(
   timeoutMs: number,
 ): Promise<Hello> {
   const parsed = Hello.safeParse(await readFrame(socket, timeoutMs))
-  const wrong = parsed.success ? mismatch(parsed.data, own, member) : 'its hello is not understood'
+  const wrong = parsed.success ? mismatch(parsed.data, own, member) : 'invalid hello message'
   if (wrong || !parsed.success) {
     socket.end(encode({ refused: String(wrong) }))
-    throw new Error(`refused, ${wrong}`)
+    throw new Error(`peer rejected: ${wrong}`)
   }
   socket.write(encode(own))
   return parsed.data
@@ -57,9 +57,10 @@ export async function answerHello(
 function mismatch(theirs: Hello, own: Hello, member: number): string | undefined {
   const spoken = Math.min(theirs.protocol, own.protocol)
   if (spoken < oldest(theirs) || spoken < oldest(own))
-    return `one side speaks protocol ${theirs.protocol}, the other ${own.protocol}: upgrade the older agent`
-  if (theirs.cluster !== own.cluster) return `cluster ${theirs.cluster} is not cluster ${own.cluster}`
-  if (theirs.member !== member) return `it says member ${theirs.member}, its certificate ${member}`
+    return `protocol version mismatch (${theirs.protocol} and ${own.protocol}): upgrade the older agent`
+  if (theirs.cluster !== own.cluster) return `cluster ID mismatch (${theirs.cluster} and ${own.cluster})`
+  if (theirs.member !== member)
+    return `the peer claims to be member ${theirs.member}, but its certificate is for member ${member}`
   return undefined
 }
 
@@ -80,8 +81,8 @@ function readFrame(socket: Duplex, timeoutMs: number): Promise<unknown> {
     }
     const failed = (error: unknown) =>
       settle(() => reject(error instanceof Error ? error : new Error(String(error))))
-    const closed = () => failed(new Error('closed before it said hello'))
-    const timer = setTimeout(() => failed(new Error(`no hello within ${timeoutMs} ms`)), timeoutMs)
+    const closed = () => failed(new Error('connection closed before the hello message'))
+    const timer = setTimeout(() => failed(new Error(`no hello message within ${timeoutMs} ms`)), timeoutMs)
     let bytes = Buffer.alloc(0)
     const read = () => {
       try {
@@ -107,6 +108,6 @@ function readFrame(socket: Duplex, timeoutMs: number): Promise<unknown> {
 function lengthOf(bytes: Buffer): number {
   if (bytes.length < 8) return 8
   const length = 8 + bytes.readUInt32LE(0)
-  if (length > maxFrame) throw new Error('its hello is too long')
+  if (length > maxFrame) throw new Error('the hello message is too long')
   return length
 }

@@ -123,14 +123,14 @@ export class Link {
     // Counted in ticks, not read from a clock: after this process itself was stopped, one tick has passed.
     this.#stopWatch = every(1000, () => {
       if (++this.#silentSeconds > this.#limits.maxSilentSeconds)
-        socket.destroy(new Error('it stopped answering'))
+        socket.destroy(new Error('the peer stopped responding'))
     })
     stream.onClose((error) => {
-      if (this.#stream === stream) this.#down(error?.message ?? 'closed by the other side')
+      if (this.#stream === stream) this.#down(error?.message ?? 'connection closed by the peer')
     })
     socket.on('drain', () => this.#flush())
     socket.resume()
-    if (socket.destroyed) this.#down('closed by the other side')
+    if (socket.destroyed) this.#down('connection closed by the peer')
     else this.#flush()
   }
 

@@ -61,11 +61,11 @@ test('a member of the cluster gets through, on the protocol it asked for', async
 
 const yearAgo = new Date(Date.now() - 400 * 86_400_000)
 test.each([
-  ['no certificate', () => Promise.resolve({}), 'it showed no certificate'],
+  ['no certificate', () => Promise.resolve({}), 'the peer presented no certificate'],
   [
     'a certificate of another authority',
     async () => credentialsOf(2, { ca: await createCa('lab') }),
-    "not of this cluster's authority",
+    'not signed by this cluster’s CA',
   ],
   ['a certificate for another cluster', () => credentialsOf(2, { cluster: 'c2' }), 'another cluster (c2)'],
   ['an expired certificate', () => credentialsOf(2, { now: yearAgo }), 'CERT_HAS_EXPIRED'],
@@ -87,7 +87,7 @@ test.each([
   const shown = await credentials()
   for (const protocol of Object.values(alpn))
     await closed(await knock(port, { ...shown, ALPNProtocols: [protocol] }))
-  expect(await lines.with('refused a connection')).toContain(reason)
+  expect(await lines.with('rejected a connection')).toContain(reason)
   expect([arrivals.all, bytes.all]).toEqual([[], []])
 })
 

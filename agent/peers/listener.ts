@@ -138,7 +138,7 @@ export class Listener {
     if (this.#refusals.get(remote) === reason) return
     if (this.#refusals.size > 1000) this.#refusals.clear()
     this.#refusals.set(remote, reason)
-    this.#options.log.warn({ remote, protocol, reason }, 'refused a connection from another agent')
+    this.#options.log.warn({ remote, protocol, reason }, 'rejected a connection from another agent')
   }
 }
 

@@ -96,7 +96,7 @@ test('the longest prefix serves; a prefix ends where a path segment ends', async
     'a',
   ])
   await expect(ask('/ab')).rejects.toMatchObject({ code: 'not_found' })
-  expect(() => two.peers.serve('/a', say('c'))).toThrow(/served already/)
+  expect(() => two.peers.serve('/a', say('c'))).toThrow(/already has a handler/)
 })
 
 test('a problem travels with its code, hint and fields, also where there is no body', async () => {
@@ -127,7 +127,7 @@ test('an unexpected failure answers internal, and is logged where it happened', 
   await expect(one.peers.request('node-2', { method: 'GET', path: '/bug' })).rejects.toMatchObject({
     code: 'internal',
   })
-  expect(await two.lines.with('a request of another agent failed')).toContain('oops')
+  expect(await two.lines.with('request from another agent failed')).toContain('oops')
 })
 
 test('a problem in the middle of an upload reaches the caller, and the upload stops', async () => {
@@ -225,7 +225,7 @@ test('no answer in time, nobody there, and no such node are node_unreachable', a
     one.peers.request(node, { method: 'GET', path: '/slow', timeoutMs })
   await expect(ask('node-2', 50)).rejects.toMatchObject({
     code: 'node_unreachable',
-    message: 'node-2 is not reachable: no answer within 50 ms',
+    message: 'Node node-2 is unreachable: no response within 50 ms.',
   })
   await expect(ask('node-3')).rejects.toMatchObject({ code: 'node_unreachable' })
   await expect(ask('node-x')).rejects.toMatchObject({ code: 'node_unreachable' })
@@ -243,7 +243,7 @@ test('another member at the address gets no request', async () => {
   const one = await startAgent(1, { state: new Map([[3, `127.0.0.1:${two.port}`]]) })
   await expect(one.peers.request('node-3', { method: 'GET', path: '/' })).rejects.toMatchObject({
     code: 'node_unreachable',
-    message: expect.stringContaining('member 2 answers there') as unknown,
+    message: expect.stringContaining('reached member 2') as unknown,
   })
   expect(seen.all).toEqual([])
 })

@@ -61,7 +61,7 @@ export class PeerWire implements Peers {
     const member = this.#options.memberOf(node)
     // One that was removed could still answer, and must be told nothing more.
     if (member === undefined || this.#options.admits?.(member) === false)
-      throw new ProblemError('node_unreachable', `${node} is no node of this cluster`)
+      throw new ProblemError('node_unreachable', `Node ${node} is not in this cluster.`)
     const headers = { ...request.headers, [addressHeader]: this.#options.self.advertised() }
     const name = this.#options.nameOf?.(node) ?? node
     const response = await exchange(this.#agentOf(member), `member-${member}`, name, { ...request, headers })
@@ -85,7 +85,7 @@ export class PeerWire implements Peers {
   }
 
   serve(prefix: string, handler: PeerHandler): void {
-    if (this.#handlers.has(prefix)) throw new Error(`${prefix} is served already`)
+    if (this.#handlers.has(prefix)) throw new Error(`${prefix} already has a handler`)
     this.#handlers.set(prefix, handler)
   }
 
@@ -141,7 +141,7 @@ export class PeerWire implements Peers {
       if (typeof announced === 'string')
         this.#options.addresses.learn(member, announced, request.socket.remoteAddress)
       const handler = this.#handlerOf(request.url ?? '/')
-      if (!handler) throw new ProblemError('not_found', `no agent serves ${request.url}`)
+      if (!handler) throw new ProblemError('not_found', `Peer route ${request.url} not found.`)
       await handler(this.#options.nodeOf(member), request, response)
     } catch (error) {
       this.#answerProblem(error, request, response)
@@ -162,7 +162,7 @@ export class PeerWire implements Peers {
     if (!expected && !request.destroyed)
       this.#options.log.error(
         { path: request.url, error: String(error) },
-        'a request of another agent failed',
+        'request from another agent failed',
       )
     // Too late for an answer: only a broken stream tells the caller that this is not all.
     if (response.headersSent) return void response.destroy()
@@ -186,7 +186,7 @@ async function problemIn(response: PeerResponse): Promise<ProblemError> {
     return new ProblemError(code, detail, { hint, ...(errors ? { errors } : {}) })
   } catch {
     if (bare.success) return new ProblemError(bare.data)
-    return new ProblemError('internal', `another agent answered HTTP ${response.status}`)
+    return new ProblemError('internal', `Another agent returned HTTP ${response.status}.`)
   }
 }
 

@@ -57,7 +57,7 @@ test('a message in the name of another member never arrives', async () => {
   const { one, two } = await pair()
   const atTwo = inboxOf(two)
   one.transport.send([heartbeat(3, 2)])
-  await two.lines.with('it sent a message of member 3 to 2')
+  await two.lines.with('the peer sent a misaddressed message (from member 3 to 2)')
   expect(atTwo.all).toEqual([])
 })
 
@@ -66,7 +66,7 @@ test('another member at the address is refused and logged', async () => {
   const one = await startAgent(1, { state: new Map([[3, `127.0.0.1:${two.port}`]]) })
   const atTwo = inboxOf(two)
   one.transport.send([{ ...heartbeat(1, 3) }])
-  await one.lines.with('refused, member 2 answers there, not 3')
+  await one.lines.with('peer rejected: expected member 3, but reached member 2')
   expect(atTwo.all).toEqual([])
 })
 
@@ -89,10 +89,14 @@ async function call(agent: TestAgent, hello: object | Buffer): Promise<TLSSocket
 
 const goodHello = { protocol: 1, cluster: 'c1', member: 2, address: '127.0.0.1:1' }
 test.each([
-  ['another protocol version', { ...goodHello, protocol: 2 }, 'one side speaks protocol 2, the other 1'],
-  ['another cluster', { ...goodHello, cluster: 'c2' }, 'cluster c2 is not cluster c1'],
-  ['another member than the certificate', { ...goodHello, member: 3 }, 'it says member 3, its certificate 2'],
-  ['something that is no hello', { a: 1 }, 'its hello is not understood'],
+  ['another protocol version', { ...goodHello, protocol: 2 }, 'protocol version mismatch (2 and 1)'],
+  ['another cluster', { ...goodHello, cluster: 'c2' }, 'cluster ID mismatch (c2 and c1)'],
+  [
+    'another member than the certificate',
+    { ...goodHello, member: 3 },
+    'the peer claims to be member 3, but its certificate is for member 2',
+  ],
+  ['something that is no hello', { a: 1 }, 'invalid hello message'],
 ])('a hello of %s is refused, and both sides learn why', async (_, hello, reason) => {
   const agent = await startAgent(1)
   const inbox = inboxOf(agent)
@@ -113,12 +117,12 @@ test('a newer agent that still speaks our version is understood, and one that do
   socket.write(frame(payload.length, (w) => w.raw(payload)))
   expect(await inbox.first()).toEqual(heartbeat(2, 1, 5))
   await closed(await call(agent, { ...goodHello, protocol: 3, since: 2 }))
-  await agent.lines.with('one side speaks protocol 3, the other 1')
+  await agent.lines.with('protocol version mismatch (3 and 1)')
 })
 
 const yearAgo = new Date(Date.now() - 400 * 86_400_000)
 test.each([
-  ['of another member', () => credentialsOf(3), 'member 3 answers there, not 2'],
+  ['of another member', () => credentialsOf(3), 'expected member 2, but reached member 3'],
   ['of another cluster', () => credentialsOf(2, { cluster: 'c2' }), 'another cluster (c2)'],
   ['of another authority', async () => credentialsOf(2, { ca: await createCa('lab') }), 'self-signed'],
   ['that has expired', () => credentialsOf(2, { now: yearAgo }), 'expired'],
@@ -146,7 +150,7 @@ test('an agent that from one day on shows another member’s certificate is not 
     state: new Map([[2, `127.0.0.1:${two.port}`]]),
   })
   swapped.transport.send([heartbeat(1, 2, 9)])
-  await two.lines.with('it says member 1, its certificate 3')
+  await two.lines.with('the peer claims to be member 1, but its certificate is for member 3')
   expect(atTwo.all).toEqual([heartbeat(1, 2)])
 })
 
@@ -156,13 +160,13 @@ test.each([
 ])('a hello %s ends the connection', async (_, bytes) => {
   const agent = await startAgent(1)
   await closed(await call(agent, bytes))
-  await agent.lines.with('dropped a connection of a member')
+  await agent.lines.with('dropped a connection from a member')
 })
 
 test('a caller that never says hello is dropped', async () => {
   const agent = await startAgent(1, { transport: { timeouts: { helloMs: 50 } } })
   await closed(await call(agent, Buffer.from([1])))
-  await agent.lines.with('no hello within 50 ms')
+  await agent.lines.with('no hello message within 50 ms')
 })
 
 test('a hello that comes byte by byte, and a message in the same packet, are both understood', async () => {
@@ -183,7 +187,7 @@ test('a member that comes back on another port is found by its own call', async 
   one.transport.send([heartbeat(1, 2)])
   await first.first()
   await two.stop()
-  await one.lines.with('no connection to a member')
+  await one.lines.with('cannot connect to a member')
 
   const again = await startAgent(2, { data: two.data })
   expect(again.port).not.toBe(two.port)
@@ -216,7 +220,7 @@ test('set-peer on one node repairs it when every address changed', async () => {
   const [atOne, atTwo] = [inboxOf(newOne), inboxOf(newTwo)]
   newOne.transport.send([heartbeat(1, 2)])
   newTwo.transport.send([heartbeat(2, 1)])
-  await Promise.all([newOne, newTwo].map(({ lines }) => lines.with('no connection to a member')))
+  await Promise.all([newOne, newTwo].map(({ lines }) => lines.with('cannot connect to a member')))
   expect([atOne.all, atTwo.all]).toEqual([[], []])
 
   await setPeer(newOne.data, 2, `127.0.0.1:${newTwo.port}`)
@@ -287,7 +291,7 @@ test('a snapshot fails when the receiver refuses it, or it is in the name of ano
   })
   await expect(sender.transport.sendSnapshot(snapshot(), () => oneOf(new Uint8Array(10)))).rejects.toThrow()
   await expect(sender.transport.sendSnapshot(snapshot(3), () => oneOf(new Uint8Array(10)))).rejects.toThrow()
-  await two.lines.with('it sent a snapshot of member 3 to 2')
+  await two.lines.with('the peer sent a misaddressed snapshot (from member 3 to 2)')
   expect(seen.all.map((m) => m.from)).toEqual([1])
 })
 

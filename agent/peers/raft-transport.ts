@@ -153,13 +153,17 @@ export class RaftTransport implements Transport {
     const stream = new PeerStream(socket)
     stream.onMessage((message) => {
       if (message.from === member && message.to === this.#options.self.member) this.#onMessage(message)
-      else socket.destroy(new Error(`it sent a message of member ${message.from} to ${message.to}`))
+      else
+        socket.destroy(
+          new Error(`the peer sent a misaddressed message (from member ${message.from} to ${message.to})`),
+        )
     })
     const stopPulse = every(this.#timeouts.pulseMs, () => stream.send([this.#pulse(member)]))
     stream.onClose((error) => {
       stopPulse()
       if (this.#inbound.get(member) === socket) this.#inbound.delete(member)
-      if (error) this.#options.log.warn({ member, reason: error.message }, 'connection from a member broke')
+      if (error)
+        this.#options.log.warn({ member, reason: error.message }, 'lost the connection from a member')
     })
     socket.resume()
     this.#learn(member, hello, socket)
@@ -176,8 +180,8 @@ export class RaftTransport implements Transport {
     this.#track(socket, member)
     await receiveSnapshot(socket, async (m, data) => {
       if (m.from !== member || m.to !== this.#options.self.member)
-        throw new Error(`it sent a snapshot of member ${m.from} to ${m.to}`)
-      if (!this.#onSnapshot) throw new Error('no snapshot is taken here yet')
+        throw new Error(`the peer sent a misaddressed snapshot (from member ${m.from} to ${m.to})`)
+      if (!this.#onSnapshot) throw new Error('not ready to receive snapshots')
       await this.#onSnapshot(m, data)
     })
   }
@@ -185,7 +189,9 @@ export class RaftTransport implements Transport {
   #track(socket: TLSSocket, member: number): void {
     this.#snapshots.set(socket, member)
     socket.once('close', () => this.#snapshots.delete(socket))
-    socket.setTimeout(this.#timeouts.snapshotIdleMs, () => socket.destroy(new Error('the snapshot stalled')))
+    socket.setTimeout(this.#timeouts.snapshotIdleMs, () =>
+      socket.destroy(new Error('the snapshot transfer stalled')),
+    )
   }
 
   #hello(): Hello {
@@ -200,13 +206,13 @@ export class RaftTransport implements Transport {
 
   #dropped(socket: TLSSocket, member: number, error: unknown): void {
     socket.destroySoon()
-    this.#options.log.warn({ member, reason: String(error) }, 'dropped a connection of a member')
+    this.#options.log.warn({ member, reason: String(error) }, 'dropped a connection from a member')
   }
 
   /** A member that is down is tried for hours: said once, until the reason changes. */
   #report(member: number, reason: string): void {
     if (this.#closed || this.#reasons.get(member) === reason) return
     this.#reasons.set(member, reason)
-    this.#options.log.warn({ member, reason }, 'no connection to a member')
+    this.#options.log.warn({ member, reason }, 'cannot connect to a member')
   }
 }

@@ -38,15 +38,16 @@ const shown = new WeakMap<TLSSocket, X509Certificate>()
 
 export function proofOf(socket: TLSSocket, cluster: string): Proof {
   const cert = socket.getPeerX509Certificate()
-  if (!cert) return { refused: 'it showed no certificate' }
+  if (!cert) return { refused: 'the peer presented no certificate' }
   // Declared an Error, in fact the error's code.
   const why = String(socket.authorizationError)
-  if (!socket.authorized) return { refused: `its certificate is not of this cluster's authority (${why})` }
+  if (!socket.authorized)
+    return { refused: `the peer’s certificate is not signed by this cluster’s CA (${why})` }
   // A resumed session is not verified anew, so dates are looked at here.
-  if (cert.validToDate.getTime() <= Date.now()) return { refused: 'its certificate has expired' }
+  if (cert.validToDate.getTime() <= Date.now()) return { refused: 'the peer’s certificate has expired' }
   const named = memberOf(cert)
-  if (!named) return { refused: 'its certificate names no member' }
-  if (named.cluster !== cluster) return { refused: `it belongs to another cluster (${named.cluster})` }
+  if (!named) return { refused: 'the peer’s certificate has no member ID' }
+  if (named.cluster !== cluster) return { refused: `the peer belongs to another cluster (${named.cluster})` }
   shown.set(socket, cert)
   return { member: named.member }
 }
@@ -78,7 +79,7 @@ export async function dial(self: Self, addresses: readonly string[], target: Tar
       reasons.push(`${address}: ${error instanceof Error ? error.message : String(error)}`)
     }
   }
-  throw new Error(reasons.join('; ') || 'no address of it is known')
+  throw new Error(reasons.join('; ') || 'no known address')
 }
 
 const contexts = new WeakMap<Credentials, SecureContext>()
@@ -106,10 +107,11 @@ async function dialOne(self: Self, address: string, target: Target): Promise<TLS
   try {
     await secured(socket, target)
     const proof = proofOf(socket, self.cluster)
-    if ('refused' in proof) throw new Error(`refused, ${proof.refused}`)
+    if ('refused' in proof) throw new Error(`peer rejected: ${proof.refused}`)
     if (proof.member !== target.member)
-      throw new Error(`refused, member ${proof.member} answers there, not ${target.member}`)
-    if (socket.alpnProtocol !== target.protocol) throw new Error(`it does not speak ${target.protocol}`)
+      throw new Error(`peer rejected: expected member ${target.member}, but reached member ${proof.member}`)
+    if (socket.alpnProtocol !== target.protocol)
+      throw new Error(`the peer does not support ${target.protocol}`)
     keep(self, socket)
     return socket
   } catch (error) {
@@ -132,12 +134,12 @@ function secured(socket: TLSSocket, { timeoutMs, signal }: Target): Promise<void
       reject(error)
     }
     const aborted = () => failed(new Error('aborted', { cause: signal?.reason }))
-    const closed = () => failed(new Error('closed during the handshake'))
+    const closed = () => failed(new Error('connection closed during the handshake'))
     const ready = () => {
       settle()
       resolve()
     }
-    const timer = setTimeout(() => failed(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs)
+    const timer = setTimeout(() => failed(new Error(`no response within ${timeoutMs} ms`)), timeoutMs)
     const settle = () => {
       clearTimeout(timer)
       signal?.removeEventListener('abort', aborted)

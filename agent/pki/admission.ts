@@ -69,7 +69,7 @@ export class Admission {
     const certificate = await this.#signer.sign(request.request, { member, name, address })
     const { cluster, nodes } = this.#cluster.state()
     const row = cluster.get(theCluster)
-    if (!row) throw new ProblemError('internal', 'the cluster has no record of itself')
+    if (!row) throw new ProblemError('internal', 'The cluster record is missing from the state.')
     return {
       cluster: { id: row.id, name: row.name },
       member,

@@ -250,7 +250,7 @@ describe('attack: the key of the former authority, stolen', () => {
     expect(await heard(first, fake)).toBe(false)
     expect(await heard(first, fake, ticket)).toBe(false)
     expect(JSON.parse(await text(await dialled(first, fake, alpn.renew)))).toEqual({
-      refused: 'no certificate of this cluster was shown',
+      refused: 'the peer presented no certificate of this cluster',
     })
   })
 

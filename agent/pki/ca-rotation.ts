@@ -56,7 +56,7 @@ export class CaRotation {
     const row = cluster.state().cluster.get(theCluster)
     const clusterKey = keys.current()
     if (!row || !clusterKey || !cluster.status().isLeader)
-      throw new ProblemError('no_leader', 'this agent has no cluster key, or does not lead any more')
+      throw new ProblemError('no_leader', 'This agent has no cluster key, or is no longer the leader.')
     const context = caKeyContext(row.id)
     const { ca, link } = await succeedCa({ cert: row.ca, key: keys.open(row.sealed_ca_key, context) })
     return {

@@ -115,7 +115,7 @@ describe('certificates', () => {
     })
     await certificates.look()
     expect(kept).toEqual([])
-    expect(await lines.with('could not be renewed')).toContain('member 2 is not in the cluster')
+    expect(await lines.with('failed to renew')).toContain('member 2 is not in the cluster')
   })
 
   it('of another authority, or another cluster, get nothing at that door', async () => {
@@ -128,7 +128,7 @@ describe('certificates', () => {
       const { certificates, kept, lines } = await certificatesOf(2, { credentials: trusting, at })
       await certificates.look()
       expect(kept).toEqual([])
-      expect(await lines.with('could not be renewed')).toContain('no certificate of this cluster')
+      expect(await lines.with('failed to renew')).toContain('no certificate of this cluster')
     }
   })
 

@@ -141,10 +141,7 @@ export class Certificates {
       if (reason === this.#failure) return
       this.#failure = reason
       const { validTo } = new X509Certificate(this.#credentials.cert)
-      log.warn(
-        { reason, expires: validTo },
-        'the certificate of this node could not be renewed; it is tried again',
-      )
+      log.warn({ reason, expires: validTo }, 'failed to renew the node certificate; will retry')
     }
   }
 
@@ -184,14 +181,11 @@ export class Certificates {
     const next = { ...this.#credentials, cert, ca: this.#withNewer(ca) }
     const [newest = ''] = certificatesIn(next.ca)
     if (!belongTogether({ ...next, ca: newest }))
-      throw new Error('the new certificate is not for this key and the newest authority')
+      throw new Error('the new certificate does not match this node’s key and the current CA')
     await this.#save(next)
     this.#outdated = false
     this.#use(next)
-    this.#options.log.info(
-      { expires: new X509Certificate(cert).validTo },
-      'the certificate of this node was renewed',
-    )
+    this.#options.log.info({ expires: new X509Certificate(cert).validTo }, 'renewed the node certificate')
   }
 
   /** What another agent says that counts: only what is newer is news. */
@@ -234,7 +228,7 @@ export class Certificates {
     if (row.certificate?.key === held.key && row.certificate.ca === held.ca) return true
     this.#telling = true
     report(held)
-      .catch((error: unknown) => log.debug({ error: String(error) }, 'the certificate could not be told'))
+      .catch((error: unknown) => log.debug({ error: String(error) }, 'failed to report the node certificate'))
       .finally(() => (this.#telling = false))
     return false
   }
@@ -254,7 +248,7 @@ export class Certificates {
         reasons.push(`member ${member}: ${error instanceof Error ? error.message : String(error)}`)
       }
     }
-    throw new Error(reasons.join('; ') || 'no voter is known')
+    throw new Error(reasons.join('; ') || 'no known voter')
   }
 
   async #ask(member: number): Promise<{ cert: string; ca?: string | undefined }> {
@@ -274,7 +268,7 @@ export class Certificates {
       if ('refused' in answer) throw new Error(answer.refused)
       const { certificate: cert, ca = this.#credentials.ca } = answer
       if (issuerOf(cert, certificatesIn(this.#withNewer(ca)).slice(0, 1)) === undefined)
-        throw new Error('it does not know the newest authority yet')
+        throw new Error('the peer does not have the current CA yet')
       return { cert, ca }
     } finally {
       signal.removeEventListener('abort', end)

@@ -21,11 +21,14 @@ export class KeyHandover {
     this.#keys = keys
     cluster.peers.serve('/cluster-key', async (from, request, response) => {
       if (from !== cluster.status().leader)
-        throw new ProblemError('forbidden', 'only the leader hands over the cluster key')
+        throw new ProblemError(
+          'forbidden',
+          'Permission denied: only the leader can distribute the cluster key.',
+        )
       const received = await buffer(request)
       const count = received.length / keyBytes
       if (!Number.isInteger(count) || count < 1 || count > mostKeys)
-        throw new ProblemError('invalid_request', `a cluster key has ${keyBytes} bytes`)
+        throw new ProblemError('invalid_request', `The cluster key must be ${keyBytes} bytes long.`)
       await keys.keep(
         Array.from({ length: count }, (_, at) => received.subarray(at * keyBytes, (at + 1) * keyBytes)),
       )
@@ -35,7 +38,7 @@ export class KeyHandover {
 
   async give(node: string): Promise<void> {
     if (!this.#keys.current())
-      throw new ProblemError('no_leader', 'this leader has no cluster key to hand over')
+      throw new ProblemError('no_leader', 'The leader has no cluster key to distribute.')
     const body = Buffer.concat(this.#keys.all())
     const answer = await ask(this.#cluster.peers, node, { method: 'PUT', path: '/cluster-key', body })
     answer.body.resume()

@@ -136,7 +136,7 @@ it('is refused while a voter is away, and changes nothing', async () => {
   const before = log.state
   await expect(voters[0].rotation.rotate(admin)).rejects.toMatchObject({
     code: 'node_unreachable',
-    message: expect.stringContaining('host-3 is a voter') as string,
+    message: expect.stringContaining('Voter host-3 did not receive') as string,
   })
   expect(log.state).toBe(before)
   expect(voters.map(({ keys }) => keys.current()?.equals(old))).toEqual([true, true, true])
@@ -178,7 +178,7 @@ it('what cannot be opened stops it by its name, and keys come from the leader al
   putSecret('lost', 'x', lost)
   await expect(voters[0].rotation.rotate(admin)).rejects.toMatchObject({
     code: 'conflict',
-    message: expect.stringContaining('admin/lost cannot be opened') as string,
+    message: expect.stringContaining('admin/lost with the current cluster key') as string,
   })
   log.propose({ type: 'resource.delete', kind: 'secret', id: 'admin/lost' }, admin)
   await expect(voters[1].handover.give('node-3')).rejects.toMatchObject({ code: 'forbidden' })

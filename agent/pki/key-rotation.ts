@@ -70,7 +70,7 @@ export class KeyRotation {
     return alone(async () => {
       const old = keys.current()
       if (!old || !this.#options.cluster.status().isLeader)
-        throw new ProblemError('no_leader', 'this agent has no cluster key, or does not lead any more')
+        throw new ProblemError('no_leader', 'This agent has no cluster key, or is no longer the leader.')
       const key = newClusterKey()
       await keys.keep([key])
       await this.#handOver()
@@ -86,14 +86,10 @@ export class KeyRotation {
       await handover.give(node).catch((cause: unknown) => {
         const name = cluster.state().nodes.get(node)?.name ?? node
         const why = cause instanceof Error ? cause.message : String(cause)
-        throw new ProblemError(
-          'node_unreachable',
-          `${name} is a voter and did not take the new key: ${why}`,
-          {
-            cause,
-            hint: 'Nothing was changed. All voters must be up; start that agent, or remove the node.',
-          },
-        )
+        throw new ProblemError('node_unreachable', `Voter ${name} did not receive the new key: ${why}`, {
+          cause,
+          hint: 'Nothing was changed. All voters must be running. Start that agent, or remove the node.',
+        })
       })
     }
   }
@@ -105,15 +101,15 @@ export class KeyRotation {
       try {
         return { table, id, from: sealedDigest(sealed), ...rewrap(old, key, sealed, context) }
       } catch (cause) {
-        throw new ProblemError('conflict', `${table} ${id} cannot be opened by the cluster key in use`, {
+        throw new ProblemError('conflict', `Cannot decrypt ${table} ${id} with the current cluster key.`, {
           cause,
-          hint: 'It was sealed by a key that is lost. Set it again or delete it, then rotate the key.',
+          hint: 'The key that encrypted it is lost. Set it again or delete it, then rotate the key.',
         })
       }
     })
     const from = state.cluster.get(theCluster)?.key
     if (keys.current() !== old)
-      throw new ProblemError('conflict', 'another cluster key came into use meanwhile')
+      throw new ProblemError('conflict', 'The cluster key was rotated by another request.')
     return { type: 'clusterKey.rotate', key: keyId(key), texts, ...(from === undefined ? {} : { from }) }
   }
 }
@@ -125,7 +121,9 @@ interface Log {
 /** A key that is in use no more leaves this member's disk, as soon as its state says so. */
 export function keepCurrent(cluster: Pick<Cluster, 'onApplied'>, keys: KeyRing, log: Log): void {
   const drop = () =>
-    void keys.dropOld().catch((err: unknown) => log.warn({ err }, 'the old cluster key is still on the disk'))
+    void keys
+      .dropOld()
+      .catch((err: unknown) => log.warn({ err }, 'failed to delete the old cluster key from disk'))
   drop()
   cluster.onApplied(({ changed, restored }) => {
     if (restored || changed.has('cluster')) drop()

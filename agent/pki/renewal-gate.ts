@@ -54,7 +54,7 @@ export class RenewalGate {
     const row = state().cluster.get(theCluster)
     const named = cert && memberOf(cert)
     if (!cert || !row || named?.cluster !== self.cluster || !this.#knows(cert, row, named.member))
-      throw new Error('no certificate of this cluster was shown')
+      throw new Error('the peer presented no certificate of this cluster')
     if (!state().nodes.has(nodeIdOf(named.member)))
       throw new Error(`member ${named.member} is not in the cluster`)
     const certificate = await signer.renew(cert.toString(), placeOf(state(), named.member))

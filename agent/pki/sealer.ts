@@ -42,7 +42,7 @@ export class Sealer {
     cluster.peers.serve('/secrets/task', async (from, request, response) => {
       const asked = AskedForTask.safeParse(JSON.parse(await textOf(request)))
       if (!asked.success) throw new ProblemError('invalid_request', z.prettifyError(asked.error))
-      if (!keys.current()) throw new ProblemError('no_leader', 'this agent has no cluster key')
+      if (!keys.current()) throw new ProblemError('no_leader', 'This agent has no cluster key.')
       response.end(openForTask(cluster.state(), from, asked.data, keys))
     })
     for (const what of ['seal', 'open'] as const)
@@ -50,7 +50,7 @@ export class Sealer {
         const asked = Asked.safeParse(JSON.parse(await textOf(request)))
         const mine = keys.current()
         if (!asked.success) throw new ProblemError('invalid_request', z.prettifyError(asked.error))
-        if (!mine) throw new ProblemError('no_leader', 'this agent has no cluster key')
+        if (!mine) throw new ProblemError('no_leader', 'This agent has no cluster key.')
         // A task's secret is asked for by its task.
         if (what === 'open' && asked.data.context.startsWith('resource:')) throw new ProblemError('forbidden')
         const { text, context } = asked.data
@@ -94,7 +94,7 @@ export class Sealer {
       }
     }
     if (last instanceof ProblemError && last.code === 'forbidden') throw last
-    throw new ProblemError('node_unreachable', 'no voter that holds the cluster key answered', {
+    throw new ProblemError('node_unreachable', 'No voter with the cluster key is reachable.', {
       cause: last,
     })
   }

@@ -28,7 +28,7 @@ export class ClusterSigner implements Signer {
   async sign(request: string, of: { member: number; name: string; address: string }): Promise<string> {
     const authority = this.#authority()
     if (!authority)
-      throw new ProblemError('no_leader', 'this agent has no cluster key and cannot sign certificates')
+      throw new ProblemError('no_leader', 'This agent has no cluster key and cannot sign certificates.')
     const { links, ...by } = authority
     const names = { member: of.member, name: of.name, hosts: hostsOf(of.address) }
     return bundle(await signNode({ ...by, request, ...names }), ...links)

@@ -54,7 +54,7 @@ describe('a backup file', () => {
     const bytes = await write(randomBytes(600_000))
     for (const end of [18, 60, 1000, 300_000, bytes.length - 40, bytes.length - 1]) {
       await writeFile(file, bytes.subarray(0, end))
-      await expect(checkBackup(file)).rejects.toThrow(/cut off/)
+      await expect(checkBackup(file)).rejects.toThrow(/truncated/)
     }
   })
 
@@ -82,14 +82,14 @@ describe('a backup file', () => {
 
   it('is told from other files, missing ones, and those of a later version', async () => {
     await writeFile(file, 'something else entirely, longer than the magic')
-    await expect(checkBackup(file)).rejects.toThrow(/no backup of a cluster/)
+    await expect(checkBackup(file)).rejects.toThrow(/not a cluster backup/)
     await writeFile(file, '')
-    await expect(checkBackup(file)).rejects.toThrow(/no backup of a cluster/)
+    await expect(checkBackup(file)).rejects.toThrow(/not a cluster backup/)
     await expect(checkBackup(join(folder, 'none'))).rejects.toMatchObject({
       code: 'not_found',
-      message: `cannot read ${join(folder, 'none')}: there is no such file`,
+      message: `Cannot read ${join(folder, 'none')}: no such file.`,
     })
-    await expect(checkBackup(folder)).rejects.toThrow(/it is a folder$/)
+    await expect(checkBackup(folder)).rejects.toThrow(/it is a directory\.$/)
     const later = { ...header(), format: 2 } as unknown as BackupHeader
     await writeFile(file, await buffer(writeBackup(later, key, pieces(Buffer.from('x')))))
     await expect(checkBackup(file)).rejects.toMatchObject({ code: 'unsupported' })

@@ -171,29 +171,33 @@ async function readHead(reader: FileReader): Promise<{ header: BackupHeader; hea
   }
   const format = z.object({ format: z.int() }).safeParse(value).data?.format
   if (format !== undefined && format > 1)
-    throw new ProblemError('unsupported', `the backup has format ${format}, this version knows 1: ${path}`, {
-      hint: 'Use the version that wrote it, or a newer one.',
-    })
+    throw new ProblemError(
+      'unsupported',
+      `Backup ${path} has format ${format}, but this version supports only format 1.`,
+      {
+        hint: 'Use the version that created the backup, or a newer one.',
+      },
+    )
   const header = BackupHeader.safeParse(value)
   if (!header.success) throw damaged(path)
   return { header: header.data, head }
 }
 
 const noBackup = (path: string) =>
-  new ProblemError('invalid_request', `this is no backup of a cluster: ${path}`, {
-    hint: 'Give a file that `submarine cluster backup FILE` wrote.',
+  new ProblemError('invalid_request', `${path} is not a cluster backup.`, {
+    hint: 'Use a file created by `submarine cluster backup FILE`.',
   })
 const damaged = (path: string) =>
-  new ProblemError('invalid_request', `the backup is damaged, its checksum is not right: ${path}`, {
-    hint: 'Use another copy of it, or an older backup.',
+  new ProblemError('invalid_request', `Backup ${path} is corrupt (checksum mismatch).`, {
+    hint: 'Use another copy of this backup, or an older backup.',
   })
 const cutOff = (path: string) =>
-  new ProblemError('invalid_request', `the backup is cut off, its end is missing: ${path}`, {
-    hint: 'Use another copy of it, or an older backup.',
+  new ProblemError('invalid_request', `Backup ${path} is truncated.`, {
+    hint: 'Use another copy of this backup, or an older backup.',
   })
 const wrongPassphrase = (path: string, cause: unknown) =>
-  new ProblemError('bad_credentials', `the passphrase does not open this backup: ${path}`, {
-    hint: 'Give the passphrase it was made with; without it nobody can read it.',
+  new ProblemError('bad_credentials', `Wrong passphrase for backup ${path}.`, {
+    hint: 'Enter the passphrase that the backup was created with. It cannot be decrypted without it.',
     cause,
   })
 
@@ -248,8 +252,8 @@ class FileReader {
       const next = await this.#chunks.next()
       return next.done ? undefined : next.value
     } catch (cause) {
-      throw new ProblemError('not_found', `cannot read ${this.path}: ${messageOf(cause)}`, {
-        hint: 'Check the name and that you may read it.',
+      throw new ProblemError('not_found', `Cannot read ${this.path}: ${messageOf(cause)}.`, {
+        hint: 'Check the path and the file permissions.',
         cause,
       })
     }
@@ -257,7 +261,7 @@ class FileReader {
 }
 
 function messageOf(cause: unknown): string {
-  const known: Record<string, string> = { ENOENT: 'there is no such file', EISDIR: 'it is a folder' }
+  const known: Record<string, string> = { ENOENT: 'no such file', EISDIR: 'it is a directory' }
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
   return known[code] ?? (cause instanceof Error ? cause.message : String(cause))
 }

@@ -44,8 +44,8 @@ export class Backups {
     const row = cluster.state().cluster.get(theCluster)
     const isNow = row?.key === undefined || row.key === keyId(openedKey(wrapping, sealedKey, row.id))
     if (!isNow)
-      throw new ProblemError('busy', 'the cluster key was replaced meanwhile', { hint: 'Try again.' })
-    if (!row) throw new ProblemError('busy', 'this agent has not learned its cluster yet')
+      throw new ProblemError('busy', 'The cluster key was rotated during the backup.', { hint: 'Try again.' })
+    if (!row) throw new ProblemError('busy', 'This agent has not received the cluster state yet.')
     const { index, data } = image()
     const header = {
       format: 1,
@@ -72,8 +72,9 @@ export class Backups {
     const { cluster, clusterKey } = this.#options
     const row = cluster.state().cluster.get(theCluster)
     const secret = clusterKey()
-    if (!row || !secret) throw new ProblemError('no_leader', 'this agent has no cluster key')
-    if (key.length !== keyBytes) throw new ProblemError('invalid_request', `a key has ${keyBytes} bytes`)
+    if (!row || !secret) throw new ProblemError('no_leader', 'This agent has no cluster key.')
+    if (key.length !== keyBytes)
+      throw new ProblemError('invalid_request', `The key must be ${keyBytes} bytes long.`)
     return seal(key, secret.toString('base64'), backupKeyContext(row.id))
   }
 }

@@ -61,6 +61,6 @@ async function* historyOf(backup: CheckedBackup, key: Buffer): AsyncGenerator<Hi
 }
 
 const incomplete = (path: string) =>
-  new ProblemError('invalid_request', `the backup does not hold a whole state: ${path}`, {
+  new ProblemError('invalid_request', `Backup ${path} does not contain a complete cluster state.`, {
     hint: 'Use an older backup.',
   })

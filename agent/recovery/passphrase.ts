@@ -8,9 +8,13 @@ const derive = promisify<'argon2id', Argon2Parameters, Buffer>(argon2)
 /** A key for one backup. The passphrase itself never leaves the machine where it was typed. */
 export async function newPassphraseKey(passphrase: string): Promise<{ key: Buffer; kdf: Kdf }> {
   if (passphrase.length < shortestPassphrase)
-    throw new ProblemError('invalid_request', `a passphrase has at least ${shortestPassphrase} characters`, {
-      hint: 'Whoever has the file and guesses the passphrase has the cluster: take a long one, and keep it elsewhere.',
-    })
+    throw new ProblemError(
+      'invalid_request',
+      `The passphrase must have at least ${shortestPassphrase} characters.`,
+      {
+        hint: 'Anyone with the backup and its passphrase controls the cluster. Use a long passphrase, and store it separately.',
+      },
+    )
   const kdf: Kdf = { name: 'argon2id', salt: randomBytes(16).toString('base64url'), ...passphraseCost }
   return { key: await passphraseKey(passphrase, kdf), kdf }
 }

@@ -47,7 +47,7 @@ export interface RecoveryPlan {
   readonly node: string
   readonly name: string
   readonly address: string
-  readonly role: 'voter' | 'learner' | 'no member yet'
+  readonly role: 'voter' | 'learner' | 'not a member yet'
   /** The log's end. Everything in it counts from then on. */
   readonly index: number
   readonly term: number
@@ -127,8 +127,8 @@ export async function openRecovery(data: string): Promise<Recovery | { readonly 
 const isAlone = ({ members, role }: RecoveryPlan) => role === 'voter' && members.length === 1
 
 const alone = ({ name, cluster }: RecoveryPlan) =>
-  new ProblemError('conflict', `${name} is the only member of ${cluster.name} already: nothing is lost`, {
-    hint: 'Start its agent: `submarine agent start` with this data folder.',
+  new ProblemError('conflict', `Nothing to recover: ${name} is already the only member of ${cluster.name}.`, {
+    hint: 'Run `submarine agent start` with this data directory.',
   })
 
 async function openSurvivor(folder: DataFolder): Promise<Survivor> {
@@ -192,7 +192,7 @@ function nameOf(table: SealedPlace['table'], id: string): string | undefined {
 
 function roleIn({ conf }: Replayed, member: number): RecoveryPlan['role'] {
   if (isVoter(conf, member)) return 'voter'
-  return members(conf).includes(member) ? 'learner' : 'no member yet'
+  return members(conf).includes(member) ? 'learner' : 'not a member yet'
 }
 
 function membersOf(state: State, end: Replayed, self: number): RecoveryPlan['members'] {
@@ -266,13 +266,13 @@ function throwDamaged(error: unknown): never {
     throw new ProblemError('conflict', error.message, { hint: error.hint, cause: error })
   if (error instanceof StoreError)
     throw new ProblemError('conflict', error.message, {
-      hint: 'Nothing can be recovered from this folder. Try another surviving host, or restore a backup: `submarine cluster restore`.',
+      hint: 'This data directory cannot be used for recovery. Try another surviving node, or restore a backup with `submarine cluster restore`.',
       cause: error,
     })
   throw error
 }
 
 const noState = (data: string) =>
-  new ProblemError('conflict', `this host never received the state of its cluster: ${data}`, {
-    hint: 'Recover from another surviving host, or restore a backup: `submarine cluster restore`.',
+  new ProblemError('conflict', `Data directory ${data} never received the cluster state.`, {
+    hint: 'Recover from another surviving node, or restore a backup with `submarine cluster restore`.',
   })

@@ -90,14 +90,14 @@ test.each([
   [
     'another name',
     () => tampered((head, body) => [head.replace('../../evil', '../../../x'), body]),
-    /passphrase does not open/,
+    /Wrong passphrase/,
   ],
   [
     'another cluster',
     () => tampered((head, body) => [head.replace('"c1"', '"../c1"'), body]),
-    /passphrase does not open/,
+    /Wrong passphrase/,
   ],
-  ['a piece that is longer than all that follows', () => withLength(200_000), /cut off/],
+  ['a piece that is longer than all that follows', () => withLength(200_000), /truncated/],
   ['a piece that is longer than any', () => withLength(2 ** 32 - 1), /damaged/],
   ['a piece that is shorter than it was', () => withLength(100), /damaged|cut off/],
   [
@@ -105,8 +105,12 @@ test.each([
     () => tampered((head, body) => [head.replace('8192', '1073741824'), body]),
     /damaged/,
   ],
-  ['nothing in it', () => tampered((head) => [head, Buffer.alloc(4)]), /does not hold a whole state/],
-  ['its end missing', () => backup.subarray(0, -100), /cut off/],
+  [
+    'nothing in it',
+    () => tampered((head) => [head, Buffer.alloc(4)]),
+    /does not contain a complete cluster state/,
+  ],
+  ['its end missing', () => backup.subarray(0, -100), /truncated/],
 ])('attack: a backup with %s is refused, and nothing is written', async (_, bytes, message) => {
   await expect(restored(bytes())).rejects.toThrow(message)
   expect(await readdir(root)).toEqual(['backup'])

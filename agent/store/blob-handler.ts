@@ -34,7 +34,7 @@ export function blobHandler(local: LocalBlobs): PeerHandler {
 /** The size; who asks may count this agent as a holder from now on, so the file is touched. */
 function held(local: LocalBlobs, sha256: string): number {
   const size = local.touch(sha256)
-  if (size === undefined) throw new ProblemError('not_found', `No file ${sha256} on this agent`)
+  if (size === undefined) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
   return size
 }
 
@@ -46,7 +46,7 @@ async function answer(
 ): Promise<void> {
   const size = held(local, sha256)
   const asked = /^bytes=(\d+)-(\d*)$/.exec(request.headers.range ?? 'bytes=0-')
-  if (!asked) throw new ProblemError('invalid_request', 'Expected a range such as bytes=0-99')
+  if (!asked) throw new ProblemError('invalid_request', 'Invalid range: expected a range such as bytes=0-99.')
   const start = Math.min(Number(asked[1]), size)
   const end = Math.min(asked[2] ? Number(asked[2]) : Infinity, size - 1)
   const headers = { 'x-size': size, 'content-length': Math.max(0, end - start + 1) }

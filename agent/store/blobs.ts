@@ -41,8 +41,8 @@ export async function* proven(
   }
   if (hash.digest('hex') !== sha256) {
     onDamaged()
-    throw new Damaged('internal', `A copy of the file ${sha256} is damaged`, {
-      hint: 'Try again: it is replaced by another node’s, if one has it.',
+    throw new Damaged('internal', `A replica of file ${sha256} is corrupt.`, {
+      hint: 'Try again. The replica is repaired from another node, if one has the file.',
     })
   }
   if (held) yield held
@@ -92,7 +92,7 @@ export class LocalBlobs {
       if (promised !== undefined && promised !== written.sha256)
         throw new ProblemError(
           'invalid_request',
-          `The content has SHA-256 ${written.sha256}, not ${promised}`,
+          `Checksum mismatch: the content has SHA-256 ${written.sha256}, expected ${promised}.`,
         )
       return { ...written, ...(await this.#publish(tmp, written.sha256)) }
     } catch (error) {
@@ -179,7 +179,8 @@ export class LocalBlobs {
   /** Of the whole file the last piece comes only when it is what its name says. */
   async *chunks(sha256: string, range: Range = { start: 0, end: Infinity }): AsyncGenerator<Buffer> {
     const handle = await open(this.#path(sha256), 'r').catch((error: unknown) => {
-      if (hasCode(error, 'ENOENT')) throw new ProblemError('not_found', `No file ${sha256} on this agent`)
+      if (hasCode(error, 'ENOENT'))
+        throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
       throw error
     })
     try {
@@ -224,7 +225,7 @@ export class LocalBlobs {
 
   #path(sha256: string): string {
     if (!/^[0-9a-f]{64}$/.test(sha256))
-      throw new ProblemError('invalid_request', 'Expected a SHA-256 in lower-case hex')
+      throw new ProblemError('invalid_request', 'Invalid digest: expected a SHA-256 in lower-case hex.')
     return path.join(this.#folder, sha256.slice(0, 2), sha256)
   }
 }

@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib'
 /** The state database cannot be trusted: what is wrong and what to do. */
 export class StateDamaged extends Error {
   readonly hint =
-    'Move this folder away and start the agent again: the state is rebuilt from the snapshot and the log.'
+    'Move this directory away and restart the agent. It rebuilds the state from the snapshot and the Raft log.'
 }
 
 /**
@@ -23,7 +23,7 @@ export function encodeBytes(bytes: Uint8Array): Buffer {
 export function decodeBytes(key: string, value: Buffer): Buffer {
   const bytes = value.subarray(4)
   if (value.length < 4 || value.readUInt32BE(0) !== crc32(bytes))
-    throw new StateDamaged(`the record ${key} of the state database is damaged`)
+    throw new StateDamaged(`record ${key} of the state database is corrupt`)
   return bytes
 }
 

@@ -14,7 +14,7 @@ export function hasCode(error: unknown, ...codes: string[]): boolean {
 /** A full disk as the problem people are told about; every other error as it is. */
 export function diskProblem(error: unknown): unknown {
   if (!hasCode(error, 'ENOSPC', 'EDQUOT')) return error
-  return new ProblemError('disk_low', 'The disk of this agent is full', { cause: error })
+  return new ProblemError('disk_low', 'The disk of this agent is full.', { cause: error })
 }
 
 /** A new name in a folder is durable only after this. */

@@ -122,7 +122,9 @@ export class Fetch {
     if (--this.#readers > 0) return
     if (this.#done || this.#problem) return this.#close()
     this.#linger = setTimeout(() => {
-      this.#stop.abort(new ProblemError('node_unreachable', 'nobody reads it any more'))
+      this.#stop.abort(
+        new ProblemError('node_unreachable', 'The download was cancelled because it has no readers.'),
+      )
     }, this.#options.timing.lingerMs).unref()
   }
 
@@ -141,7 +143,10 @@ export class Fetch {
       const digest = this.#hash.digest('hex')
       if (digest !== sha256) {
         await rm(file, { force: true })
-        throw new ProblemError('internal', `what came as the file ${sha256} has the digest ${digest}`)
+        throw new ProblemError(
+          'internal',
+          `Checksum mismatch: file ${sha256} was received with digest ${digest}.`,
+        )
       }
       await this.#handle?.sync()
       await publish(file)
@@ -175,7 +180,7 @@ export class Fetch {
       this.#signal.throwIfAborted()
       const before = this.#size
       let node: string | undefined
-      let problem: unknown = new ProblemError('node_unreachable', 'it broke off')
+      let problem: unknown = new ProblemError('node_unreachable', 'The transfer was interrupted.')
       try {
         const found = await source(before, failed, this.#signal)
         node = found.node
@@ -197,7 +202,7 @@ export class Fetch {
 
   async #write(chunk: Buffer): Promise<void> {
     if (this.#size + chunk.length > this.#options.bytes)
-      throw new ProblemError('internal', 'more came than the file has')
+      throw new ProblemError('internal', 'Received more data than the size of the file.')
     try {
       await this.#append(chunk)
     } catch (error) {
@@ -207,7 +212,7 @@ export class Fetch {
   }
 
   async #append(chunk: Buffer): Promise<void> {
-    if (!this.#handle) throw new Error('its file is closed')
+    if (!this.#handle) throw new Error('the file is closed')
     await writeAll(this.#handle, chunk, null)
     this.#hash.update(chunk)
     const before = this.#size

@@ -93,7 +93,7 @@ export class Incoming {
 
   /** Gives up what is under way; it is gone on with at the next start. */
   async close(): Promise<void> {
-    this.#closed.abort(new ProblemError('node_unreachable', 'This agent is stopping'))
+    this.#closed.abort(new ProblemError('node_unreachable', 'This agent is stopping.'))
     await Promise.all([...this.#fetches.values()].map((fetch) => fetch.ended))
   }
 
@@ -158,7 +158,7 @@ export class Incoming {
       const answer = await this.#ask(node, sha256, at, 'insist', signal)
       if (answer && 'body' in answer) return { node, body: answer.body }
     }
-    throw new ProblemError('node_unreachable', `no reachable agent has the file ${sha256}`)
+    throw new ProblemError('node_unreachable', `No reachable agent has file ${sha256}.`)
   }
 
   /**

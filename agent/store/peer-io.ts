@@ -50,7 +50,7 @@ async function answeredProblem(response: PeerResponse): Promise<ProblemError> {
     return new ProblemError('not_found')
   }
   const parsed = Problem.safeParse(await readJson(response).catch(() => undefined))
-  if (!parsed.success) return new ProblemError('internal', `The agent answered ${response.status}`)
+  if (!parsed.success) return new ProblemError('internal', `Another agent returned HTTP ${response.status}.`)
   return new ProblemError(parsed.data.code, parsed.data.detail, { hint: parsed.data.hint })
 }
 
@@ -65,7 +65,7 @@ export async function readJson(response: PeerResponse, idleMs = 5_000): Promise<
   let bytes = 0
   for await (const chunk of chunksOf(response.body, idleMs)) {
     bytes += chunk.length
-    if (bytes > 64 * 1024) throw new ProblemError('internal', 'The agent answered more than expected')
+    if (bytes > 64 * 1024) throw new ProblemError('internal', 'Another agent sent more data than expected.')
     parts.push(chunk)
   }
   return JSON.parse(Buffer.concat(parts).toString())
@@ -78,7 +78,8 @@ export async function* chunksOf(
   signal?: AbortSignal,
 ): AsyncGenerator<Buffer> {
   const abort = () => body.destroy(new Error('aborted'))
-  const stalled = () => body.destroy(new ProblemError('node_unreachable', 'The agent stopped sending'))
+  const stalled = () =>
+    body.destroy(new ProblemError('node_unreachable', 'Another agent stopped sending data.'))
   signal?.addEventListener('abort', abort, { once: true })
   let timer = setTimeout(stalled, idleMs)
   try {

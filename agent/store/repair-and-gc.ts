@@ -85,7 +85,7 @@ export class RepairAndGc {
 
   async #repairing(): Promise<void> {
     while (await pause(this.#options.repairEveryMs ?? 10_000, this.#stopped.signal))
-      await this.#quietly('a copy could not be repaired', () => this.repair())
+      await this.#quietly('failed to repair a replica', () => this.repair())
   }
 
   /** Beside the repairs: these take long while no other host has room, or none is on. */
@@ -95,7 +95,7 @@ export class RepairAndGc {
     // However much is kept: a hundredth of the time at most.
     while (await pause(Math.max(collectEveryMs, 100 * took), this.#stopped.signal)) {
       const began = performance.now()
-      await this.#quietly('nothing could be freed', () => this.collect())
+      await this.#quietly('garbage collection failed', () => this.collect())
       took = performance.now() - began
     }
   }
@@ -111,18 +111,20 @@ export class RepairAndGc {
     const { cluster } = this.#options
     for (const repair of repairs(cluster.state(), this.#self)) {
       if (this.#stopped.signal.aborted) return
-      await this.#quietly(`${repair.kind} of ${repair.task} has one copy only`, () => this.#repair(repair))
+      await this.#quietly(`failed to replicate the ${repair.kind} of ${repair.task}`, () =>
+        this.#repair(repair),
+      )
     }
     for (const { sha256, bytes } of lonelyUploads(cluster.state(), this.#self)) {
       if (this.#stopped.signal.aborted) return
-      await this.#quietly(`the upload ${sha256} has one copy only`, async () => {
+      await this.#quietly(`failed to replicate upload ${sha256}`, async () => {
         const holders = await this.#replicate(sha256)
         if (holders.length > 1) await this.#propose({ type: 'blob.create', sha256, bytes, holders })
       })
     }
     for (const row of lonelyImages(cluster.state(), this.#self)) {
       if (this.#stopped.signal.aborted) return
-      await this.#quietly(`the image ${row.names[0] ?? row.digest} has one copy only`, () =>
+      await this.#quietly(`failed to replicate image ${row.names[0] ?? row.digest}`, () =>
         this.#copyImage(row),
       )
     }
@@ -154,7 +156,8 @@ export class RepairAndGc {
     // Sealing what is not here would make an empty stream of it.
     await streams.fetch(key, { sha256, holders }, this.#stopped.signal)
     const sealed = await streams.seal(key, this.#patience((await streams.size(key)) ?? 0))
-    if (sealed.sha256 !== sha256) throw new ProblemError('internal', 'The only copy is not what was sealed')
+    if (sealed.sha256 !== sha256)
+      throw new ProblemError('internal', 'The only replica does not match its recorded checksum.')
     return sealed.holders
   }
 
@@ -205,7 +208,7 @@ export class RepairAndGc {
         await streams.remove(held)
     }
     const getBack = () => getStreamsBack(cluster, streams, streamsHere, this.#stopped.signal)
-    await this.#collectBlobs().finally(() => this.#quietly('logs or metrics are lost here', getBack))
+    await this.#collectBlobs().finally(() => this.#quietly('logs or metrics were lost on this node', getBack))
   }
 
   async #collectBlobs(): Promise<void> {
@@ -230,7 +233,8 @@ export class RepairAndGc {
     for (const blob of unnamed.values()) {
       if (isNamed(cluster.state(), read, blob.sha256) || !mayBeSwept(blob, released, now)) continue
       if (!isTrue && released.get(blob.sha256) !== blob.touched) continue
-      if (blobs.local.sweep(blob.sha256, blob.touched)) log.debug({ sha256: blob.sha256 }, 'freed a file')
+      if (blobs.local.sweep(blob.sha256, blob.touched))
+        log.debug({ sha256: blob.sha256 }, 'deleted an unused file')
     }
     for (const [sha256, holders] of heldBy(cluster.state(), this.#self)) lacking.look(sha256, holders)
     await lacking.getBack((...file) => blobs.fetch(...file), this.#stopped.signal)

@@ -95,7 +95,7 @@ export class ReplicatedBlobs implements Blobs {
 
   async replicate(sha256: string, signal?: AbortSignal, together = this.#group.self): Promise<string[]> {
     const here = this.local.touch(sha256)
-    if (here === undefined) throw new ProblemError('not_found', `No file ${sha256} on this agent`)
+    if (here === undefined) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
     const until = this.#until(signal)
     for (let wait = this.#retryMs; ; wait = Math.min(wait * 2, 5_000)) {
       if (othersOf(this.#group).length === 0) return [this.#group.self]
@@ -202,8 +202,8 @@ export class ReplicatedBlobs implements Blobs {
         if (!isAbsent(error)) unreachable += 1
       }
     }
-    if (unreachable === 0) throw new ProblemError('not_found', `No agent has the file ${sha256}`)
-    throw new ProblemError('node_unreachable', `No reachable agent has the file ${sha256}`)
+    if (unreachable === 0) throw new ProblemError('not_found', `File ${sha256} not found on any agent.`)
+    throw new ProblemError('node_unreachable', `No reachable agent has file ${sha256}.`)
   }
 
   /** Bytes from one holder after the other: where one dies, the next goes on at the same byte. */
@@ -220,7 +220,10 @@ export class ReplicatedBlobs implements Blobs {
     let progress = performance.now()
     while (at <= range.end) {
       const before = at
-      let problem: unknown = new ProblemError('node_unreachable', `The file ${sha256} broke off`)
+      let problem: unknown = new ProblemError(
+        'node_unreachable',
+        `The transfer of file ${sha256} was interrupted.`,
+      )
       try {
         const nodes = this.#sources(holders).filter((node) => !failed.includes(node))
         source ??= await this.#find(sha256, [...nodes, ...failed], { start: at, end: range.end }, signal)
@@ -253,7 +256,7 @@ export class ReplicatedBlobs implements Blobs {
 
   /** Gives up what is under way. */
   async close(): Promise<void> {
-    this.#closed.abort(new ProblemError('node_unreachable', 'This agent is stopping'))
+    this.#closed.abort(new ProblemError('node_unreachable', 'This agent is stopping.'))
     await this.local.close()
   }
 

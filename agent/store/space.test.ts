@@ -43,7 +43,7 @@ test('below the floor it throws with the figures; running work may go a part fur
   space.check()
   state.free = 2 * gibi
   vi.advanceTimersByTime(251)
-  expect(() => space!.check()).toThrow('2.0 GiB are free, 4.0 GiB must stay free')
+  expect(() => space!.check()).toThrow('Not enough disk space: 2.0 GiB free, and 4.0 GiB must stay free.')
   space.check(0.25)
   expect(space.low()).toBe(true)
 })
@@ -58,7 +58,7 @@ test('check measures when its figure is older than 250 ms, low each second', asy
   expect(space.low()).toBe(false)
   vi.advanceTimersByTime(800)
   expect(space.low()).toBe(true)
-  expect(() => space!.check()).toThrow('MiB are free')
+  expect(() => space!.check()).toThrow('MiB free')
 })
 
 describe('the reserve', () => {

@@ -61,7 +61,10 @@ export class DiskSpace implements Space {
     if (performance.now() - this.#measuredAt > 250) this.#sample()
     const needed = this.floor * share
     if (this.#free >= needed) return
-    throw new ProblemError('disk_low', `${words(this.#free)} are free, ${words(needed)} must stay free`)
+    throw new ProblemError(
+      'disk_low',
+      `Not enough disk space: ${words(this.#free)} free, and ${words(needed)} must stay free.`,
+    )
   }
 
   low(): boolean {

@@ -84,7 +84,7 @@ export class StateDb {
     try {
       await db.open()
     } catch (cause) {
-      throw new StateDamaged(`the state database ${dir} does not open: ${messageOf(cause)}`, { cause })
+      throw new StateDamaged(`cannot open the state database ${dir}: ${messageOf(cause)}`, { cause })
     }
     return new StateDb(db)
   }
@@ -101,7 +101,7 @@ export class StateDb {
     const mark = await this.#db.get(appliedKey)
     const { applied, digest } = mark ? (decode(appliedKey, mark) as Mark) : { applied: 0, digest: 0 }
     if (digest % modulus !== (this.#digest + this.#sessionSum) % modulus)
-      throw new StateDamaged('the state database lacks rows that were written to it')
+      throw new StateDamaged('rows are missing from the state database')
     return { applied, state: tables.state() }
   }
 

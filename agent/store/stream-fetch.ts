@@ -20,7 +20,7 @@ export async function fetchStream(
   if (await local.find(key)) return
   const others = othersOf(group)
   const named = others.filter((node) => holders.includes(node))
-  let problem: unknown = new ProblemError('not_found', `No agent has the stream ${streamName(key)}`)
+  let problem: unknown = new ProblemError('not_found', `Stream ${streamName(key)} not found on any agent.`)
   for (const node of new Set([...living(group, named), ...living(group, others)]))
     try {
       const path = `/streams/${streamName(key)}?from=0`

@@ -106,7 +106,7 @@ export class StreamFile {
   /** Whole records at the end. Answers the new size. */
   append(bytes: Buffer, sync: boolean): Promise<number> {
     return this.#lane.run(async () => {
-      if (this.#sealed) throw new ProblemError('conflict', 'The stream is sealed: it takes no more records')
+      if (this.#sealed) throw new ProblemError('conflict', 'Cannot append to a sealed stream.')
       await this.#write(bytes, sync)
       return this.#size
     })
@@ -120,7 +120,7 @@ export class StreamFile {
       if (known > 0 && !(await this.#holds(offset, bytes.subarray(0, known))))
         return { accepted: false, size: this.#size, differs: true }
       if (known === bytes.length) return { accepted: true, size: this.#size }
-      if (this.#sealed) throw new ProblemError('conflict', 'The stream is sealed: it takes no more records')
+      if (this.#sealed) throw new ProblemError('conflict', 'Cannot append to a sealed stream.')
       await this.#write(bytes.subarray(known), false)
       return { accepted: true, size: this.#size }
     })
@@ -136,7 +136,7 @@ export class StreamFile {
   }
 
   async #write(bytes: Buffer, sync: boolean): Promise<void> {
-    if (this.#gone) throw new ProblemError('not_found', 'The stream was deleted')
+    if (this.#gone) throw new ProblemError('not_found', 'The stream was deleted.')
     const handle = await this.#openForWriting()
     try {
       if (this.#dirtyTail) await handle.truncate(this.#size)
@@ -174,7 +174,7 @@ export class StreamFile {
   truncate(offset: number): Promise<void> {
     return this.#lane.run(async () => {
       if (offset >= this.#size) return
-      if (this.#sealed) throw new ProblemError('conflict', 'The stream is sealed: it cannot be cut')
+      if (this.#sealed) throw new ProblemError('conflict', 'Cannot truncate a sealed stream.')
       const handle = await this.#openForWriting()
       try {
         await handle.truncate(offset)
@@ -192,7 +192,7 @@ export class StreamFile {
   }
 
   async #sync(): Promise<void> {
-    if (this.#gone) throw new ProblemError('not_found', 'The stream was deleted')
+    if (this.#gone) throw new ProblemError('not_found', 'The stream was deleted.')
     const handle = await this.#openForWriting()
     try {
       await handle.sync()
@@ -245,7 +245,7 @@ export class StreamFile {
   async checkStart(offset: number): Promise<void> {
     if (offset === 0 || offset > this.#size) return
     for await (const block of this.bytes(offset - 1, offset)) if (block[0] === newline) return
-    throw new ProblemError('invalid_request', `Offset ${offset} is inside a record, not at its beginning`)
+    throw new ProblemError('invalid_request', `Offset ${offset} is not at the start of a record.`)
   }
 
   /** Where the last `count` whole records begin; with `before`, of those before the one that ends there. */

@@ -19,7 +19,7 @@ export function streamHandler(local: LocalStreams, beatMs: number): PeerHandler 
       return
     }
     const file = await local.find(key)
-    if (!file) throw new ProblemError('not_found', 'No such stream on this agent')
+    if (!file) throw new ProblemError('not_found', 'Stream not found on this agent.')
     if (request.method === 'HEAD') {
       response.writeHead(200, { ...describe(file), 'x-tail': await file.tailDigest(file.size) }).end()
       return
@@ -114,6 +114,7 @@ export async function* following(
 
 function integer(query: URLSearchParams, name: string): number {
   const value = query.get(name) ?? ''
-  if (!/^\d{1,15}$/.test(value)) throw new ProblemError('invalid_request', `Expected a whole number: ${name}`)
+  if (!/^\d{1,15}$/.test(value))
+    throw new ProblemError('invalid_request', `Parameter ${name} must be a whole number.`)
   return Number(value)
 }

@@ -66,7 +66,7 @@ export class StreamReader {
       } else if (!this.#options.follow && this.#at >= goal) return
       fruitless = this.#at > before ? 0 : fruitless + 1
       if (!this.#options.follow && fruitless >= fruitlessRounds)
-        throw new ProblemError('node_unreachable', 'The rest of the stream is on no reachable agent')
+        throw new ProblemError('node_unreachable', 'No reachable agent has the rest of the stream.')
       if (fruitless > 0) await this.#wait()
     }
   }
@@ -120,7 +120,7 @@ export class StreamReader {
     if (here && (here.size > this.#at || this.#tail !== undefined)) return this.#here(here, false)
     const nothingRead = this.#at === this.#options.from && goal === 0
     if (unreachable > 0 && !here && !follow && nothingRead)
-      throw new ProblemError('node_unreachable', 'No reachable agent has the stream')
+      throw new ProblemError('node_unreachable', 'No reachable agent has the stream.')
     return undefined
   }
 

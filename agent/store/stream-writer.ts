@@ -119,7 +119,7 @@ export class StreamWriter {
     if (othersOf(this.#group).length === 0) return { size: await this.#file.append(bytes, true), copies: 1 }
     const start = this.#file.size
     const node = await this.#remote.run(() => this.#push({ batch: bytes, sync: true }))
-    if (node === undefined) throw new ProblemError('node_unreachable', 'No second agent could be reached')
+    if (node === undefined) throw new ProblemError('node_unreachable', 'No second agent is reachable.')
     try {
       return { size: await this.#file.append(bytes, true), copies: 2 }
     } catch (error) {
@@ -180,7 +180,7 @@ export class StreamWriter {
     } catch (error) {
       const known = this.#followers.get(node)
       if (known) this.#followers.set(node, { size: Math.min(known.size, this.#file.size), cut: true })
-      this.#log.debug({ node, stream: this.#name, err: error }, 'a copy could not be written')
+      this.#log.debug({ node, stream: this.#name, err: error }, 'failed to write to a replica')
       return false
     }
   }
@@ -259,7 +259,7 @@ export class StreamWriter {
   /** No more appends: seal here, then have another node hold the same, sealed too. */
   async seal(signal?: AbortSignal): Promise<Sealed & { holders: string[] }> {
     const sealed = await this.#local.run(() => this.#file.seal())
-    if (!sealed) throw new ProblemError('internal', 'The stream could not be sealed')
+    if (!sealed) throw new ProblemError('internal', 'The stream could not be sealed.')
     const until = signal ? AbortSignal.any([signal, this.#closed.signal]) : this.#closed.signal
     const alone = { ...sealed, holders: [this.#group.self] }
     for (let wait = this.#timing.retryMs; ; wait = Math.min(wait * 2, 5_000)) {
@@ -287,7 +287,7 @@ export class StreamWriter {
 
   /** Copying ends; appends under way are answered. */
   async close(): Promise<void> {
-    this.#closed.abort(new ProblemError('node_unreachable', 'This agent is stopping'))
+    this.#closed.abort(new ProblemError('node_unreachable', 'This agent is stopping.'))
     await this.#copying
     await this.#local.run(() => Promise.resolve())
   }

@@ -36,7 +36,7 @@ describe('names', () => {
   test.each(['', '.', '..', '../x', 'a/b', '/a', 'a\\b', 'a\0', '-a', 'a.', 'a'.repeat(201), 'ä'])(
     'the task id %j names no stream',
     async (task) => {
-      expect(() => streamName({ ...key, task })).toThrow('No such stream')
+      expect(() => streamName({ ...key, task })).toThrow('Invalid stream name')
       expect(parseStreamName(`${task}/1.log`)).toBeUndefined()
       await expect(streams.append({ ...key, task }, lines(1), true)).rejects.toMatchObject({
         code: 'invalid_request',
@@ -46,7 +46,7 @@ describe('names', () => {
   )
 
   test.each([0, -1, 1.5, NaN, Infinity])('attempt %d is none', (attempt) => {
-    expect(() => streamName({ ...key, attempt })).toThrow('No such stream')
+    expect(() => streamName({ ...key, attempt })).toThrow('Invalid stream name')
   })
 
   test('a name and its key are each other’s', () => {

@@ -27,7 +27,10 @@ export function streamName(key: StreamKey): string {
     key.attempt > 0 &&
     ['log', 'metrics'].includes(key.kind)
   if (!valid)
-    throw new ProblemError('invalid_request', 'No such stream: expected a task id, attempt and kind')
+    throw new ProblemError(
+      'invalid_request',
+      'Invalid stream name: expected a task ID, an attempt and a kind.',
+    )
   return `${key.task}/${key.attempt}.${key.kind}`
 }
 
@@ -61,7 +64,7 @@ export class LocalStreams {
   /** The one object for this stream, whether or not there is a file yet. */
   async file(key: StreamKey): Promise<StreamFile> {
     const name = streamName(key)
-    if (this.#closed) throw new ProblemError('busy', 'This agent is stopping')
+    if (this.#closed) throw new ProblemError('busy', 'This agent is stopping.')
     let file = this.#files.get(name)
     if (!file) {
       this.#trim()
@@ -95,7 +98,8 @@ export class LocalStreams {
     await mkdir(path.dirname(base), { recursive: true, mode: 0o700 })
     try {
       const sealed = await written(part, body)
-      if (sealed.sha256 !== sha256) throw new ProblemError('internal', `The stream ${name} arrived damaged`)
+      if (sealed.sha256 !== sha256)
+        throw new ProblemError('internal', `Stream ${name} was corrupted in transit.`)
       await this.#files.get(name)?.forget()
       await rename(part, `${base}.jsonl`)
       await syncFolder(path.dirname(base))

@@ -106,9 +106,9 @@ class Entries {
 
   /** Resolves when nothing is read any more. */
   async giveUp(): Promise<void> {
-    this.#problem ??= new Error('given up')
+    this.#problem ??= new Error('aborted')
     // It may wait for bytes that never come.
-    this.#current?.destroy(new Error('given up'))
+    this.#current?.destroy(new Error('aborted'))
     await this.#work
   }
 }

@@ -29,7 +29,7 @@ export async function readBundle(
   try {
     await readTar(source, (entry) => reader.take(entry))
   } catch (error) {
-    throw isUnreadable(error) ? notARelease('it cannot be read as a tar file') : error
+    throw isUnreadable(error) ? notARelease('not a valid tar file') : error
   }
   return reader.end()
 }
@@ -58,7 +58,7 @@ class Reader {
 
   async #small(entry: ReadEntry, name: string): Promise<string> {
     if (entry.path !== name) throw notARelease(`expected ${name}, found ${JSON.stringify(entry.path)}`)
-    if (entry.size > mostManifest) throw notARelease(`its ${name} has ${entry.size} bytes`)
+    if (entry.size > mostManifest) throw notARelease(`${name} has an unexpected size (${entry.size} bytes)`)
     const parts: Buffer[] = []
     for await (const part of entry) parts.push(part)
     return Buffer.concat(parts).toString()
@@ -66,9 +66,9 @@ class Reader {
 
   async #store(entry: ReadEntry, { files }: ReleaseManifest): Promise<void> {
     const file = files.find(({ name }) => name === entry.path)
-    if (!file) throw notARelease(`it holds ${JSON.stringify(entry.path)}, which its manifest does not name`)
+    if (!file) throw notARelease(`it contains ${JSON.stringify(entry.path)}, which is not in its manifest`)
     if (file.bytes !== entry.size)
-      throw notARelease(`${file.name} has ${entry.size} bytes, and ${file.bytes} in the manifest`)
+      throw notARelease(`${file.name} has ${entry.size} bytes, but the manifest says ${file.bytes}`)
     await this.#blobs.put(Readable.from(entry, { objectMode: false }), { sha256: file.sha256 })
     this.#stored.add(file.name)
   }
@@ -77,7 +77,7 @@ class Reader {
   end(): ReadBundle {
     if (!this.#read) throw notARelease('it has no manifest')
     const lacking = this.#read.manifest.files.find(({ name }) => !this.#stored.has(name))
-    if (lacking) throw notARelease(`${lacking.name} is lacking, or the file was cut off`)
+    if (lacking) throw notARelease(`${lacking.name} is missing, or the bundle is truncated`)
     return this.#read
   }
 }

@@ -69,7 +69,7 @@ export class NodeUpgrade {
         // Without a leader nothing can be told: tried until there is one.
         // At an agent's start there is none as a rule, and no upgrade either.
         if (this.#confirmed || !(err instanceof ProblemError))
-          log.warn({ err }, 'the upgrade of this agent cannot go on just now')
+          log.warn({ err }, 'the upgrade of this agent cannot continue yet')
         await pause(retryMs, undefined, { signal: this.#stopped.signal }).catch(() => undefined)
         this.#again = true
       }
@@ -111,7 +111,7 @@ export class NodeUpgrade {
       return this.#tellFailed(version, error instanceof Error ? error.message : String(error))
     }
     await versions.switchTo(version)
-    log.warn(`the agent ends, to start again as version ${version}; tasks keep running`)
+    log.warn(`restarting the agent as version ${version}; tasks keep running`)
     this.#switching = true
     this.#options.restart()
   }
@@ -125,7 +125,7 @@ export class NodeUpgrade {
     const platform = `linux-${process.arch}`
     const file = files.find((one) => one.kind === 'agent' && one.platform === platform)
     if (!file) throw new Error(`the release has no agent for ${platform}`)
-    log.info(`getting version ${version}`)
+    log.info(`downloading version ${version}`)
     const { body } = await blobs.open(file.sha256, row.holders)
     await versions?.install(version, Readable.from(checked(body, file)))
   }
@@ -133,7 +133,7 @@ export class NodeUpgrade {
   async #tellFailed(version: string, message: string): Promise<void> {
     const { cluster, log } = this.#options
     const { node } = cluster.self
-    log.warn(`version ${version} could not be used: ${message}`)
+    log.warn(`failed to switch to version ${version}: ${message}`)
     await cluster.propose({ type: 'upgrade.failed', node, version, message }, { kind: 'node', node })
   }
 }

@@ -7,21 +7,21 @@ import { fieldErrors, ProblemError, ReleaseManifest } from '../../contract/index
  */
 export function readManifest(text: string, signature: string, key: string | undefined): ReleaseManifest {
   if (key === undefined)
-    throw new ProblemError('conflict', 'this agent knows no key that releases are signed with', {
-      hint: 'Agents of a package have one (lib/release.pub); install the agents by a package first.',
+    throw new ProblemError('conflict', 'This agent has no public key to verify releases with.', {
+      hint: 'Install the agents from a package first. Packages include the key (lib/release.pub).',
     })
   if (!verify(null, Buffer.from(text), createPublicKey(key), Buffer.from(signature, 'base64')))
     throw new ProblemError(
       'conflict',
-      'it is not signed by the key that these agents trust, or was changed since',
+      'The release is not signed with the key that these agents trust, or was modified after signing.',
       {
-        hint: 'Import a release of whoever made the agents that run now; `submarine bundle verify` tells who signed a file.',
+        hint: 'Import a release from the same publisher as the running agents. Run `submarine bundle verify` to see who signed a file.',
       },
     )
   const parsed = ReleaseManifest.safeParse(parseJson(text))
   if (parsed.success) return parsed.data
   const [first] = fieldErrors(parsed.error)
-  throw notARelease(`its manifest is not understood (${first?.pointer} ${first?.message})`)
+  throw notARelease(`its manifest is invalid (${first?.pointer} ${first?.message})`)
 }
 
 function parseJson(text: string): unknown {
@@ -33,6 +33,6 @@ function parseJson(text: string): unknown {
 }
 
 export const notARelease = (why: string): ProblemError =>
-  new ProblemError('invalid_request', `this is no release bundle: ${why}`, {
-    hint: 'Send submarine-release-VERSION.tar, as `npm run package:release` makes it.',
+  new ProblemError('invalid_request', `Invalid release bundle: ${why}.`, {
+    hint: 'Use a submarine-release-VERSION.tar file built by `npm run package:release`.',
   })

@@ -64,7 +64,7 @@ it('a principal makes it a keytab; realms are named, said anew and forgotten', a
   expect((await kerberos('delete', 'OTHER.TEST')).stdout).not.toContain('OTHER.TEST')
   expect(await kerberos('delete', 'OTHER.TEST')).toMatchObject({ code: 2 })
   const wrong = await kerberos('set', 'lab', '--kdc', 'kdc')
-  expect([wrong.code, wrong.stderr]).toEqual([2, expect.stringContaining('in capitals')])
+  expect([wrong.code, wrong.stderr]).toEqual([2, expect.stringContaining('upper-case realm')])
 })
 
 it('without a value, or with a file that is not there, it says what would be right', async () => {

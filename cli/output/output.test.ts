@@ -47,7 +47,7 @@ describe('output', () => {
       errors: [{ pointer: '/name', message: 'expected a name' }],
     })
     expect(describeFailure(error)).toBe(
-      'error: wrong\n  name  expected a name\nhint: Correct the fields that are named.\n',
+      'error: wrong\n  name  expected a name\nhint: Correct the listed fields.\n',
     )
     const message = 'there is no user eve'
     const twice = new ProblemError('invalid_request', message, {

@@ -8,12 +8,12 @@ import { isHostPort } from '../connection/address.ts'
 // Readers of option values: commander turns what they throw into a usage error that names the option.
 
 const reader =
-  <T>(parse: (text: string) => T | { error: string }) =>
-  (text: string): T => {
+  <T>(parse: (text: string) => T) =>
+  (text: string) => {
     const value = parse(text)
     if (typeof value === 'object' && value !== null && 'error' in value)
-      throw new InvalidArgumentError(value.error + '.')
-    return value
+      throw new InvalidArgumentError(`${String(value.error)}.`)
+    return value as Exclude<T, { error: string }>
   }
 
 export const cpuOption = reader(parseCpu)

@@ -84,7 +84,7 @@ describe('what run tells the scheduler', () => {
     )
     expect(done.code).toBe(2)
     expect(done.stderr).toMatch(/--array +expected indices/)
-    expect(done.stderr).toMatch(/--prefer +nodes have no attribute "colour"/)
+    expect(done.stderr).toMatch(/--prefer +unknown node attribute "colour"/)
     expect(done.stderr).toMatch(/--gpu-memory +expected a size/)
     expect(done.stderr).toMatch(/--loss-policy +expected hold/)
     expect(done.stderr).toMatch(/--secret +expected/)

@@ -9,21 +9,27 @@ export const AuditRecord = z
   .object({
     seq: z.int().min(1),
     at: Time,
-    index: z.int().describe('Entry of the log that it stands for: events of the same entry begin with it.'),
+    index: z
+      .int()
+      .describe('Index of the Raft log entry. The IDs of events from the same entry start with it.'),
     actor: z.string().describe('user:NAME, task:ID, node:ID, anonymous or system.'),
-    token: z.string().nullable().describe('Id of the token that the call came with.'),
-    address: z.string().nullable().describe('Where the call came from.'),
-    request: z.string().nullable().describe('Id of the request, as the agent’s log and answers have it.'),
+    token: z.string().nullable().describe('ID of the token used for the request.'),
+    address: z.string().nullable().describe('Client address of the request.'),
+    request: z.string().nullable().describe('Request ID, as shown in the agent log and in responses.'),
     action: z.string(),
     object: z.object({ kind: z.string(), id: z.string().nullable() }),
     decision: z.enum(decisions),
-    code: z.string().nullable().describe('Why it was refused.'),
+    code: z.string().nullable().describe('Error code, if the request was denied.'),
     message: z.string().nullable().describe('The English rendering of `text`. It is not part of the digest.'),
     text: MessageSchema.nullable().describe('What happened, as a key and arguments.'),
-    before: Sha256.nullable().describe('Digest of the object as it was; null when there was none.'),
-    after: Sha256.nullable().describe('Digest of the object as it became; null when there is none any more.'),
-    count: z.int().min(1).describe('So many alike, counted as one.'),
-    previous: Sha256.describe('Digest of the record before; zeros for the first.'),
+    before: Sha256.nullable().describe(
+      'Digest of the object before the change, or null if it did not exist.',
+    ),
+    after: Sha256.nullable().describe(
+      'Digest of the object after the change, or null if it no longer exists.',
+    ),
+    count: z.int().min(1).describe('Number of similar requests that this record stands for.'),
+    previous: Sha256.describe('Digest of the previous record. All zeros for the first record.'),
     sha256: Sha256.describe('Digest of all other fields except `message`.'),
   })
   .meta({ id: 'AuditRecord' })
@@ -70,16 +76,18 @@ export function chainFault(
   if (before && record.previous !== before.sha256)
     return `record ${record.seq} does not follow record ${before.seq}: one of them was altered`
   if (!before && record.seq === 1 && record.previous !== auditOrigin)
-    return 'record 1 says that there was one before it'
+    return 'record 1 refers to a previous record'
   if (sha256(auditText(record)) !== record.sha256) return `record ${record.seq} was altered`
   return undefined
 }
 
 /** Which records; one that is left out does not matter. */
 export const AuditQuery = z.object({
-  actor: line(200).optional().describe('Such as user:ana; a name alone is a user’s.'),
-  action: line(100).optional().describe('Such as experiment.delete, or experiment. for all of that kind.'),
-  object: line(300).optional().describe('KIND/ID, or a kind alone.'),
+  actor: line(200).optional().describe('Filter by actor, such as user:ana. A plain name means a user.'),
+  action: line(100)
+    .optional()
+    .describe('Filter by action, such as `experiment.delete`, or by a prefix such as `experiment.`.'),
+  object: line(300).optional().describe('Filter by object: KIND/ID, or KIND.'),
   decision: z.enum(decisions).optional(),
   from: Time.optional(),
   to: Time.optional(),

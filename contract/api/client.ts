@@ -108,7 +108,7 @@ const acceptOf = (route: Route) =>
 /** The problem a failed response carries; anything else on the way (a proxy's page) becomes a plain one. */
 export async function problemOf(response: Response): Promise<ProblemError> {
   const body: unknown = await response.json().catch(() => undefined)
-  if (!isProblem(body)) return new ProblemError('internal', `unexpected answer: HTTP ${response.status}`)
+  if (!isProblem(body)) return new ProblemError('internal', `Unexpected response: HTTP ${response.status}.`)
   const { code, title, detail, hint, errors } = body
   return new ProblemError(code, detail ?? title, { hint, ...(errors ? { errors } : {}) })
 }

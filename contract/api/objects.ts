@@ -23,7 +23,7 @@ export const LoginReply = z
     must_change: z
       .boolean()
       .optional()
-      .describe('A one-time password: choose another (PUT /me/password) first.'),
+      .describe('True if the password is a one-time password. Change it first with PUT /me/password.'),
     token: z.string().describe('Bearer token.'),
     expires_at: Time,
   })
@@ -45,7 +45,7 @@ export type Version = z.infer<typeof Version>
 
 export const Member = z
   .object({
-    member: z.int().describe('Raft member id; never used again.'),
+    member: z.int().describe('Raft member ID. IDs are never reused.'),
     node: z.string(),
     name: z.string(),
     address: z.string(),
@@ -54,7 +54,9 @@ export const Member = z
     reachable: z
       .boolean()
       .nullable()
-      .describe('As the leader sees it, or this agent while nobody leads; null when not known here.'),
+      .describe(
+        'Whether the leader can reach the member (or this agent, if there is no leader). Null if unknown.',
+      ),
   })
   .meta({ id: 'Member' })
 export const Cluster = z
@@ -62,19 +64,19 @@ export const Cluster = z
     id: z.string(),
     name: z.string(),
     created_at: Time,
-    leader: z.string().nullable().describe('Node id of the leader, null when there is none.'),
+    leader: z.string().nullable().describe('Node ID of the leader, or null if there is no leader.'),
     term: z.int(),
     commit_index: z.int(),
     applied_index: z.int(),
     voters: z.int(),
-    may_fail: z.int().describe('How many voters may fail with the cluster still writing.'),
+    may_fail: z.int().describe('Number of voter failures that the cluster can tolerate.'),
     members: z.array(Member),
     warnings: z.array(z.string()),
     copy_age: z
       .int()
       .nullable()
       .describe(
-        "Seconds since this agent knew its own copy of the state to be as new as the leader's; null when never since it started.",
+        'Seconds since this agent was last known to be up to date with the leader. Null if it has not been since it started.',
       ),
   })
   .meta({ id: 'Cluster' })
@@ -83,9 +85,7 @@ export type Cluster = z.infer<typeof Cluster>
 /** Beyond seven, each change of the state would wait for more hosts and gain no safety. */
 export const VoterLimit = z
   .strictObject({
-    most: z
-      .literal([3, 5, 7], 'expected 3, 5 or 7')
-      .describe('So many hosts vote on changes at most, where there are as many. At first 5.'),
+    most: z.literal([3, 5, 7], 'expected 3, 5 or 7').describe('Maximum number of voters. Default: 5.'),
   })
   .meta({ id: 'VoterLimit' })
 export type VoterLimit = z.infer<typeof VoterLimit>
@@ -106,7 +106,10 @@ export const JoinReply = z
     node: z.string(),
     certificate: z.string(),
     ca: z.string(),
-    former_ca: z.string().optional().describe('Trusted too, while some nodes have certificates of it.'),
+    former_ca: z
+      .string()
+      .optional()
+      .describe('The previous CA certificate, which stays trusted while nodes still use it.'),
     peers: z.array(z.object({ member: z.int(), address: z.string() })),
   })
   .meta({ id: 'JoinReply' })
@@ -114,8 +117,10 @@ export const JoinReply = z
 export const Authority = z
   .object({
     ca_sha256: Sha256.describe('SHA-256 of the CA certificate (DER), lower-case hex.'),
-    former_sha256: Sha256.nullable().describe('The one before, while it counts too.'),
-    waiting: z.array(z.string()).describe('Names of nodes without a certificate of the new one.'),
+    former_sha256: Sha256.nullable().describe(
+      'SHA-256 of the previous CA certificate, while it is still trusted.',
+    ),
+    waiting: z.array(z.string()).describe('Names of the nodes that have no certificate from the new CA yet.'),
   })
   .meta({ id: 'Authority' })
 export type Authority = z.infer<typeof Authority>
@@ -137,7 +142,7 @@ export const BackupRequest = z
         .int()
         .min(8192)
         .max(1 << 20)
-        .describe('KiB.'),
+        .describe('Memory cost, in KiB.'),
       passes: z.int().min(1).max(16),
       parallelism: z.int().min(1).max(16),
     }),
@@ -148,26 +153,22 @@ export type BackupRequest = z.infer<typeof BackupRequest>
 export const Task = z
   .object({
     id: z.string(),
-    workload: z.string().describe('Id of the experiment it belongs to.'),
+    workload: z.string().describe('ID of the experiment that the task belongs to.'),
     role: z.string(),
     index: z.int(),
     state: State,
     reason: Reason.nullable(),
-    attempt: z.int().describe('0 before the first placement.'),
+    attempt: z.int().describe('Attempt number. 0 until the task is first placed.'),
     node: z.string().nullable(),
-    node_name: z.string().nullable().describe('The id again where that node was removed.'),
+    node_name: z.string().nullable().describe('Name of the node, or its ID if the node was removed.'),
     node_unreachable_since: Time.nullable().describe(
-      'Set while it holds resources on a node that does not answer: its state is the last that was heard.',
+      'Set while the task holds resources on an unreachable node. The state is then the last known one.',
     ),
     runtime: RuntimeName.nullable(),
     isolation: z.enum(['container', 'none']).nullable(),
     resources: Resources,
     gpus: z.array(z.string()),
-    image_id: z
-      .string()
-      .nullable()
-      .optional()
-      .describe('Digest of the image it runs or ran from, as its engine names it.'),
+    image_id: z.string().nullable().optional().describe('Digest of the task’s image, as reported by Docker.'),
     exit_code: z.int().nullable(),
     started_at: Time.nullable(),
     finished_at: Time.nullable(),
@@ -175,12 +176,12 @@ export const Task = z
     log: z
       .object({ bytes: z.int(), copies: z.int() })
       .nullable()
-      .describe('null until sealed at the end of the attempt.'),
+      .describe('Size and replica count of the log. Null until the attempt has ended and the log is sealed.'),
     results: z
       .record(z.string(), z.number())
       .optional()
-      .describe('The last value of each metric that it logged, once it has ended; at most twelve.'),
-    array_index: z.int().optional().describe('Its place in the task array.'),
+      .describe('Last value of each metric (at most 12). Set when the task has ended.'),
+    array_index: z.int().optional().describe('Index in the task array.'),
     evict: z
       .object({
         cause: z.enum(['preempted', 'drained', 'retry', 'idle', 'device_lost', 'reserved']),
@@ -191,18 +192,28 @@ export const Task = z
       })
       .nullable()
       .optional()
-      .describe('Asked to leave its node, and what becomes of it then.'),
-    retried: z.int().optional().describe('Failures that were tried again so far.'),
-    not_before: Time.nullable().optional().describe('Not placed before: the pause after a failure.'),
+      .describe(
+        'Set while the task is being evicted from its node. `then` says what happens to it afterwards.',
+      ),
+    retried: z.int().optional().describe('Number of retries so far.'),
+    not_before: Time.nullable()
+      .optional()
+      .describe('The task is not placed before this time (back-off after a failure).'),
     idle_since: Time.nullable()
       .optional()
-      .describe('What it holds, its GPUs if it has any, does nothing since then; told after ten minutes.'),
+      .describe(
+        'Time since which the task’s GPUs (or other resources, if it has none) have been idle. Set after 10 minutes.',
+      ),
     past: z
       .array(
         z.object({
           attempt: z.int(),
           node: z.string().nullable(),
-          node_name: z.string().nullable().optional().describe('The id again where that node was removed.'),
+          node_name: z
+            .string()
+            .nullable()
+            .optional()
+            .describe('Name of the node, or its ID if the node was removed.'),
           gpus: z.array(z.string()),
           reason: Reason.nullable(),
           exit_code: z.int().nullable(),
@@ -211,7 +222,7 @@ export const Task = z
         }),
       )
       .optional()
-      .describe('Earlier attempts, the newest last.'),
+      .describe('Earlier attempts, oldest first.'),
     resource_version: ResourceVersion,
   })
   .meta({ id: 'Task' })
@@ -221,7 +232,10 @@ export type Task = z.infer<typeof Task>
 export const mostTags = 64
 const TagKey = line(100)
   .min(1, 'expected at least one character')
-  .refine((key) => key === key.trim() && !key.includes('='), 'expected no "=" and no space at either end')
+  .refine(
+    (key) => key === key.trim() && !key.includes('='),
+    'must not contain "=", or start or end with a space',
+  )
 
 /** RFC 7396: what is left out stays, null takes away. */
 export const ExperimentPatch = z
@@ -233,7 +247,7 @@ export const ExperimentPatch = z
 export type ExperimentPatch = z.infer<typeof ExperimentPatch>
 
 export const Extension = z
-  .strictObject({ by: seconds(1, 366 * 86_400).describe('So much longer, such as 2h.') })
+  .strictObject({ by: seconds(1, 366 * 86_400).describe('Time to add to the limit, such as 2h.') })
   .meta({ id: 'Extension' })
 
 /** An experiment as lists and watch streams carry it. Its size does not depend on its spec or its number of tasks. */
@@ -283,15 +297,17 @@ export const Experiment = ExperimentSummary.extend({
   description: z.string().describe('Starts as the description in the spec, and can be edited.'),
   spec: ExperimentSpec,
   tasks: z.array(Task),
-  plan: Explanation.optional().describe('Of a dry run: where it would go now, or why it would wait.'),
+  plan: Explanation.optional().describe(
+    'For a dry run: where the experiment would be placed, or why it would be pending.',
+  ),
 }).meta({ id: 'Experiment' })
 export type Experiment = z.infer<typeof Experiment>
 
 export const Event = z
   .object({
-    id: z.string().describe('Grows with time; usable as a cursor.'),
+    id: z.string().describe('Increases over time and can be used as a cursor.'),
     at: Time,
-    code: z.string().describe('Stable, e.g. task.running.'),
+    code: z.string().describe('Stable event code, such as task.running.'),
     subject: z.object({
       kind: z.enum([
         ...workloadKinds,
@@ -323,8 +339,8 @@ export const LogLine = z
   .object({
     task: z.string(),
     attempt: z.int(),
-    offset: z.int().describe('Byte offset of the record after this one in the attempt’s log: resume there.'),
-    time: z.string().describe('RFC 3339, up to nanoseconds.'),
+    offset: z.int().describe('Byte offset of the next record in the attempt’s log. Use it to resume.'),
+    time: z.string().describe('RFC 3339 time, with up to nanosecond precision.'),
     stream: z.enum(['stdout', 'stderr']),
     text: z.string(),
   })
@@ -338,7 +354,7 @@ export const MetricPoint = z
     key: line(250).min(1, 'expected a key'),
     value: MetricValue,
     step: z.int().default(0),
-    time: Time.optional().describe('Default: when the agent received it.'),
+    time: Time.optional().describe('Default: the time when the agent received the point.'),
   })
   .meta({ id: 'MetricPoint' })
 export const MetricBatch = z
@@ -347,7 +363,7 @@ export const MetricBatch = z
       .string()
       .max(200)
       .optional()
-      .describe('Task that measured it; default: the caller’s own, else the first.'),
+      .describe('Task that the points belong to. Default: the calling task, or else the first task.'),
     points: z.array(MetricPoint).min(1).max(1000),
   })
   .meta({ id: 'MetricBatch' })

@@ -87,7 +87,7 @@ function parameters(route: Route): Json[] {
     in: 'header',
     required: false,
     schema: { type: 'string' },
-    description: 'The ETag of the object as the caller saw it; the request is refused if it has changed.',
+    description: 'ETag from an earlier response. The request fails if the object has changed since.',
   }
   const isConditional = route.problems.includes('precondition_failed')
   return [...inPath, ...inQuery, ...(route.idempotent ? [key] : []), ...(isConditional ? [ifMatch] : [])]
@@ -112,13 +112,16 @@ function requestBody(route: Route, components: Json): Json {
 /** What answers from an agent's own copy (`consistency=local`) say of it. */
 const localHeaders: Json = {
   'Submarine-Consistency': {
-    description: '`local`: this agent’s own copy, which may be old.',
+    description: '`local` means that the response comes from this agent’s local state, which may be stale.',
     schema: { const: 'local' },
   },
-  'Submarine-Applied-Index': { description: 'The version of that copy.', schema: { type: 'integer' } },
+  'Submarine-Applied-Index': {
+    description: 'Resource version of the local state.',
+    schema: { type: 'integer' },
+  },
   'Submarine-Age': {
     description:
-      'Seconds since that copy was known to be as new as the leader’s; `unknown`: never since this agent started.',
+      'Seconds since the local state was last known to be up to date with the leader, or `unknown` if it has not been since the agent started.',
     schema: { oneOf: [{ type: 'integer' }, { const: 'unknown' }] },
   },
 }

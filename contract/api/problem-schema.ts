@@ -2,21 +2,27 @@
 import { z } from 'zod'
 import { fieldsAt, nearest } from '../grammar/nearest.ts'
 import { pointer, type ProblemBody, type ProblemCode, problems } from './problem.ts'
+import { fieldError, invalid, keyOfText } from '../messages/validation.ts'
 
 /** One wrong field: JSON pointer into the request body, and what was expected there. */
 export const FieldError = z
-  .strictObject({ pointer: z.string(), message: z.string() })
+  .strictObject({
+    pointer: z.string(),
+    message: z.string(),
+    key: z.string().optional().describe('Identifies the message, for clients that translate it.'),
+    args: z.record(z.string(), z.unknown()).optional().describe('Arguments of the translated message.'),
+  })
   .meta({ id: 'FieldError' })
 export type FieldError = z.infer<typeof FieldError>
 
 export const Problem = z
   .object({
-    type: z.string().describe('URI reference of the kind of problem.'),
+    type: z.string().describe('URI that identifies the problem type.'),
     title: z.string(),
     status: z.int(),
     code: z.enum(Object.keys(problems) as [ProblemCode, ...ProblemCode[]]),
-    detail: z.string().optional().describe('What was wrong in this request.'),
-    hint: z.string().describe('What to do about it.'),
+    detail: z.string().optional().describe('Explanation of this occurrence of the problem.'),
+    hint: z.string().describe('Suggested fix.'),
     errors: z.array(FieldError).optional(),
     instance: z.string().optional(),
     request_id: z.string().optional(),
@@ -50,10 +56,10 @@ function faultsOf(error: z.ZodError, base: readonly PropertyKey[], parsed: Parse
     const at = [...parsed.prefix, ...path]
     if (issue.code === 'unrecognized_keys') {
       const known = fieldsAt(parsed.schema, path)
-      return issue.keys.slice(0, mostErrors).map((key) => ({
-        pointer: clip(pointer([...at, key])),
-        message: unknownField(key, known),
-      }))
+      return issue.keys.slice(0, mostErrors).map((key) => {
+        const meant = (key.length > 100 ? undefined : nearest(key, known)) ?? null
+        return fieldError(clip(pointer([...at, key])), invalid('unknownField', { meant }))
+      })
     }
     if (issue.code === 'invalid_union') {
       const deepest = issue.errors.toSorted((a, b) => depth(b) - depth(a))[0]
@@ -63,14 +69,32 @@ function faultsOf(error: z.ZodError, base: readonly PropertyKey[], parsed: Parse
     }
     if (issue.code === 'invalid_key')
       return faultsOf(new z.ZodError(issue.issues.map((inner) => ({ ...inner, path: [] }))), path, parsed)
-    return [{ pointer: clip(pointer(at)), message: clip(issue.message) }]
+    return [{ pointer: clip(pointer(at)), message: clip(issue.message), ...keyOf(issue) }]
   })
 }
 
-function unknownField(key: string, known: readonly string[]): string {
-  const meant = key.length > 100 ? undefined : nearest(key, known)
-  return meant === undefined ? 'unknown field' : `unknown field; did you mean "${meant}"?`
+/** Returns the catalog message for an issue. Type and range errors use generic ones. */
+function keyOf(issue: z.core.$ZodIssue): Pick<FieldError, 'key' | 'args'> {
+  const key = keyOfText(issue.message)
+  if (key) return { key }
+  switch (issue.code) {
+    case 'custom':
+      return issue.params ?? {}
+    case 'invalid_type':
+      return invalid('type', { type: issue.expected }).params
+    case 'invalid_value':
+      return invalid('oneOf', { values: issue.values.join(', ') }).params
+    case 'too_big':
+      return invalid('atMost', { limit: Number(issue.maximum), unit: units[issue.origin] ?? '' }).params
+    case 'too_small':
+      if (!issue.inclusive) return issue.minimum === 0 ? invalid('positive').params : {}
+      return invalid('atLeast', { limit: Number(issue.minimum), unit: units[issue.origin] ?? '' }).params
+    default:
+      return {}
+  }
 }
+
+const units: Record<string, string> = { string: 'characters', array: 'items' }
 
 /** The value is not what this branch of a union is for: its complaint would tell nothing. */
 const isOfAnotherKind = (issue: z.core.$ZodIssue) =>

@@ -11,8 +11,8 @@ export const AgentLogLine = z
     time: Time,
     level: LogLevel,
     message: z.string(),
-    about: z.string().describe('What it is about, as `name=value`; may be empty.'),
-    stack: z.string().optional().describe('Where an error came from.'),
+    about: z.string().describe('Context fields as `name=value`. May be empty.'),
+    stack: z.string().optional().describe('Stack trace of an error.'),
   })
   .meta({ id: 'AgentLogLine' })
 export type AgentLogLine = z.infer<typeof AgentLogLine>
@@ -24,14 +24,20 @@ export const mostAgentLines = 2000
 export const AgentLog = z
   .object({
     lines: z.array(AgentLogLine),
-    next: z.string().describe('Give it as `after`, and only what is written from now on is answered.'),
+    next: z.string().describe('Cursor to pass as `after` to get only newer lines.'),
   })
   .meta({ id: 'AgentLog' })
 export type AgentLog = z.infer<typeof AgentLog>
 
 export const AgentLogQuery = z.object({
-  after: z.string().max(100).optional().describe('The `next` of an earlier answer.'),
-  level: LogLevel.default('trace').describe('Only lines that are at least so bad.'),
-  tail: z.coerce.number().int().min(0).max(mostAgentLines).optional().describe('Only the last N lines.'),
+  after: z.string().max(100).optional().describe('The `next` cursor from an earlier response.'),
+  level: LogLevel.default('trace').describe('Minimum log level.'),
+  tail: z.coerce
+    .number()
+    .int()
+    .min(0)
+    .max(mostAgentLines)
+    .optional()
+    .describe('Return only the last N lines.'),
 })
 export type AgentLogQuery = z.infer<typeof AgentLogQuery>

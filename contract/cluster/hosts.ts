@@ -18,4 +18,4 @@ export function isLinkLocal(address: string): boolean {
 }
 
 export const ofHost =
-  'expected an address on a network, not a link-local one (169.254.…, fe80:…), where hosts keep credentials'
+  'link-local addresses (169.254.…, fe80:…) are not allowed, because they can expose the host’s credentials'

@@ -7,7 +7,7 @@ const reserved = new Set(['local', 'public'])
 
 export const ProviderName = Name.refine(
   (name) => !reserved.has(name),
-  'expected another name: local and public mean something else',
+  'the names local and public are reserved',
 )
 
 const isLoopback = (host: string) => host === 'localhost' || host === '[::1]' || /^127(\.\d+){3}$/.test(host)
@@ -31,24 +31,30 @@ function isIssuer(value: string): boolean {
 }
 
 const Groups = z.array(line(500).min(1)).max(100)
-const Certificates = text(200_000).describe('Certificate authorities, PEM. With them, no others are trusted.')
+const Certificates = text(200_000).describe(
+  'CA certificates in PEM format. If set, no other CAs are trusted.',
+)
 
 /** What is told of any provider. */
 const common = {
-  title: line(60).optional().describe('What people call it; default: its name.'),
+  title: line(60).optional().describe('Display name. Default: the provider’s name.'),
   enabled: z.boolean().default(true),
-  role: z.enum(['member', 'viewer']).default('member').describe('Of people who come for the first time.'),
+  role: z.enum(['member', 'viewer']).default('member').describe('Role that users get at their first login.'),
   admin_groups: Groups.default([]).describe(
-    'Their people are admins, and only they, of those who come this way. Empty: roles are given here.',
+    'Members of these groups are admins, and other users of this provider are not. If empty, roles are managed in the cluster.',
   ),
-  allowed_groups: Groups.default([]).describe('Only their people may sign in. Empty: everybody.'),
+  allowed_groups: Groups.default([]).describe(
+    'Only members of these groups can log in. If empty, all users can.',
+  ),
   domains: z
     .array(line(253).min(1))
     .max(20)
     .default([])
-    .describe('Of names such as ana@lab.example, which become ana. Names of other domains are refused.'),
+    .describe(
+      'Domains to strip from user names, so that ana@lab.example becomes ana. Names with other domains are rejected.',
+    ),
   ca: Certificates.optional(),
-  login_hours: z.int().min(1).max(720).default(168).describe('After so long people sign in anew.'),
+  login_hours: z.int().min(1).max(720).default(168).describe('Hours until a login expires.'),
 }
 
 const Filter = line(1000).regex(/^\(.*\)$/, 'expected an LDAP filter in parentheses, such as (uid={user})')
@@ -57,17 +63,22 @@ export const LdapSettings = z
   .strictObject({
     kind: z.literal('ldap'),
     urls: z
-      .array(line(300).refine(isDirectoryUrl, 'expected ldap://HOST or ldaps://HOST, with a port if need be'))
+      .array(line(300).refine(isDirectoryUrl, 'expected ldap://HOST[:PORT] or ldaps://HOST[:PORT]'))
       .min(1)
       .max(8)
-      .describe('Tried in this order.'),
+      .describe('Server URLs, tried in order.'),
     encryption: z
       .enum(['required', 'none'])
       .default('required')
-      .describe('required: StartTLS with ldap://. none: passwords cross the network for everybody to read.'),
-    schema: z.enum(['posix', 'active-directory']).default('posix').describe('What the defaults are for.'),
-    bind_dn: line(500).min(1).optional().describe('Account that searches; default: nobody.'),
-    user_base: line(500).min(1).describe('People are below it.'),
+      .describe(
+        '`required` uses StartTLS for ldap:// URLs. `none` sends passwords over the network unencrypted.',
+      ),
+    schema: z
+      .enum(['posix', 'active-directory'])
+      .default('posix')
+      .describe('Type of directory, which determines the default filters and attributes.'),
+    bind_dn: line(500).min(1).optional().describe('Account used for searches. Default: anonymous bind.'),
+    user_base: line(500).min(1).describe('Base DN for user searches.'),
     user_filter: Filter.refine(
       (filter) => filter.includes('{user}'),
       'expected {user} in the filter',
@@ -75,8 +86,8 @@ export const LdapSettings = z
     group_base: line(500)
       .min(1)
       .optional()
-      .describe('Groups are below it. Without it, only the memberOf of the person counts.'),
-    nested: z.boolean().default(false).describe('Members of a group’s groups count, too.'),
+      .describe('Base DN for group searches. If not set, only the user’s memberOf attribute is used.'),
+    nested: z.boolean().default(false).describe('Include members of nested groups.'),
     name_attribute: line(100).min(1).optional(),
     ...common,
   })
@@ -86,7 +97,7 @@ export type LdapSettings = z.infer<typeof LdapSettings>
 export const OidcSettings = z
   .strictObject({
     kind: z.literal('oidc'),
-    issuer: line(500).refine(isIssuer, 'expected an https address, as the provider names itself'),
+    issuer: line(500).refine(isIssuer, 'expected the provider’s issuer URL, starting with https://'),
     client_id: line(300).min(1),
     scopes: z
       .array(line(100).regex(/^\S+$/, 'expected no spaces'))
@@ -97,13 +108,18 @@ export const OidcSettings = z
     groups_claim: line(100)
       .min(1)
       .default('groups')
-      .describe('A list of texts; a.b is b in a, if there is no claim of that very name.'),
-    end_session: z.boolean().default(true).describe('Signing out of the console signs out of the provider.'),
+      .describe(
+        'Claim that lists the user’s groups. Use a.b for a nested claim; a claim literally named a.b takes precedence.',
+      ),
+    end_session: z
+      .boolean()
+      .default(true)
+      .describe('Also log out of the provider when logging out of the console.'),
     ...common,
   })
   .refine(({ scopes }) => scopes.includes('openid'), {
     path: ['scopes'],
-    error: 'expected openid among them',
+    error: 'must include openid',
   })
   .meta({ id: 'OidcSettings' })
 export type OidcSettings = z.infer<typeof OidcSettings>
@@ -121,7 +137,7 @@ export const ProviderInput = z
       .nullable()
       .optional()
       .describe(
-        'Password of bind_dn, or the client’s secret. Left out: the one that is kept stays. null: none.',
+        'Password of bind_dn, or the client secret. Omit it to leave it unchanged, or use null to remove it.',
       ),
   })
   .meta({ id: 'IdentityProviderInput' })
@@ -131,7 +147,7 @@ export const IdentityProvider = z
   .object({
     name: Name,
     settings: ProviderSettings,
-    secret: z.boolean().describe('One is kept; it is never answered.'),
+    secret: z.boolean().describe('Whether a secret is stored. The secret itself is never returned.'),
     added_at: Time,
     added_by: z.string(),
     resource_version: z.int().min(0),
@@ -143,7 +159,9 @@ export type IdentityProvider = z.infer<typeof IdentityProvider>
 export const LoginMethod = z
   .object({
     name: Name,
-    kind: z.enum(['ldap', 'oidc']).describe('ldap: by password, here. oidc: on the provider’s own pages.'),
+    kind: z
+      .enum(['ldap', 'oidc'])
+      .describe('`ldap`: log in here with a password. `oidc`: log in on the provider’s site.'),
     title: z.string(),
   })
   .meta({ id: 'LoginMethod' })
@@ -151,8 +169,8 @@ export type LoginMethod = z.infer<typeof LoginMethod>
 
 export const ProviderCheckInput = z
   .strictObject({
-    user: line(200).min(1).optional().describe('LDAP: look this person up.'),
-    password: z.string().min(1).max(1024).optional().describe('And try to sign in with it.'),
+    user: line(200).min(1).optional().describe('LDAP only: user to look up.'),
+    password: z.string().min(1).max(1024).optional().describe('LDAP only: password to test for that user.'),
   })
   .meta({ id: 'IdentityProviderCheckInput' })
 export type ProviderCheckInput = z.infer<typeof ProviderCheckInput>
@@ -164,10 +182,12 @@ export const ProviderCheck = z
     user: z
       .object({ name: z.string(), groups: z.array(z.string()), teams: z.array(z.string()), role: z.string() })
       .nullable()
-      .describe('Whom they would be signed in as.'),
+      .describe('The account that the user would get.'),
     redirect_uris: z
       .array(z.string())
-      .describe('OpenID Connect: to be registered at the provider, as far as consoles are opened there.'),
+      .describe(
+        'OpenID Connect only: redirect URIs to register with the provider, one for each console address in use.',
+      ),
   })
   .meta({ id: 'IdentityProviderCheck' })
 export type ProviderCheck = z.infer<typeof ProviderCheck>
@@ -177,10 +197,10 @@ export const DeviceLogin = z
   .object({
     verification_uri: z.string(),
     verification_uri_complete: z.string().nullable(),
-    user_code: z.string().describe('To be typed there.'),
-    interval: z.int().describe('Ask so seldom, in seconds.'),
+    user_code: z.string().describe('Code to enter at the verification URI.'),
+    interval: z.int().describe('Minimum time between polls, in seconds.'),
     expires_at: Time,
-    handle: z.string().describe('To ask with.'),
+    handle: z.string().describe('Opaque value to send when polling.'),
   })
   .meta({ id: 'DeviceLogin' })
 export type DeviceLogin = z.infer<typeof DeviceLogin>

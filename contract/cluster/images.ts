@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { isOfHost, ofHost } from './hosts.ts'
 import { Reason } from '../api/reason.ts'
 import { line, ResourceVersion, Time } from '../grammar/text.ts'
+import { invalid } from '../messages/validation.ts'
 
 /** `sha256:` and 64 hex digits, as engines and registries write digests. */
 export const ImageDigest = z.string().regex(/^sha256:[0-9a-f]{64}$/, 'expected sha256: and 64 hex digits')
@@ -70,37 +71,41 @@ export function pinnedImage(name: string, digest: string): string {
 export const ImageName = line(512).refine((name) => {
   const parsed = parseImage(name)
   return parsed !== undefined && parsed.digest === undefined
-}, 'expected an image name such as python:3.12 or lab.example:5000/team/tool:v1, in lower case')
+}, invalid('imageName'))
 
 const OnNode = z.object({
   node: z.string(),
   name: z.string(),
-  engine: z.boolean().describe('Its Docker Engine has it: a task starts there at once.'),
-  layers: z.boolean().describe('It keeps a copy of all layers for the cluster.'),
+  engine: z
+    .boolean()
+    .describe('Whether the image is in the node’s Docker Engine, so that tasks start without a pull.'),
+  layers: z.boolean().describe('Whether the node stores a replica of all layers.'),
   pull: z
     .object({ bytes: z.int(), total: z.int().nullable() })
     .nullable()
-    .describe('Bytes so far, while its engine is getting it.'),
+    .describe('Progress of a running pull, in bytes.'),
   job: z
     .object({ kind: z.enum(['pull', 'remove']), reason: Reason.nullable() })
     .nullable()
-    .describe('What it was asked to do and has not done; with the reason of the last failure.'),
+    .describe('Pending pull or removal, with the reason for its last failure.'),
 })
 
 /** An image, and where it is. */
 export const Image = z
   .object({
-    id: ImageDigest.describe('Digest of its manifest; of an image that only engines have: its id there.'),
+    id: ImageDigest.describe('Manifest digest, or the Docker image ID if the image is not imported.'),
     names: z.array(z.string()),
-    imported: z.boolean().describe('The cluster keeps its layers; else only engines have it.'),
+    imported: z
+      .boolean()
+      .describe('Whether the cluster stores the image. If false, it exists only in Docker on some nodes.'),
     platforms: z.array(z.object({ os: z.string(), architecture: z.string() })),
-    bytes: z.int().describe('Of its layers as they are kept; of an image that only engines have: unpacked.'),
+    bytes: z.int().describe('Stored size of the layers, or the unpacked size if the image is not imported.'),
     layers: z.int().nullable(),
-    copies: z.int().describe('Nodes that keep all its layers.'),
+    copies: z.int().describe('Number of nodes that store all layers.'),
     created_at: Time.nullable(),
     imported_at: Time.nullable(),
     imported_by: z.string().nullable(),
-    last_used_at: Time.nullable().describe('When a task last started from it.'),
+    last_used_at: Time.nullable().describe('Time when a task last started from the image.'),
     nodes: z.array(OnNode),
     resource_version: ResourceVersion,
   })
@@ -114,7 +119,7 @@ export const ImageJob = z
       .array(line(200))
       .max(1000)
       .optional()
-      .describe('Names or ids; absent: every node with an engine.'),
+      .describe('Node names or IDs. Default: all nodes with a Docker Engine.'),
   })
   .meta({ id: 'ImageJob' })
 export type ImageJob = z.infer<typeof ImageJob>
@@ -128,10 +133,14 @@ export const ImagePolicy = z
   .strictObject({
     engine_unused_seconds: seconds
       .nullable()
-      .describe('In engines, of images that agents brought there; null: for ever.'),
+      .describe(
+        'Remove images that agents added to Docker after this many seconds without use. Null means never.',
+      ),
     cluster_unused_seconds: seconds
       .nullable()
-      .describe('Imported images that an engine has too, and those without a name; null: for ever.'),
+      .describe(
+        'Delete imported images that are unnamed or also in Docker on a node after this many seconds without use. Null means never.',
+      ),
   })
   .meta({ id: 'ImagePolicy' })
 export type ImagePolicy = z.infer<typeof ImagePolicy>
@@ -141,8 +150,8 @@ export const Registry = z
   .object({
     host: line(300),
     user: z.string().nullable(),
-    ca: z.boolean().describe('It is trusted by a certificate authority of its own.'),
-    insecure: z.boolean().describe('Plain HTTP, or a certificate that nobody checks.'),
+    ca: z.boolean().describe('Whether the registry has a custom CA certificate.'),
+    insecure: z.boolean().describe('Allow plain HTTP and skip certificate verification.'),
     added_at: Time,
     added_by: z.string(),
     resource_version: ResourceVersion,
@@ -152,10 +161,7 @@ export type Registry = z.infer<typeof Registry>
 
 /** HOST or HOST:PORT, as it stands before the first slash of an image's name. */
 export const RegistryHost = line(300)
-  .refine(
-    (name) => parseImage(`${name}/x`)?.registry === name || name === 'docker.io',
-    'expected a host as image names begin with it, such as registry.lab or 10.0.0.5:5000',
-  )
+  .refine((name) => parseImage(`${name}/x`)?.registry === name || name === 'docker.io', invalid('registry'))
   .refine((name) => !isOfHost(name), ofHost)
 
 export const RegistryInput = z
@@ -163,15 +169,15 @@ export const RegistryInput = z
     host: RegistryHost,
     user: line(300).min(1).optional(),
     password: line(4096).min(1).optional(),
-    ca: z.string().max(100_000).optional().describe('Certificates to trust it by, PEM.'),
+    ca: z.string().max(100_000).optional().describe('CA certificates of the registry, in PEM format.'),
     insecure: z.boolean().default(false),
   })
   .refine(({ user, password }) => (user === undefined) === (password === undefined), {
-    message: 'expected user and password together, or neither',
+    message: 'expected both user and password, or neither',
     path: ['password'],
   })
   .refine(({ ca, insecure }) => !ca || !insecure, {
-    message: 'expected a certificate authority or insecure, not both',
+    message: 'ca and insecure cannot be used together',
     path: ['insecure'],
   })
   .meta({ id: 'RegistryInput' })

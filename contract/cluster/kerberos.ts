@@ -3,7 +3,7 @@ import { isOfHost, ofHost } from './hosts.ts'
 
 const Realm = z
   .string({ error: 'expected a realm such as LAB.EXAMPLE' })
-  .regex(/^[A-Z0-9][A-Z0-9._-]{0,253}$/, 'expected a realm such as LAB.EXAMPLE, in capitals')
+  .regex(/^[A-Z0-9][A-Z0-9._-]{0,253}$/, 'expected an upper-case realm such as LAB.EXAMPLE')
 
 /** Who a keytab is for. Host and service principals have a `/`. */
 export const Principal = z
@@ -11,7 +11,7 @@ export const Principal = z
   .max(300, 'expected at most 300 characters')
   .regex(
     /^[A-Za-z0-9_][A-Za-z0-9._$-]*(\/[A-Za-z0-9][A-Za-z0-9._-]*)?@[A-Z0-9][A-Z0-9._-]*$/,
-    'expected a principal such as ana@LAB.EXAMPLE, with its realm in capitals',
+    'expected a principal with an upper-case realm, such as ana@LAB.EXAMPLE',
   )
 
 export const realmOf = (principal: string): string => principal.slice(principal.lastIndexOf('@') + 1)
@@ -35,12 +35,14 @@ const Settings = z.strictObject({
     .array(Kdc)
     .min(1, 'expected at least one server')
     .max(16)
-    .describe('Servers that give tickets, asked in this order: HOST or HOST:PORT.'),
+    .describe('Key distribution centers (KDCs) as HOST or HOST:PORT, tried in order.'),
   domains: z
     .array(Domain)
     .max(64)
     .default([])
-    .describe('Hosts and domains (with a leading dot: all hosts below it) whose services are of this realm.'),
+    .describe(
+      'Hosts and domains whose services belong to this realm. A leading dot matches all hosts in a domain.',
+    ),
 })
 
 /** Realms of which tasks may have tickets. */
@@ -49,7 +51,10 @@ export const KerberosSettings = z
     realms: z
       .array(Settings)
       .max(50)
-      .refine((all) => new Set(all.map(({ realm }) => realm)).size === all.length, 'expected each realm once')
+      .refine(
+        (all) => new Set(all.map(({ realm }) => realm)).size === all.length,
+        'a realm is listed more than once',
+      )
       .default([]),
   })
   .meta({ id: 'KerberosSettings' })

@@ -19,25 +19,30 @@ export const Gpu = z
     index: z.int(),
     vendor: z.enum(['nvidia', 'amd']),
     model: z.string(),
-    memory: z.int().describe('Bytes; of a slice, its own.'),
+    memory: z.int().describe('Memory of the GPU or MIG instance, in bytes.'),
     driver: z.string().optional(),
     cuda: z.string().optional(),
-    bus_id: z.string().optional().describe('On the PCI bus.'),
-    numa: z.int().optional().describe('The NUMA node it hangs on; absent when the host does not say.'),
-    links: z.record(z.string(), GpuLink).optional().describe('To the host’s other GPUs, by UUID.'),
-    mig_mode: z.boolean().optional().describe('It is cut into slices, which are handed out in its place.'),
-    mig: z
-      .object({ parent: z.string().describe('UUID of the GPU it is cut from.'), profile: z.string() })
+    bus_id: z.string().optional().describe('PCI bus ID.'),
+    numa: z.int().optional().describe('NUMA node of the GPU, if known.'),
+    links: z.record(z.string(), GpuLink).optional().describe('Links to the node’s other GPUs, by UUID.'),
+    mig_mode: z
+      .boolean()
       .optional()
-      .describe('Set on a slice.'),
+      .describe('Whether the GPU is partitioned into MIG instances, which are allocated instead of it.'),
+    mig: z
+      .object({ parent: z.string().describe('UUID of the parent GPU.'), profile: z.string() })
+      .optional()
+      .describe('Set for a MIG instance.'),
     shared: z
       .boolean()
       .optional()
-      .describe('An admin lets tasks share it by declared memory; not enforced: no isolation.'),
-    device: z.string().optional().describe('Its device file, where tasks get it by that (AMD).'),
+      .describe(
+        'Whether tasks can share the GPU by declaring their memory use. Sharing is not enforced and gives no isolation.',
+      ),
+    device: z.string().optional().describe('Device file that is passed to tasks (AMD only).'),
     fault: Reason.nullable()
       .optional()
-      .describe('Why it is not handed out although it is there; absent or null when nothing is wrong.'),
+      .describe('Reason why the GPU cannot be allocated. Absent or null if it is healthy.'),
   })
   .meta({ id: 'Gpu' })
 export type Gpu = z.infer<typeof Gpu>
@@ -60,14 +65,19 @@ export const isDeviceVariable = (name: string): boolean => ofDevices.has(name.to
 export const GpuProcess = z
   .object({
     pid: z.int(),
-    user: z.string().nullable().describe('null when the host does not say.'),
+    user: z.string().nullable().describe('Null if unknown.'),
     name: z.string(),
-    memory: z.int().nullable().describe('Bytes; null when the driver does not say.'),
-    kind: z.enum(['compute', 'graphics']).describe('Of a process that does both: compute.'),
-    task: z.string().nullable().describe('The task it belongs to; null: started outside the cluster.'),
+    memory: z.int().nullable().describe('GPU memory in bytes, or null if the driver does not report it.'),
+    kind: z.enum(['compute', 'graphics']).describe('A process that does both is reported as `compute`.'),
+    task: z
+      .string()
+      .nullable()
+      .describe('Task that the process belongs to, or null if it was started outside the cluster.'),
     blocking: z
       .boolean()
-      .describe('It keeps the GPU from being handed out: of outside the cluster, computing, and not tiny.'),
+      .describe(
+        'Whether the process prevents the GPU from being allocated. True for all but very small compute processes from outside the cluster.',
+      ),
   })
   .meta({ id: 'GpuProcess' })
 export type GpuProcess = z.infer<typeof GpuProcess>
@@ -99,21 +109,23 @@ export const Inventory = z
         storage_driver: z.string(),
         cgroup: z.string(),
         runtimes: z.array(z.string()),
-        cdi: z.boolean().optional().describe('It knows devices by the Container Device Interface.'),
+        cdi: z.boolean().optional().describe('Whether Docker supports the Container Device Interface (CDI).'),
       })
       .nullable(),
     runtimes: z.array(RuntimeName),
-    kerberos: z.string().optional().describe('Version of its krb5-user, with which tasks get tickets.'),
+    kerberos: z
+      .string()
+      .optional()
+      .describe('Version of krb5-user, which is used to get Kerberos tickets for tasks.'),
     default_image: z.string().nullable(),
     agent_version: z.string(),
     state_level: z
       .int()
       .optional()
-      .describe('The newest form of the replicated state that it knows; absent: of before upgrades.'),
-    self_upgrade: z
-      .boolean()
-      .optional()
-      .describe('It can install another version of itself; absent: it cannot.'),
+      .describe(
+        'Latest state format that the agent supports. Absent for agents that predate rolling upgrades.',
+      ),
+    self_upgrade: z.boolean().optional().describe('Whether the agent can upgrade itself. Default: false.'),
     node_version: z.string(),
   })
   .meta({ id: 'Inventory' })
@@ -137,18 +149,20 @@ export const Usage = z
         temperature_c: z.number().nullable(),
         power_w: z.number().nullable(),
         processes: z.array(GpuProcess).optional(),
-        fault: Reason.nullable().optional().describe('As the last reading found it; null: nothing is wrong.'),
+        fault: Reason.nullable()
+          .optional()
+          .describe('Fault found by the latest reading, or null if the GPU is healthy.'),
       }),
     ),
     warnings: z
       .array(z.string())
       .optional()
-      .describe('What of the host cannot be measured just now, such as a driver that does not answer.'),
+      .describe('Measurement problems, such as a driver that is not responding.'),
     disk_low: z.boolean(),
     pulls: z
       .array(z.object({ image: z.string(), bytes: z.int(), total: z.int().nullable() }))
       .optional()
-      .describe('Images that its engine is getting.'),
+      .describe('Image pulls in progress.'),
     tasks: z
       .array(
         z.object({
@@ -158,11 +172,11 @@ export const Usage = z
           results: z
             .record(z.string(), z.number())
             .optional()
-            .describe('The newest value of each metric that it logs; at most twelve.'),
+            .describe('Latest value of each metric that the task logs (at most 12).'),
         }),
       )
       .optional()
-      .describe('What its tasks use, busy cores and bytes, and how far they are.'),
+      .describe('CPU usage (in CPUs), memory usage (in bytes) and progress of each task.'),
   })
   .meta({ id: 'Usage' })
 export type Usage = z.infer<typeof Usage>
@@ -184,8 +198,8 @@ export const Node = z
     address: z.string(),
     role: z.enum(['voter', 'learner', 'joining']),
     liveness: Liveness,
-    silent_ms: z.int().nullable().describe('Since the leader last heard from it.'),
-    unreachable_since: Time.nullable().describe('null while it answers.'),
+    silent_ms: z.int().nullable().describe('Milliseconds since the leader last heard from the node.'),
+    unreachable_since: Time.nullable().describe('Null while the node is reachable.'),
     joined_at: Time,
     labels: z.record(z.string(), z.string()).optional(),
     cordon: z
@@ -195,34 +209,31 @@ export const Node = z
         reason: z.string(),
         drain: z
           .object({
-            deadline: Time.describe('What is not done by then is stopped and waits for another place.'),
-            grace_seconds: z.int().nullable().describe('null: each task’s own.'),
-            power_off: z.boolean().optional().describe('Its vote and leadership go to others.'),
-            reboot: z.boolean().optional().describe('In use again when its next boot reports.'),
+            deadline: Time.describe('Tasks still running at this time are stopped and requeued.'),
+            grace_seconds: z.int().nullable().describe('Null means each task’s own grace period.'),
+            power_off: z
+              .boolean()
+              .optional()
+              .describe('Whether the node’s vote and leadership are transferred to other nodes.'),
+            reboot: z.boolean().optional().describe('Whether the node is uncordoned after its next boot.'),
           })
           .nullable(),
       })
       .nullable()
       .optional()
-      .describe('Takes nothing new; null: it does.'),
-    inventory: Inventory.nullable().describe('null until the node first reported.'),
+      .describe('Set while the node is cordoned and accepts no new tasks.'),
+    inventory: Inventory.nullable().describe('Null until the node first reports its hardware.'),
     allocatable: Resources.nullable(),
     allocated: Allocated,
-    faults: z
-      .array(z.string())
-      .optional()
-      .describe('What is wrong with the host or its devices, a sentence each.'),
-    gpus_pooled: z
-      .array(z.string())
-      .optional()
-      .describe('UUIDs of the devices that tasks may be given here.'),
+    faults: z.array(z.string()).optional().describe('Problems with the node or its devices.'),
+    gpus_pooled: z.array(z.string()).optional().describe('UUIDs of the GPUs that can be allocated to tasks.'),
     gpus_held: z.array(z.object({ uuid: z.string(), task: z.string() })),
-    tasks: z.int().describe('Tasks holding resources here.'),
+    tasks: z.int().describe('Number of tasks that hold resources on the node.'),
     state_differs: z
       .string()
       .nullable()
       .optional()
-      .describe('What is wrong with its copy of the replicated state; null when it is as the others are.'),
+      .describe('Set if the node’s replica of the state has diverged from the others.'),
     usage: Usage.nullable(),
     resource_version: ResourceVersion,
   })
@@ -238,10 +249,12 @@ export type LoadPoint = z.infer<typeof LoadPoint>
 /** How busy a host was, as its agent remembers it. */
 export const NodeLoad = z
   .object({
-    every_seconds: z.int().describe('What each point is the mean of.'),
+    every_seconds: z.int().describe('Seconds that each point is averaged over.'),
     points: z
       .array(LoadPoint)
-      .describe('Seconds since 1970, then percent of CPU, memory and GPUs; null: none of them said.'),
+      .describe(
+        '[Unix time in seconds, CPU percent, memory percent, GPU percent]. The GPU value is null if no GPU reported one.',
+      ),
   })
   .meta({ id: 'NodeLoad' })
 export type NodeLoad = z.infer<typeof NodeLoad>

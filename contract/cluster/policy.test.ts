@@ -124,7 +124,7 @@ describe('a policy', () => {
       '/user',
     ])
     expect(others[0]?.message).toBe(
-      'the cluster\'s policy does not allow ben to mount /data of the host; an admin would have to add it to "mounts" (submarine policy set)',
+      'the container policy does not allow ben to mount the host path /data; ask an admin to add it to "mounts" (submarine policy set)',
     )
   })
   it('allows nothing before an admin said so', () => {
@@ -139,7 +139,7 @@ describe('a policy', () => {
   })
   it('says that capabilities are for root', () => {
     expect(policyFaults({ capabilities: ['SYS_PTRACE'] }, policy, ana)).toEqual([
-      { pointer: '/capabilities/0', message: 'has an effect with "user: root" only' },
+      { pointer: '/capabilities/0', message: 'requires "user: root"' },
     ])
   })
 })

@@ -12,14 +12,14 @@ const HostPath = line(1024)
         .slice(1)
         .split('/')
         .every((part) => !['', '.', '..'].includes(part)),
-    'expected a path without ".", "..", empty parts or a "/" at its end',
+    'expected a path without ".", "..", empty segments or a trailing "/"',
   )
 
 /** Whom a part of the policy is for. */
 const Subject = z
   .string({ error: 'expected *, user:NAME or team:NAME' })
   .regex(/^(\*|(user|team):[A-Za-z0-9][A-Za-z0-9._-]{0,62})$/, 'expected *, user:NAME or team:NAME')
-const Subjects = z.array(Subject).max(200).describe('*, user:NAME, team:NAME.')
+const Subjects = z.array(Subject).max(200).describe('Each entry is *, user:NAME or team:NAME.')
 
 /** Folders that are the host itself, or lead into it; no policy gives them away. */
 const hostFolders = [
@@ -82,7 +82,7 @@ export const ContainerPolicy = z
         z.strictObject({
           path: HostPath.refine(
             (path) => path !== '/' && !ofTheHost(path),
-            'expected a folder that is not part of the host itself, such as /data',
+            'expected a directory such as /data; system directories cannot be mounted',
           ),
           read_only: z.boolean().default(true),
           for: Subjects,
@@ -90,13 +90,13 @@ export const ContainerPolicy = z
       )
       .max(200)
       .default([])
-      .describe('Folders of the hosts. Exactly these can be mounted, not what lies below them.'),
+      .describe('Host directories that can be mounted. Their subdirectories cannot be mounted separately.'),
     devices: z
       .array(
         z.strictObject({
           path: HostPath.refine(
             (path) => path.startsWith('/dev/') && !neverDevices.test(path),
-            'expected a device such as /dev/infiniband/uverbs0; GPUs are asked for as resources',
+            'expected a device such as /dev/infiniband/uverbs0; request GPUs as resources',
           ),
           for: Subjects,
         }),
@@ -107,8 +107,8 @@ export const ContainerPolicy = z
       .array(z.strictObject({ name: Capability, for: Subjects }))
       .max(200)
       .default([]),
-    host_network: Subjects.default([]).describe('Who may use the network of the host itself.'),
-    root: Subjects.default([]).describe('Whose containers may run as root.'),
+    host_network: Subjects.default([]).describe('Users and teams that can use the host network.'),
+    root: Subjects.default([]).describe('Users and teams whose containers can run as root.'),
   })
   .superRefine(({ mounts }, ctx) => {
     // What is written through one mount could turn the other's place into a link to anywhere.
@@ -117,7 +117,7 @@ export const ContainerPolicy = z
         ctx.addIssue({
           code: 'custom',
           path: ['mounts', at, 'path'],
-          message: 'expected a folder that lies in none of the others',
+          message: 'must not be inside another directory in the list',
         })
   })
   .meta({ id: 'ContainerPolicy' })
@@ -136,7 +136,7 @@ const taken = ['/code', '/output', '/etc', '/proc', '/sys', '/dev', '/run', '/ho
 function checkMount(mount: z.output<typeof Mount>): z.output<typeof Mount> | { error: string } {
   const { target } = mount
   return target === '/' || taken.includes(target) || /^\/(proc|sys|dev|etc|run|var\/run)(\/|$)/.test(target)
-    ? { error: `expected another target than ${target}, such as /data` }
+    ? { error: `cannot mount at ${target}; use a target such as /data` }
     : mount
 }
 
@@ -159,22 +159,34 @@ const MountInput = z.union(
       checkMount,
     ),
   ],
-  { error: 'expected a folder such as /data:/mnt/data:rw' },
+  { error: 'expected a mount such as /data:/mnt/data:rw' },
 )
 
 /** What a spec asks of the host beyond the default; each needs an admin's policy. */
 export const containerInput = {
-  mounts: z.array(MountInput).max(32).optional().describe('Folders of the host, such as /data:/mnt/data:rw.'),
-  devices: z.array(HostPath).max(32).optional().describe('Such as /dev/infiniband/uverbs0.'),
-  capabilities: z.array(Capability).max(32).optional().describe('Such as SYS_PTRACE; with user: root.'),
+  mounts: z
+    .array(MountInput)
+    .max(32)
+    .optional()
+    .describe('Host directories to mount, such as /data:/mnt/data:rw.'),
+  devices: z
+    .array(HostPath)
+    .max(32)
+    .optional()
+    .describe('Host devices to add, such as /dev/infiniband/uverbs0.'),
+  capabilities: z
+    .array(Capability)
+    .max(32)
+    .optional()
+    .describe('Linux capabilities to add, such as SYS_PTRACE. Requires `user: root`.'),
   network: z
-    .literal('host', { error: 'expected host, or leave it out' })
+    .literal('host', { error: 'expected host, or omit the field' })
     .optional()
-    .describe('host: no network of its own.'),
+    .describe('Set to `host` to use the host network.'),
   user: z
-    .literal('root', { error: 'expected root, or leave it out' })
+    .literal('root', { error: 'expected root, or omit the field' })
     .optional()
-    .describe('root: not as the owner’s own user.'),
+    .describe('Set to `root` to run as root instead of the owner’s UID.'),
 }
 export const containerFields = {
   mounts: z.array(Mount).optional(),
@@ -209,24 +221,24 @@ export function policyFaults(asks: ContainerAsks, policy: ContainerPolicy, who: 
   const refuse = (pointer: string, what: string, where: string) =>
     faults.push({
       pointer,
-      message: `the cluster's policy does not allow ${who.name} ${what}; an admin would have to add it to ${where} (submarine policy set)`,
+      message: `the container policy does not allow ${who.name} ${what}; ask an admin to add it to ${where} (submarine policy set)`,
     })
   for (const [at, { path, read_only }] of (asks.mounts ?? []).entries()) {
     const rule = policy.mounts.find((each) => each.path === path && isFor(each.for))
-    if (!rule) refuse(`/mounts/${at}`, `to mount ${path} of the host`, '"mounts"')
+    if (!rule) refuse(`/mounts/${at}`, `to mount the host path ${path}`, '"mounts"')
     else if (rule.read_only && !read_only)
-      refuse(`/mounts/${at}`, `to write to ${path} of the host`, '"mounts", with read_only: false')
+      refuse(`/mounts/${at}`, `to write to the host path ${path}`, '"mounts", with read_only: false')
   }
   for (const [at, path] of (asks.devices ?? []).entries())
     if (!policy.devices.some((rule) => rule.path === path && isFor(rule.for)))
-      refuse(`/devices/${at}`, `the device ${path}`, '"devices"')
+      refuse(`/devices/${at}`, `to use the device ${path}`, '"devices"')
   for (const [at, name] of (asks.capabilities ?? []).entries())
     if (!policy.capabilities.some((rule) => rule.name === name && isFor(rule.for)))
-      refuse(`/capabilities/${at}`, `the capability ${name}`, '"capabilities"')
+      refuse(`/capabilities/${at}`, `to use the capability ${name}`, '"capabilities"')
     else if (asks.user !== 'root')
-      faults.push({ pointer: `/capabilities/${at}`, message: 'has an effect with "user: root" only' })
+      faults.push({ pointer: `/capabilities/${at}`, message: 'requires "user: root"' })
   if (asks.network === 'host' && !isFor(policy.host_network))
-    refuse('/network', 'the network of the host', '"host_network"')
+    refuse('/network', 'to use the host network', '"host_network"')
   if (asks.user === 'root' && !isFor(policy.root)) refuse('/user', 'to run as root', '"root"')
   return faults
 }

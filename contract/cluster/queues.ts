@@ -11,8 +11,14 @@ export const QueueInput = z
   .strictObject({
     priority: PriorityClass.optional(),
     max_priority: PriorityClass.optional(),
-    max_runtime: runtime.nullable().optional().describe('Such as 12h; null: no bound.'),
-    default_runtime: runtime.nullable().optional().describe('The timeout of what is submitted without one.'),
+    max_runtime: runtime
+      .nullable()
+      .optional()
+      .describe('Maximum time limit, such as 12h. Null means no limit.'),
+    default_runtime: runtime
+      .nullable()
+      .optional()
+      .describe('Time limit for experiments that do not set one.'),
     constraints: ConstraintList.optional(),
     open: z.boolean('expected true or false').optional(),
   })
@@ -52,7 +58,11 @@ export const QuotaUse = z
     ...Quota.shape,
     use: z
       .object({
-        gpu: z.number().describe('Whole ones; a share or a slice counts by its part of the memory.'),
+        gpu: z
+          .number()
+          .describe(
+            'Number of GPUs. A shared GPU or MIG instance counts as its fraction of the GPU’s memory.',
+          ),
         cpu: z.number(),
         memory: z.int(),
         disk: z.int(),
@@ -61,8 +71,8 @@ export const QuotaUse = z
         money_month: z.number(),
       })
       .nullable()
-      .describe('null for those that stand for many.'),
-    borrowed_gpu: z.number().describe('GPUs held beyond what is guaranteed: others may get them back.'),
+      .describe('Current usage. Null for the default quotas user:* and team:*.'),
+    borrowed_gpu: z.number().describe('GPUs in use beyond the guarantee. Other users can reclaim them.'),
   })
   .meta({ id: 'QuotaUse' })
 export type QuotaUse = z.infer<typeof QuotaUse>
@@ -74,31 +84,33 @@ export const ReservationInput = z
       .array(z.string().regex(/^(user|team):[A-Za-z0-9][A-Za-z0-9._-]*$/, 'expected user:NAME or team:NAME'))
       .min(1, 'expected user:NAME or team:NAME')
       .max(64, 'expected at most 64'),
-    nodes: z.array(z.string().max(200)).min(1, 'expected one node or more').max(256, 'expected at most 256'),
-    gpus: Reservation.shape.gpus.optional().describe('So many GPUs of each node; absent: the whole nodes.'),
-    starts_at: Time.optional().describe('Absent: now.'),
+    nodes: z.array(z.string().max(200)).min(1, 'expected at least one node').max(256, 'expected at most 256'),
+    gpus: Reservation.shape.gpus
+      .optional()
+      .describe('Number of GPUs to reserve on each node. Default: the whole nodes.'),
+    starts_at: Time.optional().describe('Default: now.'),
     ends_at: Time,
     over_running: z
       .boolean()
       .default(false)
       .describe(
-        'Although tasks of others may still run there when it begins; those with a time limit run on to it, the others make room then and wait again.',
+        'Create the reservation even if other users’ tasks may still be running when it starts. Tasks with a time limit run until that limit; the others are stopped and requeued.',
       ),
   })
   .meta({ id: 'ReservationInput' })
 export type ReservationInput = z.input<typeof ReservationInput>
 
-const price = z.number().min(0, 'expected no price below 0').max(1e6)
+const price = z.number().min(0, 'must not be negative').max(1e6)
 /** What an hour costs, in a currency of the lab's choice; it may be points as well as money. */
 export const Prices = z
   .object({
     currency: z.string().regex(/^[A-Za-z€$£¥]{1,12}$/, 'expected a currency such as EUR'),
-    gpu: price.describe('Of a GPU whose model has no price of its own.'),
+    gpu: price.describe('Price per GPU hour, for models without their own price.'),
     gpu_models: z
       .record(z.string().min(1).max(100), price)
-      .describe('By a part of the model’s name; the longest counts.'),
-    cpu: price.describe('Of a core.'),
-    memory_gib: price.describe('Of a GiB of memory.'),
+      .describe('Price per GPU hour, by part of the model name. The longest match applies.'),
+    cpu: price.describe('Price per CPU hour.'),
+    memory_gib: price.describe('Price per GiB of memory per hour.'),
   })
   .meta({ id: 'Prices' })
 export type Prices = z.infer<typeof Prices>
@@ -106,11 +118,14 @@ export const PricesInput = z.strictObject(Prices.partial().shape).meta({ id: 'Pr
 export type PricesInput = z.input<typeof PricesInput>
 
 export const usageGroups = ['user', 'team', 'workload', 'day', 'detail'] as const
-const Day = z.iso.date('expected a day such as 2026-01-31')
+const Day = z.iso.date('expected a date such as 2026-01-31')
 export const UsageQuery = z.object({
-  by: z.enum(usageGroups).default('user').describe('detail: by day, user, team and workload.'),
-  from: Day.optional().describe('First day (UTC). Absent: the first of this month.'),
-  to: Day.optional().describe('Last day (UTC). Absent: today.'),
+  by: z
+    .enum(usageGroups)
+    .default('user')
+    .describe('Field to group by. `detail` groups by day, user, team and workload.'),
+  from: Day.optional().describe('First day (UTC). Default: the first day of this month.'),
+  to: Day.optional().describe('Last day (UTC). Default: today.'),
 })
 
 /** What was used, running attempts up to now included. */
@@ -123,14 +138,16 @@ export const UsageRow = z
       .string()
       .nullable()
       .describe(
-        'Name, not id: one row for all runs of it. null: of others, where the names of old ones are forgotten.',
+        'Workload name. Runs with the same name share a row. Null in rows that combine old workloads whose names are no longer retained.',
       ),
-    attempts: z.int().describe('Those that run included, on the day they ended or now.'),
+    attempts: z
+      .int()
+      .describe('Number of attempts, counted on the day they ended. Running attempts count for today.'),
     gpu_hours: z.number(),
     cpu_hours: z.number(),
     memory_gib_hours: z.number(),
-    wasted_gpu_hours: z.number().describe('Of attempts that failed, were preempted or lost.'),
-    idle_gpu_hours: z.number().describe('In which the GPUs of an attempt did nothing.'),
+    wasted_gpu_hours: z.number().describe('GPU hours of attempts that failed, were preempted or were lost.'),
+    idle_gpu_hours: z.number().describe('GPU hours during which the allocated GPUs were idle.'),
     money: z.number(),
   })
   .meta({ id: 'UsageRow' })

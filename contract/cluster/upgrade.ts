@@ -20,11 +20,13 @@ const numbersOf = (version: string): number[] =>
   ReleaseVersion.safeParse(version).success ? version.split('.').map(Number) : [-1, 0, 0]
 
 const ReleaseFile = z.object({
-  name: z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,150}$/, 'expected the name of a file'),
+  name: z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,150}$/, 'expected a file name'),
   kind: z
     .enum(['agent', 'package', 'desktop'])
-    .describe('agent: what agents install by themselves; package: for a host by hand; desktop: the console.'),
-  platform: line(40).describe('Such as linux-x64.'),
+    .describe(
+      '`agent`: used by rolling upgrades. `package`: for manual installation. `desktop`: the desktop app.',
+    ),
+  platform: line(40).describe('Platform, such as linux-x64.'),
   bytes: z.int().min(1),
   sha256: Sha256,
 })
@@ -32,11 +34,11 @@ const ReleaseFile = z.object({
 /** What a release's signature is over. */
 export const ReleaseManifest = z
   .object({
-    format: z.literal(1, 'expected a release of a kind that this version knows'),
+    format: z.literal(1, 'unsupported release format'),
     product: z.literal('submarine-docker-cluster'),
     version: ReleaseVersion,
-    upgrades_from: ReleaseVersion.describe('The oldest version that it can follow.'),
-    state_level: z.int().min(1).describe('The newest form of the replicated state that its agents write.'),
+    upgrades_from: ReleaseVersion.describe('Oldest version that can be upgraded to this release.'),
+    state_level: z.int().min(1).describe('Latest state format that this release writes.'),
     files: z.array(ReleaseFile).min(1).max(50),
   })
   .meta({ id: 'ReleaseManifest' })
@@ -50,7 +52,7 @@ export const Release = z
     state_level: z.int(),
     files: z.array(ReleaseFile),
     bytes: z.int(),
-    copies: z.int().describe('On how many nodes it lies.'),
+    copies: z.int().describe('Number of nodes that store the release.'),
     imported_at: Time,
     imported_by: z.string(),
     resource_version: ResourceVersion,
@@ -66,32 +68,34 @@ export const Upgrade = z
   .object({
     state: z
       .enum(['none', 'running', 'paused', 'failed', 'done'])
-      .describe('none: there never was one. failed: stopped, see message.'),
-    direction: z.enum(['forward', 'back']).describe('back: it is rolled back, or was.'),
+      .describe('`none`: no upgrade was ever started. `failed`: the upgrade stopped; see `message`.'),
+    direction: z.enum(['forward', 'back']).describe('`back` means a rollback.'),
     version: z
       .string()
       .nullable()
-      .describe('The version that all are to run; of a roll-back, that they leave.'),
+      .describe('Target version. For a rollback, the version that is being rolled back.'),
     started_at: Time.nullable(),
     started_by: z.string().nullable(),
-    turn: z.string().nullable().describe('Id of the node that is being upgraded now.'),
-    message: z.string().nullable().describe('What it waits for, or why it stopped.'),
+    turn: z.string().nullable().describe('ID of the node that is being upgraded.'),
+    message: z.string().nullable().describe('What the upgrade is waiting for, or why it stopped.'),
     no_way_back: z
       .string()
       .nullable()
-      .describe('Why the agents cannot return to what they ran before; null: they can.'),
-    state_level: z.int().describe('The form of the replicated state that is written now.'),
+      .describe('Reason why a rollback is not possible, or null if it is possible.'),
+    state_level: z.int().describe('State format currently in use.'),
     nodes: z.array(
       z.object({
         node: z.string(),
         name: z.string(),
-        version: z.string().nullable().describe('That it runs; null until it first reported.'),
-        before: z.string().nullable().describe('That it ran before this upgrade.'),
+        version: z.string().nullable().describe('Running version. Null until the node first reports it.'),
+        before: z.string().nullable().describe('Version before this upgrade.'),
         state: z
           .enum(['waiting', 'upgrading', 'done'])
           .nullable()
-          .describe('null where no upgrade concerns it.'),
-        by_itself: z.boolean().describe('It can install versions by itself, as agents of a service do.'),
+          .describe('Null if the node is not part of an upgrade.'),
+        by_itself: z
+          .boolean()
+          .describe('Whether the agent can upgrade itself, which requires running as a service.'),
       }),
     ),
   })

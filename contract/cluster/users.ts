@@ -2,10 +2,11 @@ import { z } from 'zod'
 import { isScope } from '../api/actions.ts'
 import { roles, teamRoles } from '../api/permission.ts'
 import { line, Name, ResourceVersion, text, Time } from '../grammar/text.ts'
+import { invalid } from '../messages/validation.ts'
 
 const UserRole = z
   .enum(roles)
-  .describe('admin: of the cluster. viewer: reads what is shared with them, and makes nothing.')
+  .describe('An admin manages the cluster. A viewer can only read what is shared with them.')
 const TeamRole = z.enum(teamRoles)
 /** Where a person's password is checked: here, or by an identity provider of that name. */
 const Source = z.string().describe('local, or the name of the identity provider.')
@@ -24,8 +25,11 @@ export const User = z
     email: z.string().optional(),
     source: Source.optional(),
     disabled: z.boolean().optional(),
-    must_change: z.boolean().optional().describe('The password is a one-time one.'),
-    uid: z.int().optional().describe('User and group id of their containers.'),
+    must_change: z
+      .boolean()
+      .optional()
+      .describe('Whether the user has a one-time password and must change it.'),
+    uid: z.int().optional().describe('UID and GID of the user’s containers.'),
     teams: z.array(z.object({ team: Name, role: TeamRole })).optional(),
     created_at: Time,
     last_login: Time.nullable().optional(),
@@ -34,18 +38,18 @@ export const User = z
   .meta({ id: 'User' })
 export type User = z.infer<typeof User>
 
-const email = line(254).regex(/^$|^\S+@\S+$/, 'expected an address such as ana@lab.org')
+const email = line(254).regex(/^$|^\S+@\S+$/, invalid('email'))
 const profile = { display_name: line(200).optional(), email: email.optional() }
-const Uid = z.int().min(1000, 'expected a user id from 1000').max(2_147_483_646)
+const Uid = z.int().min(1000, 'expected a UID of at least 1000').max(2_147_483_646)
 export const UserInput = z
   .strictObject({
     name: Name,
     role: UserRole.default('member'),
-    password: Password.optional().describe('Default: a one-time password, answered once.'),
+    password: Password.optional().describe('Default: a one-time password, which is returned only once.'),
     source: line(63)
       .default('local')
-      .describe('local, or an identity provider, which checks the password then.'),
-    uid: Uid.optional().describe('Default: the next one that is free.'),
+      .describe('`local`, or the name of the identity provider that authenticates the user.'),
+    uid: Uid.optional().describe('Default: the next free UID.'),
     ...profile,
   })
   .meta({ id: 'UserInput' })
@@ -65,7 +69,7 @@ export const MadeUser = User.extend({
   one_time_password: z
     .string()
     .nullable()
-    .describe('Shown this once; it is to be changed at the first sign-in.'),
+    .describe('Shown only once. The user must change it at the first login.'),
 }).meta({ id: 'MadeUser' })
 export type MadeUser = z.infer<typeof MadeUser>
 
@@ -79,7 +83,7 @@ export const Team = z
     name: Name,
     description: z.string(),
     members: z.array(z.object({ user: Name, role: TeamRole })),
-    groups: z.array(z.string()).describe('Groups of identity providers whose people are members.'),
+    groups: z.array(z.string()).describe('Identity provider groups whose users are members of the team.'),
     created_at: Time,
     resource_version: ResourceVersion,
   })
@@ -107,7 +111,7 @@ export const TokenInput = z
   .strictObject({
     name: line(100).min(1),
     scopes: z.array(Scope).min(1).max(32).default(['*']),
-    days: z.int().min(1).max(3660).default(90).describe('Until it expires.'),
+    days: z.int().min(1).max(3660).default(90).describe('Days until the token expires.'),
   })
   .meta({ id: 'TokenInput' })
 export type TokenInput = z.infer<typeof TokenInput>
@@ -118,18 +122,18 @@ export const Token = z
     id: z.string(),
     kind: z.enum(['login', 'api', 'monitoring']),
     user: Name,
-    name: z.string().describe('Of a sign-in: the program it was made with.'),
+    name: z.string().describe('Name of the token. For a login, the client that created it.'),
     scopes: z.array(z.string()),
     created_at: Time,
     expires_at: Time,
-    last_used_at: Time.nullable().describe('To about an hour.'),
-    address: z.string().nullable().describe('From where it was made.'),
-    current: z.boolean().describe('The one that this request came with.'),
+    last_used_at: Time.nullable().describe('Accurate to about one hour.'),
+    address: z.string().nullable().describe('Client address that created the token.'),
+    current: z.boolean().describe('Whether this request used the token.'),
   })
   .meta({ id: 'Token' })
 export type Token = z.infer<typeof Token>
 
-export const MadeToken = Token.extend({ token: z.string().describe('Shown this once.') }).meta({
+export const MadeToken = Token.extend({ token: z.string().describe('Shown only once.') }).meta({
   id: 'MadeToken',
 })
 export type MadeToken = z.infer<typeof MadeToken>

@@ -1,29 +1,27 @@
+import { type Invalid, invalid } from '../messages/validation.ts'
+
 /** Suffixes are binary however they are spelled: 20gb = 20G = 20Gi = 20 GiB (requirements E2). */
 const suffixes: Record<string, number> = { '': 1, k: 1, m: 2, g: 3, t: 4, p: 5 }
 const memoryPattern = /^(\d+(?:\.\d+)?)\s*(?:([kmgtp])(?:i?b?)|b)?$/i
 
 /** Bytes of `2048M`, `20gb`, `8Gi`, `512` (bytes); an error text when it is none of them. */
-export function parseBytes(input: string | number): number | { error: string } {
+export function parseBytes(input: string | number): number | Invalid {
   if (typeof input === 'number') return wholeBytes(input)
   const match = memoryPattern.exec(input.trim())
-  if (!match) return { error: `expected a size such as 512Mi, 20gb or 2048M, not ${quote(input)}` }
+  if (!match) return invalid('size', { input: quote(input) })
   const suffix = match[2]?.toLowerCase() ?? ''
   return wholeBytes(Number(match[1]) * (suffix ? 1024 ** (suffixes[suffix] ?? 0) : 1))
 }
 
 /** The same of what something must find room in: `8` is eight bytes, which nobody means. */
-export function parseSize(input: string | number): number | { error: string } {
+export function parseSize(input: string | number): number | Invalid {
   const bytes = parseBytes(input)
   if (typeof bytes !== 'number' || bytes >= 1024 ** 2) return bytes
   const bare = /^[1-9]\d*$/.test(String(input).trim())
-  return {
-    error: bare
-      ? `expected a unit too, such as ${input}Gi or ${input}Mi: ${input} alone is bytes`
-      : 'expected at least 1Mi',
-  }
+  return bare ? invalid('sizeUnit', { value: String(input) }) : invalid('sizeTooSmall')
 }
 
-function wholeBytes(value: number): number | { error: string } {
+function wholeBytes(value: number): number | Invalid {
   const bytes = Math.round(value)
   if (!Number.isSafeInteger(bytes) || bytes < 0 || bytes > 1024 ** 5)
     return { error: 'expected a size from 0 to 1 Pi' }

@@ -1,5 +1,6 @@
-import { parseBytes } from './bytes.ts'
+import { parseBytes, quote } from './bytes.ts'
 import type { Affinity, Constraint } from '../workload/scheduling.ts'
+import { type Invalid, invalid } from '../messages/validation.ts'
 
 /** What can be said of a node. `order`: its values are compared by size or version, so `>=` means something. */
 const attributes: Record<string, { readonly order?: 'bytes' | 'version' }> = {
@@ -17,13 +18,10 @@ const labelKey = /^label\.[A-Za-z0-9](?:[A-Za-z0-9._/-]{0,61}[A-Za-z0-9])?$/
 const version = /^v?\d+(\.\d+)*([.+~-][A-Za-z0-9.+~-]*)?$/
 const mostValues = 64
 
-type Fault = { error: string }
-const expected = (input: string): Fault => ({
-  error: `expected a constraint such as gpu.model = A100, label.zone in (a, b), gpu.memory >= 40Gi or label.ssd exists, not ${quote(input)}`,
-})
+const expected = (input: string) => invalid('constraint', { input: quote(input) })
 
 /** `gpu.model = A100`, `label.zone not in (a, b)`, `label.ssd exists`; an error text when it is none of them. */
-export function parseConstraint(input: string): Constraint | Fault {
+export function parseConstraint(input: string): Constraint | Invalid {
   const text = input.trim()
   const attribute = /^[A-Za-z][A-Za-z0-9._/-]*/.exec(text)?.[0]
   if (!attribute) return expected(input)
@@ -42,34 +40,35 @@ export function parseConstraint(input: string): Constraint | Fault {
 }
 
 /** The same with a weight from −100 to 100 behind it, `label.zone = a weight -20`; 50 where none is given. */
-export function parseAffinity(input: string): Affinity | Fault {
+export function parseAffinity(input: string): Affinity | Invalid {
   const weighed = /^(.*\S)\s+weight\s+(\S+)$/is.exec(input.trim())
   const constraint = parseConstraint(weighed?.[1] ?? input)
   if ('error' in constraint) return constraint
   return checkAffinity({ ...constraint, weight: weighed ? Number(weighed[2]) : 50 })
 }
 
-export function checkAffinity(affinity: Affinity): Affinity | Fault {
+export function checkAffinity(affinity: Affinity): Affinity | Invalid {
   const { weight } = affinity
   if (!Number.isInteger(weight) || Math.abs(weight) > 100 || weight === 0)
-    return { error: 'expected a weight from -100 to 100, other than 0' }
+    return { error: 'expected a non-zero weight from -100 to 100' }
   const checked = checkConstraint(affinity)
   return 'error' in checked ? checked : affinity
 }
 
 /** Does it ask for something that nodes have, in a way that makes sense? */
-export function checkConstraint(constraint: Constraint): Constraint | Fault {
+export function checkConstraint(constraint: Constraint): Constraint | Invalid {
   const { attribute, operator, values } = constraint
   const about = labelKey.test(attribute)
     ? {}
     : Object.hasOwn(attributes, attribute)
       ? attributes[attribute]
       : undefined
-  if (!about) return { error: `nodes have no attribute ${quote(attribute)}; known: ${known}` }
+  if (!about) return { error: `unknown node attribute ${quote(attribute)}; supported: ${known}` }
   const fault = faultOfCount(operator, values)
   if (fault) return { error: fault }
   const ordered = operator === '>=' || operator === '<='
-  if (ordered && !about.order) return { error: `${attribute} has no order: use =, !=, in or not in` }
+  if (ordered && !about.order)
+    return { error: `${attribute} cannot be compared with >= or <=; use =, !=, in or not in` }
   if (about.order === 'bytes')
     for (const value of values) {
       const bytes = parseBytes(value)
@@ -90,7 +89,7 @@ function faultOfCount(operator: Constraint['operator'], values: readonly string[
   const bad = values.find(
     (value) => value === '' || value.length > 256 || /[\u0000-\u001f\u007f]/.test(value),
   )
-  return bad === undefined ? undefined : 'expected values of 1 to 256 characters, none a control character'
+  return bad === undefined ? undefined : 'expected values of 1 to 256 characters, without control characters'
 }
 
 /** As a person would write it, and as `parseConstraint` reads it. */
@@ -101,4 +100,3 @@ export function formatConstraint({ attribute, operator, values }: Constraint): s
 }
 
 const unquote = (text: string) => text.trim().replace(/^(["'])(.*)\1$/, '$2')
-const quote = (value: string) => JSON.stringify(value.slice(0, 60))

@@ -1,3 +1,6 @@
+import { quote } from './bytes.ts'
+import { type Invalid, invalid } from '../messages/validation.ts'
+
 const units: Record<string, number> = {
   s: 1,
   sec: 1,
@@ -25,28 +28,24 @@ const year = 366 * 86400
  * Seconds of `30 mins`, `1h30m`, `45s`, `2 days`; an error text when it is none of them. A number is seconds; text wants
  * its unit, for a 5 typed in a hurry is as often meant as minutes or hours.
  */
-export function parseDuration(input: string | number): number | { error: string } {
-  const expected = {
-    error: `expected a duration such as 30 mins, 1h30m or 45s, not ${JSON.stringify(String(input).slice(0, 60))}`,
-  }
+export function parseDuration(input: string | number): number | Invalid {
   const text = String(input).trim().toLowerCase()
   let seconds = 0
   if (/^\d+(\.\d+)?$/.test(text)) {
     seconds = Number(text)
-    if (typeof input === 'string' && seconds > 0)
-      return { error: `expected a unit too, such as ${text}m or ${text}s` }
+    if (typeof input === 'string' && seconds > 0) return invalid('durationUnit', { value: text })
   } else {
     part.lastIndex = 0
     let at = 0
     while (at < text.length) {
       const match = part.exec(text)
       const unit = match?.[2] && Object.hasOwn(units, match[2]) ? units[match[2]] : undefined
-      if (!match || unit === undefined) return expected
+      if (!match || unit === undefined) return invalid('duration', { input: quote(input) })
       seconds += Number(match[1]) * unit
       at = part.lastIndex
     }
   }
-  if (!(seconds >= 1 && seconds <= year)) return { error: 'expected a duration from 1 second to 366 days' }
+  if (!(seconds >= 1 && seconds <= year)) return invalid('durationRange')
   return Math.round(seconds)
 }
 

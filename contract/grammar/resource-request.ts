@@ -1,6 +1,7 @@
 import { parseSize } from './bytes.ts'
 import { collectResources, type ResourceErrors, resourceParts, type Resources } from './resources.ts'
 import type { GpuNeed } from '../workload/scheduling.ts'
+import { type Invalid } from '../messages/validation.ts'
 
 /** What one task takes, and which GPUs. */
 export interface ResourceRequest {
@@ -34,7 +35,9 @@ export function parseResourceRequest(
   const isCounted = plain.some(([key]) => /^(nvidia\.com\/)?gpu$/i.test(key))
   if (isCounted && resources.gpu === 0)
     return {
-      errors: [{ path: pathOf.get('gpu') ?? [], message: 'expected at least 1 GPU beside what it must be' }],
+      errors: [
+        { path: pathOf.get('gpu') ?? [], message: 'expected at least 1 GPU when GPU requirements are set' },
+      ],
     }
   return { resources: isCounted ? resources : { ...resources, gpu: 1 }, gpu }
 }
@@ -53,16 +56,16 @@ function entriesOf(input: Readonly<Record<string, Value | Readonly<Record<string
     else if (key === 'gpu')
       for (const [inner, of] of Object.entries(value))
         given.push([inner === 'count' ? 'gpu' : `gpu.${inner}`, of, [key, inner]])
-    else return { errors: [{ path: [key], message: 'expected a text or a number' }] }
+    else return { errors: [{ path: [key], message: 'expected a string or a number' }] }
   }
   return { given }
 }
 
-const readers: { [K in keyof GpuNeed]-?: (value: string) => NonNullable<GpuNeed[K]> | { error: string } } = {
+const readers: { [K in keyof GpuNeed]-?: (value: string) => NonNullable<GpuNeed[K]> | Invalid } = {
   model: (text) =>
     /^[^\u0000-\u001f\u007f]{1,100}$/.test(text)
       ? text
-      : { error: 'expected a part of a model’s name, such as A100' },
+      : { error: 'expected part of a GPU model name, such as A100' },
   memory: parseSize,
   mig: (text) =>
     /^\d{1,2}g\.\d{1,4}gb(\+[a-z0-9.]+)?$/i.test(text)
@@ -73,16 +76,16 @@ const readers: { [K in keyof GpuNeed]-?: (value: string) => NonNullable<GpuNeed[
 
 function gpuOf(given: readonly Given[]): { gpu: GpuNeed | undefined; errors: ResourceErrors } {
   const gpu: Record<string, Value> = {}
-  const errors: { path: readonly string[]; message: string }[] = []
+  const errors: ResourceErrors = []
   for (const [key, value, path] of given) {
     const kind = key.slice('gpu.'.length).toLowerCase()
     const fault = (message: string) => errors.push({ path, message })
     if (!Object.hasOwn(readers, kind))
-      fault(`GPUs have no ${JSON.stringify(kind.slice(0, 60))}; known: model, memory, mig, share`)
-    else if (Object.hasOwn(gpu, kind)) fault(`gpu.${kind} is given twice`)
+      fault(`unknown GPU option ${JSON.stringify(kind.slice(0, 60))}; supported: model, memory, mig, share`)
+    else if (Object.hasOwn(gpu, kind)) fault(`gpu.${kind} is specified twice`)
     else {
       const read = readers[kind as keyof GpuNeed](String(value).trim())
-      if (typeof read === 'object') fault(read.error)
+      if (typeof read === 'object') errors.push({ path, message: read.error, params: read.params })
       else gpu[kind] = read
     }
   }
@@ -90,7 +93,7 @@ function gpuOf(given: readonly Given[]): { gpu: GpuNeed | undefined; errors: Res
   if (both)
     errors.push({
       path: given[0]?.[2].slice(0, 1) ?? [],
-      message: 'gpu.mig and gpu.share exclude each other',
+      message: 'gpu.mig and gpu.share cannot be used together',
     })
   return { gpu: given.length ? gpu : undefined, errors }
 }

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { parseBytes, parseSize, quote } from './bytes.ts'
+import { type Invalid, invalid } from '../messages/validation.ts'
 
 /** What one task reserves. cpu in cores (thousandths count), memory and disk in bytes, gpu in whole devices. */
 export const Resources = z
@@ -15,20 +16,20 @@ export type Resources = z.infer<typeof Resources>
 export const defaultResources: Resources = { cpu: 1, memory: 1024 ** 3, gpu: 0, disk: 0 }
 
 /** Cores of `4`, `0.5`, `500m` (thousandths). */
-export function parseCpu(input: string | number): number | { error: string } {
+export function parseCpu(input: string | number): number | Invalid {
   const match = /^(\d+(?:\.\d+)?)(m?)$/.exec(String(input).trim())
   const cores = match ? Number(match[1]) / (match[2] ? 1000 : 1) : NaN
-  if (!(cores >= 0.001 && cores <= 4096))
-    return { error: `expected cores such as 4, 0.5 or 500m, not ${quote(input)}` }
+  if (!(cores >= 0.001 && cores <= 4096)) return invalid('cpus', { input: quote(input) })
   return Math.round(cores * 1000) / 1000
 }
 
-export function parseGpu(input: string | number): number | { error: string } {
+export function parseGpu(input: string | number): number | Invalid {
   const text = String(input).trim()
-  if (!/^\d{1,2}$/.test(text) || Number(text) > 64)
-    return { error: `expected a whole number of GPUs from 0 to 64, not ${quote(input)}` }
+  if (!/^\d{1,2}$/.test(text) || Number(text) > 64) return invalid('gpus', { input: quote(input) })
   return Number(text)
 }
+
+const known = 'cpu, memory, gpu, disk, gpu.model, gpu.memory, gpu.mig, gpu.share'
 
 type Kind = keyof Resources
 const spellings: Record<string, Kind> = {
@@ -44,14 +45,18 @@ const spellings: Record<string, Kind> = {
 /** Which resource a key speaks of: cpu for `vcore`, gpu for `gpu.model`. */
 export const resourceOf = (key: string): string | undefined =>
   key.toLowerCase().startsWith('gpu.') ? 'gpu' : spellings[key.toLowerCase()]
-const parsers: Record<Kind, (value: string | number) => number | { error: string }> = {
+const parsers: Record<Kind, (value: string | number) => number | Invalid> = {
   cpu: parseCpu,
   memory: parseSize,
   gpu: parseGpu,
   disk: parseBytes,
 }
 
-export type ResourceErrors = { readonly path: readonly string[]; readonly message: string }[]
+export type ResourceErrors = {
+  readonly path: readonly string[]
+  readonly message: string
+  readonly params?: Invalid['params']
+}[]
 
 /** `mem=20gb, vcore=3, gpu=2` or `cpu=4,memory=2048M,nvidia.com/gpu=1`; parts left out take the default. */
 export function parseResourceString(input: string): Resources | ResourceErrors {
@@ -64,7 +69,7 @@ export function resourceParts(input: string): { parts: [string, string][] } | { 
   const parts: [string, string][] = []
   for (const part of input.split(',').map((each) => each.trim())) {
     const at = part.indexOf('=')
-    const message = `expected KEY=VALUE parts such as mem=20gb, vcore=3, gpu=2, not ${quote(part)}`
+    const message = `expected KEY=VALUE pairs such as mem=20gb, vcore=3, gpu=2, not ${quote(part)}`
     if (at < 1) return { errors: [{ path: [], message }] }
     parts.push([part.slice(0, at).trim(), part.slice(at + 1).trim()])
   }
@@ -86,18 +91,14 @@ export function collectResources(
   const errors: ResourceErrors = []
   for (const [key, value] of given) {
     const kind = Object.hasOwn(spellings, key.toLowerCase()) ? spellings[key.toLowerCase()] : undefined
-    const path = pathOf(key)
-    if (!kind)
-      errors.push({
-        path,
-        message: `unknown resource ${quote(key)}; known: cpu, memory, gpu, disk, gpu.model, gpu.memory, gpu.mig, gpu.share`,
-      })
-    else if (seen.has(kind)) errors.push({ path, message: `${kind} is given twice` })
+    const fail = ({ error, params }: Invalid) => errors.push({ path: pathOf(key), message: error, params })
+    if (!kind) fail(invalid('unknownResource', { input: quote(key), known }))
+    else if (seen.has(kind)) fail(invalid('duplicate', { name: kind }))
     else {
       seen.add(kind)
       const parsed = parsers[kind](value)
       if (typeof parsed === 'number') result[kind] = parsed
-      else errors.push({ path, message: parsed.error })
+      else fail(parsed)
     }
   }
   return errors.length ? errors : result

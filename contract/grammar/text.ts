@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { invalid } from '../messages/validation.ts'
 
 /**
  * What makes a terminal or a page show other than what stands there: C1 controls (U+009B begins an escape sequence on
@@ -13,19 +14,19 @@ const notInLine = new RegExp(`^[^\\u0000-\\u001f\\u007f${misleading}]*$`)
  */
 export function line(max: number) {
   return z
-    .string({ error: 'expected a text' })
+    .string({ error: 'expected a string' })
     .max(max, `expected at most ${max} characters`)
 
-    .regex(notInLine, 'expected no control characters, line separators or marks of text direction')
+    .regex(notInLine, 'must not contain control characters, line separators or text direction marks')
 }
 
 /** Like `line`, but tabs and line ends are allowed (scripts, environment values). */
 export function text(max: number) {
   return z
-    .string({ error: 'expected a text' })
+    .string({ error: 'expected a string' })
     .max(max, `expected at most ${max} characters`)
 
-    .regex(/^[^\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]*$/, 'expected no control characters')
+    .regex(/^[^\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]*$/, invalid('controlCharacters'))
 }
 
 /** Name of an experiment, node, user …: what every shell, URL and file system takes as it is. */
@@ -33,13 +34,10 @@ export const Name = z
   .string({ error: 'expected a name' })
   .min(1, { error: 'expected at least one character', abort: true })
   .max(63, 'expected at most 63 characters')
-  .regex(
-    /^[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?$/,
-    'expected letters, digits, ".", "_" or "-", beginning and ending with a letter or digit',
-  )
+  .regex(/^[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?$/, invalid('name'))
 
 /** RFC 3339 time in UTC. */
-export const Time = z.iso.datetime({ error: 'expected a time such as 2026-01-31T12:00:00Z' })
+export const Time = z.iso.datetime(invalid('time'))
 
 export const Sha256 = z.string().regex(/^[0-9a-f]{64}$/, 'expected a SHA-256 in lower-case hex')
 
@@ -48,12 +46,15 @@ export const Sha256 = z.string().regex(/^[0-9a-f]{64}$/, 'expected a SHA-256 in 
  * no backslash and no control character, so it can name no file outside on any system.
  */
 export const ArtifactPath = z
-  .string({ error: 'expected a text' })
+  .string({ error: 'expected a string' })
   .min(1, 'expected a path')
   .max(1024, 'expected at most 1024 characters')
   // Kept manifests name files with any other character: they must stay readable.
-  .regex(/^[^\u0000-\u001f\u007f]*$/, 'expected no control characters')
-  .refine((path) => isInside(path), 'expected a relative path without ".", "..", empty parts or backslashes')
+  .regex(/^[^\u0000-\u001f\u007f]*$/, invalid('controlCharacters'))
+  .refine(
+    (path) => isInside(path),
+    'expected a relative path without ".", "..", empty segments or backslashes',
+  )
 
 export function isInside(path: string): boolean {
   return !path.includes('\\') && path.split('/').every((part) => part !== '' && part !== '.' && part !== '..')

@@ -69,17 +69,19 @@ describe('what a spec says to the scheduler', () => {
   })
 
   it('is refused at its place, in words', () => {
-    expect(fault({ grace: '1h', grace_seconds: 5 })).toContain('/grace_seconds is another word for "grace"')
+    expect(fault({ grace: '1h', grace_seconds: 5 })).toContain('/grace_seconds is an alias of "grace"')
     expect(fault({ grace: '2h' })).toContain('/grace expected 0 to 3600 seconds')
     expect(fault({ priority: 'urgent' })).toContain('/priority ')
     expect(fault({ constraints: ['gpu.model = A100', 'colour = red'] })).toContain(
-      '/constraints/1 nodes have no attribute "colour"',
+      '/constraints/1 unknown node attribute "colour"',
     )
-    expect(fault({ constraints: ['node >= a'] })).toContain('/constraints/0 node has no order')
+    expect(fault({ constraints: ['node >= a'] })).toContain('/constraints/0 node cannot be compared')
     expect(fault({ constraints: [{ attribute: 'arch', operator: '~', values: [] }] })).toContain(
       '/constraints/0/operator',
     )
-    expect(fault({ affinities: ['arch = arm64 weight 500'] })).toContain('/affinities/0 expected a weight')
+    expect(fault({ affinities: ['arch = arm64 weight 500'] })).toContain(
+      '/affinities/0 expected a non-zero weight',
+    )
     expect(fault({ loss_policy: 'lease forever' })).toContain(
       '/loss_policy expected hold, lease 10 min, or replace-now',
     )
@@ -90,7 +92,7 @@ describe('what a spec says to the scheduler', () => {
     expect(fault({ restart: 'always', roles: { worker: { replicas: 2 } } })).toContain(
       '/restart expected never',
     )
-    expect(fault({ restart: 'never', retries: 1 })).toContain('/retries expected none')
+    expect(fault({ restart: 'never', retries: 1 })).toContain('/retries cannot be combined')
     expect(fault({ retries: 200 })).toContain('/retries expected at most 100 retries')
     expect(fault({ retries: { limit: 1, backoff: 'soon' } })).toContain(
       '/retries/backoff expected a duration',
@@ -103,7 +105,7 @@ describe('what a spec says to the scheduler', () => {
     expect(read({ array: '0-30:10' }).array).toEqual({ indices: [0, 10, 20, 30] })
     expect(read({ array: '1-4%2', roles: { worker: {} } }).array).toEqual({ indices: [1, 2, 3, 4], limit: 2 })
     expect(fault({ array: '1-4', roles: { worker: {}, ps: {} } })).toBe(
-      '/array expected one role beside an array, not 2',
+      '/array an array requires exactly one role, not 2',
     )
     expect(fault({ array: '1-4', worker: { replicas: 2 } })).toContain('/worker/replicas expected 1')
   })
@@ -140,7 +142,7 @@ describe('GPUs of a task', () => {
     ['gpu.mig=large', '/resources expected a MIG profile'],
     ['gpu.mig=1g.10gb, gpu.share=8Gi', '/resources gpu.mig and gpu.share exclude'],
     ['gpu.memory=lots', '/resources expected a size'],
-    ['gpu.model=', '/resources expected a part'],
+    ['gpu.model=', '/resources expected part'],
     ['gpu.model=a, gpu.model=b', '/resources gpu.model is given twice'],
   ])('%s is refused', (resources, message) => expect(fault({ resources })).toContain(message))
 

@@ -1,18 +1,18 @@
 import { z } from 'zod'
+import { quote } from '../grammar/bytes.ts'
 import { checkAffinity, checkConstraint, parseAffinity, parseConstraint } from '../grammar/constraint.ts'
 import { parseDuration } from '../grammar/duration.ts'
 import type { Retries } from './scheduling.ts'
 import { Affinity, Constraint, LossPolicy, PriorityClass, restartPolicies, TaskArray } from './scheduling.ts'
 import { Name } from '../grammar/text.ts'
-
-type Fault = { error: string }
+import { type Invalid, invalid } from '../messages/validation.ts'
 
 /** A schema that hands its value to a parser which answers what is wrong in words. */
-export function parsedBy<T extends z.ZodType, V>(schema: T, parse: (input: z.output<T>) => V | Fault) {
+export function parsedBy<T extends z.ZodType, V>(schema: T, parse: (input: z.output<T>) => V | Invalid) {
   return schema.transform((input, ctx): V => {
     const value = parse(input)
     if (typeof value !== 'object' || value === null || !('error' in value)) return value
-    ctx.issues.push({ code: 'custom', message: value.error, input })
+    ctx.issues.push({ code: 'custom', message: value.error, params: value.params ?? {}, input })
     return z.NEVER
   })
 }
@@ -34,7 +34,7 @@ export const ConstraintInput = z.union(
   { error: constraintError },
 )
 const AffinityInput = z.union([parsedBy(Text, parseAffinity), parsedBy(Affinity, checkAffinity)], {
-  error: 'expected a wish such as label.zone = a weight 20',
+  error: 'expected an affinity such as label.zone = a weight 20',
 })
 export const ConstraintList = z
   .union(
@@ -43,10 +43,12 @@ export const ConstraintList = z
       error: constraintError,
     },
   )
-  .describe('Such as gpu.model = A100, label.zone in (a, b), gpu.memory >= 40Gi, label.ssd exists.')
+  .describe(
+    'Node constraints, such as gpu.model = A100, label.zone in (a, b), gpu.memory >= 40Gi or label.ssd exists.',
+  )
 
 export const defaultLease = 600
-function parseLossPolicy(input: string): LossPolicy | Fault {
+function parseLossPolicy(input: string): LossPolicy | Invalid {
   const [, kind = '', rest = ''] = /^([a-z-]+)\s*(.*)$/i.exec(input.trim()) ?? []
   const word = kind.toLowerCase()
   if ((word === 'hold' || word === 'replace-now') && !rest) return { kind: word }
@@ -77,8 +79,8 @@ const RetryFields = z
 
 const mostIndices = 1024
 /** `1-100%4`, `0-30:10`, `1,3,5-9`: indices, and so many at once behind `%`. */
-export function parseArray(input: string): TaskArray | Fault {
-  const expected = { error: `expected indices such as 1-100, 0-30:10 or 1,3,5-9%4, not ${quote(input)}` }
+export function parseArray(input: string): TaskArray | Invalid {
+  const expected = invalid('indices', { input: quote(input) })
   const whole = /^([\d\s,:-]+?)(?:%\s*(\d{1,6}))?$/.exec(input.trim())
   if (!whole) return expected
   const indices = new Set<number>()
@@ -87,73 +89,82 @@ export function parseArray(input: string): TaskArray | Fault {
     if (from === undefined) return expected
     const [first, last, step] = [Number(from), Number(to ?? from), Number(by ?? 1)]
     if (last < first || step < 1) return expected
-    if ((last - first) / step >= mostIndices) return { error: `expected at most ${mostIndices} indices` }
+    if ((last - first) / step >= mostIndices)
+      return invalid('atMost', { limit: mostIndices, unit: 'indices' })
     for (let index = first; index <= last; index += step) {
-      if (indices.has(index)) return { error: `the index ${index} is given twice` }
+      if (indices.has(index)) return { error: `index ${index} is specified twice` }
       indices.add(index)
     }
   }
   return checkArray({ indices: [...indices], ...(whole[2] ? { limit: Number(whole[2]) } : {}) })
 }
 
-function checkArray(array: TaskArray): TaskArray | Fault {
+function checkArray(array: TaskArray): TaskArray | Invalid {
   const { indices, limit } = array
-  if (indices.length > mostIndices) return { error: `expected at most ${mostIndices} indices` }
-  if (new Set(indices).size !== indices.length) return { error: 'an index is given twice' }
-  if (limit === 0) return { error: 'expected at least 1 at once behind %' }
+  if (indices.length > mostIndices) return invalid('atMost', { limit: mostIndices, unit: 'indices' })
+  if (new Set(indices).size !== indices.length) return { error: 'an index is specified twice' }
+  if (limit === 0) return { error: 'expected a concurrency limit of at least 1 after %' }
   return { ...array, indices: indices.toSorted((a, b) => a - b) }
 }
 
 /** The scheduler's fields as people write them; each is read into the field of `schedulingFields` with its name. */
 export const schedulingInput = {
-  team: Name.optional().describe('Whose quota it counts to; its members may see it.'),
-  queue: Name.optional().describe('Absent: default.'),
-  priority: PriorityClass.optional().describe('low, normal or high; absent: the queue’s.'),
-  preemptible: z.boolean('expected true or false').optional().describe('Absent: of class low only.'),
-  grace: seconds(0, 3600).optional().describe('From SIGTERM to SIGKILL, such as 2 mins. Absent: 10 s.'),
-  placement: z.enum(['pack', 'spread'], 'expected pack or spread').optional().describe('Absent: pack.'),
+  team: Name.optional().describe('Team whose quota is used. Its members can see the experiment.'),
+  queue: Name.optional().describe('Queue to submit to. Default: the default queue.'),
+  priority: PriorityClass.optional().describe(
+    'Priority: low, normal or high. Default: the queue’s priority.',
+  ),
+  preemptible: z
+    .boolean('expected true or false')
+    .optional()
+    .describe('Whether the experiment can be preempted. Default: true only for low priority.'),
+  grace: seconds(0, 3600)
+    .optional()
+    .describe('Time between SIGTERM and SIGKILL, such as 2 mins. Default: 10 s.'),
+  placement: z
+    .enum(['pack', 'spread'], 'expected pack or spread')
+    .optional()
+    .describe('Whether to pack tasks onto few nodes or spread them. Default: pack.'),
   even: z
     .boolean('expected true or false')
     .optional()
-    .describe('As many tasks of a role on each node that has any.'),
+    .describe('Place the same number of a role’s tasks on each node used.'),
   constraints: ConstraintList.optional().describe(
-    'Only nodes such as label.zone in (a, b), or gpu.memory >= 40Gi.',
+    'Run only on nodes that match, such as label.zone in (a, b) or gpu.memory >= 40Gi.',
   ),
   affinities: z
     .array(AffinityInput)
     .max(64, 'expected at most 64')
     .optional()
-    .describe('Wishes, such as label.zone = a weight 20; −100 … 100.'),
+    .describe('Node preferences with a weight from -100 to 100, such as label.zone = a weight 20.'),
   loss_policy: z
     .union([parsedBy(Text, parseLossPolicy), LossPolicy], {
       error: 'expected hold, lease 10 min, or replace-now',
     })
     .optional()
-    .describe('hold, lease 10 min, or replace-now: what becomes of a task whose node falls silent.'),
+    .describe('Action when a task’s node becomes unreachable: hold, lease 10 min, or replace-now.'),
   retries: z
     .union([Limit.transform((limit): Retries => ({ limit, ...defaultBackoff })), RetryFields], {
       error: 'expected a number of retries, or {limit: 3, backoff: 10 s, max_backoff: 10 mins}',
     })
     .optional()
-    .describe('How often a task that failed is tried again.'),
+    .describe('Maximum number of retries for a failed task.'),
   restart: z
     .enum(restartPolicies, 'expected never, on-failure or always')
     .optional()
     .describe(
-      'For what should run until it is stopped: on-failure starts it again whenever it fails, or as often as its retries say; always, whatever it ends with.',
+      'Restart policy. on-failure restarts a failed task (up to `retries` times, if set). always restarts a task whenever it exits.',
     ),
   array: z
     .union([parsedBy(Text, parseArray), parsedBy(TaskArray, checkArray)], {
       error: 'expected indices such as 1-100%4',
     })
     .optional()
-    .describe('One task for each index, such as 1-100%4: a hundred, four at once.'),
+    .describe('Run one task per index. For example, 1-100%4 runs 100 tasks, 4 at a time.'),
   idle_stop: seconds(60, 366 * 86_400)
     .optional()
-    .describe('Stopped when its GPUs idle for so long, such as 1h.'),
+    .describe('Stop the experiment when its GPUs have been idle for this long, such as 1h.'),
 }
 
 /** Other words for the fields above, as the stored spec has them. */
 export const schedulingWords = { grace_seconds: 'grace', idle_stop_seconds: 'idle_stop' } as const
-
-const quote = (value: string) => JSON.stringify(value.slice(0, 60))

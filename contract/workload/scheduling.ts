@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { Resources } from '../grammar/resources.ts'
 import { Reason } from '../api/reason.ts'
 import { line, Name, ResourceVersion, Time } from '../grammar/text.ts'
+import { invalid } from '../messages/validation.ts'
 
 /** Of a higher class is served first; only a higher class preempts. Age lifts a waiting workload by at most one. */
 export const priorityClasses = ['low', 'normal', 'high'] as const
@@ -11,14 +12,16 @@ export type PriorityClass = z.infer<typeof PriorityClass>
 /** Which GPUs a task takes, beside how many. Bytes. */
 export const GpuNeed = z
   .strictObject({
-    model: z.string().optional().describe('Part of the model’s name, case ignored: "A100".'),
-    memory: z.int().positive().optional().describe('At least so many bytes on each.'),
+    model: z.string().optional().describe('Part of the GPU model name (case-insensitive), such as "A100".'),
+    memory: z.int().positive().optional().describe('Minimum memory per GPU, in bytes.'),
     mig: z.string().optional().describe('A MIG profile, such as 1g.10gb, instead of whole GPUs.'),
     share: z
       .int()
       .positive()
       .optional()
-      .describe('So many bytes of a GPU that an admin shares; declared, not enforced: no isolation.'),
+      .describe(
+        'Bytes of memory to use on a shared GPU. The amount is not enforced, and there is no isolation.',
+      ),
   })
   .meta({ id: 'GpuNeed' })
 export type GpuNeed = z.infer<typeof GpuNeed>
@@ -75,38 +78,49 @@ export type TaskArray = z.infer<typeof TaskArray>
 /** What a spec says to the scheduler; what is absent is the queue's, or the default named here. */
 export const schedulingFields = {
   team: Name.optional(),
-  queue: Name.optional().describe('Absent: default.'),
-  priority: PriorityClass.optional().describe('Absent: the queue’s.'),
-  preemptible: z.boolean().optional().describe('Absent: of class low only.'),
-  grace_seconds: z.int().min(0).max(3600).optional().describe('From SIGTERM to SIGKILL. Absent: 10.'),
-  placement: z.enum(['pack', 'spread']).optional().describe('Absent: pack.'),
-  even: z.boolean().optional().describe('As many tasks of a role on each node that has any.'),
+  queue: Name.optional().describe('Default: the default queue.'),
+  priority: PriorityClass.optional().describe('Default: the queue’s priority.'),
+  preemptible: z.boolean().optional().describe('Default: true only for low priority.'),
+  grace_seconds: z
+    .int()
+    .min(0)
+    .max(3600)
+    .optional()
+    .describe('Seconds between SIGTERM and SIGKILL. Default: 10.'),
+  placement: z.enum(['pack', 'spread']).optional().describe('Default: pack.'),
+  even: z.boolean().optional().describe('Place the same number of a role’s tasks on each node used.'),
   constraints: z.array(Constraint).optional(),
   affinities: z.array(Affinity).optional(),
-  loss_policy: LossPolicy.optional().describe('Absent: hold; with retries or restarts, a lease of 600 s.'),
+  loss_policy: LossPolicy.optional().describe(
+    'Default: hold, or a lease of 600 s if retries or restarts are enabled.',
+  ),
   retries: Retries.optional(),
-  restart: z.enum(restartPolicies).optional().describe('Absent: never, but for its retries.'),
+  restart: z.enum(restartPolicies).optional().describe('Default: never. Retries still apply.'),
   array: TaskArray.optional(),
-  idle_stop_seconds: z.int().min(60).optional().describe('Stopped when its GPUs idle for so long.'),
+  idle_stop_seconds: z
+    .int()
+    .min(60)
+    .optional()
+    .describe('Stop the experiment when its GPUs have been idle for this many seconds.'),
 }
 
 export const Queue = z
   .object({
     name: Name,
-    priority: PriorityClass.describe('Of what is submitted without one.'),
-    max_priority: PriorityClass.describe('Higher is refused.'),
-    max_runtime_seconds: z.int().nullable().describe('Longer timeouts are refused; null: no bound.'),
-    default_runtime_seconds: z.int().nullable().describe('The timeout of what is submitted without one.'),
-    constraints: z.array(Constraint).describe('Added to those of everything in it.'),
-    open: z.boolean().describe('Takes new work.'),
-    waiting: z.int().describe('Experiments in it of which nothing runs yet.'),
+    priority: PriorityClass.describe('Default priority of experiments in the queue.'),
+    max_priority: PriorityClass.describe('Highest priority allowed.'),
+    max_runtime_seconds: z.int().nullable().describe('Maximum time limit. Null means no limit.'),
+    default_runtime_seconds: z.int().nullable().describe('Time limit for experiments that do not set one.'),
+    constraints: z.array(Constraint).describe('Constraints added to every experiment in the queue.'),
+    open: z.boolean().describe('Whether the queue accepts new experiments.'),
+    waiting: z.int().describe('Number of pending experiments.'),
     running: z.int(),
     resource_version: ResourceVersion,
   })
   .meta({ id: 'Queue' })
 export type Queue = z.infer<typeof Queue>
 
-const notBelow0 = 'expected no number below 0'
+const notBelow0 = 'must not be negative'
 /** null: no bound. Money in the cluster's currency, per calendar month (UTC). */
 export const Limits = z
   .strictObject({
@@ -114,7 +128,11 @@ export const Limits = z
     cpu: z.number().min(0, notBelow0).nullable(),
     memory: z.int().min(0).nullable(),
     disk: z.int().min(0).nullable(),
-    running: z.int('expected a whole number').min(0, notBelow0).nullable().describe('Workloads at once.'),
+    running: z
+      .int('expected a whole number')
+      .min(0, notBelow0)
+      .nullable()
+      .describe('Maximum number of workloads running at the same time.'),
     gpu_hours_month: z.number().min(0, notBelow0).nullable(),
     money_month: z.number().min(0, notBelow0).nullable(),
   })
@@ -129,8 +147,8 @@ export const Quota = z
     guaranteed_gpu: z
       .int('expected a whole number')
       .min(0, notBelow0)
-      .describe('GPUs it gets back from those who borrowed them.'),
-    weight: z.number().positive('expected a number above 0').describe('Of its fair share.'),
+      .describe('Guaranteed GPUs, which are reclaimed from borrowers when needed.'),
+    weight: z.number().positive(invalid('positive')).describe('Fair-share weight.'),
     resource_version: ResourceVersion,
   })
   .meta({ id: 'Quota' })
@@ -142,8 +160,12 @@ export const Reservation = z
     id: z.string(),
     name: Name,
     holders: z.array(z.string()).describe('`user:NAME` or `team:NAME`.'),
-    nodes: z.array(z.string()).describe('Node ids.'),
-    gpus: z.int().min(1).nullable().describe('So many GPUs of each of the nodes; null: the whole nodes.'),
+    nodes: z.array(z.string()).describe('Node IDs.'),
+    gpus: z
+      .int()
+      .min(1)
+      .nullable()
+      .describe('Number of GPUs reserved on each node. Null means the whole nodes.'),
     starts_at: Time,
     ends_at: Time,
     created_by: z.string(),
@@ -156,17 +178,22 @@ export type Reservation = z.infer<typeof Reservation>
 export const Explanation = z
   .object({
     workload: z.string(),
-    placeable: z.boolean().describe('The next pass places it.'),
-    reason: Reason.nullable().describe('The first rule in its way.'),
-    position: z.int().nullable().describe('1: the next in order; null when it does not wait.'),
+    placeable: z.boolean().describe('Whether the next scheduling pass will place the workload.'),
+    reason: Reason.nullable().describe('The main pending reason.'),
+    position: z
+      .int()
+      .nullable()
+      .describe('Queue position, starting at 1. Null if the workload is not pending.'),
     ahead: z.array(z.object({ workload: z.string(), name: z.string(), owner: z.string(), why: line(500) })),
-    rules: z.array(Reason).describe('Every rule in its way, first things first.'),
+    rules: z.array(Reason).describe('All pending reasons, most important first.'),
     nodes: z.array(
       z.object({
         node: z.string(),
         name: z.string(),
         fits: z.boolean(),
-        reasons: z.array(Reason).describe('Why not; empty when it fits.'),
+        reasons: z
+          .array(Reason)
+          .describe('Reasons why the workload does not fit on the node. Empty if it fits.'),
         holders: z
           .array(
             z.object({
@@ -175,10 +202,13 @@ export const Explanation = z
               name: z.string(),
               owner: z.string(),
               resources: Resources,
-              whole_gpus: z.number().optional().describe('Of shares or slices: what part of a GPU they are.'),
+              whole_gpus: z
+                .number()
+                .optional()
+                .describe('For a shared GPU or MIG instance: the fraction of a whole GPU.'),
             }),
           )
-          .describe('Who holds what is asked for.'),
+          .describe('Tasks that hold the requested resources.'),
       }),
     ),
     /** Where it would go, or goes. */
@@ -188,9 +218,9 @@ export const Explanation = z
       .object({ at: Time, confidence: z.enum(['high', 'low']) })
       .nullable()
       .describe(
-        'From the time limits of what runs; null behind a quota, a very long queue, or what has no known end.',
+        'Estimate based on the time limits of running tasks. Null if the workload waits for a quota, a very long queue, or tasks without a time limit.',
       ),
-    help: z.array(line(500)).describe('What would let it start sooner.'),
+    help: z.array(line(500)).describe('Suggestions for starting sooner.'),
   })
   .meta({ id: 'Explanation' })
 export type Explanation = z.infer<typeof Explanation>

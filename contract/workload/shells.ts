@@ -15,15 +15,15 @@ export const ShellRequest = z
         z
           .string()
           .max(131_072)
-          .regex(/^[^\0]*$/, 'expected no NUL'),
+          .regex(/^[^\0]*$/, 'must not contain NUL characters'),
       )
       .max(1000)
       .default([])
-      .describe('Program and arguments; none: a shell, bash where the image has it.'),
+      .describe('Program and arguments. Default: a shell (bash, if the image has it).'),
     window: WindowSize.nullable()
       .default(null)
-      .describe('The size of the terminal it gets; null: none, and stdout and stderr apart.'),
-    term: line(100).default('xterm-256color').describe('Kind of the terminal ($TERM).'),
+      .describe('Terminal size. Null means no terminal, with separate stdout and stderr.'),
+    term: line(100).default('xterm-256color').describe('Terminal type ($TERM).'),
   })
   .meta({ id: 'ShellRequest' })
 export type ShellRequest = z.infer<typeof ShellRequest>
@@ -38,10 +38,10 @@ const Bytes = z.base64().max(1_400_000)
 
 export const ShellInput = z
   .strictObject({
-    sequence: z.int().min(1).describe('1, 2, 3 …: one that came already is not taken again.'),
+    sequence: z.int().min(1).describe('Sequence number, starting at 1. Duplicates are ignored.'),
     data: Bytes.optional(),
-    window: WindowSize.optional().describe('The terminal has another size now.'),
-    end: z.boolean().default(false).describe('Nothing more follows: stdin ends.'),
+    window: WindowSize.optional().describe('New terminal size.'),
+    end: z.boolean().default(false).describe('Close stdin after this input.'),
   })
   .meta({ id: 'ShellInput' })
 export type ShellInput = z.infer<typeof ShellInput>
@@ -52,7 +52,9 @@ export const ShellOutput = z
     z.object({
       kind: z.literal('end'),
       exit_code: z.int().nullable(),
-      reason: Reason.nullable().describe('Why it ended, unless by itself.'),
+      reason: Reason.nullable().describe(
+        'Reason why the shell was closed. Null if the command exited by itself.',
+      ),
     }),
   ])
   .meta({ id: 'ShellOutput' })

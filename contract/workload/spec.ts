@@ -18,6 +18,7 @@ import { defaultResources, Resources } from '../grammar/resources.ts'
 import { parsedBy, schedulingInput, schedulingWords } from './scheduling-input.ts'
 import { GpuNeed, schedulingFields } from './scheduling.ts'
 import { line, Name, Sha256, text } from '../grammar/text.ts'
+import { fieldError, invalid } from '../messages/validation.ts'
 
 /** Kinds of experiment the design names (requirements E2); `adhoc` is its other word for `script`. */
 export const experimentTypes = [
@@ -34,28 +35,22 @@ export const experimentTypes = [
 /** What this version runs; the others are refused by name. */
 const supportedTypes = ['script'] as const
 
-const EnvName = line(256).regex(
-  /^[A-Za-z_][A-Za-z0-9_]*$/,
-  'expected a variable name: letters, digits and "_"',
-)
+const EnvName = line(256).regex(/^[A-Za-z_][A-Za-z0-9_]*$/, invalid('variable'))
 const Env = z
   .record(
     EnvName,
     z.union([text(32 * 1024), z.number().transform(String), z.boolean().transform(String)], {
-      error: 'expected a text',
+      error: 'expected a string',
     }),
   )
   .refine((env) => Object.keys(env).length <= 512, 'expected at most 512 variables')
   .refine(
     (env) => !Object.keys(env).some((key) => key.startsWith('SUBMARINE_')),
-    'names beginning with SUBMARINE_ are set by the cluster',
+    'names that start with SUBMARINE_ are reserved',
   )
 
 const Image = line(512)
-  .regex(
-    /^[a-z0-9]+([._:/@-]+[A-Za-z0-9]+)*$/,
-    'expected an image such as python:3.12 or registry.lab:5000/team/image:tag',
-  )
+  .regex(/^[a-z0-9]+([._:/@-]+[A-Za-z0-9]+)*$/, invalid('image'))
   .refine(isReachable, ofHost)
 const Environment = z.union([Name, z.strictObject({ image: Image })], {
   error: 'expected the name of an environment or {image: …}',
@@ -67,15 +62,15 @@ const Command = z
     [
       text(64 * 1024)
         .trim()
-        .min(1, 'expected a command')
+        .min(1, invalid('command'))
         .transform((script) => ['/bin/sh', '-c', script]),
       z
         .array(text(64 * 1024))
-        .min(1, 'expected a command')
+        .min(1, invalid('command'))
         .max(1024)
-        .refine((words) => words[0] !== '', 'expected the first word to name a program'),
+        .refine((words) => words[0] !== '', 'the first item must be a program name'),
     ],
-    { error: 'expected a command: a text or a list of texts' },
+    { error: 'expected a command as a string or a list of strings' },
   )
   .refine(
     (words) => words.reduce((sum, word) => sum + word.length, 0) <= 128 * 1024,
@@ -99,8 +94,8 @@ const ResourceSpec = z
   .transform((input, ctx): ResourceRequest => {
     const parsed = parseResourceRequest(input)
     if (!('errors' in parsed)) return parsed
-    for (const error of parsed.errors)
-      ctx.issues.push({ code: 'custom', message: error.message, path: [...error.path], input })
+    for (const { path, message, params = {} } of parsed.errors)
+      ctx.issues.push({ code: 'custom', message, params, path: [...path], input })
     return z.NEVER
   })
 
@@ -109,7 +104,7 @@ const Code = z.strictObject({
   git: z
     .strictObject({ commit: line(64), branch: line(256).optional(), dirty: z.boolean() })
     .optional()
-    .describe('Where the uploaded folder came from.'),
+    .describe('Git revision of the uploaded directory.'),
 })
 
 const RoleInput = z.strictObject({
@@ -125,43 +120,43 @@ const RoleInput = z.strictObject({
 })
 
 const SpecInput = z.strictObject({
-  name: Name.describe('What it is called in lists; need not be the only one.'),
-  description: text(8000).optional().describe('What it is about; it can be changed later.'),
+  name: Name.describe('Name of the experiment. It does not have to be unique.'),
+  description: text(8000).optional().describe('Description of the experiment. You can edit it later.'),
   type: z
     .enum(supportedTypes, { error: (issue) => typeError(issue.input) })
     .default('script')
-    .describe('What kind of experiment it is.'),
+    .describe('Type of experiment.'),
   environment: Environment.optional().describe(
-    'The image its tasks run in; absent: the cluster’s default image.',
+    'Image to run the tasks in. Default: the cluster’s default image.',
   ),
-  code: Code.optional().describe('Files that are put into /code.'),
+  code: Code.optional().describe('Files to place in /code.'),
   command: Command.optional().describe(
-    'Run by sh in /code; a list is run as it is. What it writes to /output is kept.',
+    'Command to run in /code. A string is run by sh, and a list is run directly. Files written to /output are saved.',
   ),
   env: Env.default({}).describe('Environment variables.'),
   tags: z
     .array(line(64).min(1, 'expected at least one character'))
     .max(64, 'expected at most 64 tags')
     .default([])
-    .describe('Words to find it by.'),
+    .describe('Tags for searching and filtering.'),
   resources: ResourceSpec.default({ resources: defaultResources }).describe(
-    'What each task gets: cpu: 4, memory: 16Gi, gpu: 1, gpu.model: A100, gpu.memory: 40Gi.',
+    'Resources for each task, such as cpu: 4, memory: 16Gi, gpu: 1, gpu.model: A100, gpu.memory: 40Gi.',
   ),
-  timeout: Timeout.optional().describe('Stopped after so long, such as 12h or 30 mins.'),
+  timeout: Timeout.optional().describe('Time limit, such as 12h or 30 mins.'),
   ...schedulingInput,
   ...containerInput,
   ...secretsInput,
   roles: z
-    .record(z.string().regex(/^[a-z][a-z0-9]{0,19}$/, 'expected a role such as worker or ps'), RoleInput)
+    .record(z.string().regex(/^[a-z][a-z0-9]{0,19}$/, invalid('role')), RoleInput)
     .refine((roles) => Object.keys(roles).length > 0, 'expected at least one role')
     .refine((roles) => Object.keys(roles).length <= limits.roles, `expected at most ${limits.roles} roles`)
     .refine(
       (roles) => Object.values(roles).reduce((sum, role) => sum + role.replicas, 0) <= 1024,
-      'expected at most 1024 tasks in all',
+      'expected at most 1024 tasks in total',
     )
     .optional()
     .describe(
-      'Tasks of several kinds that start together, such as worker and ps; what a role does not say is as above.',
+      'Groups of tasks that start together, such as worker and ps. A role inherits the top-level fields that it does not set.',
     ),
 })
 
@@ -178,12 +173,12 @@ const Role = z.strictObject({
     .string()
     .optional()
     .describe(
-      'Of the image that the name meant when it was submitted: what all its tasks and attempts run. Of imported images, and of others where several tasks work together and the registry told it.',
+      'Digest that the image name resolved to at submission. All tasks and attempts use it. Set for imported images, and for multi-task experiments if the registry reported one.',
     ),
   image_arch: z
     .array(Architecture)
     .optional()
-    .describe('Processors that the imported image is for: its tasks run on no others.'),
+    .describe('CPU architectures of the imported image. Tasks run only on matching nodes.'),
   resources: Resources,
   gpu: GpuNeed.optional(),
   command: z.array(z.string()),
@@ -264,10 +259,9 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
     const environment = role.environment ?? input.environment
     const command = role.command ?? input.command
     if (!command)
-      errors.push({
-        pointer: original(input.roles ? `/roles/${name}/command` : '/command', moved),
-        message: 'expected a command',
-      })
+      errors.push(
+        fieldError(original(input.roles ? `/roles/${name}/command` : '/command', moved), invalid('command')),
+      )
     if (typeof environment === 'string')
       errors.push({
         pointer: original(role.environment ? `/roles/${name}/environment` : '/environment', moved),
@@ -327,11 +321,11 @@ function faultsOfArray(
     return [
       {
         pointer: original('/array', moved),
-        message: `expected one role beside an array, not ${more.length + 1}`,
+        message: `an array requires exactly one role, not ${more.length + 1}`,
       },
     ]
   if ((roles[name]?.replicas ?? 1) === 1) return []
-  const message = 'expected 1 beside an array, which has one task for each index'
+  const message = 'must be 1 for an array, which runs one task per index'
   return [{ pointer: original(`/roles/${name}/replicas`, moved), message }]
 }
 
@@ -350,7 +344,7 @@ function faultsOfRestart(
       },
     ]
   if (restart === 'never' && retries?.limit)
-    return [{ pointer: original('/retries', moved), message: 'expected none beside restart: never' }]
+    return [{ pointer: original('/retries', moved), message: 'cannot be combined with restart: never' }]
   return []
 }
 
@@ -386,7 +380,7 @@ function readDesignSpelling(input: unknown): DesignReading {
     if (Object.hasOwn(object, to))
       errors.push({
         pointer: written(at) + pointer([from]),
-        message: `is another word for "${to}", which is given too`,
+        message: `is an alias of "${to}", which is also set`,
       })
     object[to] = read(object[from])
     moved.set(at + pointer([to]), written(at) + pointer([from]))
@@ -404,7 +398,7 @@ function readDesignSpelling(input: unknown): DesignReading {
   for (const role of ['ps', 'worker', 'master'])
     if (Object.hasOwn(spec, role)) {
       if (isObject(spec.roles) && Object.hasOwn(spec.roles, role))
-        errors.push({ pointer: `${prefix}/${role}`, message: `the role "${role}" is given under roles too` })
+        errors.push({ pointer: `${prefix}/${role}`, message: `role "${role}" is also defined under roles` })
       spec.roles = { ...(isObject(spec.roles) ? spec.roles : {}), [role]: spec[role] }
       moved.set(`/roles/${role}`, `${prefix}/${role}`)
       delete spec[role]

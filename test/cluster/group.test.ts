@@ -40,7 +40,7 @@ describe('three agents', () => {
   })
 
   it('made nobody a voter before it answered', async () => {
-    for (const agent of lab.agents) expect(await agent.log()).not.toContain('membership change was not made')
+    for (const agent of lab.agents) expect(await agent.log()).not.toContain('membership change failed')
   })
 
   it('read what was just written, whichever is asked', async () => {

@@ -97,7 +97,7 @@ describe('removing a node', () => {
     await remove(here, agent, '1')
     expect(await here.get(id)).toMatchObject({ state: 'Failed', reason: { code: 'node_removed' } })
     await ended(agent)
-    expect(await agent.log()).toContain(`node ${agent.name} (${agent.node}) was removed from cluster lab`)
+    expect(await agent.log()).toContain(`Node ${agent.name} (${agent.node}) was removed from cluster lab.`)
     expect(processes.map(isAlive)).toEqual([false])
     const again = await refusal(agent)
     expect(again.code).toBe(5)
@@ -226,7 +226,7 @@ describe('voters', () => {
     const leader = await here.leader()
     const before = (await here.client().call('cluster.get', {})).term
     await leader.kill('SIGTERM')
-    const [, heir] = /leadership was handed over to (host-\d)/.exec(await leader.log()) ?? []
+    const [, heir] = /transferred leadership to (host-\d)/.exec(await leader.log()) ?? []
     const next = here.agents.find(({ name }) => name === heir)
     if (!next) throw new Error(`nobody was named:\n${await leader.log()}`)
     // Known to it before the old one was gone: nothing is waited for here.

@@ -208,7 +208,7 @@ describe('a backup', () => {
     await submarine(undefined, 'agent', 'set-peer', '--data', two.data, `node-1=127.0.0.1:${first.tls}`)
     await two.start()
     await eventually('the old member is refused', async () =>
-      (await two.log()).includes('it belongs to another cluster'),
+      (await two.log()).includes('the peer belongs to another cluster'),
     )
     expect((await client.call('cluster.get', {})).members.map(({ node }) => node)).toEqual([
       'node-4',
@@ -257,15 +257,13 @@ describe('a backup', () => {
     }
     const flipped = Buffer.from(bytes)
     flipped.writeUInt8(flipped.readUInt8(bytes.length >> 1) ^ 1, bytes.length >> 1)
-    expect((await restore('flipped', flipped)).err).toMatch(/damaged, its checksum is not right/)
-    expect((await restore('cut', bytes.subarray(0, bytes.length - 100))).err).toMatch(
-      /cut off, its end is missing/,
-    )
+    expect((await restore('flipped', flipped)).err).toMatch(/corrupt \(checksum mismatch\)/)
+    expect((await restore('cut', bytes.subarray(0, bytes.length - 100))).err).toMatch(/is truncated/)
     expect((await restore('foreign', Buffer.from('not a backup at all, but a file'))).err).toMatch(
-      /no backup of a cluster/,
+      /not a cluster backup/,
     )
-    expect((await restore('nowhere', undefined)).err).toMatch(/cannot read/)
-    expect((await restore('sealed', bytes, wrong)).err).toMatch(/passphrase does not open/)
+    expect((await restore('nowhere', undefined)).err).toMatch(/Cannot read/)
+    expect((await restore('sealed', bytes, wrong)).err).toMatch(/Wrong passphrase/)
     expect(await readdir(data).catch(() => 'nothing')).toBe('nothing')
 
     const copy = await restore('whole', bytes, right, '--new-cluster')

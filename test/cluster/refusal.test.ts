@@ -48,7 +48,7 @@ describe('an agent refuses to start', () => {
     const damaged = await refusal(agent)
     expect(damaged.code).not.toBe(0)
     expect(damaged.said).toMatch(/cannot be opened|damaged|gap/)
-    expect(damaged.said).toContain('hint: Move the data folder away and join again')
+    expect(damaged.said).toContain('hint: Move the data directory away and join again')
 
     await restore()
     await rm(join(agent.data, 'log'), { recursive: true })
@@ -91,7 +91,7 @@ describe('an agent refuses to start', () => {
     const { code, said } = await refusal(agent)
     expect(code).toBe(5)
     expect(said).toContain(
-      `error: a file stands where the data folder should be: ${agent.data}\nhint: Give a folder`,
+      `error: Cannot use ${agent.data} as the data directory: not a directory.\nhint: Set --data to a directory`,
     )
   })
 

@@ -65,7 +65,7 @@ describe('a replica whose state is another', () => {
     await eventually(
       'it has the right state again',
       async () =>
-        (await victim.log()).includes('the state is made anew from another replica') &&
+        (await victim.log()).includes('rebuilding the state from another replica') &&
         (await local(here, victim, id).catch(() => undefined))?.owner === 'admin',
     )
     await eventually('and is known to be right', async () => {
@@ -88,6 +88,6 @@ describe('a replica whose state is another', () => {
     await agent.start()
     expect(await here.get(id)).toEqual(done)
     await eventually('it is told', async () => (await codes(here)).includes('node.state_equal'))
-    expect(await agent.log()).toContain('the state is damaged on disk')
+    expect(await agent.log()).toContain('the state on disk is corrupt')
   }, 120_000)
 })

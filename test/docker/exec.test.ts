@@ -158,7 +158,7 @@ describe('a shell in a running task', needs.engine, () => {
     const refused = await open('train', 'mia')
     expect(await refused.ended).toBe(4)
     expect(refused.shown()).toContain(
-      'this needs the permission experiment:exec, which user:mia does not have',
+      'Permission denied: user:mia does not have the permission experiment:exec.',
     )
     await share('write')
     const screen = await open('train', 'mia')

@@ -91,7 +91,7 @@ describe('the command line sets the order of work', () => {
       'expected a whole number, or none',
     )
     expect((await cli('quota', 'set', 'user:*', '--weight', '0')).stderr).toContain(
-      'expected a number above 0',
+      'expected a number greater than 0',
     )
     expect(await json('quota', 'get', 'team:vision')).toMatchObject({ subject: 'team:vision', weight: 2 })
     expect(await cli('quota', 'delete', 'team:vision')).toMatchObject({ code: 0 })
@@ -130,7 +130,7 @@ describe('the command line sets the order of work', () => {
       ) as string,
     })
     expect((await cli('team', 'delete', 'vision', '--yes')).stderr).toContain(
-      'the reservation course is for team vision alone',
+      'Reservation course is only for team vision.',
     )
     expect(await cli('reservation', 'delete', 'course')).toMatchObject({ code: 0 })
   })

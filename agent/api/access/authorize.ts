@@ -28,20 +28,20 @@ export function authorize(actor: Actor, action: Action, asked: AccessTarget = {}
 function refusal(actor: Actor, action: Action): ProblemError {
   if (actor.kind === 'anonymous') return new ProblemError('unauthenticated')
   if (actor.kind === 'user' && actor.must_change)
-    return new ProblemError('forbidden', 'your password is a one-time one', {
-      hint: 'Choose one of your own first: `submarine passwd`, or in the console.',
+    return new ProblemError('forbidden', 'You must change your one-time password first.', {
+      hint: 'Run `submarine passwd`, or change the password in the console.',
     })
   if (actor.kind === 'user' && actor.scopes && permits(unscoped(actor), action, ownTarget(actor)))
     return new ProblemError(
       'forbidden',
-      `this token does not allow ${action}, only ${actor.scopes.join(', ')}`,
+      `Permission denied: this token does not allow ${action}. Its scopes are ${actor.scopes.join(', ')}.`,
       {
-        hint: 'Use a token of a wider scope, or sign in.',
+        hint: 'Use a token with a wider scope, or log in.',
       },
     )
   return new ProblemError(
     'forbidden',
-    `this needs the permission ${action}, which ${actorName(actor)} does not have`,
+    `Permission denied: ${actorName(actor)} does not have the permission ${action}.`,
   )
 }
 
@@ -142,11 +142,11 @@ export async function findExperiment(
   const { rows, state } = first.rows.length ? first : await lookUp(cluster, actor, ref)
   const meant = ofOneName(actor, action, rows)
   const [row] = meant
-  if (!row) throw new ProblemError('not_found', `there is no experiment ${ref}`)
+  if (!row) throw new ProblemError('not_found', `Experiment ${ref} not found.`)
   if (meant.length > 1) {
     const ids = meant.slice(0, 5).map(({ id }) => id)
-    throw new ProblemError('conflict', `${meant.length} experiments are named ${ref}`, {
-      hint: `Give an id, the newest first: ${ids.join(', ')}`,
+    throw new ProblemError('conflict', `${meant.length} experiments are named ${ref}.`, {
+      hint: `Use one of these IDs (newest first): ${ids.join(', ')}`,
     })
   }
   authorize(actor, action, workloadTarget(row))
@@ -197,7 +197,7 @@ export function tasksOf(state: State, experiment: WorkloadRow): TaskRow[] {
 /** The task an id, or `role-index` within the experiment, means. */
 export function taskOf(state: State, experiment: WorkloadRow, ref: string): TaskRow {
   const found = tasksOf(state, experiment).find((row) => row.id === ref || `${row.role}-${row.index}` === ref)
-  if (!found) throw new ProblemError('not_found', `${experiment.name} has no task ${ref}`)
+  if (!found) throw new ProblemError('not_found', `Task ${ref} not found in experiment ${experiment.name}.`)
   return found
 }
 

@@ -47,12 +47,12 @@ export class BackOff {
 
   /** Throws RateLimited while this user must wait at this address. `isKnown`: they signed in from there before. */
   check(user: string, address: string, isKnown: () => boolean = () => false): void {
-    this.#check(pairOf(user, address), 'too many wrong passwords')
+    this.#check(pairOf(user, address), 'Too many failed logins')
     const [byAddress, byUser] = [`address\n${address}`, `user\n${user}`]
     if (this.#waits(byAddress) <= 0 && this.#waits(byUser) <= 0) return
     if (isKnown()) return
-    this.#check(byAddress, 'too many wrong passwords from your address')
-    this.#check(byUser, 'too many wrong passwords for this name')
+    this.#check(byAddress, 'Too many failed logins from your address')
+    this.#check(byUser, 'Too many failed logins for this user')
   }
 
   failed(user: string, address: string): void {
@@ -75,7 +75,7 @@ export class BackOff {
     const wait = this.#waits(key)
     if (wait <= 0) return
     const seconds = Math.ceil(wait / 1000)
-    throw new RateLimited(`${why}: try again in ${seconds} s`, seconds)
+    throw new RateLimited(`${why}. Try again in ${seconds} s.`, seconds)
   }
 
   #count(key: string, now: number, { free, longest }: Patience): void {
@@ -119,6 +119,6 @@ export class Rate {
     this.#counts.set(address, count)
     if (count <= this.#most) return
     const seconds = Math.max(1, Math.ceil(((minute + 1) * 60_000 - now) / 1000))
-    throw new RateLimited(`too many sign-ins from your address: try again in ${seconds} s`, seconds)
+    throw new RateLimited(`Too many logins from your address. Try again in ${seconds} s.`, seconds)
   }
 }

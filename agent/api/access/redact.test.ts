@@ -40,14 +40,14 @@ describe('work for a team', () => {
     expect((await submit(ana, 'bio')).spec.team).toBe('bio')
     await expect(submit(otto, 'bio')).rejects.toMatchObject({
       code: 'forbidden',
-      message: 'you are no member of the team bio',
+      message: 'Permission denied: you are not a member of team bio.',
     })
   })
 
   it('needs that there is such a team', async () => {
     await expect(submit(ana, 'bios')).rejects.toMatchObject({
       code: 'invalid_spec',
-      errors: [{ pointer: '/team', message: 'there is no team bios' }],
+      errors: [{ pointer: '/team', message: 'team bios not found' }],
     })
   })
 })

@@ -58,7 +58,7 @@ export function createClusterService(deps: ServiceDeps): ClusterService {
 
   function own(): ClusterRow {
     const row = cluster.state().cluster.get(theCluster)
-    if (!row) throw new ProblemError('busy', 'this agent has not learned its cluster yet')
+    if (!row) throw new ProblemError('busy', 'This agent has not received the cluster state yet.')
     return row
   }
 

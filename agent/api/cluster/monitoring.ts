@@ -21,7 +21,8 @@ export function createMonitoring({ cluster, families, now = Date.now }: ServiceD
     },
     async createToken(actor, { days }) {
       authorize(actor, 'cluster:admin')
-      if (actor.kind !== 'user') throw new ProblemError('forbidden', 'only people make such tokens')
+      if (actor.kind !== 'user')
+        throw new ProblemError('forbidden', 'Permission denied: only users can create monitoring tokens.')
       const { token, sha256 } = newToken()
       const expires_at = new Date(now() + days * dayMs).toISOString()
       await cluster.propose({ type: 'monitorToken.create', sha256, user: actor.name, expires_at }, actor)

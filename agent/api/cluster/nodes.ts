@@ -136,8 +136,8 @@ export function createNodes({ cluster, load, agentLog, now = Date.now }: Service
     confirmDown: (actor, ref) =>
       operate(actor, ref, ({ id, name }) => {
         if (livenessOf(cluster, id).liveness === 'ready')
-          throw new ProblemError('conflict', `${name} answers: it is not down`, {
-            hint: 'To empty a host that works, drain it. To take it out for good, remove it.',
+          throw new ProblemError('conflict', `Cannot mark node ${name} as down: it is still responding.`, {
+            hint: 'Drain the node to move its tasks, or remove it to take it out of the cluster permanently.',
           })
         return [{ type: 'node.confirm_down', node: id }]
       }),
@@ -151,6 +151,8 @@ const keyOf = (row: NodeRow) => String(row.member).padStart(12, '0')
 export function nodeFor(state: State, ref: string): NodeRow {
   const row = state.nodes.find((node) => node.name === ref) ?? state.nodes.get(ref)
   if (!row)
-    throw new ProblemError('not_found', `there is no node ${ref}`, { hint: 'See `submarine node list`.' })
+    throw new ProblemError('not_found', `Node ${ref} not found.`, {
+      hint: 'Run `submarine node list` to see all nodes.',
+    })
   return row
 }

@@ -32,7 +32,7 @@ describe('the policy of containers', () => {
     expect(await refusal(service.set(member, made))).toContain('forbidden')
     const mistyped = { ...nothing, mounts: [{ path: '/data', read_only: true, for: ['*', 'team:visoin'] }] }
     await expect(service.set(admin, mistyped)).rejects.toMatchObject({
-      errors: [{ pointer: '/mounts/0/for/1', message: 'there is no team visoin' }],
+      errors: [{ pointer: '/mounts/0/for/1', message: 'team visoin not found' }],
     })
   })
 

@@ -108,12 +108,12 @@ describe('queues, quotas, prices and reservations', () => {
     const holders = ['user:admin', 'user:nobody']
     expect(await problem(order.reserve(admin, { ...input, holders }))).toContain('/holders/1')
     await order.reserve(admin, { ...input, nodes: ['node-1'] })
-    expect(await problem(order.unreserve(admin, 'course'))).toContain('2 reservations are named course')
+    expect(await problem(order.unreserve(admin, 'course'))).toContain('2 reservations are named course.')
     await order.unreserve(admin, made.id)
     await order.unreserve(admin, 'course')
     expect((await order.reservations(admin, query)).items).toEqual([])
     expect(await problem(order.reserve(admin, { ...input, nodes: ['nowhere'] }))).toContain(
-      'there is no node nowhere',
+      'Node nowhere not found.',
     )
   })
 

@@ -77,7 +77,8 @@ export function createQueues(deps: ServiceDeps): QueueService {
       const command = { id, name, holders, nodes, gpus, starts_at, ends_at, over_running }
       await cluster.propose({ type: 'reservation.create', ...command }, actor)
       const made = cluster.state().reservations.get(id)
-      if (!made) throw new ProblemError('not_found', `the reservation ${name} was made, and taken back since`)
+      if (!made)
+        throw new ProblemError('not_found', `Reservation ${name} was created, but has since been deleted.`)
       return reservationView(made)
     },
     async unreserve(actor, ref) {
@@ -89,10 +90,10 @@ export function createQueues(deps: ServiceDeps): QueueService {
         : [...rows.values()].filter(({ name }) => name === ref).map(({ id }) => id)
       const [id] = named
       if (named.length > 1)
-        throw new ProblemError('conflict', `${named.length} reservations are named ${ref}`, {
-          hint: `Give an id: ${named.slice(0, 5).join(', ')}`,
+        throw new ProblemError('conflict', `${named.length} reservations are named ${ref}.`, {
+          hint: `Use one of these IDs: ${named.slice(0, 5).join(', ')}`,
         })
-      if (id === undefined) throw new ProblemError('not_found', `there is no reservation ${ref}`)
+      if (id === undefined) throw new ProblemError('not_found', `Reservation ${ref} not found.`)
       await cluster.propose({ type: 'reservation.delete', id }, actor)
     },
     async prices(actor, { consistency }) {
@@ -167,7 +168,8 @@ function queuesAndQuotas({ cluster }: ServiceDeps, now: () => number, pageBy: Pa
       }
       await cluster.propose({ type: 'quota.put', subject, change, ...versioned(ifVersion) }, actor)
       const row = cluster.state().quotas.get(subject)
-      if (!row) throw new ProblemError('not_found', `the quota of ${subject} was set, and taken away since`)
+      if (!row)
+        throw new ProblemError('not_found', `The quota for ${subject} was set, but has since been deleted.`)
       return quotaView(cluster.state(), subject, row, now())
     },
     async deleteQuota(actor, subject) {

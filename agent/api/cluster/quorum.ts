@@ -13,9 +13,13 @@ export function checkQuorumWithout(cluster: Cluster, id: string): void {
   const others = rows.filter((row) => row !== leaving && voters.includes(row.member))
   if (voters.length === 1) {
     if (rows.some((row) => learners.includes(row.member) && answers(row))) return
-    throw new ProblemError('conflict', `${leaving.name} is the only voter, and no other host answers`, {
-      hint: 'Start the agent of another host first: it takes over.',
-    })
+    throw new ProblemError(
+      'conflict',
+      `Node ${leaving.name} is the only voter, and no other node is reachable.`,
+      {
+        hint: 'Start the agent on another node first, so that it can take over.',
+      },
+    )
   }
   const need = Math.floor(voters.length / 2) + 1
   const left = others.filter(answers)
@@ -24,12 +28,12 @@ export function checkQuorumWithout(cluster: Cluster, id: string): void {
   const missing = silent.map((row) => row.name + sinceOf(cluster, row)).join(', ')
   throw new ProblemError(
     'conflict',
-    `without ${leaving.name}, ${left.length} of ${voters.length} voters would answer and ${need} are needed` +
-      (missing && `; silent: ${missing}`),
+    `The cluster would lose quorum without ${leaving.name}: ${left.length} of ${voters.length} voters would be reachable, and ${need} are required.` +
+      (missing && ` Unreachable: ${missing}.`),
     {
       hint: silent.length
-        ? `Start the agent of ${silent[0]?.name} first, or, if that host is gone for good, remove it instead.`
-        : 'Let another host join first, and wait until it votes.',
+        ? `Start the agent on ${silent[0]?.name} first. If that node is permanently lost, remove it instead.`
+        : 'Add another node first, and wait until it becomes a voter.',
     },
   )
 }

@@ -66,18 +66,22 @@ describe('a release', () => {
   })
 
   it.each<[string, MadeRelease, string]>([
-    ['signed by somebody else', { key: generateKeyPairSync('ed25519').privateKey }, 'not signed by the key'],
+    [
+      'signed by somebody else',
+      { key: generateKeyPairSync('ed25519').privateKey },
+      'not signed with the key',
+    ],
     ['with another file than was signed', { changed: { 'agent-x64.tar.gz': 'agenx' } }, 'has the digest'],
     [
       'with a longer file than was signed',
       { changed: { 'agent-x64.tar.gz': 'agent!' } },
       'has 6 bytes, and 5',
     ],
-    ['with a file more', { changed: { extra: 'x' } }, 'manifest does not name'],
+    ['with a file more', { changed: { extra: 'x' } }, 'not in its manifest'],
     [
       'with another manifest than was signed',
       { changed: { 'manifest.json': '{}' } },
-      'not signed by the key',
+      'not signed with the key',
     ],
   ])('is refused %s', async (_, made, why) => {
     await expect(give(made)).rejects.toThrow(why)
@@ -86,7 +90,9 @@ describe('a release', () => {
 
   it('is refused by agents that know no key, and beside another of its version', async () => {
     const keyless = createUpgrade(world.deps(world.cluster, { releaseKey: async () => undefined }))
-    await expect(keyless.import(admin, Readable.from([releaseBundle()]), {})).rejects.toThrow('knows no key')
+    await expect(keyless.import(admin, Readable.from([releaseBundle()]), {})).rejects.toThrow(
+      'has no public key',
+    )
     await give()
     await expect(give({ state_level: 2 })).rejects.toThrow('another release 2.0.0')
   })

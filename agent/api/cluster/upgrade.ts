@@ -55,7 +55,7 @@ export function createUpgrade(deps: ServiceDeps): UpgradeService {
       await cluster.barrier()
       checkKnown(cluster.state())
       if (bytes > maxUpload) throw tooLarge(maxUpload)
-      if (importing) throw new ProblemError('busy', 'a release is being imported already')
+      if (importing) throw new ProblemError('busy', 'Another release import is already in progress.')
       space.check()
       importing = true
       try {
@@ -88,7 +88,7 @@ export function createUpgrade(deps: ServiceDeps): UpgradeService {
       const signed = signedText(row, name)
       if (signed) return signed
       const file = manifestOf(row).files.find((one) => one.name === name)
-      if (!file) throw new ProblemError('not_found', `release ${release} has no file ${name}`)
+      if (!file) throw new ProblemError('not_found', `File ${name} not found in release ${release}.`)
       return { ...file, open: async (range) => (await blobs.open(file.sha256, row.holders, range)).body }
     },
     async get(actor, { consistency }) {
@@ -119,16 +119,16 @@ function checkKnown({ nodes }: State): void {
   const old = [...nodes.values()].filter(({ inventory }) => inventory && inventory.state_level === undefined)
   if (!old.length) return
   const names = old.map(({ name }) => name).join(', ')
-  throw new ProblemError('conflict', `the agent of ${names} is of before rolling upgrades`, {
-    hint: 'Install this version there by hand, one host after the other: docs/operations.md.',
+  throw new ProblemError('conflict', `The agent on ${names} is too old for rolling upgrades.`, {
+    hint: 'Install this version there manually, one node at a time. See docs/operations.md.',
   })
 }
 
 function needRelease(state: State, version: string): ReleaseRow {
   const row = state.releases.get(version)
   if (row) return row
-  throw new ProblemError('not_found', `the cluster keeps no release ${version}`, {
-    hint: 'See `submarine upgrade list`.',
+  throw new ProblemError('not_found', `Release ${version} not found.`, {
+    hint: 'Run `submarine upgrade list` to see the imported releases.',
   })
 }
 

@@ -54,7 +54,7 @@ export function usageReport(
   const { from = `${today.slice(0, 7)}-01`, to = today } = query
   if (from > to)
     throw new ProblemError('invalid_request', undefined, {
-      errors: [{ pointer: '/query/from', message: `expected a day up to ${to}` }],
+      errors: [{ pointer: '/query/from', message: `expected a date no later than ${to}` }],
     })
   const entries = [...state.ledger.values(), ...runningEntries(state, now)].filter(
     (entry) => from <= entry.day && entry.day <= to && sees(entry),

@@ -37,22 +37,22 @@ async function checkDirectory(
   const access = { settings, secret }
   const steps: Step[] = []
   for (const url of settings.urls)
-    steps.push(await step(url, () => tryServer(access, url).then(() => 'it answers, and takes our account')))
+    steps.push(await step(url, () => tryServer(access, url).then(() => 'connection and bind succeeded')))
   let person: Person | undefined
   if (user !== undefined)
     steps.push(
       await step(`look up ${user}`, async () => {
         person = await lookUp(access, user)
-        if (!person) throw new Error('the directory knows nobody by that name below user_base')
-        return `known as ${person.name}, in ${person.groups.length} groups`
+        if (!person) throw new Error('user not found under user_base')
+        return `found user ${person.name} in ${person.groups.length} groups`
       }),
     )
   if (person && user !== undefined && password !== undefined)
     steps.push(
-      await step('the password', async () => {
+      await step('check password', async () => {
         if (!(await checkPassword(access, user, password)))
-          throw new Error('the directory says that it is wrong')
-        return 'it is right'
+          throw new Error('the directory rejected the password')
+        return 'password accepted'
       }),
     )
   return { ok: steps.every(({ ok }) => ok), steps, user: person ? asWhom(row, state, person) : null }
@@ -64,10 +64,10 @@ function checkIssuer({ row, secret, clients }: Checked, settings: OidcSettings):
   const asked = step(settings.issuer, async () => {
     const about = (await clients.configuration(access)).serverMetadata()
     const lacks = [
-      ...(about.device_authorization_endpoint ? [] : ['sign-in for the command line']),
-      ...(about.end_session_endpoint ? [] : ['signing out there']),
+      ...(about.device_authorization_endpoint ? [] : ['device login (used by the CLI)']),
+      ...(about.end_session_endpoint ? [] : ['logout at the provider']),
     ]
-    return lacks.length ? `it answers; it has no ${lacks.join(' and no ')}` : 'it answers'
+    return lacks.length ? `connected; not supported: ${lacks.join(', ')}` : 'connected'
   })
   return asked.then((one) => [one])
 }
@@ -92,15 +92,15 @@ function told(error: unknown): string {
 
 /** What the system's own words mean to somebody who set up a server. */
 const inWords: readonly (readonly [RegExp, string])[] = [
-  [/ECONNREFUSED/, 'nothing listens at that address and port'],
-  [/ENOTFOUND|EAI_AGAIN/, 'this host knows no machine of that name'],
-  [/ETIMEDOUT|EHOSTUNREACH|ENETUNREACH/, 'no way leads there from this host: a firewall, perhaps'],
+  [/ECONNREFUSED/, 'connection refused; check the address and port'],
+  [/ENOTFOUND|EAI_AGAIN/, 'host name not found; check the address and DNS'],
+  [/ETIMEDOUT|EHOSTUNREACH|ENETUNREACH/, 'host unreachable; check the network and firewall'],
   [
     /self.signed|unable to (get|verify)|UNABLE_TO/i,
-    'its certificate is of an authority that is not known: give that as ca',
+    'the server certificate is signed by an unknown certificate authority; add it to the ca setting',
   ],
-  [/certificate has expired|CERT_HAS_EXPIRED/, 'its certificate has expired'],
-  [/ALTNAME_INVALID|does not match certificate/, 'its certificate is for another name than the address has'],
+  [/certificate has expired|CERT_HAS_EXPIRED/, 'the server certificate has expired'],
+  [/ALTNAME_INVALID|does not match certificate/, 'the server certificate does not match the host name'],
 ]
 
 function asWhom(row: IdentityProviderRow, state: State, { name, groups }: Person): Found['user'] {

@@ -18,7 +18,7 @@ export async function personFrom(
   tokens: TokenEndpointResponse & TokenEndpointResponseHelpers,
 ): Promise<Person> {
   const signed = tokens.claims()
-  if (!signed) throw new ProblemError('provider_failed', 'the identity provider sent no id_token')
+  if (!signed) throw new ProblemError('provider_failed', 'The identity provider did not send an id_token.')
   const wanted = [settings.name_claim, settings.groups_claim, 'name', 'email']
   const lacks = wanted.some((name) => claim(signed, name) === undefined)
   const more =
@@ -32,9 +32,13 @@ export async function personFrom(
 function toPerson(settings: OidcSettings, sub: string, claims: Claims): Person {
   const given = claim(claims, settings.name_claim)
   if (typeof given !== 'string' || given === '')
-    throw new ProblemError('provider_failed', `the identity provider sends no ${settings.name_claim}`, {
-      hint: 'An admin of the cluster can ask for more (scopes) or name another claim (name_claim) in its settings.',
-    })
+    throw new ProblemError(
+      'provider_failed',
+      `The identity provider did not send the claim ${settings.name_claim}.`,
+      {
+        hint: 'Ask an admin to change `scopes` or `name_claim` in the identity provider settings.',
+      },
+    )
   const display = shortText(claims['name'], 200)
   const email = shortText(claims['email'], 254)
   return {
@@ -61,6 +65,9 @@ function groupsIn(value: unknown): string[] {
   const all: readonly unknown[] = Array.isArray(value) ? value : value === undefined ? [] : [value]
   const groups = [...new Set(all.filter((one): one is string => typeof one === 'string' && one !== ''))]
   if (groups.length > mostGroups)
-    throw new ProblemError('provider_failed', `the identity provider names more than ${mostGroups} groups`)
+    throw new ProblemError(
+      'provider_failed',
+      `The identity provider returned more than ${mostGroups} groups.`,
+    )
   return groups
 }

@@ -19,14 +19,18 @@ export function nameHere(given: string, domains: readonly string[]): string {
   const at = given.lastIndexOf('@')
   const domain = at < 0 ? '' : given.slice(at + 1).toLowerCase()
   if (at >= 0 && !domains.some((one) => one.toLowerCase() === domain))
-    throw new ProblemError('provider_failed', `the provider calls you ${clip(given)}, with a domain`, {
-      hint: 'An admin of the cluster can allow that domain in the settings of the identity provider (domains), or name another claim or attribute for names.',
+    throw new ProblemError('provider_failed', `The domain of your user name ${clip(given)} is not allowed.`, {
+      hint: 'Ask an admin to add it to `domains` in the identity provider settings, or to use another claim or attribute for user names.',
     })
   const name = at < 0 ? given : given.slice(0, at)
   if (Name.safeParse(name).success) return name
-  throw new ProblemError('provider_failed', `the provider calls you ${clip(given)}, which is no name here`, {
-    hint: 'Names have letters, digits, ".", "_" and "-". An admin of the cluster can name another claim or attribute for them.',
-  })
+  throw new ProblemError(
+    'provider_failed',
+    `The identity provider returned an invalid user name: ${clip(given)}.`,
+    {
+      hint: 'User names can contain letters, digits, ".", "_" and "-". Ask an admin to use another claim or attribute for user names.',
+    },
+  )
 }
 
 /** What a provider says fills no log and no screen. */

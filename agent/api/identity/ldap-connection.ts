@@ -58,7 +58,7 @@ export async function withDirectory<T>(
     }
   }
   // Whoever tries to sign in need not know where the directory is: the cause is for the agent's log.
-  throw new ProblemError('provider_unreachable', 'no server of the directory answers', {
+  throw new ProblemError('provider_unreachable', 'No LDAP server is reachable.', {
     cause: new Error(failures.join('; ')),
   })
 }
@@ -113,7 +113,7 @@ async function connect({ settings }: LdapAccess, url: string): Promise<Client> {
 async function inTime<T>(work: Promise<T>, ms: number): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new ServerDown('it does not go on')), ms)
+    timer = setTimeout(() => reject(new ServerDown('the server stopped responding')), ms)
   })
   try {
     return await Promise.race([work, late])
@@ -130,9 +130,9 @@ async function bindOurselves(client: Client, { settings, secret }: LdapAccess): 
     if (!(error instanceof InvalidCredentialsError)) throw error
     throw new ProblemError(
       'provider_failed',
-      `the directory refuses the cluster's own account ${settings.bind_dn}`,
+      `The LDAP server rejected the bind account ${settings.bind_dn}.`,
       {
-        hint: 'An admin of the cluster has to give its name and password anew: `submarine identity-provider set`.',
+        hint: 'Ask an admin to update bind_dn and its password with `submarine identity-provider set`.',
         cause: error,
       },
     )
@@ -157,8 +157,8 @@ async function search(
     return searchEntries
   } catch (error) {
     if (!(error instanceof NoSuchObjectError)) throw error
-    throw new ProblemError('provider_failed', `the directory has no ${base}`, {
-      hint: 'An admin of the cluster has to correct user_base or group_base of the identity provider.',
+    throw new ProblemError('provider_failed', `Base DN ${base} not found in the LDAP directory.`, {
+      hint: 'Ask an admin to correct user_base or group_base in the identity provider settings.',
       cause: error,
     })
   }
@@ -169,7 +169,7 @@ const notWrong: Readonly<Record<string, string>> = {
   '532': 'the password has expired',
   '533': 'the account is disabled',
   '701': 'the account has expired',
-  '773': 'the password has to be changed first',
+  '773': 'the password must be changed first',
 }
 
 async function isPassword(access: LdapAccess, url: string, dn: string, password: string): Promise<boolean> {
@@ -181,8 +181,8 @@ async function isPassword(access: LdapAccess, url: string, dn: string, password:
     if (!(error instanceof InvalidCredentialsError)) throw error
     const why = notWrong[/ data ([0-9a-f]{3}),/.exec(error.message)?.[1] ?? '']
     if (why !== undefined)
-      throw new ProblemError('bad_credentials', `the directory says that ${why}`, {
-        hint: 'Change it there, or ask those who run the directory.',
+      throw new ProblemError('bad_credentials', `The LDAP server rejected the login: ${why}.`, {
+        hint: 'Fix this in the directory, or contact its administrator.',
         cause: error,
       })
     return false
@@ -197,7 +197,7 @@ function translated(error: unknown): unknown {
   if (error instanceof BusyError || error instanceof UnavailableError)
     return new ServerDown(clip(error.message), { cause: error })
   if (error instanceof ResultCodeError)
-    return new ProblemError('provider_failed', `the directory answers: ${clip(error.message)}`, {
+    return new ProblemError('provider_failed', `The LDAP server returned an error: ${clip(error.message)}`, {
       cause: error,
     })
   const { code, message } = error as NodeJS.ErrnoException

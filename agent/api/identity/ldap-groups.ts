@@ -27,8 +27,8 @@ export async function groupsOf(
     const fresh = dns.filter((dn) => !found.has(dn.toLowerCase()))
     for (const dn of fresh) found.set(dn.toLowerCase(), dn)
     if (found.size > mostGroups)
-      throw new ProblemError('provider_failed', `the directory names more than ${mostGroups} groups`, {
-        hint: 'An admin of the cluster can make group_base of the identity provider narrower.',
+      throw new ProblemError('provider_failed', `The LDAP server returned more than ${mostGroups} groups.`, {
+        hint: 'Ask an admin to narrow group_base in the identity provider settings.',
       })
     return fresh
   }

@@ -56,9 +56,13 @@ async function findPerson(
   const attributes = [nameAttribute, byDefault.id, 'displayName', 'cn', 'mail', 'memberOf']
   const found = await directory.search(settings.user_base, filter, attributes)
   if (found.length > 1)
-    throw new ProblemError('provider_failed', `the directory knows ${found.length} people by that name`, {
-      hint: 'An admin of the cluster can make user_filter or user_base of the identity provider narrower.',
-    })
+    throw new ProblemError(
+      'provider_failed',
+      `The user name matches ${found.length} entries in the LDAP directory.`,
+      {
+        hint: 'Ask an admin to narrow user_filter or user_base in the identity provider settings.',
+      },
+    )
   const [entry] = found
   if (!entry) return undefined
   const [given] = valuesOf(entry, nameAttribute)
@@ -66,7 +70,7 @@ async function findPerson(
   if (given === undefined || id === undefined)
     throw new ProblemError(
       'provider_failed',
-      `the directory has no ${given === undefined ? nameAttribute : byDefault.id} of ${entry.dn}`,
+      `The LDAP entry ${entry.dn} has no ${given === undefined ? nameAttribute : byDefault.id} attribute.`,
     )
   const display = shortText(valuesOf(entry, 'displayName')[0] ?? valuesOf(entry, 'cn')[0], 200)
   const email = shortText(valuesOf(entry, 'mail')[0], 254)

@@ -16,45 +16,53 @@ export function translated(error: unknown): unknown {
   if (error instanceof AuthorizationResponseError)
     return new ProblemError(
       'bad_credentials',
-      `the identity provider did not sign you in: ${clip(error.error)}`,
+      `The identity provider rejected the login: ${clip(error.error)}.`,
       {
-        hint: 'Try again, or ask those who run the identity provider.',
+        hint: 'Try again, or contact the administrator of the identity provider.',
         cause: error,
       },
     )
   if (error instanceof ResponseBodyError) return refused(error)
   if (error instanceof WWWAuthenticateChallengeError) return stranger(error)
   if (!(error instanceof ClientError))
-    return new ProblemError('provider_unreachable', 'the identity provider does not answer', {
+    return new ProblemError('provider_unreachable', 'The identity provider is not responding.', {
       cause: withCause(error),
     })
   if (error.code === 'OAUTH_KEY_SELECTION_FAILED')
-    return new KeyUnknown('provider_failed', 'the identity provider signs with an unknown key', {
-      cause: error,
-    })
+    return new KeyUnknown(
+      'provider_failed',
+      'The identity provider signed its response with an unknown key.',
+      {
+        cause: error,
+      },
+    )
   if (/TIMEOUT|ABORT/.test(error.code ?? ''))
-    return new ProblemError('provider_unreachable', 'the identity provider does not answer', {
+    return new ProblemError('provider_unreachable', 'The identity provider is not responding.', {
       cause: withCause(error),
     })
   const why = clip(deepest(error))
-  return new ProblemError('provider_failed', `the identity provider's answer does not hold: ${why}`, {
+  return new ProblemError('provider_failed', `The identity provider sent an invalid response: ${why}.`, {
     cause: error,
   })
 }
 
 function refused(error: ResponseBodyError): ProblemError {
   if (error.error === 'expired_token')
-    return new ProblemError('bad_credentials', 'the sign-in was not confirmed in time', { cause: error })
+    return new ProblemError('bad_credentials', 'The login was not confirmed in time.', { cause: error })
   if (error.error === 'access_denied')
-    return new ProblemError('bad_credentials', 'the sign-in was refused in the browser', { cause: error })
+    return new ProblemError('bad_credentials', 'The login was denied in the browser.', { cause: error })
   if (error.error === 'invalid_client' || error.error === 'unauthorized_client') return stranger(error)
-  return new ProblemError('provider_failed', `the identity provider refuses: ${clip(error.error)}`, {
-    cause: withCause(error),
-  })
+  return new ProblemError(
+    'provider_failed',
+    `The identity provider rejected the request: ${clip(error.error)}.`,
+    {
+      cause: withCause(error),
+    },
+  )
 }
 
 const stranger = (error: Error) =>
-  new ProblemError('provider_failed', 'the identity provider does not take the client id or its secret', {
+  new ProblemError('provider_failed', 'The identity provider rejected the client ID or client secret.', {
     cause: withCause(error),
   })
 

@@ -101,10 +101,12 @@ describe.each([
   it('has no name for somebody, or one of a foreign domain', async () => {
     const none = await comeBack('nameless')
     expect((await problemOf(finish(none.returned, none.checks))).message).toBe(
-      'the identity provider sends no preferred_username',
+      'The identity provider did not send the claim preferred_username.',
     )
     const foreign = await comeBack('domain')
-    expect((await problemOf(finish(foreign.returned, foreign.checks))).message).toContain('with a domain')
+    expect((await problemOf(finish(foreign.returned, foreign.checks))).message).toContain(
+      'domain of your user name',
+    )
   })
 
   it('changes its keys: one sign-in is begun anew, and holds', async () => {
@@ -140,7 +142,7 @@ describe.each([
     const wrong = await problemOf(stranger.finish(access(issuer.url, {}, 'wrong'), returned, checks))
     expect([wrong.code, wrong.message]).toEqual([
       'provider_failed',
-      'the identity provider does not take the client id or its secret',
+      'The identity provider rejected the client ID or client secret.',
     ])
     const down = await problemOf(stranger.begin({ ...access('http://127.0.0.1:33'), name: 'down' }, callback))
     expect([down.code, String(down.cause)]).toEqual([

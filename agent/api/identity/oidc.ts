@@ -77,9 +77,13 @@ export class OidcClients {
   async beginDevice(access: OidcAccess): Promise<client.DeviceAuthorizationResponse> {
     const configuration = await this.configuration(access)
     if (!configuration.serverMetadata().device_authorization_endpoint)
-      throw new ProblemError('unsupported', `${access.name} has no sign-in for devices without a browser`, {
-        hint: 'Sign in to the console in a browser, make an API token there, and give it as SUBMARINE_TOKEN.',
-      })
+      throw new ProblemError(
+        'unsupported',
+        `Identity provider ${access.name} does not support device login.`,
+        {
+          hint: 'Log in to the console, create an API token, and set it as SUBMARINE_TOKEN.',
+        },
+      )
     return this.#guarded(access, () =>
       client.initiateDeviceAuthorization(configuration, { scope: access.settings.scopes.join(' ') }),
     )

@@ -38,14 +38,14 @@ export async function storeArchive(
       (chunk) => hash.update(chunk),
     )
   } catch (error) {
-    throw isUnreadable(error) ? notAnArchive(`it cannot be read as a tar file (${error.message})`) : error
+    throw isUnreadable(error) ? notAnArchive(`not a valid tar file (${error.message})`) : error
   }
   return { files: resolveLinks(taker.files, taker.links), sha256: hash.digest('hex') }
 }
 
 export const notAnArchive = (why: string): ProblemError =>
-  new ProblemError('invalid_request', `this is no image archive: ${why}`, {
-    hint: 'Send what `docker save IMAGE` writes, or an OCI image layout as a tar file; gzip is understood.',
+  new ProblemError('invalid_request', `Invalid image archive: ${why}.`, {
+    hint: 'Use the output of `docker save IMAGE`, or a tar file of an OCI image layout. It can be compressed with gzip.',
   })
 
 /** Stores the files of an archive, and remembers its links. */
@@ -64,7 +64,7 @@ class EntryTaker {
   async take(entry: ReadEntry): Promise<void> {
     const at = path.posix.normalize(entry.path)
     if (this.files.size + this.links.size >= mostEntries)
-      throw notAnArchive(`it holds more than ${mostEntries} files`)
+      throw notAnArchive(`it contains more than ${mostEntries} files`)
     this.#bytes += entry.size
     // Before any of it is written.
     if (this.#bytes > this.#most) throw tooLarge(this.#most)

@@ -58,7 +58,7 @@ export async function openBaseImage(
   folder: string,
   wanted?: 'node',
 ): Promise<{ language: Language; archive: Readable }> {
-  if (process.platform !== 'linux') throw new Error('A base image can be made on Linux only.')
+  if (process.platform !== 'linux') throw new Error('A base image can be built only on Linux.')
   const { entries, language } = await collect(wanted)
   const layer = path.join(folder, 'layer.tar')
   const digest = await writeLayer(entries, layer)
@@ -96,7 +96,7 @@ export async function loadBaseImage(docker: Docker): Promise<BaseImage & { id: s
     await rm(folder, { recursive: true })
   }
   const loaded = await inspectBaseImage(docker)
-  if (!loaded) throw new Error(`Docker took the base image but does not list ${baseImageTag}.`)
+  if (!loaded) throw new Error(`Docker loaded the base image but does not list ${baseImageTag}.`)
   return loaded
 }
 
@@ -219,7 +219,7 @@ async function addLibraries(image: Collection) {
     Array.from(stdout.matchAll(/(?:=> |^\s+)(\/\S+) \(0x/gm), (match) => match[1] ?? ''),
   )
   if (libraries.size === 0)
-    throw new Error('ldd named no libraries: a base image cannot be made on this host.')
+    throw new Error('Cannot build a base image on this host: ldd listed no libraries.')
   for (const library of libraries) await image.add(library)
   const libc = [...libraries].find((library) => /\/libc\.so/.test(library))
   for (const name of libcCompanions) {

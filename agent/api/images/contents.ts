@@ -59,7 +59,7 @@ const mostJsonInAll = 32 << 20
 export async function contents(files: Stored, blobs: Pick<Blobs, 'read' | 'put'>): Promise<Contained[]> {
   const archive = new Archive(files, blobs)
   const found = files.has('index.json') ? await ofLayout(archive) : await ofSaved(archive)
-  if (found.length === 0) throw notAnArchive('it names no image')
+  if (found.length === 0) throw notAnArchive('it contains no image')
   return merged(found)
 }
 
@@ -85,7 +85,7 @@ class Archive {
       parse(Buffer.concat(parts).toString(), isOci ? refuseLookalikes : undefined),
     )
     if (!parsed.success)
-      throw notAnArchive(`${at} reads otherwise: ${z.prettifyError(parsed.error).slice(0, 1000)}`)
+      throw notAnArchive(`${at} is malformed: ${z.prettifyError(parsed.error).slice(0, 1000)}`)
     return parsed.data
   }
 
@@ -94,7 +94,7 @@ class Archive {
     const at = pathOf(digest)
     const file = this.files.get(at)
     if (!file) throw notAnArchive(`${at} is missing`)
-    if (`sha256:${file.sha256}` !== digest || file.bytes !== size) throw notAnArchive(`${at} is damaged`)
+    if (`sha256:${file.sha256}` !== digest || file.bytes !== size) throw notAnArchive(`${at} is corrupt`)
     return { digest, media_type: mediaType, bytes: size }
   }
 
@@ -155,7 +155,7 @@ async function ofDescriptor(archive: Archive, top: z.infer<typeof Descriptor>): 
     // Signatures and the like are listed as manifests too, for no machine.
     if (one.manifest.os !== 'unknown') manifests.push(one.manifest)
   }
-  if (manifests.length === 0) throw notAnArchive(`of the index ${digest} no image is in it`)
+  if (manifests.length === 0) throw notAnArchive(`it contains no image of the index ${digest}`)
   return { digest, media_type, manifests, names: [], created_at: created }
 }
 
@@ -207,7 +207,7 @@ async function ofSaved(archive: Archive): Promise<Contained[]> {
     const config = reference(archive, at, oci.config)
     const { diff_ids } = about.rootfs
     if (diff_ids.length !== Layers.length)
-      throw notAnArchive(`${at} names ${diff_ids.length} layers, not ${Layers.length}`)
+      throw notAnArchive(`${at} lists ${diff_ids.length} layers, but the manifest has ${Layers.length}`)
     // A layer is its own digest's content unless whoever saved it has compressed it.
     const layers = Layers.map((layer, i) => {
       const plain = reference(archive, layer, oci.layer)
@@ -288,19 +288,15 @@ export function withNames(found: readonly Contained[], name: string | undefined)
   if (name !== undefined)
     throw new ProblemError(
       'invalid_request',
-      `the archive holds ${found.length} images, so one name does not do`,
+      `Cannot use one name for the ${found.length} images in this archive.`,
       {
-        hint: 'Leave the name out to import them under their own, or save one image alone.',
+        hint: 'Omit the name to use the names in the archive, or save a single image.',
       },
     )
   const nameless = found.find(({ names }) => names.length === 0)
   if (nameless)
-    throw new ProblemError(
-      'invalid_request',
-      `the archive does not say what the image ${nameless.digest} is called`,
-      {
-        hint: 'Give it a name, such as --name USER/tool:v1.',
-      },
-    )
+    throw new ProblemError('invalid_request', `Image ${nameless.digest} has no name in the archive.`, {
+      hint: 'Specify a name, such as --name USER/tool:v1.',
+    })
   return [...found]
 }

@@ -82,7 +82,7 @@ describe('importing', () => {
     const [made] = await send(savedArchive([{ layers: [base, tool], names: ['lab/tool:v1'] }]))
     expect(onNodes(made)).toEqual(['-L', '-L', '--'])
     world.blobs.replicate = async () => ['node-1']
-    await expect(send(savedArchive([{ layers: [base], names: ['a:1'] }]))).rejects.toThrow('no second node')
+    await expect(send(savedArchive([{ layers: [base], names: ['a:1'] }]))).rejects.toThrow('to a second node')
   })
 
   it('moves a name to the newest image that got it', async () => {
@@ -127,18 +127,22 @@ describe('importing', () => {
   })
 
   it.each([
-    ['no tar at all', Buffer.from('hello'.repeat(500)), /no image archive/],
+    ['no tar at all', Buffer.from('hello'.repeat(500)), /Invalid image archive/],
     ['a code folder', tarOf({ 'main.py': 'print()' }), /neither a manifest.json nor an index.json/],
-    ['one cut off', savedArchive([{ layers: [base], names: ['a:1'] }]).subarray(0, 1500), /no image archive/],
+    [
+      'one cut off',
+      savedArchive([{ layers: [base], names: ['a:1'] }]).subarray(0, 1500),
+      /Invalid image archive/,
+    ],
     [
       'one without its layer',
       tarOf({
         'c.json': JSON.stringify({ architecture: 'amd64', os: 'linux', rootfs: { diff_ids: [] } }),
         'manifest.json': JSON.stringify([{ Config: 'c.json', RepoTags: ['a:1'], Layers: ['x/layer.tar'] }]),
       }),
-      /names 0 layers, not 1/,
+      /lists 0 layers, but the manifest has 1/,
     ],
-    ['one without a name', savedArchive([{ layers: [base] }]), /does not say what the image/],
+    ['one without a name', savedArchive([{ layers: [base] }]), /has no name in the archive/],
   ] as const)('refuses %s', async (_, archive, why) => {
     await expect(send(archive as Buffer)).rejects.toMatchObject({
       code: 'invalid_request',
@@ -152,7 +156,7 @@ describe('importing', () => {
     const damaged = layoutArchive([{ layers: [base] }], 'a:1')
     const at = damaged.indexOf('"architecture":"amd64"')
     damaged.write('"architecture":"amd65"', at)
-    await expect(send(damaged)).rejects.toThrow('is damaged')
+    await expect(send(damaged)).rejects.toThrow('is corrupt')
   })
 
   it('refuses one name for several images, and a name that Docker would not take', async () => {
@@ -260,7 +264,7 @@ describe('what nodes have', () => {
   it('stays while a host is to get it, and says which', async () => {
     await send(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
     await images.ask(admin, 'pull', { image: 'tool:v1', nodes: ['node-2'] })
-    await expect(images.remove(admin, 'tool:v1')).rejects.toThrow('host-2, which was asked to get it')
+    await expect(images.remove(admin, 'tool:v1')).rejects.toThrow('host-2 (pull in progress)')
     await images.ask(admin, 'remove', { image: 'tool:v1', nodes: ['node-2'] })
     await images.remove(admin, 'tool:v1')
   })

@@ -166,13 +166,13 @@ function need(state: State, name: string) {
   if (!row)
     throw unknownImage(
       name,
-      'See `submarine image list --imported`; one that only engines have is removed with `--engines`.',
+      'Run `submarine image list --imported` to see the imported images. Use `--engines` to remove an image that exists only in Docker on the nodes.',
     )
   return row
 }
 
-const unknownImage = (name: string, hint = 'See `submarine image list`.') =>
-  new ProblemError('not_found', `the cluster keeps no image ${name}`, { hint })
+const unknownImage = (name: string, hint = 'Run `submarine image list` to see all images.') =>
+  new ProblemError('not_found', `Image ${name} not found.`, { hint })
 
 async function read(
   blobs: Provisional,
@@ -181,7 +181,7 @@ async function read(
 ) {
   const stored = await storeArchive(body, blobs, most)
   if (sha256 !== undefined && sha256 !== stored.sha256)
-    throw notAnArchive(`it has SHA-256 ${stored.sha256}, not ${sha256}`)
+    throw notAnArchive(`its SHA-256 is ${stored.sha256}, expected ${sha256}`)
   return withNames(await contents(stored.files, blobs), name)
 }
 
@@ -202,8 +202,8 @@ async function take(deps: ServiceDeps, actor: Actor, image: Contained): Promise<
 }
 
 const inUse = (name: string, who: string) =>
-  new ProblemError('conflict', `${name} is needed by ${who}`, {
-    hint: 'Stop what runs from it, or wait for its end. A host that is to get it no more: `submarine image remove NAME --node HOST`.',
+  new ProblemError('conflict', `Image ${name} is in use by ${who}.`, {
+    hint: 'Stop the experiments that use it, or wait until they finish. To cancel a pull, run `submarine image remove NAME --node NODE`.',
   })
 
 function withEngine(state: State, kind: 'pull' | 'remove', image: string): NodeRow[] {
@@ -218,11 +218,11 @@ function withEngine(state: State, kind: 'pull' | 'remove', image: string): NodeR
 
 const nobody = (kind: 'pull' | 'remove', image: string) =>
   kind === 'pull'
-    ? new ProblemError('conflict', 'no node has a Docker Engine', {
-        hint: 'Start Docker on a node, and its agent with access to it; see `submarine node list`.',
+    ? new ProblemError('conflict', 'No node has a Docker Engine.', {
+        hint: 'Start Docker on a node and give the agent access to it. Check with `submarine node list`.',
       })
-    : new ProblemError('conflict', `no node has ${image} in its engine`, {
-        hint: 'See `submarine image list` for who has which.',
+    : new ProblemError('conflict', `Image ${image} is not on any node.`, {
+        hint: 'Run `submarine image list` to see which nodes have which images.',
       })
 
 type Garbage = ReturnType<typeof garbage>

@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { type Actor, ProblemError, type Registry, RegistryInput } from '../../../contract/index.ts'
+import { fieldError, invalid } from '../../../contract/messages/validation.ts'
 import { credentialsContext } from '../../pki/sealer.ts'
 import type { RegistryRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
@@ -31,7 +32,7 @@ export function createRegistries({ cluster, seal }: ServiceDeps): RegistryServic
       const given = { host, user: user ?? null, sealed, ca: ca ?? null, insecure }
       await cluster.propose({ type: 'registry.put', ...given }, actor)
       const row = cluster.state().registries.get(host)
-      if (!row) throw new ProblemError('conflict', `the registry ${host} was removed meanwhile`)
+      if (!row) throw new ProblemError('conflict', `Registry ${host} was removed by another request.`)
       return registryView(row)
     },
     async remove(actor, host) {
@@ -48,8 +49,8 @@ function checkCertificates(pem: string): void {
   try {
     new X509Certificate(pem)
   } catch (cause) {
-    throw new ProblemError('invalid_request', 'the certificate authority cannot be read', {
-      errors: [{ pointer: '/ca', message: 'expected certificates as PEM' }],
+    throw new ProblemError('invalid_request', 'The CA certificate is not valid.', {
+      errors: [fieldError('/ca', invalid('certificates'))],
       cause,
     })
   }

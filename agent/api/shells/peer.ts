@@ -103,6 +103,6 @@ async function* linesOf(input: Readable): AsyncGenerator<ShellOutput> {
       if (line) yield JSON.parse(line) as ShellOutput
   } catch (cause) {
     if (cause instanceof ProblemError) throw cause
-    throw new ProblemError('node_unreachable', 'the node on which this runs broke off', { cause })
+    throw new ProblemError('node_unreachable', 'The connection to the task’s node was lost.', { cause })
   }
 }

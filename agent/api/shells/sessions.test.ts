@@ -96,9 +96,11 @@ describe('shells of a node', () => {
   it('are their opener’s alone', async () => {
     begin()
     await sessions.open(order('a'))
-    await expect(sessions.output('a', mia, 0, never)).rejects.toThrow('this shell has ended')
-    await expect(sessions.input('a', mia, { sequence: 1, end: true })).rejects.toThrow('this shell has ended')
-    await expect(sessions.close('b', ana)).rejects.toThrow('this shell has ended')
+    await expect(sessions.output('a', mia, 0, never)).rejects.toThrow('This shell has ended.')
+    await expect(sessions.input('a', mia, { sequence: 1, end: true })).rejects.toThrow(
+      'This shell has ended.',
+    )
+    await expect(sessions.close('b', ana)).rejects.toThrow('This shell has ended.')
   })
 
   it('end when nobody listens, when nothing is typed or printed, and when it is not allowed any more', async () => {

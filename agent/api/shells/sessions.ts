@@ -35,7 +35,9 @@ export interface SessionsOptions {
 
 const mostSessions = 200
 const gone = () =>
-  new ProblemError('conflict', 'this shell has ended', { hint: 'Open another one, if the task still runs.' })
+  new ProblemError('conflict', 'This shell has ended.', {
+    hint: 'Open a new shell if the task is still running.',
+  })
 
 /** The commands that people run in the tasks of this node. */
 export class ShellSessions {
@@ -59,7 +61,7 @@ export class ShellSessions {
     // Ended sessions make way, or one user could fill the node with them.
     for (const id of this.#ended) if (this.#sessions.size >= mostSessions) this.#forget(id)
     if (this.#sessions.size >= mostSessions)
-      throw new ProblemError('busy', `${mostSessions} shells are open on this node`)
+      throw new ProblemError('busy', `This node has reached its limit of ${mostSessions} open shells.`)
     const refused = this.#options.refusal(order)
     if (refused) throw new ProblemError('conflict', refused.message)
     const release = this.#perUser.take(order.actor)
@@ -88,7 +90,7 @@ export class ShellSessions {
   ): Promise<AsyncIterable<ShellOutput>> {
     const events = (await this.#find(id, actor)).output(from, signal)
     if (events) return events
-    throw new ProblemError('conflict', 'the connection was broken for too long: part of the output is lost')
+    throw new ProblemError('conflict', 'The connection was down for too long, and some output was lost.')
   }
 
   async input(id: string, actor: Actor, input: ShellInput): Promise<void> {

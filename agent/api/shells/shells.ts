@@ -104,20 +104,20 @@ const nameOf = ({ role, index }: Pick<TaskRow, 'role' | 'index'>) => `${role}-${
 const goodId = /^[A-Za-z0-9-]{32,64}$/
 const badId = () =>
   new ProblemError('invalid_request', undefined, {
-    errors: [{ pointer: '/path/shell', message: 'expected a new random id, such as a UUID' }],
+    errors: [{ pointer: '/path/shell', message: 'expected a new random ID, such as a UUID' }],
   })
 
 const notRunning = (task: TaskRow) =>
-  new ProblemError('conflict', `${nameOf(task)} does not run: it is ${task.state}`, {
-    hint: 'Commands can be run in a task while it is Running.',
+  new ProblemError('conflict', `Task ${nameOf(task)} is not running (state: ${task.state}).`, {
+    hint: 'You can run commands only in a running task.',
   })
 
 const uncontained = (task: TaskRow) =>
   new ProblemError(
     'unsupported',
-    `${nameOf(task)} runs as a plain process of its host, without a container, so there is nothing to open a shell in`,
+    `Cannot open a shell in task ${nameOf(task)}: it runs as a host process, not in a container.`,
     {
-      hint: 'On nodes with a Docker Engine tasks have containers. A shell on the host itself is given by its own sign-in.',
+      hint: 'Run the task on a node with a Docker Engine, or log in to the node with SSH.',
     },
   )
 

@@ -64,7 +64,8 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
     },
     async logOut(actor, token) {
       authorize(actor, 'self:read')
-      if (actor.kind !== 'user') throw new ProblemError('forbidden', 'only people sign in and out')
+      if (actor.kind !== 'user')
+        throw new ProblemError('forbidden', 'Permission denied: only users can log out.')
       await cluster.propose({ type: 'token.delete', sha256: sha256Of(token) }, actor)
     },
     async changePassword(actor, change, token, { address }) {
@@ -73,7 +74,7 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
       await cluster.barrier()
       const { source } = await passwords.check(name, change.old, address)
       if (source !== undefined)
-        throw new ProblemError('conflict', `your password is kept by ${source}: change it there`)
+        throw new ProblemError('conflict', `Your password is managed by ${source}. Change it there.`)
       if (change.new.normalize('NFC') === change.old.normalize('NFC')) throw samePassword
       const password_hash = await passwords.hash(change.new)
       const keep = sha256Of(token)
@@ -83,7 +84,7 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
       authorize(actor, 'self:read')
       const state = cluster.state()
       const row = actor.kind === 'user' ? state.users.get(actor.name) : undefined
-      if (!row) throw new ProblemError('forbidden', 'only people have an account')
+      if (!row) throw new ProblemError('forbidden', 'Permission denied: only users have an account.')
       return userView(state, row, true)
     },
     async mayI(actor, action, object) {
@@ -116,7 +117,7 @@ async function actorOf(cluster: Cluster, tokens: TokenReader, token: string): Pr
   // It may have been made through another agent a moment ago.
   await cluster.barrier()
   const actor = tokens.read(cluster.state(), token)
-  if (!actor) throw new ProblemError('unauthenticated', 'the token is not known or has expired')
+  if (!actor) throw new ProblemError('unauthenticated', 'The token is invalid or has expired.')
   return actor
 }
 
@@ -124,7 +125,7 @@ async function actorOf(cluster: Cluster, tokens: TokenReader, token: string): Pr
 function checker({ cluster, verifyPassword, hashPassword }: ServiceDeps, backOff: BackOff) {
   let working = 0
   async function bounded<T>(work: () => Promise<T>): Promise<T> {
-    if (working >= mostChecks) throw new RateLimited('too many people sign in at once', 1)
+    if (working >= mostChecks) throw new RateLimited('Too many logins are in progress.', 1)
     working++
     try {
       return await work()
@@ -152,14 +153,23 @@ function checker({ cluster, verifyPassword, hashPassword }: ServiceDeps, backOff
 /** A token that may do only some things must not become one that may do all by a new password. */
 function personWithPassword(actor: Actor): string {
   authorize(actor, 'self:read')
-  if (actor.kind !== 'user') throw new ProblemError('forbidden', 'only people have a password')
+  if (actor.kind !== 'user')
+    throw new ProblemError('forbidden', 'Permission denied: only users have a password.')
   if (actor.scopes)
-    throw new ProblemError('forbidden', 'a token cannot change the password of its owner', {
-      hint: 'Sign in, and change it then.',
-    })
+    throw new ProblemError(
+      'forbidden',
+      'Permission denied: an API token cannot change its owner’s password.',
+      {
+        hint: 'Log in with your password, then change it.',
+      },
+    )
   return actor.name
 }
 
-const samePassword = new ProblemError('invalid_request', 'the new password is the old one', {
-  errors: [{ pointer: '/new', message: 'expected another one than before' }],
-})
+const samePassword = new ProblemError(
+  'invalid_request',
+  'The new password is the same as the current password.',
+  {
+    errors: [{ pointer: '/new', message: 'must differ from the current password' }],
+  },
+)

@@ -150,9 +150,13 @@ async function opened<T extends z.ZodType>(
   return text === undefined ? undefined : schema.parse(JSON.parse(text))
 }
 
-const noneSuch = new ProblemError('not_found', 'there is no such identity provider to sign in by', {
-  hint: 'The sign-in page shows which there are.',
+const noneSuch = new ProblemError('not_found', 'Identity provider not found.', {
+  hint: 'The login page lists the available identity providers.',
 })
-const tooLate = new ProblemError('bad_credentials', 'this sign-in was not begun here, or it took too long', {
-  hint: 'Sign in again.',
-})
+const tooLate = new ProblemError(
+  'bad_credentials',
+  'This login has expired, or was started somewhere else.',
+  {
+    hint: 'Log in again.',
+  },
+)

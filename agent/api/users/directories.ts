@@ -26,7 +26,7 @@ export function createDirectories({ cluster }: ServiceDeps, secrets: ProviderSec
     async check(user, password) {
       const asked = toAsk(cluster.state(), user)
       if (asked.length === 0 || password === '') return undefined
-      if (working >= mostAtOnce) throw new RateLimited('too many people sign in at once', 1)
+      if (working >= mostAtOnce) throw new RateLimited('Too many logins are in progress.', 1)
       working++
       try {
         return await firstOf(asked, secrets, { user, password })

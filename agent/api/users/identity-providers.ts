@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import {
   type Actor,
   type IdentityProvider,
+  fieldErrors,
   ProblemError,
   type ProviderCheck,
   type ProviderCheckInput,
@@ -10,6 +11,7 @@ import {
   type ProviderSettings,
   type LoginMethod,
 } from '../../../contract/index.ts'
+import { fieldError, invalid } from '../../../contract/messages/validation.ts'
 import { providerContext } from '../../pki/sealer.ts'
 import type { IdentityProviderRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
@@ -47,8 +49,8 @@ export function createIdentityProviders(
   const need = (name: string): IdentityProviderRow => {
     const row = cluster.state().identityProviders.get(name)
     if (row) return row
-    throw new ProblemError('not_found', `there is no identity provider ${name}`, {
-      hint: 'See `submarine identity-provider list`.',
+    throw new ProblemError('not_found', `Identity provider ${name} not found.`, {
+      hint: 'Run `submarine identity-provider list` to see all identity providers.',
     })
   }
   return {
@@ -105,13 +107,13 @@ function checkInput(name: string, { ca }: ProviderSettings): void {
   const named = ProviderName.safeParse(name)
   if (!named.success)
     throw new ProblemError('invalid_request', undefined, {
-      errors: [{ pointer: '/path/provider', message: named.error.issues[0]?.message ?? 'expected a name' }],
+      errors: fieldErrors(named.error, ['path', 'provider']).slice(0, 1),
     })
   try {
     if (ca !== undefined) new X509Certificate(ca)
   } catch (cause) {
-    throw new ProblemError('invalid_request', 'the certificate authority cannot be read', {
-      errors: [{ pointer: '/settings/ca', message: 'expected certificates as PEM' }],
+    throw new ProblemError('invalid_request', 'The CA certificate is not valid.', {
+      errors: [fieldError('/settings/ca', invalid('certificates'))],
       cause,
     })
   }

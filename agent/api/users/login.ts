@@ -26,8 +26,8 @@ export async function logInAs(
   const row = cluster.state().users.get(user)
   if (!row) throw new ProblemError('bad_credentials')
   if (row.disabled)
-    throw new ProblemError('forbidden', `the account of ${user} is disabled`, {
-      hint: 'Ask an admin of the cluster.',
+    throw new ProblemError('forbidden', `The account of ${user} is disabled.`, {
+      hint: 'Ask an admin to enable it.',
     })
   const { token, sha256 } = newToken()
   const expires_at = new Date(now + hours * 3_600_000).toISOString()

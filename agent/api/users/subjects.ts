@@ -1,4 +1,5 @@
 import { type Actor, ProblemError } from '../../../contract/index.ts'
+import { fieldError, invalid } from '../../../contract/messages/validation.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { whose } from '../../state/rules/fair-share.ts'
 import type { State } from '../../state/state.ts'
@@ -16,9 +17,9 @@ export function demandKnown(
   if (name === '*' || (kind === 'team' ? teams : users).has(name)) return
   const hint =
     kind === 'team'
-      ? 'See `submarine team list`.'
-      : 'See `submarine user list`. Who signs in with a directory is known from the first time on.'
-  const errors = [{ pointer, message: `there is no ${kind} ${name}` }]
+      ? 'Run `submarine team list` to see all teams.'
+      : 'Run `submarine user list` to see all users. Users of an identity provider appear after their first login.'
+  const errors = [fieldError(pointer, invalid('notFound', { kind, name }))]
   throw new ProblemError('invalid_request', undefined, { hint, errors })
 }
 
@@ -38,7 +39,7 @@ export async function deleteSubject(
       ({ holders, ends_at }) => Date.parse(ends_at) > now && holders.every((one) => one === subject),
     )
   if (reserved)
-    throw new ProblemError('conflict', `the reservation ${reserved.name} is for ${whose(subject)} alone`, {
+    throw new ProblemError('conflict', `Reservation ${reserved.name} is only for ${whose(subject)}.`, {
       hint: `Delete it first: \`submarine reservation delete ${reserved.id}\`.`,
     })
   await cluster.propose({ type: `${kind}.delete`, name }, actor)

@@ -3,6 +3,7 @@ import {
   type MembershipInput,
   Name,
   permits,
+  fieldErrors,
   ProblemError,
   type Team,
   type TeamInput,
@@ -29,7 +30,9 @@ export function createTeams({ cluster, now = Date.now }: ServiceDeps): TeamServi
   const need = (name: string): TeamRow => {
     const row = cluster.state().teams.get(name)
     if (!row)
-      throw new ProblemError('not_found', `there is no team ${name}`, { hint: 'See `submarine team list`.' })
+      throw new ProblemError('not_found', `Team ${name} not found.`, {
+        hint: 'Run `submarine team list` to see all teams.',
+      })
     return row
   }
   return {
@@ -74,9 +77,11 @@ export function createTeams({ cluster, now = Date.now }: ServiceDeps): TeamServi
 }
 
 function checkName(name: string): void {
-  const message = Name.safeParse(name).error?.issues[0]?.message
-  if (message !== undefined)
-    throw new ProblemError('invalid_request', undefined, { errors: [{ pointer: '/path/team', message }] })
+  const { error } = Name.safeParse(name)
+  if (error)
+    throw new ProblemError('invalid_request', undefined, {
+      errors: fieldErrors(error, ['path', 'team']).slice(0, 1),
+    })
 }
 
 /** Groups of a directory may tell how an organisation is made up: they are for admins. */

@@ -41,8 +41,8 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
       await cluster.barrier()
       const { users, tokens } = cluster.state()
       if (whose !== '*' && !users.has(whose))
-        throw new ProblemError('not_found', `there is no user ${whose}`, {
-          hint: 'See `submarine user list`.',
+        throw new ProblemError('not_found', `User ${whose} not found.`, {
+          hint: 'Run `submarine user list` to see all users.',
         })
       const rows = [...tokens].filter((entry) => (whose === '*' || entry[1].user === whose) && good(entry))
       const sorted = rows.toSorted((a, b) => (keyOf(a) > keyOf(b) ? -1 : 1))
@@ -61,7 +61,7 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
       const more = { kind: 'api', id: newTokenId(), name, scopes, address } as const
       await cluster.propose({ type: 'token.create', sha256, user: person.name, expires_at, ...more }, actor)
       const row = cluster.state().tokens.get(sha256)
-      if (!row) throw new ProblemError('not_found', 'the token was made, and ended since')
+      if (!row) throw new ProblemError('not_found', 'The token was created, but has since been revoked.')
       return { ...viewFor(person)([sha256, row]), token }
     },
     async delete(actor, id) {
@@ -71,8 +71,8 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
       const found = [...cluster.state().tokens].find((entry) => tokenId(...entry) === id)
       const mine = found?.[1].user === person.name || permits(actor, 'user:admin')
       if (!found || !mine)
-        throw new ProblemError('not_found', `there is no token ${id}`, {
-          hint: 'See `submarine token list`.',
+        throw new ProblemError('not_found', `Token ${id} not found.`, {
+          hint: 'Run `submarine token list` to see your tokens.',
         })
       await cluster.propose({ type: 'token.delete', sha256: found[0] }, actor)
     },
@@ -81,16 +81,16 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
 
 function onlyPeople(actor: Actor): UserActor {
   if (actor.kind === 'user') return actor
-  throw new ProblemError('forbidden', 'only people have tokens')
+  throw new ProblemError('forbidden', 'Permission denied: only users have tokens.')
 }
 
 function checkWithin({ scopes: own }: UserActor, scopes: readonly string[]): void {
   if (!own || scopesWithin(scopes, own)) return
   throw new ProblemError(
     'forbidden',
-    `this token allows ${own.join(', ')}, and can make none that allows more`,
+    `Permission denied: a token with the scopes ${own.join(', ')} cannot create a token with wider scopes.`,
     {
-      hint: 'Sign in to make tokens of any scope.',
+      hint: 'Log in to create tokens with any scope.',
     },
   )
 }

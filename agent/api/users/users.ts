@@ -33,7 +33,9 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
   const need = (name: string): UserRow => {
     const row = cluster.state().users.get(name)
     if (!row)
-      throw new ProblemError('not_found', `there is no user ${name}`, { hint: 'See `submarine user list`.' })
+      throw new ProblemError('not_found', `User ${name} not found.`, {
+        hint: 'Run `submarine user list` to see all users.',
+      })
     return row
   }
   return {
@@ -94,7 +96,9 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
 
 const passwordElsewhere = (source: string) =>
   new ProblemError('invalid_request', undefined, {
-    errors: [{ pointer: '/password', message: `expected none: ${source} checks it` }],
+    errors: [
+      { pointer: '/password', message: `not allowed, because ${source} manages this user’s password` },
+    ],
   })
 
 const seesAll = (actor: Actor, { name }: UserRow): boolean =>

@@ -57,7 +57,11 @@ export function createArtifacts(deps: ServiceDeps): ArtifactService {
       const row = await experimentFor(cluster, actor, 'artifact:read', ref)
       const kept = withFiles(taskOf(cluster.state(), row, task)).artifacts
       const line = kept && (await lineFor(deps, kept, path))
-      if (!line) throw new ProblemError('not_found', `${row.name} has kept no file ${path} of ${task}`)
+      if (!line)
+        throw new ProblemError(
+          'not_found',
+          `File ${path} not found in the artifacts of ${row.name}, task ${task}.`,
+        )
       const open: ArtifactFile['open'] = async (range) =>
         (await blobs.open(line.sha256, kept.holders, range)).body
       return { ...line, open }
@@ -78,8 +82,8 @@ async function page(deps: ServiceDeps, tasks: readonly TaskRow[], query: PageQue
     if (!kept?.files) continue
     const from = at === begin?.task ? begin : undefined
     if (from && from.manifest !== kept.sha256)
-      throw new ProblemError('invalid_request', 'the files were replaced by those of a newer attempt', {
-        hint: 'List them from the beginning.',
+      throw new ProblemError('invalid_request', 'A newer attempt has replaced these files.', {
+        hint: 'List the files again from the first page.',
       })
     for await (const { line, next } of manifest(deps, kept, from?.offset ?? 0)) {
       // One more than the page: only then is there a next one.

@@ -16,6 +16,7 @@ import type {
   ExperimentSummary,
   RunState,
 } from '../../../contract/index.ts'
+import { fieldError, invalid } from '../../../contract/messages/validation.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { archOf, imageToRun, isMadeOnHost } from '../../state/images.ts'
 import { tasksOfSpec } from '../../state/spec-tasks.ts'
@@ -126,7 +127,10 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
       const row = await experimentFor(cluster, actor, 'experiment:delete', ref)
       const shown = workloadVersion(row, tasksOf(cluster.state(), row))
       if (ifVersion !== undefined && ifVersion !== shown)
-        throw new ProblemError('precondition_failed', `${row.id} is at version ${shown}`)
+        throw new ProblemError(
+          'precondition_failed',
+          `Experiment ${row.id} has changed and is now at version ${shown}.`,
+        )
       const if_version = ifVersion === undefined ? {} : { if_version: row.resource_version }
       await cluster.propose({ type: 'workload.delete', id: row.id, ...if_version }, actor)
     },
@@ -214,12 +218,12 @@ async function checkTeam(cluster: Cluster, actor: Actor, { team }: ExperimentSpe
   if (!cluster.state().teams.has(team)) await cluster.barrier()
   if (!cluster.state().teams.has(team))
     throw new ProblemError('invalid_spec', undefined, {
-      errors: [{ pointer: '/team', message: `there is no team ${team}` }],
-      hint: 'See `submarine team list`, or leave the team out.',
+      errors: [fieldError('/team', invalid('notFound', { kind: 'team', name: team }))],
+      hint: 'Run `submarine team list` to see all teams, or omit the team.',
     })
   if (!permits(actor, 'experiment:create', { team }))
-    throw new ProblemError('forbidden', `you are no member of the team ${team}`, {
-      hint: 'An admin of the team can add you: `submarine team add`.',
+    throw new ProblemError('forbidden', `Permission denied: you are not a member of team ${team}.`, {
+      hint: 'Ask a team admin to add you with `submarine team add`.',
     })
 }
 
@@ -261,7 +265,7 @@ async function pinnedTogether(
 
 function viewOf(state: State, id: string): Experiment {
   const row = state.workloads.get(id)
-  if (!row) throw new ProblemError('not_found', `experiment ${id} was made, and deleted since`)
+  if (!row) throw new ProblemError('not_found', `Experiment ${id} was created, but has since been deleted.`)
   return experimentView(state, row)
 }
 

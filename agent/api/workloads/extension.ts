@@ -27,8 +27,8 @@ export async function extend(
       const { name } = namesFor(actor, state)({ workload: hold.owner.id, name: hold.owner.name })
       throw new ProblemError(
         'conflict',
-        `${name} waits for the place of ${row.name}, and was told that it starts by ${formatUtc(hold.at)}`,
-        { hint: 'Ask for a time that ends before then, or have an admin extend it.' },
+        `Cannot extend ${row.name}: ${name} is waiting for its resources and is scheduled to start by ${formatUtc(hold.at)}.`,
+        { hint: 'Choose a time limit that ends before then, or ask an admin to extend it.' },
       )
     }
   }

@@ -16,7 +16,7 @@ export async function* linesOf(body: Readable): AsyncGenerator<{ text: string; n
       begin = end + 1
     }
     rest = all.subarray(begin)
-    if (rest.length > longest) throw new ProblemError('internal', 'a manifest is damaged')
+    if (rest.length > longest) throw new ProblemError('internal', 'An artifact manifest is corrupt.')
   }
   if (rest.length) yield { text: rest.toString('utf8'), next: offset + rest.length }
 }

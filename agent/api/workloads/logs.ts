@@ -67,13 +67,16 @@ function startsOf(tasks: readonly TaskRow[], query: LogQuery): Start[] {
   for (const name of ['offset', 'before'] as const)
     if (query[name] !== undefined && tasks.length > 1)
       throw new ProblemError('invalid_request', undefined, {
-        errors: [{ pointer: `/query/${name}`, message: 'expected task too: an offset is of one task’s log' }],
+        errors: [
+          {
+            pointer: `/query/${name}`,
+            message: 'requires task, because an offset refers to the log of one task',
+          },
+        ],
       })
   if (before !== undefined && query.follow)
     throw new ProblemError('invalid_request', undefined, {
-      errors: [
-        { pointer: '/query/before', message: 'expected no follow: what stands before a line is written' },
-      ],
+      errors: [{ pointer: '/query/before', message: 'cannot be combined with follow' }],
     })
   const resumed = readId(query.lastEventId, tasks.length)
   if (resumed) return tasks.map((_, at) => ({ ...resumed.get(at), before }))
@@ -81,9 +84,9 @@ function startsOf(tasks: readonly TaskRow[], query: LogQuery): Start[] {
     if (query.attempt !== undefined && query.attempt > task.attempt)
       throw new ProblemError(
         'not_found',
-        `${task.id} has had ${task.attempt} ${task.attempt === 1 ? 'attempt' : 'attempts'}`,
+        `Attempt not found: task ${task.id} has had ${task.attempt} ${task.attempt === 1 ? 'attempt' : 'attempts'}.`,
         {
-          hint: 'They are counted from 1; without one, the newest is read.',
+          hint: 'Attempts are numbered from 1. Omit the attempt to read the latest one.',
         },
       )
     return { attempt: query.attempt, from: query.offset, tail: query.tail, before }
@@ -103,7 +106,7 @@ async function* whileAllowed(
   id: string,
 ): AsyncGenerator<LogLine> {
   for await (const line of lines) {
-    if (!allowed()) throw new ProblemError('not_found', `there is no experiment ${id}`)
+    if (!allowed()) throw new ProblemError('not_found', `Experiment ${id} not found.`)
     yield line
   }
 }

@@ -69,16 +69,18 @@ function taskToWrite(cluster: Cluster, actor: Actor, row: WorkloadRow, asked: st
   const ref = asked ?? (actor.kind === 'task' ? actor.task : row.tasks[0])
   const task = taskOf(cluster.state(), row, ref ?? '')
   if (actor.kind === 'task' && task.id !== actor.task)
-    throw new ProblemError('forbidden', 'a task reports its own metrics only')
+    throw new ProblemError('forbidden', 'Permission denied: a task can report only its own metrics.')
   return task
 }
 
 /** Only the newest attempt writes, and only while its streams are open. */
 function fenced(actor: Actor, task: TaskRow): TaskRow {
   if (actor.kind === 'task' && actor.attempt !== task.attempt)
-    throw new ProblemError('stale_attempt', `${task.id} is at attempt ${task.attempt}`)
-  if (isFinal(task.state)) throw new ProblemError('conflict', `${task.id} has ended: ${task.state}`)
-  if (!task.node || task.attempt === 0) throw new ProblemError('conflict', `${task.id} has not started yet`)
+    throw new ProblemError('stale_attempt', `Task ${task.id} is now on attempt ${task.attempt}.`)
+  if (isFinal(task.state))
+    throw new ProblemError('conflict', `Task ${task.id} has already ended (state: ${task.state}).`)
+  if (!task.node || task.attempt === 0)
+    throw new ProblemError('conflict', `Task ${task.id} has not started yet.`)
   return task
 }
 
@@ -111,13 +113,14 @@ async function answerPeer(
   response: ServerResponse,
 ): Promise<void> {
   const parsed = Append.safeParse(parseJson(await textOf(request)))
-  if (!parsed.success) throw new ProblemError('invalid_request', 'not a batch of metric points')
+  if (!parsed.success)
+    throw new ProblemError('invalid_request', 'The request is not a valid batch of metric points.')
   const { task, attempt } = parsed.data
   const { cluster } = deps
   if ((cluster.state().tasks.get(task)?.attempt ?? 0) < attempt) await cluster.barrier()
   const row = cluster.state().tasks.get(task)
   if (row?.attempt !== attempt || row.node !== cluster.self.node)
-    throw new ProblemError('stale_attempt', `attempt ${attempt} of ${task} does not run here`)
+    throw new ProblemError('stale_attempt', `Attempt ${attempt} of task ${task} is not running on this node.`)
   const answer = await append(deps, parsed.data)
   response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(answer))
 }

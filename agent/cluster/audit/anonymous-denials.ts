@@ -99,7 +99,7 @@ export class AnonymousDenials {
 
   #then(act: () => Promise<void>): Promise<void> {
     this.#writing = this.#writing.then(act).catch((error: unknown) => {
-      this.#options.log.warn({ err: error }, 'refused calls could not be written down')
+      this.#options.log.warn({ err: error }, 'failed to record denied requests')
     })
     return this.#writing
   }

@@ -182,9 +182,7 @@ test('a reply whose certificate is not what it says is not accepted', async () =
   const [ca, other] = [await createCa('lab'), await createCa('lab')]
   for (const wrong of [{ member: 6 }, { cluster: 'c2' }, { signer: other }, { ca: other.cert }]) {
     const one = await agent(ca, admitting(ca, wrong))
-    await expect(requestJoin(tokenFor(ca, one), await joiner(), once1)).rejects.toThrow(
-      /not what it should be/,
-    )
+    await expect(requestJoin(tokenFor(ca, one), await joiner(), once1)).rejects.toThrow(/invalid certificate/)
   }
 })
 
@@ -206,18 +204,18 @@ test('a token is read as it was written, with the white space of a terminal arou
 })
 
 test.each([
-  ['', /does not begin with "sdcj1\."/],
-  ['sdc_abc', /does not begin with/],
+  ['', /does not start with "sdcj1\."/],
+  ['sdc_abc', /does not start with/],
   ['sdcj2.abc', /newer version/],
-  ['sdcj1.', /characters no token has/],
-  ['sdcj1.a b', /characters no token has/],
-  [encodeJoinToken(ticket).slice(0, -9), /cut off or damaged/],
-  [tokenOf(5), /is damaged/],
+  ['sdcj1.', /invalid characters/],
+  ['sdcj1.a b', /invalid characters/],
+  [encodeJoinToken(ticket).slice(0, -9), /truncated or corrupt/],
+  [tokenOf(5), /is corrupt/],
   [tokenOf({ ...ticket, addresses: [] }), /addresses/],
   [tokenOf({ ...ticket, addresses: ['10.0.0.1'] }), /addresses\.0: expected HOST:PORT/],
   [tokenOf({ ...ticket, ca_sha256: 'abc' }), /ca_sha256/],
   [tokenOf({ ...ticket, secret: 'short' }), /secret/],
-  [`sdcj1.${'A'.repeat(20_000)}`, /characters no token has/],
+  [`sdcj1.${'A'.repeat(20_000)}`, /invalid characters/],
 ])('the token %j is refused with the reason', (token, reason) => {
   expect(() => parseJoinToken(token)).toThrow(reason)
 })

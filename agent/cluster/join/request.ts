@@ -64,7 +64,7 @@ export async function requestJoin(
   const [first] = failures.values()
   const all = [...failures].map(([address, error]) => `${address}: ${error.message}`).join('; ')
   throw new ProblemError(first?.code === 'no_leader' ? 'no_leader' : 'node_unreachable', all, {
-    hint: 'Check that the agents at these addresses run and that this host reaches them.',
+    hint: 'Check that the agents at these addresses are running and reachable from this host.',
   })
 }
 
@@ -80,13 +80,13 @@ async function askOne(
   const [status, answer] = await post(address, ca, JSON.stringify(body), signal)
   if (status !== 201) {
     const problem = Problem.safeParse(answer)
-    if (!problem.success) throw new ProblemError('internal', `unexpected answer: HTTP ${status}`)
+    if (!problem.success) throw new ProblemError('internal', `Unexpected response: HTTP ${status}.`)
     const { code, detail, title, hint } = problem.data
     throw new ProblemError(code, detail ?? title, { hint })
   }
   const reply = JoinReply.safeParse(answer)
   if (!reply.success)
-    throw new ProblemError('internal', 'the cluster answered something else than a join reply')
+    throw new ProblemError('internal', 'The cluster sent an invalid response to the join request.')
   checkReply(reply.data, ca)
   return reply.data
 }
@@ -103,9 +103,13 @@ async function pinnedCa(ticket: JoinTicket, address: string, signal: AbortSignal
   } finally {
     socket.destroy()
   }
-  throw new ProblemError('bad_credentials', `${address} is not an agent of the cluster the token is for`, {
-    hint: 'Nothing secret was sent. Check the address; if the cluster was made anew, make a new token.',
-  })
+  throw new ProblemError(
+    'bad_credentials',
+    `The agent at ${address} does not belong to the cluster that issued this join token.`,
+    {
+      hint: 'No secret was sent. Check the address. If the cluster was recreated, create a new join token.',
+    },
+  )
 }
 
 function chainOf(socket: TLSSocket): string[] {
@@ -181,7 +185,7 @@ function checkReply(reply: JoinReply, ca: string): void {
     cert.verify(issuer.publicKey) &&
     named?.cluster === reply.cluster.id &&
     named.member === reply.member
-  if (!right) throw new ProblemError('internal', 'the certificate in the join reply is not what it should be')
+  if (!right) throw new ProblemError('internal', 'The cluster returned an invalid certificate for this node.')
 }
 
 function asProblem(error: unknown): ProblemError {
@@ -190,7 +194,7 @@ function asProblem(error: unknown): ProblemError {
   const code = error instanceof Error && 'code' in error ? error.code : undefined
   const hint =
     code === 'CERT_NOT_YET_VALID' || code === 'CERT_HAS_EXPIRED'
-      ? 'Set the clock of this host: it disagrees with the cluster about today.'
+      ? 'Correct the clock of this host. Its date differs from the cluster’s.'
       : undefined
   return new ProblemError('node_unreachable', reason, { ...(hint ? { hint } : {}), cause: error })
 }

@@ -18,7 +18,7 @@ const Ticket = z.object({
   secret: z.string().min(16).max(256),
 })
 const prefix = 'sdcj1.'
-const hint = 'Copy the whole token as `submarine cluster token` printed it, or make a new one.'
+const hint = 'Copy the complete token printed by `submarine cluster token`, or create a new one.'
 
 export function encodeJoinToken(ticket: JoinTicket): string {
   const { addresses, ca_sha256, secret } = Ticket.parse(ticket)
@@ -28,21 +28,21 @@ export function encodeJoinToken(ticket: JoinTicket): string {
 /** Throws ProblemError `invalid_request` that says what is wrong; the message never holds the token. */
 export function parseJoinToken(token: string): JoinTicket {
   const text = token.trim()
-  const wrong = (why: string) => new ProblemError('invalid_request', `the join token ${why}`, { hint })
+  const wrong = (why: string) => new ProblemError('invalid_request', `The join token ${why}.`, { hint })
   if (!text.startsWith(prefix)) {
-    if (/^sdcj\d+\./.test(text)) throw wrong('is of a newer version than this agent knows')
-    throw wrong(`does not begin with "${prefix}"`)
+    if (/^sdcj\d+\./.test(text)) throw wrong('requires a newer version of the agent')
+    throw wrong(`does not start with "${prefix}"`)
   }
   const body = text.slice(prefix.length)
-  if (body.length > 16_384 || !/^[A-Za-z0-9_-]+$/.test(body)) throw wrong('holds characters no token has')
+  if (body.length > 16_384 || !/^[A-Za-z0-9_-]+$/.test(body)) throw wrong('contains invalid characters')
   let value: unknown
   try {
     value = JSON.parse(Buffer.from(body, 'base64url').toString('utf8'))
   } catch {
-    throw wrong('is cut off or damaged')
+    throw wrong('is truncated or corrupt')
   }
   const parsed = Ticket.safeParse(value)
   if (parsed.success) return parsed.data
   const fields = parsed.error.issues.map((issue) => `${issue.path.join('.')}: ${issue.message}`)
-  throw wrong(`is damaged (${fields.join('; ')})`)
+  throw wrong(`is corrupt (${fields.join('; ')})`)
 }

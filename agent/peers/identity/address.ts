@@ -18,6 +18,6 @@ export function formatAddress(host: string, port: number): string {
 /** Where TLS connects. An IP may not stand in the server name (RFC 6066 §3). */
 export function tlsEndpoint(address: string): { host: string; port: number; servername: string } {
   const parsed = parseAddress(address)
-  if (!parsed) throw new Error(`not an address of the form HOST:PORT: ${address}`)
+  if (!parsed) throw new Error(`invalid address ${address}: expected HOST:PORT`)
   return { ...parsed, servername: isIP(parsed.host) ? '' : parsed.host }
 }

@@ -101,7 +101,7 @@ test.each([
   ['member', { member: 1.5 }],
   ['host name', { name: 'a, URI:urn:submarine:cluster:c:member:1' }],
 ])('no certificate is signed for a %s that could say something else', async (_, wrong) => {
-  await expect(signed(wrong)).rejects.toThrow(/no certificate can name/)
+  await expect(signed(wrong)).rejects.toThrow(/invalid .* for a certificate/)
 })
 
 test('requests that are damaged, signed by another key, or of a weak key are refused', async () => {

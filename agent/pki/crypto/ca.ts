@@ -252,24 +252,24 @@ async function requestedKey(pem: string): Promise<PublicKey> {
   let request: Pkcs10CertificateRequest
   try {
     request = new Pkcs10CertificateRequest(pem)
-    if (!(await request.verify(webcrypto))) throw new Error('its signature is not by its own key')
+    if (!(await request.verify(webcrypto))) throw new Error('the signature does not match the request’s key')
   } catch (cause) {
-    throw new ProblemError('invalid_request', `not a PKCS#10 certificate request: ${String(cause)}`, {
+    throw new ProblemError('invalid_request', `Invalid PKCS#10 certificate request: ${String(cause)}`, {
       cause,
     })
   }
   const { name, namedCurve } = request.publicKey.algorithm as { name: string; namedCurve?: string }
   if (name !== 'ECDSA' || namedCurve !== 'P-256')
-    throw new ProblemError('invalid_request', 'the certificate request must hold an EC P-256 key')
+    throw new ProblemError('invalid_request', 'The certificate request must contain an EC P-256 key.')
   return request.publicKey
 }
 
 function namesOf({ cluster, member, name, hosts }: Omit<NodeCertificate, 'request'>): JsonGeneralNames {
   const url = `urn:submarine:cluster:${cluster}:member:${member}`
-  if (!memberName.test(`URI:${url}`)) throw new Error(`no certificate can name ${url}`)
+  if (!memberName.test(`URI:${url}`)) throw new Error(`invalid URI for a certificate: ${url}`)
   const { [0]: names = [], [4]: v4 = [], [6]: v6 = [] } = Object.groupBy([name, ...hosts], isIP)
   for (const one of names)
-    if (!/^[A-Za-z0-9._-]{1,253}$/.test(one)) throw new Error(`no certificate can name host ${one}`)
+    if (!/^[A-Za-z0-9._-]{1,253}$/.test(one)) throw new Error(`invalid host name for a certificate: ${one}`)
   return [
     { type: 'url', value: url },
     ...[...new Set(['localhost', 'host.docker.internal', ...names])].map((value) => ({

@@ -18,8 +18,8 @@ test('a sealed text opens with its key and in its place, and never looks the sam
   expect(open(key, sealed, 'ca-key:c1')).toBe(text)
   expect(seal(key, text, 'ca-key:c1')).not.toBe(sealed)
   expect(sealed).not.toContain('PRIVATE')
-  expect(() => open(newClusterKey(), sealed, 'ca-key:c1')).toThrow(/another cluster key/)
-  expect(() => open(key, sealed, 'ca-key:c2')).toThrow(/another cluster key/)
+  expect(() => open(newClusterKey(), sealed, 'ca-key:c1')).toThrow(/wrong cluster key/)
+  expect(() => open(key, sealed, 'ca-key:c2')).toThrow(/wrong cluster key/)
   expect(open(key, seal(key, '', 'x'), 'x')).toBe('')
 })
 
@@ -33,7 +33,7 @@ test('one flipped bit anywhere, or a cut, does not open', () => {
     expect(() => open(key, [version, iv, changed.toString('base64url')].join('.'), 'x')).toThrow()
   }
   for (const bad of ['', 's1', 's2.a.b', `s1.${iv}.AAAA`, `${version}.${iv}.${body}.x`])
-    expect(() => open(key, bad, 'x')).toThrow('not a sealed text')
+    expect(() => open(key, bad, 'x')).toThrow('invalid encrypted value')
 })
 
 test('a password is verified against its hash, and two hashes of one differ', async () => {

@@ -27,15 +27,15 @@ export function seal(key: Uint8Array, text: string, context: string): string {
 /** Throws when the key, the context or a single bit is another. */
 export function open(key: Uint8Array, sealed: string, context: string): string {
   const [version, iv, body, ...rest] = sealed.split('.')
-  if (version !== 's1' || !iv || !body || rest.length > 0) throw new Error('not a sealed text')
+  if (version !== 's1' || !iv || !body || rest.length > 0) throw new Error('invalid encrypted value')
   const bytes = Buffer.from(body, 'base64url')
-  if (bytes.length < 16) throw new Error('not a sealed text')
+  if (bytes.length < 16) throw new Error('invalid encrypted value')
   const cipher = createDecipheriv('aes-256-gcm', key, Buffer.from(iv, 'base64url'), { authTagLength: 16 })
   cipher.setAAD(Buffer.from(context)).setAuthTag(bytes.subarray(-16))
   try {
     return Buffer.concat([cipher.update(bytes.subarray(0, -16)), cipher.final()]).toString('utf8')
   } catch (cause) {
-    throw new Error(`cannot open ${context}: another cluster key, or damaged`, { cause })
+    throw new Error(`cannot decrypt ${context}: wrong cluster key or corrupt data`, { cause })
   }
 }
 

@@ -80,7 +80,7 @@ test('no folder, and an empty one, are no data folder', async () => {
 
 test('a folder that cannot be made is named, with what stands in the way', async () => {
   const made = initFolder('/proc/submarine/data', await contents())
-  await expect(made).rejects.toThrow(/the data folder cannot be made: .*\/proc\/submarine/)
+  await expect(made).rejects.toThrow(/Cannot create the data directory: .*\/proc\/submarine/)
 })
 
 test('a folder that is used, or holds somebody’s files, is not made anew', async () => {
@@ -91,7 +91,7 @@ test('a folder that is used, or holds somebody’s files, is not made anew', asy
   const other = join(root, 'home')
   await mkdir(other)
   await writeFile(join(other, 'thesis.tex'), '')
-  await expect(initFolder(other, made)).rejects.toThrow(/holds other files \(thesis\.tex/)
+  await expect(initFolder(other, made)).rejects.toThrow(/is not empty \(it contains thesis\.tex/)
   expect(await readdir(other)).toEqual(['thesis.tex'])
 })
 
@@ -103,8 +103,8 @@ test('an interrupted making is refused by open and by a second making, with what
   await expect(initFolder(data, { ...made, prepare })).rejects.toThrow('power cut')
   for (const attempt of [openFolder(data), initFolder(data, made)])
     await expect(attempt).rejects.toMatchObject({
-      message: expect.stringContaining('half-made data folder') as unknown,
-      hint: expect.stringContaining('delete the folder') as unknown,
+      message: expect.stringContaining('creation was interrupted') as unknown,
+      hint: expect.stringContaining('Delete it') as unknown,
     })
 })
 
@@ -124,55 +124,63 @@ test('what is prepared is there before the folder counts', async () => {
 
 const inFolder = (change: () => Promise<unknown>) => change
 test.each([
-  ['damaged identity', /damaged identity file/, inFolder(() => writeFile(join(data, 'identity.json'), '{'))],
+  [
+    'damaged identity',
+    /Identity file .* is corrupt/,
+    inFolder(() => writeFile(join(data, 'identity.json'), '{')),
+  ],
   [
     'incomplete identity',
-    /damaged identity file/,
+    /Identity file .* is corrupt/,
     inFolder(() => writeFile(join(data, 'identity.json'), '{}')),
   ],
   [
     'newer format',
-    /format 2, this agent knows up to 1/,
+    /format 2, but this agent supports formats up to 1/,
     inFolder(() => writeFile(join(data, 'identity.json'), '{"version":2,"all":"new"}')),
   ],
   [
     "another cluster's identity",
-    /certificate is for member 3 of cluster c1, identity\.json says member 3 of cluster c2/,
+    /certificate in .* is for member 3 of cluster c1, identity\.json says member 3 of cluster c2/,
     inFolder(() =>
       writeFile(join(data, 'identity.json'), JSON.stringify({ version: 1, ...identity, cluster: 'c2' })),
     ),
   ],
   [
     "another member's certificate",
-    /certificate is for member 4/,
+    /certificate in .* is for member 4/,
     inFolder(async () =>
       writeFile(join(data, 'tls/node.pem'), (await contents({ member: 4 })).credentials.cert),
     ),
   ],
   [
     "another authority's certificate",
-    /do not belong together/,
+    /do not match/,
     inFolder(async () => writeFile(join(data, 'tls/node.pem'), (await contents()).credentials.cert)),
   ],
   [
     'no certificate at all',
-    /certificate is for member 0/,
+    /certificate in .* is for member 0/,
     inFolder(() => writeFile(join(data, 'tls/node.pem'), '')),
   ],
-  ['no key', /cannot read .*node\.key/, inFolder(() => rm(join(data, 'tls/node.key')))],
-  ['no CA', /cannot read .*ca\.pem/, inFolder(() => rm(join(data, 'tls/ca.pem')))],
+  ['no key', /Cannot read .*node\.key/, inFolder(() => rm(join(data, 'tls/node.key')))],
+  ['no CA', /Cannot read .*ca\.pem/, inFolder(() => rm(join(data, 'tls/ca.pem')))],
   [
     'a key that others may read',
-    /mode 644 lets other users in: .*node\.key/,
+    /Permissions 644 for .*node\.key are too open/,
     inFolder(() => chmod(join(data, 'tls/node.key'), 0o644)),
   ],
   [
     'a cluster key that others may read',
-    /mode 640 lets other users in: .*cluster\.key/,
+    /Permissions 640 for .*cluster\.key are too open/,
     inFolder(() => chmod(join(data, 'cluster.key'), 0o640)),
   ],
-  ['a damaged cluster key', /32 bytes expected/, inFolder(() => writeFile(join(data, 'cluster.key'), 'abc'))],
-  ['a folder that others may write', /mode 777 lets other users in/, inFolder(() => chmod(data, 0o777))],
+  ['a damaged cluster key', /expected 32 bytes/, inFolder(() => writeFile(join(data, 'cluster.key'), 'abc'))],
+  [
+    'a folder that others may write',
+    /Permissions 777 for .* are too open/,
+    inFolder(() => chmod(data, 0o777)),
+  ],
 ])('%s: refused with what and where, and the folder is free again', async (_, message, spoil) => {
   await initFolder(data, await contents())
   await spoil()

@@ -78,13 +78,13 @@ export async function checkUnused(data: string): Promise<void> {
   if (names.includes(removedFile)) throw removedFrom(data, await readIdentity(join(data, identityFile)))
   if (names.includes(recoveryFolder)) throw halfRecovered(data)
   if (names.includes(identityFile))
-    throw new ProblemError('conflict', `the data folder already belongs to a cluster: ${data}`, {
-      hint: 'Give a new or empty folder with --data. The agent of this one is started without --create and --join.',
+    throw new ProblemError('conflict', `Data directory ${data} already belongs to a cluster.`, {
+      hint: 'Set --data to a new or empty directory. To start the existing node, omit --create and --join.',
     })
   if (names.some((name) => ours.has(name))) throw halfMade(data)
   if (names.length > 0)
-    throw new ProblemError('conflict', `the folder holds other files (${names[0]}, …): ${data}`, {
-      hint: 'Give an empty or new folder with --data.',
+    throw new ProblemError('conflict', `Directory ${data} is not empty (it contains ${names[0]}).`, {
+      hint: 'Set --data to a new or empty directory.',
     })
 }
 
@@ -92,8 +92,8 @@ export async function checkUnused(data: string): Promise<void> {
 export async function makeData(data: string): Promise<void> {
   await makeFolder(data, 0o700).catch((error: unknown) => {
     const why = error instanceof Error ? error.message : String(error)
-    throw new ProblemError('conflict', `the data folder cannot be made: ${why}`, {
-      hint: 'Give another folder with --data, on a disk that this user may write to.',
+    throw new ProblemError('conflict', `Cannot create the data directory: ${why}`, {
+      hint: 'Set --data to a directory that this user can write to.',
     })
   })
 }
@@ -135,8 +135,8 @@ export async function openFolder(data: string): Promise<DataFolder> {
   if (names.includes(recoveryFolder)) throw halfRecovered(data)
   if (!names.includes(identityFile)) {
     if (names.some((name) => ours.has(name))) throw halfMade(data)
-    throw new ProblemError('not_found', `no agent's data folder: ${data}`, {
-      hint: 'Correct the path. A new agent is started with --create, or with --join TOKEN.',
+    throw new ProblemError('not_found', `${data} is not the data directory of an agent.`, {
+      hint: 'Check the path. To start a new agent, use --create or --join TOKEN.',
     })
   }
   await checkAccess(data, 0o022, '700')
@@ -177,8 +177,8 @@ export async function markRemoved({ path, identity }: Pick<DataFolder, 'path' | 
 
 /** Why a removed node does not run, with the way back. */
 export const removedFrom = (data: string, { name, node, cluster_name }: Identity) =>
-  new ProblemError('removed', `node ${name} (${node}) was removed from cluster ${cluster_name}`, {
-    hint: wayBack(data, name, 'Move its data folder away and join again as a new node:', false),
+  new ProblemError('removed', `Node ${name} (${node}) was removed from cluster ${cluster_name}.`, {
+    hint: wayBack(data, name, 'Move its data directory away and join again as a new node:', false),
   })
 
 /** The commands by which a host comes back under a new member id, its old data set aside. A shell takes each line as it is. */
@@ -186,8 +186,8 @@ export function wayBack(data: string, name: string, first: string, known: boolea
   const quoted = /^[\w./+-]+$/.test(data) ? data : `'${data.replaceAll("'", "'\\''")}'`
   return [
     first,
-    ...(known ? [`  submarine node remove ${name}    # where you are signed in, on another host`] : []),
-    '  submarine cluster token    # where you are signed in; prints TOKEN',
+    ...(known ? [`  submarine node remove ${name}    # on another machine, where you are logged in`] : []),
+    '  submarine cluster token    # where you are logged in; prints TOKEN',
     `  mv ${quoted} ${quoted}.old`,
     `  submarine agent start --data ${quoted} --name ${name} --join TOKEN    # and the options it had before`,
   ].join('\n')
@@ -195,8 +195,8 @@ export function wayBack(data: string, name: string, first: string, known: boolea
 
 async function readIdentity(path: string): Promise<Identity> {
   const damaged = (cause: unknown) =>
-    new ProblemError('conflict', `damaged identity file: ${path}: ${String(cause)}`, {
-      hint: 'Restore it from a backup, or remove this node from the cluster and join it again with an empty folder.',
+    new ProblemError('conflict', `Identity file ${path} is corrupt: ${String(cause)}`, {
+      hint: 'Restore it from a backup, or remove this node from the cluster and join again with an empty data directory.',
     })
   let value: unknown
   try {
@@ -208,8 +208,8 @@ async function readIdentity(path: string): Promise<Identity> {
   if (version !== undefined && version > formatVersion)
     throw new ProblemError(
       'unsupported',
-      `the data folder has format ${version}, this agent knows up to ${formatVersion}: ${path}`,
-      { hint: 'Start the version of the agent that wrote it, or a newer one.' },
+      `The data directory has format ${version}, but this agent supports formats up to ${formatVersion} (${path}).`,
+      { hint: 'Use the agent version that wrote it, or a newer one.' },
     )
   const parsed = Identity.safeParse(value)
   if (!parsed.success) throw damaged(z.prettifyError(parsed.error))
@@ -238,22 +238,22 @@ async function readClusterKeys(data: string): Promise<Buffer[]> {
     .split('\n')
     .map((line) => Buffer.from(line, 'base64'))
   if (keys.every((key) => key.length === 32)) return keys
-  throw new ProblemError('conflict', `damaged cluster key, 32 bytes expected: ${path}`, {
-    hint: "Copy cluster.key from another voter's data folder, or restore it from a backup.",
+  throw new ProblemError('conflict', `Cluster key ${path} is corrupt: expected 32 bytes.`, {
+    hint: 'Copy cluster.key from the data directory of another voter, or restore it from a backup.',
   })
 }
 
 /** A folder put together from two clusters', or two members', must not start: it would vote in another's name. */
 function checkBelongs(data: string, identity: Identity, credentials: Credentials): void {
   const certified = memberOf(credentials.cert)
-  const hint = `Put back the tls/ folder and ${identityFile} that belong together, or join again with an empty folder.`
+  const hint = `Restore a matching tls/ directory and ${identityFile}, or join again with an empty data directory.`
   if (certified?.cluster !== identity.cluster || certified.member !== identity.member) {
     const [is, says] = [certified ?? { cluster: 'none', member: 0 }, identity].map(
       (who) => `member ${who.member} of cluster ${who.cluster}`,
     )
     throw new ProblemError(
       'conflict',
-      `the certificate is for ${is}, ${identityFile} says ${says}: ${data}`,
+      `The certificate in ${data} is for ${is}, but ${identityFile} is for ${says}.`,
       {
         hint,
       },
@@ -262,7 +262,7 @@ function checkBelongs(data: string, identity: Identity, credentials: Credentials
   if (!belongTogether(credentials))
     throw new ProblemError(
       'conflict',
-      `node.pem, node.key and ca.pem do not belong together: ${join(data, 'tls')}`,
+      `node.pem, node.key and ca.pem in ${join(data, 'tls')} do not match.`,
       { hint },
     )
 }
@@ -275,29 +275,37 @@ async function checkAccess(path: string, forbidden: number, right: string): Prom
   const self = process.getuid?.()
   if (self === undefined) return
   if (uid !== self)
-    throw new ProblemError('conflict', `owned by user ${uid}, the agent runs as user ${self}: ${path}`, {
-      hint: `Run the agent as that user, or: chown -R ${self} the data folder.`,
-    })
+    throw new ProblemError(
+      'conflict',
+      `${path} is owned by user ${uid}, but the agent runs as user ${self}.`,
+      {
+        hint: `Run the agent as that user, or run \`chown -R ${self}\` on the data directory.`,
+      },
+    )
   if (mode & forbidden)
-    throw new ProblemError('conflict', `mode ${(mode & 0o777).toString(8)} lets other users in: ${path}`, {
-      hint: `chmod ${right} ${path}`,
-    })
+    throw new ProblemError(
+      'conflict',
+      `Permissions ${(mode & 0o777).toString(8)} for ${path} are too open.`,
+      {
+        hint: `Run \`chmod ${right} ${path}\`.`,
+      },
+    )
 }
 
 const missing = (path: string, cause: unknown) =>
-  new ProblemError('conflict', `cannot read ${path}: ${String(cause)}`, {
-    hint: 'Restore the file from a backup, or join again with an empty folder.',
+  new ProblemError('conflict', `Cannot read ${path}: ${String(cause)}`, {
+    hint: 'Restore the file from a backup, or join again with an empty data directory.',
     cause,
   })
 
 const halfRecovered = (data: string) =>
-  new ProblemError('conflict', `a recovery was begun here and is not finished: ${data}`, {
-    hint: `Run \`submarine cluster recover --from-data ${data}\` again: it goes on, or begins anew.`,
+  new ProblemError('conflict', `Data directory ${data} has an unfinished recovery.`, {
+    hint: `Run \`submarine cluster recover --from-data ${data}\` again to resume or restart it.`,
   })
 
 const halfMade = (data: string) =>
-  new ProblemError('conflict', `half-made data folder, its making was interrupted: ${data}`, {
-    hint: 'Nothing in it was ever in use: delete the folder and run the same command again.',
+  new ProblemError('conflict', `Data directory ${data} is incomplete because its creation was interrupted.`, {
+    hint: 'It was never used. Delete it and run the same command again.',
   })
 
 function noneIfMissing(error: unknown): string[] {
@@ -305,9 +313,9 @@ function noneIfMissing(error: unknown): string[] {
   if (hasCode(error, 'ENOTDIR'))
     throw new ProblemError(
       'conflict',
-      `a file stands where the data folder should be: ${(error as NodeJS.ErrnoException).path}`,
+      `Cannot use ${(error as NodeJS.ErrnoException).path} as the data directory: not a directory.`,
       {
-        hint: 'Give a folder with --data.',
+        hint: 'Set --data to a directory.',
       },
     )
   throw error

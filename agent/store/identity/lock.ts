@@ -78,8 +78,8 @@ export class FolderInUse extends ProblemError {
   constructor(path: string, pid: number | undefined) {
     super(
       'busy',
-      `the data folder is in use by another agent${pid ? ` (pid ${pid})` : ''}: ${dirname(path)}`,
-      { hint: 'Stop that agent first, or give this one a folder of its own with --data.' },
+      `Data directory ${dirname(path)} is in use by another agent${pid ? ` (pid ${pid})` : ''}.`,
+      { hint: 'Stop that agent first, or set --data to another directory.' },
     )
   }
 }

@@ -1,5 +1,6 @@
 import type { FieldError } from '../../../contract/api/problem-schema.ts'
-import { fieldFault } from '../../messages/field-speech.ts'
+import { fieldErrorText } from '../../../contract/messages/validation.ts'
+import { language } from '../../messages/language.ts'
 import type { FormValues } from './form.ts'
 
 export type FieldName = Exclude<keyof FormValues, 'roles' | 'beside'>
@@ -37,7 +38,7 @@ export function placeErrors(errors: readonly FieldError[], passedOn = false): Pl
   const fields: Partial<Record<FieldName, string>> = {}
   const rest: FieldError[] = []
   for (const said of errors) {
-    const error = { ...said, message: fieldFault(said.message) }
+    const error = { ...said, message: fieldErrorText(said, language) }
     const field = places.find(([pointer]) => pointer.test(error.pointer))?.[1]
     if (!field || (passedOn && error.pointer.startsWith('/roles'))) rest.push(error)
     else {

@@ -2,7 +2,9 @@ import { type Document, isMap, isNode, isPair, isScalar, parseDocument } from 'y
 import { keepEnvText } from '../../../contract/grammar/env-text.ts'
 import { resourceOf } from '../../../contract/grammar/resources.ts'
 import { parseSpec } from '../../../contract/workload/spec.ts'
-import { fieldFault, yamlFault } from '../../messages/field-speech.ts'
+import { fieldErrorText } from '../../../contract/messages/validation.ts'
+import { language } from '../../messages/language.ts'
+import { yamlFault } from '../../messages/yaml-errors.ts'
 
 /** Something wrong in a text, and where: offsets of its first character and of the one after its last. */
 export interface Fault {
@@ -28,9 +30,9 @@ export function readSpec(text: string): { readonly input: unknown; readonly faul
   const input: unknown = doc.toJS() ?? {}
   const parsed = parseSpec(input)
   if ('spec' in parsed) return { input, faults: [] }
-  const faults = parsed.errors.map(({ pointer, message }) => ({
-    ...placeOf(doc, pointer, /^unknown field/.test(message)),
-    message: fieldFault(message),
+  const faults = parsed.errors.map((error) => ({
+    ...placeOf(doc, error.pointer, error.key === 'unknownField'),
+    message: fieldErrorText(error, language),
   }))
   return { input, faults }
 }

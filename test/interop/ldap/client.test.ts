@@ -94,7 +94,7 @@ describe('a directory', needs.slapd, () => {
     const other = await problem(lookUp(access(), 'mallory@elsewhere.example'))
     expect([other.code, other.message]).toEqual([
       'provider_failed',
-      'the provider calls you mallory@elsewhere.example, with a domain',
+      'The domain of your user name mallory@elsewhere.example is not allowed.',
     ])
     const strict = await problem(lookUp(access({ domains: [] }), 'eve@lab.example'))
     expect(strict.code).toBe('provider_failed')
@@ -144,14 +144,9 @@ describe('a directory', needs.slapd, () => {
   })
 
   it.each([
-    ['its own account', {}, 'wrong', /refuses the cluster's own account cn=submarine/],
+    ['its own account', {}, 'wrong', /rejected the bind account cn=submarine/],
     ['what people are below', { user_base: `ou=none,${base}` }, searcher.password, /has no ou=none/],
-    [
-      'a filter',
-      { user_filter: '(|(uid={user})(uid=ben))' },
-      searcher.password,
-      /knows 2 people by that name/,
-    ],
+    ['a filter', { user_filter: '(|(uid={user})(uid=ben))' }, searcher.password, /matches 2 entries/],
     [
       'the attribute of names',
       { name_attribute: 'employeeNumber' },

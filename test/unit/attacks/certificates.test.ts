@@ -132,7 +132,7 @@ describe('attack: the certificate and key of a node that was removed', () => {
     socket.write(hello)
     socket.write(framed(encodeMessage(vote)))
     await closed(socket)
-    expect(await scene.agent.lines.with('refused a connection')).toContain('member 3 is not in the cluster')
+    expect(await scene.agent.lines.with('rejected a connection')).toContain('member 3 is not in the cluster')
     expect(scene.messages.all).toEqual([])
   })
 

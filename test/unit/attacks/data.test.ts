@@ -126,7 +126,7 @@ describe('attack: an address that leads our requests to the host’s own service
     expect(refused).toMatchObject({ message: expect.stringContaining('169.254.169.254') })
     await expect(
       fetch('http://169.254.169.254/latest', { dispatcher: new Agent({ connect: guarded({}) }) }),
-    ).rejects.toMatchObject({ cause: { message: expect.stringContaining('not asked') } })
+    ).rejects.toMatchObject({ cause: { message: expect.stringContaining('refusing to connect') } })
   })
 })
 

@@ -109,7 +109,7 @@ test('the error for an image in use does not name a private experiment', async (
   await lab.ana.call('experiments.create', { body })
   await expect(lab.mallory.call('images.remove', { params: { image: 'mallory/x:1' } })).rejects.toMatchObject(
     {
-      message: 'mallory/x:1 is needed by an experiment of ana',
+      message: 'Image mallory/x:1 is in use by an experiment of ana.',
     },
   )
 })
