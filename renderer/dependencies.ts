@@ -24,7 +24,10 @@ const Manifest = z.object({
 
 const folder = 'node_modules/'
 
-/** The package that a file or folder of `node_modules` belongs to, as the lockfile names it; undefined for our own. */
+/**
+ * Returns the lockfile key of the package that contains `file`, or undefined if the file is not in
+ * `node_modules`.
+ */
 export function packageOf(file: string): string | undefined {
   const inside = /^.*?(node_modules\/(?:.*\/node_modules\/)?(?:@[^/]+\/)?[^/]+)/.exec(
     file.replaceAll('\\', '/'),
@@ -32,7 +35,10 @@ export function packageOf(file: string): string | undefined {
   return inside?.[1]
 }
 
-/** What the lockfile has beyond tools, and of those what `bundled` names: they are in the console's script. */
+/**
+ * Lists the shipped packages: the lockfile's production dependencies, and the development dependencies in
+ * `bundled`.
+ */
 export function dependenciesOf(root: string, bundled: ReadonlySet<string> = new Set()): Dependency[] {
   const text = readFileSync(path.join(root, 'package-lock.json'), 'utf8')
   const { packages } = Lockfile.parse(JSON.parse(text))

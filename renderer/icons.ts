@@ -8,8 +8,8 @@ const Drawing = z.object({
 })
 
 /**
- * Lucide's icons as plain markup. Its own component draws each from data while the page is made, which was a quarter of
- * the first page's time. They take `size`, `strokeWidth` and `aria-label`, and nothing else.
+ * Compiles Lucide icons to static markup. Lucide's own component draws them at run time, which took a quarter
+ * of the first render. The icons accept only `size`, `strokeWidth` and `aria-label`.
  */
 export function plainIcons(): Plugin {
   return {

@@ -2,8 +2,8 @@ import type { Plugin } from 'vite'
 import { routes } from '../contract/api/routes.ts'
 
 /**
- * The console calls the API's routes and leaves it to the agent to check what they take: here they come without their
- * schemas, which take longer to make than all else that a first visit runs.
+ * Replaces the route table with a copy without schemas. The agent validates requests, and building the
+ * schemas would dominate the console's start-up time.
  */
 export function routeTable(): Plugin {
   // By what is left out: a field that is new is there too.

@@ -26,25 +26,28 @@ type LocallyReadable =
 
 export interface Read<T> {
   readonly value: T
-  /** The answer is this agent's own copy: it may be old. */
+  /** True if the value came from the agent's local state and may be stale. */
   readonly old: boolean
 }
 
 export interface Api extends Client {
-  /** A strong read, or the agent's own copy while the cluster has no leader. Asked to be strong, it is tried first. */
+  /**
+   * Does a strong read, or reads the agent's local state while the cluster has no leader. An explicit strong
+   * read is always tried first.
+   */
   read<K extends LocallyReadable>(id: K, input: CallInput<K>): Promise<Read<CallOutput<K>>>
 }
 
 export interface ApiPorts {
   readonly send: Send
-  /** Called on every 401 but the sign-in's own. */
+  /** Called when a request fails with `unauthenticated`. */
   readonly onLoggedOut: () => void
-  /** No leader is there, as far as is known: to ask for a strong read would be in vain. */
+  /** Returns true while the cluster is known to have no leader, so that strong reads can be skipped. */
   readonly withoutLeader?: () => boolean
   readonly sleep?: Sleep
 }
 
-/** The contract's client for a person in front of it: passing failures are retried where a repeat cannot do harm. */
+/** Creates the console's API client. It retries transient failures of idempotent requests. */
 export function createApi({ send, onLoggedOut, withoutLeader, sleep }: ApiPorts): Api {
   const client = createClient(send)
   const guard = async <T>(operation: Promise<T>): Promise<T> => {
@@ -96,7 +99,7 @@ export function createApi({ send, onLoggedOut, withoutLeader, sleep }: ApiPorts)
   }
 }
 
-/** The browser's `fetch`, relative to the page's own origin; silence becomes a problem like any other. */
+/** Sends a request to the page's own origin. Throws NoResponseError if the agent does not respond. */
 export const sameOrigin: Send = async (path, init) => {
   try {
     return await fetch(path, { ...init, credentials: 'same-origin' })
@@ -106,13 +109,16 @@ export const sameOrigin: Send = async (path, init) => {
   }
 }
 
-/** Not `crypto.randomUUID`: that exists on HTTPS and loopback pages only. */
+/**
+ * Returns a random idempotency key. `crypto.randomUUID` is not used because it exists only on HTTPS and
+ * loopback pages.
+ */
 export const newKey = (): string =>
   Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0')).join(
     '',
   )
 
-/** Anything thrown, as the one kind of error the pages show, in their language. */
+/** Converts any thrown value to a ProblemError in the console's language. */
 export const problemFrom = (error: unknown): ProblemError =>
   error instanceof ProblemError
     ? translated(error)
@@ -120,7 +126,10 @@ export const problemFrom = (error: unknown): ProblemError =>
         hint: t.unexpectedHint,
       })
 
-/** The same as the sentence or two that stand in a form; faults of fields by the fields' names: of all, or of `some`. */
+/**
+ * Formats an error for display in a form. Field errors (all of them, or only `some`) are prefixed with the
+ * field name.
+ */
 export function problemText(error: unknown, some?: readonly FieldError[]): string {
   const { message, hint, errors = [] } = problemFrom(error)
   const faults = (some ?? errors).map(({ pointer, message: fault }) => {

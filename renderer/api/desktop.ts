@@ -4,14 +4,14 @@ import { type ProblemCode, ProblemError, problems } from '../../contract/api/pro
 
 declare global {
   interface Window {
-    /** What the desktop app offers; a browser has none of it. */
+    /** The desktop app's bridge. Undefined in a browser. */
     readonly desktop?: DesktopApi
   }
 }
 
 export const inDesktop = (): boolean => window.desktop !== undefined
 
-/** Asks the desktop app. Throws ProblemError, as the cluster's API does. */
+/** Calls the desktop app's main process. Throws ProblemError, like the cluster API. */
 export async function askDesktop<K extends ChannelName>(channel: K, argument: In<K>): Promise<Out<K>> {
   const answer = await window.desktop?.[channel](argument)
   if (answer?.ok) return answer.value

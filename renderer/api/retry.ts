@@ -15,10 +15,10 @@ export const sleep: Sleep = (ms, signal) =>
     signal?.addEventListener('abort', done)
   })
 
-/** 0.4, 0.8, 1.6 … 8 seconds. */
+/** Returns the retry delay in ms: 400, 800, 1600 and so on, up to 8000. */
 export const backOff = (failures: number): number => Math.min(8000, 400 * 2 ** Math.min(failures, 10))
 
-/** The agent behind the page gave no answer at all. */
+/** The agent that serves the console did not respond. */
 export class NoResponseError extends ProblemError {
   constructor(message: string, options: { hint: string; cause: unknown }) {
     super('node_unreachable', message, options)

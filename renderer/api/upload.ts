@@ -2,7 +2,7 @@ import type { Send } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { t } from '../messages/api.ts'
 
-/** A `Send` that tells how much of a body is sent: `fetch` does not. `signal` aborts it. */
+/** Returns a `Send` that reports upload progress in bytes, which `fetch` cannot do. */
 export const sendWithProgress =
   (told: (bytes: number) => void): Send =>
   (path, init) =>

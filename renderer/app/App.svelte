@@ -39,7 +39,7 @@
   preferences.apply()
   void login.open()
 
-  /** The first sight is drawn once and whole, unless the cluster takes longer than this to say what is in it, ms. */
+  /** Maximum time to wait for cluster data before the first render, in ms. */
   const patience = 300
   let waited = $state(false)
   let fontsLoaded = $state(false)

@@ -17,7 +17,7 @@
   const since = (at: number | undefined) =>
     at === undefined ? '' : duration(new Date(at).toISOString(), null, clock.now)
   const age = $derived(since(cluster.asOf))
-  /** Who votes and does not answer: when these are back, so is the cluster. */
+  /** The voters that are unreachable. */
   const missing = $derived(
     (cluster.info?.members ?? [])
       .filter(({ role, reachable }) => role === 'voter' && reachable === false)

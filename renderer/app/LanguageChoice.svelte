@@ -5,7 +5,7 @@
   import type { Preferences } from '../state/preferences.svelte.ts'
   import { getConsole } from './context.ts'
 
-  /** Given by pages that stand without the console. */
+  /** Pages rendered outside the console shell pass their own preferences. */
   const { preferences = getConsole().preferences }: { preferences?: Preferences } = $props()
   const all = Object.entries(languages) as [Language, string][]
 </script>

@@ -6,12 +6,12 @@
     name: string
     done: number
     of: number
-    /** How far it is, in a word. */
+    /** A short progress text. */
     note: string
     stopLabel: string
     stop: () => void
   }
-  /** Something that takes its time and can be stopped. */
+  /** Shows a cancellable operation in the status bar. */
   const { label, name, done, of, note, stopLabel, stop }: Props = $props()
 </script>
 

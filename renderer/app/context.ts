@@ -8,7 +8,7 @@ import type { Login } from '../state/login.svelte.ts'
 import type { Uploads } from '../state/uploads.svelte.ts'
 import type { Router } from './router.svelte.ts'
 
-/** What every page may use. Made once in App; a test passes its own. */
+/** The services available to every page. App creates them once, and tests pass their own. */
 export interface Console {
   readonly api: Api
   readonly login: Login

@@ -1,7 +1,7 @@
 /**
- * Resolves when the page's own letters are there, or cannot be had. Text laid out before that is laid out twice, and the
- * first time costs more: the browser asks the system for another font at each weight and waits for every answer.
- * Not asked for while the script itself is first run: to note where a request came from, the browser reads it all again.
+ * Resolves when the console font has loaded or failed to load. Rendering earlier lays the text out twice, and
+ * the first layout is slow because the browser looks up a fallback font for each weight. Do not call this
+ * during module evaluation: the browser would parse the script again to record the request's origin.
  */
 export const loadFonts = (): Promise<unknown> =>
   document.fonts.load('1em "InterLatin"').catch(() => undefined)

@@ -5,7 +5,7 @@ import type { PageName } from './routes.ts'
 
 type Page = Component<{ params: Readonly<Record<string, string>> }>
 
-/** Pages behind the first one come when they are asked for. */
+/** All pages except the overview are loaded on demand. */
 const loaders: Record<PageName, () => Promise<{ default: Component<never> }>> = {
   overview: () => Promise.resolve({ default: Overview }),
   experiments: () => import('../pages/experiments/ExperimentList.svelte'),
@@ -25,7 +25,7 @@ const loaders: Record<PageName, () => Promise<{ default: Component<never> }>> = 
   about: () => import('../pages/about/AboutPage.svelte'),
 }
 
-/** Pages that are one form, and what it asks of the cluster: who may not fills it in for nothing. */
+/** The permission that each form page requires. */
 const needs: Partial<Record<PageName, RouteId>> = {
   newExperiment: 'experiments.create',
   addHosts: 'joinTokens.create',
@@ -37,7 +37,7 @@ export async function loadPage(name: PageName, may: (route: RouteId) => boolean)
   return (await load()).default as unknown as Page
 }
 
-/** Fetch the other pages while nothing else goes on: the agent behind this page may be gone when they are needed. */
+/** Preloads the other pages while the browser is idle, so that they still open if the agent goes down. */
 export function preloadPages(): void {
   setTimeout(() => void preload(), 1500)
 }

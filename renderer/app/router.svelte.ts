@@ -1,6 +1,9 @@
 import { match, type Place, type Query, searchOf } from './routes.ts'
 
-/** Where we are, over the History API. Filters and tabs live in the query so that back and sharing work. */
+/**
+ * Tracks the current page with the History API. Filters and tabs are in the query string, so that Back and
+ * shared links work.
+ */
 export class Router {
   #path = $state(location.pathname)
   #search = $state(location.search)
@@ -21,7 +24,7 @@ export class Router {
     return this.#query.get(name) ?? ''
   }
 
-  /** `instead`: the address here leads nowhere any more, so that going back skips it. */
+  /** Navigates to `address`. With `instead`, replaces the current history entry. */
   go(address: string, instead = false): void {
     if (instead) history.replaceState(null, '', address)
     else history.pushState(null, '', address)
@@ -35,7 +38,7 @@ export class Router {
     this.#read()
   }
 
-  /** The same for another part of the page, such as a tab: going back leads to the one before. */
+  /** Changes query parameters and adds a history entry, for example to switch tabs. */
   turnTo(changes: Query): void {
     const address = this.#with(changes)
     if (address === this.#path + this.#search) return

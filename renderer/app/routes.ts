@@ -19,7 +19,7 @@ export const paths = {
 } as const
 
 export type PageName = keyof typeof paths
-/** Pages whose address says all: they need no parameter. */
+/** A page whose path has no parameters. */
 export type PlainPage = {
   [K in PageName]: (typeof paths)[K] extends `${string}{${string}` ? never : K
 }[PageName]
@@ -49,7 +49,7 @@ export function href<K extends PageName>(
   return path + searchOf(query ?? {})
 }
 
-/** Which page an address names; nothing for addresses that name none. */
+/** Returns the page and parameters for a URL path, or undefined if no page matches. */
 export function match(pathname: string): Place | undefined {
   const asked = split(pathname)
   // Literal paths stand before those with parameters in the table, so `/experiments/new` is never an id.
@@ -88,7 +88,7 @@ function decode(part: string): string | undefined {
   }
 }
 
-/** `?a=b`, leaving out what is undefined or empty. */
+/** Builds a query string such as `?a=b`, omitting empty and undefined values. */
 export function searchOf(query: Query): string {
   const search = new URLSearchParams()
   for (const [key, value] of Object.entries(query)) if (value) search.set(key, value)

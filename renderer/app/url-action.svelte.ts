@@ -2,8 +2,8 @@ import { untrack } from 'svelte'
 import { getConsole } from './context.ts'
 
 /**
- * The command palette asks a page for something by its address, `?do=drain`; what is opened there says what comes of it.
- * To be called as a component is made.
+ * Runs the handler named by the `do` query parameter (such as `?do=drain`), which the command palette sets.
+ * Call this during component initialisation.
  */
 export function onUrlAction(actions: Readonly<Record<string, () => void>>): void {
   const { router } = getConsole()

@@ -1,6 +1,6 @@
 import { texts } from './language.ts'
 
-/** What the page itself says when the agent does not. */
+/** Errors that the console reports itself, without a response from the agent. */
 export const t = texts({
   noResponse: ['The agent that serves this console is not responding.', '提供此控制台的 Agent 无响应。'],
   noResponseHint: [

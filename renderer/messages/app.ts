@@ -1,6 +1,6 @@
 import { texts } from './language.ts'
 
-/** What surrounds every page. */
+/** Text of the shell: sidebar, banner and status bar. */
 export const t = texts({
   skip: ['Skip to content', '跳到正文'],
   reload: ['Reload', '重新加载'],
@@ -72,7 +72,7 @@ export const t = texts({
   servedBy: [(node: string) => `served by ${node}`, (node) => `由 ${node} 提供`],
 })
 
-/** The pages, as the navigation and the browser's tab call them. */
+/** Page titles, for the navigation and the browser tab. */
 export const pages = texts({
   overview: ['Overview', '概览'],
   experiments: ['Experiments', '实验'],

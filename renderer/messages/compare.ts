@@ -1,6 +1,6 @@
 import { texts } from './language.ts'
 
-/** Several experiments beside each other. */
+/** Text of the Compare page. */
 export const t = texts({
   compare: ['Compare experiments', '比较实验'],
   nothingYet: ['No experiments selected', '未选择实验'],

@@ -1,6 +1,6 @@
 import { texts } from './language.ts'
 
-/** The desktop app's first page: which cluster? */
+/** Text of the desktop app's start page. */
 export const t = texts({
   title: ['Choose a cluster', '选择集群'],
   intro: [

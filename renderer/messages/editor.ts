@@ -1,6 +1,6 @@
 import { texts } from './language.ts'
 
-/** The text of a spec, and what the cluster says of it. */
+/** Text of the spec editor and of dry-run results. */
 export const t = texts({
   spec: ['Spec', '规格'],
   specText: ['Spec as YAML', 'YAML 规格'],

@@ -2,7 +2,7 @@ import { eventsKeptDays } from '../../contract/api/events.ts'
 import { count } from '../ui/format.ts'
 import { texts } from './language.ts'
 
-/** The list of experiments, what is done with them, and the page of one. */
+/** Text of the experiment list and detail pages. */
 export const t = texts({
   experiments: ['Experiments', '实验'],
   newExperiment: ['New experiment', '新建实验'],

@@ -1,6 +1,6 @@
 import { texts } from './language.ts'
 
-/** From bare hosts to a cluster. */
+/** Text of the wizard that creates a cluster or adds hosts. */
 export const t = texts({
   create: ['Create a cluster', '创建集群'],
   createWhy: [

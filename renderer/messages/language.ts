@@ -3,25 +3,28 @@ export const languages = { en: 'English', zh: '简体中文' } as const
 export type Language = keyof typeof languages
 const names = Object.keys(languages) as Language[]
 
-/** Where the browser keeps which language somebody chose. */
+/** The localStorage key of the selected language. */
 export const languageKey = 'submarine.language'
 
 const inPage = 'document' in globalThis
 const wanted = inPage ? [chosen(), ...navigator.languages] : []
 
-/** What this page speaks, from its opening to its end: the one chosen, or the first of the browser's that we have. */
+/** The language of this page load: the selected one, or else the browser's first supported language. */
 export const language: Language =
   wanted.map((one) => names.find((name) => one.startsWith(name))).find((name) => name) ?? 'en'
 
-/** For Intl and `<html lang>`: the browser's own variant of the language, with its order of dates and its clock. */
+/**
+ * The locale for Intl and `<html lang>`. The browser's regional variant is preferred, for its date and time
+ * formats.
+ */
 export const locale: string =
   wanted.find((one) => one.startsWith(`${language}-`)) ?? { en: 'en', zh: 'zh-CN' }[language]
 
 type Text = string | ((...values: never[]) => string)
-/** The second text takes what the first one takes. */
+/** The Chinese text has the same parameters as the English text. */
 type Likewise<T> = T extends string ? string : NoInfer<T>
 
-/** Texts in English and Chinese, `name: ['Nodes', '节点']`; functions where something stands in them. */
+/** Selects the current language from `name: [English, Chinese]` pairs. Texts with parameters are functions. */
 export function texts<T extends Record<string, Text>>(pairs: {
   readonly [K in keyof T]: readonly [en: T[K], zh: Likewise<T[K]>]
 }): { readonly [K in keyof T]: T[K] extends string ? string : T[K] } {

@@ -98,7 +98,7 @@ export const t = texts({
   submitting: ['Submitting…', '正在提交…'],
 })
 
-/** What one can begin a new experiment from. */
+/** Names of the experiment templates. */
 export const templateNames = texts({
   training: ['Single-GPU training', '单 GPU 训练'],
   distributed: ['Multi-GPU training', '多 GPU 训练'],

@@ -206,14 +206,14 @@ export const t = texts({
   ],
 })
 
-/** From which level on lines of an agent's log are shown. */
+/** Names of the minimum levels in the agent log filter. */
 export const levels = texts({
   trace: ['All', '全部'],
   warn: ['Warnings and errors', '警告和错误'],
   error: ['Errors', '错误'],
 })
 
-/** Cards and who works on them. */
+/** Text of the GPU and GPU process tables. */
 export const cards = texts({
   gpu: ['GPU', 'GPU'],
   allocatedTo: ['Allocated to', '分配给'],
@@ -269,7 +269,7 @@ export const gpuStates = texts({
   unknown: ['unknown', '未知'],
 })
 
-/** The same beside a number of cards, where there is little room. */
+/** Short GPU states with a count, for node tiles. */
 export const gpuWords = texts({
   faulty: [(cards: number) => `${cards} unavailable`, (cards) => `${cards} 不可用`],
   free: [(cards: number) => `${cards} free`, (cards) => `${cards} 空闲`],

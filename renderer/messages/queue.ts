@@ -226,7 +226,7 @@ export const t = texts({
   ],
 })
 
-/** What a row of the usage stands for. */
+/** Column titles for the grouping keys of the usage report. */
 export const parts = texts({
   user: ['User', '用户'],
   team: ['Team', '团队'],
@@ -234,10 +234,10 @@ export const parts = texts({
   day: ['Day', '日期'],
 })
 
-/** Priority classes. */
+/** Names of the priorities. */
 export const classes = texts({ low: ['low', '低'], normal: ['normal', '普通'], high: ['high', '高'] })
 
-/** What a quota can bound. */
+/** Names of the quota limits. */
 export const bounds = texts({
   gpu: ['GPUs', 'GPU'],
   cpu: ['CPUs', 'CPU'],

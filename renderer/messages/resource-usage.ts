@@ -1,6 +1,6 @@
 import { texts } from './language.ts'
 
-/** What an experiment used of its hosts. */
+/** Text of an experiment's resource usage charts. */
 export const t = texts({
   title: ['Resource usage', '资源使用情况'],
   cpus: ['CPUs', 'CPU（核）'],

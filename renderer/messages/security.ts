@@ -15,7 +15,7 @@ export const t = texts({
   updateFailed: [(what: string) => `Failed to update ${what}`, (what) => `无法更新 ${what}`],
 })
 
-/** What containers may have of their host. */
+/** Text of the container policy tab. */
 export const policy = texts({
   loading: ['container policy', '容器策略'],
   none: ['No rules', '没有规则'],
@@ -174,7 +174,7 @@ export const providers = texts({
   failed: ['Failed', '失败'],
 })
 
-/** Fields of a provider: what they are called, and what goes in. */
+/** Labels and hints of the identity provider form. */
 export const providerFields = texts({
   name: ['Name', '名称'],
   nameHint: [

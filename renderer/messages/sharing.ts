@@ -19,7 +19,7 @@ export const t = texts({
   notShared: ['not shared', '未共享'],
 })
 
-/** What a level lets people do, in words that stand after a name. */
+/** Names of the access levels. */
 export const levels = texts({
   read: ['Read', '读取'],
   run: ['Run', '运行'],

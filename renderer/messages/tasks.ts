@@ -1,6 +1,6 @@
 import { texts } from './language.ts'
 
-/** Tasks: where they run, why they wait, how they ended. */
+/** Text about tasks: placement, pending reasons and results. */
 export const t = texts({
   tasks: ['Tasks', '任务'],
   task: ['Task', '任务'],
@@ -71,7 +71,7 @@ export const t = texts({
   noOutputYet: ['No log output yet.', '暂无日志输出。'],
 })
 
-/** What to look at first, by exit code; 128 + n says "killed by signal n", as shells and engines write it. */
+/** Troubleshooting hints by exit code. Code 128 + n means that signal n killed the process. */
 export const exitAdvice: Readonly<Record<string, string | undefined>> = texts({
   125: [
     'The container could not be created. Check the image, mounts and runtime.',

@@ -1,6 +1,6 @@
 import { texts } from './language.ts'
 
-/** A shell in a running task. */
+/** Text of the Terminal tab. */
 export const t = texts({
   terminal: ['Terminal', '终端'],
   ofTask: [(task: string) => `Terminal of ${task}`, (task) => `${task} 的终端`],

@@ -1,6 +1,6 @@
 import { texts } from './language.ts'
 
-/** What the components of ui/ say. */
+/** Text of the shared components in ui/. */
 export const t = texts({
   attempt: [(number: number) => `Attempt ${number}`, (number) => `第 ${number} 次尝试`],
   breadcrumb: ['Breadcrumb', '当前位置'],
@@ -58,7 +58,7 @@ export const t = texts({
   downloadLog: ['Download full log', '下载完整日志'],
 })
 
-/** Status words: always beside their colour and icon. */
+/** Names of run states and node states. */
 export const states = texts({
   Accepted: ['Accepted', '已接受'],
   Queued: ['Queued', '排队中'],

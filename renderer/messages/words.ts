@@ -39,7 +39,7 @@ export const words = texts({
   yes: ['yes', '是'],
 })
 
-/** Of people in the cluster, and in their teams. */
+/** Names of cluster roles and team roles. */
 export const roles = texts({
   admin: ['admin', '管理员'],
   member: ['member', '成员'],

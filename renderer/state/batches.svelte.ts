@@ -1,6 +1,6 @@
 import { askBeforeLeaving } from './leaving.ts'
 
-/** The same done to many objects, one after the other. */
+/** An action that is applied to several objects in sequence. */
 export interface Batch {
   readonly title: string
   readonly of: number
@@ -8,7 +8,7 @@ export interface Batch {
   readonly stop: () => void
 }
 
-/** They go on while people look at other pages, until they stop them or close the window. */
+/** Runs batches in the background until they finish, the user cancels them or the window closes. */
 export class Batches {
   #items = $state<Batch[]>([])
 
@@ -16,12 +16,12 @@ export class Batches {
     return this.#items
   }
 
-  /** Nothing goes on in the name of whoever signs in next. */
+  /** Cancels all batches, so that none continues under the next login. */
   end(): void {
     for (const { stop } of this.#items) stop()
   }
 
-  /** Answers how many objects it came to before somebody stopped it. `act` tells of its failures itself. */
+  /** Applies `act` to each object, and resolves to the number processed. `act` must report its own failures. */
   async run<T>(title: string, objects: readonly T[], act: (one: T) => Promise<void>): Promise<number> {
     let stopped = false
     this.#items.push({ title, of: objects.length, done: 0, stop: () => (stopped = true) })

@@ -1,4 +1,4 @@
-/** What can be chosen, the default first; `data-NAME` on the page says so to the style sheets. */
+/** The appearance options, each with its default first. Style sheets read them from `data-NAME` attributes. */
 export const choices = {
   theme: ['system', 'light', 'dark', 'contrast'],
   density: ['comfortable', 'compact'],

@@ -1,4 +1,4 @@
-/** One second hand for every age and duration on the page. */
+/** A shared clock that ticks once per second, for ages and durations. */
 class Clock {
   #now = $state(Date.now())
 

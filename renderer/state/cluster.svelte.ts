@@ -12,7 +12,7 @@ const batchMs = 60
 const clusterEveryMs = 5000
 const experimentsAtMost = 5000
 
-/** The cluster as one multiplexed watch stream tells it. One instance per signed-in shell. */
+/** Holds the live cluster state from one multiplexed watch stream. */
 export class ClusterState {
   readonly #api: Api
   #snapshot = $state.raw<Snapshot>(emptySnapshot)
@@ -65,26 +65,26 @@ export class ClusterState {
   get connection(): Connection {
     return this.#connection
   }
-  /** What is shown came from one agent's own copy while no leader was there. */
+  /** Whether the data came from the agent's local state and may be stale. */
   get old(): boolean {
     return this.#old || this.withoutLeader
   }
-  /** When the copy was last known to be as new as the leader's, by this page's clock; undefined when that is not known. */
+  /** When the local state was last known to be current, in ms by the browser's clock. Undefined if unknown. */
   get asOf(): number | undefined {
     return this.#asOf
   }
-  /** When the agent behind the page was last heard, by this page's clock; undefined while it answers. */
+  /** When the agent last responded, in ms by the browser's clock. Undefined while connected. */
   get silentSince(): number | undefined {
     return this.#silentSince
   }
   get loaded(): boolean {
     return this.#loaded
   }
-  /** The list holds the newest experiments: older ones are listed from this page token on. */
+  /** The page token for the experiments that are older than the live list. */
   get older(): string | undefined {
     return this.#older
   }
-  /** The agent answers, yet the cluster cannot decide anything. */
+  /** Whether the agent responds but the cluster has no leader. */
   get withoutLeader(): boolean {
     return this.#connection === 'live' && this.#info !== undefined && this.#info.leader === null
   }
@@ -107,7 +107,7 @@ export class ClusterState {
     return id === null ? null : (this.#nodeNames.get(id) ?? id)
   }
 
-  /** What an action's own reply says, shown without waiting for the stream. */
+  /** Applies an API response immediately, without waiting for the watch stream. */
   show(experiment: ExperimentSummary): void {
     this.#snapshot = applied(this.#snapshot, [{ kind: 'experiment', type: 'MODIFIED', object: experiment }])
   }
@@ -194,7 +194,7 @@ export class ClusterState {
       }, batchMs)
   }
 
-  /** Without a leader the agent's own copy is read; when that tells of one again, he is asked. */
+  /** Reads local state while there is no leader, and switches to a strong read when a leader appears. */
   async #readInfo(signal: AbortSignal): Promise<void> {
     const without = this.withoutLeader
     let { value, old } = await this.#api.read('cluster.get', { signal })

@@ -1,10 +1,10 @@
 const prefix = 'submarine.draft.'
 
-/** The text of an experiment that was begun and not submitted, kept in this tab for who wrote it. */
+/** Stores a user's unsubmitted experiment spec in this tab's sessionStorage. */
 export class Drafts {
   readonly #key: string
 
-  /** `of`: what it was begun from; empty: nothing. */
+  /** `of` identifies the source of the draft, such as a template. It is empty for a blank form. */
   constructor(user: string, of: string) {
     this.#key = `${prefix}${user} ${of}`
   }
@@ -22,7 +22,7 @@ export class Drafts {
   }
 }
 
-/** Whoever signs out leaves nothing to the next at this screen. */
+/** Deletes all drafts, so that the next user cannot see them. */
 export function forgetDrafts(): void {
   attempt(() => {
     for (const key of Object.keys(sessionStorage)) if (key.startsWith(prefix)) sessionStorage.removeItem(key)

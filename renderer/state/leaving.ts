@@ -1,4 +1,4 @@
-/** Whoever closes the window while this goes on is asked first: it would end with it. */
+/** Asks for confirmation if the user closes the window before `work` finishes. */
 export async function askBeforeLeaving<T>(work: Promise<T>): Promise<T> {
   const ask = (event: BeforeUnloadEvent) => event.preventDefault()
   window.addEventListener('beforeunload', ask)

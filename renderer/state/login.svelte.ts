@@ -10,22 +10,25 @@ import { inDesktop } from '../api/desktop.ts'
 import { backOff, sleep } from '../api/retry.ts'
 import { forgetDrafts } from './drafts.ts'
 
-/** must-change: signed in with a one-time password, and good for nothing before another one is chosen. */
+/**
+ * The login state. `must-change` means that the user must replace a one-time password before doing anything
+ * else.
+ */
 export type LoginStatus = 'asking' | 'logged-out' | 'must-change' | 'logged-in'
 
-/** Not one of the doors that are there before anybody is signed in. */
+/** Returns false for access kinds that are not permission checks, such as public routes. */
 const isAction = (access: Access): access is Action => access.includes(':')
 
-/** Who is signed in. The token lives in a cookie that scripts cannot read; nothing of it is kept here. */
+/** Tracks the logged-in user. The login token is in an HttpOnly cookie and is never stored here. */
 export class Login {
   readonly #api: Api
   #status = $state<LoginStatus>('asking')
   #user = $state<string | undefined>(undefined)
   #me = $state.raw<User | undefined>(undefined)
-  /** Who vouched for them: a provider's name, or local. */
+  /** The user's identity provider, or `local`. */
   #source: string | undefined
   #version = $state.raw<Version | undefined>(undefined)
-  /** Set while the very first question goes unanswered. */
+  /** Set while the initial request keeps failing. */
   #problem = $state.raw<ProblemError | undefined>(undefined)
 
   readonly #leaveTo: (url: string) => void
@@ -41,7 +44,7 @@ export class Login {
   get user(): string | undefined {
     return this.#user
   }
-  /** Their account, as it was last read. */
+  /** The user's account, as last read. */
   get me(): User | undefined {
     return this.#me
   }
@@ -52,12 +55,12 @@ export class Login {
     return this.#problem
   }
 
-  /** It is their own work. */
+  /** Returns whether the user owns the object. */
   owns({ owner }: { readonly owner: string }): boolean {
     return owner.replace(/^user:/, '') === this.#user
   }
 
-  /** What they may not do is not offered; nothing is before it is known who they are. */
+  /** Returns whether the user may call a route. Returns false until the account has loaded. */
   may(route: RouteId, asked?: AccessTarget): boolean {
     if (!this.#me) return false
     const { name, role, teams = [] } = this.#me
@@ -71,7 +74,7 @@ export class Login {
     return isAction(access) && permits(actor, access, asked)
   }
 
-  /** What they are may have changed. */
+  /** Reloads the user's account, because the role or teams may have changed. */
   async readMe(): Promise<void> {
     this.#me = await this.#api.call('me.get', {}).catch(() => this.#me)
   }
@@ -98,13 +101,13 @@ export class Login {
     this.entered(await this.#api.call('login.create', { body: { user, password } }))
   }
 
-  /** The cluster let them in, by whatever way. */
+  /** Records a successful login by any method. */
   entered({ user, must_change }: LoginReply): void {
     this.#loggedIn(user, must_change)
     void this.readMe()
   }
 
-  /** In place of a one-time password. */
+  /** Changes the user's password. */
   async choosePassword(old: string, chosen: string): Promise<void> {
     await this.#api.call('me.set_password', { body: { old, new: chosen } })
     this.#status = 'logged-in'
@@ -126,7 +129,7 @@ export class Login {
     return known.items.some((one) => one.name === name && one.kind === 'oidc') ? name : undefined
   }
 
-  /** The server no longer knows us. */
+  /** Records that the login has ended. */
   ended(): void {
     this.#status = 'logged-out'
     this.#user = undefined

@@ -5,14 +5,17 @@ export interface Notice {
   readonly kind: 'good' | 'bad'
   readonly text: string
   readonly hint?: string
-  /** When it was told, ms. */
+  /** When the notification was created, in ms since the epoch. */
   readonly at: number
 }
 
 const shownMs = 6000
 const keptAtMost = 50
 
-/** Outcomes of what a person asked for. Failures stay until dismissed; all are kept for a later look, in this page alone. */
+/**
+ * Holds the notifications about the user's actions. Errors stay until dismissed. The history lasts until
+ * logout or reload.
+ */
 export class Notices {
   #items = $state.raw<readonly Notice[]>([])
   #past = $state.raw<readonly Notice[]>([])
@@ -26,11 +29,11 @@ export class Notices {
   get past(): readonly Notice[] {
     return this.#past
   }
-  /** From when on they are kept, ms. */
+  /** The start of the history, in ms since the epoch. */
   get since(): number {
     return this.#since
   }
-  /** When somebody last looked at them, ms. */
+  /** When the user last viewed the list, in ms since the epoch. */
   get seen(): number {
     return this.#seen
   }
@@ -39,7 +42,7 @@ export class Notices {
     this.#seen = Date.now()
   }
 
-  /** The next at this screen may be somebody else. */
+  /** Clears the history, so that the next user cannot see it. */
   forget(): void {
     this.#past = []
     this.#since = this.#seen = Date.now()
@@ -56,7 +59,7 @@ export class Notices {
     else this.#add({ kind: 'bad', text: `${what}: ${message} (${code})`, hint })
   }
 
-  /** Does it, and tells what came of it. Answers whether it was done. */
+  /** Runs `act` and shows `done` or `failed`. Resolves to true on success. */
   async outcome(act: () => Promise<unknown>, done: string, failed: string): Promise<boolean> {
     try {
       await act()

@@ -1,7 +1,7 @@
 import { type Language, language, languageKey, locale } from '../messages/language.ts'
 import { choices, type Choices } from './choices.ts'
 
-/** What this person chose on this machine. */
+/** The user's appearance and language settings, saved in this browser. */
 export class Preferences {
   #chosen = $state.raw<Choices>({ theme: read('theme'), density: read('density'), motion: read('motion') })
 

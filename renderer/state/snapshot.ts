@@ -17,7 +17,7 @@ export const emptySnapshot: Snapshot = {
 
 const eventsKept = 500
 
-/** A fresh list replaces what was known; events seen so far stay. */
+/** Replaces the nodes and experiments with freshly listed ones. Events are preserved. */
 export function listed(
   before: Snapshot,
   nodes: readonly Node[],
@@ -30,7 +30,7 @@ export function listed(
   }
 }
 
-/** Fold changes from the watch into the snapshot; what the snapshot already has, or has newer, is skipped. */
+/** Applies watch events to a snapshot. Changes older than the stored version are skipped. */
 export function applied(before: Snapshot, changes: readonly WatchEvent[]): Snapshot {
   const nodes = new Map(before.nodes)
   const experiments = new Map(before.experiments)

@@ -2,9 +2,9 @@ import { type Client, createClient } from '../../contract/api/client.ts'
 import { sendWithProgress } from '../api/upload.ts'
 import { askBeforeLeaving } from './leaving.ts'
 
-/** Something on its way to the cluster. */
+/** An upload in progress. */
 export interface Upload {
-  /** What it is, as people know it. */
+  /** The display name. */
   readonly name: string
   /** Bytes. */
   readonly size: number
@@ -12,7 +12,7 @@ export interface Upload {
   readonly stop: () => void
 }
 
-/** What this page is sending: it goes on while people look at other pages, until they stop it or close the window. */
+/** Runs uploads in the background until they finish, the user cancels them or the window closes. */
 export class Uploads {
   #items = $state<Upload[]>([])
 
@@ -20,7 +20,7 @@ export class Uploads {
     return this.#items
   }
 
-  /** Sends one body by a client that tells how far it is. Answers nothing when somebody stopped it. */
+  /** Calls `send` with a client that reports progress. Resolves to undefined if the user cancels the upload. */
   async run<T>(name: string, size: number, send: (client: Client) => Promise<T>): Promise<T | undefined> {
     const stopped = new AbortController()
     this.#items.push({ name, size, sent: 0, stop: () => stopped.abort() })

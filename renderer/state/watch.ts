@@ -3,7 +3,7 @@ import type { WatchEvent } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { backOff, type Sleep } from '../api/retry.ts'
 
-/** connecting: nothing known yet; live: changes flow; lost: the agent does not answer, retrying. */
+/** The state of the watch stream. `lost` means that the agent is not responding and the console is retrying. */
 export type Connection = 'connecting' | 'live' | 'lost'
 
 export interface WatchPorts {
@@ -15,7 +15,7 @@ export interface WatchPorts {
   sleep: Sleep
 }
 
-/** A stream silent for so long is taken for dead: a host without power closes no connection. */
+/** Idle timeout in ms. A host that loses power does not close its connections. */
 const silenceLimit = 15_000
 
 /**

@@ -11,7 +11,7 @@
     verb: string
     kind?: 'danger' | 'primary'
     children: Snippet
-    /** Absent: it cannot be done now, and the text says why. */
+    /** Omit this if the action is not possible. The text should then say why. */
     confirm?: (() => Promise<void>) | undefined
     close: () => void
   }

@@ -4,17 +4,17 @@
   import Confirm from './Confirm.svelte'
 
   interface Props {
-    /** On the button, and on the one that confirms. */
+    /** The text of this button and of the confirmation button. */
     verb: string
-    /** For buttons that stand in each row of a list. */
+    /** The accessible name, for buttons in table rows. */
     label?: string
-    /** The question, and what will come of it. */
+    /** The title of the confirmation dialog. */
     title: string
     effect: string
     icon?: Component<{ size?: number }>
-    /** danger: it takes something away. */
+    /** Use `danger` for destructive actions. */
     kind?: 'danger' | 'primary'
-    /** Absent: it cannot be done now, and `effect` says why. */
+    /** Omit this if the action is not possible. `effect` should then say why. */
     act: (() => Promise<void>) | undefined
   }
   const { verb, label, title, effect, icon, kind = 'danger', act }: Props = $props()

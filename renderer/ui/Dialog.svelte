@@ -7,7 +7,7 @@
     children: Snippet
     actions: Snippet
     close: () => void
-    /** What it holds would be lost: only its buttons close it. */
+    /** If true, only the dialog's buttons close it. */
     stays?: boolean
   }
   const { open, title, children, actions, close, stays = false }: Props = $props()

@@ -9,7 +9,7 @@
     label: string
     hint?: string
     error?: string | undefined
-    /** The part of the request that it holds, as a JSON pointer: what is refused of it is told here. */
+    /** The JSON pointer of this field in the request. Server errors for that pointer are shown here. */
     at?: string
     optional?: boolean
     /** The control; spread what it is given on the input. */

@@ -9,14 +9,14 @@
   interface Props {
     title: string
     children: Snippet
-    /** Answers what is wrong, or nothing when all is done; what it throws is told as well. */
+    /** Resolves to an error message, or to undefined on success. Thrown errors are also shown. */
     save: () => Promise<string | undefined>
     close: () => void
-    /** On the button; default: Save. */
+    /** The text of the submit button. The default is Save. */
     verb?: string
-    /** On the button that saves nothing; default: Cancel. */
+    /** The text of the cancel button. The default is Cancel. */
     leave?: string
-    /** Something is missing yet. */
+    /** Disables the submit button while the form is incomplete. */
     lacking?: boolean
     /** Buttons beside those that every form has. */
     more?: Snippet
@@ -52,7 +52,7 @@
     busy = false
   }
 
-  /** Each fault at its field; answers what belongs to none. */
+  /** Shows each field error at its field, and returns the text of the remaining errors. */
   async function tell(error: unknown): Promise<string | undefined> {
     const { errors = [] } = problemFrom(error)
     const rest = refused.set(errors)

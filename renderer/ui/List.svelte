@@ -12,7 +12,7 @@
   interface Props {
     label: string
     reading: Reading<readonly T[]>
-    /** What is being read, while it is. */
+    /** The noun for the loading message. */
     what: string
     columns: readonly Column<T>[]
     key: (row: T) => string
@@ -22,7 +22,7 @@
     icon: Component<{ size?: number; strokeWidth?: number }>
     /** The buttons that make a new one. */
     add?: Snippet | undefined
-    /** How the codes of the events begin after which the list is another. */
+    /** The event code prefix that triggers a reload. */
     follows: string
   }
   const { label, reading, what, columns, key, hint, empty, icon, add, follows }: Props = $props()

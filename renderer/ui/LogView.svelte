@@ -43,7 +43,7 @@
     list?.scrollToIndex(index, { align })
   }
 
-  /** Following only ever moves down, so any way up is a person's, who wants to read; back at the end it goes on. */
+  /** Scrolling up stops following the log, and scrolling to the end resumes it. */
   function scrolled(offset: number) {
     if (!list) return
     const up = offset < lastOffset

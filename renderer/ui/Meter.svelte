@@ -7,13 +7,13 @@
     /** 0–1; null when not measured. */
     value: number | null
     text: string
-    /** What is promised to tasks, as a share of the same whole, drawn as a mark on the bar. */
+    /** The allocated fraction, drawn as a marker on the bar. */
     reserved?: number | null
-    /** Running short of it is trouble: memory and disk, never a processor at work. */
+    /** Whether high values are shown as a warning, as for memory and disk. */
     scarce?: boolean
     title?: string
     slim?: boolean
-    /** What it shows stands elsewhere already, such as above its column. */
+    /** Hides the label. */
     bare?: boolean
   }
   const {

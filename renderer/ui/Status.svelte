@@ -21,7 +21,7 @@
   const { state, large = false, note }: Props = $props()
 
   type Look = [tone: string, icon: Component<{ size?: number }>]
-  /** Colour, icon and word always come together: colour alone tells some people nothing. */
+  /** Each state has a colour, an icon and a word, because colour alone is not accessible. */
   const looks: Record<RunState | Liveness, Look> = {
     Accepted: ['idle', CircleDashed],
     Queued: ['idle', Clock],

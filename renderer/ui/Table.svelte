@@ -1,5 +1,5 @@
 <script module lang="ts">
-  /** How each table was sorted last: whoever comes back finds it so. */
+  /** The last sort order of each table, restored when the user returns. */
   const sorts = new Map<string, Sort | undefined>()
 </script>
 

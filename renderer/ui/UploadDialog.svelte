@@ -22,7 +22,7 @@
     more?: Snippet<[sending: boolean]>
     /** Something else is missing or wrong yet. */
     lacking?: boolean
-    /** Sends it, and answers what to tell when that is done. */
+    /** Uploads the file, and resolves to the success message. */
     send: (client: Client, file: File) => Promise<string>
     close: () => void
   }

@@ -10,7 +10,7 @@ export interface Piece {
   readonly background: string | undefined
 }
 
-/** A line as coloured pieces. Text stays text: nothing here ever becomes HTML. */
+/** Splits a line with ANSI colour codes into styled pieces. The text is never treated as HTML. */
 export function pieces(text: string): Piece[] {
   const visible = visibleText(text)
   if (!visible.includes('\u001b'))
@@ -40,7 +40,7 @@ function colorOf(name: string | null, trueColor: string | null): string | undefi
   return `rgb(${level(Math.floor(cube / 36))}, ${level(Math.floor(cube / 6) % 6)}, ${level(cube % 6)})`
 }
 
-/** Cut pieces so that every occurrence of `text` is one of its own, marked. */
+/** Splits pieces at each occurrence of `text`, and marks the matches. */
 export function marked(all: readonly Piece[], text: string): (Piece & { hit?: boolean })[] {
   const wanted = text.toLowerCase()
   if (!wanted) return [...all]

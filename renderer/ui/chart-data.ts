@@ -7,8 +7,8 @@ export interface Curve {
 }
 
 /**
- * At most `max` points: of each stretch the lowest and the highest stay, so that no peak vanishes; so do the first and
- * the last point.
+ * Downsamples a curve to at most `max` points. The first and last points, and the minimum and maximum of each
+ * bucket, are preserved.
  */
 export function thin(points: Curve['points'], max: number): Curve['points'] {
   if (points.length <= max || max < 4) return points

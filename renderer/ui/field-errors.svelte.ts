@@ -3,12 +3,12 @@ import type { FieldError } from '../../contract/api/problem-schema.ts'
 
 const key = Symbol('fieldErrors')
 
-/** What was refused of a form, each fault at the field that holds that part of the request. */
+/** Assigns a request's validation errors to form fields. */
 export class FieldErrors {
   #all = $state.raw<readonly FieldError[]>([])
   readonly #shown = new Set<string>()
 
-  /** A field that shows the faults of `pointer`, until the returned function is called. */
+  /** Registers a field for `pointer`. Returns a function that unregisters it. */
   show(pointer: string): () => void {
     this.#shown.add(pointer)
     return () => this.#shown.delete(pointer)
@@ -19,7 +19,7 @@ export class FieldErrors {
     return messages.length ? messages.join('; ') : undefined
   }
 
-  /** Answers those that no field shows. */
+  /** Replaces the errors, and returns those that belong to no field. */
   set(errors: readonly FieldError[]): FieldError[] {
     this.#all = errors
     return errors.filter((error) => ![...this.#shown].some((pointer) => isAt(error, pointer)))
@@ -29,7 +29,7 @@ export class FieldErrors {
 const isAt = (error: FieldError, pointer: string) =>
   error.pointer === pointer || error.pointer.startsWith(`${pointer}/`)
 
-/** Of the form around a component; undefined where there is none. */
+/** Returns the errors of the enclosing form, or undefined outside a form. */
 export const errorsOfForm = (): FieldErrors | undefined => getContext<FieldErrors | undefined>(key)
 
 export const provideErrors = (): FieldErrors => setContext(key, new FieldErrors())

@@ -2,7 +2,7 @@ import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import { language, locale, texts } from '../messages/language.ts'
 
-/** What stands where a figure is not known: never a reassuring zero. */
+/** The placeholder for an unknown value. Zero would be misleading. */
 export const unknown = '–'
 
 type Maybe = number | null | undefined
@@ -11,7 +11,7 @@ export const bytes = (value: Maybe): string => (value == null ? unknown : format
 
 export const percent = (value: Maybe): string => (value == null ? unknown : `${Math.round(value)}%`)
 
-/** Cores without useless zeros: 0.5, 4, 12.3. */
+/** Formats a CPU count without trailing zeros: 0.5, 4, 12.3. */
 export const cores = (value: Maybe): string =>
   value == null ? unknown : String(Math.round(value * (value < 10 ? 100 : 10)) / (value < 10 ? 100 : 10))
 
@@ -31,7 +31,7 @@ export function figure(value: number | string | null | undefined): string {
   return String(Number(value.toPrecision(4)))
 }
 
-/** How long something has run: up to its end, or up to now. */
+/** Formats the time from `from` to `to`, or to `now` (ms since the epoch) if `to` is null. */
 export function duration(from: string | null, to: string | null, now: number): string {
   if (from === null) return unknown
   const ms = (to === null ? now : Date.parse(to)) - Date.parse(from)
@@ -44,7 +44,7 @@ const units: Record<string, string> = { d: '天', h: '小时', m: '分钟', s: '
 const spoken = (span: string) =>
   language === 'zh' ? span.replaceAll(/([dhms]) ?/g, (_, unit: string) => units[unit]!) : span
 
-/** `1h 5m`, `1小时5分钟`: the two largest units. */
+/** Formats seconds with the two largest units: `1h 5m`, `1小时5分钟`. */
 export const timeSpan = (seconds: number): string => spoken(formatDuration(seconds))
 
 const ages = texts({
@@ -52,7 +52,7 @@ const ages = texts({
   ago: [(span: string) => `${span} ago`, (span) => `${span}前`],
 })
 
-/** `just now`, `3m ago`: the largest unit alone. */
+/** Formats an age with its largest unit: `just now`, `3m ago`. */
 export function ago(time: string, now: number): string {
   const seconds = (now - Date.parse(time)) / 1000
   if (seconds < 5) return ages.now
@@ -68,7 +68,7 @@ function formatOf(name: string, options: Intl.DateTimeFormatOptions): Intl.DateT
   return format
 }
 
-/** Local time; with the day when it is not today, and the year when it is another. */
+/** Formats a local time. The date is added if it is not today, and the year if it is not this year. */
 export function localTime(time: string, now: number): string {
   const [date, today] = [new Date(time), new Date(now)]
   if (date.toDateString() === today.toDateString())
@@ -78,7 +78,7 @@ export function localTime(time: string, now: number): string {
   return formatOf('full', { ...day, year: 'numeric' }).format(date)
 }
 
-/** As an axis has room for: `14:05`, `21 Dec`. */
+/** Formats a time for a chart axis: `14:05`. */
 export const hourOf = (ms: number): string => formatOf('hour', clock).format(ms)
 export const dayOf = (ms: number): string => formatOf('day', { month: 'short', day: 'numeric' }).format(ms)
 
@@ -89,5 +89,5 @@ export function clockTime(time: string): string {
   return `${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}.${two(at.getMilliseconds(), 3)}`
 }
 
-/** A digest's beginning, for tables. */
+/** Returns the first 12 characters of a digest. */
 export const short = (digest: string): string => digest.slice(0, 12)

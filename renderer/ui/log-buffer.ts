@@ -13,7 +13,7 @@ export interface BufferedLine {
 
 const ansi = /\u001b(?:\[[0-9;?]*[ -/]*[@-~]|\][^\u0007]*(?:\u0007|\u001b\\)|[@-Z\\-_])/g
 
-/** So many lines are kept, and asked for at first: what is older stays on the node. */
+/** Maximum number of log lines to request and buffer. Older lines stay on the node. */
 export const maxLines = 100_000
 
 /**
@@ -39,7 +39,10 @@ export class LogBuffer {
     return this.#dropped
   }
 
-  /** `hold`: somebody reads above; let the buffer grow to twice its size rather than pull lines away. */
+  /**
+   * Appends lines. With `hold`, the buffer may grow to twice its capacity, so that lines do not vanish while
+   * the user reads them.
+   */
   push(lines: readonly LogLine[], hold = false): void {
     const fresh: BufferedLine[] = []
     for (const line of lines) {
@@ -63,7 +66,7 @@ export class LogBuffer {
   }
 }
 
-/** Progress bars rewrite their line after a carriage return: what stands last is what a terminal would show. */
+/** Returns the text after the last carriage return, which is what a terminal would show of a progress bar. */
 export function visibleText(text: string): string {
   const trimmed = text.endsWith('\r') ? text.slice(0, -1) : text
   return trimmed.slice(trimmed.lastIndexOf('\r') + 1)

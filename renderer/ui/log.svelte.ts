@@ -3,7 +3,7 @@ import { Finder, type BufferedLine, LogBuffer } from './log-buffer.ts'
 
 const flushMs = 80
 
-/** What a LogView shows: lines as they come, whether it follows the end, and a search over all of them. */
+/** The state of a LogView: its lines, follow mode and search. */
 export class LogModel {
   readonly #buffer: LogBuffer
   readonly #finder = new Finder()
@@ -27,7 +27,7 @@ export class LogModel {
   get lines(): readonly BufferedLine[] {
     return this.#lines
   }
-  /** Something was answered: no lines means that there are none. */
+  /** Whether the log has loaded. */
   get read(): boolean {
     return this.#read
   }

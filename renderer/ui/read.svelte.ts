@@ -1,7 +1,7 @@
 import type { ProblemError } from '../../contract/api/problem.ts'
 import { problemFrom } from '../api/client.ts'
 
-/** One thing read from the API and read again on demand: the last answer stays visible meanwhile. */
+/** Holds the result of an API read that can be refreshed. The previous value stays visible during a refresh. */
 export class Reading<T> {
   readonly #read: () => Promise<T>
   #value = $state.raw<T>()

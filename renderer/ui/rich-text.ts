@@ -1,4 +1,4 @@
-/** A stretch of text, or the name of what stands there. */
+/** A run of text, or the name of a placeholder. */
 export interface Piece {
   readonly kind: 'plain' | 'strong' | 'code' | 'part'
   readonly text: string
@@ -6,7 +6,7 @@ export interface Piece {
 
 const marks = /\*\*(?<strong>.+?)\*\*|`(?<code>.+?)`|\{(?<part>\w+)\}/g
 
-/** `Run **once** with \`npm\` on {node}`: the few marks that a sentence may hold in any language. */
+/** Parses the markup allowed in messages: `**strong**`, code in backticks, and `{placeholder}`. */
 export function pieces(text: string): readonly Piece[] {
   const found: Piece[] = []
   let end = 0

@@ -1,4 +1,4 @@
-/** Hand a text to the browser as a file. */
+/** Downloads `content` as a file. */
 export function save(name: string, content: string | Blob): void {
   const link = document.createElement('a')
   const file =

@@ -41,7 +41,7 @@ export function sorted<T>(
   })
 }
 
-/** A first click sorts upwards, a second downwards, a third not at all. */
+/** Cycles a column's sort order: ascending, descending, unsorted. */
 export function nextSort(sort: Sort | undefined, key: string): Sort | undefined {
   if (sort?.key !== key) return { key, descending: false }
   return sort.descending ? undefined : { key, descending: true }

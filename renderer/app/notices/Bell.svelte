@@ -7,7 +7,7 @@
   const { cluster, notices, login } = getConsole()
   let open = $state(false)
   const ended = $derived(finishedSince(cluster.experiments, login, notices.since))
-  /** What went well was seen when it was asked for. */
+  /** Success messages do not count: the user already saw them. */
   const unseen = $derived(
     notices.past.filter(({ kind, at }) => kind === 'bad' && at > notices.seen).length +
       ended.filter(({ finished_at }) => Date.parse(finished_at ?? '') > notices.seen).length,

@@ -2,7 +2,7 @@ import type { ExperimentSummary } from '../../../contract/api/objects.ts'
 import { isFinal } from '../../../contract/workload/states.ts'
 import type { Login } from '../../state/login.svelte.ts'
 
-/** One's own experiments that ended after that time, ms. */
+/** Returns the user's own experiments that finished after `since` (ms since the epoch). */
 export const finishedSince = (
   experiments: readonly ExperimentSummary[],
   login: Pick<Login, 'owns'>,

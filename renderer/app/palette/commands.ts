@@ -11,19 +11,19 @@ import { choices, type Choices } from '../../state/choices.ts'
 import { localTime } from '../../ui/format.ts'
 import { href, type PlainPage, plainPages } from '../routes.ts'
 
-/** Something that can be done by typing its name. */
+/** An entry in the command palette. */
 export interface Command {
   readonly key: string
   readonly title: string
-  /** What kind of thing it is, in a word. */
+  /** The category shown beside the title. */
   readonly kind: string
-  /** Found by these as well. */
+  /** Additional search keywords. */
   readonly also?: string
   readonly does: { readonly go: string } | { readonly run: () => void }
 }
 
 export interface CommandHandlers {
-  /** What somebody may not do is not offered. */
+  /** Checks a permission. Commands that the user cannot run are hidden. */
   readonly may: (route: RouteId, asked?: AccessTarget) => boolean
   readonly choose: <K extends keyof Choices>(what: K, value: Choices[K]) => void
   readonly speak: (language: Language) => void
@@ -78,7 +78,7 @@ const action = (key: string, title: string, run: () => void, kind: string = t.ac
   does: { run },
 })
 
-/** The page that is gone to asks before it does anything. */
+/** The target page asks for confirmation before it acts. */
 function nodeCommands({ id, name, cordon }: Node, { may }: CommandHandlers): Command[] {
   const to = (verb: 'drain' | 'change'): Command => ({
     key: `${verb} ${id}`,
@@ -95,7 +95,7 @@ function nodeCommands({ id, name, cordon }: Node, { may }: CommandHandlers): Com
   ]
 }
 
-/** Those that have a name in common are told apart by whose they are, and since when. */
+/** Adds the owner and submission time to experiments that share a name. */
 function titled(experiments: readonly ExperimentSummary[]): [experiment: ExperimentSummary, title: string][] {
   const counts = new Map<string, number>()
   for (const { name } of experiments) counts.set(name, (counts.get(name) ?? 0) + 1)

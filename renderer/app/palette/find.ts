@@ -1,9 +1,9 @@
 import type { Command } from './commands.ts'
 
-/** What is shown at once: who sees more than these types another letter. */
+/** Maximum number of results. */
 const most = 40
 
-/** Commands in which each word of `text` stands, the closest first; `recent` keys go before others as close. */
+/** Returns the commands that match every word of `text`, best match first. Recently used commands win ties. */
 export function find(
   commands: readonly Command[],
   text: string,

@@ -10,7 +10,7 @@ const skipped = [
   '.visually-hidden',
 ].join()
 
-/** What a page says, for a report or an issue: headings, tables, lists and texts, without what only serves to use it. */
+/** Converts a page's headings, tables, lists and text to Markdown. Controls are omitted. */
 export function markdownOf(page: Element): string {
   return `${blocksOf(page).join('\n\n')}\n`
 }

@@ -59,7 +59,10 @@ const parts: readonly Part[] = [
   { page: 'settings', tab: 'recovery', title: settings.recovery, needs: 'releases.import' },
 ]
 
-/** The tabs of pages and what can be made there, as far as somebody may; those of the experiment they look at, too. */
+/**
+ * Returns commands for the tabs and create actions that the user may access, and for the tabs of the open
+ * experiment (`here`).
+ */
 export function partCommands(
   { may }: Pick<CommandHandlers, 'may'>,
   here?: ExperimentSummary,

@@ -4,7 +4,7 @@ import { t } from '../../messages/about.ts'
 const List = z.array(z.object({ name: z.string(), version: z.string(), licence: z.string() }))
 export type Dependency = z.infer<typeof List>[number]
 
-/** The packages that are shipped with this console and its agents, as its build wrote them down. */
+/** Loads and searches the list of shipped packages that the build generates. */
 export class Dependencies {
   all = $state.raw<readonly Dependency[]>()
   problem = $state('')

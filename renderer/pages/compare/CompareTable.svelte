@@ -13,7 +13,7 @@
   interface Props {
     runs: readonly Run[]
     metrics: readonly MetricRow[]
-    /** Also the rows that say the same of all. */
+    /** Also show the rows that are equal for all runs. */
     everything: boolean
     /** Index of the run that the others are compared with; -1: none. */
     base: number

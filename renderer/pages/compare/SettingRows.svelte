@@ -8,7 +8,7 @@
     everything: boolean
     /** Index of the run that the others are compared with; -1: none. */
     base: number
-    /** Of the table: more of them than it has would take their part of its width. */
+    /** The table's column count. A larger colspan would distort the column widths. */
     columns: number
     /** What to say where there is no row. */
     none: string

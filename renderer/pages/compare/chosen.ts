@@ -1,5 +1,5 @@
-/** More cannot be told apart in a chart. */
+/** Maximum number of experiments to compare. More cannot be distinguished in a chart. */
 export const maxCompared = 10
 
-/** `a,b,c` of an address. */
+/** Parses a comma-separated query parameter into unique values. */
 export const listed = (text: string): string[] => [...new Set(text.split(',').filter(Boolean))]

@@ -10,7 +10,7 @@ import { labelsOf, type Run } from './results.ts'
 /** Several at once: fewer points and less often than of one alone. The server thins them and keeps every peak. */
 const together = { everyMs: 5000, points: 500, source: 'command' } as const
 
-/** The experiments that are compared, and their metrics while they run. */
+/** Loads the compared experiments, and polls their metrics while they run. */
 export class Compared {
   readonly #api: Api
   readonly #ids: () => readonly string[]
@@ -23,7 +23,7 @@ export class Compared {
     this.#ids = ids
   }
 
-  /** Each figure of a node changes the cluster: all that follows from these is worked out anew only when one of them changed. */
+  /** Cached so that derived values are recomputed only when an experiment changes, not on every node metric. */
   #last: readonly Experiment[] = []
   readonly #experiments: readonly Experiment[] = $derived.by(() => {
     const now = this.#ids().flatMap((id) => this.#full.get(id) ?? [])
@@ -54,7 +54,7 @@ export class Compared {
     this.#experiments.map(({ id, state }) => `${id} ${isFinal(state) ? '' : 'runs'}`).join(),
   )
 
-  /** Answers what ends it. */
+  /** Starts polling metrics. Returns a function that stops it. */
   follow(): () => void {
     const feeds = this.#experiments.map((experiment) => {
       const feed = this.#feeds[experiment.id] ?? new MetricsFeed(this.#api, together)

@@ -7,9 +7,9 @@ import { drawable } from '../experiments/metrics.ts'
 /** An experiment among those that are compared. */
 export interface Run {
   readonly experiment: Experiment
-  /** Its name; where several are called the same, with the end of its id. */
+  /** The experiment's name, with an ID suffix if the name is not unique. */
   readonly label: string
-  /** Which of the charts' colours is its own. */
+  /** Index into the chart palette. */
   readonly color: number
   /** Undefined while they are read. */
   readonly series: readonly MetricSeries[] | undefined
@@ -23,7 +23,7 @@ export function labelsOf(experiments: readonly Experiment[]): string[] {
   )
 }
 
-/** Of tasks that log the same, as those of a distributed training do, the first speaks for all. */
+/** If several tasks log the same metric, the first task's series is used. */
 const seriesOf = ({ series }: Run, key: string) => series?.find((one) => one.key === key)
 
 export const metricsOf = (runs: readonly Run[]): string[] =>
@@ -38,7 +38,7 @@ const secondsOf = ({ experiment }: Run, { task, points }: MetricSeries): number[
   return points.map(([, , time]) => Math.max(0, (Date.parse(time) - Date.parse(begin)) / 1000))
 }
 
-/** In which the longest of them is a number that one can read. */
+/** Returns a time unit that suits the longest run. */
 export function unitFor(runs: readonly Run[]): TimeUnit {
   const ends = ({ points, ...series }: MetricSeries) => ({
     ...series,
@@ -51,7 +51,7 @@ export function unitFor(runs: readonly Run[]): TimeUnit {
   return longest < 300 ? 'seconds' : longest < 5 * 3600 ? 'minutes' : 'hours'
 }
 
-/** One metric of all that logged it. By time: since each one's own start. */
+/** Returns one curve for each run that logged metric `key`. Times are relative to the start of each run. */
 export function curvesOf(runs: readonly Run[], key: string, along: Along, unit: TimeUnit): Curve[] {
   return runs.flatMap((run) => {
     const series = seriesOf(run, key)
@@ -85,11 +85,14 @@ export interface MetricRow {
   /** The lowest value is the best. */
   readonly lower: boolean
   readonly results: readonly (Result | undefined)[]
-  /** The best of all; undefined where there is nothing to win. */
+  /** The best value of all runs. Undefined if the values do not differ. */
   readonly winner: number | undefined
 }
 
-/** `turned`: metrics of which the opposite is better than their names say. */
+/**
+ * Returns each run's best value for each metric. `turned` lists the metrics whose direction, guessed from the
+ * name, is reversed.
+ */
 export function resultsOf(runs: readonly Run[], turned: ReadonlySet<string>): MetricRow[] {
   return metricsOf(runs).map((key) => {
     const lower = lowerWins.test(inWords(key)) !== turned.has(key)
@@ -100,7 +103,7 @@ export function resultsOf(runs: readonly Run[], turned: ReadonlySet<string>): Me
   })
 }
 
-/** `+0.02 (+4%)`: by how much a value is more than another. */
+/** Returns the difference of `value` from `base`, with a text such as `+0.02 (+4%)`. */
 export function differenceOf(value: number, base: number): { readonly by: number; readonly text: string } {
   const by = value - base
   const signed = (text: string) => (by > 0 ? `+${text}` : text)

@@ -25,7 +25,7 @@
   let token = $state<string | null>(null)
   let busy = $state(false)
   let problem = $state.raw<ProblemError>()
-  /** An answer to what is looked for no more is for nobody. */
+  /** Identifies the latest search, so that stale responses are ignored. */
   let turn = 0
   const events = $derived(merged(cluster.events, read ?? []).filter(eventSearch(text)))
 

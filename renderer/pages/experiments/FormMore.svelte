@@ -9,7 +9,7 @@
   import { emptyForm } from './form.ts'
   import type { NewExperiment } from './new-experiment.svelte.ts'
 
-  /** What few experiments say: folded, unless this one does or something is wrong there. */
+  /** The advanced fields. They are collapsed unless one has a value or an error. */
   const { form }: { form: NewExperiment } = $props()
   const { api } = getConsole()
   const names = ['replicas', 'array', 'queue', 'priority', 'retries', 'restart'] as const

@@ -14,7 +14,7 @@
     new Set(cluster.nodes.flatMap(({ inventory }) => inventory?.gpus.map(({ model }) => model) ?? [])),
   )
 
-  /** Whoever says which card wants one. */
+  /** Specifying a GPU model or GPU memory implies at least one GPU. */
   function wantCard() {
     if (/^0?$/.test(form.values.gpus.trim())) form.values.gpus = '1'
   }

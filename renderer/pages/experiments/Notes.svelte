@@ -9,7 +9,7 @@
   import { tagText } from './notes.ts'
   import NotesDialog from './NotesDialog.svelte'
 
-  /** What people wrote about it since it was submitted. */
+  /** Shows the description and tags added after submission. */
   const { experiment }: { experiment: Experiment } = $props()
   const { login } = getConsole()
   let editing = $state(false)

@@ -11,7 +11,7 @@
   import ExperimentTable from './ExperimentTable.svelte'
   import { type Filter, shows } from './experiments.ts'
 
-  /** Those that are too old for the list that the page holds, as somebody asks for them. */
+  /** Loads, on request, the experiments that are too old for the live list. */
   const { text, filter, owner = '' }: { text: string; filter: Filter; owner?: string | undefined } = $props()
   const { api, cluster } = getConsole()
   let found = $state.raw<readonly ExperimentSummary[]>([])

@@ -3,7 +3,7 @@
   import { templateHints, templateNames } from '../../messages/new-experiment.ts'
   import { type Template, templates } from './templates.ts'
 
-  /** Instead of going to the form: it is here. */
+  /** If given, called instead of navigating to the form. */
   const { choose }: { choose?: (name: Template) => void } = $props()
 
   function take(event: MouseEvent, name: Template) {

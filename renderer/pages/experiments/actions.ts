@@ -6,7 +6,7 @@ import { t } from '../../messages/experiments.ts'
 import type { Login } from '../../state/login.svelte.ts'
 import { countTasks } from './experiments.ts'
 
-/** The object that a right is asked for. */
+/** Returns the access target for permission checks on an experiment. */
 export const asked = ({ owner, spec, sharing }: ExperimentSummary): AccessTarget => ({
   owner,
   team: spec.team ?? null,
@@ -19,18 +19,18 @@ export const canStop = (login: Rights, experiment: ExperimentSummary): boolean =
   !isFinal(experiment.state) && !experiment.stop_requested && login.may('experiments.stop', asked(experiment))
 export const canDelete = (login: Rights, experiment: ExperimentSummary): boolean =>
   isFinal(experiment.state) && login.may('experiments.delete', asked(experiment))
-/** It has a limit that can be raised. */
+/** Returns whether the user can raise the experiment's time limit. */
 export const canExtend = (login: Rights, experiment: ExperimentSummary): boolean =>
   typeof experiment.limit_seconds === 'number' &&
   !isFinal(experiment.state) &&
   !experiment.stop_requested &&
   login.may('experiments.extend', asked(experiment))
 
-/** What becomes of its tasks when it is stopped. */
+/** Returns the confirmation text that describes the effect of stopping the experiment. */
 export const stopEffect = (experiment: ExperimentSummary): string =>
   t.stopEffect(countTasks(experiment, 'Running'), countTasks(experiment, 'Queued'))
 
-/** Stop each; failures are told one by one. */
+/** Stops the experiments and reports each failure. Resolves to true if all requests succeeded. */
 export function stopAll(
   shell: Console,
   experiments: readonly ExperimentSummary[],
@@ -51,7 +51,7 @@ export function stopAll(
   })
 }
 
-/** Delete each; answers whether all are gone. */
+/** Deletes the experiments and reports each failure. Resolves to true if all were deleted. */
 export function deleteAll(shell: Console, experiments: readonly ExperimentSummary[]): Promise<boolean> {
   return toEach(shell, experiments, {
     title: t.deletingAll(experiments.length),

@@ -5,11 +5,11 @@ import { sentence } from '../../ui/sentence.ts'
 interface DryRunSummary {
   readonly text: string
   readonly waits: boolean
-  /** Of what would start: what is to be known all the same, as an image that no node has yet. */
+  /** Warnings for an experiment that can start, such as an image that no node has yet. */
   readonly notes: readonly string[]
 }
 
-/** What a dry run says, in sentences. */
+/** Summarises the result of a dry run. */
 export function dryRunSummary(plan: Explanation | null): DryRunSummary {
   if (!plan) return { text: t.startsNow, waits: false, notes: [] }
   if (!plan.placeable) {

@@ -16,10 +16,10 @@ export const filters = [
 export type Filter = (typeof filters)[number]
 type StateFilter = Exclude<Filter, 'FailedToday'>
 
-/** Anything typed into the address that is no filter shows all. */
+/** Parses the state filter from the URL. Unknown values mean `all`. */
 export const filterOf = (text: string): Filter => filters.find((filter) => filter === text) ?? 'all'
 
-/** Which states a filter shows: people think of what waits as queued, however far it got. */
+/** The states that each filter matches. Accepted counts as queued, and Starting as running. */
 const shownBy: Record<StateFilter, (state: RunState) => boolean> = {
   all: () => true,
   open: (state) => !isFinal(state),
@@ -32,17 +32,17 @@ const shownBy: Record<StateFilter, (state: RunState) => boolean> = {
 
 export const matches = (filter: StateFilter, state: RunState): boolean => shownBy[filter](state)
 
-/** `today`: when this day began where the person is. */
+/** Returns whether the filter matches the experiment. `today` is local midnight, in ms since the epoch. */
 export function shows(filter: Filter, { state, finished_at }: ExperimentSummary, today: number): boolean {
   if (filter !== 'FailedToday') return matches(filter, state)
   return state === 'Failed' && Date.parse(finished_at ?? '') >= today
 }
 
-/** It has no place yet. */
+/** Returns whether the experiment or task is pending. */
 export const isWaiting = ({ state }: Pick<ExperimentSummary | Task, 'state'>): boolean =>
   matches('Queued', state)
 
-/** Some of it has no place yet: of a sweep, a part may run. */
+/** Returns whether any task is pending. Other tasks of a job array may already be running. */
 export const hasPendingTasks = (experiment: ExperimentSummary): boolean =>
   isWaiting(experiment) || (!isFinal(experiment.state) && countTasks(experiment, 'Queued') > 0)
 
@@ -50,7 +50,7 @@ export const hasPendingTasks = (experiment: ExperimentSummary): boolean =>
 export const countTasks = ({ task_counts }: ExperimentSummary, filter: StateFilter): number =>
   runStates.reduce((sum, state) => sum + (matches(filter, state) ? (task_counts[state] ?? 0) : 0), 0)
 
-/** Those that the API finds by the same text. */
+/** Filters experiments with the same search rules as the API. */
 export const search = (
   experiments: readonly ExperimentSummary[],
   text: string,
@@ -89,7 +89,7 @@ export function metricsOf(
   return [...counts].toSorted(([a, m], [b, n]) => n - m || (a < b ? -1 : 1)).map(([metric]) => metric)
 }
 
-/** Which cards of its node a task holds or held, by model; of those that it has no more, their ids are known. */
+/** Groups a task's GPU indices by model. A GPU that the node no longer has is identified by its UUID. */
 export function gpusOfTask({ gpus }: Task, node: Node | undefined) {
   const byModel = new Map<string, (number | string)[]>()
   for (const uuid of gpus) {

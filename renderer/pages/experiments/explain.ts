@@ -5,7 +5,7 @@ import { taskName } from '../../../contract/workload/tasks.ts'
 import { exitAdvice, t } from '../../messages/tasks.ts'
 import { sentence } from '../../ui/sentence.ts'
 
-/** An exit code in words. */
+/** Describes an exit code, with a troubleshooting hint. */
 export function explainExit(code: number): string {
   if (code === 0) return t.succeeded
   return t.failedWith(code, exitAdvice[code] ?? t.seeLog)
@@ -17,7 +17,7 @@ export interface Explanation {
   readonly hint: string | null
 }
 
-/** Why an experiment is in its state, when there is something to say: the server's reason, and what to look at. */
+/** Returns the reason for the experiment's state and a hint, or undefined if there is nothing to explain. */
 export function explain(experiment: Experiment): Explanation | undefined {
   const { state, tasks, stop_requested } = experiment
   if (state === 'Succeeded') return undefined

@@ -17,7 +17,10 @@ interface PickedFile extends Blob {
   readonly webkitRelativePath: string
 }
 
-/** The files of a picked folder that are uploaded, by their paths inside it; of single files, by their names. */
+/**
+ * Selects the files to upload from a picked directory, applying the ignore rules. Returns undefined if no
+ * files were picked.
+ */
 export async function folderOf(files: readonly PickedFile[]): Promise<PickedFolder | undefined> {
   if (!files.length) return undefined
   const name = files[0]?.webkitRelativePath.split('/')[0] ?? ''

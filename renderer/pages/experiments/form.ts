@@ -14,7 +14,7 @@ import {
   type RoleSpec,
 } from '../../../contract/workload/spec.ts'
 
-/** What the form holds: texts as typed. */
+/** The form's values, as typed. */
 export interface FormValues {
   name: string
   image: string
@@ -24,7 +24,7 @@ export interface FormValues {
   gpus: string
   /** Part of the model's name. */
   gpuModel: string
-  /** At least so much on each card. */
+  /** Minimum memory per GPU. */
   gpuMemory: string
   timeout: string
   /** Empty: never. */
@@ -35,7 +35,7 @@ export interface FormValues {
   queue: string
   priority: string
   retries: string
-  /** Said in the text alone: what stands beside it may be changed here without losing it. */
+  /** Spec fields that only the YAML can set. They are preserved when the form changes. */
   beside: {
     readonly resources?: Readonly<Record<string, string>>
     readonly gpu?: Readonly<Record<string, string>>
@@ -44,7 +44,7 @@ export interface FormValues {
   env: { name: string; value: string }[]
   /** Code uploaded before, of a clone or the demo. */
   code: ExperimentSpec['code'] | null
-  /** Several roles say more than the form can: they are passed on as they are. */
+  /** Custom roles, which the form cannot edit. They are passed through unchanged. */
   roles: ExperimentInput['roles'] | null
 }
 
@@ -136,7 +136,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
   }
 }
 
-/** A spec anyone wrote, as form values; nothing when it is no valid spec. */
+/** Converts a spec to form values. Returns undefined if the spec is invalid. */
 export function fromInput(input: unknown): FormValues | undefined {
   const parsed = parseSpec(input)
   if (!('spec' in parsed)) return undefined
@@ -168,7 +168,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   roles: ['replicas', 'roles'],
 }
 
-/** What the form can show of a text that is no valid spec yet: each part that is good, and wrong words as they stand there. */
+/** Converts an invalid spec to form values: valid parts are parsed, and invalid scalars are shown as typed. */
 export function fromPartial(input: unknown): FormValues {
   const values = emptyForm()
   for (const [part, value] of Object.entries(input ?? {})) {
@@ -258,7 +258,7 @@ function besideResources({ resources: { disk }, gpu }: RoleSpec): FormValues['be
   }
 }
 
-/** A script as it was written; other commands as a shell would need them. */
+/** Formats a command for editing: a script unchanged, and an argument list with shell quoting. */
 export function commandText(words: readonly string[]): string {
   const script = scriptOf(words)
   if (script !== undefined) return script

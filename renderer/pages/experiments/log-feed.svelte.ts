@@ -10,7 +10,7 @@ import { followLog, type LogStatus } from './log-follow.ts'
 /** A log followed for so long without a line has none yet: an open stream says nothing else. */
 const patienceMs = 2500
 
-/** The log of one experiment, all tasks or one, held open while the page shows it. */
+/** Streams the log of one task, or of all tasks of an experiment. */
 export class LogFeed {
   readonly model: LogModel
   readonly #api: Api
@@ -40,7 +40,7 @@ export class LogFeed {
     return this.#before !== undefined
   }
 
-  /** What to say while there is no line. */
+  /** The placeholder text for an empty log. */
   get waiting(): string {
     if (this.isEarlier && this.#status === 'ended') return t.startOfLog
     const { state, started_at } = this.#experiment()
@@ -49,7 +49,7 @@ export class LogFeed {
     return this.model.read ? t.noOutputYet : t.readingLog
   }
 
-  /** The part before what it shows, in its place; undefined where there is none, or of several tasks together. */
+  /** A function that loads the preceding lines. Undefined if there are none, or if several tasks are shown. */
   get earlier(): (() => void) | undefined {
     const first = this.model.lines[0]?.line
     return first && this.#isAlone && this.model.isCut
@@ -58,8 +58,8 @@ export class LogFeed {
   }
 
   /**
-   * `task` empty: all; `attempt` undefined: the newest, and those that come after it. `before`: only what stands before
-   * this line.
+   * Opens the log. An empty `task` means all tasks. An undefined `attempt` follows the latest attempt and
+   * later ones. With `before`, only earlier lines are loaded.
    */
   open(task: string, attempt: number | undefined, before?: LogLine): void {
     this.close()
@@ -104,7 +104,7 @@ export class LogFeed {
     )
   }
 
-  /** All that was written, as text, however much the page holds of it. */
+  /** Downloads the full log as text. */
   async whole(task: string, attempt: number | undefined): Promise<Blob> {
     const params = { experiment: this.#experiment().id }
     const query = { ...(task ? { task } : {}), ...(attempt === undefined ? {} : { attempt }) }

@@ -4,10 +4,10 @@ import type { ProblemError } from '../../../contract/api/problem.ts'
 import { problemFrom } from '../../api/client.ts'
 import { backOff, type Sleep } from '../../api/retry.ts'
 
-/** reading: lines flow or will; ended: all is read; otherwise what stands in the way, while it is tried again. */
+/** The state of a log stream: `reading`, `ended`, or the error that is being retried. */
 export type LogStatus = 'reading' | 'ended' | ProblemError
 
-/** Where a broken stream left off. */
+/** The position from which an interrupted stream resumes. */
 export interface LogPlace {
   /** Of the last event: says how far every task was read; absent for very many tasks. */
   readonly id: string | undefined

@@ -8,7 +8,7 @@ const closely = { everyMs: 1500, points: 2000, source: 'all' } as const
 /** How often it is read, of how many points each series is, and whose series. */
 type Reading = { readonly everyMs: number; readonly points: number; readonly source: 'all' | 'command' }
 
-/** Metric series of one experiment, read again and again while it runs and once more when it has ended. */
+/** Polls an experiment's metrics while it runs, and reads them once more after it ends. */
 export class MetricsFeed {
   readonly #api: Api
   readonly #how: Reading

@@ -9,10 +9,10 @@ export interface MetricChart {
 
 const phase = /^(?:train(?:ing)?|val(?:id(?:ation)?)?|test|eval)[/_.-](.+)$/i
 
-/** `train/loss` and `val_loss` belong into one chart, "loss". */
+/** Returns the chart title for a metric. `train/loss` and `val_loss` share the chart "loss". */
 export const chartOf = (key: string): string => phase.exec(key)?.[1] ?? key
 
-/** One chart per measured quantity; curves of several phases and tasks lie over each other. */
+/** Groups metric series into charts, with one curve for each phase and task. */
 export function chartsOf(series: readonly MetricSeries[], nameOfTask: (id: string) => string): MetricChart[] {
   const severalTasks = new Set(series.map(({ task }) => task)).size > 1
   const charts = new Map<string, Curve[]>()
@@ -28,7 +28,7 @@ export function chartsOf(series: readonly MetricSeries[], nameOfTask: (id: strin
     .sort((a, b) => inOrder(a.title, b.title))
 }
 
-/** Values over steps. Without steps of its own the order of arrival is the only axis there is. */
+/** Converts metric points to (step, value) pairs. If all steps are equal, the index is used instead. */
 export function drawable(points: MetricSeries['points']): Curve['points'] {
   const stepless = points.length > 1 && points.every(([step]) => step === points[0]?.[0])
   return points.map(

@@ -18,7 +18,7 @@ import { packTar } from './tar.ts'
 const notYetUploaded = '0'.repeat(64)
 const noErrors: PlacedErrors = { fields: {}, rest: [] }
 
-/** The form of a new experiment, from the first key to the server's answer. */
+/** Holds the state of the new experiment form, and validates and submits it. */
 export class NewExperiment {
   readonly #api: Api
   readonly #uploads: Uploads
@@ -36,11 +36,11 @@ export class NewExperiment {
   #text = $state('')
   #begun = $state(false)
   #help = $state.raw<Help>()
-  /** What the form said when the text was last in step with it. */
+  /** The form's value when it was last synchronised with the YAML. */
   #told: ExperimentInput | undefined
   #demo = $state.raw<FormValues>()
   readonly #drafts: Drafts
-  /** What stood there before something else took its place. */
+  /** The previous content, for undo. */
   #replaced = $state.raw<{ readonly text: string; readonly folder: PickedFolder | undefined }>()
   #isDraft = $state(false)
 
@@ -59,7 +59,10 @@ export class NewExperiment {
   get problem(): ProblemError | undefined {
     return this.#problem
   }
-  /** Of the last check, if nothing was changed since: where it would go. null: it fits, and no more is known. */
+  /**
+   * The placement from the last dry run, until the form changes. Null means that the experiment fits, with no
+   * further details.
+   */
   get plan(): Explanation | null | undefined {
     return this.#plan
   }
@@ -76,7 +79,7 @@ export class NewExperiment {
   get hasDemo(): boolean {
     return this.#demo !== undefined
   }
-  /** The text can be read, so that what is changed in the form can be written into it. */
+  /** Whether the YAML parses, so that form changes can be written to it. */
   get isReadable(): boolean {
     return this.written.input !== undefined
   }
@@ -87,13 +90,13 @@ export class NewExperiment {
   get isEmpty(): boolean {
     return !this.#begun && !this.folder && JSON.stringify(this.values) === JSON.stringify(emptyForm())
   }
-  /** It is what somebody wrote before, and left. */
+  /** Whether the content was restored from a draft. */
   get isDraft(): boolean {
     return this.#isDraft
   }
   readonly #said = $derived(toInput(this.values, this.folder ? notYetUploaded : undefined))
 
-  /** Write into the text what was changed in the form. */
+  /** Writes form changes to the YAML. */
   tellText(): void {
     const said = this.#said
     const before = this.#told ?? {}
@@ -101,7 +104,7 @@ export class NewExperiment {
     if (JSON.stringify(before) !== JSON.stringify(said)) this.#text = patched(this.#text, before, said)
   }
 
-  /** Typed in the text: the form shows it, as soon as it is a spec. */
+  /** Handles an edit of the YAML, and updates the form. */
   type(text: string): void {
     this.#text = text
     this.#begun = true
@@ -168,7 +171,7 @@ export class NewExperiment {
     this.touched()
   }
 
-  /** Goes on with what somebody wrote here and left, if there is any. */
+  /** Restores the saved draft. Returns false if there is none. */
   resume(): boolean {
     const text = this.#drafts.read()
     if (text === undefined) return false
@@ -177,7 +180,7 @@ export class NewExperiment {
     return true
   }
 
-  /** Whoever leaves the page finds it again. */
+  /** Saves the content as a draft. */
   keep(): void {
     if (this.isEmpty) return
     // A folder cannot be kept: it is to be chosen again.
@@ -194,13 +197,13 @@ export class NewExperiment {
     }
   }
 
-  /** One GPU of that node, to begin with; or one slice, which is only for those who ask for its profile. */
+  /** Prefills a request for one GPU on `node`, or for one MIG instance with profile `mig`. */
   fillNode(node: string, mig = ''): void {
     const gpu = mig ? { count: 1, mig } : 1
     this.#put(patched('', {}, { resources: { gpu }, constraints: [`node = ${node}`] }))
   }
 
-  /** Begin with a spec that somebody else wrote. */
+  /** Prefills the form from a spec. */
   beginWith(input: ExperimentInput): void {
     this.#put(patched('', {}, input))
   }
@@ -214,13 +217,13 @@ export class NewExperiment {
     this.touched()
   }
 
-  /** Something was changed: what the last answer said no longer holds. */
+  /** Discards the last dry-run result after an edit. */
   touched(): void {
     this.#plan = undefined
     this.#problem = undefined
   }
 
-  /** Would it be accepted? Nothing is uploaded or started. */
+  /** Does a dry run. Nothing is uploaded or started. */
   async check(): Promise<void> {
     let asked: string | undefined
     await this.#run('check', async () => {
@@ -238,13 +241,13 @@ export class NewExperiment {
     await this.checkQuietly()
   }
 
-  /** The same while somebody writes: what is not finished is no fault yet. */
+  /** Does a dry run while the user types, but only if the spec is valid. */
   async checkQuietly(): Promise<void> {
     if (this.busy === 'check') this.#isOutdated = true
     else if (!this.busy && this.written.faults.length === 0 && this.#text) await this.check()
   }
 
-  /** The new experiment, or nothing when something is wrong; what, the form shows. */
+  /** Submits the experiment. Returns undefined on failure, and the form shows the errors. */
   async submit(): Promise<Experiment | undefined> {
     return this.#run('submit', async () => {
       if (!this.#readable()) return undefined

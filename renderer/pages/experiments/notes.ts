@@ -1,10 +1,10 @@
 import type { Experiment, ExperimentPatch } from '../../../contract/api/objects.ts'
 import { t } from '../../messages/experiments.ts'
 
-/** A tag may be a word alone, as in a spec. */
+/** Formats a tag as `KEY=VALUE`, or as `KEY` if it has no value. */
 export const tagText = ([key, value]: readonly [string, string]): string => (value ? `${key}=${value}` : key)
 
-/** Tags as people write them, one on each line. */
+/** Formats tags, one per line. */
 export const tagLines = (tags: Experiment['tags']): string => Object.entries(tags).map(tagText).join('\n')
 
 export function tagsFrom(text: string): { tags: Record<string, string> } | { error: string } {
@@ -21,7 +21,7 @@ export function tagsFrom(text: string): { tags: Record<string, string> } | { err
   return { tags }
 }
 
-/** Only what was changed, so that what others changed meanwhile stays. */
+/** Returns a patch with only the changed fields, so that concurrent edits by other users are preserved. */
 export function patchOf(
   before: Pick<Experiment, 'description' | 'tags'>,
   after: { description: string; tags: Readonly<Record<string, string>> },

@@ -41,14 +41,14 @@ function partOf(key: string, isSmall: boolean): Part | undefined {
 /** So many tasks can be told apart in a chart. */
 const mostTasks = 8
 
-/** Whether all of it lies within two minutes: seconds tell more of that. */
+/** Returns whether all usage samples lie within two minutes, so that the axis should show seconds. */
 export const isBrief = (series: readonly MetricSeries[]): boolean =>
   series.every(({ key, points }) => !isUse(key) || (points.at(-1)?.[0] ?? 0) < 120)
 
 const tookGiB = ({ key, points }: MetricSeries): boolean =>
   key === useKeys.memory && points.some(([, value]) => Number(value) >= GiB)
 
-/** One chart for each thing that was measured, over minutes since the begin, or seconds where it is brief. */
+/** Returns one chart for each resource. The x axis is minutes since the start, or seconds for short runs. */
 export function usageCharts({ tasks }: Experiment, series: readonly MetricSeries[]): MetricChart[] {
   const shown = tasks
     .filter(({ id }) => series.some(({ task, key }) => task === id && isUse(key)))
@@ -79,7 +79,10 @@ const judged = 600
 /** Below this part of what was asked it was clearly too much. */
 const half = 0.5
 
-/** What whoever starts it again could ask less of; nothing while it runs, or where it ran for a moment. */
+/**
+ * Returns hints about resources that were requested but not used. Only finished runs of at least 10 minutes
+ * get hints.
+ */
 export function advice(experiment: Experiment, series: readonly MetricSeries[]): string[] {
   const { state, tasks, started_at, finished_at } = experiment
   const ran = (Date.parse(finished_at ?? '') - Date.parse(started_at ?? '')) / 1000

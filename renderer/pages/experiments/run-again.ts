@@ -4,7 +4,7 @@ import type { Console } from '../../app/context.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/experiments.ts'
 
-/** The same once more, under the same name. */
+/** Resubmits an experiment with the same spec and name, and opens the new experiment. */
 export async function runAgain({ api, notices, router }: Console, { name, spec }: Experiment): Promise<void> {
   try {
     const made = await api.call('experiments.create', { body: specToInput(spec) })

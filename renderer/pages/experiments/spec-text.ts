@@ -6,7 +6,7 @@ import { fieldErrorText } from '../../../contract/messages/validation.ts'
 import { language } from '../../messages/language.ts'
 import { yamlFault } from '../../messages/yaml-errors.ts'
 
-/** Something wrong in a text, and where: offsets of its first character and of the one after its last. */
+/** An error in the YAML. `from` is the offset of its first character, and `to` is exclusive. */
 export interface Fault {
   readonly from: number
   readonly to: number
@@ -15,7 +15,7 @@ export interface Fault {
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** A spec as somebody writes it; `input` is undefined while it is no YAML. */
+/** Parses and validates a YAML spec. `input` is undefined if the text is not valid YAML. */
 export function readSpec(text: string): { readonly input: unknown; readonly faults: readonly Fault[] } {
   const doc = parseDocument(text)
   if (doc.errors.length) {
@@ -61,7 +61,10 @@ function firstKey(node: unknown): readonly number[] | undefined {
   return isNode(key) ? (key.range ?? undefined) : undefined
 }
 
-/** The text with what differs between the two objects changed in it; comments and all else stay. */
+/**
+ * Applies the differences between `before` and `after` to the YAML text, preserving comments and all other
+ * content.
+ */
 export function patched(text: string, before: Fields, after: Fields): string {
   const doc = parseDocument(text)
   if (doc.errors.length || (doc.contents !== null && !isMap(doc.contents))) return text

@@ -2,7 +2,7 @@ import type { ExperimentInput } from '../../../contract/workload/spec.ts'
 
 const environment = { image: 'pytorch/pytorch:2.6.0-cuda12.6-cudnn9-runtime' }
 
-/** Beginnings that run as they are, once the folder with `train.py` is chosen. */
+/** The experiment templates. Each runs unchanged with a code directory that contains `train.py`. */
 export const templates = {
   training: {
     name: 'training',

@@ -17,7 +17,7 @@
     target: string
     check: HostCheck
     busy: boolean
-    /** Somebody said to go on although it fails. */
+    /** The user chose to ignore this failed check. */
     ignored: boolean
   }
   const { target, check, busy, ignored }: Props = $props()

@@ -3,7 +3,10 @@
   import { t } from '../../messages/hosts.ts'
   import ConfirmButton from '../../ui/ConfirmButton.svelte'
 
-  /** For a host that was refused because it is in another cluster: nobody may be signed in there who could remove it. */
+  /**
+   * Uninstalls the agent from a host that belongs to another cluster, which the user may be unable to log in
+   * to.
+   */
   const { target }: { target: string } = $props()
 </script>
 

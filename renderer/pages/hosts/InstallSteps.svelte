@@ -10,7 +10,7 @@
   import { bytes } from '../../ui/format.ts'
   import Meter from '../../ui/Meter.svelte'
 
-  /** `waits`: for the person in front of this page. */
+  /** `waits` is true while the installation waits for the user. */
   const { host, waits }: { host: HostView; waits: boolean } = $props()
   const icons = { running: LoaderCircle, done: CircleCheck, failed: CircleX, later: CircleDashed }
   const steps = $derived(

@@ -6,7 +6,10 @@
   import Button from '../../ui/Button.svelte'
   import Dialog from '../../ui/Dialog.svelte'
 
-  /** `isPartlyInstalled`: what an installation left there would keep the host out of other clusters, so that is asked about. */
+  /**
+   * If `isPartlyInstalled`, offers to uninstall first, because the leftovers would stop the host from joining
+   * another cluster.
+   */
   const { target, isPartlyInstalled }: { target: string; isPartlyInstalled: boolean } = $props()
   let asking = $state(false)
 

@@ -2,7 +2,7 @@ import type { HostsView } from '../../../main/bridge/hosts.ts'
 import { askDesktop } from '../../api/desktop.ts'
 import { backOff, sleep } from '../../api/retry.ts'
 
-/** The hosts as the desktop app works on them; it goes on whether somebody looks or not. */
+/** Follows the progress of the host installations that the desktop app runs in the background. */
 export class HostWork {
   #view = $state.raw<HostsView>()
 

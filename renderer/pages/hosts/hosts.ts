@@ -1,9 +1,9 @@
 import type { HostCheck, HostsView, HostView } from '../../../main/bridge/hosts.ts'
 
-/** What is wrong with a word that should be `user@host` or `user@host:port` is its own business; this says only whether. */
+/** Matches `[user@]host[:port]`. */
 const address = /^([^@\s]+@)?(\[[0-9a-fA-F:.%\w]+\]|[^@\s:[\]-][^@\s:[\]]*)(:\d{1,5})?$/
 
-/** The addresses in what somebody typed or pasted, and the first word that is none. */
+/** Parses a list of SSH addresses. `wrong` is the first invalid one. */
 export function addressesIn(text: string): { targets: string[]; wrong: string | undefined } {
   // People paste what they typed in a terminal.
   const words = text
@@ -21,8 +21,9 @@ const needed = ['sudo', 'system', 'architecture', 'port', 'agent']
 export const mayIgnore = ({ id, state }: HostCheck): boolean => state === 'failed' && !needed.includes(id)
 
 /**
- * An installation was begun on the host and did not end. The one that made the cluster is not to be given up by a click, nor
- * one that takes part in it already and lacks the last step alone: what it has may be the cluster's only copy.
+ * Returns whether the host has an unfinished installation that is safe to remove. Returns false for the host
+ * that created the cluster and for hosts that already joined, because they may hold the only copy of the
+ * cluster's data.
  */
 export const isPartlyInstalled = (
   { phase, steps, target, cluster }: HostView,
@@ -33,7 +34,10 @@ export const isPartlyInstalled = (
   !(target === founder && cluster) &&
   !steps.some(({ id, state }) => id === 'member' && state === 'done')
 
-/** 1 voter for one or two nodes, 3 from three, 5 from five: so many may fail. */
+/**
+ * Returns how many failures a cluster of this size tolerates. It has 1 voter below three nodes, 3 below five
+ * nodes, and otherwise 5.
+ */
 export const mayFail = (nodes: number): number => (nodes < 3 ? 0 : nodes < 5 ? 1 : 2)
 
 /** A node as the cluster lists it. */
@@ -42,7 +46,10 @@ export interface ClusterNode {
   readonly address: string
 }
 
-/** How many nodes are none of these hosts: one that joins is listed before its host is done. */
+/**
+ * Counts the nodes that are not among `hosts`. A joining host is listed as a node before its installation
+ * finishes.
+ */
 export const othersThan = (
   hosts: readonly Pick<HostView, 'target' | 'node'>[],
   nodes: readonly ClusterNode[],

@@ -6,11 +6,11 @@ import { bytes, share, unknown } from '../../ui/format.ts'
 
 export type OnNode = Image['nodes'][number]
 
-/** What a node has of an image, or does about it just now. */
+/** The status of an image on one node. */
 export interface Place {
   readonly kind: 'none' | 'layers' | 'engine' | 'asked' | 'coming' | 'failed'
   readonly text: string
-  /** Of what is on its way; null while nobody knows how much it is. */
+  /** Pull progress from 0 to 1. Null while the total size is unknown. */
   readonly share?: number | null
   /** Why the last try failed. */
   readonly why?: string
@@ -30,7 +30,7 @@ export function placeOf({ engine, layers, pull, job }: OnNode): Place {
   return layers ? { kind: 'layers', text: t.replicaOnly } : { kind: 'none', text: unknown }
 }
 
-/** Where there are too many nodes for a column each: `ready on 12 of 40, 1 on its way, 2 failed`. */
+/** Summarises an image's status on many nodes, such as `ready on 12 of 40, 1 in progress, 2 failed`. */
 export function summary(nodes: readonly OnNode[]): string {
   const kinds = nodes.map((node) => placeOf(node).kind)
   const number = (...of: Place['kind'][]) => kinds.filter((kind) => of.includes(kind)).length
@@ -41,13 +41,13 @@ export function summary(nodes: readonly OnNode[]): string {
   )
 }
 
-/** Is a node about to change what it has? Then it is worth looking again soon. */
+/** Returns whether a pull or removal is in progress on any node. */
 export const isBusy = (images: readonly Image[]): boolean =>
   images.some(({ nodes }) => nodes.some(({ pull, job }) => pull !== null || (job && !job.reason)))
 
-/** What people call it; of an image without a name, its digest. */
+/** Returns the image's display name, or its short digest if it has no name. */
 export const nameOf = ({ names, id }: Image): string => names[0] ?? id.slice(0, 19)
-/** What the API takes for it. */
+/** Returns the reference that identifies the image in API calls. */
 export const refOf = ({ names, id }: Image): string => names[0] ?? id
 
 export async function allImages(api: Api): Promise<Image[]> {
@@ -63,10 +63,10 @@ export async function allImages(api: Api): Promise<Image[]> {
 
 const day = 86_400
 
-/** Days as the policy's fields show them; empty: for ever. */
+/** Converts a retention period in seconds to days. Null (forever) becomes an empty string. */
 export const daysOf = (seconds: number | null): string => (seconds === null ? '' : String(seconds / day))
 
-/** Seconds of such a field; undefined for what is no number of days. */
+/** Converts days to seconds. Returns null for an empty field, and undefined for invalid input. */
 export function secondsOf(days: string): number | null | undefined {
   const text = days.trim()
   if (text === '') return null
@@ -74,7 +74,7 @@ export function secondsOf(days: string): number | null | undefined {
   return /^\d+(\.\d+)?$/.test(text) && seconds <= 100 * 365 * day ? seconds : undefined
 }
 
-/** What a clean-up takes away, in words. */
+/** Describes each image that a cleanup removes. */
 export function cleanupLines({ engines, cluster }: CallOutput<'images.collect'>): string[] {
   return [
     ...cluster.map(({ image, bytes: size }) => t.fromCluster(image, bytes(size))),

@@ -9,12 +9,12 @@
   import DeviceLogin from './DeviceLogin.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
 
-  /** Providers with pages of their own; a directory uses the form. */
+  /** Shows a login button for each OpenID Connect provider. LDAP users use the password form. */
   const { api } = getConsole()
   const ways = new Reading(async () =>
     (await api.call('identityProviders.public', {})).items.filter(({ kind }) => kind === 'oidc'),
   )
-  /** Begun in the desktop app, which does not show the pages of others; each click begins anew. */
+  /** The device login in progress in the desktop app. Each click starts a new one. */
   let chosen = $state.raw<{ readonly name: string; readonly tries: number }>()
   onMount(() => void ways.refresh())
 </script>

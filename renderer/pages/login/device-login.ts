@@ -6,8 +6,9 @@ import { isTransient, sleep } from '../../api/retry.ts'
 import { t } from '../../messages/login.ts'
 
 /**
- * The desktop app's way to an identity provider, whose pages it does not show: they are in the person's browser, where a code is
- * confirmed. Undefined: it was given up.
+ * Logs in with the OAuth device flow (RFC 8628): the user confirms a code in their browser. Resolves to
+ * undefined if `signal` aborts. Throws ProblemError if the code expires or the provider does not support the
+ * flow.
  */
 export async function logInWithDeviceCode(
   api: Pick<Api, 'call'>,

@@ -1,2 +1,2 @@
-/** `ab12…` as certificate viewers write it: AB:12:… */
+/** Formats a hex digest as certificate viewers do: `AB:12:…`. */
 export const fingerprint = (digest: string): string => digest.toUpperCase().match(/../g)?.join(':') ?? digest

@@ -1,6 +1,6 @@
 import { ProblemError, type ProblemCode, problems } from '../../../contract/api/problem.ts'
 
-/** Anything of this host may have set the cookie. */
+/** Parses the login error cookie. The value is untrusted, because any service on this host can set it. */
 export function problemIn(text: string): ProblemError | undefined {
   try {
     const { code, detail, hint } = JSON.parse(decodeURIComponent(text)) as Record<string, unknown>

@@ -4,7 +4,7 @@ import { problemIn } from './problem.ts'
 
 const cookie = 'submarine_login_problem'
 
-/** Why a sign-in by a provider's pages did not succeed, which the agent leaves for the page that one comes back to. Told once. */
+/** Returns and clears the error that the agent stored in a cookie after a failed provider login. */
 export function takeStoredProblem(): ProblemError | undefined {
   const text = document.cookie
     .split('; ')

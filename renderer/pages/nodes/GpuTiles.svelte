@@ -24,7 +24,7 @@
   )
   const takesWork = $derived(node.liveness === 'ready' && !node.cordon && login.may('experiments.create'))
 
-  /** A free one to a new experiment there, a held one to whose it is; the others to what is wrong. */
+  /** A free GPU links to the new experiment form, an allocated GPU to its experiment, and any other to the node. */
   function linkOf({ gpu, state, tasks }: GpuView): { to: string; does: string } {
     const experiment = cluster.experimentOf(tasks[0] ?? null)
     if (experiment)

@@ -1,12 +1,12 @@
 type Labels = Readonly<Record<string, string>>
 
-/** `key=value`, one a line. */
+/** Formats labels as `key=value`, one per line. */
 export const labelLines = (labels: Labels): string =>
   Object.entries(labels)
     .map(([key, value]) => `${key}=${value}`)
     .join('\n')
 
-/** What of the labels the lines change, as the API takes it: null takes one away. Or the line that is none. */
+/** Returns the label patch for the edited lines (null removes a label), or the first invalid line. */
 export function labelChanges(
   before: Labels,
   lines: string,

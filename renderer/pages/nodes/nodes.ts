@@ -6,17 +6,17 @@ import { spoken } from '../../messages/spoken.ts'
 import { bytes, cores, percent, share, unknown, localTime } from '../../ui/format.ts'
 import { named } from '../sharing/sharing.ts'
 
-/** How full something is. Use and reservation are shares of the same whole: all that the host has. */
+/** The utilization of a resource. `value` and `reserved` are fractions of the node's total capacity. */
 export interface Level {
   readonly value: number | null
   readonly text: string
   readonly reserved: number | null
   readonly title: string
-  /** To be full is a fault. */
+  /** Whether high utilization is shown as a warning. */
   readonly scarce: boolean
 }
 
-/** A figure from a node that has fallen silent is no figure. */
+/** The last metrics of an unreachable node are not shown. */
 const live = (node: Node) => (node.liveness === 'unreachable' ? null : node.usage)
 
 /** Why there is no figure: a dash alone makes people wonder. */
@@ -60,8 +60,8 @@ export function diskLevel(node: Node): Level {
 }
 
 /**
- * free: nobody holds it; held: a task does; foreign: busy though no task of ours holds it; faulty: kept out; cut: its
- * slices are handed out in its place.
+ * The state of a GPU. `held`: allocated to a task. `foreign`: used by an external process. `faulty`: excluded
+ * from the pool. `cut`: partitioned into MIG instances.
  */
 export type GpuState = 'free' | 'held' | 'foreign' | 'faulty' | 'cut' | 'unknown'
 
@@ -109,7 +109,7 @@ export function gpuViews(node: Node): GpuView[] {
 }
 
 type Now = NonNullable<Node['usage']>['gpus'][number] | undefined
-/** A driver that tells of processes knows; else a card that works for nobody of ours works for somebody. */
+/** Uses the driver's process list if there is one, and otherwise guesses from utilization. */
 const isForeign = (now: Now, utilization: number | null, memory: number | null) =>
   now?.processes
     ? now.processes.some(({ blocking }) => blocking)
@@ -128,10 +128,13 @@ function stateOf(node: Node, { held, fault, cut, foreign }: Seen): GpuState {
   return held ? 'held' : foreign ? 'foreign' : 'free'
 }
 
-/** A process on a card; `key` tells those of one program on several slices apart. */
+/** A process on a GPU. `key` is unique even if the process uses several MIG instances. */
 export type ProcessRow = GpuProcess & { readonly key: string; readonly gpu: Gpu }
 
-/** What runs on its cards now, ours and others'. The processes of a card that is cut are those of its slices. */
+/**
+ * Lists the processes on a node's GPUs, including external ones. A partitioned GPU is represented by its MIG
+ * instances.
+ */
 export function gpuProcesses(node: Node): ProcessRow[] {
   const cards = (node.inventory?.gpus ?? []).filter(({ mig_mode }) => !mig_mode)
   return cards.flatMap((gpu) => {
@@ -140,7 +143,7 @@ export function gpuProcesses(node: Node): ProcessRow[] {
   })
 }
 
-/** Only the process runtime: tasks here are not kept from each other. */
+/** Returns whether the node runs tasks as host processes, without isolation. */
 export const withoutIsolation = (node: Node): boolean =>
   node.inventory !== null && node.inventory.runtimes.length > 0 && !node.inventory.runtimes.includes('docker')
 
@@ -149,14 +152,17 @@ export interface NodeNotice {
   readonly bad: boolean
 }
 
-/** What people should know before they wonder why nothing runs there. `at` writes a time. */
+/** Returns the node's cordon notice and warnings. `at` formats a time. */
 export function nodeNotices(node: Node, at: (time: string) => string): NodeNotice[] {
   // A node repeats what the cluster found out from its report.
   const faults = new Set([...(node.faults ?? []), ...(node.usage?.warnings ?? [])])
   return [...cordonNotice(node, at), ...Array.from(faults, (text) => ({ text: spoken(text), bad: true }))]
 }
 
-/** The next three of its reservations, of all in their order; `now` in ms. */
+/**
+ * Returns notices for the node's next three reservations. `all` must be sorted, and `now` is in ms since the
+ * epoch.
+ */
 export function reservationNotices({ id }: Node, all: readonly Reservation[], now: number): NodeNotice[] {
   return all
     .filter(({ nodes, ends_at }) => nodes.includes(id) && Date.parse(ends_at) > now)
@@ -182,7 +188,7 @@ function cordonNotice({ cordon }: Node, at: (time: string) => string): NodeNotic
   return [{ text: said(by, since, reason, at(drain.deadline)), bad: false }]
 }
 
-/** As the agent writes it to a terminal, without the time. */
+/** Formats an agent log line as the agent prints it, without the timestamp. */
 export function agentLogText({ level, message, about, stack }: AgentLogLine): string {
   const isError = level === 'error' || level === 'fatal'
   const said = `${level.toUpperCase().padEnd(5)} ${message}${about && ` ${about}`}`

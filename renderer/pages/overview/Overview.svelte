@@ -1,5 +1,5 @@
 <script module lang="ts">
-  /** Whoever opens the console sees the hosts first; what stands below and beside them comes with the next frame. */
+  /** On the first load, the nodes are rendered one frame before the rest of the page. */
   let isFirstSight = true
 </script>
 

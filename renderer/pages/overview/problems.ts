@@ -17,7 +17,7 @@ const ranks = { bad: 0, warn: 1, info: 2 }
 const aboutMembers = /voter|leader|certificate authority/
 const recentMs = 24 * 3600_000
 
-/** What somebody should look at, worst first, each with the way there. */
+/** Lists the problems that need attention, most severe first, each with a link. */
 export function clusterProblems(
   nodes: readonly Node[],
   experiments: readonly ExperimentSummary[],

@@ -10,7 +10,7 @@ export interface Total {
   readonly value: number | null
 }
 
-/** What tasks have reserved of what the nodes that answer can give. */
+/** Sums the allocated and allocatable resources of all reachable nodes. */
 export function totals(nodes: readonly Node[]): Total[] {
   const there = nodes.filter((node) => node.allocatable && node.liveness !== 'unreachable')
   const sum = (of: (node: Node) => number) => there.reduce((all, node) => all + of(node), 0)

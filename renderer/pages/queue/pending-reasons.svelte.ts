@@ -7,7 +7,7 @@ import { sleep } from '../../api/retry.ts'
 const most = 40
 const pauseMs = 10_000
 
-/** What the scheduler says of those that wait, asked one after the other while the page shows them. */
+/** Polls the scheduler's explanation for each pending experiment, one at a time. */
 export class PendingReasons {
   readonly #api: Api
   #known = $state.raw<ReadonlyMap<string, Explanation>>(new Map())

@@ -9,7 +9,7 @@ import { named } from '../sharing/sharing.ts'
 
 const classOrder = { high: 0, normal: 1, low: 2 }
 
-/** What has no place yet: by its place in the scheduler's order, as far as that is known; then as it came, by class. */
+/** Returns the pending experiments, sorted by queue position if known, then by priority and submission time. */
 export function pendingOf(
   experiments: readonly ExperimentSummary[],
   known: ReadonlyMap<string, Explanation> = new Map(),
@@ -23,7 +23,7 @@ export function pendingOf(
   })
 }
 
-/** Whose work holds what it waits for: `unet of ana`, or `ana` where the name is not for everybody. */
+/** Lists the jobs that hold the requested resources: `unet (ana)`, or only `ana` if the user cannot see the job. */
 export function heldBy({ nodes, reason }: Explanation): string[] {
   // Who is on the nodes says nothing of who uses up a quota.
   if (['over_quota', 'quota_kept', 'budget_used'].includes(reason?.code ?? '')) return []
@@ -33,28 +33,28 @@ export function heldBy({ nodes, reason }: Explanation): string[] {
   ]
 }
 
-/** GPUs that no task holds, of all that the nodes that answer can give. */
+/** Counts the free and total GPUs of the nodes that accept tasks. */
 export function freeGpus(nodes: readonly Node[]): { free: number; all: number } {
   const there = nodes.filter(({ liveness, cordon }) => liveness === 'ready' && !cordon)
   const all = there.reduce((sum, { allocatable }) => sum + (allocatable?.gpu ?? 0), 0)
   return { all, free: all - there.reduce((sum, { allocated }) => sum + allocated.gpu, 0) }
 }
 
-/** An experiment whose GPUs do nothing. */
+/** An experiment with idle GPUs. */
 export interface Idle {
   readonly experiment: ExperimentSummary
   readonly gpus: number
   readonly since: string
 }
 
-/** What holds GPUs and does nothing, the longest first. */
+/** Lists the experiments with idle GPUs, longest idle first. */
 export function idleWork(experiments: readonly ExperimentSummary[]): Idle[] {
   return experiments
     .flatMap((experiment) => (experiment.idle ? { experiment, ...experiment.idle } : []))
     .toSorted((a, b) => (a.since < b.since ? -1 : 1))
 }
 
-/** What its tasks take that wait: `2 GPUs, 8 cores, 32 GiB`. */
+/** Formats the resources that the pending tasks request, such as `2 GPUs, 8 CPUs, 32 GiB`. */
 export function takes({ pending: { gpu, cpu, memory } }: ExperimentSummary): string {
   return [...(gpu ? [t.gpus(gpu)] : []), t.cpus(cpu), bytes(memory)].join(', ')
 }
@@ -66,7 +66,7 @@ export const subjectLabel = (subject: string): string => {
   return named(subject)
 }
 
-/** One bound of a quota, and how much of it is used. */
+/** One limit of a quota, with its current usage. */
 export interface QuotaLimit {
   readonly name: string
   readonly used: number | null
@@ -84,7 +84,7 @@ const kinds: readonly [kind: keyof Limits, write: (value: number) => string][] =
   ['money_month', (value) => String(Math.round(value * 100) / 100)],
 ]
 
-/** The bounds that a quota sets, each with what is used of it. */
+/** Lists the limits that a quota sets, with their current usage. */
 export function quotaLimits(limits: Limits, use: Record<keyof Limits, number> | null): QuotaLimit[] {
   return kinds.flatMap(([kind, write]) => {
     const limit = limits[kind]
@@ -95,5 +95,5 @@ export function quotaLimits(limits: Limits, use: Record<keyof Limits, number> | 
   })
 }
 
-/** An empty field means: no bound. A text that is no number is told apart by NaN. */
+/** Parses a limit field. Returns null (no limit) for an empty field, and NaN for invalid input. */
 export const parseLimit = (text: string): number | null => (text.trim() === '' ? null : Number(text))

@@ -2,7 +2,7 @@ import type { UsageRow } from '../../../contract/cluster/queues.ts'
 import { t } from '../../messages/queue.ts'
 import { locale } from '../../messages/language.ts'
 
-/** What the rows of the report can stand for, each with a column for every part of its name. */
+/** The groupings of the usage report, each with its key columns. */
 export const groups = {
   user: ['user'],
   team: ['team'],
@@ -11,18 +11,18 @@ export const groups = {
 } as const satisfies Record<string, readonly (keyof UsageRow)[]>
 export type Group = keyof typeof groups
 
-/** Two people's workloads may be called alike. */
+/** Returns a unique key for a row. Workloads of different users can have the same name. */
 export const keyOf = ({ day, user, team, workload }: UsageRow): string =>
   JSON.stringify([day, user, team, workload])
 
-/** What has no team stands in a row of its own. */
+/** Returns the text of a key column, with a placeholder for a missing team or workload. */
 export const partOf = (row: UsageRow, part: (typeof groups)[Group][number]): string =>
   row[part] ?? (part === 'workload' ? t.earlier : t.withoutTeam)
 
 /** So many months back can be chosen. */
 const shown = 24
 
-/** This month, the one before it … as `2026-03`, by the cluster's days (UTC). */
+/** Lists the last 24 months (UTC) in the form `2026-03`, newest first. */
 export function monthsUntil(now: number): string[] {
   const today = new Date(now)
   return Array.from({ length: shown }, (_, back) =>
@@ -30,7 +30,7 @@ export function monthsUntil(now: number): string[] {
   )
 }
 
-/** Its days, as the API takes them; of this month up to today. */
+/** Returns the first and last day of a month as ISO dates. The current month ends today. */
 export function daysOf(month: string, now: number): { from: string; to: string } {
   const [year = 0, number = 0] = month.split('-').map(Number)
   const last = new Date(Math.min(Date.UTC(year, number, 0), now))
@@ -40,13 +40,13 @@ export function daysOf(month: string, now: number): { from: string; to: string }
 export const monthName = (month: string): string =>
   new Intl.DateTimeFormat(locale, { month: 'long', year: 'numeric', timeZone: 'UTC' }).format(new Date(month))
 
-/** Prices by model as people write them: one MODEL=PRICE on each line. */
+/** Formats GPU prices as `MODEL=PRICE`, one per line. */
 export const priceLines = (prices: Readonly<Record<string, number>>): string =>
   Object.entries(prices)
     .map(([model, price]) => `${model}=${price}`)
     .join('\n')
 
-/** The same as the API takes it, or the first line that is none. */
+/** Parses `MODEL=PRICE` lines. Returns the prices, or the first invalid line. */
 export function modelPrices(lines: string): { prices: Record<string, number> } | { wrong: string } {
   const prices: Record<string, number> = {}
   for (const line of lines.split('\n').map((text) => text.trim())) {

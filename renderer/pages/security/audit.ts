@@ -1,17 +1,17 @@
 import type { AuditQuery, AuditRecord } from '../../../contract/api/audit.ts'
 
-/** What was written into the fields above the log. */
+/** The values of the audit log's filter fields. */
 export interface AuditFilterValues {
   readonly actor: string
   readonly action: string
   readonly object: string
   readonly decision: '' | 'allowed' | 'refused'
-  /** Days, as the browser's own field gives them. */
+  /** `from` and `to` are local dates (YYYY-MM-DD). */
   readonly from: string
   readonly to: string
 }
 
-/** As the address has it. */
+/** Reads the filter values from the URL's query parameters. */
 export function filterFromQuery(query: (name: string) => string): AuditFilterValues {
   const [actor = '', action = '', object = '', from = '', to = ''] = [
     'actor',
@@ -26,7 +26,7 @@ export function filterFromQuery(query: (name: string) => string): AuditFilterVal
 
 const dayMs = 24 * 3600 * 1000
 
-/** Days are those of whoever looks; the last one counts whole. */
+/** Converts filter values to an API query. Dates are in local time, and the end date is inclusive. */
 export function queryOf({
   actor,
   action,
@@ -56,13 +56,13 @@ export interface Names {
 export const objectText = ({ object: { kind, id } }: AuditRecord): string =>
   id === null ? kind : `${kind}/${id}`
 
-/** What is called by an id, by its name; undefined where it has none, or none that is known. */
+/** Returns the name of a record's node or experiment, or undefined if it is unknown. */
 export function nameOf({ object: { kind, id } }: AuditRecord, names: Names): string | undefined {
   if (id === null) return undefined
   return (kind === 'node' ? names.node(id) : kind === 'experiment' ? names.experiment(id) : undefined)?.name
 }
 
-/** `user:ana` is called ana, a node by its name. */
+/** Formats an actor: `user:ana` as `ana`, and a node by its name. */
 export function actorText(actor: string, names: Names): string {
   const [kind, id = ''] = actor.split(/:(.*)/, 2)
   return kind === 'user' ? id : kind === 'node' ? (names.node(id)?.name ?? actor) : actor

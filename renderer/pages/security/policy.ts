@@ -4,10 +4,10 @@ import { named } from '../sharing/sharing.ts'
 
 export type RuleKind = 'mount' | 'device' | 'capability' | 'host_network' | 'root'
 
-/** One thing that is allowed, whatever part of the policy it stands in. */
+/** One permission in the container policy. */
 export interface Rule {
   readonly kind: RuleKind
-  /** A path, or the name of a capability; empty where there is but one such thing. */
+  /** The path or capability name. Empty for `host_network` and `root`. */
   readonly what: string
   readonly readOnly: boolean
   readonly for: readonly string[]
@@ -39,7 +39,7 @@ export function rulesOf({ mounts, devices, capabilities, host_network, root }: C
 const isSame = (a: Pick<Rule, 'kind' | 'what'>, b: Pick<Rule, 'kind' | 'what'>) =>
   a.kind === b.kind && a.what === b.what
 
-/** The rules without `old`, and with `rule` in place of what stood for the same thing. As the API takes them, unchecked. */
+/** Builds an unvalidated policy from `rules`, removing `old` and adding or replacing `rule`. */
 export function policyOf(rules: readonly Rule[], old: Rule | undefined, rule: Rule | undefined): unknown {
   const kept = rules.filter((one) => !(old && isSame(one, old)) && !(rule && isSame(one, rule)))
   const all = rule ? [...kept, rule] : kept
@@ -56,5 +56,5 @@ export function policyOf(rules: readonly Rule[], old: Rule | undefined, rule: Ru
 export const subjectsText = (subjects: readonly string[]): string =>
   subjects.includes('*') ? t.allUsers : subjects.map(named).join(', ')
 
-/** Words with spaces or commas between them. */
+/** Splits a list at spaces and commas. */
 export const listFrom = (text: string): string[] => text.split(/[\s,]+/).filter((word) => word !== '')

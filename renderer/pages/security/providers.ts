@@ -6,7 +6,7 @@ import { listFrom } from './policy.ts'
 export type ProviderKind = ProviderSettings['kind']
 type TextName = Exclude<keyof typeof providerFields, `${string}Hint`>
 
-/** A field of the form, which is a text whatever the setting is. */
+/** A field of the identity provider form. All values are edited as text. */
 export interface ProviderField {
   readonly key: TextName
   readonly is?: 'list' | 'groups' | 'area' | 'secret'
@@ -53,7 +53,10 @@ export function textsOf(kind: ProviderKind, provider: IdentityProvider | undefin
   return Object.fromEntries(entries) as Texts
 }
 
-/** What the form has no field for stays as it was. */
+/**
+ * Converts form values to validated provider settings. Settings without a form field keep their value from
+ * `before`.
+ */
 export function settingsFrom(
   kind: ProviderKind,
   texts: Texts,

@@ -3,13 +3,13 @@ import { auditLog } from '../../messages/security.ts'
 
 export interface Verified {
   readonly records: number
-  /** Of the last record. */
+  /** The hash of the last valid record. */
   readonly sha256: string
-  /** The first thing that is not right; all before it is. */
+  /** The first error. All records before it are valid. */
   readonly fault?: string
 }
 
-/** Goes over an export line by line, and tells now and then how far it is. */
+/** Verifies the hash chain of an audit log export. Calls `progress` after every 500 records. */
 export async function verifyExport(
   body: ReadableStream<Uint8Array>,
   progress: (records: number) => void,

@@ -8,7 +8,7 @@ const base64url = (bytes: Uint8Array) =>
     .replaceAll('/', '_')
     .replaceAll('=', '')
 
-/** The key of one backup. No browser has argon2 itself, and the passphrase must not leave the page. */
+/** Derives a backup key with Argon2id in the browser, so that the passphrase is never sent. */
 export async function backupKey(
   passphrase: string,
   salt = crypto.getRandomValues(new Uint8Array(16)),

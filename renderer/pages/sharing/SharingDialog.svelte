@@ -14,11 +14,11 @@
     name: string
     sharing: Sharing
     team?: string | null
-    /** What others can be let do with it. */
+    /** The access levels to offer. */
     levels: readonly Level[]
-    /** May it be seen by all of a team, or by everyone? */
+    /** Whether to show the visibility setting. */
     visible?: boolean
-    /** Resolves to what is wrong, or to nothing when it is done. */
+    /** Resolves to an error message, or to undefined on success. */
     save: (sharing: Sharing) => Promise<string | undefined>
     close: () => void
   }

@@ -3,7 +3,7 @@ import { t } from '../../messages/sharing.ts'
 
 export type Share = Sharing['shares'][number]
 
-/** With one more; whoever is in it already has the new level from now on. */
+/** Adds a share, or replaces the access level of an existing one. */
 export const withShare = (shares: readonly Share[], added: Share): Share[] => [
   ...shares.filter((share) => share.with !== added.with),
   added,
@@ -12,11 +12,11 @@ export const withShare = (shares: readonly Share[], added: Share): Share[] => [
 export const withoutShare = (shares: readonly Share[], who: string): Share[] =>
   shares.filter((share) => share.with !== who)
 
-/** `ana` of user:ana, `team vision` of team:vision. */
+/** Formats a subject: `user:ana` as `ana`, and `team:vision` as `team vision`. */
 export const named = (who: string): string =>
   who.startsWith('team:') ? t.team(who.slice(5)) : who.replace(/^user:/, '')
 
-/** Who besides its owner has to do with it, in a line. */
+/** Summarises who has access, apart from the owner. */
 export function sharingText({ visibility, shares }: Sharing, team: string | null): string {
   const seen = { private: '', team: team === null ? '' : t.team(team), everyone: t.everyone }[visibility]
   return [seen, ...shares.map((share) => named(share.with))].filter(Boolean).join(', ') || t.notShared

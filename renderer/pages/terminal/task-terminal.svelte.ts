@@ -7,7 +7,7 @@ import { themeOf } from './theme.ts'
 
 type Status = 'opening' | 'open' | 'broken' | 'ended'
 
-/** A shell in one task and its screen. It lives on while its tab is left, with all that stands there. */
+/** A shell in a task, with its terminal. It stays open, with its scrollback, while the user visits other tabs. */
 export class TaskTerminal {
   readonly #screen = new Terminal({
     fontFamily: getComputedStyle(document.documentElement).getPropertyValue('--mono'),
@@ -47,7 +47,7 @@ export class TaskTerminal {
     return this.#problem
   }
 
-  /** Show it there, until the answer is called. */
+  /** Attaches the terminal to `place`. Returns a function that detaches it. */
   show(place: HTMLElement): () => void {
     place.append(this.#host)
     const isNew = !this.#screen.element
@@ -64,12 +64,12 @@ export class TaskTerminal {
     }
   }
 
-  /** In the page's colours as they are now. */
+  /** Applies the current theme. */
   paint(): void {
     this.#screen.options.theme = themeOf(this.#host)
   }
 
-  /** End the shell; what it wrote stays to be read. */
+  /** Closes the shell. Its output stays visible. */
   close(): void {
     void this.#shell.close()
   }

@@ -1,11 +1,11 @@
 import type { Api } from '../../api/client.ts'
 import { TaskTerminal } from './task-terminal.svelte.ts'
 
-/** Shells that were opened since the page was, each of one person. */
+/** The shells opened since the page was loaded. */
 const opened = new Map<string, TaskTerminal>()
 
 export interface Place {
-  /** Who is signed in: nobody sees what another one had on the screen. */
+  /** The logged-in user. Terminals are never shown to another user. */
   readonly user: string
   readonly experiment: string
   readonly task: string
@@ -28,7 +28,7 @@ export function terminalAt(api: Api, place: Place): TaskTerminal {
   return made
 }
 
-/** Make room for another one. */
+/** Disposes of a terminal, so that a new one can be opened. */
 export function forget(place: Place): void {
   opened.get(keyOf(place))?.dispose()
   opened.delete(keyOf(place))

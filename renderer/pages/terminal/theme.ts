@@ -24,7 +24,7 @@ const colours = {
   brightWhite: '--text',
 } as const satisfies Partial<Record<keyof ITheme, string>>
 
-/** The page's tokens as the terminal takes them: plain values, resolved where it stands. */
+/** Resolves the console's CSS colour variables at `place` to an xterm theme. */
 export function themeOf(place: HTMLElement): ITheme {
   const pixel = document.createElement('canvas').getContext('2d', { willReadFrequently: true })
   const probe = place.appendChild(document.createElement('i'))

@@ -4,7 +4,7 @@
   import { t } from '../../messages/users.ts'
   import Meter from '../../ui/Meter.svelte'
 
-  /** What a team has of what it was promised; undefined: nothing was. */
+  /** Shows a team's GPU usage against its quota, if it has one. */
   const { quota }: { quota: QuotaUse | undefined } = $props()
   const used = $derived(quota?.use?.gpu ?? 0)
   const sure = $derived(quota?.guaranteed_gpu ?? 0)

@@ -3,11 +3,11 @@ import { t } from '../../messages/users.ts'
 
 export const isAdmin = (me: User | undefined): boolean => me?.role === 'admin'
 
-/** May they say who belongs to it? */
+/** Returns whether the user can manage the team's members. */
 export const canManageTeam = (me: User | undefined, team: Team): boolean =>
   isAdmin(me) || team.members.some(({ user, role }) => user === me?.name && role === 'admin')
 
-/** What a person's account is at present. */
+/** Returns the status badge of a user. */
 export function accountState({ disabled, must_change }: User): {
   text: string
   tone: 'neutral' | 'good' | 'warn'
@@ -16,14 +16,14 @@ export function accountState({ disabled, must_change }: User): {
   return must_change ? { text: t.oneTime, tone: 'warn' } : { text: t.active, tone: 'good' }
 }
 
-/** What a token is called by: a sign-in by the program it was made with. */
+/** Returns a token's display name. A login token is named after the client that created it. */
 export const tokenTitle = ({ kind, name }: Token): string =>
   name || (kind === 'login' ? t.loginToken : t.noName)
 
 export const scopesText = (scopes: readonly string[]): string =>
   scopes.includes('*') ? t.allScopes : scopes.join(', ')
 
-/** `experiment:*, *:read` as a list; nothing stands for all. */
+/** Parses a list of scopes such as `experiment:*, *:read`. An empty list means all scopes. */
 export const scopesFrom = (text: string): string[] => {
   const scopes = text.split(/[\s,]+/).filter((scope) => scope !== '')
   return scopes.length > 0 ? scopes : ['*']

@@ -17,7 +17,7 @@ export interface EditorOptions {
 }
 
 export interface Editor {
-  /** Another text, not typed here; the cursor stays where it can. */
+  /** Replaces the text, preserving the cursor position where possible. */
   readonly set: (text: string) => void
   /** The faults have changed. */
   readonly mark: () => void

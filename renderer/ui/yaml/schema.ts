@@ -1,4 +1,4 @@
-/** As much of a JSON schema as help in an editor needs. */
+/** The subset of JSON Schema that editor completion needs. */
 export interface Schema {
   readonly $ref?: string
   readonly description?: string
@@ -18,7 +18,10 @@ export interface Help {
   readonly named: Readonly<Record<string, Schema>>
 }
 
-/** The keys above a line, outermost first, by indentation alone: what is being typed is seldom whole. */
+/**
+ * Returns the keys that enclose line `at`, outermost first. It uses only indentation, because the YAML may be
+ * incomplete.
+ */
 export function pathAt(lines: readonly string[], at: number): string[] {
   const path: string[] = []
   let indent = indentOf(lines[at] ?? '')
@@ -34,7 +37,7 @@ export function pathAt(lines: readonly string[], at: number): string[] {
 
 const indentOf = (text: string) => text.length - text.trimStart().length
 
-/** All that may stand at a path: a value may be one of several kinds. */
+/** Returns all schemas that apply at a path, including the alternatives of unions. */
 export function schemasAt({ root, named }: Help, path: readonly string[]): Schema[] {
   const open = (schema: Schema | boolean | undefined): Schema[] => {
     if (typeof schema !== 'object') return []
