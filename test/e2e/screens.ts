@@ -129,7 +129,7 @@ async function takeLogin(): Promise<void> {
   })
   await page.goto(lab.agents[0]?.url ?? '')
   await page.getByRole('button', { name: 'Log in', exact: true }).waitFor()
-  await page.screenshot({ path: path.join(out, 'sign-in.png') })
+  await page.screenshot({ path: path.join(out, 'login.png') })
 }
 
 /** The pages of the desktop app before it has a cluster. */
