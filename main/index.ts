@@ -2,8 +2,8 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { type Handlers, serveBridge } from './bridge/serve.ts'
 import { createApiProxy } from './desktop/api-proxy.ts'
-import { stayWhenClosed } from './desktop/closing.ts'
-import { createConnections, learnMembers, turning } from './desktop/connections.ts'
+import { hideOnClose } from './desktop/closing.ts'
+import { createConnections, learnMembers, createSwitcher } from './desktop/connections.ts'
 import { createConsoleHandler } from './desktop/console-handler.ts'
 import { CurrentCluster } from './desktop/current-cluster.ts'
 import { hostHandlers } from './desktop/hosts/handlers.ts'
@@ -13,11 +13,15 @@ import { diagnostics } from './desktop/diagnostics.ts'
 import { Journal } from './desktop/journal.ts'
 import { LocalCluster, localHandlers } from './desktop/local-cluster.ts'
 import { menuTemplate } from './desktop/menu.ts'
-import { followNews, type News, type NewsPorts } from './desktop/news.ts'
+import {
+  watchNotifications,
+  type DesktopNotification,
+  type NotificationPorts,
+} from './desktop/notifications.ts'
 import { ProfileStore } from './desktop/profiles.ts'
 import { shippedWith } from './desktop/shipped.ts'
-import { goesOn, hasTray, trayOf } from './desktop/tray.ts'
-import { newerVersions, updateHandlers } from './desktop/update.ts'
+import { trayNotice, hasTray, trayOf } from './desktop/tray.ts'
+import { createUpdateCheck, updateHandlers } from './desktop/update.ts'
 import { Vault, vaultHandlers } from './desktop/vault.ts'
 import {
   allowsPermission,
@@ -27,7 +31,7 @@ import {
   windowOptions,
 } from './desktop/window-policy.ts'
 import * as app from './electron/app.ts'
-import { desk } from './electron/desk.ts'
+import { dialogs } from './electron/dialogs.ts'
 import { ipc } from './electron/ipc.ts'
 import { keyring } from './electron/keyring.ts'
 import { notify } from './electron/notify.ts'
@@ -49,9 +53,9 @@ async function start(): Promise<void> {
   const parts = await openParts()
   const { store, vault, cluster, local, installed, journal } = parts
   const hosts = openHosts(app.dataFolder(), agents, store, cluster)
-  const turnTo = turning(store, cluster, local)
+  const switchCluster = createSwitcher(store, cluster, local)
   const bridge: Handlers = {
-    ...createConnections(store, cluster, desk, turnTo),
+    ...createConnections(store, cluster, dialogs, switchCluster),
     ...vaultHandlers(vault),
     ...localHandlers(local),
     ...updateHandlers(cluster, installed, app.downloadsFolder()),
@@ -74,15 +78,15 @@ async function start(): Promise<void> {
     window.hide()
     showTrayNoticeOnce(window)
   }
-  stayWhenClosed(
+  hideOnClose(
     { ...window, onQuitting: app.onQuitting, hide },
     hasTray(process.platform, process.env['XDG_CURRENT_DESKTOP']),
   )
   app.onQuit(() => Promise.allSettled([vault.saved(), local.stop()]))
   setUpMenu(parts, window, go)
-  followNews(cluster, notificationPorts(parts, bridge, window, go))
+  watchNotifications(cluster, notificationPorts(parts, bridge, window, go))
 
-  const open = (link: string) => void followLink(link, store.all, { turnTo, go }).catch(journal.write)
+  const open = (link: string) => void followLink(link, store.all, { switchCluster, go }).catch(journal.write)
   app.onSecondStart((argv) => {
     window.toFront()
     const link = linkIn(argv)
@@ -90,7 +94,7 @@ async function start(): Promise<void> {
   })
   const link = takeLinks(open) ?? linkIn(process.argv)
   if (link) return open(link)
-  const starts = await local.startIfShown()
+  const starts = await local.startIfSelected()
   if (hosts.isCreating) return go('/create')
   go(starts || !cluster.profile || vault.protection === 'locked' ? '/connect' : '/')
 }
@@ -98,7 +102,7 @@ async function start(): Promise<void> {
 /** A marker file records that the notice has been shown. */
 function showTrayNoticeOnce(window: ConsoleWindow): void {
   writeFile(path.join(app.dataFolder(), 'tray-notice-shown'), '', { flag: 'wx' }).then(
-    () => notify(goesOn, window.toFront),
+    () => notify(trayNotice, window.toFront),
     () => undefined,
   )
 }
@@ -113,7 +117,7 @@ async function openParts() {
   const store = await ProfileStore.open(file('connections.json'))
   const vault = await Vault.open(file('logins.json'), keyring)
   const cluster = new CurrentCluster(vault, journal.write)
-  await cluster.show(store.current)
+  await cluster.select(store.current)
   const resources = app.isDevelopment() ? undefined : app.resources()
   const { program, installed } = shippedWith(resources, app.version(), path.join(here, '../..'))
   const local = new LocalCluster({
@@ -130,7 +134,7 @@ async function openParts() {
 function setUpMenu(parts: Parts, window: ConsoleWindow, go: (page: string) => void): void {
   const versions = { app: app.version(), ...process.versions }
   const saveDiagnostics = async () => {
-    const file = await desk.askWhereToSave('submarine-diagnostics.txt')
+    const file = await dialogs.askWhereToSave('submarine-diagnostics.txt')
     if (file) await writeFile(file, await diagnostics({ ...parts, versions }), { mode: 0o600 })
     window.toFront()
   }
@@ -148,22 +152,22 @@ function notificationPorts(
   bridge: Handlers,
   window: ConsoleWindow,
   go: (page: string) => void,
-): NewsPorts {
+): NotificationPorts {
   const { cluster, journal } = parts
   const actions = { open: window.toFront, connections: () => go('/connect'), quit: app.quit }
   const tray = openTray(path.join(here, 'tray.png'), window.toFront)
-  const tell = (news: News) => notify(news, () => go(news.page))
-  const checkForUpdate = newerVersions(bridge, tell)
+  const show = (notification: DesktopNotification) => notify(notification, () => go(notification.page))
+  const checkForUpdate = createUpdateCheck(bridge, show)
   return {
-    tell: (news) => {
-      if (!window.isLookedAt()) tell(news)
+    notify: (notification) => {
+      if (!window.isFocused()) show(notification)
     },
-    stands: (standing) => {
+    setStatus: (status) => {
       const name = cluster.profile?.name
-      journal.write(`${name ?? 'no cluster'}: ${standing}`)
-      const { tooltip, menu } = trayOf(standing, name, actions)
+      journal.write(`${name ?? 'no cluster'}: ${status}`)
+      const { tooltip, menu } = trayOf(status, name, actions)
       tray.show(tooltip, menu)
-      if (standing === 'connected') void checkForUpdate().catch(journal.write)
+      if (status === 'connected') void checkForUpdate().catch(journal.write)
     },
   }
 }

@@ -63,7 +63,7 @@ export const channels = {
   'local.state': { in: nothing, out: LocalState },
   'local.start': { in: nothing, out: LocalState },
   'local.stop': { in: nothing, out: LocalState },
-  'update.look': {
+  'update.check': {
     in: nothing,
     out: z.strictObject({
       version: z.string(),

@@ -30,13 +30,13 @@ export const HostQuestion = z.strictObject({
 })
 export type HostQuestion = z.infer<typeof HostQuestion>
 
-export const HostTrouble = z.strictObject({
+export const HostFailure = z.strictObject({
   code: z.string(),
   message: text,
   hint: text,
   command: z.string().nullable(),
 })
-export type HostTrouble = z.infer<typeof HostTrouble>
+export type HostFailure = z.infer<typeof HostFailure>
 
 export const HostStep = z.strictObject({
   id: z.string(),
@@ -57,7 +57,7 @@ export const HostView = z.strictObject({
   phase: z.enum([
     'connecting',
     'asking',
-    'looking',
+    'checking',
     'ready',
     'waiting',
     'installing',
@@ -68,7 +68,7 @@ export const HostView = z.strictObject({
   /** The cluster that the host joins or has created, even if another one is selected now. Null until then. */
   cluster: JoinedCluster.nullable(),
   question: HostQuestion.nullable(),
-  trouble: HostTrouble.nullable(),
+  failure: HostFailure.nullable(),
   checks: z.array(HostCheck),
   /** The IDs of failed checks that the user chose to ignore. */
   ignored: z.array(checkId),
@@ -88,12 +88,12 @@ export const HostsView = z.strictObject({
   /** Increases with each change. `hosts.watch` returns once it differs from `after`. */
   revision: z.number(),
   /** Whether the hosts create a cluster or join the selected one. */
-  aim: z.enum(['create', 'join']),
+  mode: z.enum(['create', 'join']),
   hosts: z.array(HostView),
   /** The host that creates the cluster. Once it has a `cluster`, it may hold the only copy of its data. */
   founder: target.nullable(),
   /** The newly created cluster, until the user finishes the wizard. */
-  founded: z.strictObject({ name: z.string(), passwordKept: z.boolean() }).nullable(),
+  created: z.strictObject({ name: z.string(), passwordSaved: z.boolean() }).nullable(),
 })
 export type HostsView = z.infer<typeof HostsView>
 
@@ -104,7 +104,7 @@ const oneCheck = z.strictObject({ target, check: checkId })
 /** The channels for adding hosts. The work runs in the main process, and continues if the page is closed. */
 export const hostChannels = {
   'hosts.watch': { in: z.strictObject({ after: z.number() }), out: HostsView },
-  'hosts.begin': { in: z.strictObject({ aim: z.enum(['create', 'join']) }), out: nothing },
+  'hosts.begin': { in: z.strictObject({ mode: z.enum(['create', 'join']) }), out: nothing },
   'hosts.add': {
     in: z.strictObject({
       targets: z.array(target).min(1).max(50),
@@ -141,6 +141,6 @@ export const hostChannels = {
   },
   /** Returns the first admin's password, until the user confirms having saved it. */
   'hosts.password': { in: nothing, out: z.strictObject({ user: z.string(), password: z.string() }) },
-  'hosts.kept': { in: nothing, out: nothing },
+  'hosts.passwordSaved': { in: nothing, out: nothing },
   'hosts.finish': { in: nothing, out: nothing },
 } as const

@@ -18,7 +18,7 @@ export const channelNames = [
   'hosts.remove',
   'hosts.install',
   'hosts.password',
-  'hosts.kept',
+  'hosts.passwordSaved',
   'hosts.finish',
   'vault.state',
   'vault.protect',
@@ -27,7 +27,7 @@ export const channelNames = [
   'local.state',
   'local.start',
   'local.stop',
-  'update.look',
+  'update.check',
   'update.get',
 ] as const
 export type ChannelName = (typeof channelNames)[number]

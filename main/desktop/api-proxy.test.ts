@@ -37,12 +37,12 @@ beforeEach(async () => {
   await show(doubles.agents.map((agent) => agent.origin))
 })
 afterEach(async () => {
-  await cluster.show(undefined)
+  await cluster.select(undefined)
   doubles.agents.forEach((agent) => agent.kill())
 })
 
 const show = (addresses: string[], ca = authority.ca) =>
-  cluster.show({ id: 'c1', name: 'lab', addresses, ca })
+  cluster.select({ id: 'c1', name: 'lab', addresses, ca })
 
 /** A request as Electron hands it over, from the console's own page unless told otherwise. */
 function fromPage(
@@ -109,17 +109,17 @@ describe('the sign-in', () => {
 
   it('stays here as well when it was confirmed in a browser, where the provider’s page may be opened', async () => {
     expect((await post('/api/v2/login/google/device', {})).status).toBe(201)
-    expect(cluster.signInPages).toContain('https://idp.example/device')
+    expect(cluster.loginPages).toContain('https://idp.example/device')
     const answer = await post('/api/v2/login/google/device/poll', { handle: 'h' })
     expect(await answer.json()).toMatchObject({ login: { user: 'ana', token: '' } })
     expect([cluster.token, learnt]).toEqual(['known-token', 1])
-    await cluster.show(undefined)
-    expect(cluster.signInPages).toEqual([])
+    await cluster.select(undefined)
+    expect(cluster.loginPages).toEqual([])
   })
 
   it('belongs to one cluster', async () => {
     await signIn()
-    await cluster.show({
+    await cluster.select({
       id: 'other',
       name: 'other',
       addresses: [doubles.agents[0]?.origin ?? ''],
@@ -142,7 +142,7 @@ describe('who may ask', () => {
   })
 
   it('says so when no cluster is chosen', async () => {
-    await cluster.show(undefined)
+    await cluster.select(undefined)
     expect(await codeOf(await fromPage('/api/v2/nodes'))).toBe('no_leader')
   })
 })
@@ -289,7 +289,7 @@ describe('streams', () => {
 
   it('end when another cluster is shown', async () => {
     const answer = await fromPage('/api/v2/watch')
-    await cluster.show(undefined)
+    await cluster.select(undefined)
     await expect(answer.text()).rejects.toThrow()
   })
 })

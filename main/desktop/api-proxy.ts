@@ -142,11 +142,11 @@ async function loginReply(
   const headers = headersOf(answer)
   headers.delete('content-length')
   const good = answer.status >= 200 && answer.status < 300
-  if (good && method === 'DELETE') cluster.signedOut()
+  if (good && method === 'DELETE') cluster.loggedOut()
   if (!good || method !== 'POST')
     return new Response(answer.status === 204 ? null : content, { status: answer.status, headers })
   const reply = JSON.parse(content) as { token?: unknown }
-  if (typeof reply.token === 'string') cluster.signedIn(reply.token)
+  if (typeof reply.token === 'string') cluster.loggedIn(reply.token)
   await onLoggedIn()
   return Response.json({ ...reply, token: '' }, { status: answer.status, headers })
 }
@@ -161,9 +161,9 @@ async function deviceLogin(
   const headers = headersOf(answer)
   headers.delete('content-length')
   const { verification_uri, verification_uri_complete, login } = reply
-  if (verification_uri) cluster.signInPages = [verification_uri, verification_uri_complete ?? '']
+  if (verification_uri) cluster.loginPages = [verification_uri, verification_uri_complete ?? '']
   if (!login) return Response.json(reply, { status: answer.status, headers })
-  cluster.signedIn(login.token)
+  cluster.loggedIn(login.token)
   await onLoggedIn()
   return Response.json({ ...reply, login: { ...login, token: '' } }, { status: answer.status, headers })
 }

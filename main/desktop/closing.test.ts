@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { stayWhenClosed } from './closing.ts'
+import { hideOnClose } from './closing.ts'
 
 /** A window and the app around it: a person closes, quits, and clicks a button where they are asked. */
 function open(isBroughtBack: boolean) {
@@ -7,11 +7,11 @@ function open(isBroughtBack: boolean) {
   const listen = (name: string) => (listener: (typeof told)[string]) => void (told[name] = listener)
   let hides = 0
   let clicks = 'Stay'
-  stayWhenClosed(
+  hideOnClose(
     {
       onQuitting: (listener) => listen('quitting')(listener),
       onClose: listen('close'),
-      onHeld: listen('held'),
+      onPreventUnload: listen('held'),
       ask: ({ buttons = [] }) => buttons.indexOf(clicks),
       hide: () => hides++,
     },

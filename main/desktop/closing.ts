@@ -4,7 +4,7 @@ import type { MessageBoxSyncOptions } from 'electron'
 export interface ClosingPorts {
   onQuitting(listener: () => void): void
   onClose(listener: (event: Pick<Event, 'preventDefault'>) => void): void
-  onHeld(listener: (event: Pick<Event, 'preventDefault'>) => void): void
+  onPreventUnload(listener: (event: Pick<Event, 'preventDefault'>) => void): void
   ask(question: MessageBoxSyncOptions): number
   /** Hides the window instead of closing it. */
   hide(): void
@@ -24,7 +24,7 @@ const leaveQuestion = {
  * Hides the window on close if the tray can restore it, unless the app is quitting. Asks before interrupting work in the
  * page.
  */
-export function stayWhenClosed(window: ClosingPorts, hasTray: boolean): void {
+export function hideOnClose(window: ClosingPorts, hasTray: boolean): void {
   let quitting = false
   window.onQuitting(() => (quitting = true))
   window.onClose((event) => {
@@ -32,7 +32,7 @@ export function stayWhenClosed(window: ClosingPorts, hasTray: boolean): void {
     event.preventDefault()
     window.hide()
   })
-  window.onHeld((event) => {
+  window.onPreventUnload((event) => {
     if (window.ask(leaveQuestion) === leaveQuestion.buttons.indexOf('Leave')) event.preventDefault()
     else quitting = false
   })

@@ -7,7 +7,7 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { makeAuthority } from '../../cli/testing/certificates.ts'
 import { DoubleAgent, DoubleCluster } from '../../cli/testing/double-agent.ts'
-import { createConnections, learnMembers, turning } from './connections.ts'
+import { createConnections, learnMembers, createSwitcher } from './connections.ts'
 import { CurrentCluster } from './current-cluster.ts'
 import { type Profile, ProfileStore } from './profiles.ts'
 
@@ -28,15 +28,15 @@ beforeEach(async () => {
   store = await ProfileStore.open(file())
   cluster = new CurrentCluster()
   links = []
-  const desk = {
+  const opener = {
     confirmLink: (url: string) => Promise.resolve(url.includes('yes')),
     openLink: (url: string) => Promise.resolve(void links.push(url)),
   }
-  const startIfShown = async () => store.current?.name === 'this-computer'
-  bridge = createConnections(store, cluster, desk, turning(store, cluster, { startIfShown }))
+  const startIfSelected = async () => store.current?.name === 'this-computer'
+  bridge = createConnections(store, cluster, opener, createSwitcher(store, cluster, { startIfSelected }))
 })
 afterEach(async () => {
-  await cluster.show(undefined)
+  await cluster.select(undefined)
   doubles.agents.forEach((agent) => agent.kill())
   await rm(folder, { recursive: true, force: true })
 })
@@ -65,7 +65,7 @@ describe('connections', () => {
 
   it('learn all agents after a sign-in, without ever writing the token', async () => {
     await add()
-    cluster.signedIn('known-token')
+    cluster.loggedIn('known-token')
     await learnMembers(store, cluster)
     expect(store.current?.addresses).toEqual([origin(0), origin(1)])
     expect(await readFile(file(), 'utf8')).not.toContain('known-token')
@@ -73,12 +73,12 @@ describe('connections', () => {
 
   it('follow the cluster to the authority that took the place of the confirmed one, and not back', async () => {
     await add()
-    cluster.signedIn('known-token')
+    cluster.loggedIn('known-token')
     const next = await makeAuthority('test cluster', Date.now() - 30_000)
     doubles.replacement = next
     await learnMembers(store, cluster)
     expect(store.current).toMatchObject({ ca: `${next.ca}\n`, fingerprint: next.sha256 })
-    await cluster.show({ ...(store.current as Profile), ca: doubles.authority?.ca })
+    await cluster.select({ ...(store.current as Profile), ca: doubles.authority?.ca })
     doubles.replacement = await makeAuthority('test cluster', Date.now() - 90_000)
     await learnMembers(store, cluster)
     expect(store.current?.fingerprint).not.toBe(doubles.replacement.sha256)
@@ -144,7 +144,7 @@ describe('links', () => {
     for (const url of ['https://127.0.0.1.evil.example/yes', 'http://127.0.0.1/yes', 'file:///etc/yes'])
       await expect(open(url)).rejects.toMatchObject({ code: 'forbidden' })
     expect(links).toEqual(['https://127.0.0.1:7461/yes'])
-    cluster.signInPages = ['https://idp.example/device', '']
+    cluster.loginPages = ['https://idp.example/device', '']
     expect(await open('https://idp.example/device?yes')).toEqual({ opened: true })
   })
 })

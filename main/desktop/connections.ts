@@ -12,29 +12,33 @@ import { Upstream } from './upstream.ts'
 import { allowsLink } from './window-policy.ts'
 
 /** The operating system functions that the bridge needs. */
-export interface Desk {
+export interface LinkOpener {
   /** Shows the whole address and asks whether to open it. */
   confirmLink(url: string): Promise<boolean>
   openLink(url: string): Promise<void>
 }
 
 /** Switches to another saved cluster. `starts` is true if it is the local cluster and is still starting. */
-export type TurnTo = (id: string) => Promise<{ starts: boolean }>
+export type SwitchCluster = (id: string) => Promise<{ starts: boolean }>
 
-export const turning =
-  (store: ProfileStore, cluster: CurrentCluster, local: { startIfShown(): Promise<boolean> }): TurnTo =>
+export const createSwitcher =
+  (
+    store: ProfileStore,
+    cluster: CurrentCluster,
+    local: { startIfSelected(): Promise<boolean> },
+  ): SwitchCluster =>
   async (id) => {
     if (!(await store.use(id))) throw new ProblemError('not_found', 'Connection not found.')
-    if (cluster.profile?.id !== id) await cluster.show(store.current)
-    return { starts: await local.startIfShown() }
+    if (cluster.profile?.id !== id) await cluster.select(store.current)
+    return { starts: await local.startIfSelected() }
   }
 
 /** Returns the bridge handlers that inspect, add, switch and remove connections, and that open links. */
 export function createConnections(
   store: ProfileStore,
   cluster: CurrentCluster,
-  desk: Desk,
-  turnTo: TurnTo,
+  links: LinkOpener,
+  switchCluster: SwitchCluster,
 ): HandlersOf<'connections' | 'links'> {
   const listed = () => ({ connections: store.all.map((p) => shown(p, store.current)) })
   return {
@@ -53,24 +57,24 @@ export function createConnections(
       if (version.ca_sha256 !== fingerprint) throw otherFingerprint()
       const { id, name } = version.cluster
       await store.put({ id, name, addresses: [origin], ca: authority.pem, fingerprint }, true)
-      await cluster.show(store.current)
+      await cluster.select(store.current)
       return listed()
     },
-    'connections.use': ({ id }) => turnTo(id),
+    'connections.use': ({ id }) => switchCluster(id),
     'connections.remove': async ({ id }) => {
       const wasCurrent = store.current?.id === id
       await store.remove(id)
       cluster.forget(id)
-      if (wasCurrent) await cluster.show(undefined)
+      if (wasCurrent) await cluster.select(undefined)
       return listed()
     },
     'links.open': async ({ url }) => {
-      if (!allowsLink(url, [...(cluster.upstream?.addresses ?? []), ...cluster.signInPages]))
+      if (!allowsLink(url, [...(cluster.upstream?.addresses ?? []), ...cluster.loginPages]))
         throw new ProblemError('forbidden', 'Only links to hosts of this cluster can be opened.', {
           hint: '',
         })
-      const opened = await desk.confirmLink(url)
-      if (opened) await desk.openLink(url)
+      const opened = await links.confirmLink(url)
+      if (opened) await links.openLink(url)
       return { opened }
     },
   }
@@ -94,7 +98,7 @@ const otherFingerprint = () =>
   )
 
 async function readVersion(profile: Pick<Profile, 'addresses' | 'ca'>): Promise<Version> {
-  const upstream = new Upstream(profile, { patienceMs: 0 })
+  const upstream = new Upstream(profile, { retryForMs: 0 })
   try {
     return await clientOf(upstream).call('version.get', {})
   } finally {

@@ -2,7 +2,7 @@ import type { Profile } from './profiles.ts'
 import { Upstream } from './upstream.ts'
 
 /** Login tokens by cluster ID: a Vault, or a Map that lasts until the app exits. */
-export interface SignIns {
+export interface LoginTokens {
   get(cluster: string): string | undefined
   set(cluster: string, token: string): unknown
   delete(cluster: string): unknown
@@ -10,15 +10,18 @@ export interface SignIns {
 
 /** The selected cluster, its connection and its login. Tokens are stored here, never in the page. */
 export class CurrentCluster {
-  readonly #signIns: SignIns
+  readonly #tokens: LoginTokens
   readonly #note: (line: string) => void
   readonly #listeners: (() => void)[] = []
   /** The identity provider's pages for a device login in progress. They may be opened although they are outside the cluster. */
-  signInPages: readonly string[] = []
+  loginPages: readonly string[] = []
   #open: { profile: Profile; upstream: Upstream } | undefined
 
-  constructor(signIns: SignIns = new Map<string, string>(), note: (line: string) => void = () => undefined) {
-    this.#signIns = signIns
+  constructor(
+    tokens: LoginTokens = new Map<string, string>(),
+    note: (line: string) => void = () => undefined,
+  ) {
+    this.#tokens = tokens
     this.#note = note
   }
 
@@ -34,7 +37,7 @@ export class CurrentCluster {
 
   /** Returns the login token of any saved cluster. */
   tokenOf(id: string): string | undefined {
-    return this.#signIns.get(id)
+    return this.#tokens.get(id)
   }
 
   /** Registers a listener for cluster switches, logins and logouts. */
@@ -43,22 +46,22 @@ export class CurrentCluster {
   }
 
   /** Stores a login token. `id` is the cluster that issued it. Default: the selected cluster. */
-  signedIn(token: string, id = this.#open?.profile.id): void {
-    if (id !== undefined) this.#signIns.set(id, token)
+  loggedIn(token: string, id = this.#open?.profile.id): void {
+    if (id !== undefined) this.#tokens.set(id, token)
     this.#changed()
   }
-  signedOut(): void {
-    if (this.#open) this.#signIns.delete(this.#open.profile.id)
+  loggedOut(): void {
+    if (this.#open) this.#tokens.delete(this.#open.profile.id)
     this.#changed()
   }
   forget(id: string): void {
-    this.#signIns.delete(id)
+    this.#tokens.delete(id)
   }
 
   /** Switches to another cluster, and closes the connections to the previous one. */
-  async show(profile: Profile | undefined): Promise<void> {
+  async select(profile: Profile | undefined): Promise<void> {
     const before = this.#open
-    this.signInPages = []
+    this.loginPages = []
     this.#open = profile && { profile, upstream: new Upstream(profile, { note: this.#note }) }
     this.#changed()
     await before?.upstream.close()

@@ -44,14 +44,14 @@ describe('links to a page', () => {
 
   it('turn to their cluster first, or tell that it is not known', async () => {
     const done: unknown[] = []
-    const turnTo = async (id: string) => {
+    const switchCluster = async (id: string) => {
       done.push(`turn to ${id}`)
       // One on this computer, which does not run yet.
       return { starts: id === 'c3' }
     }
     const here: Profile = { id: 'c3', name: 'this-computer', addresses: ['http://127.0.0.1:1'] }
     const follow = (link: string) =>
-      followLink(link, [lab, other, here], { turnTo, go: (page) => done.push(page) })
+      followLink(link, [lab, other, here], { switchCluster, go: (page) => done.push(page) })
     await follow('submarine://lab/nodes')
     await follow('submarine://other/nodes')
     await follow('submarine://new lab/nodes')

@@ -1,4 +1,4 @@
-import type { TurnTo } from './connections.ts'
+import type { SwitchCluster } from './connections.ts'
 import type { Profile } from './profiles.ts'
 
 export const linkScheme = 'submarine'
@@ -57,12 +57,12 @@ function decoded(text: string): string | undefined {
 export async function followLink(
   link: string,
   known: readonly Profile[],
-  { turnTo, go }: { turnTo: TurnTo; go: (page: string) => void },
+  { switchCluster, go }: { switchCluster: SwitchCluster; go: (page: string) => void },
 ): Promise<void> {
   const target = readLink(link, known)
   if (!target) return go('/')
   const { profile, page } = target
   if (!profile) return go(`/connect?unknown=${encodeURIComponent(target.cluster)}`)
-  const { starts } = await turnTo(profile.id)
+  const { starts } = await switchCluster(profile.id)
   go(starts ? '/connect' : page)
 }

@@ -45,7 +45,7 @@ async function stateOf(
   isCurrent: boolean,
 ): Promise<string> {
   const answers = addresses.map(async (address) => {
-    const upstream = new Upstream({ addresses: [address], ca }, { patienceMs: 0 })
+    const upstream = new Upstream({ addresses: [address], ca }, { retryForMs: 0 })
     const began = performance.now()
     try {
       const { version } = await clientOf(upstream).call('version.get', {})

@@ -8,17 +8,17 @@ interface Noted {
 }
 
 /** Records a process that has just started, so that the next start of the app can find it. */
-export function noteProcess(file: string, pid: number): void {
+export function recordProcess(file: string, pid: number): void {
   const started = startOf(pid)
   if (started) writeFileSync(file, JSON.stringify({ pid, started } satisfies Noted), { mode: 0o600 })
 }
 
 /** Stops the recorded process if it is still running. After the time limit (ms), it kills the whole process group. */
-export async function endLeftover(file: string, patienceMs = 30_000): Promise<void> {
+export async function stopLeftover(file: string, timeoutMs = 30_000): Promise<void> {
   const noted = read(file)
   if (!noted) return
   const runs = () => startOf(noted.pid) === noted.started
-  const hardAt = Date.now() + patienceMs
+  const hardAt = Date.now() + timeoutMs
   if (runs()) signal(noted.pid, 'SIGTERM')
   while (runs()) {
     // It is not our child process, so we have to poll.

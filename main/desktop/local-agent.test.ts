@@ -4,8 +4,8 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { endLeftover, noteProcess } from './leftover.ts'
-import { endAgent, hasEnded, lastWords, startAgent } from './local-agent.ts'
+import { stopLeftover, recordProcess } from './leftover.ts'
+import { stopAgent, hasExited, lastLogLine, startAgent } from './local-agent.ts'
 
 /** A double of the agent: one at a time has the folder, which it gives back when it ends in order. */
 const agent = `
@@ -34,8 +34,8 @@ async function start() {
   await rm(path.join(data, 'agent.log'), { force: true })
   const one = await startAgent(program, data)
   started.push(one.process)
-  await expect.poll(() => lastWords(data)).not.toBe('')
-  return { ...one, said: await lastWords(data) }
+  await expect.poll(() => lastLogLine(data)).not.toBe('')
+  return { ...one, said: await lastLogLine(data) }
 }
 
 describe('the agent of this computer', () => {
@@ -44,9 +44,9 @@ describe('the agent of this computer', () => {
     const left = await start()
     const next = await start()
     expect([left.said, next.said]).toEqual(['it runs', 'it runs'])
-    await expect.poll(() => hasEnded(left.process)).toBe(true)
-    expect(hasEnded(next.process)).toBe(false)
-    await endAgent(next)
+    await expect.poll(() => hasExited(left.process)).toBe(true)
+    expect(hasExited(next.process)).toBe(false)
+    await stopAgent(next)
   })
 
   it('takes no other process for its own that has the same number by now', async () => {
@@ -54,15 +54,15 @@ describe('the agent of this computer', () => {
     const other = spawn(process.execPath, ['-e', 'setInterval(() => undefined, 60_000)'])
     started.push(other)
     await once(other, 'spawn')
-    noteProcess(file, other.pid ?? 0)
+    recordProcess(file, other.pid ?? 0)
     const { pid, started: at } = JSON.parse(await readFile(file, 'utf8')) as { pid: number; started: string }
     await writeFile(file, JSON.stringify({ pid, started: `${at}0` }))
-    await endLeftover(file)
-    expect(hasEnded(other)).toBe(false)
+    await stopLeftover(file)
+    expect(hasExited(other)).toBe(false)
     await writeFile(file, '')
-    await endLeftover(file)
-    noteProcess(file, pid)
-    await endLeftover(file)
+    await stopLeftover(file)
+    recordProcess(file, pid)
+    await stopLeftover(file)
     await expect.poll(() => other.signalCode).toBe('SIGTERM')
   })
 
@@ -75,8 +75,8 @@ describe('the agent of this computer', () => {
     )
     started.push(deaf)
     await once(deaf.stdout, 'data')
-    noteProcess(file, deaf.pid ?? 0)
-    await endLeftover(file, 100)
+    recordProcess(file, deaf.pid ?? 0)
+    await stopLeftover(file, 100)
     await expect.poll(() => deaf.signalCode).toBe('SIGKILL')
   })
 })

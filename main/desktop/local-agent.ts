@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises'
 import http from 'node:http'
 import { createServer } from 'node:net'
 import path from 'node:path'
-import { endLeftover, noteProcess } from './leftover.ts'
+import { stopLeftover, recordProcess } from './leftover.ts'
 import { writePrivately } from './private-file.ts'
 
 export interface LocalAgent {
@@ -24,7 +24,7 @@ export interface LocalAgent {
  */
 export async function startAgent(program: readonly string[], folder: string): Promise<LocalAgent> {
   const noted = path.join(folder, 'agent.pid')
-  await endLeftover(noted)
+  await stopLeftover(noted)
   const [tls = 0, plain = 0] = await freePorts(2)
   const data = path.join(folder, 'data')
   const isNew = !existsSync(path.join(data, 'identity.json'))
@@ -53,15 +53,15 @@ export async function startAgent(program: readonly string[], folder: string): Pr
     detached: true,
   })
   closeSync(log)
-  if (child.pid !== undefined) noteProcess(noted, child.pid)
+  if (child.pid !== undefined) recordProcess(noted, child.pid)
   // The caller reports the failure when the agent does not respond.
   child.on('error', () => undefined)
   return { process: child, origin: `http://127.0.0.1:${plain}`, password, docker }
 }
 
 /** Stops the agent, and kills it after 30 s. The agent itself stops the tasks that cannot outlive it. */
-export async function endAgent({ process: child }: LocalAgent): Promise<void> {
-  if (hasEnded(child)) return
+export async function stopAgent({ process: child }: LocalAgent): Promise<void> {
+  if (hasExited(child)) return
   const gone = once(child, 'exit')
   child.kill('SIGTERM')
   // In a checkout it is the child of a child.
@@ -71,12 +71,12 @@ export async function endAgent({ process: child }: LocalAgent): Promise<void> {
 }
 
 /** Returns the last line of the agent's log, which usually says why it exited. */
-export async function lastWords(folder: string): Promise<string> {
+export async function lastLogLine(folder: string): Promise<string> {
   const text = await readFile(path.join(folder, 'agent.log'), 'utf8').catch(() => '')
   return text.trim().split('\n').at(-1)?.slice(0, 300) ?? ''
 }
 
-export const hasEnded = (child: ChildProcess): boolean =>
+export const hasExited = (child: ChildProcess): boolean =>
   child.pid === undefined || child.exitCode !== null || child.signalCode !== null
 
 /** Returns the admin password of the local cluster, and generates it on first use. */

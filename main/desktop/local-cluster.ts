@@ -6,7 +6,7 @@ import type { LocalState } from '../bridge/contract.ts'
 import type { HandlersOf } from '../bridge/serve.ts'
 import { clientOf } from './client.ts'
 import type { CurrentCluster } from './current-cluster.ts'
-import { endAgent, hasEnded, lastWords, type LocalAgent, startAgent } from './local-agent.ts'
+import { stopAgent, hasExited, lastLogLine, type LocalAgent, startAgent } from './local-agent.ts'
 import type { ProfileStore } from './profiles.ts'
 import { Upstream } from './upstream.ts'
 
@@ -36,7 +36,7 @@ export class LocalCluster {
   }
 
   get state(): LocalState {
-    if (this.#state.state === 'running' && this.#agent && hasEnded(this.#agent.process))
+    if (this.#state.state === 'running' && this.#agent && hasExited(this.#agent.process))
       this.#state = { state: 'failed', step: `The agent exited. See its log in ${this.#parts.folder}.` }
     return this.#state
   }
@@ -57,7 +57,7 @@ export class LocalCluster {
   }
 
   /** Starts the local cluster if it is the selected one. Returns whether it is starting. */
-  async startIfShown(): Promise<boolean> {
+  async startIfSelected(): Promise<boolean> {
     const identity = await readFile(path.join(this.#parts.folder, 'data/identity.json'), 'utf8').catch(
       () => '{}',
     )
@@ -72,7 +72,7 @@ export class LocalCluster {
     this.#agent = undefined
     if (!agent) return
     this.#setState('off', '')
-    this.#ending = endAgent(agent)
+    this.#ending = stopAgent(agent)
     await this.#ending
   }
 
@@ -90,19 +90,19 @@ export class LocalCluster {
     // If the user switched to another cluster meanwhile, do not switch back.
     const isAwaited = store.current?.id === before
     await store.put(profile, isAwaited)
-    if (isAwaited) await cluster.show(profile)
-    cluster.signedIn(token, profile.id)
+    if (isAwaited) await cluster.select(profile)
+    cluster.loggedIn(token, profile.id)
     this.#setState('running', `Running at ${agent.origin} until you stop it or quit this app.`)
   }
 
   /** Retries the login, because an agent responds before its cluster has a leader. */
   async #logIn({ origin, password, process }: LocalAgent) {
-    const upstream = new Upstream({ addresses: [origin] }, { patienceMs: 0 })
+    const upstream = new Upstream({ addresses: [origin] }, { retryForMs: 0 })
     const client = clientOf(upstream)
     const deadline = Date.now() + startTimeoutMs
     try {
       for (;;) {
-        if (hasEnded(process)) throw new Error(`The agent exited: ${await lastWords(this.#parts.folder)}`)
+        if (hasExited(process)) throw new Error(`The agent exited: ${await lastLogLine(this.#parts.folder)}`)
         try {
           const { token } = await client.call('login.create', { body: { user: 'admin', password } })
           const { id, name } = (await client.call('version.get', {})).cluster

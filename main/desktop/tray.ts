@@ -1,7 +1,7 @@
 import type { MenuItemConstructorOptions } from 'electron'
-import type { Standing } from './news.ts'
+import type { ConnectionStatus } from './notifications.ts'
 
-const tooltips: Readonly<Record<Standing, (cluster: string) => string>> = {
+const tooltips: Readonly<Record<ConnectionStatus, (cluster: string) => string>> = {
   'no cluster': () => 'Not connected to a cluster',
   'logged out': (cluster) => `${cluster}: not logged in`,
   connecting: (cluster) => `${cluster}: connecting…`,
@@ -16,7 +16,7 @@ const tooltips: Readonly<Record<Standing, (cluster: string) => string>> = {
 export const hasTray = (platform: NodeJS.Platform, desktop = ''): boolean =>
   platform !== 'linux' || (desktop !== '' && !/^(GNOME|GNOME-Classic:GNOME)$/i.test(desktop))
 
-export const goesOn = {
+export const trayNotice = {
   title: 'Submarine is still running in the tray',
   body: 'You will be notified when your experiments finish. Use the tray icon to reopen or quit the app.',
 }
@@ -29,11 +29,11 @@ export interface TrayActions {
 
 /** Returns the tray icon's tooltip and menu. The menu repeats the tooltip, because some desktops show only the menu. */
 export function trayOf(
-  standing: Standing,
+  status: ConnectionStatus,
   cluster: string | undefined,
   actions: TrayActions,
 ): { tooltip: string; menu: MenuItemConstructorOptions[] } {
-  const tooltip = tooltips[standing](cluster ?? 'the cluster')
+  const tooltip = tooltips[status](cluster ?? 'the cluster')
   return {
     tooltip,
     menu: [

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest'
-import type { News } from './news.ts'
-import { newerVersions } from './update.ts'
+import type { DesktopNotification } from './notifications.ts'
+import { createUpdateCheck } from './update.ts'
 
 it('a newer version is told of once, at the first connection that offers it', async () => {
   let version: string | undefined
-  const told: News[] = []
-  const look = newerVersions(
+  const told: DesktopNotification[] = []
+  const look = createUpdateCheck(
     {
-      'update.look': async () => ({
+      'update.check': async () => ({
         version: '0.1.0',
         offered: version === undefined ? null : { version, name: 'console.deb', bytes: 1 },
       }),

@@ -2,7 +2,7 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import type { HandlersOf } from '../bridge/serve.ts'
 import { clientOf } from './client.ts'
 import type { CurrentCluster } from './current-cluster.ts'
-import type { News } from './news.ts'
+import type { DesktopNotification } from './notifications.ts'
 import { fetchOffer, findOffer, type Installed, type Offer } from './installer.ts'
 
 /** An installer may take a while over a slow line. */
@@ -12,17 +12,17 @@ const downloadTimeoutMs = 60 * 60_000
  * Returns a function that checks for an update and notifies once per version. It notifies even when the window has focus,
  * because only the connection page shows updates.
  */
-export function newerVersions(
+export function createUpdateCheck(
   handlers: HandlersOf<'update'>,
-  tell: (news: News) => void,
+  notify: (notification: DesktopNotification) => void,
 ): () => Promise<void> {
   const announced = new Set<string>()
   return async () => {
-    const { offered } = await handlers['update.look']({})
+    const { offered } = await handlers['update.check']({})
     if (!offered || announced.has(offered.version)) return
     announced.add(offered.version)
     const title = `Version ${offered.version} is available`
-    tell({ title, body: 'The cluster has been upgraded. Click to update this app.', page: '/connect' })
+    notify({ title, body: 'The cluster has been upgraded. Click to update this app.', page: '/connect' })
   }
 }
 
@@ -39,7 +39,7 @@ export function updateHandlers(
     throw new ProblemError('unauthenticated', 'You are not logged in to a cluster.')
   }
   return {
-    'update.look': async () => {
+    'update.check': async () => {
       offer = cluster.token ? await findOffer(client(), installed) : undefined
       const offered = offer && { version: offer.version, name: offer.file.name, bytes: offer.file.bytes }
       return { version: installed.version, offered: offered ?? null }

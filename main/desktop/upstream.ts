@@ -27,14 +27,14 @@ const retryable = /"code":\s*"(no_leader|outcome_unknown|busy)"/
 
 export interface UpstreamOptions {
   /** How long to retry the agents in turn, in milliseconds. */
-  readonly patienceMs?: number
+  readonly retryForMs?: number
   /** Logs each failed request. */
   readonly note?: (line: string) => void
 }
 
 /** The connection to one cluster. It pins the CA and fails over to the next agent. */
 export class Upstream {
-  readonly #patienceMs: number
+  readonly #retryForMs: number
   readonly #note: (line: string) => void
   readonly #dispatcher: Dispatcher
   #addresses: string[]
@@ -42,11 +42,11 @@ export class Upstream {
   #closed = false
   constructor(
     profile: Pick<Profile, 'addresses' | 'ca'>,
-    { patienceMs = 10_000, note = () => undefined }: UpstreamOptions = {},
+    { retryForMs = 10_000, note = () => undefined }: UpstreamOptions = {},
   ) {
     this.#addresses = [...profile.addresses]
     this.#dispatcher = pinnedAgent(profile.ca)
-    this.#patienceMs = patienceMs
+    this.#retryForMs = retryForMs
     this.#note = note
   }
 
@@ -69,7 +69,7 @@ export class Upstream {
     const headers = { ...outgoing.headers }
     // With a key, a repeat through another agent finds the first one's outcome.
     if (outgoing.method === 'POST') headers['idempotency-key'] ??= randomUUID()
-    const deadline = Date.now() + this.#patienceMs
+    const deadline = Date.now() + this.#retryForMs
     let failure: unknown
     let untrusted = 0
     for (let tries = 1; ; tries++) {

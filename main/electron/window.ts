@@ -12,11 +12,11 @@ export interface ConsoleWindow {
   /** Called when the user closes the window. The event can be prevented. */
   onClose(listener: (event: Pick<Event, 'preventDefault'>) => void): void
   /** Called when the page blocks a navigation or close. Preventing the event lets the page unload. */
-  onHeld(listener: (event: Pick<Event, 'preventDefault'>) => void): void
+  onPreventUnload(listener: (event: Pick<Event, 'preventDefault'>) => void): void
   /** Shows a blocking dialog, and returns the index of the clicked button. */
   ask(question: MessageBoxSyncOptions): number
   /** Returns whether the window has focus. */
-  isLookedAt(): boolean
+  isFocused(): boolean
 }
 
 export interface NavigationEvent {
@@ -45,13 +45,13 @@ export function openWindow(
     load: (url) => void window.loadURL(url),
     hide: () => window.hide(),
     onClose: (listener) => void window.on('close', listener),
-    onHeld: (listener) => void webContents.on('will-prevent-unload', listener),
+    onPreventUnload: (listener) => void webContents.on('will-prevent-unload', listener),
     ask: (question) => dialog.showMessageBoxSync(window, question),
     toFront: () => {
       window.show()
       window.restore()
       window.focus()
     },
-    isLookedAt: () => window.isFocused(),
+    isFocused: () => window.isFocused(),
   }
 }

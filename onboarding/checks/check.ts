@@ -15,7 +15,7 @@ export const checkTitles = {
   service: 'Service manager',
   docker: 'Docker Engine',
   gpu: 'GPU driver',
-  toolkit: 'GPUs in containers',
+  toolkit: 'GPU container support',
   agent: 'Agent',
 } as const
 export type CheckId = keyof typeof checkTitles
@@ -54,11 +54,11 @@ export interface Wanted {
 export interface Probe {
   /** The shell script, which runs as root. */
   readonly script: string
-  readonly judge: (output: string, wanted: Wanted, at: Moment) => Finding
+  readonly evaluate: (output: string, wanted: Wanted, at: RoundTrip) => Finding
 }
 
 /** When the script was sent and when it returned, in milliseconds on this machine's clock. */
-export interface Moment {
+export interface RoundTrip {
   readonly asked: number
   readonly answered: number
 }

@@ -7,43 +7,46 @@ import { firewall, port } from './network.ts'
 import { agent } from './presence.ts'
 
 const gib = 1024 ** 3
-const judge = ({ judge }: Probe, output: string, wanted: Wanted = {}) => {
-  const { what, why, ...rest } = judge(output, wanted, { asked: 1_000_000, answered: 1_000_200 })
+const evaluate = ({ evaluate }: Probe, output: string, wanted: Wanted = {}) => {
+  const { what, why, ...rest } = evaluate(output, wanted, { asked: 1_000_000, answered: 1_000_200 })
   return { ...rest, what: render(what), ...(why ? { why: render(why) } : {}) }
 }
 
 test('a system without the GNU C library, or with an old one, cannot run the agent', () => {
   const output = (libc: string) => `name=Some Linux\nkernel=Linux 6.1\nlibc=${libc}\ncpp=yes`
-  expect(judge(system, output('glibc 2.28')).state).toBe('ok')
-  expect(judge(system, output('glibc 2.27'))).toMatchObject({
+  expect(evaluate(system, output('glibc 2.28')).state).toBe('ok')
+  expect(evaluate(system, output('glibc 2.27'))).toMatchObject({
     state: 'failed',
     what: expect.stringContaining('2.27'),
   })
-  expect(judge(system, output(''))).toMatchObject({
+  expect(evaluate(system, output(''))).toMatchObject({
     state: 'failed',
     what: expect.stringContaining('glibc not found'),
   })
   const bare = 'name=Debian\nkernel=Linux 6.1\nlibc=glibc 2.36\napt=yes'
-  expect(judge(system, bare)).toMatchObject({ fixable: true, command: 'apt-get install -y libstdc++6' })
+  expect(evaluate(system, bare)).toMatchObject({ fixable: true, command: 'apt-get install -y libstdc++6' })
 })
 
 test('a machine is taken when there is an agent for it at hand', () => {
-  expect(judge(architecture, 'aarch64\n').state).toBe('ok')
-  expect(judge(architecture, 'aarch64\n', { platforms: ['linux-x64'] }).why).toContain('linux-arm64')
-  expect(judge(architecture, 'riscv64\n').state).toBe('failed')
+  expect(evaluate(architecture, 'aarch64\n').state).toBe('ok')
+  expect(evaluate(architecture, 'aarch64\n', { platforms: ['linux-x64'] }).why).toContain('linux-arm64')
+  expect(evaluate(architecture, 'riscv64\n').state).toBe('failed')
 })
 
 test('room is judged where it is needed, and the full disk is named', () => {
   const output = (data: number, temporary: number) =>
     `/var/lib=${data * gib} /srv\n/usr/lib=${9 * gib} /\n/var/tmp=${temporary * gib} /tmp`
-  expect(judge(disk, output(100, 1))).toEqual({ state: 'ok', what: '100 GiB free in /var/lib' })
-  expect(judge(disk, output(10, 1)).state).toBe('warn')
-  expect(judge(disk, output(1, 1))).toMatchObject({
+  expect(evaluate(disk, output(100, 1))).toEqual({ state: 'ok', what: '100 GiB free in /var/lib' })
+  expect(evaluate(disk, output(10, 1)).state).toBe('warn')
+  expect(evaluate(disk, output(1, 1))).toMatchObject({
     state: 'failed',
     command: expect.stringContaining("'/srv'"),
   })
-  expect(judge(disk, output(100, 0.1))).toMatchObject({ state: 'failed', what: '102 MiB free in /var/tmp' })
-  expect([0.2, 2, 8].map((size) => judge(memory, `total=${size * gib}`).state)).toEqual([
+  expect(evaluate(disk, output(100, 0.1))).toMatchObject({
+    state: 'failed',
+    what: '102 MiB free in /var/tmp',
+  })
+  expect([0.2, 2, 8].map((size) => evaluate(memory, `total=${size * gib}`).state)).toEqual([
     'failed',
     'warn',
     'ok',
@@ -51,43 +54,43 @@ test('room is judged where it is needed, and the full disk is named', () => {
 })
 
 test('a clock is off only by what the way there does not explain', () => {
-  const off = (ms: number) => judge(clock, `now=${(1_000_100 + ms) / 1000}\nntp=yes`)
+  const off = (ms: number) => evaluate(clock, `now=${(1_000_100 + ms) / 1000}\nntp=yes`)
   expect(off(0)).toEqual({ state: 'ok', what: 'in sync with this computer' })
   expect(off(60_000)).toMatchObject({ state: 'warn', what: '59.9 s ahead of this computer', fixable: true })
   expect(off(-7_200_000)).toMatchObject({ state: 'failed', what: '120 min behind this computer' })
 })
 
 test('a port that another program holds is told with its process; the agent itself may hold it', () => {
-  expect(judge(port, '')).toEqual({ state: 'ok', what: 'available' })
-  expect(judge(port, 'holder=812 nginx: master')).toMatchObject({
+  expect(evaluate(port, '')).toEqual({ state: 'ok', what: 'available' })
+  expect(evaluate(port, 'holder=812 nginx: master')).toMatchObject({
     state: 'failed',
     command: 'kill 812',
     what: 'in use by nginx: master (PID 812)',
   })
   const ours =
     'holder=7 /usr/lib/submarine/bin/node /usr/lib/submarine/lib/submarine.js agent start --data /var/lib/submarine'
-  expect(judge(port, ours).state).toBe('ok')
-  expect(judge(firewall, 'kind=ufw\n')).toMatchObject({
+  expect(evaluate(port, ours).state).toBe('ok')
+  expect(evaluate(firewall, 'kind=ufw\n')).toMatchObject({
     state: 'failed',
     fixable: true,
     command: 'ufw allow 7460/tcp',
   })
-  expect(judge(firewall, 'kind=ufw\nopen=yes').state).toBe('ok')
+  expect(evaluate(firewall, 'kind=ufw\nopen=yes').state).toBe('ok')
 })
 
 test('an engine that is missing, stopped or well', () => {
-  expect(judge(docker, 'installed=yes\nsocket=yes\nversion=27.3.1')).toEqual({
+  expect(evaluate(docker, 'installed=yes\nsocket=yes\nversion=27.3.1')).toEqual({
     state: 'ok',
     what: 'Docker 27.3.1',
   })
-  expect(judge(docker, 'apt=yes')).toMatchObject({
+  expect(evaluate(docker, 'apt=yes')).toMatchObject({
     what: 'not installed',
     command: 'apt-get install -y docker.io',
     fixable: true,
   })
-  expect(judge(docker, 'systemd=yes')).toMatchObject({ what: 'not installed' })
+  expect(evaluate(docker, 'systemd=yes')).toMatchObject({ what: 'not installed' })
   const stopped = 'installed=yes\nsocket=yes\nerror=Cannot connect to the Docker daemon\nsystemd=yes'
-  expect(judge(docker, stopped)).toMatchObject({
+  expect(evaluate(docker, stopped)).toMatchObject({
     state: 'failed',
     command: 'systemctl enable --now docker',
     fixable: true,
@@ -95,50 +98,52 @@ test('an engine that is missing, stopped or well', () => {
 })
 
 test('cards are named; without a driver, or with one that does not fit, they are of no use', () => {
-  expect(judge(gpu, 'nvidia=3\nsmi=GPU 0: NVIDIA L4\nsmi=GPU 1: NVIDIA L4\nsmi=GPU 2: NVIDIA A2')).toEqual({
-    state: 'ok',
-    what: '2 × NVIDIA L4, NVIDIA A2',
-  })
-  expect(judge(gpu, 'nvidia=2\namd=').what).toBe('2 NVIDIA GPUs, but no driver')
+  expect(evaluate(gpu, 'nvidia=3\nsmi=GPU 0: NVIDIA L4\nsmi=GPU 1: NVIDIA L4\nsmi=GPU 2: NVIDIA A2')).toEqual(
+    {
+      state: 'ok',
+      what: '2 × NVIDIA L4, NVIDIA A2',
+    },
+  )
+  expect(evaluate(gpu, 'nvidia=2\namd=').what).toBe('2 NVIDIA GPUs, but no driver')
   const mismatch = 'nvidia=1\nsmi=Failed to initialize NVML: Driver/library version mismatch'
-  expect(judge(gpu, mismatch)).toMatchObject({ state: 'failed', command: 'reboot' })
-  expect(judge(gpu, 'nvidia=\namd=')).toEqual({ state: 'ok', what: 'no GPU detected' })
+  expect(evaluate(gpu, mismatch)).toMatchObject({ state: 'failed', command: 'reboot' })
+  expect(evaluate(gpu, 'nvidia=\namd=')).toEqual({ state: 'ok', what: 'no GPU detected' })
 })
 
 test('the container toolkit is set up by itself only where that ends no container', () => {
   const output = 'nvidia=yes\ntoolkit=yes\nsystemd=yes\n'
-  expect(judge(toolkit, `${output}running=0`)).toMatchObject({ state: 'failed', fixable: true })
-  expect(judge(toolkit, `${output}running=2`)).toMatchObject({
+  expect(evaluate(toolkit, `${output}running=0`)).toMatchObject({ state: 'failed', fixable: true })
+  expect(evaluate(toolkit, `${output}running=2`)).toMatchObject({
     fixable: false,
     why: expect.stringContaining('stops 2 running containers'),
   })
-  expect(judge(toolkit, `${output}cdi=yes`).state).toBe('ok')
+  expect(evaluate(toolkit, `${output}cdi=yes`).state).toBe('ok')
 })
 
 test('a node of another cluster is left alone, one of this cluster is well, a removed one can make room', () => {
   const output = 'cluster=c1\ncluster_name=lab\nnode=node-2\nname=gpu-2\n'
-  expect(judge(agent, '')).toEqual({ state: 'ok', what: 'not installed' })
-  expect(judge(agent, output, { cluster: 'c1' }).state).toBe('ok')
-  expect(judge(agent, output, { cluster: 'c2' })).toMatchObject({
+  expect(evaluate(agent, '')).toEqual({ state: 'ok', what: 'not installed' })
+  expect(evaluate(agent, output, { cluster: 'c1' }).state).toBe('ok')
+  expect(evaluate(agent, output, { cluster: 'c2' })).toMatchObject({
     state: 'failed',
     command: "submarine node remove 'gpu-2'",
   })
   // Nobody may be signed in to a cluster whose installation never ended.
-  const halfMade = judge(agent, `${output}\nunfinished=yes`, { cluster: 'c2' })
+  const halfMade = evaluate(agent, `${output}\nunfinished=yes`, { cluster: 'c2' })
   expect(halfMade).toMatchObject({
     state: 'failed',
     why: expect.stringContaining('submarine host clean') as string,
   })
   expect(halfMade.command).toBeUndefined()
-  expect(judge(agent, output).state).toBe('failed')
-  expect(judge(agent, `${output}unfinished=yes`).state).toBe('ok')
-  expect(judge(agent, `${output}removed=yes`, { cluster: 'c1' })).toMatchObject({
+  expect(evaluate(agent, output).state).toBe('failed')
+  expect(evaluate(agent, `${output}unfinished=yes`).state).toBe('ok')
+  expect(evaluate(agent, `${output}removed=yes`, { cluster: 'c1' })).toMatchObject({
     state: 'failed',
     fixable: true,
   })
 })
 
 test('a finding can be rendered in Chinese, including its nested messages', () => {
-  const { what } = gpu.judge('nvidia=2', {}, { asked: 0, answered: 0 })
+  const { what } = gpu.evaluate('nvidia=2', {}, { asked: 0, answered: 0 })
   expect(render(what, 'zh')).toBe('2 个 NVIDIA GPU，但没有驱动')
 })

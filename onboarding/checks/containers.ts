@@ -16,7 +16,7 @@ export const docker: Probe = {
     fi
     [ -d /run/systemd/system ] && echo systemd=yes
     apt-cache policy docker.io 2>/dev/null | grep -q 'Candidate: [^(]' && echo apt=yes`,
-  judge: (output) => {
+  evaluate: (output) => {
     const fact = factsOf(output)
     const why = message('docker.why')
     if (fact('version')) return { state: 'ok', what: verbatim(`Docker ${fact('version')}`) }
@@ -49,7 +49,7 @@ export const gpu: Probe = {
     echo "nvidia=$nvidia"; echo "amd=$amd"
     [ -e /dev/kfd ] && echo kfd=yes
     command -v nvidia-smi >/dev/null && timeout 30 nvidia-smi -L 2>&1 | sed 's/ (UUID.*//; s/^/smi=/'`,
-  judge: (output) => {
+  evaluate: (output) => {
     const fact = factsOf(output)
     const cards = output.split('\n').flatMap((line) => /^smi=GPU \d+: (.*)/.exec(line)?.[1] ?? [])
     const found = (vendor: string) =>
@@ -95,7 +95,7 @@ export const toolkit: Probe = {
     timeout 15 docker info --format '{{json .Runtimes}}' 2>/dev/null | grep -q '"nvidia"' && echo runtime=yes
     echo "running=$(timeout 15 docker ps -q 2>/dev/null | wc -l)"
     [ -d /run/systemd/system ] && echo systemd=yes`,
-  judge: (output) => {
+  evaluate: (output) => {
     const fact = factsOf(output)
     if (!fact('nvidia')) return { state: 'ok', what: message('toolkit.notNeeded') }
     if (fact('runtime')) return { state: 'ok', what: message('toolkit.runtime') }

@@ -14,7 +14,7 @@ export const system: Probe = {
     ldconfig -p 2>/dev/null | grep -q 'libstdc++.so.6' && echo cpp=yes
     command -v apt-get >/dev/null && echo apt=yes
     for tool in tar gzip sha256sum base64 awk; do command -v $tool >/dev/null || echo "missing=$tool"; done`,
-  judge: (output) => {
+  evaluate: (output) => {
     const fact = factsOf(output)
     const system = `${fact('name')}, ${fact('kernel')}`
     const what = verbatim(system)
@@ -54,7 +54,7 @@ export const platformOf = (machine: string): string | undefined => platforms[mac
 
 export const architecture: Probe = {
   script: 'uname -m',
-  judge: (output, { platforms: available }) => {
+  evaluate: (output, { platforms: available }) => {
     const what = verbatim(output.trim())
     const platform = platformOf(output)
     if (platform === undefined) return { state: 'failed', what, why: message('architecture.unsupported') }
@@ -66,7 +66,7 @@ export const architecture: Probe = {
 
 export const cpu: Probe = {
   script: `echo "cores=$(nproc)"; sed -n 's/^model name[^:]*: */model=/p' /proc/cpuinfo | head -n 1`,
-  judge: (output) => {
+  evaluate: (output) => {
     const fact = factsOf(output)
     const count = Number(fact('cores'))
     const what = message('cpu.count', { count, model: fact('model') })
@@ -76,7 +76,7 @@ export const cpu: Probe = {
 
 export const memory: Probe = {
   script: `awk '$1 == "MemTotal:" { print "total=" $2 * 1024 }' /proc/meminfo`,
-  judge: (output) => {
+  evaluate: (output) => {
     const total = Number(factsOf(output)('total'))
     const what = verbatim(size(total))
     if (total < gib / 2) return { state: 'failed', what, why: message('memory.insufficient') }
@@ -89,7 +89,7 @@ export const disk: Probe = {
   script: `for folder in /var/lib /usr/lib /var/tmp; do
       df -Pk $folder | awk -v folder=$folder 'NR == 2 { print folder "=" $4 * 1024 " " $6 }'
     done`,
-  judge: (output) => {
+  evaluate: (output) => {
     const fact = factsOf(output)
     const needs = { '/var/lib': 2 * gib, '/usr/lib': gib / 2, '/var/tmp': gib / 2 }
     const free = (folder: string) => Number(fact(folder).split(' ')[0])
@@ -116,7 +116,7 @@ export const storage: Probe = {
     echo "tasks=$(device /var/lib/submarine/tasks)"
     root=$(timeout 10 docker info --format '{{.DockerRootDir}}' 2>/dev/null)
     echo "docker=$(device "\${root:-/var/lib/docker}")"`,
-  judge: (output) => {
+  evaluate: (output) => {
     const fact = factsOf(output)
     if (![fact('tasks'), fact('docker')].includes(fact('state')))
       return { state: 'ok', what: message('storage.separate') }
@@ -127,7 +127,7 @@ export const storage: Probe = {
 /** Checks the clock. Certificates are backdated by one hour, so a host that is further behind cannot join. */
 export const clock: Probe = {
   script: `echo "now=$(date +%s.%N)"; [ "$(timedatectl show -p CanNTP --value 2>/dev/null)" = yes ] && echo ntp=yes`,
-  judge: (output, _wanted, { asked, answered }) => {
+  evaluate: (output, _wanted, { asked, answered }) => {
     const fact = factsOf(output)
     const now = Number(fact('now')) * 1000
     // The host read its clock at some point during the round trip.

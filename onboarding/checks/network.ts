@@ -12,7 +12,7 @@ export const port: Probe = {
       pid=$(find /proc/[0-9]*/fd -lname "socket:\\[$inode\\]" 2>/dev/null | head -n 1 | cut -d / -f 3)
       echo "holder=\${pid:-?} $(tr '\\0\\n' '  ' <"/proc/$pid/cmdline" 2>/dev/null)"
     fi`,
-  judge: (output) => {
+  evaluate: (output) => {
     const [pid = '', ...words] = factsOf(output)('holder').split(' ')
     const line = words.join(' ')
     if (!pid) return { state: 'ok', what: message('port.free') }
@@ -34,7 +34,7 @@ export const firewall: Probe = {
       echo kind=firewalld
       firewall-cmd --list-ports | grep -Eq '(^| )7460(-[0-9]+)?/tcp' && echo open=yes
     fi`,
-  judge: (output) => {
+  evaluate: (output) => {
     const fact = factsOf(output)
     const kind = fact('kind')
     if (!kind) return { state: 'ok', what: message('firewall.none') }

@@ -49,7 +49,7 @@ export async function preflight(
   const onLine = (line: string) => {
     const id = probed.find((one) => line === endOf(one))
     if (id === undefined) return void (output += `${line}\n`)
-    add(id, probes[id].judge(output, wanted, { asked, answered: Date.now() }))
+    add(id, probes[id].evaluate(output, wanted, { asked, answered: Date.now() }))
     output = ''
     asked = Date.now()
   }
@@ -83,12 +83,12 @@ const asCheck = (
   fixable,
 })
 
-async function runProbe(host: Host, { script, judge }: Probe, wanted: Wanted): Promise<Finding> {
+async function runProbe(host: Host, { script, evaluate }: Probe, wanted: Wanted): Promise<Finding> {
   const asked = Date.now()
   try {
     const { out, err } = await host.run(script)
     return out || !err
-      ? judge(out, wanted, { asked, answered: Date.now() })
+      ? evaluate(out, wanted, { asked, answered: Date.now() })
       : { state: 'unknown', what: verbatim(err.trim()) }
   } catch (error) {
     if (error instanceof HostError && error.code === 'not_answering')
@@ -135,6 +135,6 @@ export async function repair(
 
 /** Returns the host's platform as bundles name it, such as `linux-x64`. An unsupported one is `linux-` plus its `uname -m`. */
 export async function platformOn(host: Host): Promise<string> {
-  const { out } = await host.run('uname -m', { plain: true })
+  const { out } = await host.run('uname -m', { asUser: true })
   return platformOf(out) ?? `linux-${out.trim()}`
 }

@@ -5,7 +5,7 @@ import { factsOf } from './facts.ts'
 /** Checks for a service manager that starts the agent at boot. */
 export const service: Probe = {
   script: `[ -d /run/systemd/system ] && echo "systemd=$(systemctl --version | head -n 1)"`,
-  judge: (output) => {
+  evaluate: (output) => {
     const systemd = factsOf(output)('systemd')
     if (systemd) return { state: 'ok', what: verbatim(systemd.replace(/ \(.*/, '')) }
     return {
@@ -30,7 +30,7 @@ export const identityScript = `
 
 export const agent: Probe = {
   script: identityScript,
-  judge: (output, wanted) => {
+  evaluate: (output, wanted) => {
     const fact = factsOf(output)
     const [node, cluster, version] = [fact('name'), fact('cluster_name'), fact('version')]
     if (!fact('cluster')) {

@@ -7,19 +7,19 @@ import { factsOf } from '../checks/facts.ts'
 import { HostError, messageOf } from '../host-error.ts'
 import type { Host } from '../ssh/host.ts'
 import { upload } from '../ssh/upload.ts'
-import { memberOf, nodeOn, pauseAfter } from './member.ts'
+import { waitForNode, nodeOn, pauseAfter } from './member.ts'
 import {
   digestScript,
   finishScript,
   installScript,
-  landingScript,
-  lifeScript,
+  uploadDirectoryScript,
+  aliveScript,
   settingsScript,
   startScript,
   stateScript,
 } from './on-host.ts'
 import { type Installed, type Progress, type Role, type StepId } from './step.ts'
-import type { Installation, Work } from './installation.ts'
+import type { Installation, StepContext } from './installation.ts'
 
 /**
  * Installs the agent and makes the host a node. After a failure or an interruption, calling it again resumes without
@@ -31,9 +31,9 @@ export async function install(
   show: (event: Progress) => void = () => undefined,
 ): Promise<Installed> {
   const advertise = installation.advertise ?? (await addressOf(host))
-  const step = async <T>(id: StepId, job: (work: Work) => Promise<T>): Promise<T> => {
+  const step = async <T>(id: StepId, job: (work: StepContext) => Promise<T>): Promise<T> => {
     let detail: Message | null = null
-    const work: Work = { ...installation, host, advertise, show, tell: (text) => (detail = text) }
+    const work: StepContext = { ...installation, host, advertise, show, setDetail: (text) => (detail = text) }
     show({ type: 'step', step: id, state: 'running', detail })
     try {
       const value = await job(work)
@@ -44,16 +44,16 @@ export async function install(
       throw error
     }
   }
-  if (await isDone(host, installation.role)) return step('member', memberOf)
-  const landing = await rootless(host, landingScript)
-  const file = path.posix.join(landing, path.basename(installation.bundle.file))
+  if (await isDone(host, installation.role)) return step('member', waitForNode)
+  const uploadDirectory = await rootless(host, uploadDirectoryScript)
+  const file = path.posix.join(uploadDirectory, path.basename(installation.bundle.file))
   const sent = await step('upload', (work) => send(work, file))
   await step('verify', (work) => verify(work, file, sent))
   await step('install', (work) => unpack(work, file, sent))
   const fresh = await step('settings', configure)
   await step('start', (work) => start(work, fresh))
-  const installed = await step('member', memberOf)
-  await step('finish', () => asRoot(host, 'finish', finishScript(landing)))
+  const installed = await step('member', waitForNode)
+  await step('finish', () => asRoot(host, 'finish', finishScript(uploadDirectory)))
   return installed
 }
 
@@ -69,7 +69,7 @@ async function isDone(host: Host, role: Role): Promise<boolean> {
 }
 
 /** Skips the upload if this bundle or the Debian package is already installed. */
-async function send({ host, bundle, show, tell }: Work, file: string): Promise<boolean> {
+async function send({ host, bundle, show, setDetail: tell }: StepContext, file: string): Promise<boolean> {
   const state = factsOf((await host.run(stateScript)).out)
   if (state('installed') === bundle.sha256 || state('packaged')) {
     tell(message('install.alreadyInstalled'))
@@ -81,22 +81,29 @@ async function send({ host, bundle, show, tell }: Work, file: string): Promise<b
   return true
 }
 
-async function verify({ host, bundle }: Work, file: string, sent: boolean): Promise<void> {
+async function verify({ host, bundle }: StepContext, file: string, sent: boolean): Promise<void> {
   if (!sent) return
-  const { out } = await host.run(digestScript(file), { plain: true })
+  const { out } = await host.run(digestScript(file), { asUser: true })
   if (out.trim() === bundle.sha256) return
-  await host.run(`rm -f '${file}'`, { plain: true })
+  await host.run(`rm -f '${file}'`, { asUser: true })
   throw new HostError('step_failed', message('upload.corrupt'), { hint: message('tryAgain') })
 }
 
-async function unpack({ host, bundle, show }: Work, file: string, sent: boolean): Promise<void> {
+async function unpack({ host, bundle, show }: StepContext, file: string, sent: boolean): Promise<void> {
   if (!sent) return
   const onLine = (text: string) => show({ type: 'line', step: 'install', text })
   await asRoot(host, 'install', installScript(file, bundle.sha256), onLine)
 }
 
 /** Writes the settings, and returns whether the agent must be started with them. An existing node is not changed. */
-async function configure({ host, role, name, advertise, options = '', tell }: Work): Promise<boolean> {
+async function configure({
+  host,
+  role,
+  name,
+  advertise,
+  options = '',
+  setDetail: tell,
+}: StepContext): Promise<boolean> {
   const state = factsOf((await host.run(stateScript)).out)
   if (await hasBegun(host, state('started') !== '')) {
     tell(message('install.alreadyNode'))
@@ -117,14 +124,14 @@ async function hasBegun(host: Host, started: boolean): Promise<boolean> {
   for (;;) {
     const asked = Date.now()
     if (await nodeOn(host)) return true
-    const alive = started && factsOf((await host.run(lifeScript)).out)('alive')
+    const alive = started && factsOf((await host.run(aliveScript)).out)('alive')
     if (!alive || Date.now() > deadline) return false
     await delay(pauseAfter(Date.now() - asked))
   }
 }
 
-async function start({ host }: Work, fresh: boolean): Promise<void> {
-  const alive = factsOf((await host.run(lifeScript)).out)('alive')
+async function start({ host }: StepContext, fresh: boolean): Promise<void> {
+  const alive = factsOf((await host.run(aliveScript)).out)('alive')
   if (fresh || !alive) await asRoot(host, 'start', startScript)
 }
 
@@ -135,12 +142,12 @@ const newPassword = (): string =>
 async function addressOf(host: Host): Promise<string> {
   let address = host.address
   if (/^(127\.|::1$|::ffff:127\.)/.test(address))
-    address = (await host.run('hostname -I', { plain: true })).out.trim().split(' ')[0] || address
+    address = (await host.run('hostname -I', { asUser: true })).out.trim().split(' ')[0] || address
   return address.includes(':') ? `[${address}]:7460` : `${address}:7460`
 }
 
 async function rootless(host: Host, script: string): Promise<string> {
-  const { out, err } = await host.run(script, { plain: true })
+  const { out, err } = await host.run(script, { asUser: true })
   if (out.trim()) return out.trim()
   throw new HostError(
     'step_failed',

@@ -15,9 +15,9 @@ export interface Installation {
 }
 
 /** What the steps hand on. */
-export interface Work extends Installation {
+export interface StepContext extends Installation {
   readonly host: Host
   readonly advertise: string
-  readonly tell: (detail: Message) => void
+  readonly setDetail: (detail: Message) => void
   readonly show: (event: Progress) => void
 }

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import type { Host } from '../ssh/host.ts'
-import type { Work } from './installation.ts'
-import { memberOf } from './member.ts'
-import { lifeScript } from './on-host.ts'
+import type { StepContext } from './installation.ts'
+import { waitForNode } from './member.ts'
+import { aliveScript } from './on-host.ts'
 
 test('a slow host is left most of its time for the agent that it starts', async () => {
   const began = Date.now()
@@ -12,19 +12,19 @@ test('a slow host is left most of its time for the agent that it starts', async 
     const asked = Date.now()
     await delay(200)
     busyMs += Date.now() - asked
-    if (script === lifeScript) return { code: 0, out: 'alive=yes\n', err: '' }
+    if (script === aliveScript) return { code: 0, out: 'alive=yes\n', err: '' }
     const out = asked - began > 1_500 ? 'cluster=c1\ncluster_name=lab\nnode=node-2\nname=gpu-2\n' : ''
     return { code: 0, out, err: '' }
   }
   const role = { kind: 'join', cluster: 'c1', token: async () => '', ready: async () => true } as const
   const host = { run } as unknown as Host
-  const work: Omit<Work, 'bundle'> = {
+  const work: Omit<StepContext, 'bundle'> = {
     host,
     role,
     advertise: '10.0.0.2:7460',
-    tell: () => undefined,
+    setDetail: () => undefined,
     show: () => undefined,
   }
-  expect(await memberOf(work as Work)).toMatchObject({ node: 'node-2', name: 'gpu-2' })
+  expect(await waitForNode(work as StepContext)).toMatchObject({ node: 'node-2', name: 'gpu-2' })
   expect(busyMs).toBeLessThan((Date.now() - began) / 2)
 })

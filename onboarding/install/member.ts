@@ -6,8 +6,8 @@ import { factsOf } from '../checks/facts.ts'
 import { identityScript } from '../checks/presence.ts'
 import { HostError } from '../host-error.ts'
 import type { Host } from '../ssh/host.ts'
-import type { Work } from './installation.ts'
-import { authorityScript, lifeScript, logCommand, logScript, stateScript } from './on-host.ts'
+import type { StepContext } from './installation.ts'
+import { caScript, aliveScript, logCommand, logScript, stateScript } from './on-host.ts'
 import type { Installed } from './step.ts'
 
 /** Generous, because a running agent may be slowed by its disk or by image pulls. */
@@ -34,14 +34,14 @@ export async function nodeOn(host: Host): Promise<NodeOnHost | undefined> {
 const quietMs = 10_000
 
 /** Waits until the node is in the cluster. For a new cluster, it also logs in as the first admin. */
-export async function memberOf(work: Work): Promise<Installed> {
+export async function waitForNode(work: StepContext): Promise<Installed> {
   const { host, role, advertise } = work
   const deadline = Date.now() + timeoutMs
   const { cluster, node, name } = await until(work, deadline, message('install.notJoined'), () =>
     nodeOn(host),
   )
   if (role.kind === 'create') {
-    const ca = (await host.run(authorityScript)).out
+    const ca = (await host.run(caScript)).out
     const origin = `https://${advertise}`
     await until(work, deadline, message('install.notReachable', { origin }), () => answers(origin, ca))
     const password = factsOf((await host.run(stateScript)).out)('password')
@@ -58,7 +58,7 @@ export async function memberOf(work: Work): Promise<Installed> {
 
 /** Polls until there is a result. Fails early if the agent is no longer running. */
 async function until<T>(
-  { host, show }: Work,
+  { host, show }: StepContext,
   deadline: number,
   missing: Message,
   ask: () => Promise<T | undefined>,
@@ -76,7 +76,7 @@ async function until<T>(
       tell(null)
       return answer
     }
-    const alive = factsOf((await host.run(lifeScript)).out)('alive')
+    const alive = factsOf((await host.run(aliveScript)).out)('alive')
     if (!alive) throw await ended(host, message('install.exited'))
     if (Date.now() > deadline) throw await ended(host, missing)
     if (asked - began > quietMs) tell(missing)

@@ -2,7 +2,7 @@
  * The marker file that exists from the first change until the installation is complete. The scripts in this module run on
  * the host, and each may be interrupted at any point and run again.
  */
-export const journal = '/etc/submarine/onboarding'
+export const marker = '/etc/submarine/onboarding'
 const settings = '/etc/submarine/agent.env'
 const lib = '/usr/lib/submarine'
 const data = '/var/lib/submarine'
@@ -12,7 +12,7 @@ const log = '/var/log/submarine.log'
 const supervisor = '/run/submarine.pid'
 
 /** Takes a lock, because a script from a lost connection may still be running. */
-const alone = `set -e
+const withLock = `set -e
 mkdir -p /run/lock
 exec 9>/run/lock/submarine-onboarding
 command -v flock >/dev/null && flock -w 120 9`
@@ -21,19 +21,19 @@ command -v flock >/dev/null && flock -w 120 9`
 export const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
 
 /** Creates and prints a private upload directory, so that no other user can replace the bundle. */
-export const landingScript = `folder=/var/tmp/submarine-$(id -u)
+export const uploadDirectoryScript = `folder=/var/tmp/submarine-$(id -u)
 mkdir -m 700 "$folder" 2>/dev/null
 [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u "$folder")" = "$(id -u)" ] && chmod 700 "$folder" && echo "$folder"`
 
 export const digestScript = (file: string): string => `sha256sum ${quoted(file)} | cut -d ' ' -f 1`
 
-export const installScript = (file: string, sha256: string): string => `${alone}
+export const installScript = (file: string, sha256: string): string => `${withLock}
 work=$(dirname ${quoted(file)})/unpacked
 rm -rf "$work"
 mkdir -m 700 "$work"
 tar -xzf ${quoted(file)} -C "$work" --no-same-owner
 mkdir -p /etc/submarine
-[ -e ${journal} ] || (umask 077; echo begun >${journal})
+[ -e ${marker} ] || (umask 077; echo begun >${marker})
 # Run through sh, because /var/tmp may be mounted noexec.
 sh "$work"/*/install.sh
 rm -rf "$work"
@@ -41,7 +41,7 @@ echo "${sha256}" >${lib}/bundle.sha256`
 
 /** Prints what an earlier run or the Debian package has already installed. */
 export const stateScript = `sed 's/^/installed=/' ${lib}/bundle.sha256 2>/dev/null
-grep -qs '^started' ${journal} && echo started=yes
+grep -qs '^started' ${marker} && echo started=yes
 dpkg-query -S ${lib}/bin/submarine >/dev/null 2>&1 && echo packaged=yes
 sed -n 's/^SUBMARINE_ADMIN_PASSWORD="\\(.*\\)"$/password=\\1/p' ${settings} 2>/dev/null
 true`
@@ -53,9 +53,9 @@ export interface Settings {
 }
 
 /** Replaces the settings that the installer manages, and preserves all other lines of the file. */
-export const settingsScript = ({ firstStart, options, password }: Settings): string => `${alone}
+export const settingsScript = ({ firstStart, options, password }: Settings): string => `${withLock}
 umask 077
-[ -e ${journal} ] || echo begun >${journal}
+[ -e ${marker} ] || echo begun >${marker}
 {
   grep -v '^SUBMARINE_FIRST_START=\\|^SUBMARINE_OPTIONS=\\|^SUBMARINE_ADMIN_PASSWORD=' ${settings} || true
   echo ${quoted(`SUBMARINE_FIRST_START="${firstStart}"`)}
@@ -75,11 +75,11 @@ else
 fi`
 
 /** Restarts the agent with the current settings. Without systemd, the supervisor script runs it. */
-export const startScript = `${alone}
+export const startScript = `${withLock}
 ${stopped}
 # An agent rejects a half-created data directory. Without an identity it holds nothing of value.
-if grep -qs '^started' ${journal} && ! [ -e ${data}/identity.json ] && ! [ -e ${data}/recovery ]; then ${deleteData('/*')}; fi
-echo started >>${journal}
+if grep -qs '^started' ${marker} && ! [ -e ${data}/identity.json ] && ! [ -e ${data}/recovery ]; then ${deleteData('/*')}; fi
+echo started >>${marker}
 if [ -d /run/systemd/system ]; then
   systemctl reset-failed submarine 2>/dev/null || true
   systemctl enable --now submarine 2>&1
@@ -88,7 +88,7 @@ else
 fi`
 
 /** Prints `alive=yes` if systemd or the supervisor script is running the agent. */
-export const lifeScript = `if [ -d /run/systemd/system ]; then
+export const aliveScript = `if [ -d /run/systemd/system ]; then
   case $(systemctl is-active submarine) in active | activating) echo alive=yes ;; esac
 else
   pid=$(cat ${supervisor} 2>/dev/null)
@@ -100,21 +100,21 @@ export const logScript = `if [ -d /run/systemd/system ]; then journalctl -u subm
 else tail -n 40 ${log}; fi`
 export const logCommand = `journalctl -u submarine || less ${log}`
 
-export const authorityScript = `cat ${data}/tls/ca.pem`
+export const caScript = `cat ${data}/tls/ca.pem`
 
 /** Deletes the initial password and join token, then the uploaded bundle, and last the marker file. */
-export const finishScript = (landing: string): string => `${alone}
+export const finishScript = (uploadDirectory: string): string => `${withLock}
 umask 077
 sed '/^SUBMARINE_ADMIN_PASSWORD=/d; s/^SUBMARINE_FIRST_START=.*/SUBMARINE_FIRST_START=""/' ${settings} >${settings}.new
 mv -f ${settings}.new ${settings}
-rm -rf ${quoted(landing)}
-rm -f ${journal}`
+rm -rf ${quoted(uploadDirectory)}
+rm -f ${marker}`
 
 /** Uninstalls the agent. With `whole`, it also deletes the data directory. */
-export const removeScript = (landing: string, whole: boolean): string => `${alone}
+export const removeScript = (uploadDirectory: string, whole: boolean): string => `${withLock}
 ${stopped}
 if dpkg-query -S ${lib}/bin/submarine >/dev/null 2>&1; then apt-get purge -y submarine-agent
 elif [ -x ${lib}/uninstall.sh ]; then ${lib}/uninstall.sh; fi
-rm -rf ${quoted(landing)} /etc/submarine ${log} ${log}.*
+rm -rf ${quoted(uploadDirectory)} /etc/submarine ${log} ${log}.*
 ${whole ? deleteData('') : ''}
 rm -f /run/lock/submarine-onboarding`

@@ -1,7 +1,7 @@
 import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
 import type { Host } from '../ssh/host.ts'
-import { landingScript, removeScript } from './on-host.ts'
+import { uploadDirectoryScript, removeScript } from './on-host.ts'
 
 /**
  * Uninstalls the agent. With `data`, it also deletes the host's copy of the cluster data, so remove the node first
@@ -12,8 +12,8 @@ export async function uninstall(
   { data }: { data: boolean },
   onLine: (line: string) => void = () => undefined,
 ): Promise<void> {
-  const landing = (await host.run(landingScript, { plain: true })).out.trim()
-  const script = removeScript(landing || '/var/tmp/submarine-none', data)
+  const uploadDirectory = (await host.run(uploadDirectoryScript, { asUser: true })).out.trim()
+  const script = removeScript(uploadDirectory || '/var/tmp/submarine-none', data)
   const { code, err } = await host.run(script, { onLine, timeoutMs: 300_000 })
   if (code !== 0)
     throw new HostError(

@@ -3,11 +3,11 @@ import type { Message } from '../../contract/messages/catalog.ts'
 /** The titles of the installation steps, in order. Each step detects whether it has already been done. */
 export const stepTitles = {
   upload: 'Upload agent',
-  verify: 'Verify checksum',
+  verify: 'Verify upload',
   install: 'Install agent',
   settings: 'Write configuration',
   start: 'Start agent',
-  member: 'Wait for node to join',
+  member: 'Join cluster',
   finish: 'Clean up',
 } as const
 export type StepId = keyof typeof stepTitles

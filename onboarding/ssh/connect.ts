@@ -9,7 +9,7 @@ import ssh2, {
 import type { Message } from '../../contract/messages/catalog.ts'
 import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
-import { type HostKeyJudge, hostKeyJudge } from './host-key.ts'
+import { type HostKeyVerifier, hostKeyVerifier } from './host-key.ts'
 import { type Host, type Rights, runOn, tryPassword } from './host.ts'
 import { keysOf } from './known-hosts.ts'
 import { authMethods, type Login } from './login.ts'
@@ -24,14 +24,14 @@ export async function connect(login: Login, knownHosts: string): Promise<Host> {
   const target = parseTarget(login.target)
   const name = knownName(target)
   const files = [knownHosts, path.join(os.homedir(), '.ssh/known_hosts')]
-  const key = hostKeyJudge(name, await keysOf(name, files), login.hostKey, knownHosts)
+  const key = hostKeyVerifier(name, await keysOf(name, files), login.hostKey, knownHosts)
   const { methods, locked } = await authMethods(login, target.user)
   const client = await logIn(target, key, methods, locked)
   try {
-    await key.keep()
+    await key.save()
     const rights = await rightsOf(client, target, login.sudoPassword ?? login.password)
     const run: Host['run'] = (script, options) => runOn(client, rights, script, options)
-    const { out } = await run('echo "$SSH_CONNECTION"', { plain: true })
+    const { out } = await run('echo "$SSH_CONNECTION"', { asUser: true })
     return {
       target: login.target,
       user: target.user,
@@ -49,7 +49,7 @@ export async function connect(login: Login, knownHosts: string): Promise<Host> {
 
 function logIn(
   target: Target,
-  key: HostKeyJudge,
+  key: HostKeyVerifier,
   methods: readonly AnyAuthMethod[],
   locked: readonly string[],
 ): Promise<Client> {
@@ -74,7 +74,7 @@ function logIn(
         serverHostKey: { prepend: key.algorithms as ServerHostKeyAlgorithm[], append: [], remove: [] },
       },
       hostVerifier: (shown: Buffer) => {
-        taken.refusal = key.judge(shown)
+        taken.refusal = key.verify(shown)
         return taken.refusal === undefined
       },
       authHandler: (methodsLeft: AuthenticationType[] | null, _partial, next) => {

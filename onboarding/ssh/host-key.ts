@@ -3,23 +3,23 @@ import { HostError, type HostKey } from '../host-error.ts'
 import { algorithmOf, fingerprintOf, type KnownKey, remember } from './known-hosts.ts'
 
 /** Verifies the key that a host presents. */
-export interface HostKeyJudge {
+export interface HostKeyVerifier {
   /** Returns an error if the key is not trusted. */
-  readonly judge: (key: Buffer) => HostError | undefined
+  readonly verify: (key: Buffer) => HostError | undefined
   /** Saves a newly confirmed key. Call it after the login has succeeded. */
-  readonly keep: () => Promise<void>
+  readonly save: () => Promise<void>
   /** The host key algorithms to prefer: those of the known keys. */
   readonly algorithms: readonly string[]
 }
 
-export function hostKeyJudge(
+export function hostKeyVerifier(
   name: string,
   known: readonly KnownKey[],
   confirmed: string | undefined,
   file: string,
-): HostKeyJudge {
+): HostKeyVerifier {
   let fresh: Buffer | undefined
-  const judge = (key: Buffer): HostError | undefined => {
+  const verify = (key: Buffer): HostError | undefined => {
     const shown: HostKey = { host: name, algorithm: algorithmOf(key), fingerprint: fingerprintOf(key) }
     const text = key.toString('base64')
     const same = known.filter((one) => one.key === text)
@@ -51,7 +51,7 @@ export function hostKeyJudge(
   const keep = async () => {
     if (fresh) await remember(file, name, algorithmOf(fresh), fresh.toString('base64'))
   }
-  return { judge, keep, algorithms: [...new Set(known.flatMap((one) => signaturesOf(one.algorithm)))] }
+  return { verify, save: keep, algorithms: [...new Set(known.flatMap((one) => signaturesOf(one.algorithm)))] }
 }
 
 /** An RSA key signs in several ways. */

@@ -3,7 +3,7 @@ import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
 
 /** The exit code and output of a command. */
-export interface Ended {
+export interface CommandResult {
   readonly code: number
   readonly out: string
   readonly err: string
@@ -11,7 +11,7 @@ export interface Ended {
 
 export interface RunOptions {
   /** Runs the script as the login user instead of root. */
-  readonly plain?: boolean
+  readonly asUser?: boolean
   /** Receives each line of stdout and stderr as it is written. */
   readonly onLine?: (line: string) => void
   /** The time limit in milliseconds. Default: one minute. */
@@ -31,7 +31,7 @@ export interface Host {
   /** The host's own address in the network in which it was reached. */
   readonly address: string
   /** Runs a POSIX shell script, whatever the user's shell is. Throws HostError only on a timeout or a lost connection. */
-  readonly run: (script: string, options?: RunOptions) => Promise<Ended>
+  readonly run: (script: string, options?: RunOptions) => Promise<CommandResult>
   readonly client: Client
   readonly close: () => void
 }
@@ -54,8 +54,8 @@ export async function runOn(
   rights: Rights,
   script: string,
   options: RunOptions = {},
-): Promise<Ended> {
-  const own: Rights = options.plain ? { kind: 'root' } : rights
+): Promise<CommandResult> {
+  const own: Rights = options.asUser ? { kind: 'root' } : rights
   const password = own.kind === 'sudo password' ? `${own.password}\n` : ''
   const input = `${password}${environment}echo '${begins}'\n${script}\n`
   const what = script.trim().split('\n')[0] ?? ''
@@ -63,7 +63,7 @@ export async function runOn(
 }
 
 /** Tests a sudo password. Nothing else is sent, because sudo would try each further line as another password. */
-export function tryPassword(client: Client, password: string): Promise<Ended> {
+export function tryPassword(client: Client, password: string): Promise<CommandResult> {
   const command = `${prefix['sudo password']} sh -c 'echo "${begins}"; id -u'`
   return exchange(client, { command, input: `${password}\n`, what: 'sudo' })
 }
@@ -79,7 +79,7 @@ async function exchange(
   client: Client,
   { command, input, what }: Exchange,
   { onLine, timeoutMs = 60_000 }: RunOptions = {},
-): Promise<Ended> {
+): Promise<CommandResult> {
   const channel = await open(client, command)
   const ended = collect(channel, onLine)
   channel.end(input)
@@ -108,7 +108,10 @@ const open = (client: Client, command: string): Promise<ClientChannel> =>
     }
   })
 
-function collect(channel: ClientChannel, onLine: ((line: string) => void) | undefined): Promise<Ended> {
+function collect(
+  channel: ClientChannel,
+  onLine: ((line: string) => void) | undefined,
+): Promise<CommandResult> {
   const output = { out: '', err: '' }
   const read = (stream: NodeJS.ReadableStream, name: keyof typeof output) => {
     let rest = ''

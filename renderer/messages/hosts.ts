@@ -38,7 +38,7 @@ export const t = texts({
 
   connecting: ['Connecting', '正在连接'],
   asking: ['Input required', '需要输入'],
-  looking: ['Checking', '正在检查'],
+  checking: ['Checking', '正在检查'],
   ready: ['Ready to install', '可以安装'],
   notReady: ['Checks failed', '检查未通过'],
   waiting: ['Waiting for the first host', '等待第一台主机'],

@@ -56,7 +56,7 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
     }
   }
   let stopping = false
-  /** As a service would start it again, but late enough for people to see that it is missed. */
+  /** Restarts an agent as a service would, but late enough for the user to see the node become unreachable. */
   const restartOnExit = (at: number) =>
     agents[at]?.process.once('exit', () => {
       if (stopping) return

@@ -1,14 +1,14 @@
 import type * as onboarding from '../../../onboarding/index.ts'
 import type { Check, Host, Wanted } from '../../../onboarding/index.ts'
-import type { Board } from './board.ts'
-import { isCheck, showCheck } from './show.ts'
-import type { HostSignIns } from './sign-ins.ts'
-import { troubleOf } from './trouble.ts'
+import type { HostList } from './host-list.ts'
+import { isCheck, showCheck } from './progress.ts'
+import type { SshLogins } from './ssh-logins.ts'
+import { failureOf } from './failures.ts'
 
 export interface HostChecksParts {
   readonly engine: Pick<typeof onboarding, 'check' | 'repair'>
-  readonly board: Board
-  readonly signIns: HostSignIns
+  readonly list: HostList
+  readonly logins: SshLogins
   readonly wanted: (target: string) => Promise<Wanted>
 }
 
@@ -25,11 +25,11 @@ export class HostChecks {
 
   repair = (target: string, id: string): Promise<void> =>
     this.#at(target, id, (host, check, wanted) =>
-      this.#parts.engine.repair(host, check, wanted, (line) => this.#parts.board.say(target, line)),
+      this.#parts.engine.repair(host, check, wanted, (line) => this.#parts.list.appendLine(target, line)),
     )
 
   ignore(target: string, id: string, isIgnored: boolean): void {
-    this.#parts.board.change(target, ({ ignored }) => ({
+    this.#parts.list.change(target, ({ ignored }) => ({
       ignored: [...ignored.filter((one) => one !== id), ...(isIgnored ? [id] : [])],
     }))
   }
@@ -39,16 +39,16 @@ export class HostChecks {
     id: string,
     work: (host: Host, id: Check['id'], wanted: Wanted) => Promise<Check>,
   ): Promise<void> {
-    const { board, signIns, wanted } = this.#parts
-    const host = signIns.host(target)
+    const { list, logins, wanted } = this.#parts
+    const host = logins.host(target)
     if (!host || !isCheck(id)) return
-    board.change(target, ({ busy }) => ({ busy: [...busy, id], trouble: null }))
+    list.change(target, ({ busy }) => ({ busy: [...busy, id], failure: null }))
     try {
-      showCheck(board, target)(await work(host, id, await wanted(target)))
+      showCheck(list, target)(await work(host, id, await wanted(target)))
     } catch (error) {
-      const trouble = troubleOf(error)
-      board.change(target, { trouble, ...(trouble.code === 'connection_lost' ? { phase: 'stopped' } : {}) })
+      const failure = failureOf(error)
+      list.change(target, { failure, ...(failure.code === 'connection_lost' ? { phase: 'stopped' } : {}) })
     }
-    board.change(target, ({ busy }) => ({ busy: busy.filter((one) => one !== id) }))
+    list.change(target, ({ busy }) => ({ busy: busy.filter((one) => one !== id) }))
   }
 }

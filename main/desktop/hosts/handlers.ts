@@ -14,8 +14,8 @@ export function hostHandlers(hosts: Hosts): HandlersOf<'hosts'> {
     return {}
   }
   return {
-    'hosts.watch': ({ after }) => hosts.board.watch(after),
-    'hosts.begin': async ({ aim }) => done(hosts.begin(aim)),
+    'hosts.watch': ({ after }) => hosts.list.watch(after),
+    'hosts.begin': async ({ mode }) => done(hosts.begin(mode)),
     'hosts.add': async ({ targets, identity, password }) => {
       const login = {
         ...(identity ? { identity: path.resolve(os.homedir(), expandHome(identity)) } : {}),
@@ -33,13 +33,13 @@ export function hostHandlers(hosts: Hosts): HandlersOf<'hosts'> {
     'hosts.remove': async ({ target }) => done(hosts.remove(target)),
     'hosts.install': async ({ clusterName }) => done(hosts.install(clusterName)),
     'hosts.password': async () => {
-      const founded = hosts.password
-      if (founded) return { user: founded.user, password: founded.password }
+      const created = hosts.password
+      if (created) return { user: created.user, password: created.password }
       throw new ProblemError('not_found', 'The password has already been shown.', {
         hint: 'Another admin can reset it: `submarine user reset-password admin`.',
       })
     },
-    'hosts.kept': async () => done(hosts.kept()),
+    'hosts.passwordSaved': async () => done(hosts.confirmPasswordSaved()),
     'hosts.finish': async () => done(hosts.finish()),
   }
 }

@@ -105,16 +105,16 @@ const open = () =>
     unfinished: unfinishedIn(file()),
     bundles: { platforms: async () => ['linux-x64'], for: async () => ({}) as never },
     membership: {
-      shown: () => shown,
-      signIn: async (founded) => {
-        if (founded.password !== password) throw new ProblemError('bad_credentials')
-        shown = founded.cluster
+      selected: () => shown,
+      logIn: async (created) => {
+        if (created.password !== password) throw new ProblemError('bad_credentials')
+        shown = created.cluster
       },
       token: async (cluster) => `token of ${cluster}`,
       ready: async () => true,
     },
   })
-const phases = (hosts: Hosts) => hosts.board.view.hosts.map(({ phase }: HostView) => phase)
+const phases = (hosts: Hosts) => hosts.list.view.hosts.map(({ phase }: HostView) => phase)
 const settle = (hosts: Hosts, ...wanted: HostView['phase'][]) =>
   expect.poll(() => phases(hosts)).toEqual(wanted)
 
@@ -134,12 +134,12 @@ describe('hosts on their way into a cluster', () => {
     hosts.install('penguins')
     await settle(hosts, 'installing', 'done', 'done')
     expect(double.installed).toEqual(['lab@b join', 'lab@c join'])
-    expect(hosts.board.view).toMatchObject({
+    expect(hosts.list.view).toMatchObject({
       founder: 'lab@a',
-      founded: { name: 'penguins', passwordKept: false },
+      created: { name: 'penguins', passwordSaved: false },
     })
     expect(hosts.password?.password).toBe('once')
-    hosts.kept()
+    hosts.confirmPasswordSaved()
     await settle(hosts, 'done', 'done', 'done')
     expect(hosts.password).toBeUndefined()
     await expect(readFile(file())).rejects.toThrow('ENOENT')
@@ -158,14 +158,14 @@ describe('hosts on their way into a cluster', () => {
     hosts.add({ target: 'lab@a' })
     hosts.add({ target: 'lab@b' })
     await settle(hosts, 'asking', 'asking')
-    expect(hosts.board.host('lab@a')?.question).toMatchObject({ kind: 'host_key', fingerprint: 'SHA256:a' })
+    expect(hosts.list.host('lab@a')?.question).toMatchObject({ kind: 'host_key', fingerprint: 'SHA256:a' })
     hosts.answer({ target: 'lab@a', hostKey: 'SHA256:a' })
-    await expect.poll(() => hosts.board.host('lab@a')?.question?.kind).toBe('sudo')
+    await expect.poll(() => hosts.list.host('lab@a')?.question?.kind).toBe('sudo')
     hosts.answer({ target: 'lab@a', sudoPassword: 'secret' })
     await settle(hosts, 'ready', 'asking')
     hosts.answer({ target: 'lab@b', hostKey: 'SHA256:a' })
     await settle(hosts, 'ready', 'ready')
-    expect(JSON.stringify(hosts.board.view)).not.toContain('secret')
+    expect(JSON.stringify(hosts.list.view)).not.toContain('secret')
   })
 
   it('are left out while a check fails, until it is repaired', async () => {
@@ -176,9 +176,9 @@ describe('hosts on their way into a cluster', () => {
     await settle(hosts, 'ready', 'ready')
     hosts.install()
     await settle(hosts, 'installing', 'ready')
-    hosts.kept()
+    hosts.confirmPasswordSaved()
     await hosts.checks.repair('lab@b', 'docker')
-    expect(hosts.board.host('lab@b')).toMatchObject({ checks: [{ state: 'ok' }], busy: [] })
+    expect(hosts.list.host('lab@b')).toMatchObject({ checks: [{ state: 'ok' }], busy: [] })
     hosts.install()
     await settle(hosts, 'done', 'done')
   })
@@ -213,7 +213,7 @@ describe('hosts on their way into a cluster', () => {
     await settle(after, 'done')
     await settle(hosts, 'done')
     expect(double.tokens).toEqual(['token of a', 'token of a'])
-    expect(after.board.host('lab@a')?.cluster?.name).toBe('lab-a')
+    expect(after.list.host('lab@a')?.cluster?.name).toBe('lab-a')
   })
 
   it('are cleaned of a half-made installation: taken off the list, or looked at anew as bare ones', async () => {
@@ -227,11 +227,11 @@ describe('hosts on their way into a cluster', () => {
     await settle(hosts, 'stopped')
     await hosts.clean('lab@b', false)
     expect(double.cleaned).toEqual(['lab@a', 'lab@b'])
-    expect(hosts.board.host('lab@b')).toMatchObject({ phase: 'ready', steps: [], trouble: null })
+    expect(hosts.list.host('lab@b')).toMatchObject({ phase: 'ready', steps: [], failure: null })
     await expect(readFile(file())).rejects.toThrow('ENOENT')
   })
 
-  it('go on by themselves after a trouble, and after the app was closed: without passwords on the disk', async () => {
+  it('go on by themselves after a failure, and after the app was closed: without passwords on the disk', async () => {
     double.fails.add('lab@a')
     const before = open()
     before.add({ target: 'lab@a', password: 'secret', identity: '/key' })
@@ -239,16 +239,16 @@ describe('hosts on their way into a cluster', () => {
     await settle(before, 'ready', 'ready')
     before.install('penguins')
     await settle(before, 'stopped', 'waiting')
-    expect(before.board.host('lab@a')?.trouble?.code).toBe('connection_lost')
+    expect(before.list.host('lab@a')?.failure?.code).toBe('connection_lost')
     const written = await readFile(file(), 'utf8')
     expect(written).not.toContain('secret')
-    expect(JSON.parse(written)).toMatchObject({ aim: 'create', founder: 'lab@a' })
+    expect(JSON.parse(written)).toMatchObject({ mode: 'create', founder: 'lab@a' })
 
     double.fails.clear()
     const after = open()
     expect(after.isCreating).toBe(true)
     await settle(after, 'installing', 'done')
-    expect(after.board.view.founded?.name).toBe('penguins')
+    expect(after.list.view.created?.name).toBe('penguins')
     expect(double.logins.at(-2)).toEqual({ target: 'lab@a', identity: '/key' })
   })
 
@@ -262,7 +262,7 @@ describe('hosts on their way into a cluster', () => {
     await settle(hosts, 'stopped', 'waiting')
     hosts.remove('lab@a')
     await settle(hosts, 'installing')
-    expect(hosts.board.view.founder).toBe('lab@b')
+    expect(hosts.list.view.founder).toBe('lab@b')
   })
 
   describe('whose cluster was made before the app was closed', () => {
@@ -278,7 +278,7 @@ describe('hosts on their way into a cluster', () => {
       password = 'of her own'
       const after = open()
       await settle(after, 'done')
-      expect(after.board.view.founded?.passwordKept).toBe(true)
+      expect(after.list.view.created?.passwordSaved).toBe(true)
       expect(after.password).toBeUndefined()
       expect(open().isCreating).toBe(false)
     })
@@ -288,7 +288,7 @@ describe('hosts on their way into a cluster', () => {
       const after = open()
       after.add({ target: 'lab@b' })
       await settle(after, 'stopped', 'ready')
-      expect(after.board.view).toMatchObject({ founder: 'lab@a', hosts: [{ cluster: { id: 'c1' } }, {}] })
+      expect(after.list.view).toMatchObject({ founder: 'lab@a', hosts: [{ cluster: { id: 'c1' } }, {}] })
       after.remove('lab@a')
       shown = { id: 'c1', name: 'lab' }
       after.install()
@@ -304,6 +304,6 @@ describe('hosts on their way into a cluster', () => {
     await settle(hosts, 'ready')
     hosts.install()
     await settle(hosts, 'stopped')
-    expect(hosts.board.host('lab@a')?.trouble?.code).toBe('bad_credentials')
+    expect(hosts.list.host('lab@a')?.failure?.code).toBe('bad_credentials')
   })
 })

@@ -2,17 +2,17 @@ import { ProblemError } from '../../../contract/api/problem.ts'
 import * as onboarding from '../../../onboarding/index.ts'
 import type { Founded, Login, Role } from '../../../onboarding/index.ts'
 import type { HostsView, HostView } from '../../bridge/hosts.ts'
-import { Board, type Decided, freshHost } from './board.ts'
+import { HostList, type HostChoices, newHost } from './host-list.ts'
 import type { Bundles } from './bundles.ts'
 import { HostChecks } from './checks.ts'
 import type { Membership } from './membership.ts'
-import { HostSignIns } from './sign-ins.ts'
-import { showCheck, showProgress } from './show.ts'
-import { questionOf, troubleOf } from './trouble.ts'
+import { SshLogins } from './ssh-logins.ts'
+import { showCheck, showProgress } from './progress.ts'
+import { questionOf, failureOf } from './failures.ts'
 import type { Unfinished } from './unfinished.ts'
 
 export interface HostsPorts {
-  /** Where confirmed host keys are kept. */
+  /** Where confirmed host keys are saved. */
   readonly knownHosts: string
   readonly bundles: Bundles
   readonly membership: Membership
@@ -28,31 +28,31 @@ export interface HostsPorts {
  * Passwords stay in this process until the host is installed.
  */
 export class Hosts {
-  readonly board = new Board()
+  readonly list = new HostList()
   readonly checks: HostChecks
   readonly #ports: HostsPorts
   readonly #engine: NonNullable<HostsPorts['engine']>
-  readonly #signIns: HostSignIns
+  readonly #logins: SshLogins
   /** The hosts that the user chose to install. They resume automatically after reconnecting. */
   readonly #chosen = new Set<string>()
   #clusterName = 'lab'
-  #password: { founded: Founded; kept: PromiseWithResolvers<void> } | undefined
+  #password: { created: Founded; saved: PromiseWithResolvers<void> } | undefined
 
   constructor(ports: HostsPorts) {
     this.#ports = ports
     this.#engine = ports.engine ?? onboarding
-    this.#signIns = new HostSignIns(this.#engine.connect, ports.knownHosts)
-    const { board } = this
+    this.#logins = new SshLogins(this.#engine.connect, ports.knownHosts)
+    const { list } = this
     this.checks = new HostChecks({
       engine: this.#engine,
-      board,
-      signIns: this.#signIns,
+      list,
+      logins: this.#logins,
       wanted: this.#wanted,
     })
     const before = ports.unfinished.read()
     if (!before) return
     this.#clusterName = before.clusterName
-    this.board.set({ aim: before.aim, founder: before.founder ?? null })
+    this.list.set({ mode: before.mode, founder: before.founder ?? null })
     for (const { cluster = null, ignored = [], ...login } of before.logins)
       this.add(login, { cluster, ignored })
     for (const { target } of before.logins) this.#chosen.add(target)
@@ -60,22 +60,22 @@ export class Hosts {
 
   /** Whether the creation of a cluster is unfinished. */
   get isCreating(): boolean {
-    return this.board.view.aim === 'create' && this.#chosen.size > 0
+    return this.list.view.mode === 'create' && this.#chosen.size > 0
   }
 
-  begin(aim: HostsView['aim']): void {
-    const { view } = this.board
+  begin(mode: HostsView['mode']): void {
+    const { view } = this.list
     // A user who returns to the page finds the work in progress unchanged.
-    if (view.aim === aim || view.founded || this.#chosen.size > 0) return
-    this.board.set({ aim })
+    if (view.mode === mode || view.created || this.#chosen.size > 0) return
+    this.list.set({ mode })
     for (const { target } of view.hosts) void this.#connect(target)
   }
 
-  add(login: Login, decided?: Decided): void {
+  add(login: Login, choices?: HostChoices): void {
     const { target } = login
-    if (this.board.host(target)) return
-    this.#signIns.learn(target, login)
-    this.board.set({ hosts: [...this.board.view.hosts, freshHost(target, decided)] })
+    if (this.list.host(target)) return
+    this.#logins.update(target, login)
+    this.list.set({ hosts: [...this.list.view.hosts, newHost(target, choices)] })
     void this.#connect(target)
   }
 
@@ -85,115 +85,115 @@ export class Hosts {
     hostKey,
     ...secrets
   }: Pick<Login, 'target' | 'hostKey' | 'password' | 'passphrase' | 'sudoPassword'>): void {
-    const asked = this.board.host(target)?.question?.kind
+    const asked = this.list.host(target)?.question?.kind
     if (asked === undefined) return
     if (hostKey !== undefined) return this.#reconnect(target, { hostKey })
-    for (const host of this.board.view.hosts)
+    for (const host of this.list.view.hosts)
       if (host.question?.kind === asked) this.#reconnect(host.target, secrets)
-      else if (!['done', 'installing'].includes(host.phase)) this.#signIns.learn(host.target, secrets)
+      else if (!['done', 'installing'].includes(host.phase)) this.#logins.update(host.target, secrets)
   }
 
   retry(target: string): void {
-    if (!['installing', 'done', 'waiting', 'cleaning'].includes(this.board.host(target)?.phase ?? 'done'))
+    if (!['installing', 'done', 'waiting', 'cleaning'].includes(this.list.host(target)?.phase ?? 'done'))
       void this.#connect(target)
   }
 
   remove(target: string): void {
-    const { hosts, founder } = this.board.view
-    this.#signIns.forget(target)
+    const { hosts, founder } = this.list.view
+    this.#logins.forget(target)
     // Its cluster still exists, so the waiting hosts join it instead of creating a second one.
-    if (founder === target && this.board.host(target)?.cluster) this.board.set({ aim: 'join' })
-    this.board.set({ hosts: hosts.filter((host) => host.target !== target) })
+    if (founder === target && this.list.host(target)?.cluster) this.list.set({ mode: 'join' })
+    this.list.set({ hosts: hosts.filter((host) => host.target !== target) })
     this.#cancel(target)
   }
 
   /** Uninstalls the agent, because leftovers would prevent the host from joining another cluster. */
   async clean(target: string, remove: boolean): Promise<void> {
-    const { aim, founder, hosts } = this.board.view
+    const { mode, founder, hosts } = this.list.view
     // Cleaning the first host destroys the cluster that the others were going to join.
-    if (aim === 'create' && founder === target)
-      for (const host of hosts) this.board.change(host.target, { cluster: null })
-    this.board.change(target, { phase: 'cleaning', question: null, trouble: null, cluster: null })
+    if (mode === 'create' && founder === target)
+      for (const host of hosts) this.list.change(host.target, { cluster: null })
+    this.list.change(target, { phase: 'cleaning', question: null, failure: null, cluster: null })
     this.#cancel(target)
     try {
-      const host = await this.#signIns.connect(target)
+      const host = await this.#logins.connect(target)
       if (!host) return
-      await this.#engine.uninstall(host, { data: true }, (line) => this.board.say(target, line))
+      await this.#engine.uninstall(host, { data: true }, (line) => this.list.appendLine(target, line))
     } catch (error) {
       return this.#stop(target, error)
     }
     if (remove) return this.remove(target)
-    this.board.change(target, { steps: [], sent: null })
+    this.list.change(target, { steps: [], sent: null })
     await this.#connect(target)
   }
 
   install(clusterName = this.#clusterName): void {
     this.#clusterName = clusterName
-    const cluster = this.#shown()
-    for (const { target, phase, cluster: before } of this.board.view.hosts) {
-      if (phase !== 'ready' || !this.board.isFit(target)) continue
+    const cluster = this.#selected()
+    for (const { target, phase, cluster: before } of this.list.view.hosts) {
+      if (phase !== 'ready' || !this.list.passesChecks(target)) continue
       this.#chosen.add(target)
-      this.board.change(target, { phase: 'waiting', cluster: cluster ?? before })
+      this.list.change(target, { phase: 'waiting', cluster: cluster ?? before })
     }
     this.#startWaiting()
   }
 
   get password(): Founded | undefined {
-    return this.#password?.founded
+    return this.#password?.created
   }
 
-  kept(): void {
-    const { founded } = this.board.view
-    this.#password?.kept.resolve()
+  confirmPasswordSaved(): void {
+    const { created } = this.list.view
+    this.#password?.saved.resolve()
     this.#password = undefined
-    if (founded) this.board.set({ founded: { ...founded, passwordKept: true } })
+    if (created) this.list.set({ created: { ...created, passwordSaved: true } })
     this.#save()
   }
 
   /** Ends the wizard. Installations in progress continue. */
   finish(): void {
-    const under = this.board.view.hosts.filter(
+    const active = this.list.view.hosts.filter(
       ({ target, phase }) => this.#chosen.has(target) && phase !== 'done',
     )
-    for (const { target } of this.board.view.hosts)
-      if (!under.some((one) => one.target === target)) this.#signIns.forget(target)
-    const founder = under.find((one) => one.target === this.board.view.founder)?.target ?? null
-    this.board.set({ hosts: under, founder, founded: null, aim: 'join' })
+    for (const { target } of this.list.view.hosts)
+      if (!active.some((one) => one.target === target)) this.#logins.forget(target)
+    const founder = active.find((one) => one.target === this.list.view.founder)?.target ?? null
+    this.list.set({ hosts: active, founder, created: null, mode: 'join' })
     this.#save()
   }
 
   #reconnect(target: string, more: Partial<Login>): void {
-    this.#signIns.learn(target, more)
+    this.#logins.update(target, more)
     void this.#connect(target)
   }
 
   /** Returns the cluster that newly chosen hosts will join. */
-  #shown(): HostView['cluster'] {
-    const shown = this.board.view.aim === 'join' ? this.#ports.membership.shown() : undefined
-    return shown ? { id: shown.id, name: shown.name } : null
+  #selected(): HostView['cluster'] {
+    const selected = this.list.view.mode === 'join' ? this.#ports.membership.selected() : undefined
+    return selected ? { id: selected.id, name: selected.name } : null
   }
 
   #wanted = async (target: string) => {
-    const cluster = (this.board.host(target)?.cluster ?? this.#shown())?.id
+    const cluster = (this.list.host(target)?.cluster ?? this.#selected())?.id
     return { platforms: await this.#ports.bundles.platforms(), ...(cluster === undefined ? {} : { cluster }) }
   }
 
   /** Cancels a host's installation, so that another host can create the cluster. */
   #cancel(target: string): void {
     this.#chosen.delete(target)
-    if (this.board.view.founder === target && !this.#password) this.board.set({ founder: null })
+    if (this.list.view.founder === target && !this.#password) this.list.set({ founder: null })
     this.#startWaiting()
   }
 
   async #connect(target: string): Promise<void> {
-    this.board.change(target, { phase: 'connecting', question: null, trouble: null })
+    this.list.change(target, { phase: 'connecting', question: null, failure: null })
     try {
-      const host = await this.#signIns.connect(target)
+      const host = await this.#logins.connect(target)
       if (!host) return
-      this.board.change(target, { phase: 'looking', checks: [] })
-      await this.#engine.preflight(host, await this.#wanted(target), showCheck(this.board, target))
-      const goesOn = this.#chosen.has(target) && this.board.isFit(target)
-      this.board.change(target, { phase: goesOn ? 'waiting' : 'ready' })
+      this.list.change(target, { phase: 'checking', checks: [] })
+      await this.#engine.preflight(host, await this.#wanted(target), showCheck(this.list, target))
+      const resumes = this.#chosen.has(target) && this.list.passesChecks(target)
+      this.list.change(target, { phase: resumes ? 'waiting' : 'ready' })
       this.#startWaiting()
     } catch (error) {
       this.#stop(target, error)
@@ -202,17 +202,17 @@ export class Hosts {
 
   #stop(target: string, error: unknown): void {
     const question = questionOf(error)
-    if (question) this.board.change(target, { phase: 'asking', question })
-    else this.board.change(target, { phase: 'stopped', trouble: troubleOf(error) })
+    if (question) this.list.change(target, { phase: 'asking', question })
+    else this.list.change(target, { phase: 'stopped', failure: failureOf(error) })
   }
 
   /** Starts all waiting hosts if the cluster exists, and otherwise only the one that creates it. */
   #startWaiting(): void {
-    for (const { target, phase } of this.board.view.hosts) {
+    for (const { target, phase } of this.list.view.hosts) {
       if (phase !== 'waiting') continue
-      if (this.board.view.aim === 'create') {
-        if (this.board.view.founder === null) this.board.set({ founder: target })
-        if (this.board.view.founder !== target) continue
+      if (this.list.view.mode === 'create') {
+        if (this.list.view.founder === null) this.list.set({ founder: target })
+        if (this.list.view.founder !== target) continue
       }
       void this.#install(target)
     }
@@ -221,19 +221,19 @@ export class Hosts {
   }
 
   async #install(target: string): Promise<void> {
-    const host = this.#signIns.host(target)
+    const host = this.#logins.host(target)
     if (!host) return
-    this.board.change(target, { phase: 'installing', trouble: null, steps: [], sent: null })
+    this.list.change(target, { phase: 'installing', failure: null, steps: [], sent: null })
     try {
       const bundle = await this.#ports.bundles.for(host)
       const { name } = await this.#engine.install(
         host,
         { bundle, role: this.#role(target) },
-        showProgress(this.board, target),
+        showProgress(this.list, target),
       )
-      this.board.change(target, { phase: 'done', node: name })
+      this.list.change(target, { phase: 'done', node: name })
       this.#chosen.delete(target)
-      this.#signIns.forget(target)
+      this.#logins.forget(target)
       this.#save()
     } catch (error) {
       this.#stop(target, error)
@@ -242,8 +242,8 @@ export class Hosts {
 
   #role(target: string): Role {
     const { membership } = this.#ports
-    const { id = '' } = this.board.host(target)?.cluster ?? {}
-    if (this.board.view.aim === 'join')
+    const { id = '' } = this.list.host(target)?.cluster ?? {}
+    if (this.list.view.mode === 'join')
       return {
         kind: 'join',
         cluster: id,
@@ -253,40 +253,40 @@ export class Hosts {
     return {
       kind: 'create',
       clusterName: this.#clusterName,
-      signIn: (founded) => this.#onClusterCreated(target, founded),
+      signIn: (created) => this.#onClusterCreated(target, created),
     }
   }
 
-  /** The host stores the password until the user has saved it, so it is shown again if the app exits first. */
-  async #onClusterCreated(target: string, founded: Founded): Promise<void> {
-    const { cluster } = founded
-    const wasIn = this.board.host(target)?.cluster?.id === cluster.id
-    const passwordKept = await this.#ports.membership.signIn(founded).then(
+  /** The host stores the password until the user has saved it, so it is selected again if the app exits first. */
+  async #onClusterCreated(target: string, created: Founded): Promise<void> {
+    const { cluster } = created
+    const wasLoggedIn = this.list.host(target)?.cluster?.id === cluster.id
+    const passwordSaved = await this.#ports.membership.logIn(created).then(
       () => false,
       (error: unknown) => {
         // The login worked before, so the user has since changed the password.
-        if (wasIn && error instanceof ProblemError && error.code === 'bad_credentials') return true
+        if (wasLoggedIn && error instanceof ProblemError && error.code === 'bad_credentials') return true
         throw error
       },
     )
-    for (const one of this.#chosen) this.board.change(one, { cluster })
-    const kept = Promise.withResolvers<void>()
-    this.#password = passwordKept ? undefined : { founded, kept }
-    this.board.set({ aim: 'join', founded: { name: cluster.name, passwordKept } })
+    for (const one of this.#chosen) this.list.change(one, { cluster })
+    const saved = Promise.withResolvers<void>()
+    this.#password = passwordSaved ? undefined : { created, saved }
+    this.list.set({ mode: 'join', created: { name: cluster.name, passwordSaved } })
     this.#startWaiting()
-    if (!passwordKept) await kept.promise
+    if (!passwordSaved) await saved.promise
   }
 
   /** Saves the addresses needed to resume after a restart, but never a password. */
   #save(): void {
-    const logins = this.board.view.hosts
+    const logins = this.list.view.hosts
       .filter(({ target }) => this.#chosen.has(target))
-      .map(({ target, cluster, ignored }) => ({ ...this.#signIns.written(target), cluster, ignored }))
-    const aim = this.#password ? 'create' : this.board.view.aim
-    const { founder } = this.board.view
+      .map(({ target, cluster, ignored }) => ({ ...this.#logins.withoutSecrets(target), cluster, ignored }))
+    const mode = this.#password ? 'create' : this.list.view.mode
+    const { founder } = this.list.view
     this.#ports.unfinished.write(
       logins.length
-        ? { aim, clusterName: this.#clusterName, logins, ...(founder === null ? {} : { founder }) }
+        ? { mode, clusterName: this.#clusterName, logins, ...(founder === null ? {} : { founder }) }
         : undefined,
     )
   }

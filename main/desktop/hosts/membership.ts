@@ -13,9 +13,9 @@ import { Upstream } from '../upstream.ts'
  */
 export interface Membership {
   /** Returns the selected cluster. */
-  shown(): { readonly id: string; readonly name: string } | undefined
+  selected(): { readonly id: string; readonly name: string } | undefined
   /** Saves and selects a newly created cluster, and logs in as its first admin. */
-  signIn(founded: Founded): Promise<void>
+  logIn(created: Founded): Promise<void>
   /** Creates a single-use join token for this cluster. */
   token(cluster: string): Promise<string>
   ready(cluster: string, node: string): Promise<boolean>
@@ -39,16 +39,16 @@ export function membershipOf(store: ProfileStore, cluster: CurrentCluster): Memb
     }
   }
   return {
-    shown: () => cluster.profile,
-    signIn: async ({ cluster: { id, name }, origin, ca, user, password }) => {
+    selected: () => cluster.profile,
+    logIn: async ({ cluster: { id, name }, origin, ca, user, password }) => {
       const { fingerprint } = readAuthority(ca)
       await store.put({ id, name, addresses: [origin], ca, fingerprint }, true)
-      await cluster.show(store.current)
+      await cluster.select(store.current)
       const signal = AbortSignal.timeout(timeoutMs)
       const { token } = await ask(id, (client) =>
         client.call('login.create', { body: { user, password }, signal }),
       )
-      cluster.signedIn(token, id)
+      cluster.loggedIn(token, id)
     },
     token: (id) =>
       ask(id, (client) => client.call('joinTokens.create', { signal: AbortSignal.timeout(timeoutMs) })).then(

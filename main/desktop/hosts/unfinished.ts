@@ -4,8 +4,8 @@ import { z } from 'zod'
 import { JoinedCluster } from '../../bridge/hosts.ts'
 
 /** An unfinished installation, saved for the next start. It contains no passwords; they are asked for again. */
-const Begun = z.strictObject({
-  aim: z.enum(['create', 'join']),
+const PendingInstall = z.strictObject({
+  mode: z.enum(['create', 'join']),
   clusterName: z.string(),
   /** The host that creates the cluster. */
   founder: z.string().optional(),
@@ -20,25 +20,25 @@ const Begun = z.strictObject({
     )
     .min(1),
 })
-export type Begun = z.infer<typeof Begun>
+export type PendingInstall = z.infer<typeof PendingInstall>
 
 export interface Unfinished {
-  read(): Begun | undefined
-  write(begun: Begun | undefined): void
+  read(): PendingInstall | undefined
+  write(pending: PendingInstall | undefined): void
 }
 
 export const unfinishedIn = (file: string): Unfinished => ({
   read: () => {
     try {
-      return Begun.safeParse(JSON.parse(readFileSync(file, 'utf8'))).data
+      return PendingInstall.safeParse(JSON.parse(readFileSync(file, 'utf8'))).data
     } catch {
       return undefined
     }
   },
-  write: (begun) => {
-    if (!begun) return rmSync(file, { force: true })
+  write: (pending) => {
+    if (!pending) return rmSync(file, { force: true })
     mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 })
-    writeFileSync(`${file}.new`, JSON.stringify(begun), { mode: 0o600 })
+    writeFileSync(`${file}.new`, JSON.stringify(pending), { mode: 0o600 })
     renameSync(`${file}.new`, file)
   },
 })

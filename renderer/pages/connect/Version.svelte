@@ -7,11 +7,11 @@
   import Button from '../../ui/Button.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
 
-  let found = $state.raw<Out<'update.look'>>()
+  let found = $state.raw<Out<'update.check'>>()
   let got = $state.raw<Out<'update.get'>>()
   let busy = $state(false)
   let problem = $state.raw<ProblemError>()
-  void askDesktop('update.look', {}).then((answer) => (found = answer))
+  void askDesktop('update.check', {}).then((answer) => (found = answer))
 
   const megabytes = (bytes: number) => `${Math.max(1, Math.round(bytes / 1e6))} MB`
 

@@ -15,7 +15,7 @@
 
 <PageHead title={t.addHosts} parent={{ title: pages.nodes, href: href('nodes') }} below={why} />
 {#if inDesktop()}
-  <HostWizard aim="join" nodes={cluster.nodes} end={t.toNodes} finish={() => router.go(href('nodes'))} />
+  <HostWizard mode="join" nodes={cluster.nodes} end={t.toNodes} finish={() => router.go(href('nodes'))} />
 {:else}
   <JoinCommands />
 {/if}

@@ -19,7 +19,7 @@
       <p>{t.createWhy}</p>
     </div>
   </header>
-  <HostWizard aim="create" end={t.openConsole} finish={() => location.replace('/')} />
+  <HostWizard mode="create" end={t.openConsole} finish={() => location.replace('/')} />
 </main>
 
 <style>

@@ -37,18 +37,18 @@
 <section class="host" aria-label={target}>
   <header>
     <h2 class="mono">{target}</h2>
-    <Badge {tone}>{phase === 'looking' ? t.ofChecks(host.checks.length, all) : word}</Badge>
+    <Badge {tone}>{phase === 'checking' ? t.ofChecks(host.checks.length, all) : word}</Badge>
     {#if !['installing', 'done', 'cleaning'].includes(phase)}
       <RemoveHost {target} isPartlyInstalled={isPartlyInstalled(host, founder)} />
     {/if}
   </header>
   {#if host.cluster && target !== founder}<p class="joins">{t.joins(host.cluster.name)}</p>{/if}
   {#if host.question}<HostQuestion {target} question={host.question} />{/if}
-  {#if host.trouble}<HostErrorView trouble={host.trouble} />{/if}
+  {#if host.failure}<HostErrorView failure={host.failure} />{/if}
   {#if phase === 'stopped'}
     <div class="actions">
       <Button kind="primary" onclick={() => void askDesktop('hosts.retry', at)}>{words.retry}</Button>
-      {#if host.trouble?.code === 'other_cluster'}<CleanHost {target} />{/if}
+      {#if host.failure?.code === 'other_cluster'}<CleanHost {target} />{/if}
     </div>
   {/if}
   {#if installs}

@@ -1,24 +1,24 @@
 <script lang="ts">
   import { render } from '../../../contract/messages/hosts.ts'
-  import type { HostTrouble } from '../../../main/bridge/hosts.ts'
+  import type { HostFailure } from '../../../main/bridge/hosts.ts'
   import { language } from '../../messages/language.ts'
   import { t } from '../../messages/hosts.ts'
   import ProblemView from '../../ui/ProblemView.svelte'
   import Command from './Command.svelte'
 
-  const { trouble }: { trouble: HostTrouble } = $props()
+  const { failure }: { failure: HostFailure } = $props()
   const problem = $derived({
-    ...trouble,
-    message: render(trouble.message, language),
-    hint: render(trouble.hint, language),
+    ...failure,
+    message: render(failure.message, language),
+    hint: render(failure.hint, language),
   })
 </script>
 
 <ProblemView {problem}>
   {#snippet more()}
-    {#if trouble.command}
+    {#if failure.command}
       <p>{t.runThere}</p>
-      <Command text={trouble.command} />
+      <Command text={failure.command} />
     {/if}
   {/snippet}
 </ProblemView>

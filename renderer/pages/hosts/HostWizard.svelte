@@ -10,38 +10,38 @@
   import NextStep from './NextStep.svelte'
 
   interface Props {
-    aim: 'create' | 'join'
+    mode: 'create' | 'join'
     nodes?: readonly ClusterNode[]
     end: string
     finish: () => void
   }
-  const { aim, nodes = [], end, finish }: Props = $props()
+  const { mode, nodes = [], end, finish }: Props = $props()
   const work = new HostWork()
   const view = $derived(work.view)
-  const founded = $derived(view?.founded)
+  const created = $derived(view?.created)
 
   onMount(() => {
     const left = new AbortController()
-    void askDesktop('hosts.begin', { aim }).then(() => work.follow(left.signal))
+    void askDesktop('hosts.begin', { mode }).then(() => work.follow(left.signal))
     return () => left.abort()
   })
 </script>
 
 {#if view}
   <div class="wizard">
-    {#if founded && !founded.passwordKept}<ClusterCreated name={founded.name} />{/if}
+    {#if created && !created.passwordSaved}<ClusterCreated name={created.name} />{/if}
     {#if view.hosts.length}
       <div class="hosts">
         {#each view.hosts as host (host.target)}
           <HostCard
             {host}
             founder={view.founder}
-            waits={founded?.passwordKept === false && view.founder === host.target}
+            waits={created?.passwordSaved === false && view.founder === host.target}
           />
         {/each}
       </div>
     {/if}
-    {#if !founded && !(aim === 'create' && countHosts(view).working)}
+    {#if !created && !(mode === 'create' && countHosts(view).working)}
       <Card
         >{#key view.hosts.length > 0}<HostForm first={view.hosts.length === 0} />{/key}</Card
       >

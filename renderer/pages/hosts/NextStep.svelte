@@ -20,9 +20,9 @@
   const standing = $derived(countHosts(view))
   const all = $derived(standing.ready + standing.working + standing.done + othersThan(view.hosts, nodes))
   const failing = $derived(mayFail(all))
-  const creates = $derived(view.aim === 'create' && standing.working === 0)
+  const creates = $derived(view.mode === 'create' && standing.working === 0)
   const named = $derived(Name.safeParse(clusterName))
-  const owed = $derived(view.founded !== null && !view.founded.passwordKept)
+  const owed = $derived(view.created !== null && !view.created.passwordSaved)
 
   async function end_() {
     await askDesktop('hosts.finish', {})

@@ -1,5 +1,5 @@
 import { type Check, checkTitles, type Progress } from '../../../onboarding/index.ts'
-import type { Board } from './board.ts'
+import type { HostList } from './host-list.ts'
 
 const order = Object.keys(checkTitles)
 
@@ -7,22 +7,21 @@ export const isCheck = (id: string): id is Check['id'] => order.includes(id)
 
 /** Returns a callback that replaces the previous result of a check, and keeps the display order. */
 export const showCheck =
-  (board: Board, target: string) =>
+  (list: HostList, target: string) =>
   (found: Check): void =>
-    board.change(target, ({ checks }) => ({
+    list.change(target, ({ checks }) => ({
       checks: [...checks.filter(({ id }) => id !== found.id), found].sort(
         (a, b) => order.indexOf(a.id) - order.indexOf(b.id),
       ),
     }))
 
 export const showProgress =
-  (board: Board, target: string) =>
+  (list: HostList, target: string) =>
   (event: Progress): void => {
-    if (event.type === 'line') return board.say(target, event.text)
-    if (event.type === 'bytes')
-      return board.change(target, { sent: { done: event.done, total: event.total } })
+    if (event.type === 'line') return list.appendLine(target, event.text)
+    if (event.type === 'bytes') return list.change(target, { sent: { done: event.done, total: event.total } })
     const { step: id, state, detail } = event
-    board.change(target, ({ steps }) => ({
+    list.change(target, ({ steps }) => ({
       steps: [...steps.filter((one) => one.id !== id), { id, state, detail }],
     }))
   }

@@ -8,15 +8,15 @@ const batchMs = 60
 const maxLines = 300
 
 /** The choices for a host that are saved across restarts of the app. */
-export type Decided = Partial<Pick<HostView, 'cluster' | 'ignored'>>
+export type HostChoices = Partial<Pick<HostView, 'cluster' | 'ignored'>>
 
-export const freshHost = (target: string, { cluster = null, ignored = [] }: Decided = {}): HostView => ({
+export const newHost = (target: string, { cluster = null, ignored = [] }: HostChoices = {}): HostView => ({
   target,
   cluster,
   ignored,
   phase: 'connecting',
   question: null,
-  trouble: null,
+  failure: null,
   checks: [],
   busy: [],
   steps: [],
@@ -26,8 +26,8 @@ export const freshHost = (target: string, { cluster = null, ignored = [] }: Deci
 })
 
 /** The state of all hosts as the page sees it. The page long-polls for changes and always gets the whole state. */
-export class Board {
-  #view: HostsView = { revision: 1, aim: 'create', hosts: [], founder: null, founded: null }
+export class HostList {
+  #view: HostsView = { revision: 1, mode: 'create', hosts: [], founder: null, created: null }
   #next = Promise.withResolvers<void>()
 
   get view(): HostsView {
@@ -53,12 +53,12 @@ export class Board {
     this.set({ hosts: this.#view.hosts.map((host) => (host.target === target ? changed(host) : host)) })
   }
 
-  say(target: string, line: string): void {
+  appendLine(target: string, line: string): void {
     this.change(target, ({ lines }) => ({ lines: [...lines.slice(1 - maxLines), line] }))
   }
 
   /** Returns whether every check has passed or is ignored. */
-  isFit(target: string): boolean {
+  passesChecks(target: string): boolean {
     const { checks = [], ignored = [] } = this.host(target) ?? {}
     return !checks.some(({ id, state }) => state === 'failed' && !ignored.includes(id))
   }

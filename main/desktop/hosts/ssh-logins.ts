@@ -1,7 +1,7 @@
 import type { connect, Host, Login } from '../../../onboarding/index.ts'
 
 /** The SSH credentials and open connection of each host. Passwords exist only here, until the host is installed. */
-export class HostSignIns {
+export class SshLogins {
   readonly #connect: typeof connect
   readonly #knownHosts: string
   readonly #logins = new Map<string, Login>()
@@ -14,7 +14,7 @@ export class HostSignIns {
 
   host = (target: string): Host | undefined => this.#open.get(target)
 
-  learn(target: string, more: Partial<Login>): void {
+  update(target: string, more: Partial<Login>): void {
     this.#logins.set(target, { ...this.#logins.get(target), ...more, target })
   }
 
@@ -37,7 +37,7 @@ export class HostSignIns {
   }
 
   /** Returns the parts of a login that may be saved to disk: the address and the key path. */
-  written(target: string): Pick<Login, 'target' | 'identity'> {
+  withoutSecrets(target: string): Pick<Login, 'target' | 'identity'> {
     const identity = this.#logins.get(target)?.identity
     return identity === undefined ? { target } : { target, identity }
   }

@@ -7,7 +7,7 @@ import { clientOf } from './client.ts'
 import type { CurrentCluster } from './current-cluster.ts'
 
 /** A desktop notification. */
-export interface News {
+export interface DesktopNotification {
   readonly title: string
   readonly body: string
   /** The console page that a click opens. */
@@ -15,16 +15,16 @@ export interface News {
 }
 
 /** The status of the connection to the selected cluster. */
-export type Standing = 'no cluster' | 'logged out' | 'connecting' | 'connected' | 'unreachable'
+export type ConnectionStatus = 'no cluster' | 'logged out' | 'connecting' | 'connected' | 'unreachable'
 
-export interface NewsPorts {
-  readonly tell: (news: News) => void
-  readonly stands: (standing: Standing) => void
+export interface NotificationPorts {
+  readonly notify: (notification: DesktopNotification) => void
+  readonly setStatus: (status: ConnectionStatus) => void
   readonly retryMs?: number
 }
 
 /** Watches the selected cluster's events as the logged-in user, and reports notifications and status changes. */
-export function followNews(cluster: CurrentCluster, ports: NewsPorts): { stop(): void } {
+export function watchNotifications(cluster: CurrentCluster, ports: NotificationPorts): { stop(): void } {
   let current = new AbortController()
   let of: string | undefined
   const follow = () => {
@@ -33,26 +33,30 @@ export function followNews(cluster: CurrentCluster, ports: NewsPorts): { stop():
     of = now
     current.abort()
     current = new AbortController()
-    void followOne(cluster, { ...ports, stands: onlyChanges(ports.stands) }, current.signal)
+    void followOne(cluster, { ...ports, setStatus: onlyChanges(ports.setStatus) }, current.signal)
   }
   cluster.onChange(follow)
   follow()
   return { stop: () => current.abort() }
 }
 
-function onlyChanges(stands: NewsPorts['stands']): NewsPorts['stands'] {
-  let last: Standing | undefined
-  return (standing) => {
-    if (standing !== last) stands(standing)
-    last = standing
+function onlyChanges(setStatus: NotificationPorts['setStatus']): NotificationPorts['setStatus'] {
+  let last: ConnectionStatus | undefined
+  return (status) => {
+    if (status !== last) setStatus(status)
+    last = status
   }
 }
 
-async function followOne(cluster: CurrentCluster, ports: NewsPorts, signal: AbortSignal): Promise<void> {
+async function followOne(
+  cluster: CurrentCluster,
+  ports: NotificationPorts,
+  signal: AbortSignal,
+): Promise<void> {
   const { upstream, token } = cluster
-  if (!upstream) return ports.stands('no cluster')
-  if (!token) return ports.stands('logged out')
-  ports.stands('connecting')
+  if (!upstream) return ports.setStatus('no cluster')
+  if (!token) return ports.setStatus('logged out')
+  ports.setStatus('connecting')
   const client = clientOf(upstream, token)
   let after: number | undefined
   while (!signal.aborted) {
@@ -60,19 +64,19 @@ async function followOne(cluster: CurrentCluster, ports: NewsPorts, signal: Abor
       const me = await client.call('me.get', {})
       const query = { kinds: 'event', ...(after === undefined ? {} : { resource_version: after }) }
       for await (const { id, data } of client.events('watch', { query, signal })) {
-        ports.stands('connected')
+        ports.setStatus('connected')
         after = data.kind === 'bookmark' ? data.object.resource_version : Number(id)
-        const news = data.kind === 'event' ? await newsOf(data.object, me, client) : undefined
-        if (news) ports.tell(news)
+        const notification = data.kind === 'event' ? await notificationOf(data.object, me, client) : undefined
+        if (notification) ports.notify(notification)
       }
     } catch (error) {
       if (signal.aborted) return
       const code = error instanceof ProblemError ? error.code : undefined
-      if (code === 'unauthenticated') return ports.stands('logged out')
+      if (code === 'unauthenticated') return ports.setStatus('logged out')
       // The missed events have expired, so continue from now.
       if (code === 'watch_expired') after = undefined
     }
-    ports.stands('unreachable')
+    ports.setStatus('unreachable')
     await sleep(ports.retryMs ?? 3_000, undefined, { signal }).catch(() => undefined)
   }
 }
@@ -83,7 +87,11 @@ const endings: Readonly<Record<string, string>> = {
 }
 
 /** Users are notified when their experiments succeed or fail, and admins when a node becomes unreachable. */
-async function newsOf(event: Event, me: User, client: Client): Promise<News | undefined> {
+async function notificationOf(
+  event: Event,
+  me: User,
+  client: Client,
+): Promise<DesktopNotification | undefined> {
   const { code, subject, message } = event
   if (code === 'node.unreachable' && me.role === 'admin')
     return { title: 'Node unreachable', body: message, page: '/nodes' }

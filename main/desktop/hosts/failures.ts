@@ -1,7 +1,7 @@
 import { message, verbatim } from '../../../contract/messages/hosts.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { HostError, messageOf } from '../../../onboarding/index.ts'
-import type { HostQuestion, HostTrouble } from '../../bridge/hosts.ts'
+import type { HostQuestion, HostFailure } from '../../bridge/hosts.ts'
 
 /** The error codes that need input from the user. */
 const questions: Readonly<Record<string, HostQuestion['kind']>> = {
@@ -17,7 +17,7 @@ export function questionOf(error: unknown): HostQuestion | null {
   return { kind, message: error.texts.message, fingerprint: error.hostKey?.fingerprint ?? null }
 }
 
-export function troubleOf(error: unknown): HostTrouble {
+export function failureOf(error: unknown): HostFailure {
   if (error instanceof HostError) return { code: error.code, ...error.texts, command: error.command ?? null }
   if (error instanceof ProblemError)
     return { code: error.code, message: messageOf(error), hint: verbatim(error.hint), command: null }

@@ -1,13 +1,13 @@
 import { dialog, shell } from 'electron'
-import type { Desk } from '../desktop/connections.ts'
+import type { LinkOpener } from '../desktop/connections.ts'
 
-interface FileDesk {
+interface SaveDialog {
   /** Empty when it was cancelled. */
   askWhereToSave(name: string): Promise<string>
 }
 
 /** Native dialogs and the default browser. */
-export const desk: Desk & FileDesk = {
+export const dialogs: LinkOpener & SaveDialog = {
   confirmLink: async (url) => {
     const { response } = await dialog.showMessageBox({
       type: 'question',
