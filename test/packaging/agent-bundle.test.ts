@@ -19,7 +19,7 @@ let deb: string
 let agent: ChildProcess | undefined
 let submarine: string
 
-/** Nothing of this machine's environment but the system's own programs. */
+/** A clean environment, with only the system's programs on the PATH. */
 const environment = () => ({ PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: folder, LANG: 'C.UTF-8' })
 
 function run(

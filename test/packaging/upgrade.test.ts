@@ -32,7 +32,7 @@ const hosts: Host[] = []
 let token = ''
 const releases = new Map<string, string>()
 
-/** The first host that answers, as long as there is one. */
+/** Returns a client that uses the first host that responds. */
 function clientOf(urls: () => readonly string[]): Client {
   return createClient(async (at, init) => {
     for (const end = performance.now() + 30_000; ;) {
@@ -141,7 +141,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true, maxRetries: 10 })
 })
 
-/** Writes one after the other until it is told to stop; answers how long the slowest took and how many there were. */
+/** Writes continuously. The returned function stops, and gives the number of writes and the slowest one, in ms. */
 function keepWriting(id: string): () => Promise<{ slowest: number; written: number }> {
   let going = true
   let slowest = 0
@@ -165,7 +165,7 @@ function keepWriting(id: string): () => Promise<{ slowest: number; written: numb
   }
 }
 
-/** Some of everything that is replicated, in one go; names bear `turn`. */
+/** Writes one of each kind of replicated object, with `turn` in its name. */
 async function useAll(turn: number): Promise<void> {
   const name = `mixed-${turn}`
   const [node] = (await client.call('nodes.list', {})).items
@@ -189,7 +189,7 @@ async function useAll(turn: number): Promise<void> {
   await client.call('experiments.delete', { params: { experiment: id } })
 }
 
-/** What the cluster said of replicas that are not as the others'. */
+/** Returns the events about replicas whose state differs. */
 async function differences(): Promise<string[]> {
   const found: string[] = []
   for (let token: string | null | undefined; token !== null;) {
@@ -235,7 +235,7 @@ describe('a rolling upgrade', () => {
       120,
     )
     expect(new Set(await versions()).size).toBe(2)
-    // The leader compares the replicas every ten seconds; until then there is always something new to compare.
+    // The leader compares the replicas at least every ten seconds. Keep changing the state meanwhile.
     const end = performance.now() + 25_000
     for (let turn = 0; performance.now() < end; turn++) await useAll(turn)
     await client.call('upgrade.resume', {})
@@ -272,7 +272,7 @@ describe('a rolling upgrade', () => {
   }, 240_000)
 
   it('takes back a version that does not come up, says why, and stops', async () => {
-    // It was whole when it was installed, and since then something of the host has made it unable to start.
+    // Break the version after it was installed and verified.
     for (const { data } of hosts) {
       const entry = path.join(data, 'versions', newer, 'bin/submarine')
       await writeFile(entry, '#!/bin/sh\nexit 9\n')

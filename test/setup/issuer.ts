@@ -1,4 +1,4 @@
-// An OpenID Connect provider for tests: npm's oidc-provider, whose pages take any password of anybody.
+// An OpenID Connect provider for tests: npm's oidc-provider, whose login page accepts any password.
 import { generateKeyPairSync } from 'node:crypto'
 import { createServer, type RequestListener } from 'node:http'
 import { once } from 'node:events'
@@ -6,22 +6,22 @@ import { type Account, Provider } from 'oidc-provider'
 
 export const client = { id: 'submarine', secret: 'a secret between submarine and the provider' }
 
-/** Whom it knows, by what they type as their login; what it says of them besides. */
+/** The claims of each user, by login name. */
 export type People = Record<string, Record<string, unknown>>
 
 export interface IssuerOptions {
   readonly people: People
   readonly redirectUris: readonly string[]
   readonly afterSignOut?: readonly string[]
-  /** Claims of a person stand in the signed token too, not only where they can be asked for. */
+  /** Puts the user's claims in the ID token too, not only in the userinfo response. */
   readonly inToken?: boolean
 }
 
 export interface Issuer {
   readonly url: string
-  /** The paths that were asked for, without their queries. */
+  /** The requested paths, without query strings. */
   readonly asked: string[]
-  /** Signs with new keys from now on, and shows only those. */
+  /** Rotates the signing keys and publishes only the new ones. */
   rotate(): void
   stop(): Promise<void>
 }
@@ -81,7 +81,7 @@ function providerOf(url: string, options: IssuerOptions): Provider {
   })
 }
 
-/** A browser without a screen: follows redirects with its cookies and fills in the provider's forms. */
+/** A minimal browser that follows redirects with its cookies and fills in the provider's forms. */
 export class Visitor {
   readonly #jars = new Map<string, Map<string, string>>()
   readonly #login: string
@@ -90,7 +90,7 @@ export class Visitor {
     this.#login = login
   }
 
-  /** Goes on until it is sent to an address that begins with `until`; answers that one. */
+  /** Continues until a redirect starts with `until`, and returns that URL. */
   async walk(start: string, until: string): Promise<URL> {
     let url = new URL(start)
     let body: URLSearchParams | undefined

@@ -1,4 +1,4 @@
-// A Kerberos realm of Debian's krb5-kdc, for tests: a process of its own in a folder of its own, on loopback.
+// A Kerberos realm for tests: Debian's krb5-kdc on loopback, with its data in a temporary directory.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -32,17 +32,17 @@ export class TestRealm {
     return made
   }
 
-  /** Where it answers. */
+  /** The address of the KDC. */
   get kdc(): string {
     return `127.0.0.1:${this.#port}`
   }
 
-  /** Makes or changes somebody, in the words of kadmin. */
+  /** Runs a kadmin command, for example to create a principal. */
   admin(query: string): void {
     this.#run('kadmin.local', ['-r', realm, '-q', query])
   }
 
-  /** Makes a new key, so that earlier keytabs of it are of no use any more. */
+  /** Creates a keytab with a new key, which invalidates the principal's earlier keytabs. */
   async keytab(principal: string): Promise<Buffer> {
     const file = path.join(this.#folder, `${principal}.keytab`)
     await rm(file, { force: true })
@@ -50,7 +50,7 @@ export class TestRealm {
     return readFile(file)
   }
 
-  /** Its server answers; `env` is more of its environment. */
+  /** Starts the KDC, with `env` added to its environment. */
   async resume(env: NodeJS.ProcessEnv = {}): Promise<void> {
     const args = ['-n', '-r', realm, '-P', path.join(this.#folder, 'pid')]
     const child = spawn('/usr/sbin/krb5kdc', args, { stdio: 'ignore', env: { ...this.#env(), ...env } })
@@ -63,7 +63,7 @@ export class TestRealm {
     }
   }
 
-  /** Nobody answers; what it knows it keeps. */
+  /** Stops the KDC but keeps its database. */
   async pause(): Promise<void> {
     const child = this.#process
     if (!child || child.exitCode !== null || child.signalCode !== null) return
@@ -79,7 +79,7 @@ export class TestRealm {
 
   #run(program: string, args: readonly string[]): void {
     const { status, stderr } = spawnSync(`/usr/sbin/${program}`, args, { encoding: 'utf8', env: this.#env() })
-    // kadmin.local ends with 0 whatever it was asked.
+    // kadmin.local exits with 0 even if the command fails.
     const failed = stderr.split('\n').filter((line) => /while|error/i.test(line))
     if (status !== 0 || failed.length) throw new Error(`${program} ${args.join(' ')}: ${stderr}`)
   }

@@ -12,7 +12,7 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     realm = await TestRealm.start()
     realm.admin('addprinc -randkey HTTP/web.lab.test')
     for (const name of ['ana', 'ben', 'locked']) realm.admin(`addprinc -randkey +requires_preauth ${name}`)
-    // Short-lived, as the lab's own policy may be.
+    // A site's policy may allow only short-lived tickets.
     realm.admin('addprinc -randkey +requires_preauth -maxlife "5 seconds" brief')
     lab = await Lab.start({ agents: 1 })
   })
@@ -44,7 +44,7 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     })
   const taskOf = async (id: string) =>
     (await lab.client().call('experiments.get', { params: { experiment: id }, query: {} })).tasks[0]
-  /** What is said of it while it has a reason of this code. */
+  /** Waits for a reason with this code. */
   const told = async (id: string, code: string): Promise<string> => {
     let message = ''
     await eventually(`the reason is ${code}`, async () => {
@@ -60,7 +60,9 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     await keep('hdfs', keytab, 'ana')
     await expect(submit('true')).rejects.toMatchObject({
       code: 'invalid_spec',
-      message: expect.stringContaining(`does not know the realm ${realm.realm}`) as string,
+      message: expect.stringContaining(
+        `the realm ${realm.realm} of ana@${realm.realm} is not configured`,
+      ) as string,
     })
     await setRealm()
     await expect(keep('broken', Buffer.from('no keytab'), 'ana')).rejects.toMatchObject({
@@ -153,7 +155,7 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
   })
 })
 
-/** Files below a folder that hold the bytes, as they are or in base64. */
+/** Returns the files in a directory tree that contain the bytes, raw or in base64. */
 async function placesOf(bytes: Buffer, folder: string): Promise<string[]> {
   const forms = [
     bytes,

@@ -160,7 +160,7 @@ describe('a directory', needs.slapd, () => {
   })
 })
 
-/** Takes connections and never says anything. */
+/** Accepts connections and never responds. */
 async function listening(): Promise<{ server: Server; url: string }> {
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')

@@ -35,7 +35,7 @@ const signIn = (user: string, given: string) => send('POST', '/login', { user, p
 const me = async (token: string) =>
   (await send('GET', '/me', undefined, { authorization: `Bearer ${token}` })).body
 
-/** Whoever is in the group ml, wherever they come from. */
+/** Creates a team for the members of the group ml. */
 const teamOfGroup = () =>
   agent.world.log.propose(
     { type: 'team.put', name: 'vision', change: { groups: ['ml'] } },

@@ -1,4 +1,4 @@
-// A directory of Debian's slapd, for tests: a process of its own in a folder of its own, with people and groups.
+// An LDAP server for tests: Debian's slapd in a temporary directory, with users and groups.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -10,7 +10,7 @@ import { createCa, createKeyAndRequest, signNode } from '../../../agent/pki/cryp
 export const base = 'dc=lab,dc=example'
 export const searcher = { dn: `cn=submarine,${base}`, password: 'searches (only)' }
 
-/** Whom the directory knows; passwords are `NAME's password`. */
+/** The users. Each password is `NAME's password`. */
 const people: readonly (readonly [rdn: string, uid: string, more?: string])[] = [
   ['uid=ana', 'ana', 'displayName: Ana Müller\nmail: ana@lab.example'],
   ['uid=ben', 'ben', 'mail: ben@lab.example'],
@@ -23,7 +23,7 @@ const people: readonly (readonly [rdn: string, uid: string, more?: string])[] = 
 const dnOf = (rdn: string) => `${rdn},ou=people,${base}`
 const group = (name: string) => `cn=${name},ou=groups,${base}`
 
-/** `deep` is in `ml`, which is in `staff`, which is in `ml` again: a circle. */
+/** `deep` is in `ml`, which is in `staff`, which is in `ml` again: a cycle. */
 const groups: Readonly<Record<string, readonly string[]>> = {
   deep: [dnOf('uid=ana')],
   ml: [group('deep'), group('staff'), dnOf('uid=ben')],
@@ -33,12 +33,12 @@ const groups: Readonly<Record<string, readonly string[]>> = {
 }
 
 export interface DirectoryServer {
-  /** Plain, with StartTLS offered; TLS from the start. */
+  /** `ldap` is plain text with StartTLS. `ldaps` uses TLS from the start. */
   readonly ldap: string
   readonly ldaps: string
-  /** The same at an address that its certificate does not name. */
+  /** Both URLs, with an address that is not in the certificate. */
   readonly misnamed: readonly string[]
-  /** The authority of its certificate. */
+  /** The CA certificate. */
   readonly ca: string
   stop(): Promise<void>
 }
@@ -121,7 +121,7 @@ function content(): string {
   return [org, unit('people'), unit('groups'), account, ...persons, ...sets].join('\n\n') + '\n'
 }
 
-/** slapadd runs no overlays: what `memberof` would have written. */
+/** Returns the `memberOf` attributes, because slapadd does not run the overlay that writes them. */
 const memberships = (dn: string) =>
   Object.entries(groups)
     .filter(([, members]) => members.includes(dn))

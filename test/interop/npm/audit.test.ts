@@ -1,4 +1,4 @@
-// What is known of the packages that are shipped, where the registry tells.
+// Checks the shipped packages for known vulnerabilities, if the registry supports audits.
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
@@ -14,7 +14,7 @@ const Report = z.object({
 
 const cwd = fileURLToPath(new URL('../../..', import.meta.url))
 
-/** Undefined where the registry has no answer. */
+/** Returns undefined if the registry does not provide an audit. */
 function audit(): z.infer<typeof Report> | undefined {
   const { stdout } = spawnSync('npm', ['audit', '--omit=dev', '--json'], {
     cwd,

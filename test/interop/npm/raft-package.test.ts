@@ -14,7 +14,7 @@ let tarball: string
 beforeAll(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'submarine-raft-'))
   tarball = await packageRaft(dir)
-  // Its own folder, far from this repository's packages: what the manifest does not name is not there.
+  // Install outside the repository, so that an undeclared dependency cannot be found.
   await writeFile(path.join(dir, 'package.json'), JSON.stringify({ private: true, type: 'module' }))
   await run('npm', ['install', '--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund', tarball])
   for (const file of files) await copyFile(path.join(programs, file), path.join(dir, file))
@@ -26,7 +26,7 @@ interface Ended {
   readonly out: string
 }
 
-/** Rejects for any other end than the expected one, with what was printed. */
+/** Rejects with the output if the exit code or signal is not the expected one. */
 function run(command: string, args: readonly string[], expected: Ended['code'] = 0): Promise<string> {
   return new Promise((resolve, reject) => {
     execFile(command, args, { cwd: dir }, (error, stdout, stderr) => {

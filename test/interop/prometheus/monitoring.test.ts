@@ -71,7 +71,7 @@ class Prometheus {
     return (await this.get<{ result: Result[] }>('query', { query })).result
   }
 
-  /** The one number that a query answers. */
+  /** Returns the single value of a query. */
   async number(query: string): Promise<number | undefined> {
     const [first] = await this.query(query)
     return first && Number(first.value[1])
@@ -92,7 +92,7 @@ interface Dashboard {
   }[]
 }
 
-/** A panel's queries as Grafana sends them, every agent chosen. */
+/** A panel's queries as Grafana sends them, with all agents selected. */
 async function dashboardQueries(): Promise<{ title: string; query: string }[]> {
   const { panels } = JSON.parse(await readFile(join(shipped, 'dashboard.json'), 'utf8')) as Dashboard
   return panels.flatMap(({ title, targets = [] }) =>
@@ -109,7 +109,7 @@ describe('the shipped monitoring (with a double of nvidia-smi)', needs.prometheu
   let gpus: string
   beforeAll(async () => {
     gpus = await mkdtemp(join(tmpdir(), 'gpus-'))
-    // All three find the same two: the first to tell of them owns them, the others show a fault.
+    // All three agents detect the same two GPUs. The first to report them owns them, and the others show a fault.
     const { bin } = await gpuHost(gpus, [
       { uuid: 'GPU-11111111-aaaa-4bbb-8ccc-000000000001', minor: 0 },
       { uuid: 'GPU-22222222-aaaa-4bbb-8ccc-000000000002', minor: 1 },
@@ -121,7 +121,7 @@ describe('the shipped monitoring (with a double of nvidia-smi)', needs.prometheu
       roles: { worker: { replicas: 2, resources: 'cpu=1,memory=64Mi,gpu=1', command: 'sleep 1000' } },
     })
     await lab.until(id, ({ state }) => state === 'Running')
-    // Never fits beside the first: it waits.
+    // This one does not fit next to the first, so it stays pending.
     await lab.submit({
       name: 'waiting',
       roles: { worker: { replicas: 3, resources: 'cpu=2,memory=64Mi', command: 'true' } },

@@ -12,9 +12,9 @@ import { pythonEnvironment } from '../../setup/python.ts'
 
 const bin = pythonEnvironment('schemathesis==4.32.5')
 const program = bin && join(bin, 'schemathesis')
-/** Good and bad requests for each operation. */
+/** The number of requests, valid or invalid, per operation. */
 const each = 3
-/** These end the sign-in that the rest is asked with, or the agent's patience with it, or never end, or are the document. */
+/** Excluded paths: they end the test's login, trigger the login rate limit, stream forever, or are the document itself. */
 const left = /v2\/login|\/password$|v2\/tokens|v2\/watch|openapi.json/
 
 let lab: Lab
@@ -22,7 +22,7 @@ beforeAll(async () => {
   lab = await Lab.start({ agents: 1 })
   const { id } = await lab.submit({ name: 'one', command: 'echo here', resources: 'cpu=1, memory=64Mi' })
   await lab.ended(id)
-  // No command that was made up is run on this machine.
+  // Cordon the node, so that no generated command runs on this machine.
   await lab.client().call('nodes.cordon', { params: { node: 'host-1' }, body: {} })
 })
 afterAll(() => lab.stop())
@@ -71,14 +71,14 @@ it(
     const all = [...answers.values()].flat()
     console.log(`${asked.length} of ${operations.length} operations were tried, by ${all.length} requests`)
     expect(operations.filter((name) => !answers.has(name))).toEqual([])
-    // Some of what it asked was done, and it was let in to the end.
+    // Some requests succeeded, and the login was valid until the end.
     expect(all.filter((status) => status < 300).length).toBeGreaterThan(operations.length / 4)
     expect((await lab.client().call('me.get', {})).name).toBe('admin')
     expect(agent?.running).toBe(true)
   },
 )
 
-/** Those of the document that are not left out, as `GET /api/v2/nodes`. */
+/** The operations that are not excluded, such as `GET /api/v2/nodes`. */
 const operations = Object.entries(openApi('0').paths as Record<string, object>)
   .filter(([path]) => !left.test(path))
   .flatMap(([path, methods]) => Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`))
