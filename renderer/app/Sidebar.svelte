@@ -6,7 +6,6 @@
   import FlaskConical from '@lucide/svelte/icons/flask-conical'
   import Gauge from '@lucide/svelte/icons/gauge'
   import Hourglass from '@lucide/svelte/icons/hourglass'
-  import KeyRound from '@lucide/svelte/icons/key-round'
   import LogOut from '@lucide/svelte/icons/log-out'
   import Monitor from '@lucide/svelte/icons/monitor'
   import Moon from '@lucide/svelte/icons/moon'
@@ -18,6 +17,7 @@
   import Sun from '@lucide/svelte/icons/sun'
   import Users from '@lucide/svelte/icons/users'
   import { isFinal } from '../../contract/workload/states.ts'
+  import { kindPageNames, kindPages } from '../kinds/index.ts'
   import { looks, pages, t } from '../messages/app.ts'
   import { t as palette } from '../messages/palette.ts'
   import { words } from '../messages/words.ts'
@@ -41,6 +41,7 @@
     covers: readonly PageName[]
     count?: number
   }
+  const kindIcons = import.meta.glob<Entry['icon']>('../kinds/*/icon.ts', { eager: true, import: 'icon' })
   const entries = $derived<Entry[]>([
     { title: pages.overview, at: href('overview'), icon: Gauge, covers: ['overview'] },
     {
@@ -53,7 +54,12 @@
     { title: pages.nodes, at: href('nodes'), icon: Server, covers: ['nodes', 'node', 'addHosts'] },
     { title: pages.queue, at: href('queue'), icon: Hourglass, covers: ['queue'] },
     { title: pages.images, at: href('images'), icon: Package, covers: ['images'] },
-    { title: pages.secrets, at: href('secrets'), icon: KeyRound, covers: ['secrets'] },
+    ...kindPageNames.map((page) => ({
+      title: pages[page],
+      at: href(page),
+      icon: kindIcons[`../kinds/${kindPages[page]}/icon.ts`] ?? Package,
+      covers: [page],
+    })),
     { title: pages.users, at: href('users'), icon: Users, covers: ['users'] },
     { title: pages.security, at: href('security'), icon: ShieldCheck, covers: ['security'] },
     { title: pages.events, at: href('events'), icon: Activity, covers: ['events'] },

@@ -1,12 +1,16 @@
 import type { Component } from 'svelte'
 import Overview from '../pages/overview/Overview.svelte'
 import type { RouteId } from '../../contract/api/routes.ts'
+import { type KindPage, kindPageNames, kindPages } from '../kinds/index.ts'
 import type { PageName } from './routes.ts'
 
 type Page = Component<{ params: Readonly<Record<string, string>> }>
+type Loader = () => Promise<{ default: Component<never> }>
+
+const kindLoaders = import.meta.glob('../kinds/*/Page.svelte')
 
 /** All pages except the overview are loaded on demand. */
-const loaders: Record<PageName, () => Promise<{ default: Component<never> }>> = {
+const loaders: Record<PageName, Loader> = {
   overview: () => Promise.resolve({ default: Overview }),
   experiments: () => import('../pages/experiments/ExperimentList.svelte'),
   newExperiment: () => import('../pages/experiments/NewExperiment.svelte'),
@@ -17,7 +21,9 @@ const loaders: Record<PageName, () => Promise<{ default: Component<never> }>> = 
   addHosts: () => import('../pages/hosts/AddHosts.svelte'),
   queue: () => import('../pages/queue/QueuePage.svelte'),
   images: () => import('../pages/images/ImagesPage.svelte'),
-  secrets: () => import('../pages/secrets/SecretsPage.svelte'),
+  ...(Object.fromEntries(
+    kindPageNames.map((page) => [page, kindLoaders[`../kinds/${kindPages[page]}/Page.svelte`]]),
+  ) as Record<KindPage, Loader>),
   users: () => import('../pages/users/UsersPage.svelte'),
   security: () => import('../pages/security/SecurityPage.svelte'),
   events: () => import('../pages/events/EventsPage.svelte'),

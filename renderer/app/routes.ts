@@ -1,3 +1,5 @@
+import { type KindPage, kindPageNames } from '../kinds/index.ts'
+
 /** Every page and its path. A link to a page that is not here does not compile. */
 export const paths = {
   overview: '/',
@@ -10,7 +12,7 @@ export const paths = {
   addHosts: '/add-hosts',
   queue: '/queue',
   images: '/images',
-  secrets: '/secrets',
+  ...(Object.fromEntries(kindPageNames.map((page) => [page, `/${page}`])) as { [P in KindPage]: `/${P}` }),
   users: '/users',
   security: '/security',
   events: '/events',

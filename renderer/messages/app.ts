@@ -1,3 +1,4 @@
+import { kindTitles } from '../kinds/index.ts'
 import { texts } from './language.ts'
 
 /** Text of the shell: sidebar, banner and status bar. */
@@ -73,7 +74,7 @@ export const t = texts({
 })
 
 /** Page titles, for the navigation and the browser tab. */
-export const pages = texts({
+const fixedPages = texts({
   overview: ['Overview', '概览'],
   experiments: ['Experiments', '实验'],
   newExperiment: ['New experiment', '新建实验'],
@@ -82,13 +83,13 @@ export const pages = texts({
   addHosts: ['Add hosts', '添加主机'],
   queue: ['Queue', '队列'],
   images: ['Images', '镜像'],
-  secrets: ['Secrets', '机密'],
   users: ['Users', '用户'],
   security: ['Security', '安全'],
   events: ['Events', '事件'],
   settings: ['Settings', '设置'],
   about: ['About', '关于'],
 })
+export const pages = { ...fixedPages, ...kindTitles }
 
 export const connections = texts({
   connecting: ['Connecting', '连接中'],

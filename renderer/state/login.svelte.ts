@@ -1,7 +1,7 @@
 import { urlOf } from '../../contract/api/client.ts'
 import type { LoginReply, Version } from '../../contract/api/objects.ts'
 import type { User } from '../../contract/cluster/users.ts'
-import { type Action, type AccessTarget, permits } from '../../contract/api/permission.ts'
+import { type Action, type AccessTarget, permits, type UserActor } from '../../contract/api/permission.ts'
 import type { Access } from '../../contract/api/route.ts'
 import type { ProblemError } from '../../contract/api/problem.ts'
 import { type RouteId, routes } from '../../contract/api/routes.ts'
@@ -60,18 +60,18 @@ export class Login {
     return owner.replace(/^user:/, '') === this.#user
   }
 
-  /** Returns whether the user may call a route. Returns false until the account has loaded. */
-  may(route: RouteId, asked?: AccessTarget): boolean {
-    if (!this.#me) return false
+  /** The user as the permission evaluator takes them. Undefined until their account has been read. */
+  get actor(): UserActor | undefined {
+    if (!this.#me) return undefined
     const { name, role, teams = [] } = this.#me
-    const actor = {
-      kind: 'user',
-      name,
-      role,
-      teams: Object.fromEntries(teams.map((one) => [one.team, one.role])),
-    } as const
+    return { kind: 'user', name, role, teams: Object.fromEntries(teams.map((one) => [one.team, one.role])) }
+  }
+
+  /** Returns whether the user may call a route. Returns false until the account has loaded. */
+  may(route: RouteId, target?: AccessTarget): boolean {
+    const { actor } = this
     const { access } = routes[route]
-    return isAction(access) && permits(actor, access, asked)
+    return !!actor && isAction(access) && permits(actor, access, target)
   }
 
   /** Reloads the user's account, because the role or teams may have changed. */

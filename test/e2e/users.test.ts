@@ -214,19 +214,19 @@ describe('people in the console', needs.chromium, () => {
     await page.getByText('No secrets').waitFor()
     await press(page, 'New secret')
     await page.getByLabel('Name').fill('bucket')
-    await page.getByLabel('What it is for').selectOption('s3')
-    await page.getByLabel('Secret', { exact: true }).fill('under the doormat')
-    await press(page, 'Keep')
+    await page.getByLabel('Kind').selectOption('s3')
+    await page.getByLabel('Value', { exact: true }).fill('under the doormat')
+    await press(page, 'Save')
     await row(page, 'admin/bucket').getByText('not shared').waitFor()
     const kept = async () => lab.client().call('secrets.get', { params: { secret: 'bucket' }, query: {} })
     expect(await kept()).toMatchObject({ kind: 's3', version: 1, bytes: 17 })
     expect(await page.content()).not.toContain('under the doormat')
 
-    await press(page, 'Replace admin/bucket')
+    await press(page, 'Edit admin/bucket')
     await page
-      .getByLabel('Or a file')
+      .getByLabel('Or upload a file')
       .setInputFiles({ name: 'key', mimeType: '', buffer: Buffer.alloc(300, 0xff) })
-    await page.getByRole('dialog').getByRole('button', { name: 'Replace' }).click()
+    await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
     await expect.poll(kept, { timeout: 20_000 }).toMatchObject({ kind: 's3', version: 2, bytes: 300 })
 
     // Nobody of that name is there.

@@ -6,7 +6,8 @@ import { registries, t as images } from '../../messages/images.ts'
 import { t } from '../../messages/palette.ts'
 import { t as users } from '../../messages/users.ts'
 import { t as queue } from '../../messages/queue.ts'
-import { t as secrets } from '../../messages/secrets.ts'
+import { t as resources } from '../../messages/resources.ts'
+import { kindPageNames } from '../../kinds/index.ts'
 import { t as security } from '../../messages/security.ts'
 import { t as settings } from '../../messages/settings.ts'
 import { t as terminal } from '../../messages/terminal.ts'
@@ -45,7 +46,12 @@ const parts: readonly Part[] = [
   { page: 'images', tab: 'registries', title: images.registries },
   { page: 'images', tab: 'registries', title: registries.add, action: 'new', needs: 'registries.add' },
   { page: 'images', tab: 'cleanup', title: images.cleanUp, needs: 'imagePolicy.set' },
-  { page: 'secrets', title: secrets.newSecret, action: 'new', needs: 'secrets.put' },
+  ...kindPageNames.map((page) => ({
+    page,
+    title: resources.create,
+    action: 'new',
+    needs: `${page}.put` as const,
+  })),
   { page: 'users', title: users.newUser, action: 'new', needs: 'users.create' },
   { page: 'users', tab: 'teams', title: users.teams },
   { page: 'users', tab: 'teams', title: users.newTeam, action: 'new', needs: 'teams.delete' },

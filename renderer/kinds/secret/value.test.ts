@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { valueOf } from './secrets.ts'
+import { valueOf } from './value.ts'
 
 test('a file is sent byte for byte', async () => {
   const bytes = Uint8Array.from({ length: 1000 }, (_, at) => at % 256)

@@ -3,7 +3,7 @@ import { type SecretInput } from '../../../contract/kinds/secret.ts'
 
 export type SecretKind = (typeof secretKinds)[number]
 
-/** A file of any bytes as the API takes it. */
+/** Encodes a file, which can be binary, as the value of a secret. */
 export async function valueOf(file: Blob): Promise<Pick<SecretInput, 'value' | 'encoding'>> {
   const bytes = new Uint8Array(await file.arrayBuffer())
   let text = ''

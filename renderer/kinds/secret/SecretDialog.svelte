@@ -2,13 +2,14 @@
   import { untrack } from 'svelte'
   import { mostSecretBytes, type Secret, secretKinds } from '../../../contract/kinds/secret.ts'
   import { getConsole } from '../../app/context.ts'
+  import { t as common } from '../../messages/resources.ts'
   import { secretKinds as kinds, t } from '../../messages/secrets.ts'
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
-  import { type SecretKind, valueOf } from './secrets.ts'
+  import { type SecretKind, valueOf } from './value.ts'
 
-  /** `secret`: the one to replace; undefined: a new one. */
+  /** `secret` is the one to update, or undefined to create one. */
   const { secret, close }: { secret: Secret | undefined; close: () => void } = $props()
   const { api, notices } = getConsole()
   const before = untrack(() => secret)
@@ -32,16 +33,15 @@
     }
     const params = { secret: name.trim() }
     const { id } = await api.call('secrets.put', { params, body: { ...given, ...about } })
-    notices.good(t.kept(id))
+    notices.good(common.saved(id))
     return undefined
   }
 </script>
 
 <FormDialog
-  title={before ? t.replaceOne(before.id) : t.newSecret}
+  title={before ? common.editOne(before.id) : t.create}
   {close}
   {save}
-  verb={before ? t.replace : t.keep}
   lacking={!name.trim() || large || (!file && !value)}
 >
   {#if !before}
@@ -50,7 +50,7 @@
         <input {...control} bind:value={name} autocapitalize="none" autocomplete="off" />
       {/snippet}
     </Field>
-    <Field label={t.whatFor}>
+    <Field label={t.kind}>
       {#snippet children(control)}
         <select {...control} bind:value={kind}>
           {#each secretKinds as one (one)}<option value={one}>{kinds[one]}</option>{/each}
@@ -67,7 +67,7 @@
         />{/snippet}
     </Field>
   {/if}
-  <Field label={t.secret} at="/value" hint={t.sealed}>
+  <Field label={t.value} at="/value" hint={t.valueHint}>
     {#snippet children(control)}
       <input
         {...control}
@@ -82,11 +82,11 @@
     {#snippet children(control)}<input {...control} type="file" bind:files />{/snippet}
   </Field>
   {#if !before}
-    <Field label={words.team} at="/team" optional hint={t.teamHint}>
+    <Field label={words.team} at="/team" optional hint={common.teamHint}>
       {#snippet children(control)}<input {...control} bind:value={team} autocapitalize="none" />{/snippet}
     </Field>
   {/if}
-  <Field label={t.description} at="/description" optional>
+  <Field label={common.description} at="/description" optional>
     {#snippet children(control)}<input {...control} bind:value={description} />{/snippet}
   </Field>
 </FormDialog>

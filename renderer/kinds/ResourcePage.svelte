@@ -1,0 +1,174 @@
+<script lang="ts" generics="K extends KindName">
+  import type { Component, Snippet } from 'svelte'
+  import { permits } from '../../contract/api/permission.ts'
+  import { resourceClient } from '../../contract/api/resource-client.ts'
+  import type { Sharing } from '../../contract/api/sharing.ts'
+  import type { ResourceMetadata } from '../../contract/kinds/define.ts'
+  import { type KindName, kinds, type ResourceOf } from '../../contract/kinds/index.ts'
+  import { problemText } from '../api/client.ts'
+  import { getConsole } from '../app/context.ts'
+  import { href } from '../app/routes.ts'
+  import { onUrlAction } from '../app/url-action.svelte.ts'
+  import { t } from '../messages/resources.ts'
+  import { words } from '../messages/words.ts'
+  import SharingDialog from '../pages/sharing/SharingDialog.svelte'
+  import { sharingText } from '../pages/sharing/sharing.ts'
+  import Button from '../ui/Button.svelte'
+  import Confirm from '../ui/Confirm.svelte'
+  import Dialog from '../ui/Dialog.svelte'
+  import List from '../ui/List.svelte'
+  import PageHead from '../ui/PageHead.svelte'
+  import { Reading } from '../ui/read.svelte.ts'
+  import RichText from '../ui/RichText.svelte'
+  import Table from '../ui/Table.svelte'
+  import type { Column } from '../ui/table.ts'
+  import Time from '../ui/Time.svelte'
+  import { kindTitles } from './index.ts'
+
+  type Resource = ResourceOf<K> & ResourceMetadata
+  interface Props {
+    kind: K
+    icon: Component<{ size?: number; strokeWidth?: number }>
+    texts: Readonly<Record<'create' | 'empty' | 'hint' | 'deleteEffect', string>>
+    /** Columns besides those that every kind has. */
+    columns: readonly Column<ResourceOf<K>>[]
+    /** The dialog that edits a resource, or creates one if it is given none. */
+    form: Snippet<[resource: ResourceOf<K> | undefined, close: () => void]>
+    /** Shown above the list. */
+    children?: Snippet<[resources: readonly ResourceOf<K>[]]>
+  }
+  const { kind, icon, texts, columns, form, children }: Props = $props()
+  const { api, notices, login } = getConsole()
+  const definition = $derived(kinds[kind as KindName])
+  const client = $derived(resourceClient<K>(api, definition))
+  const title = $derived(kindTitles[definition.plural])
+  const reading = new Reading(async () => (await client.list({ page_size: 1000 })).items as Resource[])
+  let opened = $state.raw<{ dialog: 'edit' | 'share' | 'delete' | 'versions'; resource?: Resource }>()
+  onUrlAction({ new: () => (opened = { dialog: 'edit' }) })
+
+  const may = (verb: 'create' | 'edit' | 'share' | 'delete', resource?: Resource) =>
+    !!login.actor && permits(login.actor, `${definition.kind}:${verb}`, resource)
+  const updatedColumn: Column<Resource> = {
+    key: 'updated',
+    title: t.updated,
+    cell: updated,
+    by: (one) => one.updated_at,
+  }
+  const all = $derived<Column<Resource>[]>([
+    { key: 'id', title: words.name, cell: name, by: (one) => one.id, grow: true },
+    ...columns,
+    ...(definition.versioned ? [{ key: 'version', title: t.version, cell: versionButton }] : []),
+    { key: 'sharing', title: t.sharedWith, cell: sharedWith },
+    { key: 'used', title: t.usedBy, cell: usedBy },
+    updatedColumn,
+    { key: 'actions', title: words.actions, cell: actions, quiet: true, end: true },
+  ])
+
+  function close() {
+    opened = undefined
+    void reading.refresh()
+  }
+  const share = ({ id }: Resource, sharing: Sharing): Promise<string | undefined> =>
+    client.share(id, sharing).then(() => void notices.good(t.sharingSaved(id)), problemText)
+  const remove = async ({ id }: Resource) =>
+    void (await notices.outcome(() => client.delete(id), t.deleted(id), t.notDeleted(id)))
+</script>
+
+{#snippet name(one: Resource)}{one.id}{#if one.description}<small>{one.description}</small>{/if}{/snippet}
+{#snippet version(one: Resource)}{one.version}{/snippet}
+{#snippet versionButton(resource: Resource)}
+  <Button
+    small
+    kind="quiet"
+    label={t.versionsOf(resource.id)}
+    onclick={() => (opened = { dialog: 'versions', resource })}>{resource.version}</Button
+  >
+{/snippet}
+{#snippet sharedWith(one: Resource)}{sharingText(one.sharing, one.team)}{/snippet}
+{#snippet usedBy({ used_by }: Resource)}
+  {#each used_by.slice(0, 3) as { workload, name }, at (at)}
+    {#if at},{/if}
+    {#if workload}<a href={href('experiment', { id: workload })}>{name}</a>{:else}{name}{/if}
+  {:else}–{/each}
+  {#if used_by.length > 3}+{used_by.length - 3}{/if}
+{/snippet}
+{#snippet updated(one: Resource)}
+  <RichText text={t.by} who={one.updated_by.replace(/^user:/, '')}>
+    {#snippet time()}<Time at={one.updated_at} />{/snippet}
+  </RichText>
+{/snippet}
+{#snippet action(dialog: 'edit' | 'share' | 'delete', text: string, resource: Resource)}
+  {#if may(dialog, resource)}
+    <Button
+      small
+      {...dialog === 'delete' ? { kind: 'danger' } : {}}
+      label={`${text} ${resource.id}`}
+      onclick={() => (opened = { dialog, resource })}>{text}</Button
+    >
+  {/if}
+{/snippet}
+{#snippet actions(resource: Resource)}
+  <span class="actions">
+    {@render action('edit', t.edit, resource)}
+    {@render action('share', t.share, resource)}
+    {@render action('delete', words.delete, resource)}
+  </span>
+{/snippet}
+{#snippet add()}<Button onclick={() => (opened = { dialog: 'edit' })}>{texts.create}</Button>{/snippet}
+
+<PageHead {title} />
+{#if reading.value?.length}{@render children?.(reading.value)}{/if}
+<List
+  label={title}
+  {reading}
+  what={title}
+  columns={all}
+  key={(one) => one.id}
+  hint={texts.hint}
+  empty={texts.empty}
+  {icon}
+  add={may('create') ? add : undefined}
+  follows={kind}
+/>
+{#if opened?.dialog === 'edit'}{@render form(opened.resource, close)}
+{:else if opened?.resource}
+  {@const { dialog, resource } = { ...opened, resource: opened.resource }}
+  {#if dialog === 'share'}
+    <SharingDialog
+      name={resource.id}
+      sharing={resource.sharing}
+      team={resource.team}
+      levels={definition.shareLevels}
+      visible={definition.shareLevels[0] === 'read' || resource.team !== null}
+      save={(sharing) => share(resource, sharing)}
+      {close}
+    />
+  {:else if dialog === 'delete'}
+    <Confirm
+      open
+      title={t.deleteOne(resource.id)}
+      verb={words.delete}
+      {close}
+      confirm={() => remove(resource)}>{texts.deleteEffect}</Confirm
+    >
+  {:else}
+    <Dialog open title={t.versionsOf(resource.id)} {close}>
+      {#await client.versions(resource.id) then { items }}
+        <Table
+          label={t.versionsOf(resource.id)}
+          rows={items as Resource[]}
+          columns={[{ key: 'version', title: t.version, cell: version }, ...columns, updatedColumn]}
+          key={(one) => String(one.version)}
+        />
+      {:catch error}<p role="alert">{problemText(error)}</p>{/await}
+      {#snippet actions()}<Button onclick={close}>{words.close}</Button>{/snippet}
+    </Dialog>
+  {/if}
+{/if}
+
+<style>
+  small {
+    display: block;
+    margin: 0;
+  }
+</style>

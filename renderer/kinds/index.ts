@@ -1,0 +1,14 @@
+import type { Kind, KindName } from '../../contract/kinds/index.ts'
+import { texts } from '../messages/language.ts'
+
+/** The kind that each page lists. The directory named after the kind holds its `Page.svelte` and `icon.ts`. */
+export const kindPages = {
+  secrets: 'secret',
+} as const satisfies { [K in KindName as Kind<K>['plural']]: K }
+
+export const kindTitles: Readonly<Record<KindPage, string>> = texts({
+  secrets: ['Secrets', '机密'],
+})
+
+export type KindPage = keyof typeof kindPages
+export const kindPageNames = Object.keys(kindPages) as KindPage[]
