@@ -8,8 +8,7 @@ import {
   resourceRequestError,
   parseResourceRequest,
 } from '../grammar/resource-request.ts'
-import { ofHost } from '../cluster/hosts.ts'
-import { isReachable } from '../cluster/images.ts'
+import { ImageReference } from '../cluster/images.ts'
 import { limits } from '../api/limits.ts'
 import { fieldErrors, type FieldError } from '../api/problem-schema.ts'
 import { pointer } from '../api/problem.ts'
@@ -49,10 +48,7 @@ const Env = z
     'names that start with SUBMARINE_ are reserved',
   )
 
-const Image = line(512)
-  .regex(/^[a-z0-9]+([._:/@-]+[A-Za-z0-9]+)*$/, invalid('image'))
-  .refine(isReachable, ofHost)
-const Environment = z.union([Name, z.strictObject({ image: Image })], {
+const Environment = z.union([Name, z.strictObject({ image: ImageReference })], {
   error: 'expected the name of an environment or {image: …}',
 })
 
