@@ -1,8 +1,10 @@
 import type { z } from 'zod'
+import { environmentKind } from './environment.ts'
 import { secretKind } from './secret.ts'
 
 /** Every kind of resource, by name. CONTRIBUTING.md shows how to add one. */
 export const kinds = {
+  environment: environmentKind,
   secret: secretKind,
 }
 

@@ -3,10 +3,12 @@ import { texts } from '../messages/language.ts'
 
 /** The kind that each page lists. The directory named after the kind holds its `Page.svelte` and `icon.ts`. */
 export const kindPages = {
+  environments: 'environment',
   secrets: 'secret',
 } as const satisfies { [K in KindName as Kind<K>['plural']]: K }
 
 export const kindTitles: Readonly<Record<KindPage, string>> = texts({
+  environments: ['Environments', '环境'],
   secrets: ['Secrets', '机密'],
 })
 

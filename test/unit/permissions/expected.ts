@@ -183,6 +183,12 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
     other:  '401 401 404 +   404 404 404 +   404 404',
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
+  'environments.list': '401 401 +   +   +   +   +   +   403 403',
+  'environments.get': '401 401 404 404 404 +   404 +   403 403',
+  'environments.put': '401 401 403 404 404 +   404 +   403 403',
+  'environments.delete': '401 401 404 404 404 +   404 +   403 403',
+  'environments.share': '401 401 404 404 404 +   404 +   403 403',
+  'environments.versions': '401 401 404 404 404 +   404 +   403 403',
   'secrets.list': '401 401 +   +   +   +   +   +   403 403',
   'secrets.get': '401 401 404 404 404 +   404 +   403 403',
   'secrets.put': '401 401 403 404 404 +   404 +   403 403',
@@ -263,4 +269,5 @@ export const alsoNeeded: Partial<Record<RouteName, readonly Action[]>> = {
   'demo.run': ['image:create', 'blob:create'],
   // One that is there is replaced.
   'secrets.put': ['secret:edit'],
+  'environments.put': ['environment:edit'],
 }
