@@ -19,6 +19,7 @@ import { createMonitoring, type MonitoringService } from './cluster/monitoring.t
 import { createNodes, type NodeService } from './cluster/nodes.ts'
 import { createQueues, type QueueService } from './cluster/queues.ts'
 import { createAccount, type AccountService } from './users/account.ts'
+import { createEnvironmentDefaults, type EnvironmentDefaultService } from '../kinds/environment/api.ts'
 import { ResourceService } from './resources.ts'
 import type { KindName } from '../../contract/kinds/index.ts'
 import { createKerberos, type KerberosService } from './cluster/kerberos.ts'
@@ -61,6 +62,7 @@ export interface Services {
   readonly registries: RegistryService
   readonly policy: PolicyService
   readonly kerberos: KerberosService
+  readonly environmentDefaults: EnvironmentDefaultService
   resources<K extends KindName>(kind: K): ResourceService<K>
   readonly shells: ShellService
   readonly order: QueueService
@@ -102,6 +104,7 @@ export function createServices(deps: ServiceDeps): Services {
     registries: createRegistries(deps),
     policy: createPolicy(deps),
     kerberos: createKerberos(deps),
+    environmentDefaults: createEnvironmentDefaults(deps),
     resources: (kind) => new ResourceService(deps, kind),
     shells,
     order: createQueues(deps),

@@ -135,6 +135,11 @@ export function createHandlers(services: Services): Handlers {
 
     'policy.get': ({ actor, query }) => services.policy.get(actor, query),
     ...resourceHandlers(services),
+    'environmentDefaults.get': ({ actor, query }) => services.environmentDefaults.get(actor, query),
+    'environmentDefaults.set_user': ({ actor, body }) =>
+      services.environmentDefaults.set(actor, 'user', body.environment),
+    'environmentDefaults.set_cluster': ({ actor, body }) =>
+      services.environmentDefaults.set(actor, 'cluster', body.environment),
 
     'policy.set': ({ actor, body }) => services.policy.set(actor, body),
     'kerberos.get': ({ actor, query }) => services.kerberos.get(actor, query),

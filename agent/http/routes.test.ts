@@ -84,6 +84,8 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   },
   'prices.put': { gpu: 1.5 },
   ...exampleBodies,
+  'environmentDefaults.set_user': { environment: 'example' },
+  'environmentDefaults.set_cluster': { environment: null },
   'policy.set': { mounts: [{ path: '/data', for: ['team:vision'] }], root: ['user:bea'] },
   'kerberos.set': {
     realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc.lab.example:88'], domains: ['.lab.example'] }],

@@ -1,6 +1,7 @@
 import { actorName, ProblemError } from '../../contract/index.ts'
 import { type Audited, audited } from './audit/record.ts'
 import type { Command, Entry } from './commands.ts'
+import { selectEnvironment } from '../kinds/environment/state.ts'
 import * as archive from './rules/archive.ts'
 import * as authority from './rules/ca.ts'
 import * as blobs from './rules/blobs.ts'
@@ -112,6 +113,7 @@ const rules: Rules = {
   'node.certificate': authority.certificate,
   'kerberos.set': kerberos.set,
   'clusterKey.rotate': clusterKey.rotate,
+  'environment.select': selectEnvironment,
   'resource.put': resources.put,
   'resource.delete': resources.remove,
   'resource.share': resources.share,

@@ -24,7 +24,7 @@ import type { ImageCommand } from './commands/image.ts'
 import type { QueueCommand } from './commands/queues.ts'
 import type { UserCommand } from './commands/users.ts'
 import type { PolicyCommand } from './commands/policy.ts'
-import type { Idempotency, ResourceCommand } from './commands/resources.ts'
+import type { Idempotency, ResourceCommand, SelectEnvironment } from './commands/resources.ts'
 import type { UpgradeCommand } from './commands/upgrade.ts'
 import type { Archived, EventRow, StoredOutput, TableName } from './state.ts'
 
@@ -104,6 +104,7 @@ export type Command =
   | KerberosCommand
   | IdentityCommand
   | ResourceCommand
+  | SelectEnvironment
   | UpgradeCommand
   /** `by`: who uploaded it. */
   | { type: 'blob.create'; sha256: string; bytes: number; holders: readonly string[]; by?: string }

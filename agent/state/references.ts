@@ -11,6 +11,8 @@ export const workloadRefs = new TableIndex<WorkloadRow>(({ parent, owner, state,
   if (spec.code) refs.push(`blob:${spec.code.upload}`)
   if (isFinal(state)) return refs
   for (const { name } of spec.secrets ?? []) refs.push(`secret:${resourceId(owner, name)}`)
+  for (const { environment } of Object.values(spec.roles))
+    if (environment) refs.push(`environment:${environment.replace(/@\d+$/, '')}`)
   return refs
 })
 

@@ -1,7 +1,9 @@
+import type { Command } from 'commander'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { UsageError } from '../failure.ts'
-import { plain } from '../output/table.ts'
-import { type CommonOptions, connected, verb } from '../tool.ts'
+import { print } from '../output/print.ts'
+import { plain, properties } from '../output/table.ts'
+import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import type { KindCommand } from './kind-command.ts'
 
 interface SetOptions extends CommonOptions {
@@ -40,7 +42,34 @@ export const environmentCommand: KindCommand<'environment'> = {
           show(await client.call('environments.put', { params, body }), options)
         }),
       )
+    defaultVerb(group, tool)
   },
+}
+
+function defaultVerb(group: Command, tool: Tool): void {
+  verb(group, 'default', 'Show or set the environment for experiments that name no image')
+    .argument('[name]', 'Environment to use by default (NAME or OWNER/NAME)')
+    .option(
+      '--cluster',
+      "Set the cluster's default instead of your own; all users can then see it (admins only)",
+    )
+    .option('--unset', 'Remove the default')
+    .action((name: string | undefined, options: CommonOptions & { cluster?: boolean; unset?: boolean }) => {
+      if (name !== undefined && options.unset)
+        throw new UsageError('Give either a name or --unset, not both.')
+      const route = options.cluster ? 'environmentDefaults.set_cluster' : 'environmentDefaults.set_user'
+      return connected(tool, options, async ({ client }) => {
+        const defaults = await (name === undefined && !options.unset
+          ? client.call('environmentDefaults.get', {})
+          : client.call(route, { body: { environment: name ?? null } }))
+        print(tool.terminal, options.output, defaults, () =>
+          properties([
+            ['Your default', plain(defaults.user ?? 'none')],
+            ['Cluster default', plain(defaults.cluster ?? 'none')],
+          ]),
+        )
+      })
+    })
 }
 
 function undefinedIfMissing(error: unknown): undefined {

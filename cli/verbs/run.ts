@@ -1,5 +1,5 @@
 import path from 'node:path'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import type { Experiment } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { type ExperimentInput, parseSpec } from '../../contract/workload/spec.ts'
@@ -20,6 +20,7 @@ import { schedulingOf, type SchedulingOptions, schedulingOptions } from './sched
 interface RunOptions extends CommonOptions, SchedulingOptions {
   name?: string
   image?: string
+  environment?: string
   cpu?: number
   memory?: number
   disk?: number
@@ -47,7 +48,13 @@ export function runVerb(program: Command, tool: Tool): void {
   schedulingOptions(command)
     .usage('[options] -- CMD [ARG…]')
     .option('--name <name>', "experiment's name (default: the folder's)", nameOption)
-    .option('--image <image>', "container image (default: the node's)")
+    .option('--image <image>', 'Container image (default: the image of your default environment)')
+    .addOption(
+      new Option(
+        '--environment <name>',
+        'Environment to run in (NAME, OWNER/NAME or NAME@VERSION)',
+      ).conflicts('image'),
+    )
     .option('--cpu <cores>', 'cores, such as 4, 0.5 or 500m', cpuOption)
     .option('--memory <size>', 'memory, such as 8Gi or 2048M', bytesOption)
     .option(
@@ -144,6 +151,7 @@ function specOf(terminal: Terminal, command: string[], options: RunOptions): Exp
     env: Object.fromEntries((options.env ?? []).map((entry) => readEnv(terminal, entry))),
     ...(options.secret ? { secrets: options.secret.map(readSecret) } : {}),
     ...(options.image ? { environment: { image: options.image } } : {}),
+    ...(options.environment ? { environment: options.environment } : {}),
     ...(Object.keys(resources).length ? { resources } : {}),
     ...(options.timeout ? { timeout: options.timeout } : {}),
     ...(options.tag ? { tags: options.tag } : {}),

@@ -32,6 +32,7 @@ import { User } from '../cluster/users.ts'
 import { userRoutes } from './routes/users.ts'
 import { kerberosRoutes } from './routes/kerberos.ts'
 import { policyRoutes } from './routes/policy.ts'
+import { environmentRoutes } from './routes/environments.ts'
 import { resourceRoutes } from './routes/resources.ts'
 import { queueRoutes } from './routes/queues.ts'
 import { shellRoutes } from './routes/shells.ts'
@@ -141,6 +142,7 @@ export const routes = {
   ...policyRoutes,
   ...kerberosRoutes,
   ...resourceRoutes,
+  ...environmentRoutes,
   ...upgradeRoutes,
 } as const satisfies Record<string, Route> // prettier-ignore
 

@@ -1,7 +1,7 @@
-import type { z } from 'zod'
+import { z } from 'zod'
 import { ImageReference } from '../cluster/images.ts'
 import { line } from '../grammar/text.ts'
-import { defineKind } from './define.ts'
+import { defineKind, refPattern } from './define.ts'
 
 /** A named container image that experiments run in. The field names are those of Apache Submarine's environment. */
 export const environmentKind = defineKind({
@@ -21,3 +21,24 @@ export const environmentKind = defineKind({
   ],
 })
 export type Environment = z.output<typeof environmentKind.resource>
+
+export const EnvironmentDefaults = z
+  .object({
+    user: z.string().nullable().describe('ID of the environment for your experiments that name no image.'),
+    cluster: z
+      .string()
+      .nullable()
+      .describe('ID of the environment for users who have no default of their own.'),
+  })
+  .meta({ id: 'EnvironmentDefaults' })
+export type EnvironmentDefaults = z.output<typeof EnvironmentDefaults>
+
+export const EnvironmentSelection = z
+  .strictObject({
+    environment: z
+      .string()
+      .regex(refPattern, 'expected NAME or OWNER/NAME')
+      .nullable()
+      .describe('null removes the default.'),
+  })
+  .meta({ id: 'EnvironmentSelection' })

@@ -47,7 +47,7 @@ export function specToInput(spec: ExperimentSpec): ExperimentInput {
 
 const countOf = ({ replicas }: RoleSpec) => (replicas === 1 ? {} : { replicas })
 
-function roleText({ image, command, resources, gpu, env }: RoleSpec) {
+function roleText({ environment, image, command, resources, gpu, env }: RoleSpec) {
   const { cpu, memory, disk } = resources
   const { memory: each, share, ...of } = gpu ?? {}
   const gpus = {
@@ -57,7 +57,7 @@ function roleText({ image, command, resources, gpu, env }: RoleSpec) {
     ...(share ? { share: bytesText(share) } : {}),
   }
   return {
-    ...(image ? { environment: { image } } : {}),
+    ...(image ? { environment: { image } } : environment ? { environment } : {}),
     command: scriptOf(command) ?? [...command],
     resources: {
       cpu,

@@ -69,7 +69,7 @@ const bad: [string, unknown, string, string][] = [
   ['the design’s word with an empty text', { name: 'x', parameter: '' }, '/parameter', 'expected a command'],
 
   // environment
-  ['an environment nobody made', { ...good, environment: 'team-default' }, '/environment', 'no environment is named "team-default"'],
+  ['a malformed environment name', { ...good, environment: 'a/b/c' }, '/environment', 'expected'],
   ['an empty image', { ...good, environment: { image: '' } }, '/environment/image', 'expected an image'],
   ['an image with a space', { ...good, environment: { image: 'python 3' } }, '/environment/image', 'expected an image'],
   ['an image with an option', { ...good, environment: { image: '--privileged' } }, '/environment/image', 'expected an image'],
@@ -156,7 +156,7 @@ const bad: [string, unknown, string, string][] = [
   ['257 replicas', { ...good, roles: { worker: { replicas: 257 } } }, '/roles/worker/replicas', 'at most 256'],
   ['1280 tasks', { ...good, roles: Object.fromEntries(['a', 'b', 'c', 'd', 'e'].map((role) => [role, { replicas: 256 }])) }, '/roles', 'at most 1024 tasks'],
   ['a role without a command', { name: 'x', roles: { worker: { command: 'x' }, ps: {} } }, '/roles/ps/command', 'expected a command'],
-  ['a role in an environment nobody made', { ...good, roles: { ps: { environment: 'tf' } } }, '/roles/ps/environment', 'no environment is named'],
+  ['a role with a malformed environment name', { ...good, roles: { ps: { environment: 'tf@x' } } }, '/roles/ps/environment', 'expected'],
 
   // one thing said twice
   ['command and parameter', { ...good, parameter: 'x' }, '/parameter', 'an alias of "command"'],

@@ -8,6 +8,7 @@ import {
   resourceRequestError,
   parseResourceRequest,
 } from '../grammar/resource-request.ts'
+import { versionedRefPattern } from '../kinds/define.ts'
 import { ImageReference } from '../cluster/images.ts'
 import { limits } from '../api/limits.ts'
 import { fieldErrors, type FieldError } from '../api/problem-schema.ts'
@@ -48,9 +49,15 @@ const Env = z
     'names that start with SUBMARINE_ are reserved',
   )
 
-const Environment = z.union([Name, z.strictObject({ image: ImageReference })], {
-  error: 'expected the name of an environment or {image: …}',
-})
+const Environment = z.union(
+  [
+    z.string().regex(versionedRefPattern, 'expected NAME, OWNER/NAME or NAME@VERSION'),
+    z.strictObject({ image: ImageReference }),
+  ],
+  {
+    error: 'expected the name of an environment or {image: …}',
+  },
+)
 
 /** A list is run as it is; a text is run by `sh -c`. */
 const Command = z
@@ -123,7 +130,7 @@ const SpecInput = z.strictObject({
     .default('script')
     .describe('Type of experiment.'),
   environment: Environment.optional().describe(
-    'Image to run the tasks in. Default: the cluster’s default image.',
+    "The name of an environment, or {image: …}. Default: your default environment, or else the cluster's.",
   ),
   code: Code.optional().describe('Files to place in /code.'),
   command: Command.optional().describe(
@@ -164,6 +171,10 @@ function typeError(input: unknown): string {
 
 const Role = z.strictObject({
   replicas: z.int(),
+  environment: z
+    .string()
+    .optional()
+    .describe('The environment that supplied the image, as OWNER/NAME@VERSION.'),
   image: z.string().optional(),
   image_digest: z
     .string()
@@ -258,14 +269,9 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
       errors.push(
         fieldError(original(input.roles ? `/roles/${name}/command` : '/command', moved), invalid('command')),
       )
-    if (typeof environment === 'string')
-      errors.push({
-        pointer: original(role.environment ? `/roles/${name}/environment` : '/environment', moved),
-        message: `no environment is named "${environment}"; give {image: …}`,
-      })
     roles[name] = {
       replicas: role.replicas ?? 1,
-      ...(typeof environment === 'object' ? { image: environment.image } : {}),
+      ...(typeof environment === 'string' ? { environment } : environment),
       ...(role.resources ?? input.resources),
       command: command ?? [],
       env: { ...input.env, ...role.env },

@@ -14,4 +14,17 @@ export const t = texts({
   image: ['Container image', '容器镜像'],
   vmImage: ['VM image', '虚拟机镜像'],
   vmImageHint: ['Stored for reference. This cluster does not use it.', '仅作记录，本集群不会使用。'],
+
+  userDefault: ['Your default', '您的默认环境'],
+  userDefaultHint: ['Used for your experiments that name no image.', '用于您未指定镜像的实验。'],
+  clusterDefault: ['Cluster default', '集群默认环境'],
+  clusterDefaultHint: [
+    'Used for users who have no default. All users can see it, and only admins can change it.',
+    '用于未设置默认环境的用户。所有用户可见，仅管理员可以修改。',
+  ],
+  none: ['None', '无'],
+  defaultSaved: ['Saved the default environment', '已保存默认环境'],
+  defaultNotSaved: ['Could not save the default environment', '无法保存默认环境'],
+  runIn: ['Environment', '环境'],
+  imageOrDefault: ['None: use the image below, or the default', '无：使用下方的镜像或默认环境'],
 })

@@ -221,6 +221,7 @@ const handlers: Record<string, Handler> = {
     typeInShell(parts[5] ?? '', JSON.parse(body.toString()) as ShellInput),
   'DELETE experiments tasks': ({ parts }) => endShell(parts[5] ?? ''),
   'GET images': () => page(images([...nodes.values()])),
+  'GET environments': () => page([]),
   'GET registries': () => page([]),
   'GET nodes load': ({ query }) => load(query.get('span') ?? '1h'),
   'GET nodes log': () => ({

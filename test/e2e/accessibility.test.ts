@@ -35,6 +35,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/queue?tab=quotas', 'Queue', 'No quotas'],
   ['/queue?tab=reservations', 'Queue', 'No reservations'],
   ['/queue?tab=usage', 'Queue', 'GPU-hours'],
+  ['/environments', 'Environments', 'No environments'],
   ['/secrets', 'Secrets', 'No secrets'],
   ['/users', 'Users', 'New user'],
   ['/users?tab=teams', 'Users', 'No teams'],

@@ -59,6 +59,15 @@ export async function settle(lab: Lab): Promise<void> {
     params: { subject: 'team:vision' },
     body: { limits: { gpu: 4 }, weight: 2 },
   })
+  const environments = [
+    ['pytorch', 'pytorch/pytorch:2.6.0-cuda12.6-cudnn9-runtime', 'PyTorch with CUDA'],
+    ['python', 'python:3.12-slim', ''],
+  ] as const
+  for (const [environment, image, description] of environments)
+    await admin.call('environments.put', {
+      params: { environment },
+      body: { 'docker-image': image, description },
+    })
   const secrets = [
     ['wandb-key', 'generic', ''],
     ['team-bucket', 's3', 'Data sets of the group'],

@@ -89,6 +89,7 @@ try {
     images: '/images',
     registries: '/images?tab=registries',
     'clean-up': '/images?tab=cleanup',
+    environments: '/environments',
     secrets: '/secrets',
     users: '/users',
     teams: '/users?tab=teams',

@@ -247,6 +247,33 @@ describe('people in the console', needs.chromium, () => {
     await page.getByText('No secrets').waitFor()
   })
 
+  it('create an environment, add a version, make it the default, and choose it for an experiment', async () => {
+    visits.push(await Visit.open(browser, lab.agents[0]?.url ?? '', { token: lab.token }))
+    const { page } = visits[0] as Visit
+    await visits[0]?.goto('/environments')
+    await press(page, 'New environment')
+    const dialog = page.getByRole('dialog')
+    await dialog.getByLabel('Name').fill('torch')
+    await dialog.getByLabel('Container image').fill('torch:1')
+    await press(page, 'Save')
+    await press(page, 'Edit admin/torch')
+    await dialog.getByLabel('Container image').fill('torch:2')
+    await press(page, 'Save')
+    await row(page, 'admin/torch').getByText('torch:2').waitFor()
+    await press(page, 'Versions of admin/torch')
+    await dialog.getByText('torch:1').waitFor()
+    await page.keyboard.press('Escape')
+
+    const defaults = () => lab.client().call('environmentDefaults.get', {})
+    await page.getByLabel('Your default').selectOption('admin/torch')
+    await expect.poll(defaults, { timeout: 20_000 }).toEqual({ user: 'admin/torch', cluster: null })
+    await lab.client().call('environmentDefaults.set_user', { body: { environment: null } })
+
+    await visits[0]?.goto('/experiments/new')
+    await page.getByRole('combobox', { name: /^Environment/ }).selectOption('admin/torch')
+    await expect.poll(() => page.getByRole('textbox', { name: /image/i }).isDisabled()).toBe(true)
+  })
+
   it('share an experiment with who is to see it', async () => {
     await lab.client().call('users.create', { body: { name: 'kim' } })
     const { id } = await lab.submit({

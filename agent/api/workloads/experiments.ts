@@ -23,6 +23,7 @@ import { tasksOfSpec } from '../../state/spec-tasks.ts'
 import type { WorkloadRow, State } from '../../state/state.ts'
 import { checkActive, sizeOfSpec } from '../../state/rules/limits.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
+import { withEnvironments } from '../../kinds/environment/api.ts'
 import { checkSecrets, placedSecrets } from '../../state/secret-access.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { workloadVersion } from '../../state/rules/status.ts'
@@ -145,7 +146,8 @@ async function create(
 ): Promise<Experiment> {
   const { cluster, submitter, space } = deps
   await checkTeam(cluster, actor, asked)
-  const spec = await withSecrets(cluster, actor, await pinned(cluster, asked))
+  const withImages = await pinned(cluster, await withEnvironments(cluster, actor, asked))
+  const spec = await withSecrets(cluster, actor, withImages)
   const owner = actor.kind === 'user' ? actor.name : actor.kind
   if (dryRun) {
     // Without a leader nobody knows how the nodes are: that no node answers would be no answer.

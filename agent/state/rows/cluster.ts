@@ -22,6 +22,8 @@ export interface ClusterRow extends Versioned {
   readonly most_voters?: number
   /** Node id of the last leader that lasted: only a change is worth an event. */
   readonly leader?: string
+  /** ID of the environment for users who have no default of their own. */
+  readonly default_environment?: string | null
 }
 
 /** A one-use invitation for one host. The key is the SHA-256 of its secret. */

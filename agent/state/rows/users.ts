@@ -19,6 +19,8 @@ export interface UserRow extends Versioned {
   readonly last_login?: string
   /** By which `source` knows them, whatever they are called. */
   readonly external_id?: string
+  /** ID of the environment for the user's experiments that name no image. It may no longer exist. */
+  readonly default_environment?: string | null
 }
 
 export interface TeamRow extends Versioned {

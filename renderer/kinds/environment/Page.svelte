@@ -2,6 +2,7 @@
   import type { Environment } from '../../../contract/kinds/environment.ts'
   import { t } from '../../messages/environments.ts'
   import ResourcePage from '../ResourcePage.svelte'
+  import Defaults from './Defaults.svelte'
   import EnvironmentDialog from './EnvironmentDialog.svelte'
   import { icon } from './icon.ts'
 </script>
@@ -10,4 +11,5 @@
 
 <ResourcePage kind="environment" {icon} texts={t} columns={[{ key: 'image', title: t.image, cell: image }]}>
   {#snippet form(environment, close)}<EnvironmentDialog {environment} {close} />{/snippet}
+  {#snippet children(environments)}<Defaults {environments} />{/snippet}
 </ResourcePage>

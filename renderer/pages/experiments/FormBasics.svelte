@@ -1,4 +1,5 @@
 <script lang="ts">
+  import EnvironmentField from '../../kinds/environment/EnvironmentField.svelte'
   import { t } from '../../messages/new-experiment.ts'
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
@@ -27,12 +28,14 @@
       {t.ownRoles(Object.keys(form.values.roles).join(', '))}
     </p>
   {:else}
+    <EnvironmentField bind:value={form.values.environment} />
     <Field label={t.image} optional error={fields.image} hint={t.imageHint}>
       {#snippet children(control)}
         <input
           {...control}
           class="mono"
           bind:value={form.values.image}
+          disabled={!!form.values.environment}
           placeholder="pytorch/pytorch:2.6.0-cuda12.6-cudnn9-runtime"
           autocomplete="off"
           spellcheck="false"

@@ -17,6 +17,8 @@ import {
 /** The form's values, as typed. */
 export interface FormValues {
   name: string
+  /** A reference to an environment. If it is set, `image` is ignored. */
+  environment: string
   image: string
   command: string
   cpu: string
@@ -50,6 +52,7 @@ export interface FormValues {
 
 export const emptyForm = (): FormValues => ({
   name: '',
+  environment: '',
   image: '',
   command: '',
   cpu: '1',
@@ -123,6 +126,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
       ? { roles: values.roles }
       : {
           ...(values.image.trim() ? { environment: { image: values.image.trim() } } : {}),
+          ...(values.environment ? { environment: values.environment } : {}),
           command: values.command,
           resources: resourcesOf(values),
           ...(Object.keys(env).length ? { env } : {}),
@@ -153,7 +157,7 @@ export function fromInput(input: unknown): FormValues | undefined {
 /** Where the form shows each part of a spec. */
 const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   name: ['name'],
-  environment: ['image'],
+  environment: ['environment', 'image'],
   command: ['command'],
   resources: ['cpu', 'memory', 'gpus', 'gpuModel', 'gpuMemory', 'beside'],
   timeout: ['timeout'],
@@ -222,6 +226,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
   const role = only[1]
   return {
     ...common,
+    environment: role.image ? '' : (role.environment ?? ''),
     image: role.image ?? '',
     command: commandText(role.command),
     cpu: String(role.resources.cpu),

@@ -1,0 +1,76 @@
+import { type Actor, type ExperimentSpec, ProblemError } from '../../../contract/index.ts'
+import type { EnvironmentDefaults } from '../../../contract/kinds/environment.ts'
+import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
+import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
+import { findResource, findVersion } from '../../api/resources.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { type State, theCluster } from '../../state/state.ts'
+
+export interface EnvironmentDefaultService {
+  get(actor: Actor, query: { consistency: Consistency }): Promise<EnvironmentDefaults>
+  /** `ref` is `NAME` or `OWNER/NAME`, or null to remove the default. Throws ProblemError `not_found`. */
+  set(actor: Actor, scope: keyof EnvironmentDefaults, ref: string | null): Promise<EnvironmentDefaults>
+}
+
+export function createEnvironmentDefaults({ cluster }: ServiceDeps): EnvironmentDefaultService {
+  return {
+    async get(actor, { consistency }) {
+      authorizeOwn(actor, 'environment:read')
+      await awaitConsistency(cluster, consistency)
+      return defaultsOf(cluster.state(), actor)
+    },
+    async set(actor, scope, ref) {
+      authorize(actor, scope === 'cluster' ? 'cluster:admin' : 'environment:create')
+      await cluster.barrier()
+      const id = ref === null ? null : findResource(actor, cluster.state(), 'environment', ref).id
+      const user = scope === 'cluster' ? null : actor.kind === 'user' ? actor.name : actor.kind
+      await cluster.propose({ type: 'environment.select', id, user }, actor)
+      return defaultsOf(cluster.state(), actor)
+    },
+  }
+}
+
+const defaultsOf = (state: State, actor: Actor): EnvironmentDefaults => ({
+  user: (actor.kind === 'user' && state.users.get(actor.name)?.default_environment) || null,
+  cluster: state.cluster.get(theCluster)?.default_environment ?? null,
+})
+
+/**
+ * Gives each role without an image the image of its environment, or else of the user's or the cluster's default. The
+ * spec records the version, so later edits do not affect the experiment. Without any default, the node chooses the
+ * image. Throws ProblemError `invalid_spec`.
+ */
+export async function withEnvironments(
+  cluster: Cluster,
+  actor: Actor,
+  spec: ExperimentSpec,
+): Promise<ExperimentSpec> {
+  if (Object.values(spec.roles).every(({ image }) => image !== undefined)) return spec
+  await cluster.barrier()
+  const state = cluster.state()
+  const defaults = defaultsOf(state, actor)
+  const roles = Object.entries(spec.roles).map(([name, role]) => {
+    const ref = role.environment ?? defaults.user ?? defaults.cluster
+    if (role.image !== undefined || ref === null) return [name, role] as const
+    const { id, version, spec: found } = resolve(actor, state, ref, role.environment === undefined)
+    return [name, { ...role, environment: `${id}@${version}`, image: found['docker-image'] }] as const
+  })
+  return { ...spec, roles: Object.fromEntries(roles) }
+}
+
+function resolve(actor: Actor, state: State, ref: string, isDefault: boolean) {
+  try {
+    return findVersion(actor, state, 'environment', ref)
+  } catch (error) {
+    if (!(error instanceof ProblemError)) throw error
+    if (!isDefault) throw new ProblemError('invalid_spec', error.message, { hint: error.hint })
+    // Falling back to another default would run the job in an image that the user did not expect.
+    throw new ProblemError(
+      'invalid_spec',
+      `Your default environment ${ref} was deleted, or is no longer shared with you.`,
+      {
+        hint: 'Choose another one with `submarine environment default NAME`, or remove the default with --unset.',
+      },
+    )
+  }
+}

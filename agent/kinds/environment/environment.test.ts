@@ -1,0 +1,81 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import type { Actor } from '../../../contract/index.ts'
+import { createServices, type Services } from '../../api/index.ts'
+import { admin, World } from '../../api/testing/world.ts'
+
+const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
+const ben: Actor = { kind: 'user', name: 'ben', role: 'member' }
+let world: World
+let services: Services
+beforeEach(async () => {
+  world = await World.create(1)
+  for (const name of ['ana', 'ben']) world.addUser(name)
+  services = createServices(world.deps())
+})
+afterEach(async () => {
+  await services.close()
+  await world.close()
+})
+
+const environments = () => services.resources('environment')
+const put = (actor: Actor, ref: string, image: string) =>
+  environments().put(actor, ref, { 'docker-image': image })
+async function submit(actor: Actor, environment?: unknown) {
+  const input = { name: 'x', command: 'true', ...(environment ? { environment } : {}) }
+  return (await services.experiments.create(actor, input, { dryRun: false })).spec.roles['worker']
+}
+
+test('an experiment runs the version that was current at submission, or the one that it names', async () => {
+  await put(ana, 'torch', 'torch:1')
+  expect(await submit(ana, 'torch')).toMatchObject({ environment: 'ana/torch@1', image: 'torch:1' })
+  const { used_by } = await put(ana, 'torch', 'torch:2')
+  expect(world.log.state.workloads.get(used_by[0]?.workload ?? '')?.spec.roles['worker']?.image).toBe(
+    'torch:1',
+  )
+  expect(await submit(ana, 'torch')).toMatchObject({ image: 'torch:2' })
+  expect(await submit(ana, 'torch@1')).toMatchObject({ image: 'torch:1' })
+})
+
+test("an image wins over the user's default, which wins over the cluster's, which wins over the node's", async () => {
+  expect((await submit(ana))?.image).toBeUndefined()
+  await put(admin, 'base', 'base:1')
+  await services.environmentDefaults.set(admin, 'cluster', 'base')
+  expect(await submit(ana)).toMatchObject({ image: 'base:1' })
+  await put(ana, 'torch', 'torch:1')
+  await services.environmentDefaults.set(ana, 'user', 'torch')
+  expect([(await submit(ana))?.image, (await submit(ben))?.image]).toEqual(['torch:1', 'base:1'])
+  expect(await submit({ ...ana, scopes: ['experiment:create'] })).toMatchObject({ image: 'torch:1' })
+  const explicit = await submit(ana, { image: 'other:1' })
+  expect([explicit?.image, explicit?.environment]).toEqual(['other:1', undefined])
+})
+
+test("a bare name never means another user's environment, and a private one cannot be used", async () => {
+  await put(ben, 'torch', 'evil:1')
+  await expect(submit(ana, 'ben/torch')).rejects.toMatchObject({ code: 'invalid_spec' })
+  await environments().share(ben, 'torch', { visibility: 'everyone', shares: [] })
+  await expect(submit(ana, 'torch')).rejects.toMatchObject({ hint: expect.stringContaining('ben/torch') })
+  expect(await submit(ana, 'ben/torch')).toMatchObject({ image: 'evil:1' })
+})
+
+test('a default that was deleted is reported, not replaced by another', async () => {
+  await put(ana, 'torch', 'torch:1')
+  await services.environmentDefaults.set(ana, 'user', 'torch')
+  await environments().delete(ana, 'torch')
+  await expect(submit(ana)).rejects.toThrow('Your default environment ana/torch was deleted')
+  await services.environmentDefaults.set(ana, 'user', null)
+  expect((await submit(ana))?.image).toBeUndefined()
+})
+
+test("only admins change the cluster's default, and it stays available", async () => {
+  await put(ana, 'torch', 'torch:1')
+  await services.environmentDefaults.set(admin, 'cluster', 'ana/torch')
+  await expect(put(ana, 'torch', 'evil:1')).rejects.toMatchObject({ code: 'forbidden' })
+  await expect(environments().delete(ana, 'torch')).rejects.toMatchObject({ code: 'forbidden' })
+  await expect(environments().delete(admin, 'ana/torch')).rejects.toMatchObject({ code: 'conflict' })
+  await expect(
+    environments().share(admin, 'ana/torch', { visibility: 'private', shares: [] }),
+  ).rejects.toMatchObject({ code: 'conflict' })
+  expect(() => world.log.propose({ type: 'user.delete', name: 'ana' }, admin)).toThrow('default environment')
+  await put(admin, 'ana/torch', 'torch:2')
+  expect(await submit(ben)).toMatchObject({ image: 'torch:2' })
+})

@@ -1,0 +1,24 @@
+<script lang="ts">
+  import { getConsole } from '../../app/context.ts'
+  import { t } from '../../messages/environments.ts'
+  import Field from '../../ui/Field.svelte'
+  import { Reading } from '../../ui/read.svelte.ts'
+
+  /** `value` is a reference to an environment, or empty for none. */
+  let { value = $bindable() }: { value: string } = $props()
+  const { api } = getConsole()
+  const list = new Reading(() => api.call('environments.list', { query: { page_size: 1000 } }))
+  void list.refresh()
+  const ids = $derived(new Set([...(list.value?.items ?? []).map(({ id }) => id), ...(value ? [value] : [])]))
+</script>
+
+{#if ids.size}
+  <Field label={t.runIn} optional>
+    {#snippet children(control)}
+      <select {...control} bind:value>
+        <option value="">{t.imageOrDefault}</option>
+        {#each ids as id (id)}<option value={id}>{id}</option>{/each}
+      </select>
+    {/snippet}
+  </Field>
+{/if}
