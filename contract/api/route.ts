@@ -38,6 +38,7 @@ export const flag = z
   .enum(['0', '1', 'false', 'true'])
   .default('0')
   .transform((v) => v === '1' || v === 'true')
+/** The fields that a page has besides its items. */
+export const pageFields = { next_page_token: z.string().nullable(), resource_version: z.int() }
 /** A page of a list. */
-export const pageOf = <T extends z.ZodType>(item: T) =>
-  z.object({ items: z.array(item), next_page_token: z.string().nullable(), resource_version: z.int() })
+export const pageOf = <T extends z.ZodType>(item: T) => z.object({ items: z.array(item), ...pageFields })

@@ -68,9 +68,9 @@
     opened = undefined
     void reading.refresh()
   }
-  const share = ({ id }: Resource, sharing: Sharing): Promise<string | undefined> =>
+  const share = ({ id }: ResourceMetadata, sharing: Sharing): Promise<string | undefined> =>
     client.share(id, sharing).then(() => void notices.good(t.sharingSaved(id)), problemText)
-  const remove = async ({ id }: Resource) =>
+  const remove = async ({ id }: ResourceMetadata) =>
     void (await notices.outcome(() => client.delete(id), t.deleted(id), t.notDeleted(id)))
 </script>
 
