@@ -16,6 +16,7 @@ export const eventCodes = {
   'cluster.ca_replaced': { subject: 'cluster', meaning: 'Somebody replaced the certificate authority; the old one counts until all nodes have new certificates.' },
   'cluster.ca_retired': { subject: 'cluster', meaning: 'The former certificate authority counts no more.' },
   'cluster.recovered': { subject: 'cluster', meaning: 'The cluster was founded anew from one member that outlived the majority.' },
+  'cluster.default_environment_set': { subject: 'cluster', meaning: "An admin set or removed the cluster's default environment." },
   'cluster.restored': { subject: 'cluster', meaning: 'The cluster was made from a backup.' },
 
   'release.imported': { subject: 'cluster', meaning: 'Somebody gave the cluster a version to upgrade to.' },

@@ -94,6 +94,14 @@ export const events = templates({
       `${who} rotated the cluster key (${counted(count, 'value')} re-encrypted)`,
     ({ who, count }) => `${who} 轮换了集群密钥（已重新加密 ${count} 项）`,
   ],
+  'cluster.default_environment_set': [
+    ({ who, id }: Args<'who' | 'id'>) => `${who} made ${id} the default environment of the cluster`,
+    ({ who, id }) => `${who} 将 ${id} 设为集群的默认环境`,
+  ],
+  'cluster.default_environment_unset': [
+    ({ who }: Args<'who'>) => `${who} removed the default environment of the cluster`,
+    ({ who }) => `${who} 取消了集群的默认环境`,
+  ],
   'cluster.ca_replaced': [
     ({ who }: Args<'who'>) =>
       `${who} rotated the CA; the old CA is trusted until all nodes have new certificates`,

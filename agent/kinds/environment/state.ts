@@ -1,4 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { SelectEnvironment } from '../../state/commands/resources.ts'
 import { resourceKey } from '../../state/references.ts'
 import { theCluster } from '../../state/state.ts'
@@ -38,5 +39,10 @@ export function selectEnvironment(tx: Transaction, { id, user }: SelectEnvironme
   if (row) tx.put('resources', key, { ...row, sharing: { ...row.sharing, visibility: 'everyone' } })
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, default_environment: id })
-  tx.event('cluster.default_environment_set', { kind: 'cluster', id: cluster.id }, `${tx.who} set ${id}`)
+  const { who } = tx
+  const text =
+    id === null
+      ? message('cluster.default_environment_unset', { who })
+      : message('cluster.default_environment_set', { who, id })
+  tx.event('cluster.default_environment_set', { kind: 'cluster', id: cluster.id }, text)
 }
