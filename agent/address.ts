@@ -5,7 +5,7 @@ import { ProblemError } from '../contract/index.ts'
 
 export const defaultBind = '0.0.0.0:7460'
 
-/** Where the agent listens, and the address it tells the others. Throws ProblemError `invalid_request`. */
+/** Returns the address to listen on and the address to advertise. Throws ProblemError `invalid_request`. */
 export function addressesOf(options: Pick<AgentOptions, 'bind' | 'advertise'>): {
   host: string
   port: number
@@ -28,7 +28,7 @@ function ownAddress(): string {
   return all.find(({ family, internal }) => family === 'IPv4' && !internal)?.address ?? '127.0.0.1'
 }
 
-/** A node name from the host's, made of what a name may hold. */
+/** Returns the default node name: the host name with invalid characters replaced. */
 export function defaultName(): string {
   const name = hostname()
     .replaceAll(/[^A-Za-z0-9._-]+/g, '-')

@@ -6,8 +6,8 @@ interface Rhythm {
 const rhythms = new Map<number, Rhythm>()
 
 /**
- * Does `work` every so many ms until the function that it returns is called. All that has the same rhythm is done in one
- * go, the first time sooner than asked for: an idle agent's cost is how often it wakes up. Does not keep the process alive.
+ * Runs `work` every `ms` milliseconds until the returned function is called. Jobs with the same interval share one
+ * timer to reduce wake-ups, so the first run may come early. The timer does not keep the process alive.
  */
 export function every(ms: number, work: () => void): () => void {
   const rhythm = rhythms.get(ms) ?? begin(ms)

@@ -26,7 +26,7 @@ export { restoreBackup } from './recovery/restore.ts'
 export { newPassphraseKey } from './recovery/passphrase.ts'
 export { verifyBackup } from './recovery/verify.ts'
 
-/** Found or join where that is asked for, then run. Throws ProblemError that says what is wrong and what would be right. */
+/** Creates or joins a cluster if requested, then runs the agent. Throws a ProblemError with a hint on failure. */
 export async function startAgent(given: AgentOptions): Promise<{ stop(): Promise<void> }> {
   const options = fromEnvironment(given)
   const recent = new RecentLog()
@@ -169,7 +169,7 @@ function fromEnvironment(options: AgentOptions): AgentOptions {
   }
 }
 
-/** `submarine agent set-peer`: where this agent shall look for members whose addresses changed. */
+/** Implements `submarine agent set-peer`, which tells this agent the new addresses of members. */
 export async function setPeers(
   data: string,
   entries: readonly { node: string; address: string }[],

@@ -1,21 +1,24 @@
-/** What `submarine agent start` was asked for. */
+/** The options of `submarine agent start`. */
 export interface AgentOptions {
-  /** Folder that holds everything this agent keeps. */
+  /** The data directory. */
   readonly data: string
-  /** Form a new cluster; refused when the folder already belongs to one. */
+  /** Create a new cluster. Fails if the data directory already belongs to one. */
   readonly create?: { readonly clusterName: string; readonly adminPassword?: string }
-  /** Join with this token; refused when the folder already belongs to a cluster. */
+  /** Join a cluster with this token. Fails if the data directory already belongs to one. */
   readonly join?: string
   readonly name?: string
-  /** HOST:PORT the others reach it by; default: the first non-loopback address and the port of `bind`. */
+  /** The HOST:PORT to advertise. The default is the first non-loopback address and the port of `bind`. */
   readonly advertise?: string
-  /** HOST:PORT it listens on; default 0.0.0.0:7460. */
+  /** The HOST:PORT to listen on. The default is 0.0.0.0:7460. */
   readonly bind?: string
-  /** Explicit share of the host, for agents that share one. */
+  /** The resources that this agent may use, when several agents share a host. */
   readonly share?: { readonly cpu?: number; readonly memory?: number; readonly gpus?: readonly string[] }
   /** GPUs that tasks may share by declared memory: UUIDs, indexes, or `all`. */
   readonly sharedGpus?: readonly string[]
-  /** Bytes from which on a computing process of outside the cluster keeps a GPU from being handed out; default: 300 MiB. */
+  /**
+   * A compute process from outside the cluster blocks a GPU if it uses at least this many bytes. The default is 300
+   * MiB.
+   */
   readonly foreignGpuMemory?: number
   readonly defaultImage?: string
   readonly dockerSocket?: string
@@ -25,9 +28,9 @@ export interface AgentOptions {
   readonly httpLoopback?: number
   /** File with the demo experiment, served at /demo.json. */
   readonly demoFile?: string
-  /** Free bytes below which no new work is taken; default: the greater of 1 GiB and 5 % of the disk, at most 10 GiB. */
+  /** New work is rejected below this many free bytes. The default is 5% of the disk, between 1 GiB and 10 GiB. */
   readonly diskFloor?: number
-  /** A voter silent for so long is replaced by a live learner, ms; default: 10 minutes. */
+  /** How long a voter must be unreachable before a learner replaces it, in ms. The default is 10 minutes. */
   readonly replaceVoterAfterMs?: number
   readonly logLevel: string
 }

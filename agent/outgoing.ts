@@ -10,7 +10,7 @@ const all: Resolve = (host, options, done) => lookup(host, { ...options, all: tr
 const refused = (address: string) =>
   new Error(`refusing to connect to ${address}: link-local addresses can expose the host’s credentials`)
 
-/** Finds addresses, but none where hosts keep credentials, whatever a name says. */
+/** Returns a DNS lookup that rejects link-local addresses, where cloud metadata services expose credentials. */
 export function guardedLookup(resolve: Resolve = all) {
   return (
     host: string,
@@ -27,7 +27,7 @@ export function guardedLookup(resolve: Resolve = all) {
 
 const inUrl = (address: string) => (isIP(address) === 6 ? `[${address}]` : address)
 
-/** How undici connects to what others have named; redirects come here too. */
+/** Returns an undici connector for user-supplied URLs that rejects link-local addresses, also after redirects. */
 export function guarded(options: buildConnector.BuildOptions): buildConnector.connector {
   const connect = buildConnector({ ...options, lookup: guardedLookup() as never })
   return (to, done) => {

@@ -1,7 +1,7 @@
 import { createServer } from 'node:net'
 import { type ProblemCode, ProblemError } from '../contract/index.ts'
 
-/** Throws what the agent would end with if it listened there now. */
+/** Throws the error that the agent would get if it listened on this address now. */
 export async function checkPort(host: string, port: number): Promise<void> {
   const server = createServer()
   try {
@@ -16,8 +16,8 @@ export async function checkPort(host: string, port: number): Promise<void> {
 }
 
 /**
- * The port cannot be had: a sentence instead of the system's code. `busy` where it may pass by itself, as an address that
- * is not up yet after a boot does: the service then starts the agent again.
+ * Converts a listen error to a ProblemError. Temporary conditions, such as an address that is not up yet after a boot,
+ * become `busy`, so that the service restarts the agent.
  */
 export function portTaken(error: unknown): unknown {
   const { code, syscall, address, port } = error as NodeJS.ErrnoException & {

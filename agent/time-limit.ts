@@ -1,6 +1,6 @@
 /**
- * Aborted with `signal`, or after so many ms with a TimeoutError. Node 24 keeps what `AbortSignal.any` makes of an
- * `AbortSignal.timeout` for good, once that is itself given to `AbortSignal.any`.
+ * Returns a signal that aborts with `signal`, or with a TimeoutError after `ms`. It avoids `AbortSignal.timeout`, which
+ * leaks in Node 24 when nested in `AbortSignal.any`.
  */
 export function timeLimited(signal: AbortSignal, ms: number): AbortSignal {
   const late = new AbortController()

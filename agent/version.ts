@@ -3,5 +3,8 @@ import manifest from '../package.json' with { type: 'json' }
 /** Version of this agent, as in package.json. */
 export const agentVersion: string = manifest.version
 
-/** The newest form of the replicated state that this version reads and writes: raised with commands that the version before does not know. */
+/**
+ * The latest state format that this version supports. Raise it when adding commands that the previous version does not
+ * know.
+ */
 export const stateLevel: number = 1

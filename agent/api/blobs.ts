@@ -7,12 +7,12 @@ import { UserSlots } from './access/user-slots.ts'
 
 export interface Upload {
   readonly sha256?: string | undefined
-  /** What the client said it would send. */
+  /** The size that the client announced. */
   readonly bytes?: number | undefined
 }
 
 export interface BlobService {
-  /** Durable on two nodes (one where only one exists) and known to the cluster when resolved. */
+  /** Stores an upload. Resolves when it is registered and durable on two nodes (one in a single-node cluster). */
   create(actor: Actor, body: Readable, upload: Upload): Promise<Blob>
 }
 
@@ -62,14 +62,14 @@ function checkDailyUploads({ cluster, now = Date.now }: ServiceDeps, actor: Acto
     )
 }
 
-/** The nodes that have it once a second one does; throws when none can be had. */
+/** Replicates a blob to a second node and returns the nodes that store it. Throws if no second node is available. */
 export function copied(deps: ServiceDeps, sha256: string, bytes: number): Promise<string[]> {
   return replicated(deps, sha256, AbortSignal.timeout(copyMs(bytes)))
 }
 
 /**
- * The nodes that have all of it once a second one does. A node that is silent for a moment has one file in between go
- * elsewhere: then another round brings what is lacking to the node that is first by now.
+ * Replicates files to the same second node and returns the nodes that store all of them. If a brief outage sends some
+ * files to another node, a further round copies the missing ones.
  */
 export async function copiedTogether(
   deps: ServiceDeps,

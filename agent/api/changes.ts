@@ -3,7 +3,7 @@ import type { KindName } from '../../contract/kinds/index.ts'
 import type { Applied } from '../state/commands.ts'
 import type { EventRow, NodeRow, ResourceRow, State, TaskRow, WorkloadRow } from '../state/state.ts'
 
-/** One object's change, with the state to show it from: states share what did not change, so keeping one is cheap. */
+/** A change to one object, with the state to render it from. States share structure, so retaining one is cheap. */
 export type Change =
   | (Base & { readonly kind: 'experiment'; readonly row: WorkloadRow; readonly was?: WorkloadRow })
   | (Base & { readonly kind: KindName; readonly row: ResourceRow; readonly was?: ResourceRow })
@@ -17,12 +17,15 @@ interface Base {
   readonly state: State
 }
 
-/** What newer changes of the same thing replace. */
+/** Returns the key under which a newer change replaces an older one. */
 export function keyOf(change: Change): string {
   return change.kind === 'event' ? `event/${change.event.id}` : `${change.kind}/${change.row.id}`
 }
 
-/** What watchers are told of an applied entry. A task's change is its experiment's, and its node's when it takes or frees resources. */
+/**
+ * Returns the changes that watchers receive for an applied entry. A task change counts as a change of its experiment,
+ * and of its node if it allocates or frees resources.
+ */
 export function changesOf(
   { index, changed, events, archived }: Applied,
   before: State,

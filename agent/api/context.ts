@@ -17,55 +17,55 @@ import type { openBaseImage } from './images/base-image.ts'
 import type { RunIn } from './shells/sessions.ts'
 import type { Submitter } from '../submitters/submitter.ts'
 
-/** What the services stand on; the agent hands it in, tests hand in doubles. */
+/** The dependencies of the services. Tests pass doubles. */
 export interface ServiceDeps {
   readonly cluster: Cluster
   readonly blobs: Blobs
   readonly streams: Streams
   readonly space: Space
   readonly submitter: Submitter
-  /** Does the same work for a user nobody knows (no hash), and answers no. */
+  /** Checks a password. Without a hash (unknown user), it takes the same time and returns false. */
   readonly verifyPassword: (password: string, hashed: string | undefined) => Promise<boolean>
   readonly hashPassword: (password: string) => Promise<string>
-  /** Let a host in: check its join token, sign its certificate, make it a member. */
+  /** Admits a host: checks its join token, signs its certificate and adds it as a member. */
   readonly admit: (request: JoinRequest) => Promise<JoinReply>
-  /** The sealed state, as bytes of a file. */
+  /** Returns an encrypted backup of the state. */
   readonly backup: (request: BackupRequest) => Promise<AsyncIterable<Uint8Array>>
-  /** Replaces the cluster key, and wraps by the new one whatever the old one protects. */
+  /** Rotates the cluster key and re-encrypts everything that the old key protects. */
   readonly rotateKey: (actor: Actor) => Promise<void>
-  /** Who signs the nodes' certificates. */
+  /** Rotates the certificate authority. */
   readonly authority: Pick<CaRotation, 'rotate' | 'finish'>
-  /** PEM of the key that releases are signed with; undefined: this agent knows none. */
+  /** Returns the public key (PEM) that verifies releases, or undefined if this agent has none. */
   readonly releaseKey: () => Promise<string | undefined>
-  /** This agent's metrics, as they are now. */
+  /** Returns the current metrics of this agent. */
   readonly families: () => readonly Family[]
-  /** Seals a text by the cluster key, here or on a voter. */
+  /** Encrypts a text with the cluster key, locally or on a voter. */
   readonly seal: (text: string, context: string) => Promise<string>
-  /** Opens what `seal` sealed for the same context. */
+  /** Decrypts the result of `seal` for the same context. */
   readonly open: (sealed: string, context: string) => Promise<string>
-  /** Keeps refused calls of those who are not signed in. */
+  /** Records denied requests from callers that are not logged in. */
   readonly strangers?: (note: AuditNote) => void
-  /** How busy this host was. */
+  /** Returns the load history of this node. */
   readonly load: (span: LoadSpan) => NodeLoad
-  /** Told of the metrics that tasks of this node log. */
+  /** Called with the metric points that tasks on this node log. */
   readonly logged?: (task: string, attempt: number, points: readonly MetricRecord[]) => void
-  /** What this agent wrote of late. */
+  /** Returns the recent log lines of this agent. */
   readonly agentLog: (query: AgentLogQuery) => AgentLog
-  /** Runs one more command in a running attempt of this node. */
+  /** Runs an additional command in a running attempt on this node. */
   readonly runIn: RunIn
-  /** The digest that an image's name has now in its registry, if that is told in a moment. */
+  /** Resolves an image name to its current digest, if the registry responds quickly. */
   readonly digestNow?: (image: string) => Promise<string | undefined>
-  /** An image made of this host's own files, for a first experiment where no registry is reached. */
+  /** Builds an image from this host's own files, so that the demo needs no registry. */
   readonly openBaseImage: typeof openBaseImage
   readonly version: string
   readonly demo: boolean
-  /** Wall clock, ms: what people see. */
+  /** Returns the wall-clock time in ms, for timestamps that users see. */
   readonly now?: () => number
-  /** Largest upload, bytes. */
+  /** Maximum upload size in bytes. */
   readonly maxUpload?: number
 }
 
-/** strong: as new as every acknowledged write. local: this agent's own copy, which may be old. */
+/** `strong` reads include every acknowledged write. `local` reads use this agent's state, which may be stale. */
 export type Consistency = 'strong' | 'local'
 
 export async function awaitConsistency(cluster: Cluster, consistency: Consistency): Promise<void> {

@@ -37,7 +37,7 @@ import { Watch, type WatchService } from './watch.ts'
 
 export type { Consistency, ServiceDeps } from './context.ts'
 
-/** The cluster's rules for people and programs, whatever protocol they speak. Every call takes who asks. */
+/** The API's services, independent of the protocol. Every method takes the calling actor. */
 export interface Services {
   readonly account: AccountService
   readonly users: UserService

@@ -9,11 +9,11 @@ export interface PageQuery {
 export interface Page<T> {
   items: T[]
   next_page_token: string | null
-  /** Version of the first page: a watch from there misses nothing that changed between the pages. */
+  /** The resource version of the first page. A watch from it includes every change made between pages. */
   resource_version: number
 }
 
-/** Page tokens are opaque to callers and hold the key to go on after, never an offset. */
+/** Encodes a page token. It is opaque to clients and holds the last key, never an offset. */
 export function writeToken(cursor: object): string {
   return Buffer.from(JSON.stringify(cursor)).toString('base64url')
 }
@@ -29,7 +29,7 @@ export function readToken<T extends z.ZodType>(shape: T, token: string | undefin
 
 export const Position = z.strictObject({ version: z.int().min(0), after: z.string().max(300) })
 
-/** A page of `rows`, which are sorted by `keyOf`, ascending or descending, without two equal keys. */
+/** Returns a page of `rows`, which must be sorted by `keyOf` and have unique keys. */
 export function pageOf<R, T>(
   rows: readonly R[],
   query: PageQuery,

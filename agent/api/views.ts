@@ -21,7 +21,7 @@ import { sharingOf } from '../state/visibility.ts'
 import { limitOf } from '../state/workloads.ts'
 import { tasksOf } from './access/authorize.ts'
 
-/** Rows as the contract shows them. What is secret or internal (digests of tokens, hashes, holders) stays here. */
+/** Returns the API view of a task, without secret and internal fields. */
 export function taskView(state: State, row: TaskRow): Task {
   const node = row.node === null ? undefined : state.nodes.get(row.node)
   const nameOf = (id: string | null) => id && (state.nodes.get(id)?.name ?? id)
@@ -134,8 +134,8 @@ export function roleOf(cluster: Cluster, member: number): Node['role'] {
 }
 
 /**
- * How a node lives, told the same by every agent: what the log says of it comes before the leader's table, which
- * reaches the others a few seconds later.
+ * Returns a node's liveness. The replicated state takes precedence over the leader's table, which reaches other agents
+ * a few seconds later, so that all agents agree.
  */
 export function livenessOf(
   cluster: Cluster,

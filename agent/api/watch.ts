@@ -24,7 +24,7 @@ const kinds = ['experiment', 'node', 'event', 'usage', ...kindNames] as const
 export type WatchKind = (typeof kinds)[number]
 
 export interface WatchItem {
-  /** Where to resume; absent for live figures, which are in no log. */
+  /** The position to resume from. Absent for live usage, which is not in the log. */
   readonly id?: string
   readonly data: WatchEvent
 }
@@ -32,12 +32,15 @@ export interface WatchItem {
 export interface WatchQuery {
   /** Comma-separated kinds. */
   readonly kinds: string
-  /** Changes after this version; default: after now. */
+  /** Send changes after this resource version. The default is the current version. */
   readonly after?: number | undefined
 }
 
 export interface WatchService {
-  /** Checks the request at once; ends when `signal` aborts, or when the reader is too slow and must resume. */
+  /**
+   * Opens a watch and validates the request at once. The stream ends when `signal` aborts, or when the reader falls
+   * behind and must resume.
+   */
   open(actor: Actor, query: WatchQuery, signal: AbortSignal): AsyncIterable<WatchItem>
   close(): void
 }

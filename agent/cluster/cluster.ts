@@ -6,36 +6,39 @@ import type { AuditPage, AuditRead } from './audit/read.ts'
 import type { Applied, Command, ResultOf } from '../state/commands.ts'
 import type { EventRow, State } from '../state/state.ts'
 
-/** The cluster as services, the planner and the node see it: one log, one state, the other agents. */
+/** The interface to the cluster for services, the planner and the node: the log, the state and the other agents. */
 export interface Cluster {
   readonly self: { readonly node: string; readonly member: number }
-  /** This agent's replica: a consistent, immutable value. */
+  /** Returns this agent's replica of the state, as a consistent and immutable value. */
   state(): State
-  /** Experiments that ended long ago and are in no table of `state()` any more, as they are with it. */
+  /** Returns the archive of old experiments, consistent with `state()`. */
   archive(): Archive
   /**
-   * Put a command into the log through the leader, wherever it is, and wait until it is applied here.
-   * Throws ProblemError: what `apply` refused, or `no_leader`, `busy`, `outcome_unknown`.
+   * Proposes a command through the leader and waits until it is applied locally. Throws the ProblemError from `apply`,
+   * or `no_leader`, `busy` or `outcome_unknown`.
    */
   propose<C extends Command>(command: C, actor: Actor, options?: { timeoutMs?: number }): Promise<ResultOf<C>>
-  /** Returns when `state()` is as new as every write acknowledged before the call. Throws ProblemError `no_leader`. */
+  /** Resolves when `state()` includes every write acknowledged before the call. Throws ProblemError `no_leader`. */
   barrier(): Promise<void>
-  /** Milliseconds since `state()` was known to be as new as a leader's; null when never since this agent started. */
+  /**
+   * Returns the milliseconds since `state()` was last known to be up to date, or null if it has not been since the
+   * agent started.
+   */
   staleMs(): number | null
-  /** Called after each applied entry, in order, synchronously. Returns the way to stop. */
+  /** Calls the listener synchronously after each applied entry. Returns a function that unsubscribes. */
   onApplied(listener: (applied: Applied) => void): () => void
   status(): ClusterStatus
   onStatus(listener: (status: ClusterStatus) => void): () => void
   events(query: EventQuery): Promise<{ items: EventRow[]; next: string | null }>
-  /** A page of the audit log, newest first. */
+  /** Returns a page of the audit log, newest first. */
   audit(read: AuditRead): Promise<AuditPage>
-  /** The records after one, oldest first, up to the newest there is now. */
+  /** Returns the audit records after `seq`, oldest first, up to the current one. */
   auditAfter(seq: number): AsyncIterable<StoredAuditRecord>
   readonly peers: Peers
 }
 
 export interface ClusterStatus {
-  /** Node id of the leader, null when there is none as far as this agent knows. */
+  /** The leader's node ID, or null if this agent knows no leader. */
   readonly leader: string | null
   readonly isLeader: boolean
   readonly term: number
@@ -43,29 +46,29 @@ export interface ClusterStatus {
   readonly applied: number
   readonly voters: readonly number[]
   readonly learners: readonly number[]
-  /** Voters of the configuration that is being left, empty outside a change of several members. */
+  /** The outgoing voters during a joint-consensus change. Empty otherwise. */
   readonly leaving: readonly number[]
 }
 
 export interface EventQuery {
-  /** Only events of this object; of an experiment: of its tasks too. */
+  /** Return only this object's events. For an experiment, this includes the events of its tasks. */
   readonly subject?: { readonly kind: EventRow['subject']['kind']; readonly id: string }
-  /** Event id to go on after. */
+  /** Return events after this event ID. */
   readonly after?: string
   readonly limit: number
   readonly order: 'oldest' | 'newest'
 }
 
-/** The other agents, over mutual TLS: small HTTP requests and streams between agents, never for people. */
+/** HTTP requests and streams between agents, over mutual TLS. */
 export interface Peers {
   /**
-   * Throws ProblemError `node_unreachable` when the agent cannot be reached, and the problem it answered otherwise.
-   * The body must be read or destroyed.
+   * Sends a request to another agent. The caller must read or destroy the body. Throws ProblemError `node_unreachable`,
+   * or the problem that the agent returned.
    */
   request(node: string, request: PeerRequest): Promise<PeerResponse>
-  /** Serve a path prefix (`/blobs/`) for the other agents. `from` is proven by the caller's certificate. */
+  /** Serves a path prefix such as `/blobs/` to other agents. The caller is authenticated by its certificate. */
   serve(prefix: string, handler: PeerHandler): void
-  /** How the leader judges each node, at most a second old: the heartbeat's answer. */
+  /** Returns each node's liveness from the latest heartbeat response, at most one second old. */
   liveness(): ReadonlyMap<string, NodeLiveness>
   onLiveness(listener: () => void): () => void
 }
@@ -76,7 +79,7 @@ export interface PeerRequest {
   readonly headers?: Record<string, string>
   readonly body?: Readable | Buffer | string
   readonly signal?: AbortSignal
-  /** Time to the response's head, ms; default 5,000. */
+  /** Timeout for the response headers, in ms. The default is 5,000. */
   readonly timeoutMs?: number
 }
 
@@ -86,13 +89,13 @@ export interface PeerResponse {
   readonly body: Readable
 }
 
-/** Throwing a ProblemError answers it; anything else answers `internal`. */
+/** Handles a peer request. A thrown ProblemError is returned to the caller, and other errors become `internal`. */
 export type PeerHandler = (from: string, request: IncomingMessage, response: ServerResponse) => Promise<void>
 
 export interface NodeLiveness {
   readonly liveness: Liveness
   readonly silent_ms: number | null
   readonly usage: Usage | null
-  /** While nobody leads: whether it answers this agent. */
+  /** Whether the node responds to this agent. Set only while there is no leader. */
   readonly answers?: boolean
 }

@@ -18,7 +18,7 @@ export interface DepartureOptions {
   readonly log: Logger
 }
 
-/** Resolves when this node was removed, as its own replica or another agent says, and nothing of it runs any more. */
+/** Resolves when this node has been removed from the cluster and its tasks have been stopped. */
 export async function departure({ folder, roster, peers, endTasks, log }: DepartureOptions): Promise<void> {
   await new Promise<void>((resolve) => {
     roster.onGone((member) => member === folder.identity.member && resolve())

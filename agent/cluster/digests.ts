@@ -1,6 +1,6 @@
 const kept = 16_384
 
-/** Digests of the state after the last entries, so that replicas can be compared at the same one. */
+/** The state digests after recent entries, so that replicas can be compared at the same index. */
 export class DigestHistory {
   readonly #indexes = new Float64Array(kept)
   readonly #digests = new Float64Array(kept)
@@ -10,14 +10,14 @@ export class DigestHistory {
     this.push(index, digest)
   }
 
-  /** Indexes rise; entries that change nothing may be left out. */
+  /** Adds a digest. Indexes must increase, and entries that change nothing may be skipped. */
   push(index: number, digest: number): void {
     const slot = this.#count++ % kept
     this.#indexes[slot] = index
     this.#digests[slot] = digest
   }
 
-  /** After `index` or the last entry before it; undefined when that is not kept any more. */
+  /** Returns the digest at `index`, or undefined if it is no longer retained. */
   at(index: number): number | undefined {
     for (let back = 1; back <= Math.min(this.#count, kept); back++) {
       const slot = (this.#count - back) % kept

@@ -1,8 +1,8 @@
 import { every } from '../every.ts'
 
 /**
- * How old this agent's copy of the state may be: the time since a read that a leader confirmed. Everything
- * acknowledged before that read was asked for is in the copy.
+ * Tracks how stale this agent's state may be, as the time since the last read that a leader confirmed. The state
+ * includes everything that was acknowledged before that read started.
  */
 export class Freshness {
   readonly #clock: () => number
@@ -11,26 +11,26 @@ export class Freshness {
   /** What a leader told and is not applied here yet. */
   #told: { readonly asOf: number; readonly index: number } | undefined
 
-  /** `clock`: milliseconds that never jump. `applied`: the last entry in the copy. */
+  /** `clock` returns monotonic milliseconds, and `applied` the last applied index. */
   constructor(clock: () => number, applied: () => number) {
     this.#clock = clock
     this.#applied = applied
   }
 
-  /** A leader that a majority confirmed so long ago, ms, had applied this entry then. */
+  /** Records that a majority confirmed the leader `ageMs` ago, when it had applied `index`. */
   told(ageMs: number, index: number): void {
     this.#settle()
     this.#told = { asOf: this.#clock() - ageMs, index }
   }
 
-  /** Run a confirmed read; when it succeeds, the copy is as new as the moment it was asked for. */
+  /** Runs a linearizable read. If it succeeds, the state is up to date as of the start of the read. */
   async confirm(read: () => Promise<unknown>): Promise<void> {
     const asked = this.#clock()
     await read()
     this.#asOf = Math.max(this.#asOf ?? asked, asked)
   }
 
-  /** Milliseconds; null when no leader confirmed anything since this agent started. */
+  /** Returns the age in ms, or null if no leader has confirmed a read since the agent started. */
   age(): number | null {
     this.#settle()
     return this.#asOf === undefined ? null : this.#clock() - this.#asOf
@@ -43,7 +43,7 @@ export class Freshness {
   }
 }
 
-/** Confirms again and again, so that the age stays small as long as there is a leader. */
+/** Confirms the state periodically, so that its age stays low while there is a leader. */
 export function keepFresh(confirm: () => Promise<void>, everyMs = 1_000): { stop(): void } {
   let busy = false
   const stop = every(everyMs, () => {

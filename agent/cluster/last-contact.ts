@@ -1,8 +1,8 @@
 import type { NodeId } from '../../raft/index.ts'
 
 /**
- * For how long the leader has heard nothing of each member. Time is added up look by look, so that a leader that was
- * stopped, or whose host slept, blames nobody for it.
+ * Tracks how long the leader has not heard from each member. Time accumulates per check, so that a leader that was
+ * paused or suspended does not count the pause against others.
  */
 export class LastContact {
   readonly #clock: () => number
@@ -27,7 +27,7 @@ export class LastContact {
     return (this.#silent.get(member) ?? 0) >= this.#limits.lostMs
   }
 
-  /** Who does not lead hears nobody; the next leadership begins to count anew. */
+  /** Resets the counters when this agent stops being the leader. */
   forget(): void {
     this.#silent.clear()
     this.#lookedAt = undefined

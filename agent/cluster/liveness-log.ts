@@ -16,7 +16,7 @@ interface Log {
   warn(fields: object, message: string): void
 }
 
-/** On the leader: writes into the log who leads, which node fell silent and which is back. Nothing but changes. */
+/** Runs on the leader, and writes changes of leadership and node reachability to the log. */
 export class LivenessLog {
   readonly #cluster: Cluster
   readonly #log: Log
@@ -26,7 +26,7 @@ export class LivenessLog {
   #leadsSince: number | undefined
   #busy = false
 
-  /** `clock`: milliseconds that never jump. */
+  /** `clock` returns monotonic milliseconds. */
   constructor(cluster: Cluster, log: Log, clock = () => performance.now()) {
     this.#cluster = cluster
     this.#log = log
@@ -38,7 +38,7 @@ export class LivenessLog {
     this.#unsubscribe()
   }
 
-  /** Woken by every heartbeat; never throws. */
+  /** Runs after every heartbeat. Never throws. */
   async reconcile(): Promise<void> {
     if (!this.#cluster.status().isLeader) this.#leadsSince = undefined
     else this.#leadsSince ??= this.#clock()

@@ -18,7 +18,7 @@ const electionMs = 3_000
 /** A leader that comes just in time still needs some to answer. */
 const proposeWithoutLeaderMs = 5_000
 
-/** This agent's part of the cluster: raft below, the replicated state beside it, the other agents around it. */
+/** Implements `Cluster` with Raft, the replicated state and the peer connections. */
 export class Member implements Cluster {
   readonly self: { readonly node: string; readonly member: number }
   readonly peers: Peers
@@ -87,12 +87,17 @@ export class Member implements Cluster {
     return this.#freshness.age()
   }
 
-  /** By the answer to a heartbeat: a leader that a majority confirmed so long ago had applied this entry then. */
+  /**
+   * Records from a heartbeat response that a majority confirmed the leader `ageMs` ago, when it had applied `index`.
+   */
   told(ageMs: number, index: number): void {
     this.#freshness.told(ageMs, index)
   }
 
-  /** Before a planned stop: another voter leads at once, so that no write waits for an election. Its node id. */
+  /**
+   * Transfers leadership before a planned stop, so that no write waits for an election. Returns the new leader's node
+   * ID.
+   */
   async handOver(): Promise<string | undefined> {
     for (let tries = 0; ; tries++) {
       const { role, conf } = this.#raft.status()

@@ -18,16 +18,16 @@ interface Log {
 export interface MembershipOptions {
   readonly cluster: Cluster
   readonly raft: RaftDriver
-  /** Gives a learner the cluster key; it must have it on disk before it may become a voter. */
+  /** Sends the cluster key to a learner, which must have it on disk before it becomes a voter. */
   readonly handOverKey: (node: string) => Promise<void>
   readonly log: Log
-  /** Silence after which a voter is replaced, ms. */
+  /** How long a voter must be unreachable before it is replaced, in ms. */
   readonly replaceAfterMs?: number
-  /** Milliseconds on a clock that never jumps. */
+  /** Returns monotonic milliseconds. */
   readonly clock?: () => number
 }
 
-/** On the leader: makes raft's membership follow the nodes of the cluster, one change at a time. */
+/** Runs on the leader, and reconciles Raft membership with the cluster's nodes, one change at a time. */
 export class Membership {
   readonly #options: MembershipOptions
   readonly #silence: LastContact
@@ -62,7 +62,7 @@ export class Membership {
     this.#silence.forget()
   }
 
-  /** While no voter is made or leaves. */
+  /** Runs `work` while no membership change is in progress. */
   async alone<T>(work: () => Promise<T>): Promise<T> {
     while (this.#busy) await this.#step
     this.#busy = true

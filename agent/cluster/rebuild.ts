@@ -36,7 +36,7 @@ interface Log {
   warn(fields: object, message: string): void
 }
 
-/** Let the other replicas have this one's state. */
+/** Serves a snapshot of this replica's state to other replicas. */
 export function serveImage(
   cluster: Cluster,
   raft: Pick<RaftDriver, 'image'>,
@@ -50,8 +50,8 @@ export function serveImage(
 }
 
 /**
- * Fetches the state from the first of these nodes that gives it whole, and leaves it in the data folder for the next
- * start: the log stays, and what is in it after the image is applied again.
+ * Fetches a snapshot from the first of these nodes that provides an intact one, and saves it for the next start. The
+ * log is retained, and entries after the snapshot are applied again.
  */
 export async function fetchImage(
   data: string,
@@ -94,8 +94,8 @@ async function* rowsOf(data: AsyncIterable<Uint8Array>) {
 }
 
 /**
- * At the start, before the state is opened: an image that was fetched becomes the log's own newest snapshot, and the
- * state is thrown away, to be made from it. Does nothing when the log does not hold that entry (any more).
+ * Installs a fetched snapshot at start-up and discards the local state, so that it is rebuilt from the snapshot. Does
+ * nothing if the log does not contain the snapshot's entry.
  */
 export async function useImage(data: string, state: string, store: LogStore, log: Log): Promise<void> {
   const mark = join(data, markFile)

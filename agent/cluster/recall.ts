@@ -4,7 +4,9 @@ import type { Cluster } from './cluster.ts'
 const system: Actor = { kind: 'system' }
 const mostTries = 5
 
-/** Brings an experiment back from the archive, for whatever is more than a look at it. Nothing to do when it is there. */
+/**
+ * Restores an archived experiment to the live tables, so that it can be changed. Does nothing if it is already there.
+ */
 export async function recall(cluster: Cluster, id: string): Promise<void> {
   for (let tries = 1; !cluster.state().workloads.has(id); tries++) {
     const archive = cluster.archive()

@@ -22,11 +22,11 @@ interface Log {
 
 export interface ReplicaCheckOptions {
   readonly cluster: Cluster
-  /** Digest of this replica's rows after an entry that it has applied; undefined when it is too long ago. */
+  /** Returns this replica's digest at an applied index, or undefined if it is no longer retained. */
   readonly digestAt: (index: number) => number | undefined
-  /** Give leadership to a voter among these nodes; false when there is none. */
+  /** Transfers leadership to a voter among these nodes. Returns false if there is none. */
   readonly handOver: (nodes: readonly string[]) => Promise<boolean>
-  /** Make this replica anew from one of these nodes. */
+  /** Rebuilds this replica from one of these nodes. */
   readonly rebuild: (right: readonly string[]) => Promise<void>
   readonly log: Log
   readonly everyMs?: number
@@ -35,11 +35,13 @@ export interface ReplicaCheckOptions {
 export interface Verdict {
   readonly right: readonly string[]
   readonly wrong: readonly string[]
-  /** No digest has a majority: some of `wrong` may be right. */
+  /** Whether no digest has a majority, in which case some nodes in `wrong` may be correct. */
   readonly undecided: boolean
 }
 
-/** Who has what most of those that answered have. Without a majority the asking replica is taken for right, for now. */
+/**
+ * Splits the nodes by whether their digest matches the majority. Without a majority, `self` is assumed to be correct.
+ */
 export function verdictOf(digests: ReadonlyMap<string, number>, self: string): Verdict {
   const counts = new Map<number, number>()
   for (const digest of digests.values()) counts.set(digest, (counts.get(digest) ?? 0) + 1)
@@ -52,9 +54,9 @@ export function verdictOf(digests: ReadonlyMap<string, number>, self: string): V
 }
 
 /**
- * Replicas that applied the same entries have the same rows. Every few seconds the leader asks all for their digest at
- * one entry; whoever differs from the majority is named in an event and makes its state anew from one that does not.
- * Nothing of it enters the log but what was found.
+ * Detects diverged replicas. Every few seconds the leader compares all digests at one index. A replica that differs
+ * from the majority is reported in an event and rebuilds its state from a correct one. Only findings are written to the
+ * log.
  */
 export class ReplicaCheck {
   readonly #options: ReplicaCheckOptions
@@ -74,7 +76,7 @@ export class ReplicaCheck {
     clearInterval(this.#timer)
   }
 
-  /** One comparison, on the leader; never throws. */
+  /** Compares the replicas once, on the leader. Never throws. */
   async check(): Promise<void> {
     const { cluster, log } = this.#options
     if (this.#checking || !cluster.status().isLeader) return

@@ -3,8 +3,8 @@ import { nodeIdOf } from '../state/rules/nodes.ts'
 import { theCluster } from '../state/state.ts'
 
 /**
- * Who belongs to the cluster. A certificate outlives its owner's removal; ids are never used again, so one that was
- * handed out and is neither a node nor a member of raft any more is gone for good.
+ * Tracks which members belong to the cluster, because certificates stay valid after a removal. IDs are never reused, so
+ * an assigned ID that is neither a node nor a Raft member is permanently gone.
  */
 export class Roster {
   readonly #cluster: Pick<Cluster, 'state' | 'status'>
@@ -21,8 +21,8 @@ export class Roster {
   }
 
   /**
-   * Until raft's membership is changed too, a removed member is still heard: its word may be needed for that change.
-   * One this replica has not heard of yet may have joined a moment ago.
+   * Whether to accept connections from a member. A removed member is accepted until it leaves the Raft configuration,
+   * because that change may need its vote. An unknown ID is accepted, because it may have just joined.
    */
   admits(member: number): boolean {
     const { nodes, cluster } = this.#cluster.state()
@@ -31,7 +31,7 @@ export class Roster {
     return [...voters, ...learners, ...leaving].includes(member)
   }
 
-  /** Called once for each member that is gone. */
+  /** Calls the listener once for each removed member. */
   onGone(listener: (member: number) => void): void {
     this.#listeners.add(listener)
     for (const member of this.#gone) listener(member)

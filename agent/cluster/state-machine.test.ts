@@ -308,11 +308,11 @@ describe('a damaged state database', () => {
   it.each<[string, string, (value: Buffer) => Buffer | undefined, string?]>([
     [
       'a row was altered',
-      'is damaged',
+      'is corrupt',
       (value: Buffer) => Buffer.concat([value.subarray(0, -1), Buffer.from('?')]),
     ],
-    ['a row was lost', 'lacks rows', () => undefined],
-    ['a session was lost', 'lacks rows', () => undefined, 's!c'],
+    ['a row was lost', 'rows are missing', () => undefined],
+    ['a session was lost', 'rows are missing', () => undefined, 's!c'],
   ])('is refused when %s', async (_case, says, change, key = 'r!workloads!e1') => {
     const one = await machine()
     run(one, found, submit('e1'))

@@ -19,8 +19,8 @@ import { type ArchiveChange, tableNames } from '../state/transaction.ts'
 type Answer = { value: unknown } | { problem: Problem }
 
 /**
- * The cluster's replicated state under raft. `apply` is synchronous over immutable tables in memory; LevelDB follows
- * by `flush`, one batch for rows, events, sessions and the applied index, so a crash leaves a state that was real.
+ * The Raft state machine. `apply` is synchronous and works on immutable tables in memory. `flush` writes rows, events,
+ * sessions and the applied index to LevelDB in one batch, so a crash leaves a consistent state.
  */
 export class ClusterStateMachine implements StateMachine {
   readonly #db: StateDb
@@ -61,17 +61,17 @@ export class ClusterStateMachine implements StateMachine {
     return this.#state
   }
 
-  /** What ended long ago, as it is with `state`. */
+  /** The archive of old experiments, consistent with `state`. */
   get archive(): Archive {
     return this.#archive.at(this.#applied)
   }
 
-  /** Digest of all rows after the entry at `index`, which must be applied; undefined when it is too long ago. */
+  /** Returns the digest of all rows at an applied index, or undefined if it is no longer retained. */
   digestAt(index: number): number | undefined {
     return this.#digests.at(index)
   }
 
-  /** Called after each entry that was applied, in order; a listener must not throw. */
+  /** Calls the listener after each applied entry, in order. The listener must not throw. */
   onApplied(listener: (applied: Applied) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
@@ -121,26 +121,29 @@ export class ClusterStateMachine implements StateMachine {
     return eventsFrom(oldestKept(this.#state))
   }
 
-  /** None that are kept no longer: a page that would go on among them is the last one, or goes on with the oldest. */
+  /** Returns a page of events. Expired events are skipped, even if the cursor points among them. */
   async events(query: EventRead): Promise<EventRow[]> {
     const unwritten = this.#unwritten
     const written = await this.#db.events.find(query, this.#oldestEvent)
     return withUnwritten(written, unwritten, query)
   }
 
-  /** A page of the audit log, newest first. */
+  /** Returns a page of the audit log, newest first. */
   audit(read: AuditRead): Promise<AuditPage> {
     const unwritten = this.#unwrittenAudit
     return pageFrom(auditBefore(this.#db, unwritten, read), read)
   }
 
-  /** The audit log from after a record to the newest of now, oldest first. */
+  /** Returns the audit records after `seq`, oldest first, up to the current one. */
   auditAfter(seq: number): AsyncIterable<StoredAuditRecord> {
     const newest = this.#state.auditHead.get(theHead)?.seq ?? 0
     return auditAfter(this.#db, this.#unwrittenAudit, seq, newest)
   }
 
-  /** One JSON line for each row, event, audit record and archived experiment. Rows are taken now; what happened never changes, so it is read later. */
+  /**
+   * Returns a snapshot with one JSON line per row, event, audit record and archived experiment. Rows are captured at
+   * once. History never changes, so it is read lazily.
+   */
   snapshot(): { index: number; data: AsyncIterable<Uint8Array> } {
     const index = this.#applied
     const events = eventsBetween(this.#oldestEvent, eventsFrom(index + 1), this.#unwritten, this.#db)
@@ -274,7 +277,7 @@ const decodeEntry = (data: Uint8Array): Entry => JSON.parse(textOf(data)) as Ent
 const textOf = ({ buffer, byteOffset, length }: Uint8Array): string =>
   Buffer.from(buffer, byteOffset, length).toString()
 
-/** The answer of an applied command: its value, or the ProblemError it was refused with. */
+/** Decodes the result of an applied command. Throws its ProblemError if it was rejected. */
 export function readAnswer(result: Uint8Array): unknown {
   const answer = JSON.parse(textOf(result)) as Answer
   if (!('problem' in answer)) return answer.value

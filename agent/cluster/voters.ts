@@ -1,28 +1,31 @@
 import { type ConfChange, type ConfChangeItem, type ConfState, type NodeId } from '../../raft/index.ts'
 
-/** A host of the cluster, as the leader sees its member. */
+/** A node as the leader sees it when choosing voters. */
 export interface Candidate {
   readonly member: NodeId
-  /** It answers the leader and has nearly the whole log: fit to vote. */
+  /** Whether it is responding and nearly caught up, so that it can vote. */
   readonly ready: boolean
-  /** Silent for so long that a live learner takes its vote. */
+  /** Whether it has been unreachable for long enough to be replaced by a learner. */
   readonly lost: boolean
-  /** It is to be switched off: it should neither lead nor vote. */
+  /** Whether it is about to be powered off, and should neither lead nor vote. */
   readonly leaving?: boolean
 }
 
-/** What the leader does next about the members. */
+/** The leader's next membership action. */
 export type Step = { readonly change: ConfChange } | { readonly handTo: NodeId }
 
-/** 1 voter for one or two nodes, 3 from three, 5 from five, 7 from seven where an admin wants so many (docs/architecture.md, decision 10). */
+/**
+ * Returns the target number of voters: 1 for up to two nodes, then 3, 5 or 7, up to `most` (docs/architecture.md,
+ * decision 10).
+ */
 export function wantedVoters(nodes: number, most = 5): number {
   return [7, 5, 3].find((count) => count <= Math.min(nodes, most)) ?? 1
 }
 
 /**
- * The next step, or undefined when all is as it should be. Every node becomes a learner first; then enough ready
- * learners become voters together, so that the set goes from 1 to 3 without standing at 2. A voter that is lost is
- * replaced, never dropped: the set shrinks only with the number of nodes, which only an admin's remove lowers.
+ * Returns the next membership step, or undefined if none is needed. Nodes join as learners, and are promoted together
+ * so that the voter set goes from 1 to 3 without stopping at 2. A lost voter is replaced, never dropped. The set
+ * shrinks only when an admin removes a node.
  */
 export function nextStep(
   nodes: readonly Candidate[],

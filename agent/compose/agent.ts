@@ -16,19 +16,19 @@ export interface RunningAgent {
   readonly folder: DataFolder
   readonly advertise: string
   readonly loopback: string | undefined
-  /** Resolves to the founder's password once the cluster is in the log; undefined for everybody else. */
+  /** Resolves to the admin password after this agent has created the cluster, or to undefined on other agents. */
   readonly founded: Promise<string | undefined>
-  /** Resolves when this replica's state is to be made anew: stop it and start it again. */
+  /** Resolves when the agent must restart to rebuild its state. */
   readonly outdated: Promise<void>
-  /** Resolves when this node was removed from the cluster and its tasks are ended: it must not go on. */
+  /** Resolves when this node has been removed and its tasks are stopped. The agent must then exit. */
   readonly removed: Promise<void>
-  /** Resolves when another version is to take this one's place: stop it and end, its service starts the other. */
+  /** Resolves when the agent must exit so that its service can start another version. */
   readonly replaced: Promise<void>
-  /** Leaves tasks running; the next start finds them again. */
+  /** Stops the agent. Tasks keep running, and the next start adopts them. */
   stop(): Promise<void>
 }
 
-/** The agent, wired. The only place that knows every room. */
+/** Creates and connects all parts of the agent. */
 export async function compose(
   folder: DataFolder,
   options: AgentOptions,

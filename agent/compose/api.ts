@@ -19,7 +19,7 @@ import type { Stores } from './stores.ts'
 import { releaseKey } from './upgrade.ts'
 import type { Wire } from './peers.ts'
 
-/** What this agent counts, for whoever watches it. */
+/** Creates the agent's Prometheus monitor. */
 export function openMonitor(
   { started }: AgentContext,
   { held }: Wire,
@@ -38,7 +38,7 @@ export function openMonitor(
   )
 }
 
-/** Open the doors to people and programs; answers the address on loopback, where that was asked for. */
+/** Starts the API and the console. Returns the loopback address, if one was requested. */
 export async function openApi(
   { folder, options, log, recent, started, address }: AgentContext,
   { space }: Stores,

@@ -8,7 +8,7 @@ import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
 
-/** What is kept beside the log: files and streams, here and on a second node. */
+/** Opens the replicated stores for blobs and streams. */
 export async function openBlobStores(
   { folder, log, started }: AgentContext,
   { space, nodes }: Stores,

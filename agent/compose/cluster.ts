@@ -30,7 +30,7 @@ const pace = { tickMs: 100, heartbeatMs: 300, electionMs: 800 }
  */
 const snapshotBytes = 2 << 20
 
-/** Raft, and the member of the cluster that stands on it. */
+/** Starts Raft and the cluster member on top of it. */
 export async function openCluster(basis: AgentContext, { machine, raftLog }: Stores, wire: Wire) {
   const { folder, log, onFatal, started } = basis
   const { member } = folder.identity

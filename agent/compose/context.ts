@@ -6,7 +6,7 @@ import type { Runtime } from '../node/runtime.ts'
 import type { AgentOptions } from '../options.ts'
 import type { Versions } from '../upgrade/versions.ts'
 
-/** What was started, so that it ends in the opposite order, also when a later part fails to start. */
+/** Tracks started parts and stops them in reverse order, even if a later part fails to start. */
 export class Started {
   readonly #ends: (() => unknown)[] = []
   add<T>(part: T, end: (part: T) => unknown): T {
@@ -26,12 +26,12 @@ export class Started {
   }
 }
 
-/** What of a host may be brought along: an agent is measured without engines by giving it some that only pretend. */
+/** Host parts that the caller can replace. Benchmarks use this to run agents with fake runtimes. */
 export interface HostParts {
   readonly runtimes: readonly Runtime[]
 }
 
-/** What every part is made of. */
+/** The dependencies that all parts of the agent share. */
 export interface AgentContext {
   readonly folder: DataFolder
   readonly options: AgentOptions
@@ -42,6 +42,6 @@ export interface AgentContext {
   readonly host: Partial<HostParts>
   readonly started: Started
   readonly address: ReturnType<typeof addressesOf>
-  /** Where other versions of the agent go; undefined: its service starts none. */
+  /** The store of other agent versions, or undefined if the agent's service cannot switch versions. */
   readonly versions: Versions | undefined
 }

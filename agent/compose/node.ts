@@ -36,7 +36,7 @@ const heartbeatSilenceMs = 3_000
 /** Bytes that the metrics of all running tasks take of a heartbeat's answer, which tells every node of all others. */
 const mostResultBytes = 2 ** 20
 
-/** What this host is, how loaded it is, and what runs tasks on it. */
+/** Sets up the node's inventory, usage measurement and task runtimes. */
 export async function openHost(
   { folder, options, log, started, address, host: brought, versions }: AgentContext,
   { space, nodes }: Stores,

@@ -21,7 +21,7 @@ function addressesIn(nodes: Stores['nodes']): () => ReadonlyMap<number, string> 
   }
 }
 
-/** The one port and the connections to the other agents. It opens when there is something to answer. */
+/** Sets up the listener and the connections to other agents. The port is opened later, when the agent can respond. */
 export async function openPeers({ folder, log, started, address }: AgentContext, { nodes }: Stores) {
   const { identity } = folder
   // Renewed while the agent runs.

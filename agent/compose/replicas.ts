@@ -9,7 +9,7 @@ import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
 import type { Stores } from './stores.ts'
 
-/** Compares this replica's state with the others'; resolves when it has to be made anew. */
+/** Starts the replica check. Resolves when this replica must be rebuilt. */
 export function watchReplicas(
   { folder, log, started }: AgentContext,
   { machine, damage }: Stores,

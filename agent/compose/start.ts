@@ -30,7 +30,7 @@ import type { Stores } from './stores.ts'
 import { openUpgrade } from './upgrade.ts'
 import type { Wire } from './peers.ts'
 
-/** Everything can be asked; now it begins to act. */
+/** Starts the background work, after all parts have been created. */
 export async function start(
   basis: AgentContext,
   { space }: Stores,

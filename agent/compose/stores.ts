@@ -7,7 +7,7 @@ import { DiskSpace, isDiskFull } from '../store/space.ts'
 import { StateDamaged, StateDb } from '../store/state-db.ts'
 import type { AgentContext } from './context.ts'
 
-/** The log and the state, as this member left them. */
+/** Opens the Raft log and the state database. */
 export async function openStores({ folder, options, log, started }: AgentContext) {
   const { folders, identity, path } = folder
   const floor = options.diskFloor === undefined ? {} : { floor: options.diskFloor }

@@ -6,10 +6,10 @@ import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
 import type { BlobStores } from './blob-stores.ts'
 
-/** Absent where the agent runs from a checkout that packed nothing yet. */
+/** The public key that verifies releases. Undefined in a source checkout that has never been packaged. */
 export const releaseKey = readFile(shippedFiles.releaseKey, 'utf8').catch(() => undefined)
 
-/** Other versions of the agent, in their turn; resolves when one is to take this one's place. */
+/** Starts upgrade handling. `replaced` resolves when the agent must restart as another version. */
 export async function openUpgrade(
   { log, started, versions }: AgentContext,
   { cluster }: Core,

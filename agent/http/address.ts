@@ -16,7 +16,10 @@ const ours = /sdc_[\w-]{4,}/g
 /** What an identity provider sends back is for the callback alone. */
 const browserLogin = /^\/api\/v2\/login\//
 
-/** Addresses end up in histories, in logs of proxies and in what is sent to other sites: nothing secret is taken from one. */
+/**
+ * Throws ProblemError `invalid_request` if a URL contains a credential, because URLs leak into histories, proxy logs
+ * and referrers.
+ */
 export function checkAddress(url: string): void {
   if (!carriesSecret(url)) return
   throw new ProblemError('invalid_request', 'The URL contains a token or a password.', {

@@ -23,7 +23,7 @@ async function* linesOf(records: AsyncIterable<AuditRecord>): AsyncGenerator<str
   for await (const record of records) yield JSON.stringify(record) + '\n'
 }
 
-/** Every refusal passes here on its way out, whichever door it was at. */
+/** Records a denied request in the audit log. Every error response passes through here. */
 export function tellRefusal({ audit }: Services, problem: ProblemError, request: FastifyRequest): void {
   const { actor, method, ip, id, params, routeOptions } = request
   const { route } = routeOptions.config

@@ -9,26 +9,26 @@ export interface SentEvent {
   readonly data: unknown
 }
 
-/** A handler's answer that is a stream of events. */
+/** A handler result that is sent as an event stream. */
 export interface EventReply {
   readonly events: AsyncIterable<SentEvent>
-  /** Send plain lines instead. */
+  /** If set, events are sent as plain text lines instead. */
   readonly asText?: (data: unknown) => string
-  /** The first event is there at once or not at all: wait for it, so that a failure is answered with its own status. */
+  /** Whether to wait for the first event before responding, so that an early failure gets its own HTTP status. */
   readonly waitForFirst: boolean
 }
 
 export interface StreamOptions {
   readonly heartbeatMs: number
-  /** Who asked may have signed out since. */
+  /** Returns whether the caller's login is still valid. */
   readonly stillAllowed: () => boolean
-  /** Aborting it ends the events. */
+  /** Aborting this ends the stream. */
   readonly abort: AbortController
 }
 
 /**
- * Write events as they come and no faster than the client takes them, until they end or the client leaves. Comments
- * in between keep proxies from closing a quiet connection.
+ * Writes events with back-pressure until they end or the client disconnects. Periodic comments keep proxies from
+ * closing an idle connection.
  */
 export async function sendEvents(
   request: FastifyRequest,

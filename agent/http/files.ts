@@ -2,16 +2,16 @@ import { Readable } from 'node:stream'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { parse as parseRange } from 'range-parser'
 
-/** A handler's answer that is a file. */
+/** A handler result that is sent as a file. */
 export interface FileReply {
   readonly name: string
   readonly type: string
-  /** Unknown while it is being made: then it is sent whole, whatever range was asked for. */
+  /** The size in bytes. If it is unknown, range requests get the whole file. */
   readonly bytes?: number
-  /** Strong: the content's digest. */
+  /** A strong ETag: the digest of the content. */
   readonly etag?: string
   readonly attachment: boolean
-  /** The bytes from `start` to `end`, both included. */
+  /** Opens the file, or an inclusive byte range of it. */
   open(range?: ByteRange): Promise<Readable>
 }
 
@@ -20,7 +20,7 @@ export interface ByteRange {
   readonly end: number
 }
 
-/** Answer a file, or the one part of it that was asked for. */
+/** Sends a file, or the requested range of it. */
 export async function sendFile(
   request: FastifyRequest,
   reply: FastifyReply,
@@ -78,7 +78,7 @@ function matches(header: string | undefined, etag: string): boolean {
   )
 }
 
-/** RFC 6266: the name for every client, and as it is for those that know UTF-8. */
+/** Returns a Content-Disposition header with an ASCII and a UTF-8 file name (RFC 6266). */
 export function disposition(name: string): string {
   const plain = name.replaceAll(/[^\x20-\x7e]|["\\%]/g, '_')
   const encoded = encodeURIComponent(name).replaceAll(

@@ -7,9 +7,9 @@ const isPage = /^\/(?!api(?:[/?]|$)|metrics(?:[/?]|$))/
 const changing = new Set(['POST', 'PUT', 'PATCH', 'DELETE'])
 
 export interface GuardDeps {
-  /** HOST:PORT this cluster is known by: advertised and bound addresses, the state's node addresses. */
+  /** Returns the cluster's known HOST:PORT addresses: advertised, bound, and those of all nodes. */
   readonly hosts: () => Iterable<string>
-  /** Names of this machine, good with whatever port it listens on. */
+  /** This machine's host names, which are accepted with any port. */
   readonly names: ReadonlySet<string>
 }
 
@@ -20,9 +20,8 @@ interface Connection {
 }
 
 /**
- * A page from elsewhere must not reach an agent through its visitor's browser. By DNS rebinding it would come under a
- * host name of its own, so only names of this cluster are served; by a plain request it would come with an
- * origin of its own, so nothing is changed for any origin but the console's.
+ * Protects against requests from other sites. Only the cluster's own host names are served, which prevents DNS
+ * rebinding. Only the console's origin may make changes, which prevents cross-site request forgery.
  */
 export function guard(request: FastifyRequest, deps: GuardDeps): void {
   const connection: Connection = request.raw.socket

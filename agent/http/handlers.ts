@@ -13,7 +13,7 @@ import { originOf, userHandlers } from './user-handlers.ts'
 import { endedCookie, loginCookie } from './login-cookie.ts'
 import type { Handlers } from './call.ts'
 
-/** Every route of the table, each one call of a service. */
+/** Returns a handler for every route. Each one calls a service. */
 export function createHandlers(services: Services): Handlers {
   const { account, cluster, nodes, experiments, events, logs, metrics, artifacts, blobs, watch, monitoring } =
     services

@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
 
-/** The version an If-Match header asks for; undefined for none and for `*`. */
+/** Returns the resource version in the If-Match header, or undefined if it is absent or `*`. */
 export function ifMatch({ headers }: FastifyRequest): number | undefined {
   const header = headers['if-match']
   if (header === undefined || header === '*') return undefined
@@ -17,7 +17,7 @@ export function idempotencyKey({ headers }: FastifyRequest): string | undefined 
   throw wrong('idempotency-key', 'expected 1 to 200 printable ASCII characters without spaces')
 }
 
-/** NaN when read as a number, undefined as a text: a client that never got an id sends none. */
+/** Returns the Last-Event-ID header, or undefined if there is none. */
 export function lastEventId({ headers }: FastifyRequest): string | undefined {
   const header = headers['last-event-id']
   return typeof header === 'string' && header !== '' ? header : undefined

@@ -15,7 +15,7 @@ import {
 
 type BrowserCall = Pick<Call<'login.begin'>, 'request' | 'reply' | 'encrypted'>
 
-/** Identity providers, and sign-in by them. */
+/** Returns the handlers for identity providers and browser logins. */
 export function identityHandlers({
   identityProviders,
   browserLogin,

@@ -12,18 +12,18 @@ import {
 } from 'node:http2'
 import { once } from 'node:events'
 
-/** Milliseconds. */
+/** HTTP timeouts, in milliseconds. */
 export interface Patience {
-  /** For the head of a request. */
+  /** The timeout for request headers. */
   readonly head: number
-  /** For a connection of HTTP/2 on which nothing is asked. */
+  /** The timeout for an idle HTTP/2 connection. */
   readonly idle: number
-  /** How often connections of HTTP/1.1 are looked at. */
+  /** The interval between checks of HTTP/1.1 connections. */
   readonly check: number
 }
 const patience: Patience = { head: 20_000, idle: 120_000, check: 5_000 }
 
-/** Both versions of HTTP, before they have something to answer: the port opens last, the handler comes late. */
+/** Creates the HTTP/1.1 and HTTP/2 servers. The handler is attached later, before the port opens. */
 export function httpServers({ head, idle, check }: Patience = patience): {
   http1: Server
   http2: ReturnType<typeof createHttp2>
@@ -71,7 +71,7 @@ export type Handler = (
   response: ServerResponse | Http2ServerResponse,
 ) => void
 
-/** Plain HTTP for the demo: on loopback and nowhere else. */
+/** Serves plain HTTP on the loopback interface only, for the demo. */
 export async function listenLoopback(
   port: number,
   handler: Handler,

@@ -1,6 +1,6 @@
 import type { AgentLogLine } from '../../contract/index.ts'
 
-/** A line of the log as people read it: what happened with why, and about what. */
+/** Parses a JSON log line into its message, context fields and stack trace. */
 export function lineParts(line: string): AgentLogLine {
   const { time, level, msg, agent: _agent, err, ...fields } = JSON.parse(line) as Record<string, unknown>
   const failure = err as { message?: string; stack?: string } | undefined
@@ -16,7 +16,7 @@ export function lineParts(line: string): AgentLogLine {
   }
 }
 
-/** A line of the log for people: the time of day, how bad it is, what happened, and about what. */
+/** Formats a JSON log line for a terminal. */
 export function readable(line: string, colours: boolean): string {
   const { time, level, message, about, stack } = lineParts(line)
   const bad = level === 'error' || level === 'fatal'

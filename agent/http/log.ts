@@ -29,8 +29,8 @@ function withoutValues(url: unknown): unknown {
 }
 
 /**
- * The agent's log, in which no credential can stand: one JSON object a line, as docs/monitoring.md has it; on a terminal,
- * lines for people. `keep` is given every line as it is written.
+ * Creates the agent's logger, which redacts credentials. It writes JSON lines (docs/monitoring.md), or readable lines
+ * on a terminal. `keep` receives every line.
  */
 export function createLog(
   level: string,

@@ -18,7 +18,7 @@ export interface Credential {
   readonly from: 'bearer' | 'cookie'
 }
 
-/** A bearer token, else the session cookie; never anything in the address, which ends up in histories and logs. */
+/** Returns the bearer token, or else the login cookie. Credentials are never read from the URL. */
 export function credentialOf(request: WithHeaders): Credential | undefined {
   const { authorization } = request.headers
   const bearer = /^bearer +(\S{1,300})$/i.exec(authorization ?? '')?.[1]

@@ -5,7 +5,7 @@ import { contentTypes, expose, formatFor } from '../monitoring/exposition.ts'
 import type { Services } from '../api/index.ts'
 import { credentialOf } from './login-cookie.ts'
 
-/** The metrics under the path at which Prometheus looks, for a bearer token or a signed-in person. */
+/** Serves Prometheus metrics at /metrics, to a bearer token or a logged-in user. */
 export function serveMetrics(app: FastifyInstance, { account, monitoring }: Services): void {
   app.get('/metrics', async (request, reply) => {
     const credential = credentialOf(request)
@@ -20,7 +20,7 @@ export function serveMetrics(app: FastifyInstance, { account, monitoring }: Serv
   })
 }
 
-/** Tell of each request once it is answered, under its route: an address has ids in it, which are without end. */
+/** Reports each finished request by route pattern, because URLs contain IDs and have unbounded cardinality. */
 export function meterRequests(app: FastifyInstance, answered: (request: Answered) => void): void {
   const tell = (request: FastifyRequest, reply: FastifyReply, isStream: boolean) =>
     answered({

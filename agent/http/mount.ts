@@ -37,7 +37,7 @@ export interface MountOptions {
   readonly heartbeatMs: number
 }
 
-/** One Fastify route for every entry of the contract's table; nothing is mounted by hand. */
+/** Registers a Fastify route for every entry in the contract's route table. */
 export async function mount(app: FastifyInstance, services: Services, options: MountOptions): Promise<void> {
   const entries = Object.entries<Route>(routes)
   app.addHook('onRequest', admit(services))

@@ -2,12 +2,12 @@ import type { Http2Stream } from 'node:http2'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
 
-/** 4 MiB over the slowest link that somebody works by. */
+/** The time allowed for a JSON body, in ms. It is enough for 4 MiB on a very slow link. */
 export const usualBodyMs = 60_000
 
 /**
- * A body of JSON is read before it is known who sends it, so it has to come whole within a time: else anybody could
- * hold as many requests open as they like. Files are read of those alone who may send them, and take as long as they take.
+ * Limits how long a JSON body may take to arrive. Bodies are read before authentication, so anyone could otherwise hold
+ * requests open. File uploads are authorized first and have no time limit.
  */
 export function limitBodies(app: FastifyInstance, ms: number): void {
   app.addHook('onRequest', async (request, reply) => {

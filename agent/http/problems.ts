@@ -3,7 +3,7 @@ import { formatBytes, limits, ProblemError } from '../../contract/index.ts'
 import { RateLimited } from '../api/access/back-off.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
 
-/** Whatever was thrown, as a problem: ours as it is, Fastify's own by what they mean, all else `internal`. */
+/** Converts any thrown value to a ProblemError. Errors that are neither ours nor Fastify's become `internal`. */
 export function toProblem(error: unknown): ProblemError {
   if (error instanceof ProblemError) return error
   const {

@@ -4,7 +4,7 @@ import { lineParts } from './log-lines.ts'
 
 const mostCharacters = 1024 * 1024
 
-/** The newest lines of this agent's log, for people who do not reach its standard output. */
+/** Retains the latest lines of the agent log, so that admins can read them through the API. */
 export class RecentLog {
   /** Line numbers begin anew with the agent: by this an earlier one's are told from them. */
   readonly #run = randomUUID().slice(0, 8)

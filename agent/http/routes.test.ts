@@ -192,7 +192,7 @@ describe('every route of the table', () => {
       // Nobody reports here that the others live, and it runs what the other requests are about.
       expect(await problemOf(response)).toMatchObject({
         code: 'conflict',
-        message: expect.stringMatching(/^without host-1, 0 of 3/) as string,
+        message: expect.stringMatching(/without host-1: 0 of 3/) as string,
       })
       return
     }

@@ -24,22 +24,22 @@ import { type ConsoleDeps, serveConsole } from './static.ts'
 
 export interface HttpDeps extends ConsoleDeps {
   readonly log: Logger
-  /** HOST:PORT under which people reach this agent, beside the nodes' addresses: advertised, bound. */
+  /** The advertised and bound HOST:PORT addresses of this agent. */
   readonly hosts: readonly string[]
   readonly heartbeatMs?: number
-  /** How long a body of JSON may take to arrive. */
+  /** How long a JSON body may take to arrive, in ms. */
   readonly bodyMs?: number
-  /** Told of each request that was answered. */
+  /** Called for each finished request. */
   readonly answered?: (request: Answered) => void
 }
 
 export interface Http {
   readonly handler: HttpHandler
-  /** Open streams end when their listeners close; close those too. */
+  /** Closes the server. Open streams end only when the caller also closes the listeners. */
   close(): Promise<void>
 }
 
-/** The API and the console behind one request handler: TLS and plain loopback listeners are somebody else's. */
+/** Creates one request handler for the API and the console. The caller provides the listeners. */
 export async function createHttp(deps: HttpDeps): Promise<Http> {
   let handler: HttpHandler | undefined
   const log: FastifyBaseLogger = deps.log

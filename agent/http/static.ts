@@ -14,7 +14,7 @@ export interface ConsoleDeps {
   readonly demoFile?: string | undefined
 }
 
-/** The console's files, health for probes, and index.html for every address the console routes itself. */
+/** Serves the console's files, the health probes, and index.html for the console's own routes. */
 export async function serveConsole(app: FastifyInstance, deps: ConsoleDeps): Promise<void> {
   const { services, consoleFolder, demoFile } = deps
   await app.register(fastifyStatic, {

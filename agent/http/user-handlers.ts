@@ -8,7 +8,7 @@ import { ifMatch } from './headers.ts'
 
 type PeopleRoute = keyof typeof userRoutes
 
-/** Routes of people, teams, tokens and sharing. */
+/** Returns the handlers for users, teams, tokens and sharing. */
 export function userHandlers(
   { account, users, teams, tokens, sharing }: Services,
   passwordChecks: UserSlots,
@@ -43,7 +43,7 @@ export function userHandlers(
   }
 }
 
-/** From where a request comes, and what sent it. */
+/** Returns the client address and User-Agent of a request. */
 export const originOf = ({ ip, headers }: FastifyRequest): Origin => ({
   address: ip,
   program: headers['user-agent'],

@@ -192,7 +192,7 @@ describe('a quiet stream', () => {
     })
     const reader = (response.body as ReadableStream<Uint8Array>).getReader()
     let text = ''
-    while (!/(: still here\n\n){1}[^]*(: still here\n\n)/.test(text))
+    while (!/(: keep-alive\n\n){1}[^]*(: keep-alive\n\n)/.test(text))
       text += Buffer.from((await reader.read()).value ?? []).toString()
     await reader.cancel()
   })

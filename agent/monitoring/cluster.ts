@@ -7,10 +7,7 @@ import { type Family, family, type Labels } from './family.ts'
 
 const lives = ['ready', 'suspect', 'unreachable', 'unknown'] as const
 
-/**
- * What is true of the whole cluster, from the replicated state. Only the leader tells it, so that a sum over all
- * agents counts it once.
- */
+/** Returns cluster-wide metrics. Only the leader reports them, so that a sum over all agents counts them once. */
 export function clusterFamilies(cluster: Cluster, now: number): Family[] {
   if (!cluster.status().isLeader) return []
   const state = cluster.state()

@@ -4,7 +4,7 @@ import { occupantsOf } from '../state/rules/allocations.ts'
 import type { NodeRow, State, TaskRow } from '../state/state.ts'
 import { type Family, family, type Labels } from './family.ts'
 
-/** This node's host, its GPUs, and what tasks hold here. Every agent tells of its own node only. */
+/** Returns the metrics of this node's host, GPUs and tasks. Each agent reports only its own node. */
 export function hostFamilies(state: State, node: string, usage: Usage | null): Family[] {
   const row = state.nodes.get(node)
   const holders = occupantsOf(state, node)

@@ -9,34 +9,34 @@ import { raftFamilies } from './raft.ts'
 export interface MonitorOptions {
   readonly cluster: Cluster
   readonly raftMetrics: () => Record<string, number>
-  /** Of this host, as last measured. */
+  /** Returns the latest usage measurement of this node. */
   readonly usage: () => Usage | null
-  /** PEM of this node's certificate. */
+  /** Returns this node's certificate in PEM format. */
   readonly certificate: () => string
   readonly version: string
   /** Wall clock, ms. */
   readonly now?: () => number
 }
 
-/** A request that was answered, or a stream that ended. */
+/** A finished request or stream. */
 export interface Answered {
   readonly method: string
-  /** The pattern, never the address: that has ids in it. */
+  /** The route pattern, not the URL, which contains IDs. */
   readonly route: string
   readonly status: number
   readonly seconds: number
   readonly isStream: boolean
 }
 
-/** What the planner tells of its work. */
+/** Receives the planner's metrics. */
 export interface PlannerMeter {
   pass(seconds: number): void
   placed(tasks: number): void
-  /** Apply refused what was planned, with this code. */
+  /** Counts a plan that `apply` rejected with this code. */
   refused(code: string): void
 }
 
-/** Everything that this agent counts, and the metrics it tells at each scrape. */
+/** Collects this agent's metrics and returns them for each scrape. */
 export interface Monitor {
   readonly planner: PlannerMeter
   readonly answered: (request: Answered) => void

@@ -7,7 +7,7 @@ const lagBounds = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5]
 /** At the rhythm of other work, so that an idle agent does not wake up for it. */
 const lookEveryMs = 1000
 
-/** How late timers fire: whatever holds the event loop shows here. */
+/** Measures event loop lag as the delay of a timer. */
 export function watchLoop(): { lag: Histogram; stop(): void } {
   const lag = histogram(
     'submarine_event_loop_lag_seconds',
@@ -23,7 +23,7 @@ export function watchLoop(): { lag: Histogram; stop(): void } {
   return { lag, stop }
 }
 
-/** The agent's process, under the names that Prometheus' own clients use. */
+/** Returns process metrics, with the names that the official Prometheus clients use. */
 export function processFamilies(version: string): Family[] {
   const memory = process.memoryUsage()
   const cpu = process.cpuUsage()

@@ -6,15 +6,15 @@ export interface RaftSource {
   readonly cluster: Pick<Cluster, 'self' | 'status' | 'staleMs'>
   /** The driver's own counters. */
   readonly metrics: () => Record<string, number>
-  /** How often another leader was seen. */
+  /** Returns the number of leader changes seen. */
   readonly leaderChanges: () => number
-  /** PEM. */
+  /** Returns this node's certificate in PEM format. */
   readonly certificate: () => string
 }
 
 const roles = ['leader', 'follower', 'learner'] as const
 
-/** This member's part in Raft. */
+/** Returns this member's Raft metrics. */
 export function raftFamilies({ cluster, metrics, leaderChanges, certificate }: RaftSource): Family[] {
   const { leader, isLeader, term, commit, applied, voters, learners } = cluster.status()
   const role = isLeader ? 'leader' : voters.includes(cluster.self.member) ? 'follower' : 'learner'

@@ -92,7 +92,7 @@ test('a damaged file is reported once and what it said before still counts', asy
   await writeFile(join(folder, 'peers.json'), '{"2": 5}')
   expect((await it.of(2))[0]).toBe('10.0.0.7:7460')
   expect((await it.of(2))[0]).toBe('10.0.0.7:7460')
-  expect(lines.all.filter((line) => line.includes('peers.json is unreadable'))).toHaveLength(1)
+  expect(lines.all.filter((line) => line.includes('peers.json; using its previous contents'))).toHaveLength(1)
   await expect(setPeer(folder, 3, 'a:1')).rejects.toThrow(/peers\.json/)
   expect(await readFile(join(folder, 'peers.json'), 'utf8')).toBe('{"2": 5}')
 })

@@ -15,16 +15,16 @@ const Overrides = z.record(MemberKey, Address)
 const Learned = z.record(MemberKey, z.array(Address).max(8))
 
 export interface AddressBookOptions {
-  /** The agent's data folder. */
+  /** The agent's data directory. */
   readonly data: string
-  /** Addresses by member as the replicated state has them. */
+  /** Returns each member's address from the replicated state. */
   readonly state: () => ReadonlyMap<number, string>
   readonly log: Log
 }
 
 /**
- * Where members may be reached, best first: what an admin set here, what members announced when they last connected,
- * what the state says. None is trusted: whoever answers must prove the member by its certificate.
+ * Tracks member addresses, in order of preference: set by an admin, announced by the member, and from the state. No
+ * address is trusted, because the member must still authenticate with its certificate.
  */
 export class AddressBook {
   readonly #options: AddressBookOptions
@@ -52,13 +52,13 @@ export class AddressBook {
     return book
   }
 
-  /** What a host is told when it joins, before it has any state of its own. */
+  /** Saves the peer addresses that a host receives when it joins, before it has any state. */
   static async seed(data: string, peers: readonly { member: number; address: string }[]): Promise<void> {
     const learned = Object.fromEntries(peers.map(({ member, address }) => [member, [address]]))
     await writeFileDurably(join(data, learnedFile), JSON.stringify(learned, null, 2) + '\n')
   }
 
-  /** All addresses worth trying, best first. */
+  /** Returns the addresses to try for a member, best first. */
   async of(member: number): Promise<string[]> {
     await this.#refresh()
     const all = [
@@ -71,8 +71,8 @@ export class AddressBook {
   }
 
   /**
-   * A member proved itself on a connection: what it announced, and where it came from. The second helps where the
-   * announcement is out of date, as when its host got a new address while it ran.
+   * Records an authenticated member's announced address and source address. The source helps if the announcement is
+   * outdated, for example after the host's IP address changed.
    */
   learn(member: number, announced: string, from?: string): void {
     const port = parseAddress(announced)?.port
@@ -87,12 +87,15 @@ export class AddressBook {
     for (const listener of this.#listeners) listener(member)
   }
 
-  /** What this agent learned at first hand, for others to try. */
+  /** Returns the addresses that this agent learned directly, to share with others. */
   learned(): ReadonlyMap<number, string> {
     return new Map([...this.#learned].flatMap(([member, [address]]) => (address ? [[member, address]] : [])))
   }
 
-  /** Another member reached this one there. When all hosts moved at once, no two need to be introduced by hand. */
+  /**
+   * Records an address at which another member reached this one. This lets the cluster reconnect after all hosts have
+   * moved.
+   */
   hint(member: number, address: string): void {
     const hints = this.#hints.get(member) ?? []
     const known = [...hints, ...(this.#learned.get(member) ?? []), this.#options.state().get(member)]
@@ -102,13 +105,13 @@ export class AddressBook {
     for (const listener of this.#listeners) listener(member)
   }
 
-  /** Called when there is another address to try than before. */
+  /** Calls the listener when a member has a new address to try. */
   onLearned(listener: (member: number) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  /** Everything learned is on disk. */
+  /** Resolves when all learned addresses are on disk. */
   async saved(): Promise<void> {
     await this.#saving
   }
@@ -140,7 +143,7 @@ export class AddressBook {
   }
 }
 
-/** `submarine agent set-peer MEMBER HOST:PORT`: where this agent shall look for a member first; undefined takes it back. */
+/** Sets the address that this agent tries first for a member, or clears it if `address` is undefined. */
 export async function setPeer(data: string, member: number, address: string | undefined): Promise<void> {
   if (!Number.isSafeInteger(member) || member < 1)
     throw new ProblemError('invalid_request', `Invalid member number: ${member}.`)

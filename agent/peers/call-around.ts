@@ -2,18 +2,18 @@ export interface CallAroundOptions {
   /** This node's id. */
   readonly self: string
   readonly leader: () => string | null
-  /** Ids of all nodes, this one included, in the same order each time. */
+  /** Returns the IDs of all nodes, including this one, in a stable order. */
   readonly nodes: () => readonly string[]
-  /** Ids of those that vote. */
+  /** Returns the node IDs of the voters. */
   readonly voters: () => readonly string[]
-  /** Never throws. */
+  /** Probes a node. Never throws. */
   readonly isThere: (node: string) => Promise<boolean>
 }
 
 /**
- * Without a leader's answer, this host may have moved and nobody finds it any more: every request carries its address, so
- * asking the others lets them find it again. Each round asks the voters, of whom one leads next, and one learner. Were
- * everybody to ask everybody, twenty nodes would begin 342 TLS handshakes just when the new leader needs its own.
+ * Contacts other nodes while no leader responds. Each request carries this node's address, so the others can find it if
+ * it has moved. A round probes only the voters and one learner, because 20 nodes probing each other would start 342 TLS
+ * handshakes during an election.
  */
 export class CallAround {
   readonly #options: CallAroundOptions
@@ -25,17 +25,19 @@ export class CallAround {
     this.#options = options
   }
 
-  /** Whether it answered when it was last asked; undefined when it was not since a leader was heard. */
+  /**
+   * Whether the node responded to the last probe, or undefined if it has not been probed since a leader was last heard.
+   */
   answered(node: string): boolean | undefined {
     return this.#answers.get(node)
   }
 
-  /** A leader tells how everybody is. */
+  /** Discards the results, because a leader is reporting liveness again. */
   forget(): void {
     if (this.#answers.size) this.#answers.clear()
   }
 
-  /** One more round, unless one is under way. */
+  /** Starts a round of probes, unless one is in progress. */
   ask(): void {
     if (this.#calling) return
     this.#calling = true

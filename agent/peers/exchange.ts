@@ -4,10 +4,7 @@ import { pipeline } from 'node:stream/promises'
 import { ProblemError } from '../../contract/index.ts'
 import type { PeerRequest, PeerResponse } from '../cluster/cluster.ts'
 
-/**
- * One HTTP request to another agent. Throws ProblemError `node_unreachable` when there is no answer, the abort reason
- * when the caller's signal aborted.
- */
+/** Sends one HTTP request to another agent. Throws ProblemError `node_unreachable`, or the signal's abort reason. */
 export async function exchange(
   agent: Agent,
   host: string,
@@ -89,8 +86,8 @@ const isReset = (error: unknown) =>
   error instanceof Error && 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE')
 
 /**
- * At most so many bytes of a text that should be short; what is longer is cut, and so is what has not come after
- * `withinMs`. Half an answer is judged as what it is. By events: every heartbeat is read here, and iterating costs more.
+ * Reads a short text body, and truncates it at `maxBytes` or after `withinMs`. It uses stream events, which are cheaper
+ * than iteration, because every heartbeat passes through here.
  */
 export function readWhole(body: Readable, maxBytes: number, withinMs?: number): Promise<string> {
   if (body.destroyed) return Promise.resolve('')

@@ -15,34 +15,34 @@ export interface HeartbeatOptions {
   }
   /** This node's id. */
   readonly self: string
-  /** Node id of the leader as far as this agent knows. */
+  /** Returns the leader's node ID, if known. */
   readonly leader: () => string | null
-  /** Ids of all nodes, this one included. */
+  /** Returns the IDs of all nodes, including this one. */
   readonly nodes: () => readonly string[]
-  /** Ids of those that vote. */
+  /** Returns the node IDs of the voters. */
   readonly voters: () => readonly string[]
   readonly usage: () => Usage
-  /** Where members are reached, passed on so that two that lost each other meet again through a third. */
+  /** Member addresses, which heartbeats share so that two nodes can find each other through a third. */
   readonly addresses: Pick<AddressBook, 'learned' | 'hint'>
-  /** Milliseconds on a clock that never jumps. */
+  /** Returns monotonic milliseconds. */
   readonly clock: () => number
-  /** For leases, and for how old the copies of the state are. */
+  /** Callbacks for task leases and for tracking staleness. */
   readonly lease?: {
-    /** When a majority last confirmed this leader. */
+    /** Returns the latest confirmation of this leader by a majority. */
     readonly office: () => Office | null
-    /** A heartbeat sent at that time of `sinceBoot` was taken by a leader in office. */
+    /** Called when a confirmed leader accepted a heartbeat that was sent at this `sinceBoot` time. */
     readonly heard: (at: number) => void
-    /** No leader took this heartbeat. */
+    /** Called when no leader accepted a heartbeat. */
     readonly unheard?: () => void
     readonly sinceBoot: () => number
-    /** The leader was confirmed so long ago, ms, and had applied this entry then. */
+    /** Called with the age of the leader's confirmation, in ms, and its applied index at that time. */
     readonly told?: (ageMs: number, index: number) => void
   }
   readonly log: Log
   readonly intervalMs?: number
 }
 
-/** A majority's confirmation of a leader: how long ago, ms, it was asked for, and what the leader had applied then. */
+/** A majority's confirmation of a leader: how long ago it was requested, in ms, and the leader's applied index then. */
 export interface Office {
   readonly ageMs: number
   readonly index: number
@@ -69,8 +69,8 @@ const Table = z.object({
 const maxBytes = 4 << 20
 
 /**
- * Every second each node tells the leader that it lives and how loaded it is, and hears how the leader judges all
- * nodes. Nothing of it enters the log, and nobody's wall clock counts.
+ * Sends this node's usage to the leader every second, and receives the liveness of all nodes. Heartbeats are not
+ * written to the log and do not depend on wall clocks.
  */
 export class Heartbeat {
   readonly #options: HeartbeatOptions
@@ -103,8 +103,7 @@ export class Heartbeat {
   }
 
   /**
-   * Who leads has changed: an answer of the one before is not waited for, and a new leader's clocks begin at once. A
-   * host that vanished would otherwise keep its successor waiting.
+   * Cancels a pending heartbeat to the old leader, which may have vanished, and starts the new leader's timers at once.
    */
   async leaderChanged(): Promise<void> {
     this.#asking.abort()
@@ -123,7 +122,7 @@ export class Heartbeat {
     this.#stopped = true
   }
 
-  /** One heartbeat; never throws. */
+  /** Sends one heartbeat. Never throws. */
   async beat(): Promise<void> {
     this.#measure()
     this.#lead()
@@ -136,7 +135,7 @@ export class Heartbeat {
     }
   }
 
-  /** A planned restart: every node is told, since any of them may lead while this one is away. */
+  /** Announces a planned restart to every node, because any of them may become the leader in the meantime. */
   async announceRestart(): Promise<void> {
     // A heartbeat after it would take it back.
     this.stop()

@@ -3,16 +3,16 @@ import { z } from 'zod'
 import { frame, FrameParser } from '../../raft/index.ts'
 
 /**
- * The first frame each way. Versions meet here: the newest that both sides speak is spoken, and where there is none, a
- * rolling upgrade fails loudly.
+ * The first frame in each direction. Peers use the newest protocol version that both support, and fail with an error if
+ * there is none.
  */
 export interface Hello {
-  /** The newest and the oldest version that the speaker speaks; it need not name the oldest where both are one. */
+  /** The newest protocol version that the sender supports. The oldest may be omitted if it is the same. */
   readonly protocol: number
   readonly since?: number | undefined
   readonly cluster: string
   readonly member: number
-  /** HOST:PORT under which the speaker is reached now. */
+  /** The sender's current HOST:PORT. */
   readonly address: string
 }
 
@@ -27,7 +27,7 @@ const Hello = z.object({
 })
 const Answer = z.union([Hello, z.object({ refused: z.string() })])
 
-/** Say hello to an agent just dialled, and hear its answer. Throws with the reason when it or we refuse. */
+/** Sends the hello on an outgoing connection and returns the peer's. Throws if either side rejects the other. */
 export async function greet(socket: Duplex, own: Hello, member: number, timeoutMs: number): Promise<Hello> {
   socket.write(encode(own))
   const answer = Answer.parse(await readFrame(socket, timeoutMs))
@@ -37,7 +37,7 @@ export async function greet(socket: Duplex, own: Hello, member: number, timeoutM
   return answer
 }
 
-/** Hear the hello of an agent that dialled us, and answer it. Throws with the reason after telling the other side. */
+/** Reads and answers the hello on an incoming connection. On rejection, it sends the reason to the peer and throws. */
 export async function answerHello(
   socket: Duplex,
   own: Hello,

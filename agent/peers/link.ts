@@ -3,23 +3,23 @@ import { type Message, PeerStream } from '../../raft/index.ts'
 import { every } from '../every.ts'
 
 export interface LinkOptions {
-  /** A connection to the member, greeted and ready for messages, and the address it was found at. */
+  /** Connects to the member and completes the hello exchange. */
   readonly connect: (signal: AbortSignal) => Promise<TLSSocket>
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number
   readonly onDown: (reason: string) => void
   readonly limits?: Partial<LinkLimits>
 }
 
 export interface LinkLimits {
-  /** Messages waiting for the socket: the oldest go first, raft sends again what still matters. */
+  /** The size limit of the send queue. The oldest messages are dropped first, and Raft resends what it still needs. */
   readonly maxQueuedBytes: number
   readonly maxQueuedMessages: number
-  /** Kept while there is no connection: enough for an election to begin with, no more, for it all grows old. */
+  /** The number of messages to queue while disconnected: enough to start an election. */
   readonly maxOfflineMessages: number
-  /** Bytes handed to the socket before it has to take them. */
+  /** The number of bytes to write to the socket before waiting for it to drain. */
   readonly maxBufferedBytes: number
-  /** The other side proves every second that it still reads; after so many seconds without, it is gone. */
+  /** The peer acknowledges every second. The connection is closed after this many seconds without that. */
   readonly maxSilentSeconds: number
 }
 const defaultLimits: LinkLimits = {
@@ -30,13 +30,13 @@ const defaultLimits: LinkLimits = {
   maxSilentSeconds: 5,
 }
 
-/** Full jitter above half: agents that lost the same leader do not come back in step. */
+/** Returns an exponential back-off with jitter, so that agents that lost the same leader do not reconnect in step. */
 export function backoffMs(failures: number, random: () => number): number {
   const ceiling = Math.min(2_000, 50 * 2 ** Math.min(failures, 16))
   return Math.round(ceiling * (0.5 + random() / 2))
 }
 
-/** The one long-lived connection from here to a member; it carries messages one way. */
+/** A long-lived, one-way connection that carries Raft messages to a member. */
 export class Link {
   readonly #options: LinkOptions
   readonly #limits: LinkLimits
@@ -60,7 +60,7 @@ export class Link {
     return this.#stream !== undefined
   }
 
-  /** Messages and bytes waiting here, the socket's own buffer included. */
+  /** The number of queued messages and bytes, including the socket's buffer. */
   get waiting(): { messages: number; bytes: number } {
     return {
       messages: this.#queue.length,
@@ -78,8 +78,8 @@ export class Link {
   }
 
   /**
-   * The member announced another address. Without a connection, do not wait for the back-off; one that still stands
-   * has two seconds to show life, for nobody tells us that the other end of it has moved away.
+   * Reacts to a new address of the member. It reconnects without back-off, or gives an existing connection two seconds
+   * to prove that it is alive.
    */
   hurry(): void {
     if (this.#closed) return

@@ -8,19 +8,22 @@ import { alpn, dropDistrusted, type Log, proofOf, type WireProtocol } from './tl
 
 type ProvenProtocol = Exclude<WireProtocol, typeof alpn.renew>
 
-/** Takes a socket whose other side is proven to be that member of this cluster. */
+/** Accepts a socket from an authenticated member of this cluster. */
 export type Accept = (socket: TLSSocket, member: number) => void
 
 export interface ListenerOptions {
   readonly credentials: Credentials
   readonly cluster: string
-  /** Made with `http.createServer` and `http2.createServer`; neither listens itself. */
+  /** The HTTP servers, which do not listen themselves. */
   readonly http1: Server
   readonly http2: Http2Server
   readonly wire: Readonly<Record<ProvenProtocol, Accept>>
-  /** Whoever comes to renew a certificate: nothing is proven of them but that they hold its key. */
+  /** Accepts a certificate renewal. The caller has proven only that it holds the certificate's key. */
   readonly renew?: (socket: TLSSocket) => void
-  /** Is it (still) a member? A certificate outlives its owner's removal. The peer wire tells it so, the others drop it. */
+  /**
+   * Whether the member still belongs to the cluster. Removed members get an error on the peer protocol, and are dropped
+   * on the others.
+   */
   readonly admits?: (member: number) => boolean
   readonly log: Log
   readonly handshakeTimeoutMs?: number
@@ -28,8 +31,8 @@ export interface ListenerOptions {
 }
 
 /**
- * The agent's one port: people's HTTP/1.1 and HTTP/2 and the agents' own protocols, told apart by ALPN. People show
- * no certificate; on the wire protocols, a socket that cannot prove its member is dropped before a byte of it is read.
+ * The agent's single port. ALPN separates HTTP/1.1 and HTTP/2 clients, which need no certificate, from the agents' own
+ * protocols. On those, an unauthenticated socket is dropped before any data is read.
  */
 export class Listener {
   readonly #options: ListenerOptions
@@ -64,7 +67,7 @@ export class Listener {
     })
   }
 
-  /** Resolves to the port. */
+  /** Starts listening and resolves to the port. */
   async listen(host: string, port: number): Promise<number> {
     this.#server.listen(port, host)
     await once(this.#server, 'listening')
@@ -76,28 +79,28 @@ export class Listener {
     return (this.#server.address() as AddressInfo).port
   }
 
-  /** New connections get the renewed certificate; those that stand are kept. */
+  /** Uses a renewed certificate for new connections. Existing connections stay open. */
   reload(credentials: Credentials): void {
     this.#server.setSecureContext(secureContext(credentials))
   }
 
-  /** An authority counts no more: the members' connections that rest on it end. */
+  /** Closes member connections that rely on a CA that is no longer trusted. */
   distrust(credentials: Credentials): void {
     for (const open of this.#members.values()) dropDistrusted(open, credentials)
   }
 
-  /** The member was removed: its connections end, also those that are still saying hello. */
+  /** Closes the connections of a removed member, including those still in the hello exchange. */
   forget(member: number): void {
     for (const socket of this.#members.get(member) ?? []) socket.destroy()
     this.#members.delete(member)
   }
 
-  /** How many connections a member has open. */
+  /** Returns the number of open connections from a member. */
   open(member: number): number {
     return this.#members.get(member)?.size ?? 0
   }
 
-  /** Stops listening and drops every connection. The HTTP servers stay the caller's. */
+  /** Stops listening and drops every connection. The caller still owns the HTTP servers. */
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()))
     for (const socket of this.#sockets) socket.destroy()

@@ -1,11 +1,11 @@
 import type { Usage } from '../../contract/index.ts'
 import type { NodeLiveness } from '../cluster/cluster.ts'
 
-/** Silence in ms, on the leader's clock, after which a node is judged so. */
+/** Liveness thresholds: milliseconds without a heartbeat, on the leader's clock. */
 export const judgement = {
   suspectMs: 4_000,
   unreachableMs: 8_000,
-  /** Instead, where most nodes fell silent together (docs/decisions/0008). */
+  /** The threshold used when most nodes stop responding at the same time (docs/decisions/0008). */
   unreachableTogetherMs: 30_000,
   restartGraceMs: 60_000,
 } as const
@@ -13,21 +13,24 @@ export const judgement = {
 /** Fewer than so many may well be lost together. */
 const manyNodes = 3
 
-/** A node that announced its restart is suspect at once, so nothing new goes there, and lost only when the grace is over. */
+/**
+ * Returns a node's liveness. A restarting node is suspect at once, so that it gets no new tasks, and is not unreachable
+ * until its grace period ends.
+ */
 export function judge(silentMs: number, restarting: boolean, together = false): NodeLiveness['liveness'] {
   if (restarting) return 'suspect'
   if (silentMs >= (together ? judgement.unreachableTogetherMs : judgement.unreachableMs)) return 'unreachable'
   return silentMs >= judgement.suspectMs ? 'suspect' : 'ready'
 }
 
-/** What a leader knows of the nodes, from its election on. All times are of its own monotonic clock. */
+/** The leader's record of heartbeats since its election. All times use its monotonic clock. */
 export class Ledger {
   readonly #heard = new Map<string, number>()
   readonly #usage = new Map<string, Usage | null>()
   /** Those that fell silent with most others, until they are heard: the last to come back is not lost for being the last. */
   readonly #together = new Set<string>()
 
-  /** The last table of the leader before: its figures are still the newest there are. */
+  /** Starts with the usage from the previous leader's table, which is the latest available. */
   constructor(last: ReadonlyMap<string, NodeLiveness>) {
     for (const [node, { usage }] of last) this.#usage.set(node, usage)
   }
@@ -39,12 +42,12 @@ export class Ledger {
     if (usage) this.#usage.set(node, usage)
   }
 
-  /** The leader itself stood still for so long: that is not the others' silence. */
+  /** Discounts time during which the leader itself was paused. */
   slept(ms: number): void {
     for (const [node, at] of this.#heard) this.#heard.set(node, at + ms)
   }
 
-  /** `restarting`: until when a node's announced restart may last. */
+  /** Returns the liveness table. `restarting` has the deadline of each node's announced restart. */
   table(
     nodes: readonly string[],
     now: number,

@@ -11,12 +11,12 @@ export interface PeerWireOptions {
   readonly addresses: AddressBook
   readonly nodeOf: (member: number) => string
   readonly memberOf: (node: string) => number | undefined
-  /** What people call it, where that is known: errors name it so. */
+  /** Returns a node's name, for error messages. */
   readonly nameOf?: (node: string) => string | undefined
-  /** Is it (still) a member? One that was removed hears so, and nothing else. */
+  /** Whether the member still belongs to the cluster. A removed member gets only a `removed` error. */
   readonly admits?: (member: number) => boolean
   readonly log: Log
-  /** Time to a standing connection, for each address tried. */
+  /** The connection timeout for each address, in ms. */
   readonly connectMs?: number
 }
 
@@ -25,7 +25,7 @@ const addressHeader = 'submarine-address'
 /** The problem's code again, for answers without a body (HEAD). */
 const problemHeader = 'submarine-problem'
 
-/** HTTP/1.1 between agents over mutual TLS. Connections are kept, as many as there are requests at once. */
+/** HTTP/1.1 between agents over mutual TLS, with one pooled connection per concurrent request. */
 export class PeerWire implements Peers {
   readonly #options: PeerWireOptions
   readonly #server: Server
@@ -48,7 +48,7 @@ export class PeerWire implements Peers {
     this.#server.emit('listening')
   }
 
-  /** A connection of `alpn.peer`, its member proven. */
+  /** Accepts an authenticated `alpn.peer` connection. */
   accept(socket: TLSSocket, member: number): void {
     this.#members.set(socket, member)
     const sockets = this.#inbound.get(member) ?? new Set()
@@ -71,12 +71,12 @@ export class PeerWire implements Peers {
     throw problem
   }
 
-  /** Called when another agent says that this one was removed. */
+  /** Calls the listener when another agent reports that this node was removed. */
   onRemoved(listener: () => void): void {
     this.#onRemoved = listener
   }
 
-  /** The member was removed: what is open to and from it ends. */
+  /** Closes all connections to and from a removed member. */
   forget(member: number): void {
     this.#agents.get(member)?.destroy()
     this.#agents.delete(member)
@@ -98,7 +98,7 @@ export class PeerWire implements Peers {
     return () => this.#listeners.delete(listener)
   }
 
-  /** The heartbeat's newest answer. */
+  /** Stores the liveness table from the latest heartbeat response. */
   setLiveness(table: ReadonlyMap<string, NodeLiveness>): void {
     this.#liveness = table
     for (const listener of this.#listeners) listener()

@@ -17,7 +17,7 @@ import { every } from '../every.ts'
 export interface RaftTransportOptions {
   readonly self: Self
   readonly addresses: AddressBook
-  /** In [0, 1), for the jitter of the back-off. */
+  /** Returns a random number in [0, 1), for back-off jitter. */
   readonly random: () => number
   readonly log: Log
   readonly timeouts?: Partial<typeof defaultTimeouts>
@@ -35,8 +35,8 @@ const defaultTimeouts = {
 type SnapshotHandler = (m: SnapshotMessage, data: SnapshotBytes) => Promise<void>
 
 /**
- * Carries raft's messages between members over mutual TLS: one connection for each direction of a pair, snapshots on
- * connections of their own. Nothing reaches the core but messages of the member that the certificate proves.
+ * Carries Raft messages over mutual TLS, with one connection per direction and separate connections for snapshots. A
+ * message reaches Raft only if its sender matches the certificate.
  */
 export class RaftTransport implements Transport {
   readonly #options: RaftTransportOptions
@@ -75,24 +75,24 @@ export class RaftTransport implements Transport {
     this.#onSnapshot = f
   }
 
-  /** A connection of `alpn.raft`, its member proven. */
+  /** Accepts an authenticated `alpn.raft` connection. */
   accept(socket: TLSSocket, member: number): void {
     this.#acceptStream(socket, member).catch((error: unknown) => this.#dropped(socket, member, error))
   }
 
-  /** A connection of `alpn.snapshot`, its member proven. */
+  /** Accepts an authenticated `alpn.snapshot` connection. */
   acceptSnapshot(socket: TLSSocket, member: number): void {
     this.#receive(socket, member).catch((error: unknown) => this.#dropped(socket, member, error))
   }
 
-  /** Bytes and messages waiting for each member, for the metrics. */
+  /** Returns the queued messages and bytes for each member. */
   waiting(): ReadonlyMap<number, { connected: boolean; messages: number; bytes: number }> {
     return new Map(
       [...this.#links].map(([member, link]) => [member, { connected: link.connected, ...link.waiting }]),
     )
   }
 
-  /** The member was removed: nothing is sent to it any more, and what it sends is not read. */
+  /** Stops sending to and receiving from a removed member. */
   forget(member: number): void {
     this.#links.get(member)?.close()
     this.#links.delete(member)

@@ -8,12 +8,12 @@ type Confs = readonly Config[]
 
 const quorum = (config: Config): number => Math.floor(config.length / 2) + 1
 
-/** Are they a majority of each configuration? Of none, nobody is. */
+/** Whether the members form a majority of every configuration. False if there is no configuration. */
 export const isMajority = (confs: Confs, members: ReadonlySet<number>): boolean =>
   confs.length > 0 &&
   confs.every((config) => config.filter((one) => members.has(one)).length >= quorum(config))
 
-/** The longest time that a majority of each configuration says it was; 0 when no majority answered. */
+/** Returns the largest age that a majority of every configuration confirms, or 0 if no majority responded. */
 export function vouchedFor(confs: Confs, ages: ReadonlyMap<number, number>): number {
   const each = confs.map((config) => {
     const known = config.flatMap((one) => ages.get(one) ?? []).toSorted((a, b) => b - a)
@@ -22,12 +22,12 @@ export function vouchedFor(confs: Confs, ages: ReadonlyMap<number, number>): num
   return each.length ? Math.min(...each) : 0
 }
 
-/** Whom a voter told that there is no leader, and when. */
+/** Records when this voter last told each node that there is no leader. */
 export class Told {
   readonly #since: number
   readonly #at = new Map<string, number>()
 
-  /** What it told before a restart it does not know, so that counts as told then. */
+  /** Earlier answers are lost in a restart, so every node counts as answered at `since`. */
   constructor(since: number) {
     this.#since = since
   }
@@ -36,7 +36,7 @@ export class Told {
     this.#at.set(node, now)
   }
 
-  /** How long it has told this node nothing of the kind. */
+  /** Returns the milliseconds since this voter last told the node that there is no leader. */
   age(node: string, now: number): number {
     return now - (this.#at.get(node) ?? this.#since)
   }
@@ -53,7 +53,7 @@ export interface RenewalsOptions {
   readonly cluster: Pick<Cluster, 'self' | 'status' | 'onStatus'> & {
     readonly peers: Pick<Cluster['peers'], 'request' | 'serve'>
   }
-  /** Milliseconds on a clock that goes on while the host sleeps. */
+  /** Returns milliseconds on a clock that keeps running during suspend. */
   readonly clock: () => number
   readonly timeoutMs?: number
 }
@@ -62,10 +62,9 @@ export interface RenewalsOptions {
 const roundMs = 5_000
 
 /**
- * Leases while nobody leads. A node that no leader hears asks the voters, and when a majority of them knows no leader
- * either, its leases count from that moment. Each voter remembers whom it told so, and a leader asks a majority before
- * it gives a lease up: the two share a voter, so a leader that comes back into touch with the others, in office all
- * the while, does not count silence across a renewal.
+ * Renews leases while there is no leader. A node that cannot reach a leader asks the voters, and renews its leases if a
+ * majority has no leader either. Voters record these answers, and a leader asks a majority before it expires a lease.
+ * The two majorities overlap, so a reconnected leader never overlooks a renewal.
  */
 export class Renewals {
   readonly #options: RenewalsOptions
@@ -97,7 +96,7 @@ export class Renewals {
     this.#unsubscribe()
   }
 
-  /** When a majority of the voters was asked that knows no leader; undefined when it does, or did not answer. */
+  /** Asks the voters, and returns the time of the request if a majority has no leader. Returns undefined otherwise. */
   async ask(): Promise<number | undefined> {
     const { cluster, clock } = this.#options
     const asked = clock()
@@ -110,7 +109,7 @@ export class Renewals {
     return isSo && clock() - asked < roundMs ? asked : undefined
   }
 
-  /** For how long, ms, a majority of the voters is sure not to have renewed this node's leases. */
+  /** Returns the milliseconds for which a majority of the voters has certainly not renewed this node's leases. */
   async sinceRenewed(node: string): Promise<number> {
     const { cluster, clock } = this.#options
     const answers = await this.#ofVoters('/lease/told', JSON.stringify({ node }), Age, () => ({

@@ -6,31 +6,31 @@ import { certificatesIn, type Credentials, issuerOf, memberOf } from '../pki/cry
 
 export type Log = Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>
 
-/** What agents speak with each other; told apart from people's HTTP by ALPN on the same port. */
+/** The ALPN names of the protocols between agents, which share a port with the API. */
 export const alpn = {
   raft: 'submarine-raft/1',
   snapshot: 'submarine-snapshot/1',
   peer: 'submarine-peer/1',
-  /** Open to expired certificates, and for nothing but new ones. */
+  /** Accepts expired certificates, and serves only renewals. */
   renew: 'submarine-renew/1',
 } as const
 export type WireProtocol = (typeof alpn)[keyof typeof alpn]
 
-/** Who this agent is on the wire. */
+/** This agent's identity on peer connections. */
 export interface Self {
   readonly cluster: string
   readonly member: number
-  /** Read at each connection, so that a renewed certificate counts at once. */
+  /** Called for each connection, so that a renewed certificate takes effect at once. */
   readonly credentials: () => Credentials
-  /** HOST:PORT under which the others reach this agent now. */
+  /** Returns the HOST:PORT that this agent currently advertises. */
   readonly advertised: () => string
-  /** The connections that this agent made. */
+  /** This agent's outgoing connections. */
   readonly dialled?: Set<TLSSocket>
-  /** Another member has a certificate of an authority that is vouched for, but not known by itself. */
+  /** Called when a peer's certificate comes from a newer, cross-signed CA that this agent does not have yet. */
   readonly metNewer?: () => void
 }
 
-/** The member on the other side, proven by its certificate, or why it is nobody this cluster talks to. */
+/** The peer's authenticated member ID, or the reason why it was rejected. */
 export type Proof = { readonly member: number } | { readonly refused: string }
 
 /** Looked at once: on the side that dialled, Node gives the peer's certificate away the first time it is asked. */
@@ -52,7 +52,7 @@ export function proofOf(socket: TLSSocket, cluster: string): Proof {
   return { member: named.member }
 }
 
-/** An authority counts no more, and connections outlive the trust that let them in: what present ones did not sign ends. */
+/** Closes the sockets whose certificates are not signed by a currently trusted CA. */
 export function dropDistrusted(sockets: Iterable<TLSSocket>, { ca }: Credentials): void {
   const trusted = certificatesIn(ca)
   for (const socket of sockets) {
@@ -68,7 +68,7 @@ export interface Target {
   readonly signal?: AbortSignal
 }
 
-/** Connect to the first of the addresses where that member answers. Throws with the reason of each. */
+/** Connects to the first address at which the target member responds. Throws with the error for each address. */
 export async function dial(self: Self, addresses: readonly string[], target: Target): Promise<TLSSocket> {
   const reasons: string[] = []
   for (const address of addresses) {

@@ -11,11 +11,11 @@ import { Origin } from '../state/audit/origin.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { theCluster } from '../state/state.ts'
 
-/** What admission needs of the certificate authority. */
+/** The CA operations that admission needs. */
 export interface Signer {
-  /** Throws ProblemError `invalid_request` when the request is not a sound PKCS#10. */
+  /** Throws ProblemError `invalid_request` if the request is not a valid PKCS#10 request. */
   check(request: string): Promise<void>
-  /** Certificate (PEM) of a member; only an agent that has the cluster key can sign. */
+  /** Returns a signed member certificate (PEM). Requires the cluster key. */
   sign(request: string, of: { member: number; name: string; address: string }): Promise<string>
   readonly sha256Of: (secret: string) => string
 }
@@ -25,8 +25,8 @@ const originHeader = 'submarine-origin'
 const system: Actor = { kind: 'system' }
 
 /**
- * Lets a host with a valid join token in. Any agent takes the request; the leader, which is a voter and so has the
- * cluster key, spends the token and signs the certificate.
+ * Admits hosts that have a valid join token. Any agent accepts the request. The leader, which has the cluster key,
+ * consumes the token and signs the certificate.
  */
 export class Admission {
   readonly #cluster: Cluster

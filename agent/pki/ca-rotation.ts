@@ -17,9 +17,9 @@ interface Options {
 }
 
 /**
- * Replaces the cluster's certificate authority. The leader, which has the cluster key, makes the new one and has the old
- * one vouch for it; one command brings it into use. A leader that dies before that leaves nothing behind. Each node
- * renews its certificate as soon as its state says so (`Certificates`), and with the last one the old authority goes.
+ * Rotates the cluster's CA. The leader creates the new CA, cross-signs it with the old one, and activates it with one
+ * command, so a crash leaves nothing behind. Each node then renews its certificate (see `Certificates`). The old CA is
+ * dropped after the last renewal.
  */
 export class CaRotation {
   readonly #options: Options
@@ -37,7 +37,7 @@ export class CaRotation {
     await cluster.propose(await this.#prepared(), actor)
   }
 
-  /** Ends the overlap, whoever has a certificate of the old authority. */
+  /** Stops trusting the old CA, even if nodes still use its certificates. */
   async finish(actor: Actor): Promise<void> {
     await this.#options.cluster.propose({ type: 'authority.finish' }, actor)
   }

@@ -38,13 +38,13 @@ interface Options {
   readonly everyMs?: number
 }
 
-/** A certificate by the fingerprints of its key and of its authority. */
+/** Identifies a certificate by the fingerprints of its key and its CA. */
 export interface Held {
   readonly key: string
   readonly ca: string
 }
 
-/** What holders of credentials are told of a change: `distrusts`, that an authority counts no more. */
+/** Called with new credentials. `distrusts` is true if a CA is no longer trusted. */
 export type Renewed = (credentials: Credentials, distrusts: boolean) => void
 
 const pem = z.string().max(20_000)
@@ -56,10 +56,9 @@ const Answer = z.union([
 const timeoutMs = 3_000
 
 /**
- * This node's certificate, renewed when a third of its life is left or the cluster has a new authority. A voter has the
- * cluster key and signs for itself; others ask a voter, over a door of its own at which an expired certificate of a known
- * member will do, and one of an authority that counts no more, for the very key that the member is known by. Nothing of
- * it needs a quorum, so a lab that was switched off for longer than certificates last starts again.
+ * Renews this node's certificate when a third of its lifetime is left or the CA has changed. A voter signs its own
+ * certificate. Other nodes ask a voter, which accepts an expired or outdated certificate if the key is the member's
+ * known key. Renewal needs no quorum, so a cluster can start after all its certificates have expired.
  */
 export class Certificates {
   readonly #options: Options
@@ -93,7 +92,7 @@ export class Certificates {
     this.#listeners.add(listener)
   }
 
-  /** Another member showed a certificate of an authority that is vouched for, but not known here. */
+  /** Triggers a renewal, because a peer presented a certificate from a newer CA. */
   metNewer(): void {
     if (this.#outdated) return
     this.#outdated = true
@@ -109,7 +108,7 @@ export class Certificates {
     this.#closing.abort()
   }
 
-  /** Renew it if that is due; never throws, for it is tried again. */
+  /** Renews the certificate if that is due. Never throws, and failures are retried later. */
   look(): Promise<void> {
     // What changed since the one that is under way began is looked at after it.
     if (this.#looking) this.#again = true

@@ -9,8 +9,8 @@ const keyBytes = 32
 const mostKeys = 100
 
 /**
- * Gives the cluster keys to a learner that is about to become a voter, and a new one to all voters, over mutual TLS; only
- * the leader may, and the other has it on disk before it answers (docs/architecture.md, decision 11).
+ * Sends cluster keys over mutual TLS: to a learner before its promotion, and to all voters during a rotation. Only the
+ * leader may send them, and the receiver writes them to disk before it responds (docs/architecture.md, decision 11).
  */
 export class KeyHandover {
   readonly #cluster: Pick<Cluster, 'peers' | 'status'>

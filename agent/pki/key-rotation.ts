@@ -27,8 +27,8 @@ const attempts = 3
 const prepareMs = 30_000
 
 /**
- * Replaces the cluster key. All voters have the new one on disk before anything is wrapped by it, and one command wraps
- * everything: a leader that dies in between leaves a key that nobody uses, and the whole is done again.
+ * Rotates the cluster key. All voters store the new key before one command rewraps everything. If the leader crashes in
+ * between, only an unused key remains, and the rotation can be repeated.
  */
 export class KeyRotation {
   readonly #options: Options
@@ -118,7 +118,7 @@ interface Log {
   warn(fields: object, message: string): void
 }
 
-/** A key that is in use no more leaves this member's disk, as soon as its state says so. */
+/** Deletes retired cluster keys from disk as soon as the state marks them as retired. */
 export function keepCurrent(cluster: Pick<Cluster, 'onApplied'>, keys: KeyRing, log: Log): void {
   const drop = () =>
     void keys

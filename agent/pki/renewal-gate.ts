@@ -17,17 +17,19 @@ const timeoutMs = 3_000
 /** Callers on this door may show certificates that are good for nothing else. */
 const mostCallers = 32
 
-/** The authorities that count, the newest first. */
+/** Returns the trusted CA certificates as one PEM text, newest first. */
 export const trustedBy = ({ ca, former_ca }: Pick<ClusterRow, 'ca' | 'former_ca'>): string =>
   bundle(ca, former_ca ?? '')
 
-/** Of a member as this replica knows it; what it does not know stays as it is until the next renewal. */
+/**
+ * Returns a member's name and address for its certificate, with defaults if this replica does not know the member yet.
+ */
 export function placeOf(state: State, member: number): { member: number; name: string; address: string } {
   const { name = `member-${member}`, address = '' } = state.nodes.get(nodeIdOf(member)) ?? {}
   return { member, name, address }
 }
 
-/** Where members get a new certificate for their key (`Certificates`), whatever their old one is good for otherwise. */
+/** Serves certificate renewals (see `Certificates`) to members, even if their old certificate is no longer valid. */
 export class RenewalGate {
   readonly #options: Options
   #callers = 0
@@ -36,7 +38,7 @@ export class RenewalGate {
     this.#options = options
   }
 
-  /** A caller on `alpn.renew`: it has proven to hold the key of the certificate it shows, and nothing more. */
+  /** Handles an `alpn.renew` connection. The caller has proven only that it holds the key of its certificate. */
   answer(socket: TLSSocket): void {
     if (this.#callers >= mostCallers) return void socket.destroy()
     this.#callers++

@@ -10,7 +10,7 @@ import { openForTask, type TaskSecret } from '../state/secret-access.ts'
 
 export { credentialsContext, providerContext } from '../state/sealed.ts'
 
-/** What a sign-in under way is bound to: it comes back through a browser, or a program, that may not read it. */
+/** Returns the encryption context for the state of a login in progress, which the client holds but must not read. */
 export const loginContext = (provider: string, kind: 'browser' | 'device'): string =>
   `sign-in:${kind}:${provider}`
 
@@ -26,8 +26,8 @@ const seal = (key: Uint8Array, text: string, context: string) =>
   (context.startsWith('sign-in:') ? sealText : sealEnvelope)(key, text, context)
 
 /**
- * Seals and opens secrets by the cluster key, which only voters have: other members ask one of them over the mutual
- * TLS between agents. What can be asked for is limited to what nodes need for their work; the CA's key is not.
+ * Encrypts and decrypts secrets with the cluster key. Only voters have the key, so other members ask a voter. They can
+ * request only what nodes need for their work, and never the CA's key.
  */
 export class Sealer {
   readonly #cluster: Pick<Cluster, 'self' | 'peers' | 'status' | 'state'>
@@ -72,7 +72,7 @@ export class Sealer {
     return this.#byVoter(`/secrets/${what}`, { text, context })
   }
 
-  /** A secret of a task of this node, in base64. */
+  /** Returns the decrypted secret of a task on this node, in base64. */
   async forTask(asked: TaskSecret): Promise<string> {
     if (this.#keys.current())
       return openForTask(this.#cluster.state(), this.#cluster.self.node, asked, this.#keys)

@@ -9,7 +9,7 @@ import { type State, theCluster } from '../state/state.ts'
 
 export { caKeyContext } from '../state/sealed.ts'
 
-/** Signs with the cluster's CA. Its key is in the replicated state, sealed; the cluster key that opens it only on voters. */
+/** Signs certificates with the cluster's CA. The CA's key is stored encrypted in the state, so only voters can sign. */
 export class ClusterSigner implements Signer {
   readonly sha256Of = sha256Of
   readonly #state: () => State
@@ -24,7 +24,7 @@ export class ClusterSigner implements Signer {
     return checkRequest(request)
   }
 
-  /** With the links after it by which whoever trusts an older authority follows. */
+  /** Returns a signed certificate, followed by the cross-certificates for clients that trust an older CA. */
   async sign(request: string, of: { member: number; name: string; address: string }): Promise<string> {
     const authority = this.#authority()
     if (!authority)
@@ -34,7 +34,7 @@ export class ClusterSigner implements Signer {
     return bundle(await signNode({ ...by, request, ...names }), ...links)
   }
 
-  /** The certificate once more; undefined where the cluster key is not. */
+  /** Reissues a certificate. Returns undefined if this agent has no cluster key. */
   async renew(
     cert: string,
     of: { member: number; name: string; address: string },
@@ -58,7 +58,7 @@ export class ClusterSigner implements Signer {
   }
 }
 
-/** What a certificate should name for an agent reached at `address`, beside loopback. */
+/** Returns the host names, besides loopback, that the certificate of an agent at `address` needs. */
 export function hostsOf(address: string): string[] {
   const host = parseAddress(address)?.host
   return host === undefined ? [] : [host]

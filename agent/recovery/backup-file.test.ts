@@ -64,10 +64,10 @@ describe('a backup file', () => {
       const flipped = Buffer.from(bytes)
       flipped.writeUInt8(flipped.readUInt8(at) ^ 4, at)
       await writeFile(file, flipped)
-      await expect(checkBackup(file)).rejects.toThrow(/damaged|cut off/)
+      await expect(checkBackup(file)).rejects.toThrow(/corrupt|truncated/)
     }
     await writeFile(file, Buffer.concat([bytes, Buffer.from('x')]))
-    await expect(checkBackup(file)).rejects.toThrow(/damaged/)
+    await expect(checkBackup(file)).rejects.toThrow(/corrupt/)
   })
 
   it('cannot be put together of two, even with the right checksum', async () => {

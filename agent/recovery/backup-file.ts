@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs'
 import { z } from 'zod'
 import { ProblemError } from '../../contract/index.ts'
 
-/** How a passphrase becomes the key: stands in the file, so that later versions may ask for more work. */
+/** The key derivation parameters. They are stored in the backup, so that later versions can raise the cost. */
 export const Kdf = z.strictObject({
   name: z.literal('argon2id'),
   salt: z.string().regex(/^[A-Za-z0-9_-]{16,100}$/),
@@ -16,16 +16,16 @@ export const Kdf = z.strictObject({
 })
 export type Kdf = z.infer<typeof Kdf>
 
-/** What anybody may read of a backup without its passphrase. */
+/** The part of a backup that can be read without the passphrase. */
 export const BackupHeader = z.object({
   format: z.literal(1),
   cluster: z.object({ id: z.string().min(1), name: z.string().min(1) }),
-  /** The entry after which the state stood so. */
+  /** The log index at which the backup was taken. */
   index: z.int().min(1),
   taken_at: z.string(),
   agent: z.string(),
   kdf: Kdf,
-  /** Each file has a key of its own, also where a request is repeated with the same passphrase key. */
+  /** Gives each file its own key, even if the same passphrase key is reused. */
   nonce: z.string().regex(/^[A-Za-z0-9_-]{22}$/),
 })
 export type BackupHeader = z.infer<typeof BackupHeader>
@@ -56,7 +56,7 @@ const sha256 = (data: Uint8Array) => createHash('sha256').update(data).digest()
 
 export const newNonce = (): string => randomBytes(16).toString('base64url')
 
-/** The bytes of a backup: what `content` yields, sealed by a key that is derived from the passphrase's. */
+/** Yields a backup file: `content`, encrypted with a key derived from the passphrase key. */
 export async function* writeBackup(
   header: BackupHeader,
   key: Uint8Array,
@@ -99,7 +99,7 @@ async function* chunksOf(content: AsyncIterable<Uint8Array>): AsyncGenerator<Buf
   if (size) yield Buffer.concat(parts)
 }
 
-/** A file whose every byte has been checked against its digest. */
+/** A backup file whose checksum has been verified. */
 export interface CheckedBackup {
   readonly path: string
   readonly header: BackupHeader
@@ -107,7 +107,9 @@ export interface CheckedBackup {
   readonly sha256: string
 }
 
-/** Reads the whole file once. Throws ProblemError that says whether it is no backup, cut off, damaged or too new. */
+/**
+ * Verifies a backup's checksum. Throws ProblemError if the file is not a backup, or is truncated, corrupt or too new.
+ */
 export async function checkBackup(path: string): Promise<CheckedBackup> {
   const reader = new FileReader(path)
   try {
@@ -127,7 +129,7 @@ export async function checkBackup(path: string): Promise<CheckedBackup> {
   }
 }
 
-/** What stands in a checked backup. Throws ProblemError `bad_credentials` when the key is another's. */
+/** Yields the decrypted content of a verified backup. Throws ProblemError `bad_credentials` if the key is wrong. */
 export async function* readBackup({ path }: CheckedBackup, key: Uint8Array): AsyncGenerator<Buffer> {
   const reader = new FileReader(path)
   try {

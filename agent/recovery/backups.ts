@@ -7,24 +7,24 @@ import { theCluster } from '../state/state.ts'
 import { type Kdf, newNonce, writeBackup } from './backup-file.ts'
 import { keyForClusterKey } from './passphrase.ts'
 
-/** What binds the sealed cluster key to its place in a backup. */
+/** Returns the encryption context of the cluster key in a backup. */
 export const backupKeyContext = (cluster: string) => `backup:${cluster}`
 const keyBytes = 32
 
-/** The cluster key as a backup has it. */
+/** Decrypts the cluster key stored in a backup. */
 export const openedKey = (key: Uint8Array, sealed: string, cluster: string): Buffer =>
   Buffer.from(open(key, sealed, backupKeyContext(cluster)), 'base64')
 
 export interface BackupsOptions {
   readonly cluster: Cluster
-  /** The state at the newest applied entry, as lines of JSON. */
+  /** Returns a snapshot of the state at the latest applied entry, as JSON lines. */
   readonly image: () => { readonly index: number; readonly data: AsyncIterable<Uint8Array> }
-  /** Only voters have it. */
+  /** Returns the cluster key, which only voters have. */
   readonly clusterKey: () => Buffer | undefined
   readonly version: string
 }
 
-/** Makes backups: any agent has the whole state; the cluster key is added by a voter, sealed by the passphrase's key. */
+/** Creates backups on any agent. A voter supplies the cluster key, encrypted with the passphrase key. */
 export class Backups {
   readonly #options: BackupsOptions
 
@@ -35,7 +35,7 @@ export class Backups {
     })
   }
 
-  /** As new as every acknowledged write; consistent, at one entry. */
+  /** Returns a consistent backup that includes every acknowledged write. */
   async make({ key, kdf }: { key: Uint8Array; kdf: Kdf }): Promise<AsyncIterable<Uint8Array>> {
     const { cluster, image, version } = this.#options
     await cluster.barrier()

@@ -7,20 +7,20 @@ import { type CheckedBackup, checkBackup, readBackup } from './backup-file.ts'
 import { openedKey } from './backups.ts'
 import { keyForClusterKey, passphraseKey } from './passphrase.ts'
 
-/** A backup that was opened with its passphrase, and in which nothing is missing. */
+/** A backup that has been decrypted and checked for completeness. */
 export interface OpenedBackup extends CheckedBackup {
   readonly state: State
   readonly clusterKey: Buffer
   /** The CA's private key, PEM. */
   readonly caKey: string
   readonly eventCount: number
-  /** Events, the audit log and the archive, read from the file again. */
+  /** Reads the events, the audit log and the archive from the file again. */
   readonly history: () => AsyncGenerator<History>
 }
 
 type Line = ImageLine | { readonly cluster_key: string } | { readonly end: number }
 
-/** Throws ProblemError: no backup, cut off, damaged, too new, or another passphrase. */
+/** Opens a backup. Throws ProblemError if it is invalid, truncated, corrupt or too new, or the passphrase is wrong. */
 export async function openBackup(path: string, passphrase: string): Promise<OpenedBackup> {
   const checked = await checkBackup(path)
   const key = await passphraseKey(passphrase, checked.header.kdf)

@@ -10,14 +10,14 @@ import type { StoredEvent } from '../store/state-db.ts'
 import type { Regrouped } from './regroup.ts'
 
 /**
- * The new group's entries are numbered from well after whatever the old one may have reached: a version that a console
- * remembers is never one that is still to come.
+ * The gap between the old cluster's last known log index and the new one's first. It ensures that a resource version
+ * remembered by a client is never in the future.
  */
 export const indexGap = 1_000_000
 
 export const newClusterId = (): string => randomBytes(8).toString('hex')
 
-/** Who vouches for members: the old authority where its key is known, or a new one. */
+/** The CA and cluster key of the new group: the old ones if they are available, or else new ones. */
 export interface Authority {
   readonly ca: Pair
   readonly clusterKey: Buffer
@@ -46,7 +46,7 @@ export async function credentialsOf(
   }
 }
 
-/** A log with one member that begins with the given state. */
+/** Writes a single-member Raft log that starts with the given state. */
 export async function writeLog(
   folder: string,
   of: { cluster: string; index: number; term: number },
@@ -72,7 +72,7 @@ async function* both(
   yield* after
 }
 
-/** How many there are of what people ask about. */
+/** Returns the number of users and experiments in a state. */
 export const sizes = (state: State) => ({
   users: state.users.size,
   experiments: state.workloads.size + archiveOf(state).workloads,

@@ -5,7 +5,7 @@ import type { Kdf } from './backup-file.ts'
 
 const derive = promisify<'argon2id', Argon2Parameters, Buffer>(argon2)
 
-/** A key for one backup. The passphrase itself never leaves the machine where it was typed. */
+/** Derives a key for one backup. The passphrase never leaves the client. Throws ProblemError if it is too short. */
 export async function newPassphraseKey(passphrase: string): Promise<{ key: Buffer; kdf: Kdf }> {
   if (passphrase.length < shortestPassphrase)
     throw new ProblemError(
@@ -33,6 +33,6 @@ export function passphraseKey(passphrase: string, kdf: Kdf): Promise<Buffer> {
   })
 }
 
-/** What the cluster key is sealed with; it tells nothing about the key of the rest. */
+/** Derives the key that encrypts the cluster key. It reveals nothing about the key for the rest of the backup. */
 export const keyForClusterKey = (key: Uint8Array): Buffer =>
   Buffer.from(hkdfSync('sha256', key, new Uint8Array(0), 'submarine backup cluster key', 32))

@@ -40,7 +40,7 @@ import {
 import { regroup } from './regroup.ts'
 import { beginSwap, commitSwap, resumeSwap } from './swap.ts'
 
-/** What a recovery starts from and will do, for people to read before they agree. */
+/** A summary of a recovery, for the admin to confirm. */
 export interface RecoveryPlan {
   readonly data: string
   readonly cluster: { readonly id: string; readonly name: string }
@@ -48,10 +48,10 @@ export interface RecoveryPlan {
   readonly name: string
   readonly address: string
   readonly role: 'voter' | 'learner' | 'not a member yet'
-  /** The log's end. Everything in it counts from then on. */
+  /** The last log index. All entries up to it are treated as committed. */
   readonly index: number
   readonly term: number
-  /** Entries that this member did not know to be committed. */
+  /** The number of entries that this member did not know to be committed. */
   readonly uncertain: number
   /** When this member last wrote to its log. */
   readonly last_written: string
@@ -66,9 +66,9 @@ export interface RecoveryPlan {
   readonly experiments: number
   readonly running_here: readonly string[]
   readonly running_elsewhere: readonly string[]
-  /** False on a learner, which has no key to sign with: consoles have to trust the cluster anew. */
+  /** Whether the CA stays the same. It is false on a learner, and clients must then trust a new CA. */
   readonly same_authority: boolean
-  /** What was sealed by the key that this host does not have, by what it is: nobody can open it any more. */
+  /** The items that cannot be decrypted without the cluster key, and must be set again. */
   readonly set_again: readonly string[]
 }
 
@@ -76,7 +76,7 @@ export interface Recovered {
   readonly cluster: { readonly id: string; readonly name: string }
   readonly node: string
   readonly name: string
-  /** Where the old log and identity are kept. */
+  /** The directory that the old log and identity are moved to. */
   readonly aside: string
   readonly lost_nodes: readonly string[]
   readonly failed_tasks: readonly string[]
@@ -98,8 +98,8 @@ interface Survivor {
 }
 
 /**
- * Opens a stopped member's data folder, to found its cluster anew from it when the majority is gone for good. Throws
- * ProblemError when an agent runs on it, or when its own data is damaged. An interrupted recovery is finished first.
+ * Opens a stopped member's data directory, to recover the cluster after a permanent loss of quorum. An interrupted
+ * recovery is finished first. Throws ProblemError if the agent is running or the data is corrupt.
  */
 export async function openRecovery(data: string): Promise<Recovery | { readonly finished: string }> {
   const finished = await resumeSwap(data, (ready) => readFile(ready, 'utf8'))

@@ -15,20 +15,20 @@ import {
 import { Transaction } from '../state/transaction.ts'
 import type { StoredEvent } from '../store/state-db.ts'
 
-/** A cluster that goes on from a state that is known, with one member, whoever else it had. */
+/** Describes a single-member cluster that continues from a known state. */
 export interface NewGroup {
   readonly cluster: {
     readonly id: string
     readonly name: string
     readonly ca: string
     readonly sealed_ca_key: string
-    /** Id of the cluster key that sealed it. */
+    /** The ID of the cluster key that encrypted the CA key. */
     readonly key: string
   }
   readonly node: { readonly name: string; readonly address: string }
-  /** The old node whose host this is, with its tasks and files; without one nothing that lay on hosts is there any more. */
+  /** The old node whose tasks and files survive on this host. If absent, all data on nodes is considered lost. */
   readonly survivor?: string
-  /** Sign-ins of the old cluster go on. */
+  /** Whether the old cluster's logins and tokens stay valid. */
   readonly keepTokens: boolean
   readonly event: { readonly code: EventCode; readonly text: Message }
 }
@@ -40,11 +40,11 @@ export interface Regrouped {
   readonly node: string
   readonly lostNodes: readonly string[]
   readonly failedTasks: readonly string[]
-  /** An archived experiment as the new group has it. */
+  /** Converts an archived experiment for the new group. */
   readonly archived: (record: Archived) => Archived
 }
 
-/** The state as the new group begins with it. Every change is made by the same means as any other. */
+/** Returns the initial state of the new group. All changes go through a normal transaction. */
 export function regroup(state: State, index: number, at: string, group: NewGroup): Regrouped {
   const tx = new Transaction(state, index, at, 'system')
   const row = tx.getOrThrow('cluster', theCluster, 'cluster')

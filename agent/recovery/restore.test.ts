@@ -98,12 +98,12 @@ test.each([
     /Wrong passphrase/,
   ],
   ['a piece that is longer than all that follows', () => withLength(200_000), /truncated/],
-  ['a piece that is longer than any', () => withLength(2 ** 32 - 1), /damaged/],
-  ['a piece that is shorter than it was', () => withLength(100), /damaged|cut off/],
+  ['a piece that is longer than any', () => withLength(2 ** 32 - 1), /corrupt/],
+  ['a piece that is shorter than it was', () => withLength(100), /corrupt|truncated/],
   [
     'a key that takes a terabyte to derive',
     () => tampered((head, body) => [head.replace('8192', '1073741824'), body]),
-    /damaged/,
+    /corrupt/,
   ],
   [
     'nothing in it',

@@ -18,11 +18,11 @@ export interface Restore {
   readonly file: string
   readonly passphrase: string
   readonly data: string
-  /** Default: the host's. */
+  /** The node name. The default is the host name. */
   readonly name?: string
-  /** HOST:PORT the others reach it by. */
+  /** The HOST:PORT to advertise. */
   readonly advertise?: string
-  /** A copy that has nothing to do with the original: an authority of its own, nobody signed in. */
+  /** Whether to create an independent copy, with its own CA and no logins. */
   readonly newCluster: boolean
   readonly now?: Date
 }
@@ -34,15 +34,15 @@ export interface Restored {
   readonly taken_at: string
   readonly users: number
   readonly experiments: number
-  /** Names of the hosts that have to join anew. */
+  /** The names of the nodes that must join again. */
   readonly lost_nodes: readonly string[]
   readonly failed_tasks: readonly string[]
   readonly same_authority: boolean
 }
 
 /**
- * The data folder of a new cluster's first member, with the state of a backup. Its id is new, so that certificates of
- * the old members open nothing; with the same authority, consoles that trust it go on.
+ * Creates the data directory of a new cluster's first node from a backup. The cluster gets a new ID, so the old
+ * members' certificates are rejected. If the CA is retained, clients continue to trust it.
  */
 export async function restoreBackup(options: Restore): Promise<Restored> {
   const { file, passphrase, data, newCluster, name = defaultName(), now = new Date() } = options

@@ -9,7 +9,7 @@ const readyFile = 'ready'
 const dropped = ['state', 'peers.json', 'peers-learned.json']
 const replaced = ['log', 'tls', 'cluster.key', 'identity.json']
 
-/** Where a recovery is made, empty. */
+/** Creates an empty staging directory for a recovery and returns its path. */
 export async function beginSwap(data: string): Promise<string> {
   const made = join(data, recoveryFolder)
   await rm(made, { recursive: true, force: true })
@@ -18,7 +18,7 @@ export async function beginSwap(data: string): Promise<string> {
   return made
 }
 
-/** Puts what was made in the old things' place; they are kept beside. Answers the folder they are in. */
+/** Moves the staged files into place. Returns the directory that the old files were moved to. */
 export async function commitSwap(data: string, name: string): Promise<string> {
   const made = join(data, recoveryFolder)
   await syncFolder(made)
@@ -26,7 +26,7 @@ export async function commitSwap(data: string, name: string): Promise<string> {
   return putInPlace(data, name)
 }
 
-/** A recovery that was interrupted: one that counts is put in place, another is thrown away. */
+/** Completes an interrupted recovery if it was committed, and discards it otherwise. */
 export async function resumeSwap(
   data: string,
   nameOf: (ready: string) => Promise<string>,

@@ -3,7 +3,7 @@ import { type BackupHeader, checkBackup } from './backup-file.ts'
 import { type OpenedBackup, openBackup } from './content.ts'
 import { sizes } from './new-group.ts'
 
-/** What is known of a backup; without the passphrase only that the file is whole. */
+/** A summary of a backup. Without the passphrase, only the header and checksum are checked. */
 export interface BackupSummary {
   readonly path: string
   readonly bytes: number
@@ -12,7 +12,7 @@ export interface BackupSummary {
   readonly index: number
   readonly taken_at: string
   readonly agent: string
-  /** Objects by kind; null when it was not opened. */
+  /** Object counts by kind, or null if the backup was not decrypted. */
   readonly contents: Readonly<Record<string, number>> | null
 }
 

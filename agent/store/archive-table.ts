@@ -8,15 +8,15 @@ export type { ArchiveChange }
 
 const records = 'h!'
 
-/** Lists are in this order, the newest last: by when it was made, then by id. */
+/** Returns the sort key of an experiment: its creation time, then its ID. */
 export const archiveOrder = ({ created_at, id }: Pick<WorkloadRow, 'created_at' | 'id'>): string =>
   `${created_at} ${id}`
 
-/** By what an archived experiment is found. */
+/** The indexes of archived experiments. */
 export type Finder = 'id' | 'name' | 'code'
 const found = (by: Finder, value: string) => `i!${by}!${safe(value)}!`
 
-/** Experiments that ended long ago, in the state database: records in the order of lists, and what finds them. */
+/** Stores archived experiments and their indexes in the state database. */
 export class ArchiveTable {
   readonly #db: Level<string, Buffer>
 
@@ -24,7 +24,7 @@ export class ArchiveTable {
     this.#db = db
   }
 
-  /** What a change writes, or deletes where there is no value. */
+  /** Yields the database rows for a change. An undefined value deletes the row. */
   *rowsOf({ record, kept }: ArchiveChange): Generator<[key: string, value: Buffer | undefined]> {
     const { id, name, spec } = record.workload
     const order = archiveOrder(record.workload)
@@ -34,7 +34,7 @@ export class ArchiveTable {
     for (const finder of finders) yield [finder + order, kept ? keyOnly : undefined]
   }
 
-  /** The newest first, at most so many. */
+  /** Returns up to `limit` matches, newest first. */
   async find(by: Finder, value: string, limit: number): Promise<Archived[]> {
     const prefix = found(by, value)
     const keys = await this.#db.keys({ gt: prefix, lt: `${prefix}\uffff`, reverse: true, limit }).all()
@@ -43,7 +43,7 @@ export class ArchiveTable {
     return values.flatMap((value, at) => (value ? [decode(names[at] ?? '', value) as Archived] : []))
   }
 
-  /** As it is at the moment of the call, however late it is read; the newest first, before a place in that order. */
+  /** Iterates over a snapshot taken at the call, newest first, starting before the given sort key. */
   newestFirst(before?: string): Reading {
     const lt = before === undefined ? `${records}\uffff` : records + before
     const rows = this.#db.iterator({ gt: records, lt, reverse: true })
@@ -56,7 +56,7 @@ export class ArchiveTable {
   }
 }
 
-/** To be read to its end, or closed. */
+/** An iterator that must be read to the end or closed. */
 export interface Reading extends AsyncIterable<Archived> {
   close(): Promise<void>
 }

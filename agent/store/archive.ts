@@ -3,17 +3,17 @@ import { archiveOrder, type ArchiveTable, type Finder, type Reading } from './ar
 import type { Archived, TaskRow } from '../state/state.ts'
 import type { ArchiveChange } from '../state/transaction.ts'
 
-/** Experiments that ended long ago, as they are after an entry. */
+/** The archived experiments as of one log entry. */
 export interface Archive {
-  /** That entry. */
+  /** The index of that entry. */
   readonly applied: number
-  /** The newest first; by id there is one at most. */
+  /** Returns the matches, newest first. An ID has at most one. */
   find(by: Finder, value: string, limit?: number): Promise<readonly Archived[]>
-  /** All of them, or those after a place in their order (`archiveOrder`); as it is at the call, however late it is read. */
+  /** Iterates over a snapshot taken at the call, newest first, starting before the given `archiveOrder` key. */
   newestFirst(before?: string): Reading
 }
 
-/** An experiment's id begins those of its tasks: it is one of these. */
+/** Returns the possible experiment IDs of a task, which are the prefixes of the task ID. */
 export const ownersOf = (task: string): string[] => {
   const parts = task.split('-')
   return parts.slice(1).map((_, at) => parts.slice(0, at + 1).join('-'))
@@ -35,7 +35,7 @@ const matches: Record<Finder, (record: Archived, value: string) => boolean> = {
   code: ({ workload }, value) => workload.spec.code?.upload === value,
 }
 
-/** The archive in LevelDB, with what has not been written there yet. */
+/** The archive in LevelDB, combined with changes that have not been written yet. */
 export class NewestArchive {
   readonly #table: ArchiveTable
   #unwritten: Changes = ImmutableMap()
@@ -52,7 +52,7 @@ export class NewestArchive {
     this.#unwritten = this.#unwritten.merge(changes)
   }
 
-  /** These are in LevelDB now; what changed since is not. */
+  /** Marks these changes as written. Later changes stay pending. */
   written(changes: Changes): void {
     this.#unwritten = this.#unwritten.filter((change, id) => changes.get(id) !== change)
   }

@@ -4,7 +4,7 @@ import { ProblemError } from '../../contract/index.ts'
 import type { PeerHandler } from '../cluster/cluster.ts'
 import type { LocalBlobs } from './blobs.ts'
 
-/** `/blobs/<sha256>` for the other agents. `x-size` is always the whole file's size. */
+/** Serves `/blobs/<sha256>` to other agents. `x-size` is always the size of the whole file. */
 export function blobHandler(local: LocalBlobs): PeerHandler {
   return async (_from, request, response) => {
     const sha256 = /^\/blobs\/([0-9a-f]{64})$/.exec(request.url ?? '')?.[1]

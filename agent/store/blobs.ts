@@ -13,20 +13,23 @@ const syncEvery = 64 * 1024 ** 2
 
 export interface Range {
   readonly start: number
-  /** The last byte wanted, as in HTTP. */
+  /** The last byte, inclusive, as in HTTP. */
   readonly end: number
 }
 
 export interface HeldBlob {
   readonly sha256: string
   readonly bytes: number
-  /** Wall-clock ms of the last write or question for it. */
+  /** The wall-clock time of the last write or use, in ms. */
   readonly touched: number
 }
 
 export class Damaged extends ProblemError {}
 
-/** The chunks of a file, the last one only once all were right: nobody takes a damaged copy for the whole. */
+/**
+ * Yields a file's chunks and withholds the last one until the digest is verified, so that a corrupt file never looks
+ * complete.
+ */
 export async function* proven(
   sha256: string,
   chunks: AsyncIterable<Buffer>,
@@ -48,14 +51,14 @@ export async function* proven(
   if (held) yield held
 }
 
-/** Files by digest in `<data>/blobs/ab/<sha256>`. A name is there only with its whole content on disk. */
+/** Stores files by digest in `<data>/blobs/ab/<sha256>`. A file appears only when its whole content is on disk. */
 export class LocalBlobs {
   readonly #folder: string
   readonly #tmp: string
   readonly #space: Space
   readonly #puts = new Set<Promise<unknown>>()
   readonly #shards = new Map<string, Promise<void>>()
-  /** Told of a file whose disk changed it. */
+  /** Called when a stored file is found to be corrupt. */
   onDamaged: (sha256: string) => void = () => undefined
 
   private constructor(data: string, space: Space) {
@@ -64,7 +67,7 @@ export class LocalBlobs {
     this.#space = space
   }
 
-  /** `data` is the agent's data folder. What a crash left half-written is removed. */
+  /** Opens the store in the data directory, and deletes partial files left by a crash. */
   static async open(data: string, space: Space): Promise<LocalBlobs> {
     const blobs = new LocalBlobs(data, space)
     await rm(blobs.#tmp, { recursive: true, force: true })
@@ -73,7 +76,7 @@ export class LocalBlobs {
     return blobs
   }
 
-  /** The source is left open when this fails, so that whoever sends it can still be answered. */
+  /** Stores a stream. On failure the source stays open, so that the caller can still send a response. */
   put(source: Readable, promised: { readonly sha256?: string } = {}) {
     // The reading below reports the error; one that comes before it has begun must not end the process.
     source.on('error', () => undefined)
@@ -125,7 +128,7 @@ export class LocalBlobs {
     return { sha256: hash.digest('hex'), bytes }
   }
 
-  /** Take over a file of the same disk that is whole, synced and proven to have this digest. */
+  /** Moves a complete, synced and verified file from the same disk into the store. */
   async adopt(file: string, sha256: string): Promise<void> {
     await this.#publish(file, sha256)
   }
@@ -160,7 +163,7 @@ export class LocalBlobs {
     }
   }
 
-  /** Its size; whoever asks is about to count on it, so it is young again. */
+  /** Returns a file's size and marks it as recently used, which protects it from collection. */
   touch(sha256: string): number | undefined {
     const file = this.#path(sha256)
     try {
@@ -176,7 +179,7 @@ export class LocalBlobs {
     return streamOf(() => this.chunks(sha256, range))
   }
 
-  /** Of the whole file the last piece comes only when it is what its name says. */
+  /** Yields a file or a range of it. For a whole file, the last chunk is withheld until the digest is verified. */
   async *chunks(sha256: string, range: Range = { start: 0, end: Infinity }): AsyncGenerator<Buffer> {
     const handle = await open(this.#path(sha256), 'r').catch((error: unknown) => {
       if (hasCode(error, 'ENOENT'))
@@ -197,8 +200,8 @@ export class LocalBlobs {
   }
 
   /**
-   * Delete unless it was touched since. Looking and deleting are one step that no `put` or `touch` can come between:
-   * each of them takes effect in a synchronous call.
+   * Deletes a file unless it was touched after the given time. It is synchronous, so it cannot race with `put` or
+   * `touch`.
    */
   sweep(sha256: string, untouchedSince: number): boolean {
     const file = this.#path(sha256)
@@ -218,7 +221,7 @@ export class LocalBlobs {
     }
   }
 
-  /** Resolves when nothing is being written any more. */
+  /** Resolves when all writes have finished. */
   async close(): Promise<void> {
     await Promise.all(this.#puts)
   }

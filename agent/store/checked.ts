@@ -1,18 +1,18 @@
 import { crc32 } from 'node:zlib'
 
-/** The state database cannot be trusted: what is wrong and what to do. */
+/** The state database is corrupt. `hint` says how to recover. */
 export class StateDamaged extends Error {
   readonly hint =
     'Move this directory away and restart the agent. It rebuilds the state from the snapshot and the Raft log.'
 }
 
 /**
- * The value of a row of an index, which nobody reads. Not empty: classic-level 3.0.0 never frees its copy of an empty
- * value (`DisposeSliceBuffer`), which is 32 bytes for each row until the process ends.
+ * The placeholder value of index rows. It is not empty, because classic-level 3.0.0 leaks 32 bytes for each empty value
+ * (`DisposeSliceBuffer`).
  */
 export const keyOnly = Buffer.alloc(1)
 
-/** Value = CRC-32 (4 bytes, big-endian) of the bytes after it. */
+/** Prefixes bytes with their CRC-32 (4 bytes, big-endian). */
 export function encodeBytes(bytes: Uint8Array): Buffer {
   const out = Buffer.allocUnsafe(bytes.length + 4)
   out.writeUInt32BE(crc32(bytes), 0)
@@ -27,7 +27,7 @@ export function decodeBytes(key: string, value: Buffer): Buffer {
   return bytes
 }
 
-/** Every change of every row comes by here, on every agent: one buffer, and no copy of it. */
+/** Encodes a value as JSON with a CRC-32. This is a hot path, so it uses a single buffer. */
 export function encode(value: unknown): Buffer {
   const text = JSON.stringify(value)
   const out = Buffer.allocUnsafe(Buffer.byteLength(text) + 4)

@@ -1,7 +1,7 @@
 /** Two clocks drift apart by less between two looks. */
 const driftMs = 60_000
 
-/** Notices when the wall clock was set, by one that nobody sets. */
+/** Detects changes to the wall clock by comparing it with a monotonic clock. */
 export class ClockJumps {
   readonly #wall: () => number
   readonly #steady: () => number
@@ -14,7 +14,7 @@ export class ClockJumps {
     this.#apart = wall() - steady()
   }
 
-  /** How long ago it was noticed, ms; Infinity: never. */
+  /** Returns the milliseconds since the last jump, or Infinity if there was none. */
   sinceLast(): number {
     const steady = this.#steady()
     const apart = this.#wall() - steady

@@ -6,18 +6,18 @@ const blockBytes = 256 * 1024
 const backwardBytes = 64 * 1024
 export const newline = 0x0a
 
-/** Did the system refuse with one of these codes (`ENOENT`, …)? */
+/** Whether the error has one of these system codes, such as `ENOENT`. */
 export function hasCode(error: unknown, ...codes: string[]): boolean {
   return error instanceof Error && 'code' in error && codes.includes(String(error.code))
 }
 
-/** A full disk as the problem people are told about; every other error as it is. */
+/** Converts a disk-full error to ProblemError `disk_low`, and returns other errors unchanged. */
 export function diskProblem(error: unknown): unknown {
   if (!hasCode(error, 'ENOSPC', 'EDQUOT')) return error
   return new ProblemError('disk_low', 'The disk of this agent is full.', { cause: error })
 }
 
-/** A new name in a folder is durable only after this. */
+/** Syncs a directory, which makes new names in it durable. */
 export async function syncFolder(folder: string): Promise<void> {
   const handle = await open(folder, 'r')
   try {
@@ -27,7 +27,7 @@ export async function syncFolder(folder: string): Promise<void> {
   }
 }
 
-/** A single write may take only a part. `at` null: where the file stands. */
+/** Writes all of `data`, repeating partial writes. If `at` is null, it writes at the current position. */
 export async function writeAll(handle: FileHandle, data: Uint8Array, at: number | null): Promise<void> {
   for (let done = 0; done < data.length;) {
     const position = at === null ? null : at + done
@@ -36,7 +36,7 @@ export async function writeAll(handle: FileHandle, data: Uint8Array, at: number 
   }
 }
 
-/** Bytes `start` to before `end`, block by block; less when the file ends earlier. */
+/** Yields the bytes from `start` up to but excluding `end` in blocks, or fewer if the file ends first. */
 export async function* readBlocks(handle: FileHandle, start: number, end: number): AsyncGenerator<Buffer> {
   for (let at = start; at < end;) {
     const block = Buffer.allocUnsafe(Math.min(blockBytes, end - at))
@@ -47,7 +47,7 @@ export async function* readBlocks(handle: FileHandle, start: number, end: number
   }
 }
 
-/** A small file that is there with its whole content or not at all. */
+/** Writes a small file atomically. */
 export async function writeWhole(file: string, content: string): Promise<void> {
   try {
     const handle = await open(`${file}.tmp`, 'w', 0o600)
@@ -64,7 +64,7 @@ export async function writeWhole(file: string, content: string): Promise<void> {
   }
 }
 
-/** Offset just after the `count`th newline from the end, 0 when there are fewer. Reads backwards, block by block. */
+/** Returns the offset after the `count`th newline from the end, or 0 if there are fewer. */
 export async function newlineBefore(handle: FileHandle, size: number, count: number): Promise<number> {
   const block = Buffer.allocUnsafe(backwardBytes)
   for (let end = size, left = count; end > 0;) {
@@ -78,12 +78,12 @@ export async function newlineBefore(handle: FileHandle, size: number, count: num
   return 0
 }
 
-/** For `catch`: undefined when there is no such file. */
+/** A `catch` handler that returns undefined for a missing file and rethrows other errors. */
 export function whenAbsent(error: unknown): undefined {
   if (!hasCode(error, 'ENOENT')) throw error
 }
 
-/** Runs one thing after another. */
+/** Runs asynchronous jobs one at a time. */
 export class Lane {
   #waiting = 0
   #last: Promise<unknown> = Promise.resolve()

@@ -5,7 +5,7 @@ import type { EventTable } from './event-table.ts'
 const atOnce = 100
 const pauseMs = 20
 
-/** Deletes events that are kept no longer, a few at a time. */
+/** Deletes expired events in small batches. */
 export class EventSweep {
   readonly #table: EventTable
   readonly #stopped = new AbortController()
@@ -18,7 +18,7 @@ export class EventSweep {
     this.#table = table
   }
 
-  /** Costs nothing where no more are to go than before. */
+  /** Starts deleting the events before `oldest`. Does nothing if `oldest` has not changed. */
   start(oldest: string): void {
     this.#oldest = oldest
     if (oldest !== this.#swept) this.#running ??= this.#sweep()

@@ -2,7 +2,7 @@ import type { Level } from 'level'
 import { decode, encode, keyOnly } from './checked.ts'
 import type { EventRow } from '../state/state.ts'
 
-/** An event with the experiment it is shown under, if any. */
+/** An event and the workload that it belongs to, if any. */
 export interface StoredEvent {
   readonly event: EventRow
   readonly workload?: string | undefined
@@ -18,10 +18,10 @@ export interface EventRead {
 const records = 'e!'
 const found = (subject: string) => `x!${subject}!`
 
-/** Where the events of an entry begin: ids are in this order. */
+/** Returns the ID prefix of the events of a log entry. */
 export const eventsFrom = (index: number): string => String(index).padStart(14, '0')
 
-/** Events in the state database, and their ids by what they are about. */
+/** Stores events in the state database, indexed by subject. */
 export class EventTable {
   readonly #db: Level<string, Buffer>
 
@@ -35,7 +35,10 @@ export class EventTable {
     for (const prefix of indexesOf(stored)) yield [prefix + id, keyOnly]
   }
 
-  /** Events after the cursor, oldest or newest first, of one subject or all; none that are older than `oldest`. */
+  /**
+   * Returns events after the cursor, in either order and optionally for one subject. Events before `oldest` are
+   * skipped.
+   */
   async find({ subject, after, limit, newest }: EventRead, oldest: string): Promise<EventRow[]> {
     const prefix = subject ? found(subject) : records
     const from = !newest && after && after > oldest ? after : oldest
@@ -48,15 +51,15 @@ export class EventTable {
     )
   }
 
-  /** In order, those from one place up to, but without, another. */
+  /** Yields the events from `from` up to but excluding `to`. */
   async *between(from: string, to: string): AsyncGenerator<StoredEvent> {
     for await (const [key, value] of this.#db.iterator({ gt: records + from, lt: records + to }))
       yield decode(key, value) as StoredEvent
   }
 
   /**
-   * Deletes so many that are older, at most, and answers the last one's id; undefined when none was left. `after`: those
-   * up to there are gone already, and the database need not look through what is left of them.
+   * Deletes up to `most` events before `oldest`, and returns the last deleted ID, or undefined if there was none.
+   * `after` skips a range that is already deleted.
    */
   async forget(oldest: string, most: number, after = ''): Promise<string | undefined> {
     const rows = await this.#db.iterator({ gt: records + after, lt: records + oldest, limit: most }).all()

@@ -9,17 +9,17 @@ import type { Space } from './store.ts'
 
 export interface FetchOptions {
   readonly sha256: string
-  /** Of the whole file. */
+  /** The size of the whole file. */
   readonly bytes: number
-  /** Where it grows; what is there already was fetched before. */
+  /** The path of the partial file. Existing content is reused. */
   readonly file: string
-  /** The rest of it from `at` on; nodes in `failed` broke off without giving anything. */
+  /** Opens the file from offset `at`. `failed` has the nodes that failed without sending any data. */
   readonly source: (
     at: number,
     failed: ReadonlySet<string>,
     signal: AbortSignal,
   ) => Promise<{ node: string; body: Readable }>
-  /** Called once its digest is proven and it is on disk. */
+  /** Called when the file is verified and on disk. */
   readonly publish: (file: string) => Promise<void>
   readonly published: (range: Range) => AsyncGenerator<Buffer>
   readonly space: Space
@@ -35,9 +35,9 @@ export interface FetchOptions {
 const blockBytes = 256 * 1024
 const syncEvery = 64 * 1024 ** 2
 
-/** One file on its way here, read by any number while it comes. */
+/** A download in progress. Any number of readers can read the file while it arrives. */
 export class Fetch {
-  /** Resolves when it has come or was given up; never rejects. */
+  /** Resolves when the download has finished or failed. Never rejects. */
   readonly ended: Promise<void>
   readonly #options: FetchOptions
   readonly #stop = new AbortController()
@@ -64,7 +64,7 @@ export class Fetch {
     return this.#options.bytes
   }
 
-  /** The bytes of the range as they come. Throws when the fetch fails. */
+  /** Yields the bytes of the range as they arrive. Throws if the download fails. */
   async *read({ start, end }: Range, signal: AbortSignal): AsyncGenerator<Buffer> {
     this.#enter()
     try {
@@ -88,7 +88,7 @@ export class Fetch {
     }
   }
 
-  /** True once there is more than `at`. */
+  /** Resolves to true when more than `at` bytes have arrived, or to false after `withinMs`. */
   async growsBeyond(at: number, withinMs: number): Promise<boolean> {
     const late = AbortSignal.timeout(withinMs)
     while (this.#size <= at && !this.#done && !this.#problem && !late.aborted) await this.#more(late)

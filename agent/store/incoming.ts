@@ -12,21 +12,21 @@ import type { Space } from './store.ts'
 
 export interface IncomingOptions extends Group {
   readonly local: LocalBlobs
-  /** The agent's data folder. */
+  /** The agent's data directory. */
   readonly data: string
   readonly space: Space
-  /** Silence after which another source is asked, ms. */
+  /** How long a source may send nothing before another is tried, in ms. */
   readonly idleMs?: number
   readonly retryMs?: number
-  /** How long a fetch may stand still before it fails, ms. */
+  /** How long a download may stall before it fails, in ms. */
   readonly patienceMs?: number
-  /** How long a fetch that nobody reads goes on, ms. */
+  /** How long a download continues without readers, in ms. */
   readonly lingerMs?: number
-  /** How long a source that has no more than its asker waits to get more, ms. */
+  /** How long a source waits for more data when it has no more than the requester, in ms. */
   readonly growMs?: number
 }
 
-/** Where a file comes from that no node has yet: the rest of it from `at` on. */
+/** Opens a file that no node has yet, starting at offset `at`. */
 export type Origin = (at: number, signal: AbortSignal) => Promise<Readable>
 
 /** So many nodes at once read a file from one; who else comes reads from them. */
@@ -34,15 +34,14 @@ const readersAtOnce = 1
 const day = 24 * 60 * 60_000
 
 /**
- * Large files on their way here, each fetched once however many read it, and given on to other agents while they
- * come: the first holder is read by one node, that one by the next, so all get it in little more than one transfer.
- * What a crash leaves is gone on with.
+ * Downloads large files once, however many readers they have, and forwards them to other agents while they arrive.
+ * Nodes form a chain, so all of them get a file in little more than one transfer time. Downloads resume after a crash.
  */
 export class Incoming {
   readonly #options: IncomingOptions
   readonly #folder: string
   readonly #fetches = new Map<string, Fetch>()
-  /** Files with an origin that came since this agent started: it only passes them on, and need not keep them long. */
+  /** Files fetched from an origin since this agent started. It only forwards them, so they can be deleted early. */
   readonly passing = new Set<string>()
   /** Who reads which file from here just now. */
   readonly #readers = new Map<string, string[]>()
@@ -62,7 +61,7 @@ export class Incoming {
     return incoming
   }
 
-  /** Frees what was given up half-way and not gone on with for a day; on a full disk at once. */
+  /** Deletes partial downloads that were abandoned a day ago, or at once if disk space is low. */
   async sweep(now = Date.now()): Promise<void> {
     const isLow = this.#options.space.low()
     for (const name of await readdir(this.#folder)) {
@@ -74,8 +73,8 @@ export class Incoming {
   }
 
   /**
-   * Read it from here, or as it comes from its holders and whoever else is getting it. With an origin one of those who
-   * need it asks there, and the others get it from that one.
+   * Reads a file locally, or streams it from its replicas and other downloaders. With an origin, one node fetches from
+   * there and the others fetch from that node.
    */
   async read(
     sha256: string,
@@ -91,7 +90,7 @@ export class Incoming {
     return { bytes, body: streamOf((signal) => fetch.read({ start: range.start, end }, signal)) }
   }
 
-  /** Gives up what is under way; it is gone on with at the next start. */
+  /** Cancels all downloads. They resume at the next start. */
   async close(): Promise<void> {
     this.#closed.abort(new ProblemError('node_unreachable', 'This agent is stopping.'))
     await Promise.all([...this.#fetches.values()].map((fetch) => fetch.ended))

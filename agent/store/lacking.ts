@@ -4,7 +4,7 @@ import { type KeptStream, streamsHeldBy } from './repair-plan.ts'
 import type { ReplicatedStreams } from './replicated-streams.ts'
 import { streamName } from './streams.ts'
 
-/** Files that the cluster counts on here and this disk has lost, with those who have them too. */
+/** Collects the files that this node should store but has lost, with their other replicas. */
 export class Lacking {
   readonly #files = new Map<string, readonly string[]>()
   readonly #held: ReadonlySet<string>
@@ -13,7 +13,7 @@ export class Lacking {
     this.#held = new Set(held)
   }
 
-  /** This agent is one of several that are to keep it. */
+  /** Records the file if it is missing here and has other replicas. */
   look(sha256: string, holders: readonly string[]): void {
     if (holders.length > 1 && !this.#held.has(sha256)) this.#files.set(sha256, holders)
   }
@@ -26,7 +26,7 @@ export class Lacking {
   }
 }
 
-/** Logs and metrics that the cluster counts on here, and this disk has lost. `held`: names of those it has. */
+/** Fetches the logs and metrics that this node should store but has lost. `held` has the names of those it has. */
 export async function getStreamsBack(
   cluster: Pick<Cluster, 'self' | 'state' | 'archive'>,
   streams: ReplicatedStreams,

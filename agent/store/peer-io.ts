@@ -4,11 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Problem, ProblemError } from '../../contract/index.ts'
 import type { PeerRequest, PeerResponse, Peers } from '../cluster/cluster.ts'
 
-/** The other agents as the store sees them. */
+/** The store's view of the other agents. */
 export interface Group {
   readonly peers: Peers
   readonly self: string
-  /** Ids of every node of the cluster, this one included. */
+  /** Returns the IDs of all nodes, including this one. */
   readonly nodes: () => readonly string[]
 }
 
@@ -25,19 +25,19 @@ export function ranked(key: string, nodes: readonly string[]): string[] {
     .map(({ node }) => node)
 }
 
-/** Without the nodes that the leader cannot reach, unless nothing else is left: it may be wrong, or there is none. */
+/** Filters out unreachable nodes, unless none would be left. The leader's view may be wrong or missing. */
 export function living(group: Group, nodes: readonly string[]): readonly string[] {
   const judged = group.peers.liveness()
   const alive = nodes.filter((node) => judged.get(node)?.liveness !== 'unreachable')
   return alive.length > 0 ? alive : nodes
 }
 
-/** Where a second copy of `key` belongs, best first. */
+/** Returns the candidate nodes for a second replica of `key`, best first. */
 export function placesFor(group: Group, key: string): readonly string[] {
   return living(group, ranked(key, othersOf(group)))
 }
 
-/** A request whose failure is always an error, whether the wire or the reply says so. */
+/** Sends a request, and throws on both connection errors and error responses. */
 export async function ask(peers: Peers, node: string, request: PeerRequest): Promise<PeerResponse> {
   const response = await peers.request(node, request)
   if (response.status < 400) return response
@@ -54,12 +54,12 @@ async function answeredProblem(response: PeerResponse): Promise<ProblemError> {
   return new ProblemError(parsed.data.code, parsed.data.detail, { hint: parsed.data.hint })
 }
 
-/** Nothing of the body is wanted, but the connection may be used again. */
+/** Drains a response body, so that the connection can be reused. */
 export function discard(response: PeerResponse): void {
   response.body.on('error', () => undefined).resume()
 }
 
-/** A reply of a few fields; longer ones are refused. */
+/** Reads a small JSON response. Throws if it is too large. */
 export async function readJson(response: PeerResponse, idleMs = 5_000): Promise<unknown> {
   const parts: Buffer[] = []
   let bytes = 0
@@ -71,7 +71,7 @@ export async function readJson(response: PeerResponse, idleMs = 5_000): Promise<
   return JSON.parse(Buffer.concat(parts).toString())
 }
 
-/** The chunks of a body. A peer that sends nothing for `idleMs` is as lost as one that hangs up. */
+/** Yields the chunks of a body. Throws if the peer sends nothing for `idleMs`. */
 export async function* chunksOf(
   body: Readable,
   idleMs: number,
@@ -96,7 +96,7 @@ export async function* chunksOf(
   }
 }
 
-/** PUT a body of any length: given up when it makes no progress, not when it takes long. */
+/** Sends a body of any length with PUT. It times out only when it stops making progress. */
 export async function send(
   group: Group,
   node: string,
@@ -123,7 +123,7 @@ export async function send(
   }
 }
 
-/** A Readable over a generator that learns at once when its reader goes away, even while it waits. */
+/** Wraps a generator in a Readable. The generator's signal aborts as soon as the reader goes away. */
 export function streamOf(make: (signal: AbortSignal) => AsyncGenerator<Buffer>): Readable {
   const gone = new AbortController()
   const chunks = make(gone.signal)
@@ -145,7 +145,7 @@ export function streamOf(make: (signal: AbortSignal) => AsyncGenerator<Buffer>):
   })
 }
 
-/** True after the time, false at once when the signal aborts. */
+/** Resolves to true after `ms`, or to false as soon as the signal aborts. */
 export async function pause(ms: number, signal?: AbortSignal): Promise<boolean> {
   try {
     await sleep(ms, undefined, signal ? { signal } : {})
@@ -155,7 +155,7 @@ export async function pause(ms: number, signal?: AbortSignal): Promise<boolean> 
   }
 }
 
-/** The result, or undefined as soon as the signal aborts; the work itself goes on. */
+/** Returns the result of `work`, or undefined as soon as the signal aborts. The work is not cancelled. */
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
     const abort = () => resolve(undefined)

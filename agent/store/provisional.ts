@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream'
 import type { Blobs, Stored } from './store.ts'
 
-/** Files of something that may come to nothing: then they are freed at once, not kept for a day on a disk that is full. */
+/** Tracks the files of an operation that may fail, so that they can be deleted at once instead of after a day. */
 export class Provisional implements Pick<Blobs, 'put' | 'read'> {
   readonly #blobs: Pick<Blobs, 'put' | 'read' | 'sweep'>
   /** What was not here before, with its last touch by us. */
@@ -22,7 +22,7 @@ export class Provisional implements Pick<Blobs, 'put' | 'read'> {
     return this.#blobs.read(...args)
   }
 
-  /** What somebody else came to need meanwhile stays. */
+  /** Deletes the added files, except those that have been used since. */
   undo(): void {
     for (const [sha256, touched] of this.#added) this.#blobs.sweep(sha256, touched)
     this.#added.clear()

@@ -34,15 +34,15 @@ export interface RepairAndGcOptions {
   readonly blobs: ReplicatedBlobs
   readonly streams: ReplicatedStreams
   readonly log: Logger
-  /** What is on its way here; some of it only passes through to the engine. */
+  /** Downloads in progress, some of which are only passed on to Docker. */
   readonly incoming?: Pick<Incoming, 'passing' | 'sweep'>
   /** Wall clock, compared with file times. */
   readonly now?: () => number
-  /** Milliseconds on a clock that nobody sets. */
+  /** Returns monotonic milliseconds. */
   readonly steady?: () => number
   readonly repairEveryMs?: number
   readonly collectEveryMs?: number
-  /** How long one thing's second copy is tried before the next one's turn, beside the time its size takes. */
+  /** How long to try to replicate one item before moving on, in ms. Transfer time for its size is added. */
   readonly patienceMs?: number
 }
 
@@ -52,7 +52,7 @@ const atOnce = 8
 const slowestBytesPerMs = 2048
 const ManifestEntry = z.object({ sha256: Sha256 })
 
-/** In the background: gives everything kept its second copy back, and frees what nothing refers to any more. */
+/** Restores missing replicas and deletes unreferenced data, in the background. */
 export class RepairAndGc {
   readonly #options: RepairAndGcOptions
   readonly #self: string
@@ -106,7 +106,7 @@ export class RepairAndGc {
     })
   }
 
-  /** One round over everything of which this agent has the only copy. */
+  /** Replicates everything of which this agent has the only replica. */
   async repair(): Promise<void> {
     const { cluster } = this.#options
     for (const repair of repairs(cluster.state(), this.#self)) {
@@ -193,7 +193,7 @@ export class RepairAndGc {
     }
   }
 
-  /** One round of freeing what no row refers to, judged on a state as new as the cluster's. */
+  /** Deletes unreferenced data, based on an up-to-date state. */
   async collect(): Promise<void> {
     const { cluster, streams, incoming } = this.#options
     await incoming?.sweep()

@@ -5,24 +5,24 @@ import type { HeldBlob } from './blobs.ts'
 import type { StreamKey } from './store.ts'
 import type { HeldStream } from './streams.ts'
 
-/** What has too few copies, and is this agent's to copy. */
+/** An under-replicated item that this agent must copy. */
 export interface Repair {
   readonly task: string
   readonly attempt: number
   readonly kind: 'log' | 'metrics' | 'artifacts'
   readonly sha256: string
-  /** Holders that are still in the cluster. */
+  /** The replica nodes that are still in the cluster. */
   readonly holders: readonly string[]
 }
 
 const kinds = ['log', 'metrics', 'artifacts'] as const
 const hour = 60 * 60_000
 
-/** How long what nobody refers to is left alone, ms. */
+/** How long unreferenced data is retained, in ms. */
 export const grace = {
-  /** A stream, or a file that was referred to and no longer is. */
+  /** For streams, and for files that were referenced earlier. */
   released: hour,
-  /** A file that was never seen referred to: its attempt may still be collecting, its upload still copying. */
+  /** For files that were never seen referenced. Their attempt or upload may still be in progress. */
   unknown: 24 * hour,
 }
 
@@ -36,7 +36,9 @@ function isLastHolder(state: State, self: string, holders: readonly string[]): b
   return state.nodes.size > 1 && holders.length === 1 && holders[0] === self
 }
 
-/** Thousands of tasks are looked at, and of nearly all there is nothing to do: for those nothing is made. */
+/**
+ * Returns the repairs that this agent must do. It scans thousands of tasks, so it avoids allocating for healthy ones.
+ */
 export function repairs(state: State, self: string): Repair[] {
   const found: Repair[] = []
   const look = (task: string, ended: Ended) => {
@@ -62,14 +64,14 @@ function endedOf(row: TaskRow): Ended[] {
   return [...(row.past ?? []), ...(isFinal(row.state) ? [row] : [])]
 }
 
-/** A sealed log or the sealed metrics of an attempt that is over. */
+/** The sealed log or metrics of a finished attempt. */
 export interface KeptStream {
   readonly key: StreamKey
   readonly sha256: string
   readonly holders: readonly string[]
 }
 
-/** Those that this agent is one of several to keep. */
+/** Yields the streams that this agent shares with other replicas. */
 export function* streamsHeldBy(tasks: Iterable<TaskRow>, self: string): Generator<KeptStream> {
   for (const row of tasks)
     for (const ended of endedOf(row))
@@ -80,26 +82,28 @@ export function* streamsHeldBy(tasks: Iterable<TaskRow>, self: string): Generato
       }
 }
 
-/** Uploads of which this agent has the only copy. */
+/** Returns the uploads of which this agent has the only replica. */
 export function lonelyUploads(state: State, self: string): { sha256: string; bytes: number }[] {
   return [...state.blobs]
     .filter(([, row]) => isLastHolder(state, self, present(state, row.holders)))
     .map(([sha256, row]) => ({ sha256, bytes: row.bytes }))
 }
 
-/** Imported images of which this agent has the only copy. */
+/** Returns the imported images of which this agent has the only replica. */
 export function lonelyImages(state: State, self: string): ImageRow[] {
   return [...state.images.values()].filter((row) => isLastHolder(state, self, present(state, row.holders)))
 }
 
-/** Uploads and images' blobs that this agent is said to keep, with all who are. */
+/** Yields the uploads and image blobs that this agent should store, each with all of its replica nodes. */
 export function* heldBy(state: State, self: string): Generator<[string, readonly string[]]> {
   for (const [sha256, { holders }] of state.blobs) if (holders.includes(self)) yield [sha256, holders]
   for (const row of state.images.values())
     if (row.holders.includes(self)) for (const { digest } of blobsOf(row)) yield [hexOf(digest), row.holders]
 }
 
-/** Digests of images' blobs: those that this agent keeps for the cluster, and those it only had to pass on. */
+/**
+ * Returns the digests of image blobs: those that this agent stores for the cluster, and those that it only forwarded.
+ */
 export function imageBlobs(state: State, self: string): { kept: Set<string>; passing: Set<string> } {
   const kept = new Set<string>()
   const passing = new Set<string>()
@@ -109,8 +113,8 @@ export function imageBlobs(state: State, self: string): { kept: Set<string>; pas
 }
 
 /**
- * May this copy of a stream go? Its task was deleted, or its attempt is over and its two counted copies are
- * elsewhere: this one is left of a follower that was replaced. `archived`: its task, where that is in no table any more.
+ * Whether a local stream can be deleted: its task was deleted, or its attempt has ended and both replicas are
+ * elsewhere. `archived` is its task, if that is in the archive.
  */
 export function isUselessStream(
   state: State,
@@ -132,12 +136,12 @@ export function isUselessStream(
 const isForgotten = ({ past = [] }: TaskRow, attempt: number): boolean =>
   attempt < (past.at(1)?.attempt ?? 0) && past.every((one) => one.attempt !== attempt)
 
-/** Digests that rows name themselves; what manifests name has to be read from them. */
+/** Whether a row refers to this digest directly. Files listed in manifests are not covered. */
 export function isNamed(state: State, manifests: ReadonlySet<string>, sha256: string): boolean {
   return state.blobs.has(sha256) || manifests.has(sha256)
 }
 
-/** Each manifest with its holders. */
+/** Returns each artifact manifest with its replica nodes. */
 export function manifestsOf(tasks: Iterable<TaskRow>): Map<string, readonly string[]> {
   const manifests = new Map<string, readonly string[]>()
   for (const row of tasks)
@@ -146,7 +150,10 @@ export function manifestsOf(tasks: Iterable<TaskRow>): Map<string, readonly stri
   return manifests
 }
 
-/** `released` has the time of the last touch when a file was last seen referred to: touched since, it is new again. */
+/**
+ * Whether an unreferenced file's grace period is over. `released` has its touch time when it was last seen referenced.
+ * A later touch makes it count as new.
+ */
 export function mayBeSwept(blob: HeldBlob, released: ReadonlyMap<string, number>, now: number): boolean {
   const wait = released.get(blob.sha256) === blob.touched ? grace.released : grace.unknown
   return now - blob.touched >= wait

@@ -239,7 +239,7 @@ describe('a copy that its disk has damaged', () => {
     await store(rig.agent('b'), data)
     for (const reader of ['a', 'c']) {
       await damage('a', sha256)
-      await expect(reading(reader, sha256, ['a'])).rejects.toThrow(/damaged/)
+      await expect(reading(reader, sha256, ['a'])).rejects.toThrow(/corrupt/)
       await until(
         async () => (await reading('a', sha256, ['a']).catch(() => undefined))?.equals(data) ?? false,
       )

@@ -19,11 +19,11 @@ import {
 
 export interface ReplicatedBlobsOptions extends Group {
   readonly local: LocalBlobs
-  /** Silence after which a transfer is given up, ms. */
+  /** How long a transfer may be idle before it is cancelled, in ms. */
   readonly idleMs?: number
-  /** First wait before another round over the nodes, ms. */
+  /** The initial delay before retrying all nodes, in ms. */
   readonly retryMs?: number
-  /** How long a download waits for a holder to come back once it has begun, ms. */
+  /** How long a started download waits for a replica to come back, in ms. */
   readonly patienceMs?: number
 }
 
@@ -37,7 +37,7 @@ interface Source {
   readonly body: Readable
 }
 
-/** Files by digest on this agent and, copied on request, on others. */
+/** Stores files by digest on this agent, and replicates them to others on request. */
 export class ReplicatedBlobs implements Blobs {
   readonly local: LocalBlobs
   readonly #group: Group
@@ -243,7 +243,7 @@ export class ReplicatedBlobs implements Blobs {
     }
   }
 
-  /** Have it on this disk, from whichever holder has it. */
+  /** Copies the file to this node from any replica. */
   async fetch(sha256: string, holders: readonly string[]): Promise<void> {
     if (this.local.touch(sha256) !== undefined) return
     const { body } = await this.open(sha256, holders)
@@ -254,7 +254,7 @@ export class ReplicatedBlobs implements Blobs {
     }
   }
 
-  /** Gives up what is under way. */
+  /** Cancels all transfers. */
   async close(): Promise<void> {
     this.#closed.abort(new ProblemError('node_unreachable', 'This agent is stopping.'))
     await this.local.close()

@@ -15,7 +15,7 @@ export interface ReplicatedStreamsOptions extends Group {
 
 const usualTiming: StreamTiming = { delayMs: 150, retryMs: 500, idleMs: 10_000, beatMs: 2_000 }
 
-/** The streams of attempts: written by the node that runs them, copied to a second, read from anywhere. */
+/** The streams of attempts. The task's node writes them, a second node replicates them, and any node can read them. */
 export class ReplicatedStreams implements Streams {
   readonly local: LocalStreams
   readonly #group: Group
@@ -68,7 +68,7 @@ export class ReplicatedStreams implements Streams {
     return sealed
   }
 
-  /** Have it on this disk, as it was sealed. */
+  /** Copies a sealed stream to this node. */
   fetch(key: StreamKey, wanted: Wanted, signal: AbortSignal): Promise<void> {
     const until = AbortSignal.any([signal, this.#closed.signal])
     return fetchStream(this.local, this.#group, key, wanted, { signal: until, idleMs: this.#timing.idleMs })
@@ -92,7 +92,7 @@ export class ReplicatedStreams implements Streams {
     await this.local.remove(key)
   }
 
-  /** Ends readers and copying. */
+  /** Stops all readers and replication. */
   async close(): Promise<void> {
     this.#closed.abort()
     await Promise.all([...this.#writers.values()].map(async (writer) => (await writer).close()))

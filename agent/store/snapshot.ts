@@ -15,7 +15,7 @@ export interface StoredArchived {
 /** What is kept beside the rows: what happened, and the archive. */
 export type History = StoredEvent | StoredAudit | StoredArchived
 
-/** One line of an image of the state: a row, or something of what is kept beside the rows. */
+/** One line of a state snapshot: a row or a history record. */
 export type ImageLine = { readonly table: string; readonly key: string; readonly row: object } | History
 
 export const isHistory = (line: object): line is History =>
@@ -24,7 +24,7 @@ export const isHistory = (line: object): line is History =>
 /** Large enough that the steps between pieces cost nothing, small enough that each is collected while it is young. */
 const pieceLength = 16 << 10
 
-/** The whole state as lines of JSON: all rows, then what happened, oldest first. In pieces that hold many lines. */
+/** Yields the state as JSON lines, in chunks: all rows first, then the history, oldest first. */
 export async function* imageLines(
   state: State,
   history: AsyncIterable<History> | Iterable<History>,
@@ -65,8 +65,8 @@ export async function* readImage(data: AsyncIterable<Uint8Array>): AsyncGenerato
 const parse = (line: Uint8Array[]) => JSON.parse(Buffer.concat(line).toString()) as ImageLine
 
 /**
- * The rows of an image, put together again. Rows of tables that nobody knows (any more) are left out. The tables grow
- * row by row: a large one made at once would hold up everything else.
+ * Rebuilds the tables from snapshot rows, and skips unknown tables. Tables grow row by row, because building a large
+ * one at once would block the event loop.
  */
 export class Tables {
   readonly #tables = new Map(tableNames.map((name) => [name as string, emptyTable()]))

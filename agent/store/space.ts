@@ -14,7 +14,7 @@ const reserveBytes = 64 * mebi
 const reserveFile = (folder: string) => path.join(folder, 'reserve')
 
 export interface DiskSpaceOptions {
-  /** Free bytes below which no new work is taken; default: 5 % of the disk, at least 1 GiB, at most 10 GiB. */
+  /** New work is rejected below this many free bytes. The default is 5% of the disk, between 1 GiB and 10 GiB. */
   readonly floor?: number
   /** Bytes set aside so that the agent can start on a full disk. */
   readonly reserve?: number
@@ -22,7 +22,7 @@ export interface DiskSpaceOptions {
   readonly measure?: (folder: string) => { free: number; total: number }
 }
 
-/** The free space where the agent keeps its data, and a reserve to fall back on when there is none. */
+/** Monitors the free space of the data directory, and holds a reserve for when the disk is full. */
 export class DiskSpace implements Space {
   readonly floor: number
   readonly #measure: () => { free: number; total: number }
@@ -108,7 +108,7 @@ export class DiskSpace implements Space {
   }
 }
 
-/** Free bytes below which a disk of this size takes no new work: 5 %, at least 1 GiB and at most 10 GiB. */
+/** Returns the default free-space floor for a disk of this size: 5%, between 1 GiB and 10 GiB. */
 export const floorOf = (total: number): number => Math.min(10 * gibi, Math.max(gibi, total * 0.05))
 
 /** Deletes the reserve in a data directory, and returns whether there was one. */
@@ -171,7 +171,10 @@ async function writeRandom(file: string, bytes: number): Promise<void> {
   }
 }
 
-/** Where tasks write, which may be a file system of its own; the data directory itself until that exists. */
+/**
+ * Returns the directory that tasks write to, which may be a separate file system, or the data directory until it
+ * exists.
+ */
 export const tasksFolder = (data: string): string =>
   existsSync(path.join(data, 'tasks')) ? path.join(data, 'tasks') : data
 
@@ -181,7 +184,7 @@ function measureDataDisks(folder: string): { free: number; total: number } {
   return { ...state, free: Math.min(state.free, measureDisk(tasksFolder(folder)).free) }
 }
 
-/** Bytes of the file system that a folder is on; `free`: for others than root. */
+/** Returns the size of a directory's file system and the bytes free for non-root users. */
 export function measureDisk(folder: string): { free: number; total: number } {
   const disk = statfsSync(folder)
   return { free: disk.bavail * disk.bsize, total: disk.blocks * disk.bsize }

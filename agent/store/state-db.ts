@@ -19,14 +19,14 @@ export interface Flush {
   readonly staged: Staged
   readonly events: readonly StoredEvent[]
   readonly audit?: readonly StoredAuditRecord[]
-  /** Into the archive, or out of it. */
+  /** Experiments that enter or leave the archive. */
   readonly archived?: Iterable<ArchiveChange>
   readonly sessions: readonly { readonly key: string; readonly value: Uint8Array | undefined }[]
-  /** Must it, and all before it, survive a power cut? */
+  /** Whether this and all earlier writes must survive a power failure. */
   readonly sync: boolean
 }
 
-/** Rows that changed, encoded, and the digest of all rows with them. */
+/** The encoded changed rows, and the digest of all rows after the change. */
 export interface Staged {
   readonly rows: ReadonlyMap<string, Buffer | undefined>
   readonly digest: number
@@ -54,8 +54,8 @@ const fewTablesOpen = { maxOpenFiles: 74, maxFileSize: 1 << 20 }
 const after = (prefix: string) => ({ gt: prefix, lt: prefix + '\uffff' })
 
 /**
- * The durable copy of the replicated state in LevelDB. Most writes are not synced: after a power loss the raft log,
- * which is, is replayed from the applied index found here. Every row carries a CRC, since LevelDB's own are not checked on read.
+ * Stores the replicated state in LevelDB. Most writes are not synced, because the Raft log is replayed from the stored
+ * applied index after a power failure. Every row has a CRC, because LevelDB does not check its own on reads.
  */
 export class StateDb {
   readonly #db: Level<string, Buffer>
@@ -76,7 +76,7 @@ export class StateDb {
     this.events = new EventTable(db)
   }
 
-  /** A lost database is made anew: empty, it says applied 0, and raft restores its snapshot and replays its log. */
+  /** Opens the database, or creates an empty one. Raft then restores its snapshot and replays its log. */
   static async open(dir: string): Promise<StateDb> {
     const damage = (await hasData(dir)) ? await findLevelDamage(dir, { tables: false }) : undefined
     if (damage) throw new StateDamaged(damage)
@@ -116,7 +116,7 @@ export class StateDb {
     return this.#digest
   }
 
-  /** Notes a changed row, `table!key`; `undefined` deletes. It is written with the next batch. */
+  /** Stages a changed row (`table!key`) for the next batch. `undefined` deletes it. */
   stage(rowKey: string, row: object | undefined): void {
     const key = `r!${rowKey}`
     const value = row && encode(row)
@@ -124,7 +124,7 @@ export class StateDb {
     this.#countRow(key, value)
   }
 
-  /** What was staged since the last call. */
+  /** Returns the changes staged since the last call. */
   takeStaged(): Staged {
     const rows = this.#staged
     this.#staged = new Map()
@@ -151,7 +151,7 @@ export class StateDb {
     await this.#db.batch(changes.map(operationOf), { sync })
   }
 
-  /** Records of the audit log before one, newest first, as far as an index can tell which are meant. */
+  /** Yields the audit records before a sequence number, newest first, narrowed by an index where possible. */
   async *auditBefore(before: number, read: AuditRead): AsyncGenerator<StoredAuditRecord> {
     const index = auditIndexOf(read)
     if (index === undefined) {
@@ -167,7 +167,7 @@ export class StateDb {
     }
   }
 
-  /** Records of the audit log after one and up to another, in order. */
+  /** Yields the audit records after `after`, up to and including `upTo`. */
   async *auditAfter(after: number, upTo: number): AsyncGenerator<StoredAuditRecord> {
     const range = { gt: auditKey(after), lte: auditKey(upTo) }
     for await (const [key, value] of this.#db.iterator(range)) yield decode(key, value) as StoredAuditRecord
@@ -214,7 +214,7 @@ async function hasData(dir: string): Promise<boolean> {
 
 const sumOf = (key: string, value: Buffer) => crc32(value, crc32(key))
 
-/** The digest of these rows, as `StateDb` keeps it. */
+/** Computes the same digest of rows as `StateDb`. */
 export async function digestOf(
   rows: AsyncIterable<{ readonly table: string; readonly key: string; readonly row: object }>,
 ): Promise<number> {

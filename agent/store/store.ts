@@ -3,31 +3,31 @@ import type { Readable } from 'node:stream'
 export interface Stored {
   readonly sha256: string
   readonly bytes: number
-  /** It was not here before. */
+  /** Whether the file was not stored before. */
   readonly isNew: boolean
-  /** Wall-clock ms of its file. */
+  /** The file's modification time, in wall-clock ms. */
   readonly touched: number
 }
 
-/** Files by digest, kept whole on this agent's disk. */
+/** A content-addressed file store on this agent's disk. */
 export interface Blobs {
-  /** Store a stream; durable when resolved. Throws ProblemError `invalid_request` when it is not the digest promised, `disk_low` below the floor. */
+  /** Stores a stream durably. Throws ProblemError `invalid_request` on a digest mismatch, or `disk_low`. */
   put(source: Readable, promised?: { readonly sha256?: string }): Promise<Stored>
-  /** Size in bytes, undefined when it is not here. */
+  /** Returns the size in bytes, or undefined if the file is not stored here. */
   size(sha256: string): Promise<number | undefined>
   read(sha256: string, range?: { readonly start: number; readonly end: number }): Readable
   delete(sha256: string): Promise<void>
-  /** Delete it unless it was put or asked for since. */
+  /** Deletes the file unless it was written or used after the given time. */
   sweep(sha256: string, untouchedSince: number): boolean
   /**
-   * Have at least one more live node hold it; answers every known holder, this one first. Tries until `signal` aborts
-   * or no other node exists. What names the same `together` goes to the same node as long as it lives: the files of
-   * one attempt, so that one other node holds them all. Default: everything from this agent.
+   * Replicates a file to another live node and returns all known replicas, this node first. It retries until `signal`
+   * aborts or no other node exists. Files with the same `together` key, such as those of one attempt, go to the same
+   * node. By default, all files from this agent share a key.
    */
   replicate(sha256: string, signal?: AbortSignal, together?: string): Promise<string[]>
   /**
-   * Read it from here or from whichever holder answers; goes on with the next one when that dies. `range` includes its
-   * end; `bytes` is the size of the whole file. Throws ProblemError `node_unreachable`, `not_found`.
+   * Reads a file locally or from a replica, with failover. `range` is inclusive, and `bytes` is the size of the whole
+   * file. Throws ProblemError `node_unreachable` or `not_found`.
    */
   open(
     sha256: string,
@@ -45,21 +45,21 @@ export interface StreamKey {
 
 export interface Streams {
   /**
-   * Append records on the node that runs the attempt. `copies: 2` resolves when a second node has them on disk too
-   * (one where only one node exists) and throws ProblemError `node_unreachable` when no second node can be had;
-   * `copies: 1` resolves once written here and copies behind.
+   * Appends records on the attempt's node. With `copies: 1`, it resolves after the local write and replicates in the
+   * background. With `copies: 2`, it also waits for a second node (unless the cluster has only one), and throws
+   * ProblemError `node_unreachable` if none is available.
    */
   append(key: StreamKey, records: readonly object[], copies: 1 | 2): Promise<{ size: number; copies: number }>
-  /** Bytes held here, undefined when nothing is. */
+  /** Returns the local size in bytes, or undefined if the stream is not stored here. */
   size(key: StreamKey): Promise<number | undefined>
   /**
-   * Records from a byte offset: from this agent, or from the first of `nodes` that has the stream. With `follow` it
-   * waits for more until the stream is sealed, and goes on with another holder when one dies.
+   * Reads records from a byte offset, locally or from the first of `nodes` that has the stream, with failover. With
+   * `follow`, it waits for new records until the stream is sealed.
    */
   read(key: StreamKey, options: StreamRead): AsyncIterable<StreamRecord>
-  /** The last record, to resume a log after a restart. */
+  /** Returns the last record, to resume a log after a restart. */
   last(key: StreamKey): Promise<StreamRecord | undefined>
-  /** No more records: fsync, copy to a second node, answer digest, size and holders. Idempotent. */
+  /** Finalizes a stream: syncs and replicates it, and returns its digest, size and replicas. Idempotent. */
   seal(key: StreamKey, signal?: AbortSignal): Promise<{ sha256: string; bytes: number; holders: string[] }>
   delete(task: string): Promise<void>
 }
@@ -67,7 +67,10 @@ export interface Streams {
 export interface StreamRead {
   readonly from: number
   readonly follow: boolean
-  /** Node ids that may hold it, best first; this agent's own copy is used only if it is complete or the best there is. */
+  /**
+   * The nodes that may store the stream, best first. The local replica is used only if it is complete or the best
+   * available.
+   */
   readonly nodes: readonly string[]
   /** Begin at the first record of the last `tail` records instead of `from`. */
   readonly tail?: number
@@ -77,19 +80,22 @@ export interface StreamRead {
 }
 
 export interface StreamRecord {
-  /** Byte offset just after this record: where to resume. */
+  /** The byte offset after this record, for resuming. */
   readonly next: number
   readonly value: unknown
 }
 
-/** One line of a task's output as it is kept. `t` RFC 3339 with nanoseconds, `s` o = stdout, e = stderr, `l` the text without line end. */
+/**
+ * A stored line of task output: `t` is the time (RFC 3339, nanoseconds), `s` the stream (o = stdout, e = stderr), and
+ * `l` the text without its line ending.
+ */
 export interface LogRecord {
   readonly t: string
   readonly s: 'o' | 'e'
   readonly l: string
 }
 
-/** One metric point as it is kept: key, value (NaN and infinities as text), step, time. */
+/** A stored metric point: key, value (NaN and infinities as strings), step and time. */
 export interface MetricRecord {
   readonly k: string
   readonly v: number | 'NaN' | 'Infinity' | '-Infinity'
@@ -104,11 +110,11 @@ export interface ManifestLine {
   readonly sha256: string
 }
 
-/** The free-space floor: below it the agent takes no new work, long before the disk is full. */
+/** Enforces the free-space floor, below which the agent accepts no new work. */
 export interface Space {
   /**
-   * Throws ProblemError `disk_low` with the figures when free space is below the floor. What runs already may go on
-   * below it: `share` is the part of the floor that must stay free, 1 when left out.
+   * Throws ProblemError `disk_low` if free space is below `share` (default 1) times the floor. Running work uses a
+   * smaller share.
    */
   check(share?: number): void
   low(): boolean

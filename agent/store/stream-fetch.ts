@@ -3,13 +3,13 @@ import { ask, chunksOf, discard, type Group, living, othersOf } from './peer-io.
 import type { StreamKey } from './store.ts'
 import { type LocalStreams, streamName } from './streams.ts'
 
-/** Which sealed stream, and who should have it. */
+/** A sealed stream's digest and replica nodes. */
 export interface Wanted {
   readonly sha256: string
   readonly holders: readonly string[]
 }
 
-/** Has a sealed stream on this disk: from its holders, or from whoever is left with it. */
+/** Copies a sealed stream to this node from its replicas, or from any other node that still has it. */
 export async function fetchStream(
   local: LocalStreams,
   group: Group,

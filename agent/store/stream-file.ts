@@ -23,7 +23,10 @@ export interface Sealed {
   readonly bytes: number
 }
 
-/** What `appendAt` answers: done, or the size to go on from; `differs` when what is here is not what was sent. */
+/**
+ * The result of `appendAt`. If not accepted, `size` is the offset to resume from, and `differs` reports conflicting
+ * content.
+ */
 export interface Placed {
   readonly accepted: boolean
   readonly size: number
@@ -31,8 +34,8 @@ export interface Placed {
 }
 
 /**
- * One append-only file of records, one per line. Readers see `size` bytes and never what is being written.
- * Changes run one after another; readers wait for them in this process, without polling.
+ * An append-only file with one record per line. Readers see only the first `size` bytes, never a write in progress.
+ * Changes run one at a time, and readers are notified without polling.
  */
 export class StreamFile {
   readonly #path: string
@@ -47,7 +50,7 @@ export class StreamFile {
   /** Bytes beyond `size` may be left of a write that failed. */
   #dirtyTail = false
 
-  /** `base` without `.jsonl`. */
+  /** `base` is the path without `.jsonl`. */
   constructor(base: string) {
     this.#path = `${base}.jsonl`
     this.#marker = `${base}.sealed`
@@ -65,7 +68,7 @@ export class StreamFile {
   get gone(): boolean {
     return this.#gone
   }
-  /** It will not change and nobody waits for it: it may be dropped from memory and loaded again. */
+  /** Whether the file is sealed and unused, so that it can be evicted from memory. */
   get settled(): boolean {
     return this.#sealed !== undefined && this.#watchers.size === 0 && !this.#lane.busy
   }
@@ -103,7 +106,7 @@ export class StreamFile {
     }
   }
 
-  /** Whole records at the end. Answers the new size. */
+  /** Appends complete records and returns the new size. */
   append(bytes: Buffer, sync: boolean): Promise<number> {
     return this.#lane.run(async () => {
       if (this.#sealed) throw new ProblemError('conflict', 'Cannot append to a sealed stream.')
@@ -112,7 +115,10 @@ export class StreamFile {
     })
   }
 
-  /** Exactly there. The same bytes again change nothing; a gap or other bytes are answered, not written. */
+  /**
+   * Writes at an exact offset. Repeating a write has no effect. A gap or conflicting bytes are reported and not
+   * written.
+   */
   appendAt(offset: number, bytes: Buffer): Promise<Placed> {
     return this.#lane.run(async () => {
       if (offset > this.#size) return { accepted: false, size: this.#size }
@@ -170,7 +176,7 @@ export class StreamFile {
     }
   }
 
-  /** Forget everything from `offset` on: the writer says that it is not so. */
+  /** Discards everything from `offset` on. */
   truncate(offset: number): Promise<void> {
     return this.#lane.run(async () => {
       if (offset >= this.#size) return
@@ -186,7 +192,7 @@ export class StreamFile {
     })
   }
 
-  /** Everything acknowledged so far is on disk. */
+  /** Resolves when all acknowledged data is on disk. */
   sync(): Promise<void> {
     return this.#lane.run(() => this.#sync())
   }
@@ -203,7 +209,7 @@ export class StreamFile {
     }
   }
 
-  /** The end, durable. With `expected` only if the content is that; answers undefined otherwise. */
+  /** Seals the file durably. Returns undefined without sealing if the content does not match `expected`. */
   seal(expected?: Sealed): Promise<Sealed | undefined> {
     return this.#lane.run(async () => {
       if (!this.#sealed) {
@@ -225,12 +231,14 @@ export class StreamFile {
     return hash.digest('hex')
   }
 
-  /** Digest of the bytes just before `end`: two copies of one history that agree there agree everywhere before. */
+  /**
+   * Returns the digest of the bytes just before `end`. Two replicas that match there also match everywhere before it.
+   */
   tailDigest(end: number): Promise<string> {
     return this.#digest(Math.max(0, end - tailBytes), end)
   }
 
-  /** Bytes `start` to before `end`, at most to the size. */
+  /** Yields the bytes from `start` up to but excluding `end`, limited to the current size. */
   async *bytes(start: number, end: number): AsyncGenerator<Buffer> {
     if (!this.#exists || start >= Math.min(end, this.#size)) return
     const handle = await open(this.#path, 'r')
@@ -241,14 +249,16 @@ export class StreamFile {
     }
   }
 
-  /** Throws unless a record begins at the offset, as far as can be told from here. */
+  /** Throws if the offset is known not to be the start of a record. */
   async checkStart(offset: number): Promise<void> {
     if (offset === 0 || offset > this.#size) return
     for await (const block of this.bytes(offset - 1, offset)) if (block[0] === newline) return
     throw new ProblemError('invalid_request', `Offset ${offset} is not at the start of a record.`)
   }
 
-  /** Where the last `count` whole records begin; with `before`, of those before the one that ends there. */
+  /**
+   * Returns the offset of the last `count` records, counting only those before the one that ends at `before`, if given.
+   */
   async tailStart(count: number, before?: number): Promise<number> {
     if (!this.#exists) return 0
     const handle = await open(this.#path, 'r')
@@ -277,7 +287,7 @@ export class StreamFile {
     })
   }
 
-  /** The file is about to be deleted: readers end, writers are refused. */
+  /** Prepares the file for deletion: ends readers and rejects writers. */
   forget(): Promise<void> {
     return this.#lane.run(async () => {
       this.#gone = true

@@ -7,7 +7,7 @@ import { streamOf } from './peer-io.ts'
 import type { Placed, StreamFile } from './stream-file.ts'
 import { type LocalStreams, parseStreamName } from './streams.ts'
 
-/** `/streams/<task>/<attempt>.<kind>` for the other agents; see the functions below for each method. */
+/** Serves `/streams/<task>/<attempt>.<kind>` to other agents. */
 export function streamHandler(local: LocalStreams, beatMs: number): PeerHandler {
   return async (_from, request, response) => {
     const url = new URL(request.url ?? '', 'http://peer')
@@ -88,7 +88,7 @@ async function get(file: StreamFile, query: URLSearchParams, response: ServerRes
   ).catch(() => response.destroy())
 }
 
-/** Bytes as they come. Ends at the seal, and when the copy was cut or deleted below the reader. */
+/** Yields bytes as they are appended. Ends when the stream is sealed, truncated or deleted. */
 export async function* following(
   file: StreamFile,
   from: number,

@@ -19,7 +19,7 @@ interface Source {
   readonly body: AsyncIterable<Buffer>
 }
 
-/** Reads one stream from whichever copy is best, and from the next at the same byte when that one dies. */
+/** Reads a stream from the best replica, and fails over to the next one at the same offset. */
 export class StreamReader {
   readonly #local: LocalStreams
   readonly #group: Group
@@ -50,7 +50,7 @@ export class StreamReader {
     this.#tail = options.tail
   }
 
-  /** Ends quietly when the signal aborts. */
+  /** Yields the records. Ends without an error when the signal aborts. */
   async *records(): AsyncGenerator<StreamRecord> {
     let fruitless = 0
     let goal = 0
@@ -162,7 +162,7 @@ export class StreamReader {
   }
 }
 
-/** Whole records; `value` is undefined for a line that no crash should have left: it is passed over. */
+/** Yields complete records. `value` is undefined for a corrupt line, which callers skip. */
 export async function* recordsOf(body: AsyncIterable<Buffer>, from: number): AsyncGenerator<StreamRecord> {
   let at = from
   let rest: Buffer[] = []

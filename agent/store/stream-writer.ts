@@ -15,15 +15,15 @@ import {
 } from './peer-io.ts'
 import type { Placed, Sealed, StreamFile } from './stream-file.ts'
 
-/** How long things wait, ms; tests make them short. */
+/** Replication delays and timeouts, in ms. Tests shorten them. */
 export interface StreamTiming {
-  /** Copying behind gathers what comes within this. */
+  /** How long background replication batches writes. */
   readonly delayMs: number
-  /** First wait before another round over the nodes. */
+  /** The initial delay before retrying all nodes. */
   readonly retryMs: number
-  /** Silence after which a peer is given up. */
+  /** How long a peer may be idle before it is given up. */
   readonly idleMs: number
-  /** Signs of life on an idle stream; well below `idleMs`. */
+  /** The keep-alive interval on an idle stream. It must be well below `idleMs`. */
   readonly beatMs: number
 }
 
@@ -51,7 +51,7 @@ interface Follower {
   readonly cut: boolean
 }
 
-/** The only writer of one stream, on the node that runs the attempt: keeps a second node's copy equal to its own. */
+/** The single writer of a stream, on the attempt's node. It keeps the replica on a second node in sync. */
 export class StreamWriter {
   readonly #file: StreamFile
   readonly #name: string
@@ -145,7 +145,7 @@ export class StreamWriter {
     }
   }
 
-  /** What it copies behind has ended, as far as it began. */
+  /** Resolves when the current background replication has ended. */
   get copied(): Promise<void> {
     return this.#copying ?? Promise.resolve()
   }
@@ -256,7 +256,7 @@ export class StreamWriter {
     return PlacedReply.parse(await readJson(response, idleMs))
   }
 
-  /** No more appends: seal here, then have another node hold the same, sealed too. */
+  /** Seals the stream locally, then replicates and seals it on a second node. */
   async seal(signal?: AbortSignal): Promise<Sealed & { holders: string[] }> {
     const sealed = await this.#local.run(() => this.#file.seal())
     if (!sealed) throw new ProblemError('internal', 'The stream could not be sealed.')
@@ -285,7 +285,7 @@ export class StreamWriter {
     return false
   }
 
-  /** Copying ends; appends under way are answered. */
+  /** Stops replication and settles pending appends. */
   async close(): Promise<void> {
     this.#closed.abort(new ProblemError('node_unreachable', 'This agent is stopping.'))
     await this.#copying

@@ -10,7 +10,7 @@ import type { Space, StreamKey } from './store.ts'
 const runningShare = 0.25
 const remembered = 1_000
 
-/** A stream on this disk, as far as its name and times tell. */
+/** A stream stored on this node. */
 export interface HeldStream extends StreamKey {
   /** Wall-clock ms of its last change. */
   readonly touched: number
@@ -19,7 +19,7 @@ export interface HeldStream extends StreamKey {
 /** Letters, digits, ".", "_", "-", first and last a letter or digit: a folder's name and never a path. */
 const taskPattern = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,198}[A-Za-z0-9])?$/
 
-/** `<task>/<attempt>.<kind>`: the stream's name in paths and between agents. */
+/** Returns the name used in paths and between agents: `<task>/<attempt>.<kind>`. */
 export function streamName(key: StreamKey): string {
   const valid =
     taskPattern.test(key.task) &&
@@ -34,7 +34,7 @@ export function streamName(key: StreamKey): string {
   return `${key.task}/${key.attempt}.${key.kind}`
 }
 
-/** The key of a name, undefined when it is none. */
+/** Parses a stream name. Returns undefined if it is invalid. */
 export function parseStreamName(name: string): StreamKey | undefined {
   const parts = /^([^/]+)\/([1-9]\d{0,14})\.(log|metrics)$/.exec(name)
   if (!parts?.[1] || !taskPattern.test(parts[1])) return undefined
@@ -53,7 +53,7 @@ export class LocalStreams {
     this.#space = space
   }
 
-  /** `data` is the agent's data folder. Each stream is repaired when it is first asked for. */
+  /** Opens the store in the data directory. Each stream is repaired on first use. */
   static async open(data: string, space: Space): Promise<LocalStreams> {
     const streams = new LocalStreams(data, space)
     await mkdir(streams.#folder, { recursive: true, mode: 0o700 })
@@ -61,7 +61,7 @@ export class LocalStreams {
     return streams
   }
 
-  /** The one object for this stream, whether or not there is a file yet. */
+  /** Returns the shared object for a stream, even if its file does not exist yet. */
   async file(key: StreamKey): Promise<StreamFile> {
     const name = streamName(key)
     if (this.#closed) throw new ProblemError('busy', 'This agent is stopping.')
@@ -74,7 +74,7 @@ export class LocalStreams {
     return file.load()
   }
 
-  /** The stream if this disk has it. */
+  /** Returns the stream if it is stored on this node. */
   async find(key: StreamKey): Promise<StreamFile | undefined> {
     const name = streamName(key)
     if (!this.#files.has(name) && !(await stat(path.join(this.#folder, `${name}.jsonl`)).catch(whenAbsent)))
@@ -83,13 +83,13 @@ export class LocalStreams {
     return file.exists ? file : undefined
   }
 
-  /** Whole lines at the end; durable when `sync`. Answers the new size. */
+  /** Appends complete lines and returns the new size. The write is durable if `sync` is true. */
   async append(key: StreamKey, lines: Buffer, sync: boolean): Promise<number> {
     this.checkSpace('running')
     return (await this.file(key)).append(lines, sync)
   }
 
-  /** A sealed stream as another node has it. Nobody sees it before it is whole. */
+  /** Receives a sealed stream from another node. It becomes visible only when it is complete. */
   async receive(key: StreamKey, body: AsyncIterable<Buffer>, sha256: string): Promise<void> {
     const name = streamName(key)
     const base = path.join(this.#folder, name)
@@ -110,7 +110,9 @@ export class LocalStreams {
     }
   }
 
-  /** Throws ProblemError `disk_low` when this disk takes no more of it: copies stop long before running work. */
+  /**
+   * Throws ProblemError `disk_low` if space is too low for this use. Replicas are rejected long before running work.
+   */
   checkSpace(use: 'copies' | 'running'): void {
     this.#space.check(use === 'running' ? runningShare : 1)
   }
@@ -147,7 +149,7 @@ export class LocalStreams {
     }
   }
 
-  /** Ends every reader that waits for more; what was acknowledged is on disk already. */
+  /** Ends all waiting readers. Acknowledged data is already on disk. */
   async close(): Promise<void> {
     this.#closed = true
     const open = [...this.#files.values()]

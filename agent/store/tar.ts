@@ -5,9 +5,9 @@ import { Parser, type ReadEntry } from 'tar'
 const zstdMagic = 0x28
 
 /**
- * Reads a tar file (plain, gzip or zstd) as it streams by, one entry after the other: the parser waits for `take`, which
- * reads its entry, or resumes it. Throws what went wrong first; nothing of it is under way any more then, and the source
- * is left open, so that its sender can be answered. `seen` gets every chunk before the parser does.
+ * Streams a tar file (plain, gzip or zstd) entry by entry. `take` must read or resume each entry, and `seen` receives
+ * every raw chunk first. On failure it stops all work, throws the first error, and leaves the source open so that the
+ * caller can still send a response.
  */
 export async function readTar(
   source: Readable,
@@ -55,7 +55,7 @@ export async function readTar(
   }
 }
 
-/** The file itself is at fault: it is no tar file, or was cut off. */
+/** Whether the error means that the input is not a tar file or is truncated. */
 export function isUnreadable(error: unknown): error is Error {
   const { code, tarCode } = error as { code?: unknown; tarCode?: unknown }
   return (

@@ -17,8 +17,8 @@ export interface ReadBundle {
 }
 
 /**
- * Reads a release bundle as it streams by: its manifest and signature first, then each file it names into the store,
- * by the digest that was signed. The source is left open when this fails, so that its sender can be answered.
+ * Streams a release bundle: verifies the manifest's signature, then stores each file and checks its signed digest. On
+ * failure the source stays open, so that the caller can still send a response.
  */
 export async function readBundle(
   source: Readable,

@@ -12,7 +12,9 @@ type View = Pick<Cluster, 'state' | 'status' | 'self'> & {
 
 type Step = { readonly turn: string } | { readonly finish: true } | { readonly wait: string }
 
-/** What is next; undefined when nothing is to be done. The same for every leader: all of it follows from the state. */
+/**
+ * Returns the next upgrade step, or undefined if there is none. It depends only on the state, so every leader agrees.
+ */
 export function nextStep(cluster: View): Step | undefined {
   const state = cluster.state()
   const row = upgradeOf(state)

@@ -12,21 +12,21 @@ import type { Versions } from './versions.ts'
 export interface NodeUpgradeOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'barrier' | 'onApplied'>
   readonly blobs: Pick<Blobs, 'open'>
-  /** Undefined: this agent cannot become another version by itself. */
+  /** The version store, or undefined if this agent cannot upgrade itself. */
   readonly versions:
     | Pick<Versions, 'has' | 'refusal' | 'install' | 'switchTo' | 'confirm' | 'failed' | 'forgetFailed'>
     | undefined
-  /** PEM of the key that releases are signed with. */
+  /** The public key (PEM) that verifies releases. */
   readonly key: string | undefined
-  /** What runs now. */
+  /** The running version. */
   readonly version: string
-  /** Ends this agent in order; its service starts it again. */
+  /** Stops the agent cleanly, so that its service restarts it. */
   readonly restart: () => void
   readonly log: Pick<Logger, 'info' | 'warn'>
   readonly retryMs?: number
 }
 
-/** On every node: becomes the wanted version when it is its turn, and tells how that went. */
+/** Runs on every node. It switches to the target version when it is this node's turn, and reports the result. */
 export class NodeUpgrade {
   readonly #options: NodeUpgradeOptions
   readonly #stopped = new AbortController()
@@ -40,7 +40,7 @@ export class NodeUpgrade {
     this.#options = options
   }
 
-  /** Called when the agent is up, and has its tasks again. */
+  /** Starts watching for upgrades. Call it after the agent has adopted its tasks. */
   start(): void {
     this.#unsubscribe = this.#options.cluster.onApplied(({ changed, restored }) => {
       if (restored || changed.has('upgrade')) this.#reconcile()

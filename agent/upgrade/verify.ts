@@ -2,8 +2,8 @@ import { createPublicKey, verify } from 'node:crypto'
 import { fieldErrors, ProblemError, ReleaseManifest } from '../../contract/index.ts'
 
 /**
- * What a release holds, once it is proven that the holder of `key` (PEM) signed it. Everything else is named in it by
- * digest. Throws ProblemError.
+ * Verifies a manifest's signature with `key` (PEM) and parses it. The manifest lists all other files by digest. Throws
+ * ProblemError.
  */
 export function readManifest(text: string, signature: string, key: string | undefined): ReleaseManifest {
   if (key === undefined)

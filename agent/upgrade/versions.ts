@@ -29,7 +29,7 @@ export class Versions {
     this.#installed = installed
   }
 
-  /** Undefined where nobody would start another version: not by `start-agent`. */
+  /** Opens the version store. Returns undefined if the agent was not started by `start-agent`. */
   static async open(env: NodeJS.ProcessEnv): Promise<Versions | undefined> {
     const { SUBMARINE_VERSIONS: folder, SUBMARINE_INSTALLED: installed } = env
     if (!folder || !installed) return undefined
@@ -45,13 +45,13 @@ export class Versions {
     )
   }
 
-  /** Why it would not be started though it is there; undefined: it would be. */
+  /** Returns why this version would not be started even if installed, or undefined if it would. */
   refusal(version: string): string | undefined {
     if (compareVersions(version, this.#installed) >= 0) return undefined
     return `this host has the package of ${this.#installed}, which counts more: install that of ${version} there`
   }
 
-  /** Put a version there whole, from its tar.gz, or not at all; it must be able to say its name on this host. */
+  /** Installs a version atomically from its tar.gz file, after checking that it runs on this host. */
   async install(version: string, content: Readable): Promise<void> {
     const made = path.join(this.#folder, `${version}.new`)
     await rm(made, { recursive: true, force: true })
@@ -76,7 +76,7 @@ export class Versions {
       throw new Error(`it says it is ${JSON.stringify(stdout.trim())}, not ${version}`)
   }
 
-  /** From its next start on the agent is this version, on trial until `confirm`. */
+  /** Selects this version for the next start. It is on trial until `confirm` is called. */
   async switchTo(version: string): Promise<void> {
     const before = (await this.#current()) ?? ''
     await rm(this.#at('starts'), { force: true })
@@ -85,7 +85,7 @@ export class Versions {
     await this.#link(version === this.#installed ? undefined : version)
   }
 
-  /** It came up: it stays. All versions but this and the one before go. */
+  /** Confirms that the version started, and deletes all versions except it and the previous one. */
   async confirm(version: string): Promise<void> {
     const trial = await this.#read('trial')
     if (trial === undefined) return
@@ -98,7 +98,7 @@ export class Versions {
         await rm(this.#at(name), { recursive: true, force: true })
   }
 
-  /** A version that did not come up, until that was told. */
+  /** Returns the version that failed to start, until the failure has been reported. */
   async failed(): Promise<{ version: string; message: string } | undefined> {
     const [version, message = ''] = (await this.#read('failed'))?.split('\n') ?? []
     return version ? { version, message } : undefined

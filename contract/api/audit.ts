@@ -4,7 +4,10 @@ import { MessageSchema } from './reason.ts'
 
 const decisions = ['allowed', 'refused'] as const
 
-/** Who did what to which object, from where, and whether it was allowed. Each record carries the digest of the one before. */
+/**
+ * An audit log record: who did what to which object, from where, and whether it was allowed. Each record includes the
+ * digest of the previous one.
+ */
 export const AuditRecord = z
   .object({
     seq: z.int().min(1),
@@ -37,10 +40,10 @@ export type AuditRecord = z.infer<typeof AuditRecord>
 /** An audit record as it is stored and hashed. */
 export type StoredAuditRecord = Omit<AuditRecord, 'message'>
 
-/** What stands before the first record. */
+/** The `previous` digest of the first record. */
 export const auditOrigin = '0'.repeat(64)
 
-/** What a record's digest is made of: its fields in this order, as JSON. */
+/** Returns the text that a record's digest is computed from: its fields in a fixed order, as JSON. */
 export function auditText(record: Omit<StoredAuditRecord, 'sha256'>): string {
   const { seq, at, index, actor, token, address, request, action, object } = record
   const { decision, code, text, before, after, count, previous } = record
@@ -66,7 +69,7 @@ export function auditText(record: Omit<StoredAuditRecord, 'sha256'>): string {
   ])
 }
 
-/** What is wrong with a record that should follow another; undefined: nothing. `sha256` makes a digest in hex. */
+/** Checks a record against its predecessor, and returns the error or undefined. `sha256` must return a hex digest. */
 export function chainFault(
   record: StoredAuditRecord,
   before: Pick<AuditRecord, 'seq' | 'sha256'> | undefined,
@@ -81,7 +84,7 @@ export function chainFault(
   return undefined
 }
 
-/** Which records; one that is left out does not matter. */
+/** Filters for audit records. All are optional. */
 export const AuditQuery = z.object({
   actor: line(200).optional().describe('Filter by actor, such as user:ana. A plain name means a user.'),
   action: line(100)

@@ -10,7 +10,7 @@ type ParamNames<P extends string> = P extends `${string}{${infer Name}}${infer R
   ? (Name extends `${infer Bare}*` ? Bare : Name) | ParamNames<Rest>
   : never
 
-/** What a call takes: path parameters, query and body as the route table types them. */
+/** The input of a call: path parameters, query and body, typed by the route table. */
 export type CallInput<K extends RouteId> = ([ParamNames<Routes[K]['path']>] extends [never]
   ? { params?: undefined }
   : { params: Record<ParamNames<Routes[K]['path']>, string> }) &
@@ -20,10 +20,12 @@ export type CallInput<K extends RouteId> = ([ParamNames<Routes[K]['path']>] exte
     signal?: AbortSignal
   }
 
-/** What it answers: the JSON reply. */
+/** The JSON response of a call. */
 export type CallOutput<K extends RouteId> = Routes[K] extends { reply: infer R } ? Out<R> : undefined
 
-/** How a client reaches the cluster: `path` begins with `/api/v2`. Throws `ProblemError` code `no_leader` when nobody answers. */
+/**
+ * Sends a request to the cluster. `path` starts with `/api/v2`. Throws ProblemError `no_leader` if no agent responds.
+ */
 export type Send = (path: string, init: RequestInit) => Promise<Response>
 
 export interface ServerEvent<T> {
@@ -32,7 +34,7 @@ export interface ServerEvent<T> {
 }
 
 export interface Client {
-  /** One request, one JSON reply; problems are thrown as ProblemError. */
+  /** Sends a request and returns its JSON response. Throws ProblemError. */
   call<K extends RouteId>(id: K, input: CallInput<K>): Promise<CallOutput<K>>
   /** Server-sent events of a `stream: 'events'` route, until the server ends them or `signal` aborts. */
   events<K extends RouteId>(id: K, input: CallInput<K>): AsyncGenerator<ServerEvent<CallOutput<K>>>
@@ -89,7 +91,7 @@ interface AnyInput {
   signal?: AbortSignal
 }
 
-/** `/api/v2/…` of a route with its parameters and query filled in. */
+/** Returns the URL of a route, with its parameters and query filled in. */
 export function urlOf(route: Route, input: Pick<AnyInput, 'params' | 'query'>): string {
   const path = route.path.replaceAll(/\{(\w+)(\*?)\}/g, (_, name: string, rest: string) => {
     const value = input.params?.[name] ?? ''
@@ -105,7 +107,7 @@ export function urlOf(route: Route, input: Pick<AnyInput, 'params' | 'query'>): 
 const acceptOf = (route: Route) =>
   route.stream === 'events' ? 'text/event-stream' : route.stream === 'bytes' ? '*/*' : 'application/json'
 
-/** The problem a failed response carries; anything else on the way (a proxy's page) becomes a plain one. */
+/** Returns the ProblemError of a failed response. Other error bodies, such as a proxy's page, become `internal`. */
 export async function problemOf(response: Response): Promise<ProblemError> {
   const body: unknown = await response.json().catch(() => undefined)
   if (!isProblem(body)) return new ProblemError('internal', `Unexpected response: HTTP ${response.status}.`)

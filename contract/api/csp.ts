@@ -1,6 +1,6 @@
 /**
- * One policy for the console in both its hosts. Styles may be inline because Svelte's transitions and the charts write
- * them; scripts come from files of ours alone.
+ * The Content Security Policy of the console, in the browser and the desktop app. Inline styles are allowed because
+ * Svelte transitions and the charts need them. Scripts load only from our own files.
  */
 export const csp = [
   "default-src 'none'",
@@ -16,8 +16,8 @@ export const csp = [
 ].join('; ')
 
 /**
- * On every answer. No HSTS: a lab's host names also serve other things, in plain HTTP, and the cluster's own
- * CA may be replaced.
+ * Headers for every response. HSTS is omitted, because the host may serve other sites over plain HTTP and the cluster's
+ * CA may change.
  */
 export const securityHeaders: Readonly<Record<string, string>> = {
   'content-security-policy': csp,

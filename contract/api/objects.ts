@@ -82,7 +82,7 @@ export const Cluster = z
   .meta({ id: 'Cluster' })
 export type Cluster = z.infer<typeof Cluster>
 
-/** Beyond seven, each change of the state would wait for more hosts and gain no safety. */
+/** The maximum number of voters. More than seven would slow down writes without adding safety. */
 export const VoterLimit = z
   .strictObject({
     most: z.literal([3, 5, 7], 'expected 3, 5 or 7').describe('Maximum number of voters. Default: 5.'),
@@ -113,7 +113,7 @@ export const JoinReply = z
     peers: z.array(z.object({ member: z.int(), address: z.string() })),
   })
   .meta({ id: 'JoinReply' })
-/** Who signs the nodes' certificates. */
+/** The cluster's certificate authority and the progress of its rotation. */
 export const Authority = z
   .object({
     ca_sha256: Sha256.describe('SHA-256 of the CA certificate (DER), lower-case hex.'),
@@ -128,7 +128,7 @@ export type JoinToken = z.infer<typeof JoinToken>
 export type JoinRequest = z.infer<typeof JoinRequest>
 export type JoinReply = z.infer<typeof JoinReply>
 
-/** The key that a passphrase gave, never the passphrase: the file says how, so that it can be opened again. */
+/** A backup request. It carries the derived key and its parameters, never the passphrase. */
 export const BackupRequest = z
   .strictObject({
     key: z
@@ -228,7 +228,7 @@ export const Task = z
   .meta({ id: 'Task' })
 export type Task = z.infer<typeof Task>
 
-/** How many tags an experiment may carry; everything about it stands in every member's memory. */
+/** The maximum number of tags per experiment. Experiments are held in memory on every member. */
 export const mostTags = 64
 const TagKey = line(100)
   .min(1, 'expected at least one character')
@@ -237,7 +237,7 @@ const TagKey = line(100)
     'must not contain "=", or start or end with a space',
   )
 
-/** RFC 7396: what is left out stays, null takes away. */
+/** A merge patch (RFC 7396): omitted fields are unchanged, and null removes a value. */
 export const ExperimentPatch = z
   .strictObject({
     description: text(8000).nullable().optional(),
@@ -347,7 +347,7 @@ export const LogLine = z
   .meta({ id: 'LogLine' })
 export type LogLine = z.infer<typeof LogLine>
 
-/** NaN and the infinities travel as texts: JSON has no spelling for them. */
+/** A metric value. NaN and the infinities are sent as strings, because JSON cannot represent them. */
 export const MetricValue = z.union([z.number(), z.enum(['NaN', 'Infinity', '-Infinity'])])
 export const MetricPoint = z
   .strictObject({

@@ -15,7 +15,7 @@ const common: readonly ProblemCode[] = [
   'limit_exceeded',
 ]
 
-/** The OpenAPI 3.1 document, made from the schemas that validate the requests. */
+/** Returns the OpenAPI 3.1 document, generated from the schemas that validate requests. */
 export function openApi(version: string): Json {
   const components: Json = {}
   const paths: Record<string, Json> = {}

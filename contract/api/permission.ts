@@ -1,7 +1,7 @@
 import type { KindName } from '../kinds/index.ts'
 import { type Level, levels, type Visibility } from './levels.ts'
 
-/** Who asks. It travels from the first line of a request into the log. */
+/** The caller of a request. It is passed through every service and stored in the log. */
 export type Actor =
   | UserActor
   | { readonly kind: 'task'; readonly task: string; readonly workload: string; readonly attempt: number }
@@ -15,13 +15,13 @@ export interface UserActor {
   readonly kind: 'user'
   readonly name: string
   readonly role: UserRole
-  /** Their teams, and what they are in each. */
+  /** The user's role in each of their teams. */
   readonly teams?: Readonly<Record<string, TeamRole>>
-  /** Of the token it came with; absent: all that the person may. */
+  /** The scopes of the request's token. If absent, the token has all of the user's permissions. */
   readonly scopes?: readonly string[]
-  /** Id of the token it came with. */
+  /** The ID of the request's token. */
   readonly token?: string
-  /** They signed in with a one-time password, and may only choose their own now. */
+  /** Whether the user logged in with a one-time password, and can do nothing but change it. */
   readonly must_change?: boolean
 }
 
@@ -37,7 +37,7 @@ interface Sharing {
   readonly shares: readonly { readonly with: string; readonly level: Level }[]
 }
 
-/** The object an action is asked for; absent for lists. */
+/** The object of an access check. Absent for lists. */
 export interface AccessTarget {
   readonly owner?: string
   readonly team?: string | null
@@ -129,7 +129,10 @@ const byTask: ReadonlySet<Action> = new Set([
 /** All that somebody with a one-time password may do. */
 const beforeChange: ReadonlySet<Action> = new Set(['self:read'])
 
-/** The one evaluator of agent, CLI and console: may this actor do that, to this object if one is given? */
+/**
+ * Whether the actor may perform the action, on the target if one is given. The agent, CLI and console all use this
+ * check.
+ */
 export function permits(actor: Actor, action: Action, target?: AccessTarget): boolean {
   switch (actor.kind) {
     case 'user':
@@ -189,7 +192,7 @@ const levelIndex = (level: Level | null): number => (level === null ? -1 : level
 const includes = (level: Level | null, needed: Level): boolean => levelIndex(level) >= levelIndex(needed)
 const higher = (a: Level | null, b: Level | null): Level | null => (levelIndex(a) >= levelIndex(b) ? a : b)
 
-/** The most that a person may do with an object; null when they may not even know of it. */
+/** Returns a user's highest access level for an object, or null if they may not see it. */
 export function levelOf(actor: UserActor, { owner, team, sharing }: AccessTarget): Level | null {
   if (actor.role === 'admin') return 'admin'
   let level: Level | null = sharing?.visibility === 'everyone' ? 'read' : null

@@ -4,7 +4,7 @@ import { fieldsAt, nearest } from '../grammar/nearest.ts'
 import { pointer, type ProblemBody, type ProblemCode, problems } from './problem.ts'
 import { fieldError, invalid, keyOfText } from '../messages/validation.ts'
 
-/** One wrong field: JSON pointer into the request body, and what was expected there. */
+/** An invalid field: a JSON pointer into the request body, and the error message. */
 export const FieldError = z
   .strictObject({
     pointer: z.string(),
@@ -31,8 +31,7 @@ export const Problem = z
 export type Problem = z.infer<typeof Problem>
 
 /**
- * The field errors of a failed zod parse; unknown keys are reported one by one at their own pointer, with the field of
- * the schema that was probably meant.
+ * Converts a Zod error to field errors. Each unknown key gets its own error, with a suggestion for the intended field.
  */
 export function fieldErrors(
   error: z.ZodError,

@@ -1,6 +1,6 @@
 /**
- * Every error the API answers, by stable code: HTTP status, title, and what a person can do about it.
- * Shape on the wire: RFC 9457 `application/problem+json` plus `code`, `hint`, `errors`, `request_id`.
+ * All API errors by stable code, with their HTTP status, title and default hint. They are sent as RFC 9457
+ * `application/problem+json`, extended with `code`, `hint`, `errors` and `request_id`.
  */
 export const problems = {
   invalid_request: [400, 'Invalid request', 'Correct the listed fields.'],
@@ -115,7 +115,7 @@ export interface ProblemBody {
   request_id?: string | undefined
 }
 
-/** An expected failure, carried from wherever it is found to the HTTP reply or the terminal. */
+/** An expected failure, which is reported in the HTTP response or on the terminal. */
 export class ProblemError extends Error {
   readonly code: ProblemCode
   readonly hint: string
@@ -154,7 +154,7 @@ export function pointer(path: readonly PropertyKey[]): string {
   return path.map((part) => '/' + String(part).replaceAll('~', '~0').replaceAll('/', '~1')).join('')
 }
 
-/** Whether the body of an answer is a problem; a proxy's page on the way is none. */
+/** Whether a response body is a Problem, and not, for example, a proxy's error page. */
 export function isProblem(body: unknown): body is ProblemBody {
   const { code, title, hint, errors = [] } = (body ?? {}) as Partial<Record<string, unknown>>
   const isFault = (one: Partial<FieldError> | null) =>
@@ -169,6 +169,6 @@ export function isProblem(body: unknown): body is ProblemBody {
   )
 }
 
-/** Failures that pass by themselves: an election takes about a second, a restarted agent a few. */
+/** Whether the error is transient. An election takes about a second, and an agent restart a few seconds. */
 export const passesByItself = (error: unknown): error is ProblemError =>
   error instanceof ProblemError && ['no_leader', 'busy', 'outcome_unknown'].includes(error.code)

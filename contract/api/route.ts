@@ -2,7 +2,7 @@ import { z } from 'zod'
 import type { Action } from './permission.ts'
 import type { ProblemCode } from './problem.ts'
 
-/** Who may call: an action the evaluator decides on, or one of the few doors before sign-in. */
+/** Who may call a route: actors with a permission, anyone, or the holder of a join token. */
 export type Access = Action | 'public' | 'join token'
 
 export interface Route {
@@ -15,7 +15,7 @@ export interface Route {
   readonly body?: z.ZodType
   /** `bytes`: the request body is a file, streamed. */
   readonly upload?: 'bytes'
-  /** 302: it answers by sending a browser elsewhere. */
+  /** The success status. 302 redirects a browser. */
   readonly status: 200 | 201 | 204 | 302
   readonly reply?: z.ZodType
   /** Instead of one JSON reply: server-sent events of `reply`, or a file. */
@@ -26,12 +26,15 @@ export interface Route {
   readonly idempotent?: boolean
 }
 
-/** Query of every list: how many at once, and the page after the last. */
+/** The paging parameters of every list. */
 export const page = {
   page_size: z.coerce.number().int().min(1).max(1000).default(100),
   page_token: z.string().max(500).optional(),
 }
-/** strong: as new as every acknowledged write. local: this agent's own copy, which may be old, and says so. */
+/**
+ * `strong` reads include every acknowledged write. `local` reads use this agent's state, and report how stale it may
+ * be.
+ */
 export const consistency = { consistency: z.enum(['strong', 'local']).default('strong') }
 /** A query parameter that is off unless it is 1 or true. */
 export const flag = z

@@ -9,7 +9,7 @@ export interface ShellOptions {
   readonly client: Pick<Client, 'call' | 'events'>
   readonly experiment: string
   readonly task: string
-  /** The connection is broken, and tried again; or there again. */
+  /** Called when the connection is lost or restored. */
   readonly onConnected?: (connected: boolean) => void
 }
 
@@ -25,7 +25,7 @@ const passing: ReadonlySet<ProblemCode> = new Set([
   'busy',
 ])
 
-/** A command in a running task, held through broken connections: nothing is printed, typed or run twice. */
+/** A client for a command in a running task. It reconnects without repeating input, output or the command. */
 export class ShellConnection {
   readonly #options: ShellOptions
   readonly #params: { experiment: string; task: string; shell: string }
@@ -43,12 +43,12 @@ export class ShellConnection {
     this.#params = { experiment: options.experiment, task: options.task, shell }
   }
 
-  /** Start it. */
+  /** Starts the command. */
   open(body: Partial<ShellRequest>): Promise<Shell> {
     return this.#persist(() => this.#options.client.call('shells.open', { params: this.#params, body }))
   }
 
-  /** Hand on what it prints, in order; resolves to how it ended. */
+  /** Passes the output to `print` in order, and resolves to the command's result. */
   async follow(print: (stream: Output['stream'], bytes: Uint8Array) => unknown): Promise<ShellEnd> {
     let from = 0
     for (;;) {
@@ -67,7 +67,7 @@ export class ShellConnection {
     }
   }
 
-  /** What is typed meanwhile goes together. Resolves when all was taken. */
+  /** Sends input, batched with other pending input. Resolves when all of it has been accepted. */
   send(bytes: Uint8Array): Promise<void> {
     this.#typed.push(bytes)
     return this.#flush()
@@ -83,13 +83,13 @@ export class ShellConnection {
     return this.#flush()
   }
 
-  /** End what runs, if it does. */
+  /** Stops the command if it is still running. */
   async close(): Promise<void> {
     await this.#options.client.call('shells.close', { params: this.#params }).catch(() => undefined)
     this.leave()
   }
 
-  /** Let go of it: it ends by itself in a moment. */
+  /** Disconnects. The agent closes the shell shortly afterwards. */
   leave(): void {
     this.#over.abort()
   }

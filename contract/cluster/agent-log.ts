@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { Time } from '../grammar/text.ts'
 
-/** How bad it is, least first. */
+/** The log levels, from least to most severe. */
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal'] as const
 export const LogLevel = z.enum(logLevels)
 export type LogLevel = z.infer<typeof LogLevel>
@@ -17,10 +17,10 @@ export const AgentLogLine = z
   .meta({ id: 'AgentLogLine' })
 export type AgentLogLine = z.infer<typeof AgentLogLine>
 
-/** So many lines an agent keeps in memory at most. */
+/** The maximum number of log lines that an agent retains in memory. */
 export const mostAgentLines = 2000
 
-/** What an agent wrote of late, oldest first. */
+/** An agent's recent log lines, oldest first. */
 export const AgentLog = z
   .object({
     lines: z.array(AgentLogLine),

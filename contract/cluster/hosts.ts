@@ -2,8 +2,8 @@
 const metadata = new Set(['metadata.google.internal', 'metadata.goog', '[fd00:ec2::254]'])
 
 /**
- * Does HOST or HOST:PORT mean this machine's own surroundings, where clouds keep credentials that any program may ask for?
- * Nothing of a lab is there: it is on private networks, which are good.
+ * Whether HOST or HOST:PORT is link-local, where cloud metadata services expose credentials. Private networks are
+ * allowed.
  */
 export function isOfHost(host: string): boolean {
   // As programs read it: other spellings of an address become the usual one.

@@ -155,7 +155,7 @@ export const IdentityProvider = z
   .meta({ id: 'IdentityProvider' })
 export type IdentityProvider = z.infer<typeof IdentityProvider>
 
-/** What the sign-in page shows to everybody. */
+/** An identity provider as shown on the login page. */
 export const LoginMethod = z
   .object({
     name: Name,
@@ -192,7 +192,7 @@ export const ProviderCheck = z
   .meta({ id: 'IdentityProviderCheck' })
 export type ProviderCheck = z.infer<typeof ProviderCheck>
 
-/** A sign-in that is confirmed in a browser, on whatever machine. */
+/** A device login, which the user confirms in a browser on any machine. */
 export const DeviceLogin = z
   .object({
     verification_uri: z.string(),

@@ -14,7 +14,7 @@ const reference = new RegExp(
 )
 
 export interface ImageReference {
-  /** Host of the registry; absent: Docker Hub. */
+  /** The registry host. Absent for Docker Hub. */
   readonly registry?: string
   /** Without the registry: `library/python`, `ana/tool`. */
   readonly repository: string
@@ -23,7 +23,7 @@ export interface ImageReference {
   readonly digest?: string
 }
 
-/** The parts of an image's name as Docker reads it; undefined when it is none. */
+/** Parses an image name as Docker does. Returns undefined if it is invalid. */
 export function parseImage(name: string): ImageReference | undefined {
   if (name.length > 512) return undefined
   // `ana/tool`: what stands before the first slash is a host only if it looks like one.
@@ -41,33 +41,33 @@ export function parseImage(name: string): ImageReference | undefined {
   }
 }
 
-/** Is an image's registry on a network, or Docker Hub? */
+/** Whether an image's registry is allowed, which means that it is not a link-local address. */
 export function isReachable(image: string): boolean {
   // What we cannot read an engine might.
   const [host = ''] = image.split('/', 1)
   return host === image || !isOfHost(host)
 }
 
-/** The one spelling of a name that people use: `python:3.12`, `ana/tool:latest`, `host:5000/tool@sha256:…`. */
+/** Formats an image name in its usual short form: `python:3.12`, `ana/tool:latest`, `host:5000/tool@sha256:…`. */
 export function formatImage({ registry, repository, tag, digest }: ImageReference): string {
   const short =
     registry === undefined ? repository.replace(/^library\/(?=[^/]*$)/, '') : `${registry}/${repository}`
   return short + (tag === undefined ? '' : `:${tag}`) + (digest === undefined ? '' : `@${digest}`)
 }
 
-/** Two names that mean the same image become the same text; what is no image's name stays as it is. */
+/** Normalizes an image name, so that equivalent names are equal. Invalid names are returned unchanged. */
 export function normalImage(name: string): string {
   const parsed = parseImage(name)
   return parsed ? formatImage(parsed) : name
 }
 
-/** The same image whatever its name means by now: `lab/tool@sha256:…`. */
+/** Returns the name pinned to a digest: `lab/tool@sha256:…`. */
 export function pinnedImage(name: string, digest: string): string {
   const { tag: _, ...parsed } = parseImage(name) ?? { repository: 'image' }
   return formatImage({ ...parsed, digest })
 }
 
-/** A name with a tag and no digest: what an image can be called. */
+/** An image name with a tag and no digest. */
 export const ImageName = line(512).refine((name) => {
   const parsed = parseImage(name)
   return parsed !== undefined && parsed.digest === undefined
@@ -90,7 +90,7 @@ const OnNode = z.object({
     .describe('Pending pull or removal, with the reason for its last failure.'),
 })
 
-/** An image, and where it is. */
+/** An image and the nodes that have it. */
 export const Image = z
   .object({
     id: ImageDigest.describe('Manifest digest, or the Docker image ID if the image is not imported.'),
@@ -128,7 +128,7 @@ const seconds = z
   .int()
   .min(0)
   .max(100 * 365 * 86_400)
-/** How long what nobody uses is kept. */
+/** The retention policy for unused images. */
 export const ImagePolicy = z
   .strictObject({
     engine_unused_seconds: seconds
@@ -145,7 +145,7 @@ export const ImagePolicy = z
   .meta({ id: 'ImagePolicy' })
 export type ImagePolicy = z.infer<typeof ImagePolicy>
 
-/** A registry that asks who pulls. What it is told is never shown again. */
+/** A private registry. Its password is never returned. */
 export const Registry = z
   .object({
     host: line(300),
@@ -159,7 +159,7 @@ export const Registry = z
   .meta({ id: 'Registry' })
 export type Registry = z.infer<typeof Registry>
 
-/** HOST or HOST:PORT, as it stands before the first slash of an image's name. */
+/** HOST or HOST:PORT, as written before the first slash of an image name. */
 export const RegistryHost = line(300)
   .refine((name) => parseImage(`${name}/x`)?.registry === name || name === 'docker.io', invalid('registry'))
   .refine((name) => !isOfHost(name), ofHost)

@@ -5,7 +5,7 @@ const Realm = z
   .string({ error: 'expected a realm such as LAB.EXAMPLE' })
   .regex(/^[A-Z0-9][A-Z0-9._-]{0,253}$/, 'expected an upper-case realm such as LAB.EXAMPLE')
 
-/** Who a keytab is for. Host and service principals have a `/`. */
+/** A Kerberos principal. Host and service principals contain a `/`. */
 export const Principal = z
   .string({ error: 'expected a principal such as ana@LAB.EXAMPLE' })
   .max(300, 'expected at most 300 characters')
@@ -45,7 +45,7 @@ const Settings = z.strictObject({
     ),
 })
 
-/** Realms of which tasks may have tickets. */
+/** The Kerberos realms that tasks can get tickets from. */
 export const KerberosSettings = z
   .strictObject({
     realms: z

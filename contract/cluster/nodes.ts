@@ -4,8 +4,8 @@ import { Resources } from '../grammar/resources.ts'
 import { Name, ResourceVersion, Time } from '../grammar/text.ts'
 
 /**
- * How two GPUs reach each other, best first: so many NVLinks (`NV4`) or AMD's XGMI, one PCIe switch, several, the
- * host bridge, the same NUMA node, across the host's sockets.
+ * The link between two GPUs, fastest first: NVLink (`NV4` means four links) or AMD's XGMI, one PCIe switch, several
+ * switches, the host bridge, the same NUMA node, and across sockets.
  */
 export const GpuLink = z.union([
   z.string().regex(/^NV\d+$/),
@@ -58,10 +58,10 @@ const ofDevices = new Set([
   'AMD_VISIBLE_DEVICES',
 ])
 
-/** A driver, a container toolkit or a library chooses devices by it: the node's to set, nobody else's. */
+/** Whether an environment variable selects GPUs. Only the node may set these. */
 export const isDeviceVariable = (name: string): boolean => ofDevices.has(name.toUpperCase())
 
-/** What runs on a GPU just now, ours or somebody else's. */
+/** A process that is using a GPU, started by a task or outside the cluster. */
 export const GpuProcess = z
   .object({
     pid: z.int(),
@@ -84,14 +84,14 @@ export type GpuProcess = z.infer<typeof GpuProcess>
 
 export const RuntimeName = z.enum(['docker', 'process']).meta({ id: 'RuntimeName' })
 export type RuntimeName = z.infer<typeof RuntimeName>
-/** What keeps a task from its neighbours: shown wherever a task is shown. */
+/** Returns the isolation that a runtime gives its tasks. */
 export const isolationOf = (runtime: RuntimeName): 'container' | 'none' =>
   runtime === 'docker' ? 'container' : 'none'
 
 export const Architecture = z.enum(['x64', 'arm64'])
 export type Architecture = z.infer<typeof Architecture>
 
-/** What a node found on its host. Bytes, cores. */
+/** A node's hardware and software. Sizes are in bytes. */
 export const Inventory = z
   .object({
     hostname: z.string(),
@@ -131,7 +131,7 @@ export const Inventory = z
   .meta({ id: 'Inventory' })
 export type Inventory = z.infer<typeof Inventory>
 
-/** Live figures; outside the log. Percent 0–100, bytes, °C, W. */
+/** Live usage, which is not stored in the log. Units are percent (0–100), bytes, °C and W. */
 export const Usage = z
   .object({
     at: Time,
@@ -181,11 +181,11 @@ export const Usage = z
   .meta({ id: 'Usage' })
 export type Usage = z.infer<typeof Usage>
 
-/** Judged by the leader's monotonic clock: suspect after 4 s, unreachable after 8 s of silence. */
+/** A node is suspect after 4 s without a heartbeat and unreachable after 8 s, by the leader's monotonic clock. */
 export const Liveness = z.enum(['ready', 'suspect', 'unreachable', 'unknown']).meta({ id: 'Liveness' })
 export type Liveness = z.infer<typeof Liveness>
 
-/** Sum of what tasks hold: zero on an idle node, unlike what a task may ask for. */
+/** The total resources allocated to tasks. Unlike in `Resources`, every value may be zero. */
 export const Allocated = z
   .object({ cpu: z.number().min(0), memory: z.int().min(0), gpu: z.int().min(0), disk: z.int().min(0) })
   .meta({ id: 'Allocated' })
@@ -246,7 +246,7 @@ export type LoadSpan = z.infer<typeof LoadSpan>
 const LoadPoint = z.tuple([z.int(), z.number(), z.number(), z.number().nullable()])
 export type LoadPoint = z.infer<typeof LoadPoint>
 
-/** How busy a host was, as its agent remembers it. */
+/** A node's load history. */
 export const NodeLoad = z
   .object({
     every_seconds: z.int().describe('Seconds that each point is averaged over.'),

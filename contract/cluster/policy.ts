@@ -48,7 +48,7 @@ const ofTheHost = (path: string) =>
 const neverDevices =
   /^\/dev\/(nvidia|dri(\/|$)|kfd|mem$|kmem|port$|kmsg|sd|hd|vd|xvd|nvme|dm-|mapper|loop|md|bsg)/
 
-/** What a task may do without being the host's root. The others are a way out of the container. */
+/** The Linux capabilities that a policy can allow. The others would let a task escape its container. */
 export const allowableCapabilities = [
   'AUDIT_WRITE',
   'CHOWN',
@@ -74,7 +74,7 @@ const Capability = z.preprocess(
   z.enum(allowableCapabilities, { error: `expected one of ${allowableCapabilities.join(', ')}` }),
 )
 
-/** What containers may have beyond the default, which is nothing of the host, and who may ask for it. */
+/** The host access that containers may request, and who may request it. The default is none. */
 export const ContainerPolicy = z
   .strictObject({
     mounts: z
@@ -162,7 +162,7 @@ const MountInput = z.union(
   { error: 'expected a mount such as /data:/mnt/data:rw' },
 )
 
-/** What a spec asks of the host beyond the default; each needs an admin's policy. */
+/** The spec fields that request host access. Each must be allowed by the container policy. */
 export const containerInput = {
   mounts: z
     .array(MountInput)
@@ -195,10 +195,10 @@ export const containerFields = {
   network: z.literal('host').optional(),
   user: z.literal('root').optional(),
 }
-/** What a workload's containers get of the host. */
+/** The host access that a workload requests. */
 export type ContainerAsks = { [K in keyof typeof containerFields]?: z.output<(typeof containerFields)[K]> }
 
-/** Only what was asked for: a spec that asks for nothing is as it was before there was a policy. */
+/** Returns the host access fields that are set and not empty. */
 export function containerAsks(given: { readonly [K in keyof ContainerAsks]?: unknown }): ContainerAsks {
   const some = Object.keys(containerFields).flatMap((key) => {
     const value = given[key as keyof ContainerAsks]
@@ -207,13 +207,13 @@ export function containerAsks(given: { readonly [K in keyof ContainerAsks]?: unk
   return Object.fromEntries(some) as ContainerAsks
 }
 
-/** Whose work it is. */
+/** The owner of a workload and their teams. */
 export interface PolicySubject {
   readonly name: string
   readonly teams: readonly string[]
 }
 
-/** What of a spec the policy does not allow this person, and what an admin would have to allow. */
+/** Returns an error for each request that the policy does not allow for this user. */
 export function policyFaults(asks: ContainerAsks, policy: ContainerPolicy, who: PolicySubject): FieldError[] {
   const mine = new Set(['*', `user:${who.name}`, ...who.teams.map((team) => `team:${team}`)])
   const isFor = (subjects: readonly string[]) => subjects.some((subject) => mine.has(subject))

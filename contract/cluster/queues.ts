@@ -6,7 +6,7 @@ import { Name, Time } from '../grammar/text.ts'
 
 const runtime = seconds(1, 366 * 86_400)
 
-/** What is left out stays as it is; a queue that is new takes what the default one was made with. */
+/** A queue update. Omitted fields are unchanged, or get the built-in defaults in a new queue. */
 export const QueueInput = z
   .strictObject({
     priority: PriorityClass.optional(),
@@ -32,7 +32,7 @@ const Size = parsedBy(
 const bound = <T extends z.ZodType>(type: T) => type.nullable().optional()
 
 export const Subject = Quota.shape.subject
-/** What is left out stays as it is; null takes a bound away. */
+/** A quota update. Omitted fields are unchanged, and null removes a limit. */
 export const QuotaInput = z
   .strictObject({
     limits: z
@@ -52,7 +52,7 @@ export const QuotaInput = z
   .meta({ id: 'QuotaInput' })
 export type QuotaInput = z.input<typeof QuotaInput>
 
-/** A quota, and what is used of it now. */
+/** A quota and its current usage. */
 export const QuotaUse = z
   .object({
     ...Quota.shape,
@@ -101,7 +101,7 @@ export const ReservationInput = z
 export type ReservationInput = z.input<typeof ReservationInput>
 
 const price = z.number().min(0, 'must not be negative').max(1e6)
-/** What an hour costs, in a currency of the lab's choice; it may be points as well as money. */
+/** Hourly prices, in any currency or in points. */
 export const Prices = z
   .object({
     currency: z.string().regex(/^[A-Za-z€$£¥]{1,12}$/, 'expected a currency such as EUR'),
@@ -128,7 +128,7 @@ export const UsageQuery = z.object({
   to: Day.optional().describe('Last day (UTC). Default: today.'),
 })
 
-/** What was used, running attempts up to now included. */
+/** One row of the usage report. Running attempts are included up to now. */
 export const UsageRow = z
   .object({
     day: z.string().nullable(),

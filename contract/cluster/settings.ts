@@ -1,11 +1,11 @@
 import type { Experiment } from '../api/objects.ts'
 import { specToInput } from '../workload/spec-to-input.ts'
 
-/** What was set for an experiment, by name, as people wrote it. */
+/** An experiment's settings by name, as the user wrote them. */
 export interface Settings {
-  /** What people try out: options of the command, `--lr`, its environment, `$SEED`, and the tags they noted. */
+  /** Hyperparameters: command options such as `--lr`, environment variables such as `$SEED`, and tags. */
   readonly parameters: ReadonlyMap<string, string>
-  /** `resources.gpu`, `timeout` and all else. */
+  /** All other settings, such as `resources.gpu` and `timeout`. */
   readonly rest: ReadonlyMap<string, string>
 }
 
@@ -55,7 +55,7 @@ function optionsOf(text: string): { options: Map<string, string>; without: strin
 
 export interface Setting {
   readonly name: string
-  /** Of each experiment in turn; undefined where it was not set. */
+  /** The value for each experiment, or undefined where it is not set. */
   readonly values: readonly (string | undefined)[]
   readonly differs: boolean
 }

@@ -6,7 +6,7 @@ export const ReleaseVersion = z
   .string()
   .regex(/^(0|[1-9]\d{0,5})(\.(0|[1-9]\d{0,5})){2}$/, 'expected a version such as 1.4.0')
 
-/** Negative when `a` is older. What is no version counts as older than all. */
+/** Returns a negative number if `a` is older. Invalid versions sort before all others. */
 export function compareVersions(a: string, b: string): number {
   const [left, right] = [numbersOf(a), numbersOf(b)]
   for (let at = 0; at < 3; at++) {
@@ -31,7 +31,7 @@ const ReleaseFile = z.object({
   sha256: Sha256,
 })
 
-/** What a release's signature is over. */
+/** The signed manifest of a release. */
 export const ReleaseManifest = z
   .object({
     format: z.literal(1, 'unsupported release format'),
@@ -44,7 +44,7 @@ export const ReleaseManifest = z
   .meta({ id: 'ReleaseManifest' })
 export type ReleaseManifest = z.output<typeof ReleaseManifest>
 
-/** A version that the cluster keeps and can upgrade itself to. */
+/** An imported release that the cluster can upgrade to. */
 export const Release = z
   .object({
     version: ReleaseVersion,
@@ -63,7 +63,7 @@ export type Release = z.output<typeof Release>
 export const UpgradeRequest = z.strictObject({ version: ReleaseVersion }).meta({ id: 'UpgradeRequest' })
 export type UpgradeRequest = z.output<typeof UpgradeRequest>
 
-/** Where the cluster's agents are on their way to a version. */
+/** The progress of a rolling upgrade. */
 export const Upgrade = z
   .object({
     state: z

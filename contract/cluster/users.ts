@@ -10,7 +10,7 @@ const UserRole = z
 const TeamRole = z.enum(teamRoles)
 /** Where a person's password is checked: here, or by an identity provider of that name. */
 const Source = z.string().describe('local, or the name of the identity provider.')
-/** Characters. */
+/** The minimum password length, in characters. */
 export const shortestPassword = 10
 const Password = z
   .string({ error: 'expected a password' })
@@ -116,7 +116,7 @@ export const TokenInput = z
   .meta({ id: 'TokenInput' })
 export type TokenInput = z.infer<typeof TokenInput>
 
-/** A sign-in or an API token; what it is called by, never what it is. */
+/** The metadata of a login or API token. It never includes the secret. */
 export const Token = z
   .object({
     id: z.string(),

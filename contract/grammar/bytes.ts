@@ -4,7 +4,7 @@ import { type Invalid, invalid } from '../messages/validation.ts'
 const suffixes: Record<string, number> = { '': 1, k: 1, m: 2, g: 3, t: 4, p: 5 }
 const memoryPattern = /^(\d+(?:\.\d+)?)\s*(?:([kmgtp])(?:i?b?)|b)?$/i
 
-/** Bytes of `2048M`, `20gb`, `8Gi`, `512` (bytes); an error text when it is none of them. */
+/** Parses a size such as `2048M`, `20gb`, `8Gi` or `512` into bytes. */
 export function parseBytes(input: string | number): number | Invalid {
   if (typeof input === 'number') return wholeBytes(input)
   const match = memoryPattern.exec(input.trim())
@@ -13,7 +13,7 @@ export function parseBytes(input: string | number): number | Invalid {
   return wholeBytes(Number(match[1]) * (suffix ? 1024 ** (suffixes[suffix] ?? 0) : 1))
 }
 
-/** The same of what something must find room in: `8` is eight bytes, which nobody means. */
+/** Like `parseBytes`, but rejects sizes below 1 MiB, because a plain `8` is almost certainly a missing unit. */
 export function parseSize(input: string | number): number | Invalid {
   const bytes = parseBytes(input)
   if (typeof bytes !== 'number' || bytes >= 1024 ** 2) return bytes
@@ -28,7 +28,7 @@ function wholeBytes(value: number): number | Invalid {
   return bytes
 }
 
-/** `20gb`-style text of a number of bytes, exact to one decimal: for people, not for parsing back. */
+/** Formats bytes for display, such as `1.5 GiB`. The result is rounded. */
 export function formatBytes(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
   const power = bytes < 1 ? 0 : Math.min(Math.floor(Math.log2(bytes) / 10), units.length - 1)
@@ -36,5 +36,5 @@ export function formatBytes(bytes: number): string {
   return `${power === 0 || value >= 100 ? Math.round(value) : Math.round(value * 10) / 10} ${units[power]}`
 }
 
-/** What somebody wrote, for a message. */
+/** Quotes and truncates user input for an error message. */
 export const quote = (value: string | number): string => JSON.stringify(String(value).slice(0, 60))

@@ -20,7 +20,7 @@ const mostValues = 64
 
 const expected = (input: string) => invalid('constraint', { input: quote(input) })
 
-/** `gpu.model = A100`, `label.zone not in (a, b)`, `label.ssd exists`; an error text when it is none of them. */
+/** Parses a constraint such as `gpu.model = A100`, `label.zone not in (a, b)` or `label.ssd exists`. */
 export function parseConstraint(input: string): Constraint | Invalid {
   const text = input.trim()
   const attribute = /^[A-Za-z][A-Za-z0-9._/-]*/.exec(text)?.[0]
@@ -39,7 +39,9 @@ export function parseConstraint(input: string): Constraint | Invalid {
   return checkConstraint({ attribute, operator, values: [unquote(compared[2] ?? '')] })
 }
 
-/** The same with a weight from −100 to 100 behind it, `label.zone = a weight -20`; 50 where none is given. */
+/**
+ * Parses a constraint with an optional weight from −100 to 100, such as `label.zone = a weight -20`. The default is 50.
+ */
 export function parseAffinity(input: string): Affinity | Invalid {
   const weighed = /^(.*\S)\s+weight\s+(\S+)$/is.exec(input.trim())
   const constraint = parseConstraint(weighed?.[1] ?? input)
@@ -55,7 +57,7 @@ export function checkAffinity(affinity: Affinity): Affinity | Invalid {
   return 'error' in checked ? checked : affinity
 }
 
-/** Does it ask for something that nodes have, in a way that makes sense? */
+/** Checks that the attribute exists, and that the operator and values suit it. */
 export function checkConstraint(constraint: Constraint): Constraint | Invalid {
   const { attribute, operator, values } = constraint
   const about = labelKey.test(attribute)
@@ -92,7 +94,7 @@ function faultOfCount(operator: Constraint['operator'], values: readonly string[
   return bad === undefined ? undefined : 'expected values of 1 to 256 characters, without control characters'
 }
 
-/** As a person would write it, and as `parseConstraint` reads it. */
+/** Formats a constraint in the syntax that `parseConstraint` reads. */
 export function formatConstraint({ attribute, operator, values }: Constraint): string {
   if (operator.endsWith('exists')) return `${attribute} ${operator}`
   if (operator.endsWith('in')) return `${attribute} ${operator} (${values.join(', ')})`

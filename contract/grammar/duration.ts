@@ -25,8 +25,8 @@ const part = /(\d+(?:\.\d+)?)\s*([a-z]+)\s*/giy
 const year = 366 * 86400
 
 /**
- * Seconds of `30 mins`, `1h30m`, `45s`, `2 days`; an error text when it is none of them. A number is seconds; text wants
- * its unit, for a 5 typed in a hurry is as often meant as minutes or hours.
+ * Parses a duration such as `30 mins`, `1h30m` or `2 days` into seconds. A number means seconds. A string needs a unit,
+ * because "5" could as well mean minutes or hours.
  */
 export function parseDuration(input: string | number): number | Invalid {
   const text = String(input).trim().toLowerCase()
@@ -49,7 +49,7 @@ export function parseDuration(input: string | number): number | Invalid {
   return Math.round(seconds)
 }
 
-/** `1h 5m`, `45s`: the two largest units. */
+/** Formats seconds with the two largest units, such as `1h 5m` or `45s`. */
 export function formatDuration(seconds: number): string {
   const [d, h, m, s] = [
     Math.floor(seconds / 86400),
@@ -62,6 +62,6 @@ export function formatDuration(seconds: number): string {
   return m ? `${m}m ${s}s` : `${s}s`
 }
 
-/** A time (RFC 3339, or ms since 1970) for readers whose zone is not known: `2026-01-31 12:00:00 UTC`. */
+/** Formats a time (RFC 3339, or ms since 1970) as `2026-01-31 12:00:00 UTC`. */
 export const formatUtc = (time: string | number): string =>
   `${new Date(time).toISOString().slice(0, 19).replace('T', ' ')} UTC`

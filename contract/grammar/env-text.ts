@@ -11,10 +11,7 @@ interface Scalar {
   readonly source?: string
 }
 
-/**
- * Variables are texts, and YAML would make numbers of some: 3.10 would become 3.1, and 0012 would become 12. Each is
- * taken as it was written.
- */
+/** Preserves environment values as written. YAML would otherwise turn 3.10 into 3.1, and 0012 into 12. */
 export function keepEnvText(document: Parsed): void {
   keepTexts(document.getIn(['env'], true))
   const roles = document.getIn(['roles'], true)

@@ -42,8 +42,18 @@ describe('fields that nobody knows', () => {
     const Body = z.strictObject({ reason: z.string(), at: z.array(z.strictObject({ node: z.string() })) })
     const { error } = Body.safeParse({ reson: '', reason: '', at: [{ node: 'a', nod: 'b' }] })
     expect(error && fieldErrors(error, ['body'], Body)).toEqual([
-      { pointer: '/body/at/0/nod', message: 'unknown field; did you mean "node"?' },
-      { pointer: '/body/reson', message: 'unknown field; did you mean "reason"?' },
+      {
+        pointer: '/body/at/0/nod',
+        message: 'unknown field; did you mean "node"?',
+        key: 'unknownField',
+        args: { meant: 'node' },
+      },
+      {
+        pointer: '/body/reson',
+        message: 'unknown field; did you mean "reason"?',
+        key: 'unknownField',
+        args: { meant: 'reason' },
+      },
     ])
   })
 })

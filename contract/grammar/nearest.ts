@@ -1,6 +1,6 @@
 import { z } from 'zod'
 
-/** The known word that was probably meant: a slip or two away, fewer in short words; two letters swapped are one slip. */
+/** Returns the known word within one or two typos of `word`, if any. Swapping two letters counts as one typo. */
 export function nearest(word: string, known: Iterable<string>): string | undefined {
   let best: string | undefined
   let least = Infinity
@@ -34,7 +34,7 @@ function distance(a: string, b: string): number {
 
 const at = (row: readonly number[], index: number): number => row[index] ?? Infinity
 
-/** Names of the fields that an object at the path may have by the schema; several where it is one of several kinds. */
+/** Returns the field names that the schema allows at a path, including those of every union member. */
 export function fieldsAt(schema: unknown, path: readonly PropertyKey[]): string[] {
   if (schema instanceof z.ZodOptional || schema instanceof z.ZodDefault || schema instanceof z.ZodNullable)
     return fieldsAt(schema.unwrap(), path)

@@ -3,7 +3,7 @@ import { collectResources, type ResourceErrors, resourceParts, type Resources } 
 import type { GpuNeed } from '../workload/scheduling.ts'
 import { type Invalid } from '../messages/validation.ts'
 
-/** What one task takes, and which GPUs. */
+/** One task's resources and GPU requirements. */
 export interface ResourceRequest {
   readonly resources: Resources
   readonly gpu?: GpuNeed
@@ -16,8 +16,8 @@ export const resourceRequestError =
   'expected resources such as "cpu=4, memory=8Gi, gpu=1, gpu.model=A100" or {cpu: 4, memory: 8Gi, gpu: 1}'
 
 /**
- * Reads `cpu=4, mem=8Gi, gpu=2, gpu.model=A100, gpu.memory=40Gi`, or the same as an object, where `gpu` may be one
- * too: `{gpu: {count: 2, model: A100}}`. Errors carry the keys that lead to the fault.
+ * Parses `cpu=4, mem=8Gi, gpu=2, gpu.model=A100`, or an object such as `{gpu: {count: 2, model: A100}}`. Each error has
+ * the path of its key.
  */
 export function parseResourceRequest(
   input: string | Readonly<Record<string, Value | Readonly<Record<string, Value>>>>,

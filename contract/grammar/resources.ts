@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { parseBytes, parseSize, quote } from './bytes.ts'
 import { type Invalid, invalid } from '../messages/validation.ts'
 
-/** What one task reserves. cpu in cores (thousandths count), memory and disk in bytes, gpu in whole devices. */
+/** The resources of one task: `cpu` in CPUs (to 0.001), `memory` and `disk` in bytes, and `gpu` in whole devices. */
 export const Resources = z
   .strictObject({
     cpu: z.number().positive().max(4096),
@@ -15,7 +15,7 @@ export type Resources = z.infer<typeof Resources>
 
 export const defaultResources: Resources = { cpu: 1, memory: 1024 ** 3, gpu: 0, disk: 0 }
 
-/** Cores of `4`, `0.5`, `500m` (thousandths). */
+/** Parses a number of CPUs such as `4`, `0.5` or `500m` (thousandths). */
 export function parseCpu(input: string | number): number | Invalid {
   const match = /^(\d+(?:\.\d+)?)(m?)$/.exec(String(input).trim())
   const cores = match ? Number(match[1]) / (match[2] ? 1000 : 1) : NaN
@@ -42,7 +42,7 @@ const spellings: Record<string, Kind> = {
   'nvidia.com/gpu': 'gpu',
   disk: 'disk',
 }
-/** Which resource a key speaks of: cpu for `vcore`, gpu for `gpu.model`. */
+/** Returns the resource that a key refers to: cpu for `vcore`, gpu for `gpu.model`. */
 export const resourceOf = (key: string): string | undefined =>
   key.toLowerCase().startsWith('gpu.') ? 'gpu' : spellings[key.toLowerCase()]
 const parsers: Record<Kind, (value: string | number) => number | Invalid> = {
@@ -58,13 +58,13 @@ export type ResourceErrors = {
   readonly params?: Invalid['params']
 }[]
 
-/** `mem=20gb, vcore=3, gpu=2` or `cpu=4,memory=2048M,nvidia.com/gpu=1`; parts left out take the default. */
+/** Parses `mem=20gb, vcore=3, gpu=2` or `cpu=4,memory=2048M,nvidia.com/gpu=1`. Omitted resources get their default. */
 export function parseResourceString(input: string): Resources | ResourceErrors {
   const given = resourceParts(input)
   return 'errors' in given ? given.errors : collectResources(given.parts, () => [])
 }
 
-/** The `KEY=VALUE` parts of such a text. */
+/** Splits a resource string into its `KEY=VALUE` pairs. */
 export function resourceParts(input: string): { parts: [string, string][] } | { errors: ResourceErrors } {
   const parts: [string, string][] = []
   for (const part of input.split(',').map((each) => each.trim())) {
@@ -76,12 +76,12 @@ export function resourceParts(input: string): { parts: [string, string][] } | { 
   return { parts }
 }
 
-/** The same from an object, `{cpu: 4, memory: "8Gi", gpu: 1}`; errors carry the key as their path. */
+/** Parses an object such as `{cpu: 4, memory: "8Gi", gpu: 1}`. Each error has its key as the path. */
 export function parseResourceObject(input: Record<string, string | number>): Resources | ResourceErrors {
   return collectResources(Object.entries(input), (key) => [key])
 }
 
-/** Resources of keys and values as people write them. */
+/** Parses key-value pairs into resources, and accepts aliases such as `mem` and `vcore`. */
 export function collectResources(
   given: [string, string | number][],
   pathOf: (key: string) => readonly string[],

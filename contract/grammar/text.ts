@@ -9,8 +9,8 @@ const misleading = '\\u0080-\\u009f\\u061c\\u200e\\u200f\\u2028-\\u202e\\u2066-\
 const notInLine = new RegExp(`^[^\\u0000-\\u001f\\u007f${misleading}]*$`)
 
 /**
- * Text safe to print, store and put into a container's environment: bounded, no NUL or other control characters, none
- * that turn the direction of text.
+ * A single line of text that is safe to print, store and use in an environment: bounded, and without control characters
+ * or text direction marks.
  */
 export function line(max: number) {
   return z
@@ -29,7 +29,7 @@ export function text(max: number) {
     .regex(/^[^\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]*$/, invalid('controlCharacters'))
 }
 
-/** Name of an experiment, node, user …: what every shell, URL and file system takes as it is. */
+/** The name of an experiment, node, user or other object. It needs no escaping in shells, URLs or file systems. */
 export const Name = z
   .string({ error: 'expected a name' })
   .min(1, { error: 'expected at least one character', abort: true })
@@ -42,8 +42,8 @@ export const Time = z.iso.datetime(invalid('time'))
 export const Sha256 = z.string().regex(/^[0-9a-f]{64}$/, 'expected a SHA-256 in lower-case hex')
 
 /**
- * A file's path below a task's output folder: relative, with "/" between parts, no empty, "." or ".." part,
- * no backslash and no control character, so it can name no file outside on any system.
+ * A relative path inside a task's output directory. It has no empty, "." or ".." segments, backslashes or control
+ * characters, so it cannot escape the directory on any system.
  */
 export const ArtifactPath = z
   .string({ error: 'expected a string' })
@@ -60,5 +60,5 @@ export function isInside(path: string): boolean {
   return !path.includes('\\') && path.split('/').every((part) => part !== '' && part !== '.' && part !== '..')
 }
 
-/** Raft index of an object's last change: its version, its ETag, and where a watch resumes. */
+/** The Raft index of an object's last change. It is used as the ETag and to resume watches. */
 export const ResourceVersion = z.int().min(0)

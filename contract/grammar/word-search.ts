@@ -1,6 +1,9 @@
 import type { Event } from '../api/objects.ts'
 
-/** Does every word of `text` stand in what is given, case ignored? A text without words finds all. */
+/**
+ * Returns a case-insensitive test for whether every word of `text` occurs in the given parts. Empty text matches
+ * everything.
+ */
 export function wordSearch(text: string): (...parts: readonly string[]) => boolean {
   const words = text.toLowerCase().split(/\s+/).filter(Boolean)
   return (...parts) => {
@@ -12,7 +15,7 @@ export function wordSearch(text: string): (...parts: readonly string[]) => boole
 
 type SearchedEvent = Pick<Event, 'code' | 'subject' | 'message' | 'reason' | 'actor'>
 
-/** Events are found by what they say, their code, what they are about and who did it. */
+/** Returns a search over an event's message, code, subject and actor. */
 export function eventSearch(text: string): (event: SearchedEvent) => boolean {
   const found = wordSearch(text)
   return ({ code, subject, message, reason, actor }) =>

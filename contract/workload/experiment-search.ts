@@ -1,22 +1,22 @@
 import { wordSearch } from '../grammar/word-search.ts'
 
-/** What an experiment is found by. */
+/** The searchable fields of an experiment. */
 export interface Searched {
   readonly id: string
   readonly name: string
   readonly owner: string
   readonly spec: { readonly tags: readonly string[] }
-  /** What people noted about it since. */
+  /** Tags that were set after submission. */
   readonly tags?: Readonly<Record<string, string>>
 }
 
-/** All its tags: those it was submitted with, and what people set since as KEY=VALUE. */
+/** Returns the spec's tags, and the tags set later as KEY=VALUE. */
 export const tagsOf = ({ spec, tags = {} }: Pick<Searched, 'spec' | 'tags'>): readonly string[] => [
   ...spec.tags,
   ...Object.entries(tags).map(([key, value]) => `${key}=${value}`),
 ]
 
-/** Does every word of `text` stand in its name, id, owner or tags, case ignored? A text without words finds all. */
+/** Returns a case-insensitive search over an experiment's name, ID, owner and tags. Every word must match. */
 export function experimentSearch(text: string): (experiment: Searched) => boolean {
   const found = wordSearch(text)
   return (experiment) => found(experiment.name, experiment.id, experiment.owner, ...tagsOf(experiment))

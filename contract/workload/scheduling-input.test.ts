@@ -107,7 +107,7 @@ describe('what a spec says to the scheduler', () => {
     expect(fault({ array: '1-4', roles: { worker: {}, ps: {} } })).toBe(
       '/array an array requires exactly one role, not 2',
     )
-    expect(fault({ array: '1-4', worker: { replicas: 2 } })).toContain('/worker/replicas expected 1')
+    expect(fault({ array: '1-4', worker: { replicas: 2 } })).toContain('/worker/replicas must be 1')
   })
 })
 
@@ -137,13 +137,13 @@ describe('GPUs of a task', () => {
   })
 
   it.each([
-    ['gpu=1, gpu.colour=red', '/resources GPUs have no "colour"; known: model'],
+    ['gpu=1, gpu.colour=red', '/resources unknown GPU option "colour"; supported: model'],
     ['gpu=0, gpu.model=A100', '/resources expected at least 1 GPU'],
     ['gpu.mig=large', '/resources expected a MIG profile'],
     ['gpu.mig=1g.10gb, gpu.share=8Gi', '/resources gpu.mig and gpu.share exclude'],
     ['gpu.memory=lots', '/resources expected a size'],
     ['gpu.model=', '/resources expected part'],
-    ['gpu.model=a, gpu.model=b', '/resources gpu.model is given twice'],
+    ['gpu.model=a, gpu.model=b', '/resources gpu.model is specified twice'],
   ])('%s is refused', (resources, message) => expect(fault({ resources })).toContain(message))
 
   it('are refused at their key', () => {

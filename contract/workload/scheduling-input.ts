@@ -7,7 +7,7 @@ import { Affinity, Constraint, LossPolicy, PriorityClass, restartPolicies, TaskA
 import { Name } from '../grammar/text.ts'
 import { type Invalid, invalid } from '../messages/validation.ts'
 
-/** A schema that hands its value to a parser which answers what is wrong in words. */
+/** Returns a schema that passes its value to a parser and reports the parser's error. */
 export function parsedBy<T extends z.ZodType, V>(schema: T, parse: (input: z.output<T>) => V | Invalid) {
   return schema.transform((input, ctx): V => {
     const value = parse(input)
@@ -18,7 +18,7 @@ export function parsedBy<T extends z.ZodType, V>(schema: T, parse: (input: z.out
 }
 
 const expectedDuration = 'expected a duration such as 30 mins, 1h30m or 45s'
-/** A duration; `0` too where nothing is meant by it. */
+/** Returns a schema for a duration between `least` and `most` seconds. `0` needs no unit. */
 export const seconds = (least: number, most: number) =>
   parsedBy(z.union([z.string().max(100), z.number()], { error: expectedDuration }), (input) => {
     const value = /^0+$/.test(String(input).trim()) ? 0 : parseDuration(input)
@@ -78,7 +78,7 @@ const RetryFields = z
   })
 
 const mostIndices = 1024
-/** `1-100%4`, `0-30:10`, `1,3,5-9`: indices, and so many at once behind `%`. */
+/** Parses array indices such as `1-100%4`, `0-30:10` or `1,3,5-9`. The number after `%` limits concurrency. */
 export function parseArray(input: string): TaskArray | Invalid {
   const expected = invalid('indices', { input: quote(input) })
   const whole = /^([\d\s,:-]+?)(?:%\s*(\d{1,6}))?$/.exec(input.trim())
@@ -107,7 +107,7 @@ function checkArray(array: TaskArray): TaskArray | Invalid {
   return { ...array, indices: indices.toSorted((a, b) => a - b) }
 }
 
-/** The scheduler's fields as people write them; each is read into the field of `schedulingFields` with its name. */
+/** The scheduling fields as users write them. Each is parsed into the matching field of `schedulingFields`. */
 export const schedulingInput = {
   team: Name.optional().describe('Team whose quota is used. Its members can see the experiment.'),
   queue: Name.optional().describe('Queue to submit to. Default: the default queue.'),
@@ -166,5 +166,5 @@ export const schedulingInput = {
     .describe('Stop the experiment when its GPUs have been idle for this long, such as 1h.'),
 }
 
-/** Other words for the fields above, as the stored spec has them. */
+/** Aliases from the stored field names to the input field names. */
 export const schedulingWords = { grace_seconds: 'grace', idle_stop_seconds: 'idle_stop' } as const

@@ -4,12 +4,15 @@ import { Reason } from '../api/reason.ts'
 import { line, Name, ResourceVersion, Time } from '../grammar/text.ts'
 import { invalid } from '../messages/validation.ts'
 
-/** Of a higher class is served first; only a higher class preempts. Age lifts a waiting workload by at most one. */
+/**
+ * The priorities. Higher priorities are scheduled first and can preempt lower ones. Aging raises a pending workload by
+ * at most one level.
+ */
 export const priorityClasses = ['low', 'normal', 'high'] as const
 export const PriorityClass = z.enum(priorityClasses).meta({ id: 'PriorityClass' })
 export type PriorityClass = z.infer<typeof PriorityClass>
 
-/** Which GPUs a task takes, beside how many. Bytes. */
+/** Requirements for a task's GPUs. Sizes are in bytes. */
 export const GpuNeed = z
   .strictObject({
     model: z.string().optional().describe('Part of the GPU model name (case-insensitive), such as "A100".'),
@@ -27,8 +30,8 @@ export const GpuNeed = z
 export type GpuNeed = z.infer<typeof GpuNeed>
 
 /**
- * What a node must be. Attributes: `node`, `arch`, `kernel`, `label.KEY`, `gpu.model`, `gpu.memory`, `gpu.driver`,
- * `gpu.cuda`. Sizes and versions are compared as such.
+ * A requirement on nodes. The attributes are `node`, `arch`, `kernel`, `label.KEY`, `gpu.model`, `gpu.memory`,
+ * `gpu.driver` and `gpu.cuda`. Sizes and versions are compared by value.
  */
 export const Constraint = z
   .strictObject({
@@ -38,13 +41,14 @@ export const Constraint = z
   })
   .meta({ id: 'Constraint' })
 export type Constraint = z.infer<typeof Constraint>
-/** What a node should rather be: weight −100 … 100. */
+/** A node preference with a weight from −100 to 100. */
 export const Affinity = z.strictObject({ ...Constraint.shape, weight: z.int() }).meta({ id: 'Affinity' })
 export type Affinity = z.infer<typeof Affinity>
 
 /**
- * What becomes of a task whose node falls silent: `hold` waits for the node, its reboot or an admin's word;
- * `lease` stops itself when cut off for so long, and runs elsewhere after that; `replace-now` may overlap.
+ * The action when a task's node becomes unreachable. `hold` waits until the node returns, reboots or is marked as down.
+ * With `lease`, the task stops itself when the lease expires, and then runs elsewhere. `replace-now` starts a new
+ * attempt at once, which may overlap with the old one.
  */
 export const LossPolicy = z
   .discriminatedUnion('kind', [
@@ -55,7 +59,7 @@ export const LossPolicy = z
   .meta({ id: 'LossPolicy' })
 export type LossPolicy = z.infer<typeof LossPolicy>
 
-/** A failed task is tried again so often, after a pause that doubles. */
+/** The retry limit for failed tasks, with exponential back-off. */
 export const Retries = z
   .strictObject({
     limit: z.int().min(0).max(100),
@@ -65,17 +69,17 @@ export const Retries = z
   .meta({ id: 'Retries' })
 export type Retries = z.infer<typeof Retries>
 
-/** Whether a task that ended is started again: when it failed, or whatever it ended with. */
+/** When to restart a task that has exited. */
 export const restartPolicies = ['never', 'on-failure', 'always'] as const
 export type RestartPolicy = (typeof restartPolicies)[number]
 
-/** One task for each index, each for itself; so many at once. */
+/** An array of independent tasks, one per index, with an optional concurrency limit. */
 export const TaskArray = z
   .strictObject({ indices: z.array(z.int().min(0)).min(1).max(1024), limit: z.int().min(1).optional() })
   .meta({ id: 'TaskArray' })
 export type TaskArray = z.infer<typeof TaskArray>
 
-/** What a spec says to the scheduler; what is absent is the queue's, or the default named here. */
+/** The scheduling fields of a stored spec. Absent fields use the queue's setting or the default stated here. */
 export const schedulingFields = {
   team: Name.optional(),
   queue: Name.optional().describe('Default: the default queue.'),
@@ -121,7 +125,7 @@ export const Queue = z
 export type Queue = z.infer<typeof Queue>
 
 const notBelow0 = 'must not be negative'
-/** null: no bound. Money in the cluster's currency, per calendar month (UTC). */
+/** The limits of a quota. Null means no limit. Money is in the cluster's currency, per calendar month (UTC). */
 export const Limits = z
   .strictObject({
     gpu: z.int('expected a whole number').min(0, notBelow0).nullable(),
@@ -139,7 +143,10 @@ export const Limits = z
   .meta({ id: 'Limits' })
 export type Limits = z.infer<typeof Limits>
 
-/** `cluster`: everybody together; `user:*`, `team:*`: those without one of their own; `user:NAME`, `team:NAME`. */
+/**
+ * A quota for `user:NAME`, `team:NAME` or the whole `cluster`. `user:*` and `team:*` are the defaults for those without
+ * their own.
+ */
 export const Quota = z
   .object({
     subject: z.string().regex(/^(cluster|(user|team):(\*|[A-Za-z0-9][A-Za-z0-9._-]*))$/),
@@ -154,7 +161,7 @@ export const Quota = z
   .meta({ id: 'Quota' })
 export type Quota = z.infer<typeof Quota>
 
-/** Whole nodes, or GPUs of a node, kept for somebody for a time. */
+/** Nodes or GPUs reserved for users or teams for a period of time. */
 export const Reservation = z
   .object({
     id: z.string(),
@@ -174,7 +181,7 @@ export const Reservation = z
   .meta({ id: 'Reservation' })
 export type Reservation = z.infer<typeof Reservation>
 
-/** The same planner that places says why it does not: one sentence per blocking rule and node. */
+/** The planner's explanation of why a workload is pending, for each blocking rule and node. */
 export const Explanation = z
   .object({
     workload: z.string(),
@@ -211,7 +218,7 @@ export const Explanation = z
           .describe('Tasks that hold the requested resources.'),
       }),
     ),
-    /** Where it would go, or goes. */
+    /** The actual or planned placements. */
     placements: z.array(z.object({ task: z.string(), node: z.string(), gpus: z.array(z.string()) })),
     victims: z.array(z.object({ workload: z.string(), name: z.string(), owner: z.string() })),
     expected_start: z

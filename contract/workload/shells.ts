@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { Reason } from '../api/reason.ts'
 import { line } from '../grammar/text.ts'
 
-/** Characters of the terminal that shows it. */
+/** The size of a terminal, in characters. */
 export const WindowSize = z
   .strictObject({ columns: z.int().min(1).max(1000), rows: z.int().min(1).max(1000) })
   .meta({ id: 'WindowSize' })

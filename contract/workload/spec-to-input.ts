@@ -6,8 +6,8 @@ import type { ExperimentInput, ExperimentSpec } from './spec.ts'
 type RoleSpec = ExperimentSpec['roles'][string]
 
 /**
- * A stored spec as people would write it, to submit it again or to change it: `parseSpec` reads it back into the same,
- * except that the name of an image means what it means then.
+ * Converts a stored spec back to input, for editing or resubmitting. `parseSpec` returns the same spec, except that
+ * image names are resolved again.
  */
 export function specToInput(spec: ExperimentSpec): ExperimentInput {
   const {
@@ -69,7 +69,7 @@ function roleText({ environment, image, command, resources, gpu, env }: RoleSpec
   }
 }
 
-/** The text of a command that `sh -c` runs. */
+/** Returns the script of an `sh -c` command, or undefined for other commands. */
 export const scriptOf = ([shell, option, script, ...more]: readonly string[]): string | undefined =>
   shell === '/bin/sh' && option === '-c' && !more.length ? script : undefined
 
@@ -79,7 +79,7 @@ function constraintText(constraint: Constraint): string | Constraint {
   return JSON.stringify(parseConstraint(text)) === JSON.stringify(constraint) ? text : constraint
 }
 
-/** `1-100%4`; indices that make a text too long stay as they are. */
+/** Formats an array as text such as `1-100%4`. Returns the array itself if the text would be too long. */
 export function arrayText(array: TaskArray): string | TaskArray {
   const { indices, limit } = array
   const parts: string[] = []

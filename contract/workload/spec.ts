@@ -20,7 +20,7 @@ import { GpuNeed, schedulingFields } from './scheduling.ts'
 import { line, Name, Sha256, text } from '../grammar/text.ts'
 import { fieldError, invalid } from '../messages/validation.ts'
 
-/** Kinds of experiment the design names (requirements E2); `adhoc` is its other word for `script`. */
+/** The experiment types in the requirements (E2). `adhoc` is an alias of `script`. */
 export const experimentTypes = [
   'script',
   'distributed-tf',
@@ -192,7 +192,7 @@ const Role = z.strictObject({
   env: z.record(z.string(), z.string()),
 })
 
-/** The canonical spec: what is stored and answered, every default filled in, every role whole. */
+/** The canonical spec, as stored and returned by the API. Defaults are filled in, and every role is complete. */
 export const ExperimentSpec = z
   .strictObject({
     name: Name,
@@ -212,13 +212,13 @@ export type ExperimentSpec = z.infer<typeof ExperimentSpec>
 export type WorkloadSpec = ExperimentSpec
 export type RoleSpec = z.infer<typeof Role>
 
-/** The spec as people write it; the document shows it, `parseSpec` reads it. */
+/** The spec as users write it. It appears in the OpenAPI document, and `parseSpec` parses it. */
 export const ExperimentInput = SpecInput.meta({ id: 'ExperimentInput' })
 export type ExperimentInput = z.input<typeof SpecInput>
 
 export type ParsedSpec = { spec: ExperimentSpec } | { errors: FieldError[] }
 
-/** Read a spec in our spelling or the design's own; every fault is answered with its pointer into the input. */
+/** Parses a spec, including the field aliases from the requirements. Each error has a JSON pointer into the input. */
 export function parseSpec(input: unknown): ParsedSpec {
   const { value, moved, errors } = readDesignSpelling(input)
   if (errors.length) return { errors }

@@ -27,12 +27,12 @@ const transitions: Record<RunState, readonly RunState[]> = {
 export const isFinal = (state: RunState): boolean => transitions[state].length === 0
 export const isLegal = (from: RunState, to: RunState): boolean => transitions[from].includes(to)
 
-/** Does the task hold its node's resources? From placement to the end. */
+/** Whether a task in this state holds resources on its node. */
 export const holdsResources = (state: RunState): boolean => state === 'Starting' || state === 'Running'
 
 /**
- * A workload's state follows from its tasks': when all have ended it is failed or stopped as soon as one is. One whose
- * tasks end each for itself runs from its first end to its last.
+ * Derives a workload's state from its tasks. When all have ended, one failed or stopped task decides the result. With
+ * `each` (independent tasks), the workload counts as running from the first task's end until the last.
  */
 export function workloadState(tasks: readonly RunState[], each = false): RunState {
   if (tasks.length > 0 && tasks.every(isFinal)) {

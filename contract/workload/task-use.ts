@@ -1,12 +1,12 @@
 import type { MetricSeries } from '../api/objects.ts'
 
-/** Of which series somebody asks: those that a command logs, those that its node measures of it, or all. */
+/** The sources of metric series: logged by the command, measured by the node, or both. */
 export const metricSources = ['command', 'node', 'all'] as const
 export type MetricSource = (typeof metricSources)[number]
 
 /**
- * What each attempt used of its host over time stands beside the metrics that its command logs, under names of its own:
- * read the same way, and kept after its end. A key says what is measured and in which unit.
+ * The key prefix of resource usage metrics. They are stored and read like the metrics that a command logs. Each key
+ * includes its unit.
  */
 export const usePrefix = 'system/'
 
@@ -19,26 +19,26 @@ export const useKeys = {
   written: 'system/disk_written_bytes_per_second',
 } as const
 
-/** Of the task's own GPUs, counted from 0 as it sees them. */
+/** Returns the usage keys of a GPU, by its index within the task. */
 export const gpuUseKeys = (at: number) =>
   ({ busy: `system/gpu_${at}_percent`, memory: `system/gpu_${at}_memory_bytes` }) as const
 
 export const isUse = (key: string): boolean => key.startsWith(usePrefix)
 
 export interface Measured {
-  /** Over the time it was measured. */
+  /** The time-weighted mean. */
   readonly mean: number
   readonly peak: number
 }
 
-/** What a task used, all in all; what was not measured is absent. */
+/** A task's overall resource usage. Values that were not measured are absent. */
 export interface UseSummary {
   readonly task: string
   readonly cpu?: Measured
   readonly memory?: Measured
-  /** In the task's own order. */
+  /** Usage per GPU, by index within the task. */
   readonly gpus: readonly { readonly busy?: Measured; readonly memory?: Measured }[]
-  /** Bytes. */
+  /** Network and disk totals, in bytes. */
   readonly received?: number
   readonly sent?: number
   readonly read?: number
@@ -47,7 +47,7 @@ export interface UseSummary {
 
 type Series = Pick<MetricSeries, 'key' | 'task' | 'points'>
 
-/** Of every task that was measured, in the order of `series`. */
+/** Returns a usage summary for each measured task, in the order of `series`. */
 export function summariesOf(series: readonly Series[]): UseSummary[] {
   const tasks = [...new Set(series.filter(({ key }) => isUse(key)).map(({ task }) => task))]
   return tasks.map((task) => {

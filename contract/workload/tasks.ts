@@ -1,14 +1,14 @@
 import type { Experiment, ExperimentSummary, Task } from '../api/objects.ts'
 
-/** Within its experiment: `worker-0`. */
+/** Returns a task's name within its experiment, such as `worker-0`. */
 export const taskName = (task: Pick<Task, 'role' | 'index'>): string => `${task.role}-${task.index}`
 
 export type EarlierAttempt = NonNullable<Task['past']>[number] & { readonly task: Task }
 
-/** So many are shown of an experiment: an array may have thousands. */
+/** The maximum number of earlier attempts to show for an experiment. An array may have thousands. */
 export const mostEarlier = 20
 
-/** Those that another followed, of all these tasks, the newest last. */
+/** Returns the earlier attempts of all these tasks, oldest first. */
 export const earlierAttempts = (tasks: readonly Task[]): EarlierAttempt[] =>
   tasks
     .flatMap((task) => (task.past ?? []).map((past) => ({ ...past, task })))

@@ -6,7 +6,7 @@ import type { State, TaskRow, TokenRow, UserRow } from '../../state/state.ts'
 type Teams = Readonly<Record<string, TeamRole>>
 
 const byUser = new WeakMap<State['teams'], ReadonlyMap<string, Teams>>()
-/** What somebody is in which team. Every request asks, so it is worked out once for a state of the teams. */
+/** Returns the user's role in each team. Every request needs this, so it is cached per version of the teams table. */
 export function teamsOf({ teams }: Pick<State, 'teams'>, user: string): Teams | undefined {
   let known = byUser.get(teams)
   if (!known) byUser.set(teams, (known = membershipsOf(teams)))
@@ -24,7 +24,7 @@ function membershipsOf(teams: State['teams']): ReadonlyMap<string, Teams> {
   return made
 }
 
-/** The person of a token, as the state knows them. */
+/** Returns the actor for a user's token. */
 export function personOf(state: State, user: UserRow, token: TokenRow, sha256: string): UserActor {
   const teams = teamsOf(state, user.name)
   // A program's token was made by somebody who had a password of their own.
@@ -40,7 +40,7 @@ export function personOf(state: State, user: UserRow, token: TokenRow, sha256: s
   }
 }
 
-/** Somebody who asked a while ago, as they are by now; anonymous when they are gone. */
+/** Refreshes an actor from the current state. Returns the anonymous actor if the user no longer has access. */
 export function asOfNow(state: State, actor: Actor): Actor {
   if (actor.kind !== 'user') return actor
   const row = state.users.get(actor.name)
@@ -50,7 +50,7 @@ export function asOfNow(state: State, actor: Actor): Actor {
   return { ...rest, role: row.role, ...(teams ? { teams } : {}) }
 }
 
-/** Tokens of people by digest and expiry; tokens of tasks by the attempt that runs now. */
+/** Resolves tokens to actors. A user token is valid until it expires, and a task token while its attempt runs. */
 export class TokenReader {
   readonly #now: () => number
   readonly #used: (sha256: string) => void
@@ -62,7 +62,7 @@ export class TokenReader {
     this.#used = used
   }
 
-  /** Undefined: nobody's, as far as this state knows. */
+  /** Returns the token's actor, or undefined if the token is not valid in this state. */
   read(state: State, token: string): Actor | undefined {
     const sha256 = sha256Of(token)
     const row = state.tokens.get(sha256)

@@ -20,7 +20,7 @@ import { sharingOf } from '../../state/visibility.ts'
 import { withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
 
-/** Every service call begins here, so no door into the agent can forget to ask. */
+/** Throws unless the actor may perform the action. Every service method starts with this check. */
 export function authorize(actor: Actor, action: Action, asked: AccessTarget = {}): void {
   if (!permits(actor, action, asked)) throw refusal(actor, action)
 }
@@ -45,12 +45,12 @@ function refusal(actor: Actor, action: Action): ProblemError {
   )
 }
 
-/** For lists, which are filtered: may they do it with what is their own? */
+/** Authorizes the action on the actor's own objects. Lists use this, and then filter their results. */
 export function authorizeOwn(actor: Actor, action: Action): void {
   authorize(actor, action, ownTarget(actor))
 }
 
-/** What is the actor's own. */
+/** Returns an access target that stands for the actor's own objects. */
 export function ownTarget(actor: Actor): AccessTarget {
   if (actor.kind === 'user') return { owner: actor.name }
   return actor.kind === 'task' ? { workload: actor.workload } : {}
@@ -94,13 +94,13 @@ const mayKnow = (actor: Actor, row: WorkloadRow): boolean =>
 export const mayKnowResource = (actor: Actor, row: ResourceRow): boolean =>
   permits(actor.kind === 'user' ? unscoped(actor) : actor, `${row.kind}:read`, resourceTarget(row))
 
-/** An object that somebody asks about: `submarine can-i experiment:stop experiment ID`. */
+/** The object of a permission query, as in `submarine can-i experiment:stop experiment ID`. */
 export interface ObjectRef {
   readonly kind: (typeof askedKinds)[number]
   readonly id: string
 }
 
-/** Undefined: there is none. */
+/** Returns the access target for an object, or undefined if it does not exist. */
 export function targetOf(state: State, { kind, id }: ObjectRef, actor: Actor): AccessTarget | undefined {
   if (kind === 'team') return state.teams.has(id) ? { team: id } : undefined
   if (isKindName(kind)) {
@@ -112,9 +112,9 @@ export function targetOf(state: State, { kind, id }: ObjectRef, actor: Actor): A
 }
 
 /**
- * The experiment an id or a name means (`ofOneName`), brought back from the archive if it lay there: then the state has it and
- * its tasks. Who may not know it gets the same `not_found` as for none.
- * Without `local` a miss is looked up once more after a barrier: it may have been made through another agent just now.
+ * Returns the experiment with this ID or name (see `ofOneName`), and restores it from the archive if necessary. Throws
+ * `not_found` both if it does not exist and if the actor may not see it. With strong consistency, a miss is retried
+ * after a barrier, because another agent may have just created the experiment.
  */
 export async function experimentFor(
   cluster: Cluster,
@@ -128,7 +128,7 @@ export async function experimentFor(
   return cluster.state().workloads.get(row.id) ?? row
 }
 
-/** Like `experimentFor`, for a look alone: with a state that has it, wherever it lies. */
+/** Like `experimentFor`, but read-only. Returns the row and a state that contains it, even if it is archived. */
 export async function findExperiment(
   cluster: Cluster,
   actor: Actor,
@@ -189,19 +189,19 @@ async function lookUp(
   return { rows: rows.filter((row) => mayKnow(actor, row)), state }
 }
 
-/** Tasks of the experiment, in rank order. */
+/** Returns the tasks of the experiment in rank order. */
 export function tasksOf(state: State, experiment: WorkloadRow): TaskRow[] {
   return experiment.tasks.flatMap((id) => state.tasks.get(id) ?? [])
 }
 
-/** The task an id, or `role-index` within the experiment, means. */
+/** Returns the task with this ID or `role-index` name. Throws ProblemError `not_found`. */
 export function taskOf(state: State, experiment: WorkloadRow, ref: string): TaskRow {
   const found = tasksOf(state, experiment).find((row) => row.id === ref || `${row.role}-${row.index}` === ref)
   if (!found) throw new ProblemError('not_found', `Task ${ref} not found in experiment ${experiment.name}.`)
   return found
 }
 
-/** Where a task's kept files may be: on the node that ran it, on known holders, then anywhere. */
+/** Returns the nodes that may store a task's files: the node that ran it, then known replicas, then all others. */
 export function nodesToAsk(state: State, task: Pick<TaskRow, 'node'>, holders: readonly string[]): string[] {
   return [...new Set([...(task.node ? [task.node] : []), ...holders, ...state.nodes.keys()])]
 }

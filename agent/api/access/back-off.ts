@@ -1,6 +1,6 @@
 import { ProblemError } from '../../../contract/index.ts'
 
-/** `rate_limited`, and after how many seconds to come back. */
+/** A `rate_limited` problem with the number of seconds to wait before retrying. */
 export class RateLimited extends ProblemError {
   readonly retryAfter: number
   constructor(detail: string, retryAfter: number) {
@@ -32,10 +32,9 @@ const keepMs = 15 * 60_000
 const most = 30_000
 
 /**
- * Slows down guessing, and locks out nobody. It counts by user and address together, so a colleague who forgot a password
- * (or somebody on another host who guesses) delays nobody else behind the office's one address. Beyond what an office
- * could mistype, it counts by address and by user alone too; who has signed in from there before does not wait for those.
- * No wait is longer than a minute.
+ * Slows down password guessing without locking anyone out. Failures are counted per user and address, so that one
+ * user's mistakes do not delay others behind the same address. Higher thresholds apply per address and per user, except
+ * for users who have logged in from that address before. No delay exceeds one minute.
  */
 export class BackOff {
   readonly #now: () => number
@@ -45,7 +44,9 @@ export class BackOff {
     this.#now = now
   }
 
-  /** Throws RateLimited while this user must wait at this address. `isKnown`: they signed in from there before. */
+  /**
+   * Throws RateLimited while this user must wait. `isKnown` says whether they have logged in from this address before.
+   */
   check(user: string, address: string, isKnown: () => boolean = () => false): void {
     this.#check(pairOf(user, address), 'Too many failed logins')
     const [byAddress, byUser] = [`address\n${address}`, `user\n${user}`]
@@ -97,7 +98,7 @@ export class BackOff {
 
 const pairOf = (user: string, address: string) => `both\n${user}\n${address}`
 
-/** So many requests of one address in a minute, and no more. */
+/** Limits the number of requests per address per minute. */
 export class Rate {
   readonly #now: () => number
   readonly #most: number
@@ -109,7 +110,7 @@ export class Rate {
     this.#most = most
   }
 
-  /** Throws RateLimited. */
+  /** Counts a request. Throws RateLimited when the address is over the limit. */
   count(address: string): void {
     const now = this.#now()
     const minute = Math.floor(now / 60_000)

@@ -2,16 +2,16 @@ import { type Actor, actorName, type ProblemError, type Route } from '../../../c
 import { message } from '../../../contract/messages/cluster.ts'
 import type { AuditNote } from '../../state/commands/audit.ts'
 
-/** A call that was not allowed. */
+/** A request that was denied. */
 export interface RefusedCall {
   readonly actor: Actor
   readonly problem: ProblemError
   readonly access: Route['access'] | undefined
   readonly method: string
-  /** Of the route table, without what was asked for. */
+  /** The route pattern, without parameter values. */
   readonly path: string
   readonly params: Readonly<Record<string, string>>
-  /** Who they said they were, of those whom the cluster knows. */
+  /** The user name that the caller claimed, if such a user exists. */
   readonly account?: string | undefined
   readonly address: string
   readonly request: string
@@ -32,8 +32,8 @@ interface Counted {
 }
 
 /**
- * Refusals on their way into the audit log. The first of each kind goes at once; what is alike is counted and told at
- * the end of its minute, so that a script that keeps trying costs one record a minute.
+ * Writes denied requests to the audit log. The first of each kind is written at once. Repeats are counted and written
+ * at the end of the minute, so that a script that keeps retrying costs one record per minute.
  */
 export class Refusals {
   readonly #propose: (notes: readonly AuditNote[]) => Promise<unknown>
@@ -69,7 +69,7 @@ export class Refusals {
     if (!this.#isMany(key)) void this.tell(key)
   }
 
-  /** Tell what is due: one kind, or all whose minute is over. */
+  /** Writes pending records: those of one kind, or all whose minute has ended. */
   tell(only?: string): Promise<void> {
     this.#telling = this.#telling.then(() => this.#tellDue(only))
     return this.#telling
@@ -116,7 +116,7 @@ const summed = (note: AuditNote): AuditNote => ({
   text: message('audit.denied_many'),
 })
 
-/** Who tries to do what, as the audit log has it. */
+/** Returns the audit note for a denied request. */
 export function noteOf(call: RefusedCall, at: string): AuditNote {
   const { actor, problem, access, account, method, path, params, address, request } = call
   const [kind = 'request'] = account === undefined ? (access?.split(':') ?? []) : ['user']

@@ -14,7 +14,10 @@ import { workloadTarget, mayRead, ownTarget } from './authorize.ts'
 type EventScope = Pick<Event, 'subject' | 'actor'>
 type Rows = Pick<State, 'workloads' | 'tasks' | 'resources'>
 
-/** What is the cluster's own anybody sees who is signed in; what is somebody's, those who see that. */
+/**
+ * Whether the actor may see an event. Cluster events are visible to all users, and others to those who can read their
+ * object.
+ */
 export function mayReadEvent(actor: Actor, state: Rows, event: EventScope): boolean {
   return permits(actor, 'event:read', askedOfEvent(actor, state, event))
 }
@@ -63,14 +66,14 @@ function askedOfEvent(
 
 const ofTeam = (team: string): AccessTarget => ({ team, sharing: { visibility: 'team', shares: [] } })
 
-/** `user:ana` is ana's, `team:bio` of its members; `user:*`, `team:*` and `cluster` are everybody's business. */
+/** Returns the access target for a quota subject. `user:*`, `team:*` and `cluster` are visible to all users. */
 export function ofSubject(actor: Actor, subject: string): AccessTarget {
   const [kind, name = '*'] = subject.split(':')
   if (name === '*') return ownTarget(actor)
   return kind === 'team' ? ofTeam(name) : { owner: name }
 }
 
-/** Somebody else's work is called by whose it is where its name is not for everybody's ears. */
+/** Returns a function that hides the names of workloads that the actor may not see, and shows only their owner. */
 export function namesFor(actor: Actor, state: Pick<State, 'workloads'>) {
   return <T extends { readonly workload: string }>(one: T): T => {
     const row: WorkloadRow | undefined = state.workloads.get(one.workload)
@@ -80,7 +83,7 @@ export function namesFor(actor: Actor, state: Pick<State, 'workloads'>) {
   }
 }
 
-/** An explanation, for those who may know of what is explained, but not of everything else. */
+/** Returns an explanation with the workloads that the actor may not see redacted. */
 export function explanationFor(actor: Actor, state: State, made: Explanation): Explanation {
   const named = namesFor(actor, state)
   return {
@@ -97,14 +100,14 @@ export function explanationFor(actor: Actor, state: State, made: Explanation): E
 
 type Live = Pick<Node, 'usage'>
 
-/** A node, whose GPUs are held by tasks that not everybody may know of. */
+/** Returns a node with the tasks that the actor may not see redacted. */
 export function nodeSeenBy(actor: Actor, state: Pick<State, 'tasks' | 'workloads'>, node: Node): Node {
   const called = tasksFor(actor, state)
   const gpus_held = node.gpus_held.map(({ uuid, task }) => ({ uuid, task: called(task) }))
   return { ...liveSeenBy(actor, state, node), gpus_held }
 }
 
-/** Live figures tell which task a process on a GPU belongs to. */
+/** Redacts task IDs in live usage data, such as the task of a GPU process. */
 export function liveSeenBy<T extends Live>(
   actor: Actor,
   state: Pick<State, 'tasks' | 'workloads'>,

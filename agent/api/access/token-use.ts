@@ -5,8 +5,8 @@ const flushMs = 3600_000
 const mostAtOnce = 1000
 
 /**
- * When tokens were last used. Kept in memory, since every request uses one, and told to the cluster once an hour; an
- * agent that stops takes the last hour with it.
+ * Tracks when tokens were last used. The times are held in memory and written to the cluster once an hour, so up to an
+ * hour of them is lost when the agent stops.
  */
 export class TokenUse {
   readonly #cluster: Cluster
@@ -27,13 +27,13 @@ export class TokenUse {
     this.#fresh.add(sha256)
   }
 
-  /** As this agent saw it; undefined when it did not. */
+  /** Returns when this agent last saw the token, or undefined if it has not. */
   lastUsed(sha256: string): string | undefined {
     const at = this.#at.get(sha256)
     return at === undefined ? undefined : new Date(at).toISOString()
   }
 
-  /** Tell the cluster. What it does not take is told next time. */
+  /** Writes the times to the cluster. Failed writes are retried at the next flush. */
   async flush(): Promise<void> {
     const { tokens } = this.#cluster.state()
     for (const sha256 of this.#at.keys())

@@ -17,11 +17,13 @@ import { noteOf, type RefusedCall, Refusals } from '../access/denials.ts'
 
 export interface AuditService {
   list(actor: Actor, query: AuditQuery & PageQuery): Promise<Page<AuditRecord>>
-  /** The records after one, oldest first. */
+  /** Returns the records after a sequence number, oldest first. */
   export(actor: Actor, after: number): Promise<AsyncIterable<AuditRecord>>
-  /** Something was done that changes nothing in the log: a file was read, a command was run in a task. It counts when resolved. */
+  /**
+   * Records an action that does not change the state, such as reading a file. Resolves when the record is committed.
+   */
   note(actor: Actor, what: { action: string; object: AuditRecord['object']; text: Message }): Promise<void>
-  /** A call was refused, whoever asked. */
+  /** Records a denied request. */
   refused(call: RefusedCall): void
   close(): void
 }

@@ -28,7 +28,7 @@ const joinTokenMs = 24 * 3600 * 1000
 export interface ClusterService {
   version(): Version
   openApi(): Record<string, unknown>
-  /** The CA's certificate, PEM. */
+  /** Returns the CA certificate in PEM format. */
   ca(): string
   get(actor: Actor, query: { consistency: Consistency }): Promise<ClusterView>
   createJoinToken(actor: Actor): Promise<JoinToken>
@@ -39,15 +39,17 @@ export interface ClusterService {
   authority(actor: Actor, query: { consistency: Consistency }): Promise<Authority>
   rotateCa(actor: Actor): Promise<Authority>
   finishCa(actor: Actor): Promise<Authority>
-  /** The CA's fingerprint, once it is not the one that the cluster began with: for clients who know an older one. */
+  /** Returns the CA fingerprint if the CA has been rotated, for clients that trust an older one. */
   replacedCa(): string | undefined
-  /** HOST:PORT of every node. */
+  /** Returns the HOST:PORT of every node. */
   addresses(): string[]
-  /** What this agent's own copy is as new as. */
+  /** Returns the index of the last entry that this agent applied. */
   appliedIndex(): number
-  /** Seconds since that copy was known to be as new as the leader's; null when never since the start. */
+  /**
+   * Returns the seconds since this agent was last known to be up to date, or null if it has not been since it started.
+   */
   copyAge(): number | null
-  /** May work be sent here: a leader is known, and the disk has room. */
+  /** Reports whether this agent can accept work: it has a leader and enough disk space. */
   ready(): { ready: boolean; leader: string | null; disk_low: boolean }
 }
 

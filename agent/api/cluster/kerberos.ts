@@ -5,7 +5,7 @@ import { type Consistency, type ServiceDeps, awaitConsistency } from '../context
 
 export interface KerberosService {
   get(actor: Actor, query: { consistency: Consistency }): Promise<KerberosSettings>
-  /** Realms that are left out give no tickets any more. */
+  /** Replaces the settings. Omitted realms no longer issue tickets to tasks. */
   set(actor: Actor, settings: KerberosSettings): Promise<KerberosSettings>
 }
 

@@ -5,7 +5,7 @@ import { authorize } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 
 export interface MonitoringService {
-  /** The metrics of this agent, as they are now. */
+  /** Returns the current metrics of this agent. */
   metrics(actor: Actor): readonly Family[]
   createToken(actor: Actor, options: { days: number }): Promise<MonitorToken>
   revokeTokens(actor: Actor): Promise<void>

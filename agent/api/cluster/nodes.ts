@@ -25,19 +25,19 @@ import { livenessOf, nodeView } from '../views.ts'
 export interface NodeService {
   list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<Node>>
   get(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<Node>
-  /** Asked of the node itself: nobody else remembers it. */
+  /** Fetches the load history from the node, which is the only place that stores it. */
   load(actor: Actor, ref: string, query: { span: LoadSpan }): Promise<NodeLoad>
-  /** What its agent wrote of late. */
+  /** Fetches the recent log lines of the node's agent. */
   log(actor: Actor, ref: string, query: AgentLogQuery): Promise<AgentLog>
-  /** For good: its agent stops when it hears of it. */
+  /** Removes the node permanently. Its agent stops when it learns of the removal. */
   remove(actor: Actor, ref: string, options: { force: boolean }): Promise<void>
-  /** Its name and labels. */
+  /** Updates the node's name and labels. */
   edit(actor: Actor, ref: string, patch: NodePatch): Promise<Node>
   cordon(actor: Actor, ref: string, request: CordonRequest): Promise<Node>
   uncordon(actor: Actor, ref: string): Promise<Node>
   drain(actor: Actor, ref: string, request: DrainRequest): Promise<Node>
   rebootNotice(actor: Actor, ref: string, request: RebootNotice): Promise<Node>
-  /** A person vouches that a silent host does not run. */
+  /** Marks an unreachable node as down, on an admin's assurance. */
   confirmDown(actor: Actor, ref: string): Promise<Node>
 }
 
@@ -147,7 +147,7 @@ export function createNodes({ cluster, load, agentLog, now = Date.now }: Service
 /** In the order they joined. */
 const keyOf = (row: NodeRow) => String(row.member).padStart(12, '0')
 
-/** By name, which people see, or by id: a host may have a name that is another one's id. */
+/** Returns the node with this name or ID. Names take precedence. Throws ProblemError `not_found`. */
 export function nodeFor(state: State, ref: string): NodeRow {
   const row = state.nodes.find((node) => node.name === ref) ?? state.nodes.get(ref)
   if (!row)

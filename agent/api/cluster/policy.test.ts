@@ -50,7 +50,7 @@ describe('the policy of containers', () => {
     const spec = { name: 'x', ...small, mounts: ['/data'] }
     for (const dryRun of [true, false]) {
       const refused = await refusal(experiments().create(admin, spec, { dryRun }))
-      expect(refused).toMatch(/^invalid_spec: .*does not allow admin to mount \/data.*"mounts"/)
+      expect(refused).toMatch(/^invalid_spec: .*does not allow admin to mount the host path \/data.*"mounts"/)
     }
     expect(world.log.state.workloads.size).toBe(0)
     await policy().set(admin, { mounts: [{ path: '/data', read_only: true, for: ['*'] }], ...nothing })

@@ -7,7 +7,7 @@ import { demandKnown } from '../users/subjects.ts'
 
 export interface PolicyService {
   get(actor: Actor, query: { consistency: Consistency }): Promise<ContainerPolicy>
-  /** What is left out is allowed to nobody. */
+  /** Replaces the policy. Anything that it does not list is denied. */
   set(actor: Actor, policy: ContainerPolicy): Promise<ContainerPolicy>
 }
 

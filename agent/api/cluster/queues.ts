@@ -30,7 +30,7 @@ import { demandKnown } from '../users/subjects.ts'
 
 type Query = PageQuery & { consistency: Consistency }
 
-/** Who is served when and of how much: queues, quotas, reservations, prices. */
+/** Manages queues, quotas, reservations and prices. */
 export interface QueueService {
   queues(actor: Actor, query: Query): Promise<Page<Queue>>
   putQueue(actor: Actor, name: string, input: z.output<typeof QueueInput>, ifVersion?: number): Promise<Queue>
@@ -45,7 +45,7 @@ export interface QueueService {
   deleteQuota(actor: Actor, subject: string): Promise<void>
   reservations(actor: Actor, query: Query): Promise<Page<Reservation>>
   reserve(actor: Actor, input: z.output<typeof ReservationInput>): Promise<Reservation>
-  /** By id, or by name where only one has it. */
+  /** Deletes a reservation by ID, or by name if the name is unique. */
   unreserve(actor: Actor, ref: string): Promise<void>
   prices(actor: Actor, query: { consistency: Consistency }): Promise<Prices>
   putPrices(actor: Actor, change: PricesInput): Promise<Prices>

@@ -3,7 +3,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import type { NodeRow } from '../../state/state.ts'
 import { livenessOf } from '../views.ts'
 
-/** Enough voters must answer without it to agree on its removal, and on everything after. */
+/** Throws ProblemError `conflict` if the cluster would lose quorum without this node. */
 export function checkQuorumWithout(cluster: Cluster, id: string): void {
   const { voters, learners } = cluster.status()
   const rows = [...cluster.state().nodes.values()]

@@ -75,7 +75,7 @@ describe('a release', () => {
     [
       'with a longer file than was signed',
       { changed: { 'agent-x64.tar.gz': 'agent!' } },
-      'has 6 bytes, and 5',
+      'has 6 bytes, but the manifest says 5',
     ],
     ['with a file more', { changed: { extra: 'x' } }, 'not in its manifest'],
     [

@@ -27,7 +27,7 @@ export interface ReleaseFileView {
 }
 
 export interface UpgradeService {
-  /** Durable on two nodes (one where only one exists) when it resolves. */
+  /** Imports a release. Resolves when it is durable on two nodes (one in a single-node cluster). */
   import(actor: Actor, body: Readable, upload: Pick<Upload, 'bytes'>): Promise<Release>
   releases(actor: Actor, query: Reading): Promise<{ items: Release[] }>
   file(actor: Actor, release: string, name: string): Promise<ReleaseFileView>

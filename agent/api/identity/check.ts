@@ -21,7 +21,7 @@ interface Checked {
   readonly clients: OidcClients
 }
 
-/** Goes the way of a sign-in step by step, so that an admin sees which one does not hold. */
+/** Runs the steps of a login one by one and reports each result, so that an admin can see which step fails. */
 export async function checkProvider(checked: Checked, input: ProviderCheckInput): Promise<Found> {
   const { settings } = checked.row
   if (settings.kind === 'ldap') return checkDirectory(checked, settings, input)

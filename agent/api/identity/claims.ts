@@ -11,7 +11,7 @@ type Claims = Readonly<Record<string, unknown>>
 
 const mostGroups = 2000
 
-/** Of the signed token, and of the provider's answer about the person where the token does not say enough. */
+/** Returns the user described by the ID token. Missing claims are fetched from the UserInfo endpoint. */
 export async function personFrom(
   settings: OidcSettings,
   configuration: Configuration,
@@ -50,7 +50,9 @@ function toPerson(settings: OidcSettings, sub: string, claims: Claims): Person {
   }
 }
 
-/** `realm_access.roles`: a claim of that very name, or `roles` in `realm_access`. */
+/**
+ * Returns a claim. `realm_access.roles` means a claim with exactly that name, or else `roles` inside `realm_access`.
+ */
 export function claim(claims: Claims, name: string): unknown {
   if (Object.hasOwn(claims, name)) return claims[name]
   const [first = '', ...rest] = name.split('.')

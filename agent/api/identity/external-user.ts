@@ -1,19 +1,19 @@
 import { Name, ProblemError } from '../../../contract/index.ts'
 
-/** Somebody, as a provider vouches for them. */
+/** A user as described by an identity provider. */
 export interface Person {
-  /** Stays the same when they are renamed, and is never given to somebody else. */
+  /** A stable ID that survives renames and is never reused. */
   readonly id: string
   readonly name: string
   readonly display_name?: string
   readonly email?: string
-  /** All spellings by which a group may be named here. */
+  /** The user's groups, in every form that settings may refer to them by. */
   readonly groups: readonly string[]
 }
 
 /**
- * The name that somebody has here. A domain is cut off only if it is one of those that are expected: `ana@elsewhere` must
- * not become the `ana` of this lab.
+ * Returns the cluster user name for an external name. Only configured domains are stripped, so that `ana@elsewhere`
+ * cannot become the local `ana`.
  */
 export function nameHere(given: string, domains: readonly string[]): string {
   const at = given.lastIndexOf('@')
@@ -33,13 +33,13 @@ export function nameHere(given: string, domains: readonly string[]): string {
   )
 }
 
-/** What a provider says fills no log and no screen. */
+/** Truncates text from a provider and removes its control characters, so that it is safe to log and display. */
 export const clip = (text: string): string => {
   const line = text.replaceAll(/[\u0000-\u001f\u007f]+/g, ' ')
   return line.length > 200 ? `${line.slice(0, 200)}…` : line
 }
 
-/** Texts for people, from whatever a provider sent. */
+/** Returns a provider's value as a short line of text, or undefined if it is not a string. */
 export function shortText(value: unknown, max: number): string | undefined {
   if (typeof value !== 'string') return undefined
   const line = clip(value).trim()

@@ -21,26 +21,26 @@ const mostFound = 1000
 /** Not text: read as bytes. */
 const bufferAttributes = ['objectGUID']
 
-/** Settings with the password of the account that searches. */
+/** LDAP settings with the password of the bind account. */
 export interface LdapAccess {
   readonly settings: LdapSettings
   readonly secret: string | null
 }
 
-/** One server of a directory, on which our own account has signed in. */
+/** A connection to one LDAP server, bound as the search account. */
 export interface Directory {
   search(base: string, filter: string, attributes: readonly string[]): Promise<Entry[]>
-  /** Binds as somebody, over a connection of its own. */
+  /** Checks a password by binding as the user on a separate connection. */
   isPassword(dn: string, password: string): Promise<boolean>
 }
 
-/** No answer worth the name: the next server may give one. */
+/** The server did not respond properly, so the next one should be tried. */
 export class ServerDown extends Error {}
 
 /** By address: until when, by the monotonic clock, it is asked last. */
 const avoided = new Map<string, number>()
 
-/** Runs `work` on the first server that answers. What a server says is final; only silence leads to the next one. */
+/** Runs `work` on the first server that responds. Any response is final, including an error. */
 export async function withDirectory<T>(
   access: LdapAccess,
   work: (directory: Directory) => Promise<T>,
@@ -69,7 +69,7 @@ const inOrder = (urls: readonly string[]): string[] => {
   return [...urls].sort((a, b) => Number(isAvoided(a)) - Number(isAvoided(b)))
 }
 
-/** Throws ServerDown, or `provider_failed` for what an admin has to mend. */
+/** Runs `work` on one server. Throws ServerDown, or ProblemError `provider_failed` for a configuration error. */
 export async function onServer<T>(
   access: LdapAccess,
   url: string,

@@ -1,14 +1,14 @@
-/** A value within a filter (RFC 4515): nothing in it can end the filter or match more than itself. */
+/** Escapes a value for use in an LDAP filter (RFC 4515). */
 export const escapeFilter = (value: string): string =>
   value.replaceAll(/[\\*()\0]/g, (character) => `\\${character.charCodeAt(0).toString(16).padStart(2, '0')}`)
 
-/** `(uid={user})` with its values filled in, in one go: a value may itself hold braces. */
+/** Fills in a filter template such as `(uid={user})`. It uses one pass, because values may contain braces. */
 export const fillFilter = (template: string, values: Readonly<Record<string, string>>): string =>
   template.replaceAll(/\{(\w+)\}/g, (whole, name: string) =>
     Object.hasOwn(values, name) ? escapeFilter(values[name] ?? '') : whole,
   )
 
-/** The first value of a distinguished name: `cn=ml,ou=groups,dc=lab` → `ml`. Undefined where it has several parts. */
+/** Returns the first value of a DN: `cn=ml,ou=groups,dc=lab` gives `ml`. Returns undefined for a multi-valued RDN. */
 export function leadingValue(dn: string): string | undefined {
   const [, raw] = /^[\w.-]+\s*=\s*((?:\\.|[^\\,+])*)(?:,|$)/.exec(dn) ?? []
   return raw === undefined ? undefined : unescapeDn(raw.trim())

@@ -7,7 +7,7 @@ import { fillFilter, leadingValue } from './ldap-filter.ts'
 const mostGroups = 2000
 const deepest = 16
 
-/** All values of an attribute: one alone comes as a text, several as a list, and names differ in their capitals. */
+/** Returns all values of an attribute. The attribute name is case-insensitive. */
 export function valuesOf(entry: Entry, attribute: string): string[] {
   const key = Object.keys(entry).find((name) => name.toLowerCase() === attribute.toLowerCase())
   const value = key === undefined ? undefined : entry[key]
@@ -15,7 +15,7 @@ export function valuesOf(entry: Entry, attribute: string): string[] {
   return all.map((one) => (typeof one === 'string' ? one : one.toString('hex'))).filter((text) => text !== '')
 }
 
-/** Groups by their distinguished name and by the first part of it: `cn=ml,ou=groups,dc=lab` and `ml`. */
+/** Returns the user's groups, each as a DN and as a short name: `cn=ml,ou=groups,dc=lab` and `ml`. */
 export async function groupsOf(
   directory: Directory,
   settings: LdapSettings,

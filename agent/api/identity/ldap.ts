@@ -16,8 +16,8 @@ const defaults = {
 }
 
 /**
- * Whom this password belongs to; undefined for a wrong one and for somebody whom the directory does not know. Throws
- * `provider_unreachable` and `provider_failed` when that cannot be found out.
+ * Returns the user if the password is correct, or undefined for a wrong password or an unknown user. Throws
+ * ProblemError `provider_unreachable` or `provider_failed` if the check is not possible.
  */
 export async function checkPassword(
   access: LdapAccess,
@@ -33,11 +33,11 @@ export async function checkPassword(
   })
 }
 
-/** Is this server one that answers, takes our own account and knows where people are? Throws what is wrong. */
+/** Checks that a server responds, accepts the bind account and has the user base. Throws otherwise. */
 export const tryServer = (access: LdapAccess, url: string): Promise<unknown> =>
   onServer(access, url, (directory) => findPerson(directory, access.settings, 'a-check'))
 
-/** What the directory knows of somebody, without their password. */
+/** Looks up a user without checking a password. */
 export async function lookUp(access: LdapAccess, user: string): Promise<Person | undefined> {
   return withDirectory(
     access,

@@ -7,10 +7,10 @@ import {
 import { ProblemError } from '../../../contract/index.ts'
 import { clip } from './external-user.ts'
 
-/** Signed by a key that the provider did not show before: it may have new ones. */
+/** The token is signed with an unknown key. The provider may have rotated its keys. */
 export class KeyUnknown extends ProblemError {}
 
-/** What came of an exchange with a provider, as a problem that people understand; the cause is for the agent's log. */
+/** Converts an OIDC client error to a ProblemError for users. The cause is attached for the agent log. */
 export function translated(error: unknown): unknown {
   if (error instanceof ProblemError) return error
   if (error instanceof AuthorizationResponseError)

@@ -7,7 +7,7 @@ import { KeyUnknown, translated } from './oidc-errors.ts'
 import type { Person } from './external-user.ts'
 import { trusted } from './trust.ts'
 
-/** Settings with the client's secret. `version` changes with them. */
+/** OIDC settings with the client secret. `version` changes whenever they do. */
 export interface OidcAccess {
   readonly name: string
   readonly version: number
@@ -15,7 +15,7 @@ export interface OidcAccess {
   readonly secret: string | null
 }
 
-/** What must come back unchanged from the browser: it ties the provider's answer to the browser that began. */
+/** Values that bind the provider's response to the browser that started the login. */
 export interface Checks {
   readonly state: string
   readonly nonce: string
@@ -32,7 +32,7 @@ interface Known {
   readonly configuration: Promise<client.Configuration>
 }
 
-/** Talks to OpenID Connect providers; what they say of themselves, and their keys, are kept for a while. */
+/** Clients for OpenID Connect providers. Provider metadata and keys are cached. */
 export class OidcClients {
   readonly #known = new Map<string, Known>()
   readonly #now: () => number
@@ -41,7 +41,7 @@ export class OidcClients {
     this.#now = now
   }
 
-  /** Where to send the browser. */
+  /** Starts a login and returns the URL to redirect the browser to. */
   async begin(access: OidcAccess, redirectUri: string): Promise<{ url: URL; checks: Checks }> {
     const configuration = await this.configuration(access)
     const checks = {
@@ -60,7 +60,10 @@ export class OidcClients {
     return { url, checks }
   }
 
-  /** Whom the provider vouches for. `returned` is the address that the browser came back to. Throws KeyUnknown, once. */
+  /**
+   * Completes a login and returns the user. `returned` is the callback URL. Throws KeyUnknown once after a key
+   * rotation.
+   */
   async finish(access: OidcAccess, returned: URL, checks: Checks): Promise<Person> {
     const configuration = await this.configuration(access)
     return this.#guarded(access, async () => {
@@ -89,7 +92,7 @@ export class OidcClients {
     )
   }
 
-  /** Undefined as long as nobody has confirmed it; `slower`: ask more seldom. */
+  /** Polls a device login. Returns `pending` until the user confirms it, or `slower` to ask for a longer interval. */
   async pollDevice(access: OidcAccess, code: string): Promise<Person | 'pending' | 'slower'> {
     const configuration = await this.configuration(access)
     return this.#guarded(access, async () => {
@@ -105,14 +108,14 @@ export class OidcClients {
     })
   }
 
-  /** Where the provider ends its own sign-in; undefined if it has no such page. */
+  /** Returns the provider's logout URL, or undefined if it has none. */
   async end(access: OidcAccess, returnTo: string): Promise<URL | undefined> {
     const configuration = await this.configuration(access)
     if (!configuration.serverMetadata().end_session_endpoint) return undefined
     return client.buildEndSessionUrl(configuration, { post_logout_redirect_uri: returnTo })
   }
 
-  /** What the provider says of itself. */
+  /** Returns the provider's discovered configuration. */
   configuration(access: OidcAccess): Promise<client.Configuration> {
     const known = this.#known.get(access.name)
     if (known && known.version === access.version && known.until > this.#now()) return known.configuration

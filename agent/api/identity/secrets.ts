@@ -2,7 +2,7 @@ import { providerContext } from '../../pki/sealer.ts'
 import type { IdentityProviderRow } from '../../state/state.ts'
 import type { ServiceDeps } from '../context.ts'
 
-/** Secrets of providers, opened once for each version of their rows: a sign-in must not wait for a voter. */
+/** Caches the decrypted secrets of identity providers per row version, so that a login does not wait for a voter. */
 export class ProviderSecrets {
   readonly #open: ServiceDeps['open']
   readonly #known = new Map<string, { readonly version: number; readonly secret: Promise<string> }>()

@@ -20,9 +20,9 @@ const mostEntries = 20_000
 const mostUnpacked = 64 * 1024 ** 3
 
 /**
- * Put every file of a tar (plain, gzip or zstd) into the blob store as it streams by: layers of gigabytes come before
- * what says which of them are wanted. What nothing names in the end is swept like any other file. Answers the digest
- * of the archive too. The source is left open when this fails, so that its sender can be answered.
+ * Streams every file of a tar archive (plain, gzip or zstd) into the blob store, and returns the archive's digest.
+ * Layers can precede the manifest, so all files are stored, and unreferenced ones are collected later. On failure the
+ * source stays open, so that the caller can still send a response.
  */
 export async function storeArchive(
   source: Readable,

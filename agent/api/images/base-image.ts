@@ -53,7 +53,10 @@ const etc: Record<string, string> = {
   '/etc/nsswitch.conf': 'passwd: files\ngroup: files\nhosts: files dns\n',
 }
 
-/** The image as `docker load` reads it: with Python, unless the host has none or Node is asked for. `folder` must outlive its reading. */
+/**
+ * Returns the base image as a `docker load` archive. It contains Python, unless the host has none or Node is requested.
+ * `folder` must exist until the archive has been read.
+ */
 export async function openBaseImage(
   folder: string,
   wanted?: 'node',
@@ -81,7 +84,7 @@ export async function buildBaseImage(options: {
   }
 }
 
-/** The base image in this engine, built and loaded where it is not there yet. */
+/** Builds the base image and loads it into Docker, unless it is already there. */
 export async function loadBaseImage(docker: Docker): Promise<BaseImage & { id: string }> {
   const present = await inspectBaseImage(docker)
   if (present) return present

@@ -55,7 +55,7 @@ const mostJson = 4 << 20
 /** Descriptors can name the same file many times, so the total that is parsed has a limit too. */
 const mostJsonInAll = 32 << 20
 
-/** What images an archive holds. What an older engine saved gets the manifest that registries want. */
+/** Returns the images in an archive. Archives from older Docker versions get a generated registry manifest. */
 export async function contents(files: Stored, blobs: Pick<Blobs, 'read' | 'put'>): Promise<Contained[]> {
   const archive = new Archive(files, blobs)
   const found = files.has('index.json') ? await ofLayout(archive) : await ofSaved(archive)
@@ -281,7 +281,7 @@ export function checkManifests({ manifests }: Contained): void {
     )
 }
 
-/** The images under the name that was asked for, or under their own. */
+/** Applies the requested name to the images, or uses their own names if none is given. */
 export function withNames(found: readonly Contained[], name: string | undefined): Contained[] {
   const [only] = found
   if (name !== undefined && found.length === 1 && only) return [{ ...only, names: [normalImage(name)] }]

@@ -164,7 +164,7 @@ describe('importing', () => {
       { layers: [base], names: ['a:1'] },
       { layers: [tool], names: ['b:1'] },
     ])
-    await expect(send(two, 'both:1')).rejects.toThrow('holds 2 images')
+    await expect(send(two, 'both:1')).rejects.toThrow('for the 2 images')
   })
 })
 

@@ -26,7 +26,7 @@ import { UserSlots } from '../access/user-slots.ts'
 type Reading = { consistency: Consistency }
 
 export interface ImageService {
-  /** Layers are durable on two nodes (one where only one exists) when it resolves. */
+  /** Imports an archive. Resolves when its layers are durable on two nodes (one in a single-node cluster). */
   import(
     actor: Actor,
     body: Readable,
@@ -34,9 +34,9 @@ export interface ImageService {
   ): Promise<{ items: Image[] }>
   list(actor: Actor, query: PageQuery & Reading & { imported: boolean }): Promise<Page<Image>>
   get(actor: Actor, name: string, query: Reading): Promise<Image>
-  /** By name: that name. By digest, or with its last name: the cluster's copies. */
+  /** Removes a name. Removing the digest or the last name deletes the imported image. */
   remove(actor: Actor, name: string): Promise<void>
-  /** The nodes do it when they hear of it. */
+  /** Asks nodes to pull or remove an image. They do so asynchronously. */
   ask(actor: Actor, kind: 'pull' | 'remove', job: ImageJob): Promise<{ image: string; nodes: string[] }>
   policy(actor: Actor, query: Reading): Promise<ImagePolicy>
   setPolicy(actor: Actor, policy: ImagePolicy): Promise<ImagePolicy>

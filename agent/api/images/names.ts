@@ -61,7 +61,7 @@ function checkCounts(state: State, actor: Actor, same: ImageRow | undefined, add
     })
 }
 
-/** What importing it would change: the image itself where it is known, and others that have its names. */
+/** Returns the images that an import would change: the image itself, and others that have one of its names. */
 export function namesakesOf({ images }: Pick<State, 'images'>, { digest, names }: Contained): ImageRow[] {
   const wanted = new Set(names.map(normalImage))
   return [...images.values()].filter(

@@ -9,7 +9,7 @@ import { type Page, pageOf, type PageQuery } from '../paging.ts'
 
 export interface RegistryService {
   list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<Registry>>
-  /** Adds it, or replaces all that is known of it. */
+  /** Adds a registry, or replaces its settings. */
   add(actor: Actor, input: RegistryInput): Promise<Registry>
   remove(actor: Actor, host: string): Promise<void>
 }

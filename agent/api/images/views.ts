@@ -5,7 +5,7 @@ import type { EngineImage, ImageRow, NodeRow, State } from '../../state/state.ts
 
 type OnNode = Image['nodes'][number]
 
-/** Every image that the cluster keeps or an engine has, imported ones first, by name. */
+/** Returns all images, imported or in Docker on a node. Imported images come first, sorted by name. */
 export function imageViews(cluster: Cluster, state: State, imported: boolean): Image[] {
   const kept = [...state.images.values()].map((row) => importedView(cluster, state, row))
   const all = imported ? kept : [...kept, ...engineViews(cluster, state)]

@@ -4,7 +4,7 @@ import type { ShellOutput } from '../../../contract/index.ts'
 const mostWaiting = 2_000_000
 const mostKept = 2_000_000
 
-/** What a command printed: each event is there for whoever reads, and a while longer for a reader whose connection broke. */
+/** Buffers a command's output. Delivered events are retained for a while, so that a reader can reconnect. */
 export class OutputBuffer {
   #events: ShellOutput[] = []
   /** Events before the first that is kept. */
@@ -16,7 +16,7 @@ export class OutputBuffer {
   #changed = Promise.withResolvers<void>()
   #ended = false
 
-  /** Resolves when there is room for more. */
+  /** Adds an event. Resolves when the buffer can take more. */
   async push(event: ShellOutput): Promise<void> {
     this.#events.push(event)
     this.#kept += sizeOf(event)
@@ -26,13 +26,13 @@ export class OutputBuffer {
     while (this.#waiting > mostWaiting && !this.#ended) await this.#changed.promise
   }
 
-  /** What waits is not read any more: let the command's output go on, into nothing. */
+  /** Stops applying back-pressure, because nothing will read the remaining output. */
   release(): void {
     this.#ended = true
     this.#tell()
   }
 
-  /** Undefined: what comes after `from` events is no longer there. */
+  /** Returns the events after the first `from`, or undefined if they have been discarded. */
   read(from: number, signal: AbortSignal): AsyncGenerator<ShellOutput> | undefined {
     if (from < this.#dropped || from > this.#dropped + this.#events.length) return undefined
     return this.#read(from, signal)

@@ -9,7 +9,7 @@ import { chunksOf, discard, streamOf } from '../../store/peer-io.ts'
 import type { ShellOrder } from './session.ts'
 import type { ShellSessions } from './sessions.ts'
 
-/** What is asked of the node that runs the task, there and over the wire. */
+/** The shell operations of a node, whether local or remote. */
 export type Shells = Pick<ShellSessions, 'open' | 'output' | 'input' | 'close'>
 
 const prefix = '/shells/'
@@ -26,7 +26,7 @@ interface Asked {
   readonly from?: number
 }
 
-/** `POST /shells/<id>/<what>` for the other agents; who asks, and what, is in the body. */
+/** Serves `POST /shells/<id>/<operation>` to other agents. The body carries the actor and the arguments. */
 export function serveShells(peers: Peers, sessions: Shells): void {
   peers.serve(prefix, shellHandler(sessions))
 }
@@ -74,7 +74,7 @@ async function* withBeats(events: AsyncIterable<ShellOutput>): AsyncGenerator<Bu
   }
 }
 
-/** The shells of another node. */
+/** Returns a client for the shells of another node. */
 export function shellsOf(peers: Peers, node: string): Shells {
   const ask = (id: string, what: string, asked: Asked, more: Partial<PeerRequest> = {}) =>
     peers.request(node, {

@@ -3,7 +3,7 @@ import type { Origin } from '../../state/audit/origin.ts'
 import type { Execution } from '../../node/runtime.ts'
 import { OutputBuffer } from './buffer.ts'
 
-/** Who runs a command where; it travels to the node of the task. */
+/** A request to run a command in a task. It is sent to the task's node. */
 export interface ShellOrder {
   readonly id: string
   readonly actor: Actor
@@ -14,7 +14,7 @@ export interface ShellOrder {
   readonly request: ShellRequest
 }
 
-/** A command that somebody runs in a task of this node. Nothing of what is typed or printed is written down. */
+/** A command that a user runs in a task on this node. Its input and output are never stored. */
 export class ShellSession {
   readonly order: ShellOrder
   /** Resolves when the command has ended. */
@@ -43,22 +43,22 @@ export class ShellSession {
     return this.#over
   }
 
-  /** Why it ended, unless by itself. */
+  /** Why the shell was closed, or null if the command exited by itself. */
   get why(): Reason | null {
     return this.#why
   }
 
-  /** ms that nobody has listened; 0 while somebody does. */
+  /** Milliseconds since the last reader disconnected, or 0 while one is connected. */
   get unheardMs(): number {
     return this.#readers ? 0 : this.#now() - this.#leftAt
   }
 
-  /** ms that nothing was typed or printed. */
+  /** Milliseconds since the last input or output. */
   get idleMs(): number {
     return this.#now() - this.#usedAt
   }
 
-  /** Undefined: that part of its output is gone. */
+  /** Returns the output after `from` events, or undefined if it has been discarded. */
   output(from: number, signal: AbortSignal): AsyncGenerator<ShellOutput> | undefined {
     const events = this.#output.read(from, signal)
     return events && this.#heard(events)
@@ -74,7 +74,7 @@ export class ShellSession {
     }
   }
 
-  /** Resolves when it was taken; what came already is not taken twice. */
+  /** Writes input and resolves when it is accepted. Duplicates are ignored. */
   input(input: ShellInput): Promise<void> {
     this.#writing = this.#writing.then(() => this.#take(input))
     return this.#writing
@@ -89,7 +89,7 @@ export class ShellSession {
     if (end) this.#execution.endInput()
   }
 
-  /** End what runs; its reader is told why. */
+  /** Kills the command and reports the reason to its reader. */
   async end(why: Reason | null): Promise<void> {
     this.#why ??= why
     await this.#execution.kill()

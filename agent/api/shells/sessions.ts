@@ -12,9 +12,9 @@ import { UserSlots } from '../access/user-slots.ts'
 import { type ShellOrder, ShellSession } from './session.ts'
 
 export interface ShellTiming {
-  /** A session that nobody listens to ends after so long: time to come back after a broken connection. */
+  /** How long a shell survives without a reader, in ms. This gives a client time to reconnect. */
   readonly unheardMs: number
-  /** A terminal in which nothing is typed or printed. */
+  /** How long a terminal survives without input or output, in ms. */
   readonly idleMs: number
   readonly lookMs: number
 }
@@ -25,9 +25,9 @@ export type RunIn = (where: Pick<ShellOrder, 'task' | 'attempt'>, asked: ExecReq
 
 export interface SessionsOptions {
   readonly runIn: RunIn
-  /** May they still? Undefined, or why not. */
+  /** Returns why the user may no longer use the shell, or undefined if they may. */
   readonly refusal: (order: ShellOrder) => Reason | undefined
-  /** It has ended, after so many seconds. */
+  /** Called when a shell ends, with its duration in seconds. */
   readonly onEnd: (order: ShellOrder, seconds: number, why: Reason | null) => void
   readonly now: () => number
   readonly timing?: Partial<ShellTiming>
@@ -39,7 +39,7 @@ const gone = () =>
     hint: 'Open a new shell if the task is still running.',
   })
 
-/** The commands that people run in the tasks of this node. */
+/** The shells that users have open in the tasks on this node. */
 export class ShellSessions {
   readonly #options: SessionsOptions
   readonly #timing: ShellTiming
@@ -101,7 +101,7 @@ export class ShellSessions {
     await (await this.#find(id, actor)).end(null)
   }
 
-  /** Ends what nobody uses, and what is not allowed any more. */
+  /** Closes shells that are unused or no longer permitted. */
   async reconcile(): Promise<void> {
     const looks = [...this.#sessions.values()].map(async (opening) => {
       const session = await opening
@@ -111,7 +111,7 @@ export class ShellSessions {
     await Promise.allSettled(looks)
   }
 
-  /** All that run end with the agent: nobody could reach them any more. */
+  /** Closes all shells, because they cannot be reached after the agent stops. */
   async stop(): Promise<void> {
     clearInterval(this.#timer)
     const why = { code: 'agent_stopped', message: 'The agent of this node was stopped or restarted.' }

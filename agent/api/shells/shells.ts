@@ -20,7 +20,7 @@ import { serveShells, type Shells, shellsOf } from './peer.ts'
 import type { ShellOrder } from './session.ts'
 import { ShellSessions } from './sessions.ts'
 
-/** Which shell: of a task, by an id that its opener chose. */
+/** Identifies a shell by its task and a client-chosen ID. */
 export interface ShellRef {
   readonly experiment: string
   readonly task: string
@@ -37,7 +37,7 @@ export interface ShellService {
   ): Promise<AsyncIterable<{ data: ShellOutput }>>
   input(actor: Actor, ref: ShellRef, input: ShellInput): Promise<void>
   close(actor: Actor, ref: ShellRef): Promise<void>
-  /** Ends those of this node. */
+  /** Closes the shells on this node. */
   stop(): Promise<void>
 }
 

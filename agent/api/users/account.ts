@@ -26,7 +26,7 @@ const mostChecks = 8
 export interface AccountService {
   logIn(credentials: { user: string; password: string }, origin: Origin): Promise<LoginReply>
   logOut(actor: Actor, token: string): Promise<void>
-  /** One's own; `token` is the one that this request came with, which goes on. */
+  /** Changes the actor's own password. `token` is the token of this request, which stays valid. */
   changePassword(
     actor: Actor,
     change: { old: string; new: string },
@@ -35,9 +35,15 @@ export interface AccountService {
   ): Promise<void>
   me(actor: Actor): User
   mayI(actor: Actor, action: Action, object?: ObjectRef): Promise<{ allowed: boolean }>
-  /** Whose bearer token or cookie this is. Throws `unauthenticated`, or `no_leader` when that cannot be known now. */
+  /**
+   * Returns the actor for a bearer token or cookie. Throws ProblemError `unauthenticated`, or `no_leader` if it cannot
+   * be checked.
+   */
   actorOf(token: string): Promise<Actor>
-  /** Who that is now, as far as this agent knows; undefined when it ended. Long streams ask now and then. */
+  /**
+   * Returns the token's actor from the local state, or undefined if it is no longer valid. Long streams call this
+   * periodically.
+   */
   stillThere(token: string): Actor | undefined
 }
 

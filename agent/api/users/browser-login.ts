@@ -14,23 +14,23 @@ import { KeyUnknown } from '../identity/oidc-errors.ts'
 import type { ProviderSecrets } from '../identity/secrets.ts'
 import { admit, type Origin } from './login.ts'
 
-/** Where somebody goes, and what their browser has to bring back. */
+/** The URL to redirect the browser to, and the encrypted state that it must send back. */
 export interface Begun {
   readonly location: string
   readonly kept: string
 }
 
-/** Sign-in on the pages of an OpenID Connect provider: in this browser, or in another one for a program. */
+/** Logs users in through an OpenID Connect provider, with a browser redirect or the device flow. */
 export interface BrowserLoginService {
-  /** `at`: the console's own origin, as the request named it. */
+  /** Starts a browser login. `at` is the console's origin. */
   begin(provider: string, at: string, origin: Origin): Promise<Begun>
-  /** `kept` is what `begin` gave; `returned` the query that the provider sent the browser back with. */
+  /** Completes a browser login. `kept` is the state from `begin`, and `returned` is the callback's query string. */
   finish(
     provider: string,
     back: { kept: string; returned: string },
     origin: Origin,
   ): Promise<LoginReply | Begun>
-  /** Where the provider ends its own sign-in; null: nowhere. */
+  /** Returns the provider's logout URL, or null if there is none. */
   end(provider: string, at: string, origin: Origin): Promise<string | null>
   beginDevice(provider: string, origin: Origin): Promise<DeviceLogin>
   poll(

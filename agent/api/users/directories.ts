@@ -15,11 +15,13 @@ export interface Vouched {
 }
 
 export interface Directories {
-  /** Whom a directory knows by that name and password. Throws when none could be found by those that answered. */
+  /**
+   * Returns the LDAP user with this name and password. Throws if none was found and a directory could not be checked.
+   */
   check(user: string, password: string): Promise<Vouched | undefined>
 }
 
-/** Sign-in with the name and password that somebody has in a directory. */
+/** Creates the password check against the configured LDAP directories. */
 export function createDirectories({ cluster }: ServiceDeps, secrets: ProviderSecrets): Directories {
   let working = 0
   return {

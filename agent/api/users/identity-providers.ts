@@ -24,13 +24,13 @@ import { type Page, pageOf, type PageQuery } from '../paging.ts'
 type Reading = { consistency: Consistency }
 
 export interface IdentityProviderService {
-  /** What the sign-in page offers to everybody. */
+  /** Lists the identity providers that the login page offers. */
   ways(): { items: LoginMethod[] }
   list(actor: Actor, query: PageQuery & Reading): Promise<Page<IdentityProvider>>
   get(actor: Actor, name: string, query: Reading): Promise<IdentityProvider>
   put(actor: Actor, name: string, input: ProviderInput, ifVersion?: number): Promise<IdentityProvider>
   delete(actor: Actor, name: string): Promise<void>
-  /** `origins`: under which consoles are opened. */
+  /** Tests a provider. `origins` are the console addresses, from which the redirect URIs are built. */
   check(
     actor: Actor,
     name: string,

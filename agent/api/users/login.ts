@@ -8,14 +8,14 @@ import { programName } from '../workloads/program-name.ts'
 
 const loginHours = 30 * 24
 
-/** From where somebody signs in, and with what. */
+/** The address and client program of a login. */
 export interface Origin {
   readonly address: string
-  /** What the program calls itself. */
+  /** The User-Agent header. */
   readonly program?: string | undefined
 }
 
-/** A new sign-in of a person whose identity was checked. */
+/** Creates a login for a user who has already been authenticated. */
 export async function logInAs(
   cluster: Cluster,
   user: string,
@@ -44,7 +44,7 @@ export async function logInAs(
   return { user, role, token, expires_at, ...(must_change ? { must_change } : {}) }
 }
 
-/** Somebody for whom an identity provider vouches: made known here, then signed in. */
+/** Creates or updates a user who was authenticated by an identity provider, and logs them in. */
 export async function admit(
   cluster: Cluster,
   provider: IdentityProviderRow,
@@ -58,5 +58,5 @@ export async function admit(
   return logInAs(cluster, name, origin, now, provider.settings.login_hours)
 }
 
-/** What people call a new token by. */
+/** Returns a new public token ID. */
 export const newTokenId = (): string => `tok-${randomBytes(6).toString('hex')}`

@@ -5,8 +5,8 @@ import { whose } from '../../state/rules/fair-share.ts'
 import type { State } from '../../state/state.ts'
 
 /**
- * Refuses a `user:NAME` or `team:NAME` that is nobody: a name that was mistyped would be kept, and change nothing.
- * `pointer` says where it stands. Throws ProblemError `invalid_request`.
+ * Throws ProblemError `invalid_request` at `pointer` if a `user:NAME` or `team:NAME` does not exist. Otherwise a
+ * mistyped name would be stored and silently have no effect.
  */
 export function demandKnown(
   { users, teams }: Pick<State, 'users' | 'teams'>,
@@ -23,7 +23,7 @@ export function demandKnown(
   throw new ProblemError('invalid_request', undefined, { hint, errors })
 }
 
-/** Deletes a user or a team, and its quota. Throws `conflict` while nodes are reserved for it alone: they would serve nobody. */
+/** Deletes a user or team and its quota. Throws ProblemError `conflict` if it is the only holder of a reservation. */
 export async function deleteSubject(
   cluster: Cluster,
   actor: Actor,

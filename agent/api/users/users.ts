@@ -25,7 +25,7 @@ export interface UserService {
   create(actor: Actor, input: UserInput): Promise<MadeUser>
   edit(actor: Actor, name: string, patch: UserPatch, ifVersion?: number): Promise<User>
   delete(actor: Actor, name: string): Promise<void>
-  /** Answers the one-time password. */
+  /** Resets the password and returns the new one-time password. */
   resetPassword(actor: Actor, name: string): Promise<{ one_time_password: string }>
 }
 
@@ -104,7 +104,7 @@ const passwordElsewhere = (source: string) =>
 const seesAll = (actor: Actor, { name }: UserRow): boolean =>
   permits(actor, 'user:admin') || (actor.kind === 'user' && actor.name === name)
 
-/** `all`: with what is for themselves and admins. Nobody is shown a hash. */
+/** Returns the API view of a user. `all` adds the fields that only the user and admins may see. */
 export function userView(state: State, row: UserRow, all: boolean): User {
   const { name, role, display_name, email, source, disabled, must_change, uid, created_at } = row
   const teams = Object.entries(teamsOf(state, name) ?? {}).map(([team, inTeam]) => ({ team, role: inTeam }))

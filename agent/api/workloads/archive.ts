@@ -1,7 +1,7 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Archived, State, TaskRow } from '../../state/state.ts'
 
-/** The state as if these had never left it: to show them. */
+/** Returns the state with these archived experiments added, for reading. */
 export function withArchived(state: State, records: readonly Archived[]): State {
   const away = records.filter(({ workload }) => !state.workloads.has(workload.id))
   if (!away.length) return state
@@ -13,7 +13,7 @@ export function withArchived(state: State, records: readonly Archived[]): State 
   }
 }
 
-/** With what these ids of experiments mean, wherever it lies. */
+/** Returns a state that contains these experiments, even if they are archived. */
 export async function stateWith(cluster: Cluster, ids: Iterable<string>): Promise<State> {
   const state = cluster.state()
   const archive = cluster.archive()

@@ -19,7 +19,7 @@ export interface ArtifactFile {
   readonly path: string
   readonly bytes: number
   readonly sha256: string
-  /** The bytes from `start` to `end`, both included; all of them without a range. */
+  /** Opens the file, or an inclusive byte range of it. */
   open(range?: { readonly start: number; readonly end: number }): Promise<Readable>
 }
 

@@ -13,7 +13,7 @@ import type { ExperimentService } from './experiments.ts'
 import type { ImageService } from '../images/images.ts'
 
 export interface DemoService {
-  /** Submits an experiment that needs nothing from outside; its image comes to the cluster with the first one. */
+  /** Submits a demo experiment that needs no network. The first run imports its image. */
   run(actor: Actor, idempotencyKey?: string): Promise<Experiment>
 }
 

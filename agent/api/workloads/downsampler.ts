@@ -8,8 +8,8 @@ interface Bucket {
 }
 
 /**
- * Thins a series of unknown length while it is read, in memory for about `limit` points: the first and the last point
- * stay, and of every stretch between them the least and the greatest value, so no peak disappears from a chart.
+ * Downsamples a series of unknown length, using memory for about `limit` points. It retains the first and last point,
+ * and the minimum and maximum of each bucket, so that no peak disappears from a chart.
  */
 export class Downsampler {
   readonly #limit: number
@@ -37,7 +37,7 @@ export class Downsampler {
     } else this.#put(point)
   }
 
-  /** About how many are kept. */
+  /** The approximate number of retained points. */
   get size(): number {
     return this.#buckets ? 2 * this.#buckets.length + 2 : this.#all.length
   }

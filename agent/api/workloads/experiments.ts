@@ -54,7 +54,7 @@ export interface ExperimentFilter {
 }
 
 export interface ExperimentService {
-  /** `input` is the body as it came: `parseSpec` reads both spellings. */
+  /** Submits an experiment. `input` is the raw request body, which `parseSpec` validates. */
   create(
     actor: Actor,
     input: unknown,
@@ -66,7 +66,7 @@ export interface ExperimentService {
   ): Promise<Page<ExperimentSummary>>
   get(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<Experiment>
   edit(actor: Actor, ref: string, patch: ExperimentPatch, ifVersion?: number): Promise<Experiment>
-  /** By so many seconds more. */
+  /** Adds `seconds` to the time limit. */
   extend(actor: Actor, ref: string, seconds: number): Promise<Experiment>
   stop(actor: Actor, ref: string, options?: { force: boolean }): Promise<Experiment>
   delete(actor: Actor, ref: string, ifVersion?: number): Promise<void>

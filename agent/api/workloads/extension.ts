@@ -8,7 +8,10 @@ import { surroundingsOf } from '../../scheduler/surroundings.ts'
 import type { ServiceDeps } from '../context.ts'
 import { namesFor } from '../access/redact.ts'
 
-/** So many seconds more. Only an admin may give them where others then start later than they were told: `conflict`. */
+/**
+ * Adds `seconds` to the time limit. Throws ProblemError `conflict` if that would delay another workload's announced
+ * start, unless the actor is an admin.
+ */
 export async function extend(
   { cluster, now }: ServiceDeps,
   actor: Actor,

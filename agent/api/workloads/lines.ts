@@ -3,7 +3,7 @@ import { ProblemError } from '../../../contract/index.ts'
 
 const longest = 64 * 1024
 
-/** Lines of a stream in flat memory, each with the byte offset after it. */
+/** Yields the lines of a stream, each with the byte offset after it, without buffering the whole stream. */
 export async function* linesOf(body: Readable): AsyncGenerator<{ text: string; next: number }> {
   let rest: Buffer = Buffer.alloc(0)
   let offset = 0

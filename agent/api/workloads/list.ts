@@ -12,7 +12,7 @@ const mostLooks = 20_000
 /** Tasks between pauses, so that nothing else waits for a list. */
 const atOnce = 100
 
-/** A page of the experiments that are `meant`, the newest first, from the live tables and the archive as if they were one. */
+/** Returns a page of the experiments that match `meant`, newest first, from both the live tables and the archive. */
 export async function listExperiments(
   cluster: Cluster,
   query: PageQuery,

@@ -17,7 +17,7 @@ export interface LogQuery {
   readonly offset?: number | undefined
   readonly before?: number | undefined
   readonly follow: boolean
-  /** The SSE id of the last line a client got: go on after it. */
+  /** The SSE ID of the last line that the client received. */
   readonly lastEventId?: string | undefined
 }
 
@@ -27,7 +27,7 @@ export interface LogEvent {
 }
 
 export interface LogService {
-  /** Checks the request at once; the lines come as they are read, and end when `signal` aborts. */
+  /** Opens a log stream and validates the request at once. The stream ends when `signal` aborts. */
   open(actor: Actor, ref: string, query: LogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>>
 }
 

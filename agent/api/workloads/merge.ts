@@ -1,4 +1,4 @@
-/** Merge sources that each come in order into one in order; a source that fails does not take the others along. */
+/** Merges sorted sources into one sorted stream. A failing source does not stop the others. */
 export async function* mergeInOrder<T>(
   sources: readonly AsyncIterable<T>[],
   before: (a: T, b: T) => boolean,
@@ -30,10 +30,7 @@ export async function* mergeInOrder<T>(
 
 const most = 64
 
-/**
- * Items of all sources as they come, at most `most` waiting: a slow reader slows the sources down. Ends when all have
- * ended. The sources must end when `signal` aborts.
- */
+/** Yields the items of all sources as they arrive, with back-pressure. The sources must end when `signal` aborts. */
 export async function* interleave<T>(
   sources: readonly AsyncIterable<T>[],
   signal: AbortSignal,

@@ -9,7 +9,9 @@ export interface SeriesQuery {
   readonly max_points: number
 }
 
-/** Nobody looks at more; a command that puts the step into the key makes one for each. */
+/**
+ * The maximum number of series per task. A command that puts the step into the key would otherwise create one per step.
+ */
 export const mostSeries = 1000
 /** Of all that is remembered together: some tens of MB. */
 const mostRemembered = 500_000
@@ -37,8 +39,7 @@ class Reading {
 }
 
 /**
- * Thinned series of attempts. Pages ask for them every other second, for weeks: each time only what is new is read, not
- * gigabytes from the beginning, perhaps from another node.
+ * Caches downsampled series per attempt. The console polls them every few seconds, so each call reads only new points.
  */
 export class SeriesReader {
   readonly #streams: Pick<Streams, 'read'>

@@ -19,10 +19,7 @@ const systems = [
 const known = (said: string, names: typeof browsers | typeof systems): string | undefined =>
   names.find(([sign]) => sign.test(said))?.[1]
 
-/**
- * What a sign-in is called by, from what its program said of itself: `Firefox on Linux`, for every browser calls itself
- * Mozilla. It comes from a header, which may hold anything.
- */
+/** Returns a short name such as `Firefox on Linux` for a User-Agent header, which is untrusted input. */
 export function programName(header: string): string {
   const said = header.replaceAll(/[^\x20-\x7e]/g, '').slice(0, 400)
   const browser = said.startsWith('Mozilla/') ? known(said, browsers) : undefined

@@ -5,7 +5,7 @@ import type { TaskRow } from '../../state/state.ts'
 import type { LogRecord, StreamRecord, Streams } from '../../store/store.ts'
 import { nodesToAsk } from '../access/authorize.ts'
 
-/** Where to begin: an attempt (default: the newest) and a byte offset, or the last `tail` records. */
+/** Where to start reading: an attempt (default: the latest) and a byte offset, or the last `tail` records. */
 export interface Start {
   readonly attempt?: number | undefined
   readonly from?: number | undefined
@@ -20,7 +20,7 @@ const lastWordsMs = 10_000
 const nothingSaidMs = 1000
 const retryMs = 300
 
-/** One task's log through its attempts. */
+/** Reads one task's log across its attempts. */
 export class TaskLog {
   readonly #cluster: Cluster
   readonly #streams: Streams

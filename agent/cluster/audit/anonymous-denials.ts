@@ -22,8 +22,8 @@ interface Options {
 }
 
 /**
- * Refused calls of nobody in particular: a port scanner makes many, so they stay in files of this node, so many a second
- * at most. Each hour the file's digest goes into the audit log, and with it the file cannot be changed unnoticed.
+ * Records denied anonymous requests in local files, at a limited rate, because a port scanner causes many. Each hour
+ * the file's digest is written to the audit log, which makes the file tamper-evident.
  */
 export class AnonymousDenials {
   readonly #options: Options
@@ -62,7 +62,7 @@ export class AnonymousDenials {
     if (this.#lines.length === 1) void this.#then(() => this.#write())
   }
 
-  /** The file so far is closed, and its digest told to the cluster. */
+  /** Closes the current file and writes its digest to the audit log. */
   seal(): Promise<void> {
     return this.#then(async () => {
       await this.#write()

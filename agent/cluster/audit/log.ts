@@ -4,7 +4,7 @@ import type { AuditRead } from './read.ts'
 
 type Db = Pick<StateDb, 'auditBefore' | 'auditAfter'>
 
-/** Records on their way to LevelDB are the newest; there, only those before them are looked for. */
+/** Yields matching audit records, newest first: the unwritten ones, and then the older ones from LevelDB. */
 export async function* auditBefore(
   db: Db,
   unwritten: readonly StoredAuditRecord[],
@@ -16,7 +16,7 @@ export async function* auditBefore(
   yield* db.auditBefore(Math.min(before, written), read)
 }
 
-/** Up to the newest when it was asked for, whatever is written while it is read. */
+/** Yields the audit records after `seq`, up to `newest`, regardless of concurrent writes. */
 export async function* auditAfter(
   db: Db,
   unwritten: readonly StoredAuditRecord[],

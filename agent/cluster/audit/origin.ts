@@ -15,13 +15,13 @@ export const currentOrigin = (): Origin | undefined => current.getStore()
 /** Changes made from outside although no person of the cluster asks for them. */
 const fromOutside: ReadonlySet<Command['type']> = new Set<Command['type']>(['cluster.create', 'node.join'])
 
-/** What an entry carries to be audited; undefined for what the cluster does by itself, which events tell. */
+/** Returns the origin to store with a command, or undefined for the cluster's own commands, which are not audited. */
 export function originOf(command: Command, actor: Actor): Origin | undefined {
   const audited = (actor.kind !== 'node' && actor.kind !== 'system') || fromOutside.has(command.type)
   return audited ? (currentOrigin() ?? {}) : undefined
 }
 
-/** An actor as the log keeps it: what they may do is the state's to say, and may be much. */
+/** Returns the actor as stored in the log, without teams and scopes, which can be large. */
 export function actorInLog(actor: Actor): Actor {
   if (actor.kind !== 'user') return actor
   const { kind, name, role, token } = actor

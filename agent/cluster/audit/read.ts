@@ -1,6 +1,6 @@
 import type { AuditQuery, StoredAuditRecord } from '../../../contract/index.ts'
 
-/** Which records, and how many at most. */
+/** An audit query with paging. */
 export interface AuditRead extends AuditQuery {
   /** Only records before this one. */
   readonly before?: number
@@ -9,14 +9,14 @@ export interface AuditRead extends AuditQuery {
 
 export interface AuditPage {
   readonly items: StoredAuditRecord[]
-  /** Go on before this record; null when there is nothing more. */
+  /** The `before` value for the next page, or null on the last page. */
   readonly next: number | null
 }
 
-/** A page never looks at more records than this, however few of them it finds. */
+/** The maximum number of records that one page scans, however few of them match. */
 export const mostScanned = 20_000
 
-/** The records among `source`, newest first, that are asked for. */
+/** Returns a page of the matching records in `source`, which is sorted newest first. */
 export async function pageFrom(
   source: AsyncIterable<StoredAuditRecord> | Iterable<StoredAuditRecord>,
   read: AuditRead,
@@ -50,7 +50,7 @@ export function matches(
   return (from === undefined || Date.parse(from) <= at) && (to === undefined || at <= Date.parse(to))
 }
 
-/** A name alone is a user's. */
+/** Adds the `user:` prefix to a plain name. */
 export const actorOf = (actor: string): string =>
   actor.includes(':') || actor === 'anonymous' || actor === 'system' ? actor : `user:${actor}`
 

@@ -10,10 +10,10 @@ import { hashPassword, newClusterKey, newPassword, seal } from '../../pki/crypto
 import { nodeIdOf } from '../../state/rules/nodes.ts'
 import { caKeyContext, hostsOf } from '../../pki/signer.ts'
 
-/** What the founder still has to put into the log, kept until it is there. */
+/** The command that creates the cluster. The first node stores it until it is committed. */
 export interface Founding {
   readonly command: Extract<Command, { type: 'cluster.create' }>
-  /** Shown once, when the cluster stands. */
+  /** The admin password, shown once after the cluster is created. */
   readonly password: string
 }
 
@@ -22,7 +22,7 @@ export interface Founder {
   readonly clusterName: string
   readonly name: string
   readonly address: string
-  /** The first admin's password; default: a one-time one. */
+  /** The first admin's password. The default is a generated one-time password. */
   readonly password?: string | undefined
 }
 
@@ -30,7 +30,7 @@ const foundingFile = 'founding.json'
 /** The founder's member id; the state machine hands out the next ones. */
 const first = 1
 
-/** Make the data folder of a new cluster's first member: authority, keys, identity, a log with itself as only voter. */
+/** Creates the data directory of a new cluster's first node: the CA, keys, identity and a single-voter Raft log. */
 export async function foundCluster({
   data,
   clusterName,

@@ -4,7 +4,7 @@ import { checkUnused, initFolder, makeData } from '../../store/identity/data-fol
 import { requestJoin } from './request.ts'
 import { AddressBook } from '../../peers/address-book.ts'
 
-/** Join a cluster with a one-use token: a certificate for this host, and an empty log that the leader will fill. */
+/** Joins a cluster with a single-use token, and creates a data directory with a certificate and an empty Raft log. */
 export async function joinCluster(options: {
   data: string
   token: string

@@ -17,14 +17,14 @@ import { type JoinTicket, parseJoinToken } from './token.ts'
 
 export interface Joiner {
   readonly name: string
-  /** HOST:PORT the others will reach this agent by. */
+  /** The HOST:PORT that this agent advertises. */
   readonly address: string
-  /** PKCS#10, PEM. */
+  /** The PKCS#10 certificate request, in PEM format. */
   readonly request: string
 }
 
 export interface JoinOptions {
-  /** How often all addresses are tried: an election, or a first voter still starting, takes a moment. */
+  /** How many times to try all addresses. Retries cover an election or an agent that is still starting. */
   readonly rounds?: number
   readonly pauseMs?: number
   readonly timeoutMs?: number
@@ -39,7 +39,7 @@ const elsewhere: readonly ProblemCode[] = [
   'rate_limited',
 ]
 
-/** Ask the cluster to take this host in. Throws the ProblemError it answered, or `node_unreachable` with each address's reason. */
+/** Sends a join request. Throws the cluster's ProblemError, or `node_unreachable` with the error for each address. */
 export async function requestJoin(
   token: string,
   joiner: Joiner,

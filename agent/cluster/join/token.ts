@@ -2,11 +2,11 @@ import { z } from 'zod'
 import { ProblemError, Sha256 } from '../../../contract/index.ts'
 import { parseAddress } from '../../peers/identity/address.ts'
 
-/** What one host needs to join: where the cluster is, how to know it is the right one, and the one-use secret. */
+/** The contents of a join token: the cluster's addresses, its CA fingerprint and a single-use secret. */
 export interface JoinTicket {
   /** HOST:PORT of agents, tried in order. */
   readonly addresses: readonly string[]
-  /** SHA-256 of the cluster's CA certificate (DER), hex: the joiner sends the secret to nobody else. */
+  /** The SHA-256 (hex) of the cluster's CA certificate (DER). The secret is sent only to agents that match it. */
   readonly ca_sha256: string
   readonly secret: string
 }
@@ -25,7 +25,7 @@ export function encodeJoinToken(ticket: JoinTicket): string {
   return prefix + Buffer.from(JSON.stringify({ addresses, ca_sha256, secret })).toString('base64url')
 }
 
-/** Throws ProblemError `invalid_request` that says what is wrong; the message never holds the token. */
+/** Parses a join token. Throws ProblemError `invalid_request`, whose message never contains the token. */
 export function parseJoinToken(token: string): JoinTicket {
   const text = token.trim()
   const wrong = (why: string) => new ProblemError('invalid_request', `The join token ${why}.`, { hint })

@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 
 const pattern = /^(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9._-]{1,253})):([0-9]{1,5})$/
 
-/** `HOST:PORT` or `[IPV6]:PORT`, undefined when it is neither. */
+/** Parses `HOST:PORT` or `[IPV6]:PORT`. Returns undefined if the address is invalid. */
 export function parseAddress(address: string): { host: string; port: number } | undefined {
   const [, ipv6, name, digits] = pattern.exec(address) ?? []
   const host = ipv6 ?? name
@@ -15,7 +15,7 @@ export function formatAddress(host: string, port: number): string {
   return isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`
 }
 
-/** Where TLS connects. An IP may not stand in the server name (RFC 6066 §3). */
+/** Returns the TLS connection options for an address. The server name must not be an IP address (RFC 6066 §3). */
 export function tlsEndpoint(address: string): { host: string; port: number; servername: string } {
   const parsed = parseAddress(address)
   if (!parsed) throw new Error(`invalid address ${address}: expected HOST:PORT`)

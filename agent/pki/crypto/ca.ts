@@ -28,8 +28,8 @@ export interface Pair {
 }
 
 /**
- * What an agent shows and trusts in TLS, all PEM. `cert` may have links after it, by which older authorities vouch for
- * its own; `ca` may hold several authorities, the newest first.
+ * An agent's TLS credentials, in PEM format. `cert` may be followed by cross-certificates from older CAs. `ca` may
+ * contain several CAs, newest first.
  */
 export interface Credentials extends Pair {
   readonly ca: string
@@ -37,13 +37,13 @@ export interface Credentials extends Pair {
 
 export interface NodeCertificate {
   readonly ca: Pair
-  /** PKCS#10, PEM: only its key is taken over; names come from the fields below. */
+  /** The PKCS#10 request (PEM). Only its key is used, and the names come from the other fields. */
   readonly request: string
   readonly cluster: string
   readonly member: number
   /** Host name. */
   readonly name: string
-  /** Names and IP addresses at which it is reached, beside its own. */
+  /** Additional host names and IP addresses for the certificate. */
   readonly hosts: readonly string[]
   readonly now?: Date
 }
@@ -57,7 +57,7 @@ const newKeys = () => webcrypto.subtle.generateKey(p256, true, ['sign', 'verify'
 /** Lab hosts' clocks disagree: a certificate must already hold on a host that is a little behind. */
 const notBefore = (now: Date) => new Date(now.getTime() - hour)
 
-/** The cluster's own certificate authority. */
+/** Creates a cluster's certificate authority. */
 export async function createCa(name: string, now = new Date()): Promise<Pair> {
   const keys = await newKeys()
   // Typed, not as text: the name may hold characters that mean something in a distinguished name.
@@ -68,10 +68,9 @@ export async function createCa(name: string, now = new Date()): Promise<Pair> {
 }
 
 /**
- * The authority that takes an older one's place, and the link by which the old one vouches for it (RFC 4210 §4.4,
- * NewWithOld): whoever trusts the old one alone follows. Both have one name, so that the link does not count towards
- * the length of a path. The new one begins a second after the old one, which tells which is newer, and whether the clock
- * of whoever makes it is right does not matter.
+ * Creates the successor of a CA, and a cross-certificate signed by the old CA (RFC 4210 §4.4, NewWithOld). Both CAs
+ * have the same name, so the cross-certificate does not count towards the path length. The new CA's validity starts one
+ * second after the old one's, which orders them regardless of clocks.
  */
 export async function succeedCa(old: Pair, now = new Date()): Promise<{ ca: Pair; link: string }> {
   const before = new Certificate(old.cert)
@@ -124,7 +123,7 @@ async function certify(of: {
   return cert.toString('pem')
 }
 
-/** A node's key, made where it stays, and the request that asks the cluster to sign it. */
+/** Creates a node's private key and a certificate request for it. */
 export async function createKeyAndRequest(): Promise<{ key: string; request: string }> {
   const keys = await newKeys()
   const request = await Pkcs10CertificateRequestGenerator.create(
@@ -134,15 +133,15 @@ export async function createKeyAndRequest(): Promise<{ key: string; request: str
   return { key: await exportKey(keys.privateKey), request: request.toString('pem') }
 }
 
-/** Throws ProblemError `invalid_request` when the request is not one this cluster signs. */
+/** Signs a node certificate. Throws ProblemError `invalid_request` if the request is not acceptable. */
 export async function signNode(options: NodeCertificate): Promise<string> {
   const publicKey = await requestedKey(options.request)
   return issue(publicKey, options, notBefore(options.now ?? new Date()))
 }
 
 /**
- * The certificate once more, for its old key. It is good from its authority's first day: whoever signs it may have a
- * clock that is far ahead, and it must count for hosts whose clocks are right.
+ * Reissues a certificate for the same key. It is valid from the CA's first day, in case the signer's clock is far
+ * ahead.
  */
 export async function renewNode(cert: string, options: Omit<NodeCertificate, 'request'>): Promise<string> {
   const [own = cert] = certificatesIn(cert)
@@ -182,7 +181,7 @@ async function issue(
   return cert.toString('pem')
 }
 
-/** Whom a certificate names. It proves nothing by itself: the chain must have been verified. */
+/** Returns the cluster and member named in a certificate. The caller must have verified the chain. */
 export function memberOf(cert: X509Certificate | string): { cluster: string; member: number } | undefined {
   const names = typeof cert === 'string' ? parse(cert)?.subjectAltName : cert.subjectAltName
   // Node quotes any name that holds a comma or a quote, so splitting cannot be tricked into seeing another one.
@@ -192,12 +191,12 @@ export function memberOf(cert: X509Certificate | string): { cluster: string; mem
 }
 const memberName = /^URI:urn:submarine:cluster:([A-Za-z0-9_-]{1,64}):member:([1-9][0-9]{0,14})$/
 
-/** SHA-256 over the DER form, lower-case hex. */
+/** Returns the SHA-256 of a certificate's DER form, in lower-case hex. */
 export function fingerprint(pem: string): string {
   return hash('sha256', new X509Certificate(pem).raw, 'hex')
 }
 
-/** Is the certificate of one of these authorities, and the key its own? Dates are TLS's business. */
+/** Whether the certificate is signed by one of the CAs and matches the key. Validity dates are not checked. */
 export function belongTogether({ ca, cert, key }: Credentials): boolean {
   const node = parse(cert)
   if (!node || issuerOf(node, certificatesIn(ca)) === undefined) return false
@@ -208,7 +207,7 @@ export function belongTogether({ ca, cert, key }: Credentials): boolean {
   }
 }
 
-/** Which of these authorities signed it itself; undefined when none did. */
+/** Returns the CA that directly signed the certificate, or undefined if none did. */
 export function issuerOf(cert: X509Certificate | string, authorities: readonly string[]): string | undefined {
   const node = typeof cert === 'string' ? parse(cert) : cert
   return authorities.find((pem) => {
@@ -217,19 +216,19 @@ export function issuerOf(cert: X509Certificate | string, authorities: readonly s
   })
 }
 
-/** The certificates of a PEM text, each by itself. */
+/** Splits a PEM text into its certificates. */
 export const certificatesIn = (pem: string): string[] =>
   (pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? []).map((one) => `${one}\n`)
 
-/** Certificates as one PEM text. */
+/** Joins certificates into one PEM text, without duplicates. */
 export const bundle = (...certificates: readonly string[]): string =>
   [...new Set(certificates.flatMap(certificatesIn))].join('')
 
-/** Of two authorities of a cluster: did the first one come after the second? */
+/** Whether the first of two CAs of a cluster is the newer one. */
 export const isNewer = (ca: string, than: string): boolean =>
   new X509Certificate(ca).validFromDate > new X509Certificate(than).validFromDate
 
-/** SHA-256 over the public key (SPKI, DER), lower-case hex: a node keeps its key, whoever signs its certificates. */
+/** Returns the SHA-256 of the public key (SPKI, DER) in lower-case hex. It stays the same across renewals. */
 export const keyFingerprint = (cert: X509Certificate | string): string => {
   const { publicKey } = typeof cert === 'string' ? new X509Certificate(cert) : cert
   return hash('sha256', publicKey.export({ type: 'spki', format: 'der' }), 'hex')

@@ -1,7 +1,7 @@
 import { hash, randomBytes } from 'node:crypto'
 import { open, seal } from './seal.ts'
 
-/** What a cluster key is called by; it tells nothing of 256 random bits. */
+/** Returns the public ID of a cluster key, which reveals nothing about the key. */
 export const keyId = (clusterKey: Uint8Array): string => hash('sha256', clusterKey, 'hex').slice(0, 16)
 
 /** The parts of an envelope: which cluster key opens it, the data key wrapped by that, and what the data key seals. */
@@ -23,8 +23,8 @@ function read(text: string): Envelope | undefined {
 const wrapContext = (context: string) => `data-key:${context}`
 
 /**
- * Seals a text by a key of its own, which the cluster key wraps: with another cluster key the wrapping alone is made anew,
- * whatever its size. `context` is bound to both.
+ * Encrypts a text with a new data key, wrapped by the cluster key. Key rotation then only rewraps the data key.
+ * `context` is authenticated with both.
  */
 export function sealEnvelope(clusterKey: Uint8Array, text: string, context: string): string {
   const dataKey = randomBytes(32)
@@ -32,7 +32,7 @@ export function sealEnvelope(clusterKey: Uint8Array, text: string, context: stri
   return write({ key: keyId(clusterKey), wrapped, body: seal(dataKey, text, context) })
 }
 
-/** Opens an envelope, or a text that was sealed by the cluster key itself, as those of before were. */
+/** Decrypts an envelope, or a text that was encrypted directly with the cluster key. */
 export function openEnvelope(clusterKey: Uint8Array, sealed: string, context: string): string {
   const envelope = read(sealed)
   if (!envelope) return open(clusterKey, sealed, context)
@@ -42,13 +42,13 @@ export function openEnvelope(clusterKey: Uint8Array, sealed: string, context: st
 const dataKeyOf = (clusterKey: Uint8Array, { wrapped }: Envelope, context: string): Buffer =>
   Buffer.from(open(clusterKey, wrapped, wrapContext(context)), 'base64url')
 
-/** The id of the cluster key that opens it; undefined for a text that is no envelope. */
+/** Returns the ID of an envelope's cluster key, or undefined if the text is not an envelope. */
 export const envelopeKey = (sealed: string): string | undefined => read(sealed)?.key
 
-/** What is made anew for another cluster key: the wrapping, or all of a text that is no envelope. */
+/** The part that changes in a key rotation: the wrapped data key, or the whole text if it was not an envelope. */
 export type Rewrap = { readonly wrapped: string } | { readonly sealed: string }
 
-/** Made by whoever has both cluster keys; throws where `from` does not open it. */
+/** Rewraps a value for another cluster key. Throws if `from` cannot decrypt it. */
 export function rewrap(from: Uint8Array, to: Uint8Array, sealed: string, context: string): Rewrap {
   const envelope = read(sealed)
   if (!envelope) return { sealed: sealEnvelope(to, open(from, sealed, context), context) }
@@ -56,7 +56,7 @@ export function rewrap(from: Uint8Array, to: Uint8Array, sealed: string, context
   return { wrapped: seal(to, dataKey.toString('base64url'), wrapContext(context)) }
 }
 
-/** The text with its new wrapping; the data key, and what it seals, are the same. */
+/** Applies a `Rewrap` to an encrypted value. The data key and the ciphertext stay the same. */
 export function rewrapped(sealed: string, key: string, made: Rewrap): string {
   if ('sealed' in made) return made.sealed
   const envelope = read(sealed)

@@ -1,8 +1,8 @@
 import { envelopeKey, keyId, openEnvelope } from './envelope.ts'
 
 /**
- * The cluster keys that this member has, the oldest first. Which one is in use is the replicated state's to say, so that
- * a key that was handed over and never came into use does no harm, and one that is used no more goes.
+ * This member's cluster keys, oldest first. The replicated state selects the active key, so a distributed key that was
+ * never activated is harmless. Retired keys are deleted.
  */
 export class KeyRing {
   #keys: readonly Buffer[]
@@ -13,7 +13,7 @@ export class KeyRing {
   /** The file is written once at a time. */
   #writing: Promise<void> = Promise.resolve()
 
-  /** `inUse`: the key's id by this member's state, undefined before the first rotation. `write`: durably. */
+  /** `inUse` returns the active key's ID, or undefined before the first rotation. `write` must be durable. */
   constructor(
     keys: readonly Buffer[],
     inUse: () => string | undefined,
@@ -24,18 +24,18 @@ export class KeyRing {
     this.#write = write
   }
 
-  /** What to seal by. Undefined where the key in use is not, whatever others are. */
+  /** Returns the active key, or undefined if this member does not have it. */
   readonly current = (): Buffer | undefined => {
     const id = this.#inUse()
     return id === undefined ? this.#keys[0] : this.#keys.find((key) => keyId(key) === id)
   }
 
-  /** What a voter must have: the key in use, and those that may come into use. */
+  /** Returns the keys that a voter needs: the active key and any that may become active. */
   all(): readonly Buffer[] {
     return this.#keys
   }
 
-  /** Throws when none of the keys opens it. */
+  /** Decrypts a value. Throws if no key fits. */
   open(sealed: string, context: string): string {
     const id = envelopeKey(sealed)
     const known = [...this.#keys, ...this.#former].filter((key) => id === undefined || keyId(key) === id)
@@ -50,7 +50,7 @@ export class KeyRing {
     throw failure
   }
 
-  /** On disk when it returns. */
+  /** Adds keys. Resolves when they are on disk. */
   keep(keys: readonly Buffer[]): Promise<void> {
     return this.#change(() => {
       const fresh = keys.filter((key) => !this.#keys.some((known) => known.equals(key)))
@@ -58,7 +58,7 @@ export class KeyRing {
     })
   }
 
-  /** Those from before the one in use; all voters had that before it came into use. */
+  /** Deletes the keys that are older than the active one. */
   dropOld(): Promise<void> {
     return this.#change(() => {
       const key = this.current()

@@ -10,12 +10,12 @@ import {
 } from 'node:crypto'
 import { promisify } from 'node:util'
 
-/** The key that seals the cluster's secrets; it stands in a 0600 file on voters and nowhere else. */
+/** Generates a cluster key, which encrypts the cluster's secrets. Only voters store it, in a file with mode 0600. */
 export const newClusterKey = (): Buffer => randomBytes(32)
 
 /**
- * AES-256-GCM. `context` says what the text is ("ca-key:<cluster>"), and is bound to it: a sealed text put in
- * another's place does not open.
+ * Encrypts a text with AES-256-GCM. `context`, such as "ca-key:<cluster>", is authenticated, so the result cannot be
+ * used in another place.
  */
 export function seal(key: Uint8Array, text: string, context: string): string {
   const iv = randomBytes(12)
@@ -24,7 +24,7 @@ export function seal(key: Uint8Array, text: string, context: string): string {
   return `s1.${iv.toString('base64url')}.${sealed.toString('base64url')}`
 }
 
-/** Throws when the key, the context or a single bit is another. */
+/** Decrypts the result of `seal`. Throws if the key or context is wrong, or the data was modified. */
 export function open(key: Uint8Array, sealed: string, context: string): string {
   const [version, iv, body, ...rest] = sealed.split('.')
   if (version !== 's1' || !iv || !body || rest.length > 0) throw new Error('invalid encrypted value')
@@ -45,7 +45,7 @@ const derive = promisify<'argon2id', Argon2Parameters, Buffer>(argon2)
 const cost = { memory: 19_456, passes: 2, parallelism: 1 }
 const unpadded = (bytes: Buffer) => bytes.toString('base64').replace(/=+$/, '')
 
-/** A PHC string: `$argon2id$v=19$m=…,t=…,p=…$salt$hash`. */
+/** Hashes a password and returns a PHC string: `$argon2id$v=19$m=…,t=…,p=…$salt$hash`. */
 export async function hashPassword(password: string): Promise<string> {
   const nonce = randomBytes(16)
   const tag = await derive('argon2id', { ...cost, message: messageOf(password), nonce, tagLength: 32 })
@@ -56,7 +56,10 @@ export async function hashPassword(password: string): Promise<string> {
 const phc =
   /^\$argon2id\$v=19\$m=(\d{1,7}),t=(\d{1,2}),p=(\d{1,2})\$([A-Za-z0-9+/]{11,86})\$([A-Za-z0-9+/]{22,86})$/
 
-/** Without a hash (no such user) it does the same work and answers no, so that timing tells nobody which users exist. */
+/**
+ * Checks a password. Without a hash (unknown user), it takes the same time and returns false, so that timing does not
+ * reveal which users exist.
+ */
 export async function verifyPassword(password: string, hashed: string | undefined): Promise<boolean> {
   const match = phc.exec(hashed ?? nobody)
   if (!match) throw new Error('not an argon2id password hash')
@@ -77,7 +80,7 @@ const nobody = `$argon2id$v=19$m=${cost.memory},t=${cost.passes},p=${cost.parall
 /** Keyboards and systems write one letter in several ways: `ö` must be `ö`. */
 const messageOf = (password: string) => Buffer.from(password.normalize('NFC'))
 
-/** A secret for a sign-in, an API client or a task; the cluster keeps its digest only. */
+/** Generates a token for a login, an API client or a task. The cluster stores only its digest. */
 export function newToken(): { token: string; sha256: string } {
   const token = `sdc_${randomBytes(32).toString('base64url')}`
   return { token, sha256: sha256Of(token) }
@@ -88,7 +91,7 @@ export const sha256Of = (token: string): string => hash('sha256', token, 'hex')
 /** Letters and digits that nobody mistakes for another when reading them from a screen. */
 const readable = 'abcdefghjkmnpqrstuvwxyz23456789'
 
-/** A first password for a person to type once: 4 groups of 4, 79 bits. */
+/** Generates a one-time password of 4 groups of 4 characters (79 bits). */
 export function newPassword(): string {
   const group = () => Array.from({ length: 4 }, () => readable[randomInt(readable.length)]).join('')
   return Array.from({ length: 4 }, group).join('-')

@@ -26,15 +26,15 @@ export type Identity = Readonly<Omit<z.infer<typeof Identity>, 'version'>>
 const parts = ['log', 'state', 'blobs', 'streams', 'tasks', 'node'] as const
 export type Part = (typeof parts)[number]
 
-/** What an agent keeps, opened and locked. Its identity stands outside LevelDB, which would forget it silently. */
+/** An open and locked data directory. The identity is stored outside LevelDB, which can lose data silently. */
 export interface DataFolder {
   readonly path: string
   readonly identity: Identity
   readonly credentials: Credentials
-  /** Only voters have it; several while it is replaced, the oldest first. */
+  /** The cluster keys, oldest first. Only voters have any, and there are several during a rotation. */
   readonly clusterKeys: readonly Buffer[]
   readonly folders: Readonly<Record<Part, string>>
-  /** Give the folder back to other processes. */
+  /** Releases the lock. */
   close(): Promise<void>
 }
 
@@ -42,7 +42,9 @@ export interface NewFolder {
   readonly identity: Identity
   readonly credentials: Credentials
   readonly clusterKey?: Uint8Array
-  /** Make what else must be there from the first start (the log). Nothing counts before it is done. */
+  /**
+   * Creates other files that the first start needs, such as the log. The directory is not valid until this finishes.
+   */
   readonly prepare?: (folders: DataFolder['folders']) => Promise<void>
 }
 
@@ -51,7 +53,7 @@ const clusterKeyFile = 'cluster.key'
 const lockFile = 'agent.lock'
 /** Left by an agent that heard that its node was removed: nothing in the folder may take part again. */
 const removedFile = 'removed.json'
-/** A recovery is being made here; what it holds takes the place of the old log and identity in its last step. */
+/** The staging directory of a recovery. Its contents replace the old log and identity in the last step. */
 export const recoveryFolder = 'recovery'
 const ours = new Set<string>([
   identityFile,
@@ -66,7 +68,7 @@ const ours = new Set<string>([
 const pathsOf = (data: string) =>
   Object.fromEntries(parts.map((part) => [part, join(data, part)])) as Record<Part, string>
 
-/** May a new identity be put here? Throws ProblemError `conflict` when anything stands in the folder. */
+/** Throws ProblemError `conflict` unless the directory is new or empty. */
 export async function checkUnused(data: string): Promise<void> {
   const contentOf = async (folder: string) =>
     (await readdir(folder).catch(noneIfMissing)).filter((name) => name !== 'lost+found')
@@ -88,7 +90,7 @@ export async function checkUnused(data: string): Promise<void> {
     })
 }
 
-/** Throws ProblemError `conflict` where there can be no such folder. */
+/** Creates the data directory. Throws ProblemError `conflict` if that fails. */
 export async function makeData(data: string): Promise<void> {
   await makeFolder(data, 0o700).catch((error: unknown) => {
     const why = error instanceof Error ? error.message : String(error)
@@ -98,7 +100,7 @@ export async function makeData(data: string): Promise<void> {
   })
 }
 
-/** Write everything a member is known by; `identity.json` comes last, so that a folder with it is whole. */
+/** Writes a member's identity and credentials. `identity.json` is written last, and marks the directory as complete. */
 export async function initFolder(data: string, contents: NewFolder): Promise<void> {
   // Somebody else's folder is left as it is, without even a lock.
   if (!(await readdir(data).catch(noneIfMissing)).some((name) => ours.has(name))) await checkUnused(data)
@@ -126,10 +128,10 @@ export async function writeIdentity(data: string, identity: Identity): Promise<v
 /** The identity in a data directory, read without its lock, which cannot be written on a full disk. */
 export const identityIn = (data: string): Promise<Identity> => readIdentity(join(data, identityFile))
 
-/** Alone on the folder, whatever state it is in. */
+/** Locks a data directory without checking its contents. */
 export const lockData = (data: string): Promise<() => Promise<void>> => lockFolder(join(data, lockFile))
 
-/** Throws ProblemError that says what is wrong, where, and what would be right. */
+/** Opens, checks and locks a data directory. Throws a ProblemError with a hint if it is not usable. */
 export async function openFolder(data: string): Promise<DataFolder> {
   const names = await readdir(data).catch(noneIfMissing)
   if (names.includes(recoveryFolder)) throw halfRecovered(data)
@@ -156,32 +158,32 @@ export async function openFolder(data: string): Promise<DataFolder> {
   }
 }
 
-/** A renewal keeps the key, so that a crash between two files leaves a set that fits together. */
+/** Writes the TLS files. Renewals reuse the key, so a crash between two files leaves a matching set. */
 export async function writeCredentials(data: string, { ca, cert, key }: Credentials): Promise<void> {
   await writeFileDurably(join(data, 'tls', 'node.key'), key, 0o600)
   await writeFileDurably(join(data, 'tls', 'ca.pem'), ca)
   await writeFileDurably(join(data, 'tls', 'node.pem'), cert)
 }
 
-/** One a line. Handed over when a member is promoted to voter, and when there is a new one. */
+/** Writes the cluster keys, one per line. */
 export async function writeClusterKeys(data: string, keys: readonly Uint8Array[]): Promise<void> {
   const text = keys.map((key) => Buffer.from(key).toString('base64') + '\n').join('')
   await writeFileDurably(join(data, clusterKeyFile), text, 0o600)
 }
 
-/** This node was removed from its cluster; the folder is kept, but never opened again. */
+/** Marks the data directory of a removed node, so that it is never opened again. */
 export async function markRemoved({ path, identity }: Pick<DataFolder, 'path' | 'identity'>): Promise<void> {
   const mark = { member: identity.member, heard_at: new Date().toISOString() }
   await writeFileDurably(join(path, removedFile), JSON.stringify(mark, null, 2) + '\n')
 }
 
-/** Why a removed node does not run, with the way back. */
+/** Returns the error for a removed node, with instructions for joining again. */
 export const removedFrom = (data: string, { name, node, cluster_name }: Identity) =>
   new ProblemError('removed', `Node ${name} (${node}) was removed from cluster ${cluster_name}.`, {
     hint: wayBack(data, name, 'Move its data directory away and join again as a new node:', false),
   })
 
-/** The commands by which a host comes back under a new member id, its old data set aside. A shell takes each line as it is. */
+/** Returns the shell commands that move the old data aside and join the host as a new node. */
 export function wayBack(data: string, name: string, first: string, known: boolean): string {
   const quoted = /^[\w./+-]+$/.test(data) ? data : `'${data.replaceAll("'", "'\\''")}'`
   return [

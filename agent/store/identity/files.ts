@@ -2,10 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 
-/**
- * Replace a file whole, durably: a crash leaves the old content or the new one. The folder is synced too, for the
- * rename is nothing but a change of the folder.
- */
+/** Replaces a file atomically and durably. The directory is synced too, so that the rename survives a crash. */
 export async function writeFileDurably(
   path: string,
   content: string | Uint8Array,
@@ -37,7 +34,7 @@ export async function syncFolder(path: string): Promise<void> {
   }
 }
 
-/** Makes a folder and those above it. Node's recursive mkdir never ends where one that exists takes no folders, as /proc. */
+/** Creates a directory and its parents. Node's recursive mkdir hangs in directories such as /proc. */
 export async function makeFolder(path: string, mode: number): Promise<void> {
   try {
     await mkdir(path, mode)

@@ -12,9 +12,9 @@ interface Holder {
 }
 
 /**
- * One process at a time; the answer gives the lock back. Locks are numbered files, `PATH.1`, `PATH.2` …: the highest
- * counts, whoever finds its holder gone makes the next one, and a file is removed only under a higher one. So of many
- * that find the same dead holder exactly one wins, which deleting and making anew cannot give.
+ * Locks a directory for one process and returns the function that unlocks it. Locks are numbered files (`PATH.1`,
+ * `PATH.2`, …), and the highest one is in force. A process that finds its holder dead creates the next one, and a file
+ * is deleted only under a higher one. Unlike deleting and recreating a single file, this has exactly one winner.
  */
 export async function lockFolder(path: string): Promise<() => Promise<void>> {
   const draft = `${path}-${randomBytes(6).toString('hex')}.tmp`
@@ -73,7 +73,7 @@ async function generations(path: string): Promise<number[]> {
     .map(Number)
 }
 
-/** Its agent runs. */
+/** Another agent holds the lock on the data directory. */
 export class FolderInUse extends ProblemError {
   constructor(path: string, pid: number | undefined) {
     super(

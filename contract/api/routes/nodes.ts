@@ -4,7 +4,7 @@ import { LoadSpan, Node, NodeLoad } from '../../cluster/nodes.ts'
 import type { Route } from '../route.ts'
 import { line, Name } from '../../grammar/text.ts'
 
-/** How many labels a node may carry. */
+/** The maximum number of labels per node. */
 export const mostLabels = 64
 const LabelKey = z
   .string()

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { consistency, type Route } from '../route.ts'
 import { Explanation } from '../../workload/scheduling.ts'
 
-/** What the planner says of waiting work. */
+/** The routes that explain why work is pending. */
 export const planRoutes = {
   'experiments.explanation': {
     method: 'GET', path: '/experiments/{experiment}/explanation', summary: 'Explain why an experiment is pending, with its queue position, expected start and suggestions',

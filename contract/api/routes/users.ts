@@ -20,7 +20,7 @@ import { consistency, page, pageOf, type Route } from '../route.ts'
 const list = z.object({ ...page, ...consistency })
 const one = z.object(consistency)
 
-/** What one can ask about beside an action: an object that is shared, or a team. */
+/** The kinds of object that a permission query can refer to. */
 export const askedKinds = ['experiment', 'team', ...kindNames] as const
 
 export const userRoutes = {
