@@ -1,7 +1,7 @@
 /**
  * DOUBLE of an agent: a Node HTTP server that speaks enough of contract/ for work on the console and its screenshots.
  * Everything it says is invented; nothing here is product code and no test of the product may rest on it.
- * `node renderer/testing/agent-double.ts [port]` serves renderer/dist too. Sign in as admin / submarine.
+ * `node renderer/testing/agent-double.ts [port]` serves renderer/dist too. Log in as admin / submarine.
  * POST /double?quorum=0|1, ?silent=NODE, ?expire=1 changes the weather; ?grow=1 makes it a large cluster, ?flood=LINES&seconds=N&id=ID a busy log.
  */
 import { createHash } from 'node:crypto'
@@ -231,7 +231,18 @@ const handlers: Record<string, Handler> = {
   'GET releases': () => ({ items: releases }),
   'GET upgrade': () => upgrade([...nodes.values()]),
   'GET audit': () => page([backup]),
-  'GET queues': () => page([{ name: 'default' }, { name: 'night' }]),
+  'GET queues': () =>
+    page(
+      ['default', 'night'].map((name) => ({
+        name,
+        open: true,
+        priority: 'normal',
+        max_priority: 'high',
+        default_runtime_seconds: null,
+        max_runtime_seconds: null,
+        constraints: [],
+      })),
+    ),
   'GET image-policy': () => ({ engine_unused_seconds: 28 * 86_400, cluster_unused_seconds: null }),
   'POST blobs': ({ body, response }) => {
     response.statusCode = 201

@@ -324,7 +324,8 @@ describe('the console', needs.chromium, () => {
       const points = values.map((value, step) => ({ key: 'loss', value, step }))
       await lab.client().call('experiments.log_metrics', { params: { experiment: id }, body: { points } })
     }
-    const { page } = await at('/experiments?q=lr-', 'Experiments')
+    const opened = await at('/experiments?q=lr-', 'Experiments')
+    const { page } = opened
     const main = page.getByRole('main')
     // While they run the list tells how far they are.
     await main.getByRole('row', { name: 'lr-high' }).getByRole('cell', { name: '2.8', exact: true }).waitFor()
@@ -346,6 +347,14 @@ describe('the console', needs.chromium, () => {
     // Whoever gets the address sees the same.
     await page.reload()
     await row('resources.cpu').waitFor()
+
+    opened.expect(/status of 404.*\/experiments\/exp-gone/)
+    await opened.goto(`/experiments/compare?ids=${ids.join(',')},exp-gone`)
+    const missing = main.getByRole('alert')
+    await missing.getByText('Experiment exp-gone not found.').waitFor()
+    expect(await missing.innerText()).not.toContain('not_found')
+    await missing.getByRole('button', { name: 'Remove exp-gone' }).click()
+    await missing.waitFor({ state: 'detached' })
     for (const id of ids) await lab.client().call('experiments.stop', { params: { experiment: id } })
   })
 
@@ -356,7 +365,7 @@ describe('the console', needs.chromium, () => {
     await form.fill({ Name: 'a b', CPU: '-1', Command: 'true' })
     await form.submitButton.click()
     await expect.poll(() => form.errorAt('Name'), soon).toMatch(/letters, digits/)
-    expect(await form.errorAt('CPU')).toMatch(/cores such as 4, 0\.5 or 500m/)
+    expect(await form.errorAt('CPU')).toMatch(/CPUs such as 4, 0\.5 or 500m/)
     expect(await form.errorAt('Command')).toBeUndefined()
     // What was typed is still there, and the first of the wrong fields has the focus.
     expect(await form.field('Name').inputValue()).toBe('a b')
@@ -515,9 +524,9 @@ describe('the console', needs.chromium, () => {
     const events = page.getByRole('main').getByRole('listitem')
     await events.filter({ hasText: 'new fans' }).first().waitFor()
     expect(await events.filter({ hasText: 'host-1' }).count()).toBe(0)
-    await events.filter({ hasText: 'takes nothing new' }).first().waitFor()
+    await events.filter({ hasText: 'admin cordoned' }).first().waitFor()
     await page.getByRole('searchbox').fill('host-3 node.draining')
-    await expect.poll(() => events.filter({ hasText: 'takes nothing new' }).count(), soon).toBe(0)
+    await expect.poll(() => events.filter({ hasText: 'admin cordoned' }).count(), soon).toBe(0)
     await events.filter({ hasText: 'new fans' }).first().waitFor()
     await page.getByRole('searchbox').fill('no such event')
     await page.getByText('No matching events').waitFor()
@@ -579,7 +588,7 @@ describe('the console', needs.chromium, () => {
     await row.waitFor()
     await expect.poll(() => row.innerText(), soon).toMatch(/quota/i)
     await row.getByRole('link').click()
-    const reasons = main.locator('section, div').filter({ hasText: 'Pending reason' }).last()
+    const reasons = main.getByRole('region', { name: 'Pending reason' })
     await reasons
       .getByText(/quota of user admin/)
       .first()
