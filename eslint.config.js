@@ -1,45 +1,48 @@
-import { createTypeScriptImportResolver } from 'eslint-import-resolver-typescript'
 import prettier from 'eslint-config-prettier'
 import globals from 'globals'
 import { importX } from 'eslint-plugin-import-x'
 import svelte from 'eslint-plugin-svelte'
 import ts from 'typescript-eslint'
 
-/** Which rooms a room may import from (besides itself and packages). */
-const mayImport = {
-  raft: [],
-  contract: [],
-  agent: ['raft', 'contract'],
-  onboarding: ['contract'],
-  cli: ['contract', 'onboarding'],
-  main: ['contract', 'onboarding'],
-  renderer: ['contract', 'main/bridge'],
-}
-const rooms = Object.keys(mayImport)
+// Import cycles, layers and retired terms are checked by test/lint/.
 
-const zones = rooms.flatMap((room) => {
-  const forbidden = [...rooms, 'test', 'bench', 'sdk', 'resources'].filter((other) => other !== room)
-  return forbidden.map((other) => ({
-    target: `./${room}/**/!(*.test).{ts,js,svelte}`,
-    from: `./${other}`,
-    except: mayImport[room].includes(other)
-      ? ['.']
-      : mayImport[room].filter((a) => a.startsWith(`${other}/`)).map((a) => `./${a.slice(other.length + 1)}`),
-    message: `${room}/ may import only: ${mayImport[room].join(', ') || 'nothing of ours'} (docs/architecture.md, The rooms).`,
-  }))
-})
+/** Code that must give the same result on every agent and on every replay. */
+const pureCode = [
+  'raft/core/**',
+  'agent/state/**',
+  'agent/kinds/{*/state,index,table}.ts',
+  'agent/scheduler/**',
+]
+/** Tests, and the loop that drives the pure planner. */
+const notPure = ['**/*.test.ts', '**/testing/**', 'agent/scheduler/{planner,slices}.ts']
 
-/** The pure core of raft/ must replay from a seed: no clock, randomness, timers or I/O of its own. */
-const impure = [
-  'Date',
+const message = 'Pure code has no clock, randomness, timers or I/O. Pass the value in as an argument.'
+const impureGlobals = [
+  'console',
+  'crypto',
+  'fetch',
+  'globalThis',
   'performance',
-  'setTimeout',
-  'setInterval',
-  'setImmediate',
-  'queueMicrotask',
-  'Promise',
   'process',
-].map((name) => ({ name, message: 'raft/ core is pure: time and randomness are passed in.' }))
+  'Promise',
+  'queueMicrotask',
+  'setImmediate',
+  'setInterval',
+  'setTimeout',
+  'Temporal',
+].map((name) => ({ name, message }))
+const impureSyntax = [
+  'MemberExpression[object.name="Date"][property.name="now"]',
+  'NewExpression[callee.name="Date"][arguments.length=0]',
+  'CallExpression[callee.name="Date"]',
+  ':function[async=true]',
+  'ImportExpression',
+].map((selector) => ({ selector, message }))
+const impureImports = {
+  // Of packages and Node's own modules, only the ones named here are allowed.
+  patterns: [{ regex: '^(?!\\.|(immutable|zod|node:crypto)$)', allowTypeImports: true, message }],
+  paths: [{ name: 'node:crypto', allowImportNames: ['hash', 'createHash'], message }],
+}
 
 export default ts.config(
   { ignores: ['**/node_modules/**', '**/dist/**', '**/out/**', 'coverage/**', 'docs/**'] },
@@ -59,9 +62,7 @@ export default ts.config(
       },
     },
     plugins: { 'import-x': importX },
-    settings: { 'import-x/resolver-next': [createTypeScriptImportResolver()] },
     rules: {
-      'import-x/no-restricted-paths': ['error', { basePath: import.meta.dirname, zones }],
       'import-x/no-default-export': 'error',
       'no-restricted-properties': [
         'error',
@@ -78,8 +79,19 @@ export default ts.config(
     },
   },
   {
-    files: ['raft/core/!(*.test).ts'],
-    rules: { 'no-restricted-globals': ['error', ...impure] },
+    files: pureCode,
+    ignores: notPure,
+    rules: {
+      'no-restricted-globals': ['error', ...impureGlobals],
+      'no-restricted-syntax': ['error', ...impureSyntax],
+      'no-restricted-imports': ['error', impureImports],
+    },
+  },
+  {
+    // Raft counts ticks and needs no dates at all.
+    files: ['raft/core/**'],
+    ignores: notPure,
+    rules: { 'no-restricted-globals': ['error', ...impureGlobals, { name: 'Date', message }] },
   },
   {
     files: ['**/*.svelte', '**/*.svelte.ts'],

@@ -1,5 +1,5 @@
 import { hostname, networkInterfaces } from 'node:os'
-import { formatAddress, parseAddress } from './peers/identity/address.ts'
+import { formatAddress, parseAddress } from './host-port.ts'
 import type { AgentOptions } from './options.ts'
 import { ProblemError } from '../contract/index.ts'
 

@@ -4,7 +4,7 @@ import { NONE, type RaftDriver, RaftError, type Status } from '../../raft/index.
 import type { Archive } from '../store/archive.ts'
 import type { Cluster, ClusterStatus, EventQuery, Peers } from './cluster.ts'
 import { actorInLog, originOf } from './audit/origin.ts'
-import type { AuditPage, AuditRead } from './audit/read.ts'
+import type { AuditPage, AuditRead } from '../store/audit-read.ts'
 import type { Applied, Command, ResultOf } from '../state/commands.ts'
 import { Freshness } from './freshness.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'

@@ -20,7 +20,7 @@ import { NodeReconciler } from '../node/reconcile.ts'
 import { Planner } from '../scheduler/planner.ts'
 import { surroundingsOf } from '../scheduler/surroundings.ts'
 import { RepairAndGc } from '../store/repair-and-gc.ts'
-import { formatAddress } from '../peers/identity/address.ts'
+import { formatAddress } from '../host-port.ts'
 import { taskHost } from '../node/docker/spec.ts'
 import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
@@ -63,7 +63,7 @@ export async function start(
   started.add(new Archivist({ cluster, log }), (it) => it.stop())
   const sinceRenewed = (node: string) => renewals.sinceRenewed(node)
   started.add(new NodeWatch({ cluster, log, sinceRenewed }), (it) => it.stop())
-  const surroundings = () => surroundingsOf(cluster)
+  const surroundings = () => surroundingsOf(cluster, Date.now)
   started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
   started.add(new RepairAndGc({ cluster, ...kept, log }), (it) => it.stop()).start()
   started.add(reporter, (it) => it.stop())

@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { ProblemError } from '../../contract/index.ts'
-import { formatAddress, parseAddress } from './identity/address.ts'
+import { formatAddress, parseAddress } from '../host-port.ts'
 import { hasCode, writeFileDurably } from '../store/identity/files.ts'
 import type { Log } from './tls.ts'
 

@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import type { Logger } from 'pino'
-import { tlsEndpoint } from './identity/address.ts'
+import { tlsEndpoint } from '../host-port.ts'
 import { certificatesIn, type Credentials, issuerOf, memberOf } from '../pki/crypto/ca.ts'
 
 export type Log = Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>

@@ -162,7 +162,7 @@ describe('GPUs that are out of the pool', () => {
   }
   function submit(replica: Replica): void {
     const command = submission('a', { gpu: 2 })
-    if (command.type === 'workload.create') checkFeasible(replica.state, command.spec, 'ana')
+    if (command.type === 'workload.create') checkFeasible(replica.state, command.spec, 'ana', Date.now())
     replica.do(command)
   }
 

@@ -38,10 +38,10 @@ export function withSubmission(
  * Throws `never_fits` when the nodes, all at their emptiest, could not run it, with the nearest that they could. A node
  * that has not reported yet may turn out to be the one that fits. Nor may it exceed what `owner` may ever hold.
  */
-export function checkFeasible(state: State, spec: WorkloadSpec, owner: string): void {
+export function checkFeasible(state: State, spec: WorkloadSpec, owner: string, now: number): void {
   const index = emptyNodes(state)
   if (!index) return
-  const asked = withSubmission({ ...state, ...nothingRuns }, 'asked', spec, owner, Date.now())
+  const asked = withSubmission({ ...state, ...nothingRuns }, 'asked', spec, owner, now)
   const workload = workloadOf(asked, 'asked')
   const gang = workload && waitingGangs(workload, [...asked.tasks.values()], index.shapes)[0]
   if (!gang) return

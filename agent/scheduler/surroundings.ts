@@ -32,7 +32,7 @@ export const calm = (now: number): Surroundings => ({
 })
 
 /** What this agent hears of the nodes: on the leader at first hand, elsewhere by the leader's table. */
-export function surroundingsOf(cluster: Cluster, now: () => number = Date.now): Surroundings {
+export function surroundingsOf(cluster: Cluster, now: () => number): Surroundings {
   const live = cluster.peers.liveness()
   const state = cluster.state()
   return {

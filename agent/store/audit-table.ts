@@ -1,5 +1,5 @@
 import type { StoredAuditRecord } from '../../contract/index.ts'
-import { actorOf, type AuditRead, nameOf } from '../cluster/audit/read.ts'
+import { actorOf, type AuditRead, nameOf } from './audit-read.ts'
 
 /** Keys of the audit log in the state database: records by number, and their numbers by actor and by object. */
 const numbered = (seq: number) => String(seq).padStart(14, '0')

@@ -6,7 +6,7 @@ import type { Submitter } from './submitter.ts'
 export function createDockerSubmitter(cluster: Cluster): Submitter {
   return {
     name: 'docker',
-    validate: (spec, owner) => checkFeasible(cluster.state(), spec, owner),
+    validate: (spec, owner) => checkFeasible(cluster.state(), spec, owner, Date.now()),
     submit: (submission, actor) =>
       cluster.propose({ type: 'workload.create', kind: 'experiment', ...submission }, actor),
     async stop(id, actor, force) {

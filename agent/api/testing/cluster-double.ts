@@ -4,7 +4,7 @@ import { Readable } from 'node:stream'
 import { type Actor, type StoredAuditRecord, Problem, ProblemError } from '../../../contract/index.ts'
 import { apply } from '../../state/apply.ts'
 import { actorInLog, originOf } from '../../cluster/audit/origin.ts'
-import { type AuditPage, type AuditRead, pageFrom } from '../../cluster/audit/read.ts'
+import { type AuditPage, type AuditRead, pageFrom } from '../../store/audit-read.ts'
 import type {
   Cluster,
   ClusterStatus,

@@ -35,5 +35,5 @@ export async function explainSpec(
   return explanationFor(actor, state, await explain(deps, withSubmission(state, id, spec, owner, now), id))
 }
 
-const explain = ({ cluster, now }: ServiceDeps, state: State, id: string): Promise<Explanation> =>
+const explain = ({ cluster, now = Date.now }: ServiceDeps, state: State, id: string): Promise<Explanation> =>
   inSlices(explainSteps(state, surroundingsOf(cluster, now), id))

@@ -13,7 +13,7 @@ import { namesFor } from '../access/redact.ts'
  * start, unless the actor is an admin.
  */
 export async function extend(
-  { cluster, now }: ServiceDeps,
+  { cluster, now = Date.now }: ServiceDeps,
   actor: Actor,
   row: WorkloadRow,
   seconds: number,

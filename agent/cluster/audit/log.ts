@@ -1,6 +1,6 @@
 import type { StoredAuditRecord } from '../../../contract/index.ts'
 import type { StateDb } from '../../store/state-db.ts'
-import type { AuditRead } from './read.ts'
+import type { AuditRead } from '../../store/audit-read.ts'
 
 type Db = Pick<StateDb, 'auditBefore' | 'auditAfter'>
 

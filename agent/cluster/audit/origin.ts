@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Actor } from '../../../contract/index.ts'
 import type { Command } from '../../state/commands.ts'
-import { Origin } from '../../state/audit/origin.ts'
+import type { Origin } from '../../state/audit/origin.ts'
 
 /**
  * A request's origin stays with all that is done for it, so that no service need hand it on. What acts by itself has

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { ProblemError, Sha256 } from '../../../contract/index.ts'
-import { parseAddress } from '../../peers/identity/address.ts'
+import { parseAddress } from '../../host-port.ts'
 
 /** The contents of a join token: the cluster's addresses, its CA fingerprint and a single-use secret. */
 export interface JoinTicket {

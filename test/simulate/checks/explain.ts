@@ -80,7 +80,7 @@ function checkSubmission({ state, now }: Lab, rng: Rng): void {
   const fits = plan(withSubmission(empty, 'asked', spec, 'ana', now), calm(now)).place.length > 0
   let refused: string | undefined
   try {
-    checkFeasible(state, spec, 'ana')
+    checkFeasible(state, spec, 'ana', Date.now())
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     refused = error.message
@@ -126,7 +126,7 @@ function restrict(lab: Lab, rng: Rng, gpus: number): void {
 function feasible(jobs: readonly Job[], { state }: Lab): Job[] {
   return jobs.filter((job) => {
     try {
-      checkFeasible(state, choosy(job), job.owner)
+      checkFeasible(state, choosy(job), job.owner, Date.now())
       return true
     } catch (error) {
       if (error instanceof ProblemError) return false

@@ -1,4 +1,4 @@
-import type { AuditQuery, StoredAuditRecord } from '../../../contract/index.ts'
+import type { AuditQuery, StoredAuditRecord } from '../../contract/index.ts'
 
 /** An audit query with paging. */
 export interface AuditRead extends AuditQuery {

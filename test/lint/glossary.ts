@@ -1,0 +1,24 @@
+/**
+ * Retired terms, as regular expressions that match whole words in any case, and what to write instead. A term belongs
+ * here only if it is almost always wrong. The optional third pattern exempts a line that uses the term correctly.
+ */
+export const retiredTerms: readonly (readonly [term: string, instead: string, unless?: RegExp])[] = [
+  ['somebody|person|persons|people', '"user" or "users"'],
+  ['sign(s|ed|ing)?[ -](in|out)|sign-ins', '"log in", "log out" or "login"'],
+  ['(give|gives|gave|given|giving) way', '"preempt"'],
+  ['(no|make|makes|made|making|enough) room', '"capacity", "free" or "insufficient"'],
+  ['mend(s|ed|ing)?', '"fix" or "repair"'],
+  ['(take|takes|took|taken|taking)( it| them)? back', '"revoke" or "undo"'],
+  ['silent', '"unreachable" or "not responding"'],
+  ['what waits', '"pending jobs"'],
+  ['why it waits', '"pending reason"'],
+  ['elders?', '"aging"'],
+  ['of late', '"recently" or "fair share"'],
+  ['folders?', '"directory"'],
+  ['(?<!(certificate|certification) )authority', '"certificate authority" or "CA"'],
+  [
+    'ranks?',
+    '"role" (a rank is a process index in distributed training)',
+    /RANK|rank \d|distributed|torch|MPI|process/,
+  ],
+]

@@ -1,0 +1,52 @@
+// Which code may import which. docs/architecture.md explains the layers.
+
+/** The top-level directories of the product, and the paths outside itself that each may import. */
+export const directories: Readonly<Record<string, readonly string[]>> = {
+  'raft/': [],
+  'contract/': [],
+  'agent/': ['raft/index.ts', 'contract/'],
+  'onboarding/': ['contract/'],
+  'cli/': ['contract/', 'onboarding/'],
+  'main/': ['contract/', 'onboarding/'],
+  'renderer/': ['contract/', 'main/bridge/'],
+}
+
+/** A layer's name, its paths (`*` matches within one name), and the other layers that it may import. */
+export type Layer = readonly [name: string, paths: string, mayImport: string]
+
+/**
+ * The layers inside a top-level directory. A file belongs to the first layer that matches it. Tests and `testing/`
+ * directories belong to no layer: they may import any, and no layer may import them.
+ */
+// prettier-ignore
+export const layers: Readonly<Record<string, readonly Layer[]>> = {
+  'raft/': [
+    ['core',        'core/',                  ''],
+    ['storage',     'storage/',               'core'],
+    ['wire',        'wire/',                  'core storage'],
+    ['driver',      'driver/',                'core storage wire'],
+    ['entry',       'index.ts package.ts',    'core storage wire driver'],
+  ],
+  'agent/': [
+    ['main',        'main.ts',                'base crypto state store peers pki cluster node recovery http compose'],
+    ['base',        '*.ts',                   ''],
+    ['crypto',      'pki/crypto/',            ''],
+    ['state',       'state/ kinds/index.ts kinds/table.ts kinds/*/state.ts', 'crypto'],
+    ['interface',   'cluster/cluster.ts cluster/recall.ts cluster/audit/origin.ts', 'state store'],
+    ['store',       'store/',                 'base crypto state interface'],
+    ['peers',       'peers/',                 'base crypto state interface store'],
+    ['pki',         'pki/',                   'base crypto state interface store peers'],
+    ['cluster',     'cluster/',               'base crypto state interface store peers pki'],
+    ['recovery',    'recovery/',              'base crypto state interface store pki cluster'],
+    ['monitoring',  'monitoring/',            'base state interface'],
+    ['plan-loop',   'scheduler/planner.ts scheduler/slices.ts', 'base state interface monitoring scheduler'],
+    ['scheduler',   'scheduler/',             'state interface'],
+    ['submitters',  'submitters/',            'base state interface scheduler'],
+    ['controllers', 'controllers/ kinds/*/controller.ts', 'base state interface'],
+    ['upgrade',     'upgrade/',               'base state interface store controllers'],
+    ['node',        'node/',                  'base crypto state interface store pki'],
+    ['api',         'api/ kinds/',            'base crypto state interface store peers pki cluster monitoring scheduler plan-loop submitters upgrade node'],
+    ['http',        'http/',                  'base interface monitoring api'],
+    ['compose',     'compose/',               'base crypto state interface store peers pki cluster recovery monitoring scheduler plan-loop submitters controllers upgrade node api http'],
+  ],
+}

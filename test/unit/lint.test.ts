@@ -1,0 +1,110 @@
+import { describe, expect, it } from 'vitest'
+import { checkImports } from '../lint/imports.ts'
+import { checkPrettierIgnore } from '../lint/prettier-ignore.ts'
+import type { Finding, Sources } from '../lint/sources.ts'
+import { checkTerms } from '../lint/terms.ts'
+
+const run = (check: (sources: Sources) => Finding[], files: Record<string, string>) =>
+  check(new Map(Object.entries(files))).map(({ file, line, message }) => `${file}:${line}: ${message}`)
+
+describe('import cycles', () => {
+  it.each([
+    "import { a } from './a.ts'",
+    "import type { A } from './a.ts'",
+    "export * from './a.ts'",
+    "await import('./a.ts')",
+  ])('are found through %s', (statement) => {
+    expect(run(checkImports, { 'cli/a.ts': "import './b.ts'", 'cli/b.ts': `\n${statement}` })).toEqual([
+      'cli/b.ts:2: Import cycle: cli/b.ts -> cli/a.ts -> cli/b.ts',
+    ])
+  })
+
+  it('are found through a type import in a Svelte component', () => {
+    const files = {
+      'renderer/a.ts': "import B from './B.svelte'",
+      'renderer/B.svelte': `<script lang="ts" generics="T extends Set<string>">\n  import type { A } from './a.ts'\n</script>`,
+    }
+    expect(run(checkImports, files)).toEqual([expect.stringContaining('renderer/B.svelte:2: Import cycle')])
+  })
+
+  it('are not confused with two paths to one module', () => {
+    const files = {
+      'cli/a.ts': "import './b.ts'\nimport './c.ts'",
+      'cli/b.ts': "import './c.ts'",
+      'cli/c.ts': '',
+    }
+    expect(run(checkImports, files)).toEqual([])
+  })
+})
+
+describe('layers', () => {
+  const check = (file: string, target: string) =>
+    run(checkImports, { [file]: `import '${'../'.repeat(file.split('/').length - 1)}${target}'` })
+
+  it.each([
+    ['contract/a.ts', 'agent/state/a.ts'],
+    ['renderer/a.ts', 'main/desktop/a.ts'],
+    ['cli/testing/a.ts', 'test/setup/a.ts'],
+    ['agent/cluster/a.ts', 'raft/core/core.ts'],
+    ['raft/core/a.ts', 'raft/storage/a.ts'],
+    ['raft/wire/a.ts', 'raft/driver/a.ts'],
+    ['agent/state/a.ts', 'agent/store/a.ts'],
+    ['agent/state/a.ts', 'agent/kinds/secret/api.ts'],
+    ['agent/kinds/secret/state.ts', 'agent/api/a.ts'],
+    ['agent/scheduler/a.ts', 'agent/scheduler/planner.ts'],
+    ['agent/node/a.ts', 'agent/http/a.ts'],
+    ['agent/node/a.ts', 'agent/cluster/member.ts'],
+    ['agent/http/a.ts', 'agent/compose/a.ts'],
+    ['agent/api/a.ts', 'agent/api/testing/a.ts'],
+  ])('forbid %s to import %s', (file, target) => {
+    expect(check(file, target)).toEqual([expect.stringContaining(`must not import ${target}`)])
+  })
+
+  it.each([
+    ['renderer/a.ts', 'main/bridge/a.ts'],
+    ['agent/state/a.ts', 'agent/kinds/index.ts'],
+    ['agent/node/a.ts', 'agent/cluster/cluster.ts'],
+    ['agent/main.ts', 'agent/compose/a.ts'],
+    ['agent/state/a.test.ts', 'test/setup/a.ts'],
+  ])('allow %s to import %s', (file, target) => expect(check(file, target)).toEqual([]))
+
+  it('must cover a new directory', () => {
+    expect(check('agent/new/a.ts', 'contract/a.ts')).toEqual([expect.stringContaining('belongs to no layer')])
+  })
+})
+
+describe('retired terms', () => {
+  it('are reported with the line and the term to use', () => {
+    expect(run(checkTerms, { 'cli/a.ts': 'const text = `Node ${name}\nis silent.`' })).toEqual([
+      'cli/a.ts:2: "silent" is a retired term. Use "unreachable" or "not responding".',
+    ])
+  })
+
+  it.each([
+    ['cli/a.ts', "log('Sign in first.')"],
+    ['cli/a.ts', "label('People')"],
+    ['cli/a.ts', "log('Failed.\\nSomebody stopped it.')"],
+    ['cli/a.ts', "log('Choose a rank.')"],
+    ['renderer/A.svelte', '<p>people</p>'],
+    ['renderer/A.svelte', '<p title="Take back">x</p>'],
+    ['renderer/A.svelte', "<p>{full ? 'No room' : ''}</p>"],
+    ['README.md', 'The job gives\nway.'],
+  ])('are found in %s: %s', (file, text) => expect(run(checkTerms, { [file]: text })).toHaveLength(1))
+
+  it.each([
+    ['cli/a.ts', "// somebody\nconst people = { level: 'silent' }"],
+    ['cli/a.ts', "log('We recommend curl --silent for personal use.')"],
+    ['cli/a.ts', "log('The rank of a process in distributed training.')"],
+    ['cli/a.ts', "log('Default: objectClass is person') // allow-term"],
+    ['cli/a.test.ts', "it('tells people')"],
+    ['renderer/A.svelte', '<!-- people --><p class="a silent">x</p><style>.people { top: 0 }</style>'],
+    ['docs/a.md', 'See `no room` and [this](silent).'],
+  ])('are ignored in %s: %s', (file, text) => expect(run(checkTerms, { [file]: text })).toEqual([]))
+})
+
+it('allows turning Prettier off only in the listed tables', () => {
+  const text = ['//', 'prettier-ignore'].join(' ')
+  expect(run(checkPrettierIgnore, { 'contract/api/routes/nodes.ts': text, 'cli/a.ts': text })).toEqual([
+    expect.stringMatching(/^cli\/a.ts:1: /),
+  ])
+})
