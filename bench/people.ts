@@ -70,7 +70,7 @@ export async function checkRows({ people, teams, experiments, checks }: PeopleOp
       })
     // The log's clock went on with each entry.
     world.now += 24 * 3600_000
-    const tokens = Array.from({ length: 100 }, (_, at) => world.signIn(`user-${at * 3}`))
+    const tokens = Array.from({ length: 100 }, (_, at) => world.logIn(`user-${at * 3}`))
     const state = world.log.state
     const rows = [...state.workloads.values()]
     const reader = new TokenReader(

@@ -44,7 +44,7 @@ export interface ServiceDeps {
   /** Decrypts the result of `seal` for the same context. */
   readonly open: (sealed: string, context: string) => Promise<string>
   /** Records denied requests from callers that are not logged in. */
-  readonly strangers?: (note: AuditNote) => void
+  readonly anonymousDenials?: (note: AuditNote) => void
   /** Returns the load history of this node. */
   readonly load: (span: LoadSpan) => NodeLoad
   /** Called with the metric points that tasks on this node log. */

@@ -65,7 +65,7 @@ export interface Services {
   readonly environmentDefaults: EnvironmentDefaultService
   resources<K extends KindName>(kind: K): ResourceService<K>
   readonly shells: ShellService
-  readonly order: QueueService
+  readonly queues: QueueService
   readonly usage: UsageService
   readonly upgrade: UpgradeService
   readonly watch: WatchService
@@ -107,7 +107,7 @@ export function createServices(deps: ServiceDeps): Services {
     environmentDefaults: createEnvironmentDefaults(deps),
     resources: (kind) => new ResourceService(deps, kind),
     shells,
-    order: createQueues(deps),
+    queues: createQueues(deps),
     upgrade: createUpgrade(deps),
     usage: createUsage(deps),
     watch,

@@ -40,20 +40,20 @@ export async function compose(
   started.add(folder, (it) => it.close())
   const versions = await Versions.open(process.env)
   const address = addressesOf(options)
-  const basis: AgentContext = { folder, options, log, recent, onFatal, host, started, address, versions }
+  const context: AgentContext = { folder, options, log, recent, onFatal, host, started, address, versions }
   try {
-    const stores = await openStores(basis)
-    const wire = await openPeers(basis, stores)
-    const core = await openCluster(basis, stores, wire)
-    const kept = await openBlobStores(basis, stores, wire, core.cluster)
-    const host = await openHost(basis, stores, wire, core, kept)
-    const monitor = openMonitor(basis, wire, core, host)
-    const loopback = await openApi(basis, stores, wire, core, kept, host, monitor)
-    const begun = await start(basis, stores, wire, core, kept, host, monitor, loopback)
-    const outdated = watchReplicas(basis, stores, core)
+    const stores = await openStores(context)
+    const wire = await openPeers(context, stores)
+    const core = await openCluster(context, stores, wire)
+    const kept = await openBlobStores(context, stores, wire, core.cluster)
+    const host = await openHost(context, stores, wire, core, kept)
+    const monitor = openMonitor(context, wire, core, host)
+    const loopback = await openApi(context, stores, wire, core, kept, host, monitor)
+    const begun = await start(context, stores, wire, core, kept, host, monitor, loopback)
+    const outdated = watchReplicas(context, stores, core)
     return {
       folder,
-      advertise: basis.address.advertise,
+      advertise: context.address.advertise,
       loopback,
       ...begun,
       outdated,

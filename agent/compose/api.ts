@@ -49,7 +49,7 @@ export async function openApi(
   monitor: Monitor,
 ): Promise<string | undefined> {
   const { demoFile, httpLoopback } = options
-  const strangers = started.add(
+  const anonymousDenials = started.add(
     new AnonymousDenials({
       folder: join(folder.folders.node, 'refused'),
       node: cluster.self.node,
@@ -77,7 +77,7 @@ export async function openApi(
     logged: (task, attempt, points) => results.note(task, attempt, points),
     agentLog: (query) => recent.read(query),
     runIn: (where, asked) => runIn(runtimes, where, asked),
-    strangers: (note) => strangers.add(note),
+    anonymousDenials: (note) => anonymousDenials.add(note),
     openBaseImage,
     ...(images ? { digestNow: images.digestNow } : {}),
     version: agentVersion,

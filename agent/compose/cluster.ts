@@ -31,8 +31,8 @@ const pace = { tickMs: 100, heartbeatMs: 300, electionMs: 800 }
 const snapshotBytes = 2 << 20
 
 /** Starts Raft and the cluster member on top of it. */
-export async function openCluster(basis: AgentContext, { machine, raftLog }: Stores, wire: Wire) {
-  const { folder, log, onFatal, started } = basis
+export async function openCluster(context: AgentContext, { machine, raftLog }: Stores, wire: Wire) {
+  const { folder, log, onFatal, started } = context
   const { member } = folder.identity
   const raft = await RaftDriver.open({
     id: member,
@@ -71,7 +71,7 @@ export async function openCluster(basis: AgentContext, { machine, raftLog }: Sto
     },
   })
   const signer = new ClusterSigner(() => machine.state, keys.current)
-  await keepCertified(basis, wire, raft, cluster, signer)
+  await keepCertified(context, wire, raft, cluster, signer)
   const authority = new CaRotation({ cluster, keys })
   const backups = new Backups({
     cluster,
@@ -112,8 +112,8 @@ async function keepCertified(
     listener.distrust(credentials)
     dropDistrusted(self.dialled, credentials)
   })
-  const door = new RenewalGate({ self, state, signer, log })
-  gate.renew = (socket) => door.answer(socket)
+  const renewals = new RenewalGate({ self, state, signer, log })
+  gate.renew = (socket) => renewals.answer(socket)
   gate.metNewer = () => certificates.metNewer()
   cluster.onApplied(({ changed, restored }) => {
     if (restored || changed.has('cluster') || changed.get('nodes')?.has(node)) void certificates.look()

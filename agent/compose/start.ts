@@ -32,7 +32,7 @@ import type { Wire } from './peers.ts'
 
 /** Starts the background work, after all parts have been created. */
 export async function start(
-  basis: AgentContext,
+  context: AgentContext,
   { space }: Stores,
   { peers }: Wire,
   core: Core,
@@ -41,7 +41,7 @@ export async function start(
   monitor: Monitor,
   loopback: string | undefined,
 ) {
-  const { folder, options, log, onFatal, started, address } = basis
+  const { folder, options, log, onFatal, started, address } = context
   const { cluster, raft, roster, handover, voters, sealer } = core
   started.add(heartbeat, (it) => it.stop()).start()
   started.add(
@@ -89,7 +89,7 @@ export async function start(
   started.add(reconciler, (it) => it.stop())
   started.add(leases, (it) => it.stop()).start()
   await reconciler.start()
-  const { replaced } = await openUpgrade(basis, core, kept)
+  const { replaced } = await openUpgrade(context, core, kept)
   started.add(cluster, (it) => handOver(it, log))
   started.add(heartbeat, (it) => it.announceRestart())
   const removed = departure({ folder, roster, peers, endTasks: () => reconciler.endAll(), log })

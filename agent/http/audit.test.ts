@@ -5,7 +5,7 @@ import { serve, type Served } from './testing/served.ts'
 let agent: Served
 const noted: object[] = []
 beforeEach(async () => {
-  agent = await serve({ services: { strangers: (note) => noted.push(note) } })
+  agent = await serve({ services: { anonymousDenials: (note) => noted.push(note) } })
 })
 afterEach(async () => {
   noted.length = 0

@@ -24,7 +24,7 @@ async function* linesOf(records: AsyncIterable<AuditRecord>): AsyncGenerator<str
 }
 
 /** Records a denied request in the audit log. Every error response passes through here. */
-export function tellRefusal({ audit }: Services, problem: ProblemError, request: FastifyRequest): void {
+export function auditDenial({ audit }: Services, problem: ProblemError, request: FastifyRequest): void {
   const { actor, method, ip, id, params, routeOptions } = request
   const { route } = routeOptions.config
   audit.refused({

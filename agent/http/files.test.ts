@@ -11,7 +11,7 @@ const content = Array.from({ length: 5000 }, (_, at) => `line ${at}\n`).join('')
 const digest = createHash('sha256').update(content).digest('hex')
 beforeAll(async () => {
   served = await serve({ services: { maxUpload: 20_000_000 } })
-  bearer = { authorization: `Bearer ${served.world.signIn()}` }
+  bearer = { authorization: `Bearer ${served.world.logIn()}` }
   const { world } = served
   const [task = ''] = world.submit('exp-1')
   world.run('exp-1')

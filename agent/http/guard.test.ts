@@ -10,7 +10,7 @@ let token: string
 beforeAll(async () => {
   served = await serve()
   port = new URL(served.origin).port
-  token = served.world.signIn()
+  token = served.world.logIn()
 })
 afterAll(() => served.close())
 

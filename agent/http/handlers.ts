@@ -26,9 +26,9 @@ export function createHandlers(services: Services): Handlers {
     'ca.get': () => pemFile(cluster.ca()),
 
     'login.create': async ({ body, request, reply, encrypted }) => {
-      const session = await passwordChecks.run(request.ip, () => account.logIn(body, originOf(request)))
-      reply.header('set-cookie', loginCookie(session.token, session.expires_at, encrypted))
-      return session
+      const login = await passwordChecks.run(request.ip, () => account.logIn(body, originOf(request)))
+      reply.header('set-cookie', loginCookie(login.token, login.expires_at, encrypted))
+      return login
     },
     'login.delete': async ({ actor, credential, reply, encrypted }) => {
       await account.logOut(actor, credential?.token ?? '')
@@ -146,7 +146,7 @@ export function createHandlers(services: Services): Handlers {
     'kerberos.set': ({ actor, body }) => services.kerberos.set(actor, body),
 
     ...shellHandlers(services),
-    ...orderHandlers(services),
+    ...queueHandlers(services),
     ...upgradeHandlers(services),
     ...auditHandlers(services),
     ...userHandlers(services, passwordChecks),
@@ -172,22 +172,22 @@ function shellHandlers({ shells }: Services): Pick<Handlers, keyof typeof shellR
   }
 }
 
-type OrderRoute = keyof typeof queueRoutes
-function orderHandlers({ order, usage }: Services): Pick<Handlers, OrderRoute> {
+type QueueRoute = keyof typeof queueRoutes
+function queueHandlers({ queues, usage }: Services): Pick<Handlers, QueueRoute> {
   return {
-    'queues.list': ({ actor, query }) => order.queues(actor, query),
+    'queues.list': ({ actor, query }) => queues.queues(actor, query),
     'queues.put': ({ actor, params, body, request }) =>
-      order.putQueue(actor, params.queue, body, ifMatch(request)),
-    'queues.delete': ({ actor, params }) => order.deleteQueue(actor, params.queue),
-    'quotas.list': ({ actor, query }) => order.quotas(actor, query),
+      queues.putQueue(actor, params.queue, body, ifMatch(request)),
+    'queues.delete': ({ actor, params }) => queues.deleteQueue(actor, params.queue),
+    'quotas.list': ({ actor, query }) => queues.quotas(actor, query),
     'quotas.put': ({ actor, params, body, request }) =>
-      order.putQuota(actor, params.subject, body, ifMatch(request)),
-    'quotas.delete': ({ actor, params }) => order.deleteQuota(actor, params.subject),
-    'reservations.list': ({ actor, query }) => order.reservations(actor, query),
-    'reservations.create': ({ actor, body }) => order.reserve(actor, body),
-    'reservations.delete': ({ actor, params }) => order.unreserve(actor, params.reservation),
-    'prices.get': ({ actor, query }) => order.prices(actor, query),
-    'prices.put': ({ actor, body }) => order.putPrices(actor, body),
+      queues.putQuota(actor, params.subject, body, ifMatch(request)),
+    'quotas.delete': ({ actor, params }) => queues.deleteQuota(actor, params.subject),
+    'reservations.list': ({ actor, query }) => queues.reservations(actor, query),
+    'reservations.create': ({ actor, body }) => queues.reserve(actor, body),
+    'reservations.delete': ({ actor, params }) => queues.unreserve(actor, params.reservation),
+    'prices.get': ({ actor, query }) => queues.prices(actor, query),
+    'prices.put': ({ actor, body }) => queues.putPrices(actor, body),
     'usage.get': ({ actor, query }) => usage.report(actor, query),
     'usage.csv': async ({ actor, query }) => {
       const { name, text } = await usage.csv(actor, query)

@@ -22,7 +22,7 @@ export function identityHandlers({
   cluster,
 }: Services): Pick<Handlers, keyof typeof identityRoutes> {
   return {
-    'identityProviders.public': () => identityProviders.ways(),
+    'identityProviders.public': () => identityProviders.loginMethods(),
     'identityProviders.list': ({ actor, query }) => identityProviders.list(actor, query),
     'identityProviders.get': ({ actor, params, query }) =>
       identityProviders.get(actor, params.provider, query),

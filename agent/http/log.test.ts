@@ -47,7 +47,7 @@ it('holds none in an address, a message or the text of an error either', () => {
 
 it('keeps nothing of what clients send to prove who they are, wherever they put it', async () => {
   const served = await serve()
-  const token = served.world.signIn()
+  const token = served.world.logIn()
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
   const body = (value: object) => ({ method: 'POST', body: JSON.stringify(value), headers })
   await served.fetch(`/api/v2/me?token=${token}&password=hunter2`, { headers })

@@ -6,7 +6,7 @@ let agent: Served
 let admin: Record<string, string>
 beforeAll(async () => {
   agent = await serve()
-  admin = { authorization: `Bearer ${agent.world.signIn()}` }
+  admin = { authorization: `Bearer ${agent.world.logIn()}` }
   agent.world.addUser('ben')
 })
 afterAll(() => agent?.close())
@@ -35,7 +35,7 @@ const me = async (token: string) =>
 describe('identity providers', () => {
   it('are for admins, but for what the sign-in page offers', async () => {
     agent.world.addUser('carl')
-    const headers = { authorization: `Bearer ${agent.world.signIn('carl')}` }
+    const headers = { authorization: `Bearer ${agent.world.logIn('carl')}` }
     for (const path of ['/identity-providers', '/identity-providers/lab'])
       expect((await send('GET', path, undefined, headers)).status).toBe(403)
     expect((await send('GET', '/identity-providers/public', undefined, {})).body).toEqual({ items: [] })

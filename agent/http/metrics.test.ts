@@ -50,7 +50,7 @@ beforeAll(async () => {
     version: '0.1.0',
     now: () => world.now,
   })
-  admin = { authorization: `Bearer ${world.signIn()}` }
+  admin = { authorization: `Bearer ${world.logIn()}` }
   world.report('node-1', { gpuIds: ['GPU-a'], gpus: [gpu] })
 })
 afterAll(async () => {

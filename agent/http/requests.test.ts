@@ -10,7 +10,7 @@ let served: Served
 let bearer: Record<string, string>
 beforeAll(async () => {
   served = await serve()
-  bearer = { authorization: `Bearer ${served.world.signIn()}` }
+  bearer = { authorization: `Bearer ${served.world.logIn()}` }
 })
 afterAll(() => served.close())
 

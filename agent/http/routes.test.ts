@@ -24,7 +24,7 @@ beforeAll(async () => {
   served = await serve()
   const { world } = served
   for (const node of world.log.state.nodes.keys()) world.report(node, { agent_version: '0.1.0' })
-  userToken = world.signIn()
+  userToken = world.logIn()
   taskId = world.submit('exp-own')[0] ?? ''
   world.submit('exp-other')
   taskToken = world.run('exp-own')[0] ?? ''

@@ -17,7 +17,7 @@ import { guard } from './guard.ts'
 import { meterRequests, serveMetrics } from './metrics.ts'
 import { mount } from './mount.ts'
 import { type HttpHandler, limitOpenRequests } from './open-requests.ts'
-import { tellRefusal } from './audit.ts'
+import { auditDenial } from './audit.ts'
 import { limitBodies, usualBodyMs } from './pace.ts'
 import { sendProblem, toProblem } from './problems.ts'
 import { type ConsoleDeps, serveConsole } from './static.ts'
@@ -96,7 +96,7 @@ function addHooks(app: FastifyInstance, deps: HttpDeps): void {
   })
   app.decorateRequest('actor', null)
   app.setErrorHandler(async (error, request, reply) => {
-    tellRefusal(deps.services, toProblem(error), request)
+    auditDenial(deps.services, toProblem(error), request)
     await drained(request)
     void reply.removeHeader('connection')
     sendProblem(error, request, reply)

@@ -81,6 +81,6 @@ const clip = (text: string) => (text.length > 200 ? `${text.slice(0, 200)}…` :
 
 const notBuilt = `<!doctype html><html lang="en"><meta charset="utf-8"><title>submarine</title>
 <h1>The console is not built yet</h1>
-<p>Run <code>npm run build</code> in the project's folder, then load this page again.
-The API answers meanwhile: <a href="/api/v2/version">/api/v2/version</a>, <a href="/api/v2/openapi.json">openapi.json</a>.</p>
+<p>Run <code>npm run build</code> in the project directory, then reload this page.
+The API is already available: <a href="/api/v2/version">/api/v2/version</a>, <a href="/api/v2/openapi.json">openapi.json</a>.</p>
 `

@@ -81,7 +81,7 @@ describe.each([
 
 it('a client that leaves in the midst of a stream is forgotten, and nothing is logged as failed', async () => {
   const session = connectHttp2(`https://127.0.0.1:${port}`, { rejectUnauthorized })
-  const stream = session.request({ ':path': '/api/v2/watch', authorization: `Bearer ${world.signIn()}` })
+  const stream = session.request({ ':path': '/api/v2/watch', authorization: `Bearer ${world.logIn()}` })
   stream.on('error', () => undefined)
   await once(stream, 'data')
   session.destroy()

@@ -6,13 +6,13 @@ import type { UserSlots } from '../api/access/user-slots.ts'
 import type { Handlers } from './call.ts'
 import { ifMatch } from './headers.ts'
 
-type PeopleRoute = keyof typeof userRoutes
+type UserRoute = keyof typeof userRoutes
 
 /** Returns the handlers for users, teams, tokens and sharing. */
 export function userHandlers(
   { account, users, teams, tokens, sharing }: Services,
   passwordChecks: UserSlots,
-): Pick<Handlers, PeopleRoute> {
+): Pick<Handlers, UserRoute> {
   return {
     'users.list': ({ actor, query }) => users.list(actor, query),
     'users.create': ({ actor, body }) => users.create(actor, body),

@@ -9,7 +9,7 @@ let served: Served
 let token: string
 beforeEach(async () => {
   served = await serve({ http: { heartbeatMs: 50 } })
-  token = served.world.signIn()
+  token = served.world.logIn()
 })
 afterEach(() => served.close())
 

@@ -26,7 +26,7 @@ async function stateOf(members: readonly number[]): Promise<State> {
 
 interface Made {
   certificates: Certificates
-  door: RenewalGate
+  gate: RenewalGate
   kept: Credentials[]
   lines: Lines
 }
@@ -62,13 +62,13 @@ async function certificatesOf(
     keep: async (next) => void kept.push(next),
   })
   later(() => certificates.stop())
-  return { certificates, door: new RenewalGate(shared), kept, lines }
+  return { certificates, gate: new RenewalGate(shared), kept, lines }
 }
 
 /** A voter with the cluster key, at its door. */
 async function voter(members = [1, 2]) {
-  const { door, lines } = await certificatesOf(1, { hasKey: true, members })
-  const agent = await startAgent(1, { listener: { renew: (socket) => door.answer(socket) } })
+  const { gate, lines } = await certificatesOf(1, { hasKey: true, members })
+  const agent = await startAgent(1, { listener: { renew: (socket) => gate.answer(socket) } })
   return { at: `127.0.0.1:${agent.port}`, lines, agent }
 }
 

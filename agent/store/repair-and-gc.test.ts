@@ -104,7 +104,7 @@ beforeEach(() => {
 })
 afterEach(() => rig.stop())
 
-function keeperOf(node: string, patienceMs = 10_000, steady = () => now): RepairAndGc {
+function repairAndGcOf(node: string, patienceMs = 10_000, steady = () => now): RepairAndGc {
   const { blobs, streams } = rig.agent(node)
   const quiet = pino({ level: 'silent' })
   return new RepairAndGc({
@@ -150,7 +150,7 @@ describe('repair', () => {
     await rig.add('b')
     cluster.nodes('a', 'b')
     cluster.task({ log: { files: 1, bytes, sha256, holders } })
-    await keeperOf('a').repair()
+    await repairAndGcOf('a').repair()
     expect(cluster.proposed).toEqual([
       { type: 'task.copied', task: 't', attempt: 1, kind: 'log', holders: ['a', 'b'] },
     ])
@@ -161,7 +161,7 @@ describe('repair', () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     cluster.task({ log: { files: 1, bytes: 9, sha256: 'd', holders: ['a'] } })
-    await keeperOf('a').repair()
+    await repairAndGcOf('a').repair()
     expect(cluster.proposed).toEqual([])
     expect(await rig.agent('a').streams.size(log)).toBeUndefined()
   })
@@ -171,7 +171,7 @@ describe('repair', () => {
     cluster.nodes('a', 'b', 'c')
     const sealed = await sealedOn('b', log)
     cluster.task({ log: { ...sealed, holders: ['a'] } })
-    await keeperOf('a').repair()
+    await repairAndGcOf('a').repair()
     expect(cluster.proposed).toMatchObject([{ type: 'task.copied', kind: 'log' }])
     expect((await rig.agent('a').streams.local.find(log))?.sealed?.sha256).toBe(sealed.sha256)
   })
@@ -181,7 +181,7 @@ describe('repair', () => {
     cluster.nodes('a', 'b', 'c', 'd')
     const { kept, files } = await collected('a', ...Array.from({ length: 30 }, (_, n) => `file ${n}`))
     cluster.task({ artifacts: kept })
-    await keeperOf('a').repair()
+    await repairAndGcOf('a').repair()
     expect(cluster.proposed).toMatchObject([{ type: 'task.copied', kind: 'artifacts' }])
     const [command] = cluster.proposed as Extract<Command, { type: 'task.copied' }>[]
     const { blobs } = rig.agent(command!.holders[1]!)
@@ -195,7 +195,7 @@ describe('repair', () => {
     await put('c', 'x')
     await rig.agent('a').blobs.delete(files[0]!)
     cluster.task({ artifacts: kept })
-    await keeperOf('a').repair()
+    await repairAndGcOf('a').repair()
     expect(cluster.proposed).toHaveLength(1)
     expect(await buffer(rig.agent('a').blobs.read(files[0]!))).toEqual(Buffer.from('x'))
   })
@@ -206,7 +206,7 @@ describe('repair', () => {
     cluster.task({ artifacts: (await collected('a', 'x')).kept })
     cluster.upload(await put('a', 'u'), 'a')
     await rig.agent('b').peers.kill()
-    await keeperOf('a', 50).repair()
+    await repairAndGcOf('a', 50).repair()
     expect(cluster.proposed).toEqual([])
   })
 
@@ -215,7 +215,7 @@ describe('repair', () => {
     cluster.nodes('a', 'b')
     const sha256 = await put('a', 'u')
     cluster.upload(sha256, 'a')
-    await keeperOf('a').repair()
+    await repairAndGcOf('a').repair()
     expect(cluster.proposed).toMatchObject([{ type: 'blob.create', sha256, holders: ['a', 'b'] }])
   })
 })
@@ -228,7 +228,7 @@ test('a large file has the time that it takes', async () => {
   rig.agent('b').peers.before = async ({ method }) => {
     if (method === 'PUT') await delay(200)
   }
-  await keeperOf('a', 50).repair()
+  await repairAndGcOf('a', 50).repair()
   expect(cluster.proposed).toMatchObject([{ type: 'blob.create', sha256, holders: ['a', 'b'] }])
 })
 
@@ -240,7 +240,7 @@ describe('images', () => {
     cluster.nodes('a', 'b', 'c')
     const blobs = await putAll('a')
     cluster.image(blobs, 'a')
-    await keeperOf('a').repair()
+    await repairAndGcOf('a').repair()
     const [command] = cluster.proposed as Extract<Command, { type: 'image.hold' }>[]
     expect(command).toMatchObject({ type: 'image.hold', digest: `sha256:${blobs[0]}` })
     const second = rig.agent(command?.holders.find((node) => node !== 'a') ?? '')
@@ -257,11 +257,11 @@ describe('images', () => {
       const sizes = await Promise.all(blobs.map((blob) => rig.agent(node).blobs.size(blob)))
       return sizes.filter((size) => size !== undefined).length
     }
-    const [keeper, passer] = [keeperOf('a'), keeperOf('b')]
+    const [repairAndGc, passer] = [repairAndGcOf('a'), repairAndGcOf('b')]
     await passer.collect()
     expect(await there('b')).toBe(4)
     now += grace.released + 1000
-    await keeper.collect()
+    await repairAndGc.collect()
     await passer.collect()
     expect([await there('a'), await there('b')]).toEqual([4, 0])
   })
@@ -280,12 +280,12 @@ describe('collect', () => {
     const upload = await put('a', 'u')
     cluster.upload(upload, 'a')
     cluster.task({ artifacts })
-    const keeper = keeperOf('a')
+    const repairAndGc = repairAndGcOf('a')
     now += 2 * grace.unknown
-    await keeper.collect()
+    await repairAndGc.collect()
     expect(await kept('a', [artifacts.sha256, ...files, upload])).toEqual([true, true, true, true])
     cluster.drop('t')
-    await keeper.collect()
+    await repairAndGc.collect()
     expect(await kept('a', [artifacts.sha256, ...files, upload])).toEqual([false, false, false, true])
   })
 
@@ -299,7 +299,7 @@ describe('collect', () => {
     cluster.upload(upload, 'a', 'b')
     cluster.image(layers, 'b', 'a')
     const all = [artifacts.sha256, ...files, upload, ...layers]
-    for (const node of ['a', 'c']) await keeperOf(node).collect()
+    for (const node of ['a', 'c']) await repairAndGcOf(node).collect()
     expect(await kept('a', all)).toEqual(all.map(() => true))
     expect(await kept('c', all)).toEqual(all.map(() => false))
   })
@@ -314,7 +314,7 @@ describe('collect', () => {
     cluster.task({ log: { ...(await sealedOn('b', log)), holders } })
     cluster.task({ id: metrics.task, attempt: 2, metrics: { ...(await sealedOn('b', metrics)), holders } })
     cluster.archive(metrics.task)
-    for (const node of ['a', 'c']) await keeperOf(node).collect()
+    for (const node of ['a', 'c']) await repairAndGcOf(node).collect()
     for (const key of [log, metrics]) {
       const there = await rig.agent('b').streams.local.find(key)
       expect((await rig.agent('a').streams.local.find(key))?.sealed).toEqual(there?.sealed)
@@ -328,7 +328,7 @@ describe('collect', () => {
     cluster.nodes('a')
     const upload = await put('a', 'u')
     let steady = 0
-    const keeper = keeperOf('a', 10_000, () => steady)
+    const repairAndGc = repairAndGcOf('a', 10_000, () => steady)
     now += 5000 * grace.unknown
     for (const [after, left] of [
       [0, true],
@@ -337,7 +337,7 @@ describe('collect', () => {
     ] as const) {
       steady += after
       now += after
-      await keeper.collect()
+      await repairAndGc.collect()
       expect(await kept('a', [upload])).toEqual([left])
     }
   })
@@ -351,13 +351,13 @@ describe('collect', () => {
     const { sha256, bytes, holders } = await rig.agent('a').streams.seal(key)
     cluster.task({ id: key.task, artifacts, log: { files: 1, bytes, sha256, holders } })
     cluster.archive(key.task)
-    const keeper = keeperOf('a')
+    const repairAndGc = repairAndGcOf('a')
     now += 2 * grace.unknown
-    await keeper.collect()
+    await repairAndGc.collect()
     expect(await kept('a', [artifacts.sha256, ...files])).toEqual([true, true, true])
     expect(await rig.agent('a').streams.size(key)).toBeDefined()
     cluster.archived.length = 0
-    await keeper.collect()
+    await repairAndGc.collect()
     expect(await kept('a', [artifacts.sha256, ...files])).toEqual([false, false, false])
     expect(await rig.agent('a').streams.size(key)).toBeUndefined()
   })
@@ -365,12 +365,12 @@ describe('collect', () => {
   test('leaves alone what is young: its attempt may still be collecting', async () => {
     rig = await Rig.start('a')
     const sha256 = await put('a', 'x')
-    const keeper = keeperOf('a')
+    const repairAndGc = repairAndGcOf('a')
     now += grace.released
-    await keeper.collect()
+    await repairAndGc.collect()
     expect(await kept('a', [sha256])).toEqual([true])
     now += grace.unknown
-    await keeper.collect()
+    await repairAndGc.collect()
     expect(await kept('a', [sha256])).toEqual([false])
   })
 
@@ -381,12 +381,12 @@ describe('collect', () => {
     cluster.task({ artifacts })
     await put('a', 'x')
     now += 2 * grace.unknown
-    await keeperOf('a').collect()
+    await repairAndGcOf('a').collect()
     expect(await kept('a', files)).toEqual([true])
     const unused = await put('a', 'nobody needs it')
     await rig.agent('b').peers.kill()
     now += 2 * grace.unknown
-    await keeperOf('a').collect()
+    await repairAndGcOf('a').collect()
     expect(await kept('a', [unused])).toEqual([false])
   })
 
@@ -398,7 +398,7 @@ describe('collect', () => {
     await rig.agent('a').blobs.delete(artifacts.sha256)
     await rig.agent('b').peers.kill()
     now += 2 * grace.unknown
-    await expect(keeperOf('a').collect()).rejects.toMatchObject({ code: 'node_unreachable' })
+    await expect(repairAndGcOf('a').collect()).rejects.toMatchObject({ code: 'node_unreachable' })
     expect(await kept('a', files)).toEqual([true])
   })
 
@@ -407,7 +407,7 @@ describe('collect', () => {
     const sha256 = await put('a', 'x')
     now += 2 * grace.unknown
     cluster.behind = true
-    await expect(keeperOf('a').collect()).rejects.toThrow('no leader')
+    await expect(repairAndGcOf('a').collect()).rejects.toThrow('no leader')
     expect(await kept('a', [sha256])).toEqual([true])
   })
 
@@ -420,7 +420,7 @@ describe('collect', () => {
     const old = new Date(now - grace.released)
     for (const { task } of [log, gone])
       await utimes(path.join(data, 'streams', task, '1.log.jsonl'), old, old)
-    await keeperOf('a').collect()
+    await repairAndGcOf('a').collect()
     expect(await streams.size(log)).toBeDefined()
     expect(await streams.size(gone)).toBeUndefined()
   })
@@ -435,16 +435,16 @@ test('runs by itself once started, and stop waits for what is under way', async 
   let done: () => void
   const copied = new Promise<void>((resolve) => (done = resolve))
   const view = cluster.as('a')
-  const keeper = new RepairAndGc({
+  const repairAndGc = new RepairAndGc({
     cluster: { ...view, propose: async () => (done(), null as never) },
     blobs,
     streams,
     log: pino({ level: 'silent' }),
     repairEveryMs: 1,
   })
-  keeper.start()
+  repairAndGc.start()
   await copied
-  await keeper.stop()
+  await repairAndGc.stop()
   expect(await rig.agent('b').blobs.size(sha256)).toBe(1)
 })
 
@@ -456,7 +456,7 @@ test('frees what nobody needs although no other host takes the copies that are l
   await rig.agent('b').peers.kill()
   const { blobs, streams } = rig.agent('a')
   const clock = () => now + 2 * grace.unknown
-  const keeper = new RepairAndGc({
+  const repairAndGc = new RepairAndGc({
     cluster: cluster.as('a'),
     blobs,
     streams,
@@ -467,7 +467,7 @@ test('frees what nobody needs although no other host takes the copies that are l
     collectEveryMs: 1,
     patienceMs: 3600_000,
   })
-  keeper.start()
+  repairAndGc.start()
   await until(async () => (await blobs.size(unused)) === undefined)
-  await keeper.stop()
+  await repairAndGc.stop()
 })

@@ -10,7 +10,7 @@ test('an environment is created, updated, made the default, run in and shared', 
   served.world.addUser('ben')
   const env = {
     SUBMARINE_ADDRESS: served.origin,
-    SUBMARINE_TOKEN: served.world.signIn(),
+    SUBMARINE_TOKEN: served.world.logIn(),
     SUBMARINE_CONFIG: path.join(os.tmpdir(), 'no-such-directory', 'config.json'),
   }
   async function cli(line: string): Promise<string> {

@@ -20,7 +20,7 @@ const secret = (args: string[], input = '') =>
   runCli(['secret', ...args], {
     env: {
       SUBMARINE_ADDRESS: served.origin,
-      SUBMARINE_TOKEN: served.world.signIn(),
+      SUBMARINE_TOKEN: served.world.logIn(),
       SUBMARINE_CONFIG: path.join(folder, 'config.json'),
     },
     cwd: folder,
@@ -50,7 +50,7 @@ it('set takes a line or a file, says what it has done, and never what it was giv
 it('a principal makes it a keytab; realms are named, said anew and forgotten', async () => {
   const env = {
     SUBMARINE_ADDRESS: served.origin,
-    SUBMARINE_TOKEN: served.world.signIn(),
+    SUBMARINE_TOKEN: served.world.logIn(),
     SUBMARINE_CONFIG: path.join(folder, 'config.json'),
   }
   const kerberos = (...args: string[]) => runCli(['kerberos', ...args], { env, cwd: folder })

@@ -1,6 +1,6 @@
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 import { nearest } from '../../contract/grammar/nearest.ts'
-import { askedKinds } from '../../contract/api/routes/users.ts'
+import { targetKinds } from '../../contract/api/routes/users.ts'
 import { shortestPassword } from '../../contract/cluster/users.ts'
 import { actions } from '../../contract/api/actions.ts'
 import type { Action } from '../../contract/api/permission.ts'
@@ -33,12 +33,12 @@ export function meVerbs(program: Command, tool: Tool): void {
     )
   verb(program, 'can-i', 'may you do that? Exit code 0: yes, 4: no')
     .addArgument(new Argument('<action>', 'such as experiment:create').choices(actions).argParser(readAction))
-    .addArgument(new Argument('[kind]', 'with one').choices(askedKinds))
+    .addArgument(new Argument('[kind]', 'with one').choices(targetKinds))
     .argument('[id]', 'its id')
     .action(
       (
         action: Action,
-        kind: (typeof askedKinds)[number] | undefined,
+        kind: (typeof targetKinds)[number] | undefined,
         id: string | undefined,
         options: CommonOptions,
       ) =>

@@ -7,7 +7,7 @@ let served: Served
 let env: Record<string, string>
 beforeEach(async () => {
   served = await serve()
-  env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.signIn() }
+  env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn() }
 })
 afterEach(() => served.close())
 const cli = (...args: string[]) => runCli(args, { env })

@@ -7,7 +7,7 @@ let env: Record<string, string>
 const ids: string[] = []
 beforeAll(async () => {
   served = await serve()
-  const token = served.world.signIn()
+  const token = served.world.logIn()
   env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: token }
   const post = async (path: string, body: object) => {
     const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }

@@ -10,7 +10,7 @@ let served: Served
 let env: Record<string, string>
 beforeAll(async () => {
   served = await serve({ services: { agentLog: (query) => recent.read(query) } })
-  env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.signIn() }
+  env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn() }
   log.info({ gpus: 2 }, 'reported')
   log.error(new Error('the disk is full'))
 })

@@ -7,7 +7,7 @@ let env: Record<string, string>
 beforeAll(async () => {
   served = await serve()
   served.world.log.propose({ type: 'team.put', name: 'vision', change: {} }, { kind: 'system' })
-  env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.signIn() }
+  env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn() }
 })
 afterAll(() => served.close())
 const cli = (...args: string[]) => runCli(args, { env })

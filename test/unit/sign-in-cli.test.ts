@@ -21,7 +21,7 @@ afterAll(async () => {
 })
 const cli = (args: string[], input?: string) =>
   runCli(args, {
-    env: { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.signIn() },
+    env: { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn() },
     ...(input === undefined ? {} : { input }),
   })
 async function written(name: string, settings: object): Promise<string> {

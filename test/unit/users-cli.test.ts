@@ -11,7 +11,7 @@ afterAll(() => served.close())
 
 /** The command line of somebody. */
 function as(user: string, input?: string) {
-  const env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.signIn(user) }
+  const env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn(user) }
   return (...args: string[]) => runCli(args, { env, ...(input === undefined ? {} : { input }) })
 }
 const ended = { code: 0, stderr: '' }

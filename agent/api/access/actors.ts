@@ -25,7 +25,7 @@ function membershipsOf(teams: State['teams']): ReadonlyMap<string, Teams> {
 }
 
 /** Returns the actor for a user's token. */
-export function personOf(state: State, user: UserRow, token: TokenRow, sha256: string): UserActor {
+export function userActorOf(state: State, user: UserRow, token: TokenRow, sha256: string): UserActor {
   const teams = teamsOf(state, user.name)
   // A program's token was made by somebody who had a password of their own.
   const must_change = user.must_change && token.kind !== 'api'
@@ -70,7 +70,7 @@ export class TokenReader {
       const user = state.users.get(row.user)
       if (!user || user.disabled || Date.parse(row.expires_at) <= this.#now()) return undefined
       this.#used(sha256)
-      return row.only === 'monitoring' ? { kind: 'monitor' } : personOf(state, user, row, sha256)
+      return row.only === 'monitoring' ? { kind: 'monitor' } : userActorOf(state, user, row, sha256)
     }
     const task = this.#task(state, sha256)
     return task && { kind: 'task', task: task.id, workload: task.workload, attempt: task.attempt }

@@ -3,7 +3,7 @@ import {
   type Actor,
   actorName,
   type AccessTarget,
-  type askedKinds,
+  type targetKinds,
   isFinal,
   levelOf,
   permits,
@@ -21,8 +21,8 @@ import { withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
 
 /** Throws unless the actor may perform the action. Every service method starts with this check. */
-export function authorize(actor: Actor, action: Action, asked: AccessTarget = {}): void {
-  if (!permits(actor, action, asked)) throw refusal(actor, action)
+export function authorize(actor: Actor, action: Action, target: AccessTarget = {}): void {
+  if (!permits(actor, action, target)) throw refusal(actor, action)
 }
 
 function refusal(actor: Actor, action: Action): ProblemError {
@@ -96,7 +96,7 @@ export const mayKnowResource = (actor: Actor, row: ResourceRow): boolean =>
 
 /** The object of a permission query, as in `submarine can-i experiment:stop experiment ID`. */
 export interface ObjectRef {
-  readonly kind: (typeof askedKinds)[number]
+  readonly kind: (typeof targetKinds)[number]
   readonly id: string
 }
 

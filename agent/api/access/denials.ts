@@ -3,7 +3,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { AuditNote } from '../../state/commands/audit.ts'
 
 /** A request that was denied. */
-export interface RefusedCall {
+export interface DeniedRequest {
   readonly actor: Actor
   readonly problem: ProblemError
   readonly access: Route['access'] | undefined
@@ -35,7 +35,7 @@ interface Counted {
  * Writes denied requests to the audit log. The first of each kind is written at once. Repeats are counted and written
  * at the end of the minute, so that a script that keeps retrying costs one record per minute.
  */
-export class Refusals {
+export class Denials {
   readonly #propose: (notes: readonly AuditNote[]) => Promise<unknown>
   readonly #now: () => number
   readonly #counted = new Map<string, Counted>()
@@ -117,7 +117,7 @@ const summed = (note: AuditNote): AuditNote => ({
 })
 
 /** Returns the audit note for a denied request. */
-export function noteOf(call: RefusedCall, at: string): AuditNote {
+export function noteOf(call: DeniedRequest, at: string): AuditNote {
   const { actor, problem, access, account, method, path, params, address, request } = call
   const [kind = 'request'] = account === undefined ? (access?.split(':') ?? []) : ['user']
   const id = account ?? Object.values(params)[0]

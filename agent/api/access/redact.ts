@@ -19,10 +19,10 @@ type Rows = Pick<State, 'workloads' | 'tasks' | 'resources'>
  * object.
  */
 export function mayReadEvent(actor: Actor, state: Rows, event: EventScope): boolean {
-  return permits(actor, 'event:read', askedOfEvent(actor, state, event))
+  return permits(actor, 'event:read', targetOfEvent(actor, state, event))
 }
 
-function askedOfEvent(
+function targetOfEvent(
   actor: Actor,
   state: Rows,
   { subject: { kind, id }, actor: by }: EventScope,

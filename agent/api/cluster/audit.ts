@@ -13,7 +13,7 @@ import { currentOrigin } from '../../cluster/audit/origin.ts'
 import { authorize } from '../access/authorize.ts'
 import { type ServiceDeps, awaitConsistency } from '../context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from '../paging.ts'
-import { noteOf, type RefusedCall, Refusals } from '../access/denials.ts'
+import { noteOf, type DeniedRequest, Denials } from '../access/denials.ts'
 
 export interface AuditService {
   list(actor: Actor, query: AuditQuery & PageQuery): Promise<Page<AuditRecord>>
@@ -24,7 +24,7 @@ export interface AuditService {
    */
   note(actor: Actor, what: { action: string; object: AuditRecord['object']; text: Message }): Promise<void>
   /** Records a denied request. */
-  refused(call: RefusedCall): void
+  refused(call: DeniedRequest): void
   close(): void
 }
 
@@ -40,9 +40,9 @@ const telling: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
   'foreign_host',
 ])
 
-export function createAudit({ cluster, strangers, now = Date.now }: ServiceDeps): AuditService {
+export function createAudit({ cluster, anonymousDenials, now = Date.now }: ServiceDeps): AuditService {
   const self: Actor = { kind: 'node', node: cluster.self.node }
-  const refusals = new Refusals((notes) => cluster.propose({ type: 'audit.note', notes }, self), now)
+  const refusals = new Denials((notes) => cluster.propose({ type: 'audit.note', notes }, self), now)
   const at = () => new Date(now()).toISOString()
   const note: AuditService['note'] = async (actor, { action, object, text }) => {
     const { address = null, request = null } = currentOrigin() ?? {}
@@ -78,7 +78,7 @@ export function createAudit({ cluster, strangers, now = Date.now }: ServiceDeps)
       const { account } = call
       const known = account !== undefined && cluster.state().users.has(account)
       const note = noteOf({ ...call, account: known ? account : undefined }, at())
-      if (call.actor.kind === 'anonymous' && !known) strangers?.(note)
+      if (call.actor.kind === 'anonymous' && !known) anonymousDenials?.(note)
       else refusals.add(note)
     },
     close: () => refusals.close(),

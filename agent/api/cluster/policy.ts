@@ -3,7 +3,7 @@ import { policyOf } from '../../state/rules/policy.ts'
 import type { State } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
-import { demandKnown } from '../users/subjects.ts'
+import { checkSubjectExists } from '../users/subjects.ts'
 
 export interface PolicyService {
   get(actor: Actor, query: { consistency: Consistency }): Promise<ContainerPolicy>
@@ -21,7 +21,7 @@ export function createPolicy({ cluster }: ServiceDeps): PolicyService {
     async set(actor, policy) {
       authorize(actor, 'policy:admin')
       await cluster.barrier()
-      demandHolders(cluster.state(), policy)
+      checkHolders(cluster.state(), policy)
       await cluster.propose({ type: 'policy.set', policy }, actor)
       return policy
     },
@@ -29,10 +29,10 @@ export function createPolicy({ cluster }: ServiceDeps): PolicyService {
 }
 
 /** Whom it names anew must exist; one who has left since stands in no other change's way. */
-function demandHolders(state: State, policy: ContainerPolicy): void {
+function checkHolders(state: State, policy: ContainerPolicy): void {
   const before = new Set([...holdersOf(policyOf(state))].map(([subject]) => subject))
   for (const [subject, pointer] of holdersOf(policy))
-    if (!before.has(subject)) demandKnown(state, subject, pointer)
+    if (!before.has(subject)) checkSubjectExists(state, subject, pointer)
 }
 
 function* holdersOf(policy: ContainerPolicy): Generator<[subject: string, pointer: string]> {

@@ -7,10 +7,10 @@ import { usageReport } from './usage.ts'
 
 const query = { page_size: 100, consistency: 'strong' } as const
 let world: World
-let order: QueueService
+let queues: QueueService
 beforeEach(async () => {
   world = await World.create(2)
-  order = createQueues(world.deps())
+  queues = createQueues(world.deps())
 })
 const problem = (promise: Promise<unknown>) =>
   promise.then(
@@ -21,10 +21,10 @@ const problem = (promise: Promise<unknown>) =>
 
 describe('queues, quotas, prices and reservations', () => {
   it('are shown as they were set, the default queue always', async () => {
-    expect((await order.queues(admin, query)).items).toMatchObject([
+    expect((await queues.queues(admin, query)).items).toMatchObject([
       { name: 'default', open: true, resource_version: 0 },
     ])
-    const made = await order.putQueue(admin, 'a-night', {
+    const made = await queues.putQueue(admin, 'a-night', {
       max_runtime: 3600,
       priority: 'low',
       constraints: [],
@@ -35,33 +35,33 @@ describe('queues, quotas, prices and reservations', () => {
       default_runtime_seconds: null,
       priority: 'low',
     })
-    const changed = await order.putQueue(
+    const changed = await queues.putQueue(
       admin,
       'a-night',
       { open: false, max_runtime: null },
       made.resource_version,
     )
     expect(changed).toMatchObject({ open: false, max_runtime_seconds: null, priority: 'low' })
-    expect(await problem(order.putQueue(admin, 'a-night', { open: true }, made.resource_version))).toContain(
+    expect(await problem(queues.putQueue(admin, 'a-night', { open: true }, made.resource_version))).toContain(
       'precondition_failed',
     )
-    expect(await problem(order.putQueue(admin, '../x', {}))).toContain('/path/queue')
-    expect((await order.queues(admin, query)).items.map(({ name }) => name)).toEqual(['default', 'a-night'])
-    await order.deleteQueue(admin, 'a-night')
-    expect(await problem(order.deleteQueue(admin, 'a-night'))).toContain('not_found')
+    expect(await problem(queues.putQueue(admin, '../x', {}))).toContain('/path/queue')
+    expect((await queues.queues(admin, query)).items.map(({ name }) => name)).toEqual(['default', 'a-night'])
+    await queues.deleteQueue(admin, 'a-night')
+    expect(await problem(queues.deleteQueue(admin, 'a-night'))).toContain('not_found')
   })
 
   it("keep the guarantee and the weight of all others in a first quota of one's own", async () => {
-    await order.putQuota(admin, 'user:*', { limits: { gpu: 4 }, guaranteed_gpu: 2, weight: 3 })
-    const first = await order.putQuota(admin, 'user:admin', { limits: { cpu: 2 } })
+    await queues.putQuota(admin, 'user:*', { limits: { gpu: 4 }, guaranteed_gpu: 2, weight: 3 })
+    const first = await queues.putQuota(admin, 'user:admin', { limits: { cpu: 2 } })
     expect(first).toMatchObject({ limits: { gpu: 4, cpu: 2 }, guaranteed_gpu: 2, weight: 3 })
-    await order.deleteQuota(admin, 'user:admin')
-    await order.putQuota(admin, 'user:admin', { limits: { gpu: 1 }, weight: 5 })
-    expect(await order.putQuota(admin, 'user:admin', {})).toMatchObject({ guaranteed_gpu: 1, weight: 5 })
+    await queues.deleteQuota(admin, 'user:admin')
+    await queues.putQuota(admin, 'user:admin', { limits: { gpu: 1 }, weight: 5 })
+    expect(await queues.putQuota(admin, 'user:admin', {})).toMatchObject({ guaranteed_gpu: 1, weight: 5 })
   })
 
   it('say what is used of a quota', async () => {
-    const made = await order.putQuota(admin, 'user:admin', {
+    const made = await queues.putQuota(admin, 'user:admin', {
       limits: { gpu: 4, memory: 64 * GiB },
       guaranteed_gpu: 1,
     })
@@ -71,16 +71,16 @@ describe('queues, quotas, prices and reservations', () => {
       weight: 1,
       use: { gpu: 0 },
     })
-    await order.putQuota(admin, 'user:admin', { limits: { memory: null } })
-    await order.putQuota(admin, 'user:*', { limits: { gpu: 2 } })
-    expect((await order.quotas(admin, query)).items).toMatchObject([
+    await queues.putQuota(admin, 'user:admin', { limits: { memory: null } })
+    await queues.putQuota(admin, 'user:*', { limits: { gpu: 2 } })
+    expect((await queues.quotas(admin, query)).items).toMatchObject([
       { subject: 'user:*', use: null },
       { subject: 'user:admin', limits: { gpu: 4, memory: null }, guaranteed_gpu: 1, borrowed_gpu: 0 },
     ])
-    expect(await problem(order.putQuota(admin, 'ana', {}))).toContain('/path/subject')
-    expect(await problem(order.putQuota(admin, 'team:visoin', {}))).toContain('/path/subject')
-    await order.deleteQuota(admin, 'user:admin')
-    expect(await order.putPrices(admin, { currency: 'CHF', gpu_models: { A100: 2.5 } })).toEqual({
+    expect(await problem(queues.putQuota(admin, 'ana', {}))).toContain('/path/subject')
+    expect(await problem(queues.putQuota(admin, 'team:visoin', {}))).toContain('/path/subject')
+    await queues.deleteQuota(admin, 'user:admin')
+    expect(await queues.putPrices(admin, { currency: 'CHF', gpu_models: { A100: 2.5 } })).toEqual({
       currency: 'CHF',
       gpu: 0,
       gpu_models: { A100: 2.5 },
@@ -97,22 +97,22 @@ describe('queues, quotas, prices and reservations', () => {
       ends_at: '2026-03-02T00:00:00Z',
       over_running: false,
     }
-    const made = await order.reserve(admin, input)
+    const made = await queues.reserve(admin, input)
     expect(made).toMatchObject({
       nodes: ['node-2'],
       gpus: null,
       starts_at: '2026-03-01T08:00:00.000Z',
       created_by: 'user:admin',
     })
-    expect(await problem(order.reserve(admin, input))).toContain('host-2 is reserved already (course)')
+    expect(await problem(queues.reserve(admin, input))).toContain('host-2 is reserved already (course)')
     const holders = ['user:admin', 'user:nobody']
-    expect(await problem(order.reserve(admin, { ...input, holders }))).toContain('/holders/1')
-    await order.reserve(admin, { ...input, nodes: ['node-1'] })
-    expect(await problem(order.unreserve(admin, 'course'))).toContain('2 reservations are named course.')
-    await order.unreserve(admin, made.id)
-    await order.unreserve(admin, 'course')
-    expect((await order.reservations(admin, query)).items).toEqual([])
-    expect(await problem(order.reserve(admin, { ...input, nodes: ['nowhere'] }))).toContain(
+    expect(await problem(queues.reserve(admin, { ...input, holders }))).toContain('/holders/1')
+    await queues.reserve(admin, { ...input, nodes: ['node-1'] })
+    expect(await problem(queues.unreserve(admin, 'course'))).toContain('2 reservations are named course.')
+    await queues.unreserve(admin, made.id)
+    await queues.unreserve(admin, 'course')
+    expect((await queues.reservations(admin, query)).items).toEqual([])
+    expect(await problem(queues.reserve(admin, { ...input, nodes: ['nowhere'] }))).toContain(
       'Node nowhere not found.',
     )
   })
@@ -120,10 +120,10 @@ describe('queues, quotas, prices and reservations', () => {
   it('are nothing for tasks', async () => {
     const task = { kind: 'task', task: 't', workload: 'w', attempt: 1 } as const
     for (const call of [
-      order.putQueue(task, 'q', {}),
-      order.quotas(task, query),
-      order.putPrices(task, {}),
-      order.unreserve(task, 'r'),
+      queues.putQueue(task, 'q', {}),
+      queues.quotas(task, query),
+      queues.putPrices(task, {}),
+      queues.unreserve(task, 'r'),
     ])
       expect(await problem(call)).toContain('forbidden')
   })

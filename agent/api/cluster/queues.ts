@@ -26,7 +26,7 @@ import { nodeFor } from './nodes.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { present } from '../present.ts'
 import { ofSubject } from '../access/redact.ts'
-import { demandKnown } from '../users/subjects.ts'
+import { checkSubjectExists } from '../users/subjects.ts'
 
 type Query = PageQuery & { consistency: Consistency }
 
@@ -73,7 +73,8 @@ export function createQueues(deps: ServiceDeps): QueueService {
       const nodes = input.nodes.map((ref) => nodeFor(cluster.state(), ref).id)
       const starts_at = input.starts_at ?? new Date(now()).toISOString()
       const { name, holders, gpus = null, ends_at, over_running } = input
-      for (const [at, holder] of holders.entries()) demandKnown(cluster.state(), holder, `/holders/${at}`)
+      for (const [at, holder] of holders.entries())
+        checkSubjectExists(cluster.state(), holder, `/holders/${at}`)
       const command = { id, name, holders, nodes, gpus, starts_at, ends_at, over_running }
       await cluster.propose({ type: 'reservation.create', ...command }, actor)
       const made = cluster.state().reservations.get(id)
@@ -161,7 +162,7 @@ function queuesAndQuotas({ cluster }: ServiceDeps, now: () => number, pageBy: Pa
       authorize(actor, 'quota:admin')
       const subject = checked(Subject, given, 'subject')
       await cluster.barrier()
-      demandKnown(cluster.state(), subject, '/path/subject')
+      checkSubjectExists(cluster.state(), subject, '/path/subject')
       const change = {
         ...inherited(cluster.state(), subject, limits.gpu),
         ...present({ ...rest, limits: present(limits) }),

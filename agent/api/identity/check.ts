@@ -9,7 +9,7 @@ import { membership } from '../../state/rules/identity.ts'
 import type { IdentityProviderRow, State } from '../../state/state.ts'
 import { checkPassword, lookUp, tryServer } from './ldap.ts'
 import type { OidcClients } from './oidc.ts'
-import { clip, type Person } from './external-user.ts'
+import { clip, type ExternalUser } from './external-user.ts'
 
 type Step = ProviderCheck['steps'][number]
 type Found = Omit<ProviderCheck, 'redirect_uris'>
@@ -38,16 +38,16 @@ async function checkDirectory(
   const steps: Step[] = []
   for (const url of settings.urls)
     steps.push(await step(url, () => tryServer(access, url).then(() => 'connection and bind succeeded')))
-  let person: Person | undefined
+  let externalUser: ExternalUser | undefined
   if (user !== undefined)
     steps.push(
       await step(`look up ${user}`, async () => {
-        person = await lookUp(access, user)
-        if (!person) throw new Error('user not found under user_base')
-        return `found user ${person.name} in ${person.groups.length} groups`
+        externalUser = await lookUp(access, user)
+        if (!externalUser) throw new Error('user not found under user_base')
+        return `found user ${externalUser.name} in ${externalUser.groups.length} groups`
       }),
     )
-  if (person && user !== undefined && password !== undefined)
+  if (externalUser && user !== undefined && password !== undefined)
     steps.push(
       await step('check password', async () => {
         if (!(await checkPassword(access, user, password)))
@@ -55,7 +55,11 @@ async function checkDirectory(
         return 'password accepted'
       }),
     )
-  return { ok: steps.every(({ ok }) => ok), steps, user: person ? asWhom(row, state, person) : null }
+  return {
+    ok: steps.every(({ ok }) => ok),
+    steps,
+    user: externalUser ? accountFor(row, state, externalUser) : null,
+  }
 }
 
 function checkIssuer({ row, secret, clients }: Checked, settings: OidcSettings): Promise<Step[]> {
@@ -76,22 +80,22 @@ async function step(what: string, work: () => Promise<string>): Promise<Step> {
   try {
     return { what, ok: true, message: await work() }
   } catch (error) {
-    return { what, ok: false, message: told(error) }
+    return { what, ok: false, message: errorText(error) }
   }
 }
 
 /** To admins alone: what is behind it, too. */
-function told(error: unknown): string {
+function errorText(error: unknown): string {
   if (!(error instanceof Error)) return clip(String(error))
   const cause =
     error instanceof ProblemError && error.cause instanceof Error ? `: ${error.cause.message}` : ''
   const text = error.message + cause
-  const plain = inWords.find(([code]) => code.test(text))?.[1]
+  const plain = explanations.find(([code]) => code.test(text))?.[1]
   return clip(plain === undefined ? text : `${plain} (${text})`)
 }
 
 /** What the system's own words mean to somebody who set up a server. */
-const inWords: readonly (readonly [RegExp, string])[] = [
+const explanations: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED/, 'connection refused; check the address and port'],
   [/ENOTFOUND|EAI_AGAIN/, 'host name not found; check the address and DNS'],
   [/ETIMEDOUT|EHOSTUNREACH|ENETUNREACH/, 'host unreachable; check the network and firewall'],
@@ -103,7 +107,7 @@ const inWords: readonly (readonly [RegExp, string])[] = [
   [/ALTNAME_INVALID|does not match certificate/, 'the server certificate does not match the host name'],
 ]
 
-function asWhom(row: IdentityProviderRow, state: State, { name, groups }: Person): Found['user'] {
+function accountFor(row: IdentityProviderRow, state: State, { name, groups }: ExternalUser): Found['user'] {
   const isIn = membership(row, groups)
   const teams = [...state.teams.values()].filter((team) => isIn(team.groups)).map((team) => team.name)
   const isAdmin = isIn(row.settings.admin_groups)

@@ -5,18 +5,18 @@ import {
   type TokenEndpointResponseHelpers,
 } from 'openid-client'
 import { type OidcSettings, ProblemError } from '../../../contract/index.ts'
-import { nameHere, type Person, shortText } from './external-user.ts'
+import { nameHere, type ExternalUser, shortText } from './external-user.ts'
 
 type Claims = Readonly<Record<string, unknown>>
 
 const mostGroups = 2000
 
 /** Returns the user described by the ID token. Missing claims are fetched from the UserInfo endpoint. */
-export async function personFrom(
+export async function userFromTokens(
   settings: OidcSettings,
   configuration: Configuration,
   tokens: TokenEndpointResponse & TokenEndpointResponseHelpers,
-): Promise<Person> {
+): Promise<ExternalUser> {
   const signed = tokens.claims()
   if (!signed) throw new ProblemError('provider_failed', 'The identity provider did not send an id_token.')
   const wanted = [settings.name_claim, settings.groups_claim, 'name', 'email']
@@ -26,10 +26,10 @@ export async function personFrom(
       ? await fetchUserInfo(configuration, tokens.access_token, signed.sub)
       : {}
   // What is signed comes first.
-  return toPerson(settings, signed.sub, { ...more, ...signed })
+  return toExternalUser(settings, signed.sub, { ...more, ...signed })
 }
 
-function toPerson(settings: OidcSettings, sub: string, claims: Claims): Person {
+function toExternalUser(settings: OidcSettings, sub: string, claims: Claims): ExternalUser {
   const given = claim(claims, settings.name_claim)
   if (typeof given !== 'string' || given === '')
     throw new ProblemError(

@@ -1,7 +1,7 @@
 import { Name, ProblemError } from '../../../contract/index.ts'
 
 /** A user as described by an identity provider. */
-export interface Person {
+export interface ExternalUser {
   /** A stable ID that survives renames and is never reused. */
   readonly id: string
   readonly name: string

@@ -19,7 +19,7 @@ export function valuesOf(entry: Entry, attribute: string): string[] {
 export async function groupsOf(
   directory: Directory,
   settings: LdapSettings,
-  person: Entry,
+  externalUser: Entry,
   user: string,
 ): Promise<string[]> {
   const found = new Map<string, string>()
@@ -32,11 +32,13 @@ export async function groupsOf(
       })
     return fresh
   }
-  add(valuesOf(person, 'memberOf'))
+  add(valuesOf(externalUser, 'memberOf'))
   if (settings.group_base !== undefined) {
-    const direct = await directory.search(settings.group_base, directFilter(settings, person.dn, user), [
-      '1.1',
-    ])
+    const direct = await directory.search(
+      settings.group_base,
+      directFilter(settings, externalUser.dn, user),
+      ['1.1'],
+    )
     add(direct.map(({ dn }) => dn))
     if (settings.nested && settings.schema === 'posix')
       await climb(directory, settings.group_base, [...found.values()], add)

@@ -2,7 +2,7 @@ import { type LdapSettings, ProblemError } from '../../../contract/index.ts'
 import { type Directory, type LdapAccess, onServer, withDirectory } from './ldap-connection.ts'
 import { fillFilter } from './ldap-filter.ts'
 import { groupsOf, valuesOf } from './ldap-groups.ts'
-import { nameHere, type Person, shortText } from './external-user.ts'
+import { nameHere, type ExternalUser, shortText } from './external-user.ts'
 
 const defaults = {
   posix: { filter: '(uid={user})', name: 'uid', id: 'entryUUID' },
@@ -23,33 +23,33 @@ export async function checkPassword(
   access: LdapAccess,
   user: string,
   password: string,
-): Promise<Person | undefined> {
+): Promise<ExternalUser | undefined> {
   // A bind without a password is an anonymous one, which succeeds whoever it names.
   if (password === '') return undefined
   return withDirectory(access, async (directory) => {
-    const found = await findPerson(directory, access.settings, user)
+    const found = await findUser(directory, access.settings, user)
     if (!found) return undefined
-    return (await directory.isPassword(found.dn, password)) ? found.person : undefined
+    return (await directory.isPassword(found.dn, password)) ? found.externalUser : undefined
   })
 }
 
 /** Checks that a server responds, accepts the bind account and has the user base. Throws otherwise. */
 export const tryServer = (access: LdapAccess, url: string): Promise<unknown> =>
-  onServer(access, url, (directory) => findPerson(directory, access.settings, 'a-check'))
+  onServer(access, url, (directory) => findUser(directory, access.settings, 'a-check'))
 
 /** Looks up a user without checking a password. */
-export async function lookUp(access: LdapAccess, user: string): Promise<Person | undefined> {
+export async function lookUp(access: LdapAccess, user: string): Promise<ExternalUser | undefined> {
   return withDirectory(
     access,
-    async (directory) => (await findPerson(directory, access.settings, user))?.person,
+    async (directory) => (await findUser(directory, access.settings, user))?.externalUser,
   )
 }
 
-async function findPerson(
+async function findUser(
   directory: Directory,
   settings: LdapSettings,
   user: string,
-): Promise<{ dn: string; person: Person } | undefined> {
+): Promise<{ dn: string; externalUser: ExternalUser } | undefined> {
   const byDefault = defaults[settings.schema]
   const nameAttribute = settings.name_attribute ?? byDefault.name
   const filter = fillFilter(settings.user_filter ?? byDefault.filter, { user })
@@ -74,12 +74,12 @@ async function findPerson(
     )
   const display = shortText(valuesOf(entry, 'displayName')[0] ?? valuesOf(entry, 'cn')[0], 200)
   const email = shortText(valuesOf(entry, 'mail')[0], 254)
-  const person: Person = {
+  const externalUser: ExternalUser = {
     id,
     name: nameHere(given, settings.domains),
     ...(display === undefined ? {} : { display_name: display }),
     ...(email === undefined ? {} : { email }),
     groups: await groupsOf(directory, settings, entry, given),
   }
-  return { dn: entry.dn, person }
+  return { dn: entry.dn, externalUser }
 }

@@ -2,9 +2,9 @@ import * as client from 'openid-client'
 import { Agent, fetch as undiciFetch } from 'undici'
 import { type OidcSettings, ProblemError } from '../../../contract/index.ts'
 import { guarded } from '../../outgoing.ts'
-import { personFrom } from './claims.ts'
+import { userFromTokens } from './claims.ts'
 import { KeyUnknown, translated } from './oidc-errors.ts'
-import type { Person } from './external-user.ts'
+import type { ExternalUser } from './external-user.ts'
 import { trusted } from './trust.ts'
 
 /** OIDC settings with the client secret. `version` changes whenever they do. */
@@ -64,7 +64,7 @@ export class OidcClients {
    * Completes a login and returns the user. `returned` is the callback URL. Throws KeyUnknown once after a key
    * rotation.
    */
-  async finish(access: OidcAccess, returned: URL, checks: Checks): Promise<Person> {
+  async finish(access: OidcAccess, returned: URL, checks: Checks): Promise<ExternalUser> {
     const configuration = await this.configuration(access)
     return this.#guarded(access, async () => {
       const tokens = await client.authorizationCodeGrant(configuration, returned, {
@@ -73,7 +73,7 @@ export class OidcClients {
         pkceCodeVerifier: checks.verifier,
         idTokenExpected: true,
       })
-      return personFrom(access.settings, configuration, tokens)
+      return userFromTokens(access.settings, configuration, tokens)
     })
   }
 
@@ -93,12 +93,12 @@ export class OidcClients {
   }
 
   /** Polls a device login. Returns `pending` until the user confirms it, or `slower` to ask for a longer interval. */
-  async pollDevice(access: OidcAccess, code: string): Promise<Person | 'pending' | 'slower'> {
+  async pollDevice(access: OidcAccess, code: string): Promise<ExternalUser | 'pending' | 'slower'> {
     const configuration = await this.configuration(access)
     return this.#guarded(access, async () => {
       try {
         const tokens = await client.genericGrantRequest(configuration, deviceGrant, { device_code: code })
-        return await personFrom(access.settings, configuration, tokens)
+        return await userFromTokens(access.settings, configuration, tokens)
       } catch (error) {
         const why = error instanceof client.ResponseBodyError ? error.error : ''
         if (why === 'authorization_pending') return 'pending'

@@ -168,7 +168,7 @@ export class World {
   }
 
   /** A bearer token of the admin. */
-  signIn(user = 'admin'): string {
+  logIn(user = 'admin'): string {
     const { token, sha256 } = newToken()
     const expires_at = new Date(this.now + 3600_000).toISOString()
     this.log.propose({ type: 'token.create', sha256, user, expires_at }, system)

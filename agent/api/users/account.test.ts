@@ -9,12 +9,12 @@ import { TokenUse } from '../access/token-use.ts'
 const nobody: Directories = { check: async () => undefined }
 
 let world: World
-let people: AccountService
+let account: AccountService
 let use: TokenUse
 beforeEach(async () => {
   world = await World.create(1)
   use = new TokenUse(world.cluster, () => world.now)
-  people = createAccount(world.deps(), use, nobody)
+  account = createAccount(world.deps(), use, nobody)
 })
 afterEach(() => {
   use.close()
@@ -23,20 +23,20 @@ afterEach(() => {
 
 const office = '192.0.2.1'
 const wrong = (address = office, user = 'admin') =>
-  people
+  account
     .logIn({ user, password: 'guess' }, { address })
     .catch((error: unknown) => error as { code: string; retryAfter?: number })
-const right = (address = office) => people.logIn({ user: 'admin', password }, { address })
+const right = (address = office) => account.logIn({ user: 'admin', password }, { address })
 
 describe('signing in', () => {
   it('answers a token for thirty days, of which the state knows the digest only', async () => {
     const { token, expires_at } = await right()
     expect(Date.parse(expires_at) - world.now).toBe(30 * 24 * 3600 * 1000)
     expect(JSON.stringify(world.log.state.tokens)).not.toContain(token)
-    expect(await people.actorOf(token)).toMatchObject(admin)
+    expect(await account.actorOf(token)).toMatchObject(admin)
     world.now += 30 * 24 * 3600 * 1000
-    await expect(people.actorOf(token)).rejects.toMatchObject({ code: 'unauthenticated' })
-    expect(people.stillThere(token)).toBeUndefined()
+    await expect(account.actorOf(token)).rejects.toMatchObject({ code: 'unauthenticated' })
+    expect(account.stillThere(token)).toBeUndefined()
   })
 
   it('says the same for a wrong password and for nobody', async () => {
@@ -97,7 +97,7 @@ describe('signing in', () => {
   it('needs a leader', async () => {
     world.log.setLeader(null)
     await expect(right()).rejects.toMatchObject({ code: 'no_leader' })
-    await expect(people.actorOf('sdc_unknown')).rejects.toMatchObject({ code: 'no_leader' })
+    await expect(account.actorOf('sdc_unknown')).rejects.toMatchObject({ code: 'no_leader' })
   })
 })
 
@@ -106,16 +106,16 @@ describe('a task’s token', () => {
     const [task = ''] = world.submit('exp-1')
     const [token = ''] = world.run('exp-1')
     const actor: Actor = { kind: 'task', task, workload: 'exp-1', attempt: 1 }
-    expect(await people.actorOf(token)).toEqual(actor)
-    expect(await people.actorOf(token)).toEqual(actor)
+    expect(await account.actorOf(token)).toEqual(actor)
+    expect(await account.actorOf(token)).toEqual(actor)
     world.finish(task)
-    await expect(people.actorOf(token)).rejects.toMatchObject({ code: 'unauthenticated' })
+    await expect(account.actorOf(token)).rejects.toMatchObject({ code: 'unauthenticated' })
   })
 
   it('may do what the evaluator says, and has no account', async () => {
     world.submit('exp-1')
-    const actor = await people.actorOf(world.run('exp-1')[0] ?? '')
-    const answers = await Promise.all(actions.map((action) => people.mayI(actor, action)))
+    const actor = await account.actorOf(world.run('exp-1')[0] ?? '')
+    const answers = await Promise.all(actions.map((action) => account.mayI(actor, action)))
     const allowed = actions.filter((_, at) => answers[at]?.allowed)
     expect(allowed).toEqual([
       'self:read',
@@ -125,11 +125,13 @@ describe('a task’s token', () => {
       'metric:read',
       'metric:write',
     ])
-    expect(() => people.me(actor)).toThrow(expect.objectContaining({ code: 'forbidden' }))
+    expect(() => account.me(actor)).toThrow(expect.objectContaining({ code: 'forbidden' }))
   })
 })
 
 it('nobody is nobody', () => {
-  expect(() => people.me({ kind: 'anonymous' })).toThrow(expect.objectContaining({ code: 'unauthenticated' }))
-  expect(people.me(admin)).toMatchObject({ name: 'admin', role: 'admin' })
+  expect(() => account.me({ kind: 'anonymous' })).toThrow(
+    expect.objectContaining({ code: 'unauthenticated' }),
+  )
+  expect(account.me(admin)).toMatchObject({ name: 'admin', role: 'admin' })
 })

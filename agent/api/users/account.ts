@@ -63,7 +63,7 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
       })
       if (vouched) {
         backOff.succeeded(user, origin.address)
-        return admit(cluster, vouched.provider, vouched.person, { origin, now: now() })
+        return admit(cluster, vouched.provider, vouched.externalUser, { origin, now: now() })
       }
       await passwords.check(user, password, origin.address)
       return logInAs(cluster, user, origin, now())
@@ -75,7 +75,7 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
       await cluster.propose({ type: 'token.delete', sha256: sha256Of(token) }, actor)
     },
     async changePassword(actor, change, token, { address }) {
-      const name = personWithPassword(actor)
+      const name = userWithPassword(actor)
       backOff.check(name, address)
       await cluster.barrier()
       const { source } = await passwords.check(name, change.old, address)
@@ -157,7 +157,7 @@ function checker({ cluster, verifyPassword, hashPassword }: ServiceDeps, backOff
 }
 
 /** A token that may do only some things must not become one that may do all by a new password. */
-function personWithPassword(actor: Actor): string {
+function userWithPassword(actor: Actor): string {
   authorize(actor, 'self:read')
   if (actor.kind !== 'user')
     throw new ProblemError('forbidden', 'Permission denied: only users have a password.')

@@ -100,8 +100,8 @@ export function createBrowserLogin(
       const checks = await opened(open(kept, loginContext(provider, 'browser')), Kept)
       if (!checks || checks.until < now()) throw tooLate
       try {
-        const person = await clients.finish(found.access, new URL(returned, checks.redirect), checks)
-        return await admit(cluster, found.row, person, { origin, now: now() })
+        const externalUser = await clients.finish(found.access, new URL(returned, checks.redirect), checks)
+        return await admit(cluster, found.row, externalUser, { origin, now: now() })
       } catch (error) {
         if (!(error instanceof KeyUnknown) || checks.again) throw error
         return send(found, checks.redirect, true)

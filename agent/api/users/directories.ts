@@ -3,7 +3,7 @@ import type { IdentityProviderRow, State } from '../../state/state.ts'
 import type { ServiceDeps } from '../context.ts'
 import { RateLimited } from '../access/back-off.ts'
 import { checkPassword } from '../identity/ldap.ts'
-import type { Person } from '../identity/external-user.ts'
+import type { ExternalUser } from '../identity/external-user.ts'
 import type { ProviderSecrets } from '../identity/secrets.ts'
 
 /** A directory that is slow must not pile up sign-ins without end. */
@@ -11,7 +11,7 @@ const mostAtOnce = 64
 
 export interface Vouched {
   readonly provider: IdentityProviderRow
-  readonly person: Person
+  readonly externalUser: ExternalUser
 }
 
 export interface Directories {
@@ -60,8 +60,12 @@ async function firstOf(
     const { settings } = provider
     if (settings.kind !== 'ldap') continue
     try {
-      const person = await checkPassword({ settings, secret: await secrets.of(provider) }, user, password)
-      if (person) return { provider, person }
+      const externalUser = await checkPassword(
+        { settings, secret: await secrets.of(provider) },
+        user,
+        password,
+      )
+      if (externalUser) return { provider, externalUser }
     } catch (error) {
       // Another directory may know them; whoever it is has not typed a wrong password yet.
       if (!(error instanceof ProblemError) || error.code === 'bad_credentials') throw error

@@ -25,7 +25,7 @@ type Reading = { consistency: Consistency }
 
 export interface IdentityProviderService {
   /** Lists the identity providers that the login page offers. */
-  ways(): { items: LoginMethod[] }
+  loginMethods(): { items: LoginMethod[] }
   list(actor: Actor, query: PageQuery & Reading): Promise<Page<IdentityProvider>>
   get(actor: Actor, name: string, query: Reading): Promise<IdentityProvider>
   put(actor: Actor, name: string, input: ProviderInput, ifVersion?: number): Promise<IdentityProvider>
@@ -54,7 +54,7 @@ export function createIdentityProviders(
     })
   }
   return {
-    ways: () => ({
+    loginMethods: () => ({
       items: sorted()
         .filter(({ settings }) => settings.enabled)
         .map(({ name, settings: { kind, title } }) => ({ name, kind, title: title ?? name })),

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { newToken } from '../../pki/crypto/seal.ts'
 import type { IdentityProviderRow } from '../../state/state.ts'
-import type { Person } from '../identity/external-user.ts'
+import type { ExternalUser } from '../identity/external-user.ts'
 import { programName } from '../workloads/program-name.ts'
 
 const loginHours = 30 * 24
@@ -48,11 +48,11 @@ export async function logInAs(
 export async function admit(
   cluster: Cluster,
   provider: IdentityProviderRow,
-  { id, ...person }: Person,
+  { id, ...externalUser }: ExternalUser,
   { origin, now }: { readonly origin: Origin; readonly now: number },
 ): Promise<LoginReply> {
   const { name } = await cluster.propose(
-    { type: 'user.sync', provider: provider.name, external_id: id, ...person },
+    { type: 'user.sync', provider: provider.name, external_id: id, ...externalUser },
     { kind: 'system' },
   )
   return logInAs(cluster, name, origin, now, provider.settings.login_hours)

@@ -8,7 +8,7 @@ import type { State } from '../../state/state.ts'
  * Throws ProblemError `invalid_request` at `pointer` if a `user:NAME` or `team:NAME` does not exist. Otherwise a
  * mistyped name would be stored and silently have no effect.
  */
-export function demandKnown(
+export function checkSubjectExists(
   { users, teams }: Pick<State, 'users' | 'teams'>,
   subject: string,
   pointer: string,

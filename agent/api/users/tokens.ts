@@ -35,9 +35,9 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
   return {
     async list(actor, { user, ...query }) {
       authorize(actor, 'token:read')
-      const person = onlyPeople(actor)
-      const whose = user ?? person.name
-      if (whose !== person.name) authorize(actor, 'user:admin')
+      const caller = onlyUsers(actor)
+      const whose = user ?? caller.name
+      if (whose !== caller.name) authorize(actor, 'user:admin')
       await cluster.barrier()
       const { users, tokens } = cluster.state()
       if (whose !== '*' && !users.has(whose))
@@ -46,30 +46,30 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
         })
       const rows = [...tokens].filter((entry) => (whose === '*' || entry[1].user === whose) && good(entry))
       const sorted = rows.toSorted((a, b) => (keyOf(a) > keyOf(b) ? -1 : 1))
-      return pageOf(sorted, query, 'descending', keyOf, viewFor(person), cluster.status().applied)
+      return pageOf(sorted, query, 'descending', keyOf, viewFor(caller), cluster.status().applied)
     },
     async create(actor, { name, scopes, days }, address) {
       authorize(actor, 'token:create')
-      const person = onlyPeople(actor)
+      const caller = onlyUsers(actor)
       await cluster.barrier()
-      const own = [...cluster.state().tokens].find((entry) => tokenId(...entry) === person.token)
-      checkWithin(person, scopes)
+      const own = [...cluster.state().tokens].find((entry) => tokenId(...entry) === caller.token)
+      checkWithin(caller, scopes)
       const until = new Date(now() + days * dayMs).toISOString()
       // A token that was lent out must not live on by one that it made.
       const expires_at = own?.[1].kind === 'api' && own[1].expires_at < until ? own[1].expires_at : until
       const { token, sha256 } = newToken()
       const more = { kind: 'api', id: newTokenId(), name, scopes, address } as const
-      await cluster.propose({ type: 'token.create', sha256, user: person.name, expires_at, ...more }, actor)
+      await cluster.propose({ type: 'token.create', sha256, user: caller.name, expires_at, ...more }, actor)
       const row = cluster.state().tokens.get(sha256)
       if (!row) throw new ProblemError('not_found', 'The token was created, but has since been revoked.')
-      return { ...viewFor(person)([sha256, row]), token }
+      return { ...viewFor(caller)([sha256, row]), token }
     },
     async delete(actor, id) {
       authorize(actor, 'token:delete')
-      const person = onlyPeople(actor)
+      const caller = onlyUsers(actor)
       await cluster.barrier()
       const found = [...cluster.state().tokens].find((entry) => tokenId(...entry) === id)
-      const mine = found?.[1].user === person.name || permits(actor, 'user:admin')
+      const mine = found?.[1].user === caller.name || permits(actor, 'user:admin')
       if (!found || !mine)
         throw new ProblemError('not_found', `Token ${id} not found.`, {
           hint: 'Run `submarine token list` to see your tokens.',
@@ -79,7 +79,7 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
   }
 }
 
-function onlyPeople(actor: Actor): UserActor {
+function onlyUsers(actor: Actor): UserActor {
   if (actor.kind === 'user') return actor
   throw new ProblemError('forbidden', 'Permission denied: only users have tokens.')
 }

@@ -100,12 +100,12 @@ async function start(
     async () => undefined,
   )
   const signer = new ClusterSigner(own, keys.current)
-  const doors: { renew?: RenewalGate; certificates?: Certificates } = {}
+  const gates: { renew?: RenewalGate; certificates?: Certificates } = {}
   const agent = await startAgent(member, {
     state,
     credentials: first,
-    self: { credentials: () => held.wire, dialled, metNewer: () => doors.certificates?.metNewer() },
-    listener: { renew: (socket) => doors.renew?.answer(socket) },
+    self: { credentials: () => held.wire, dialled, metNewer: () => gates.certificates?.metNewer() },
+    listener: { renew: (socket) => gates.renew?.answer(socket) },
   })
   agent.peers.serve('/hello', async (from, _request, response) => void response.end(from))
   const node = nodeIdOf(member)
@@ -128,8 +128,8 @@ async function start(
     agent.listener.distrust(next)
     dropDistrusted(dialled, next)
   })
-  doors.certificates = certificates
-  doors.renew = new RenewalGate({ self: agent.self, state: own, signer, log: agent.lines.log })
+  gates.certificates = certificates
+  gates.renew = new RenewalGate({ self: agent.self, state: own, signer, log: agent.lines.log })
   const made: Certified = {
     member,
     agent,

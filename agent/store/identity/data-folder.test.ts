@@ -141,7 +141,7 @@ test.each([
   ],
   [
     "another cluster's identity",
-    /certificate in .* is for member 3 of cluster c1, identity\.json says member 3 of cluster c2/,
+    /certificate in .* is for member 3 of cluster c1, but identity\.json is for member 3 of cluster c2/,
     inFolder(() =>
       writeFile(join(data, 'identity.json'), JSON.stringify({ version: 1, ...identity, cluster: 'c2' })),
     ),

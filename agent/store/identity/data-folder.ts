@@ -191,7 +191,7 @@ export function wayBack(data: string, name: string, first: string, known: boolea
     ...(known ? [`  submarine node remove ${name}    # on another machine, where you are logged in`] : []),
     '  submarine cluster token    # where you are logged in; prints TOKEN',
     `  mv ${quoted} ${quoted}.old`,
-    `  submarine agent start --data ${quoted} --name ${name} --join TOKEN    # and the options it had before`,
+    `  submarine agent start --data ${quoted} --name ${name} --join TOKEN    # add the options that it had before`,
   ].join('\n')
 }
 

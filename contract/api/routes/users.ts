@@ -21,7 +21,7 @@ const list = z.object({ ...page, ...consistency })
 const one = z.object(consistency)
 
 /** The kinds of object that a permission query can refer to. */
-export const askedKinds = ['experiment', 'team', ...kindNames] as const
+export const targetKinds = ['experiment', 'team', ...kindNames] as const
 
 export const userRoutes = {
   'users.list': { method: 'GET', path: '/users', summary: 'List users, sorted by name', access: 'user:read', query: list, status: 200, reply: pageOf(User), problems: [] },
@@ -47,7 +47,7 @@ export const userRoutes = {
 
   'auth.can_i': {
     method: 'POST', path: '/auth/can-i', summary: 'Check whether the caller has a permission, optionally on an object', access: 'self:read',
-    body: z.strictObject({ action: z.enum(actions), object: z.strictObject({ kind: z.enum(askedKinds), id: z.string().min(1).max(200) }).optional() }),
+    body: z.strictObject({ action: z.enum(actions), object: z.strictObject({ kind: z.enum(targetKinds), id: z.string().min(1).max(200) }).optional() }),
     status: 200, reply: z.object({ allowed: z.boolean() }), problems: [],
   },
 } as const satisfies Record<string, Route> // prettier-ignore

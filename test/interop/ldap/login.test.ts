@@ -8,7 +8,7 @@ let agent: Served
 let admin: Record<string, string>
 beforeAll(async () => {
   agent = await serve()
-  admin = { authorization: `Bearer ${agent.world.signIn()}` }
+  admin = { authorization: `Bearer ${agent.world.logIn()}` }
   agent.world.addUser('ben')
 })
 afterAll(() => agent?.close())

@@ -42,14 +42,14 @@ beforeEach(async () => {
   later(() => services.close())
   const http = await createHttp({ services, log: createLog('silent'), hosts: [], consoleFolder: '/none' })
   later(() => http.close())
-  const door: { renew: (socket: TLSSocket) => void } = { renew: (socket) => void socket.destroy() }
+  const gate: { renew: (socket: TLSSocket) => void } = { renew: (socket) => void socket.destroy() }
   const agent = await startAgent(1, {
     admits: (member) => roster.admits(member),
     handler: http.handler,
-    listener: { renew: (socket) => door.renew(socket) },
+    listener: { renew: (socket) => gate.renew(socket) },
   })
   const renewals = await doorOf(world, agent)
-  door.renew = (socket) => renewals.answer(socket)
+  gate.renew = (socket) => renewals.answer(socket)
   roster.onGone((member) => {
     agent.transport.forget(member)
     agent.peers.forget(member)

@@ -9,7 +9,7 @@ let served: Served
 let token: string
 beforeAll(async () => {
   served = await serve()
-  token = served.world.signIn()
+  token = served.world.logIn()
 })
 afterAll(() => served.close())
 

@@ -33,7 +33,7 @@ const post = (path: string, headers: Record<string, string>, body?: unknown) =>
 
 /** As `submarine cluster token` has it made. */
 async function secret(): Promise<string> {
-  const answer = await post('/api/v2/join-tokens', { authorization: `Bearer ${served.world.signIn()}` })
+  const answer = await post('/api/v2/join-tokens', { authorization: `Bearer ${served.world.logIn()}` })
   return parseJoinToken(JoinToken.parse(await answer.json()).token).secret
 }
 const host = async (secret: string, name: string): Promise<JoinRequest> => ({

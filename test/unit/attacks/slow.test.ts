@@ -92,12 +92,7 @@ describe('attack: requests that never end', () => {
     expect(await drip(stranger, 'a')).toMatch(/^HTTP\/1.1 401/)
     const slow = await open(port)
     const answer = once(slow, 'data')
-    const sent = head(
-      host,
-      'blobs',
-      'application/octet-stream',
-      `authorization: Bearer ${world.signIn()}\r\n`,
-    )
+    const sent = head(host, 'blobs', 'application/octet-stream', `authorization: Bearer ${world.logIn()}\r\n`)
     slow.write(sent.replace('100000', '30'))
     for (let at = 0; at < 30; at++) {
       slow.write('a')

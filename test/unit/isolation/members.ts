@@ -20,7 +20,7 @@ export function withMembers() {
 /** Creates the user if there is none, and logs in. */
 export function memberOf(served: Served, name: string): Member {
   if (!served.world.log.state.users.has(name)) served.world.addUser(name)
-  const token = served.world.signIn(name)
+  const token = served.world.logIn(name)
   const client = createClient((path, init) =>
     served.fetch(path, {
       ...init,

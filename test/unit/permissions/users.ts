@@ -77,7 +77,7 @@ export async function openScene(): Promise<Scene> {
   world.log.propose({ type: 'identityProvider.put', name: 'lab', settings: directory }, { kind: 'system' })
   await putExamples(served.services, { kind: 'user', name: 'ana', role: 'member' }, 'example')
   await served.services.registries.add(admin, { host: 'registry.example', insecure: false })
-  await served.services.order.reserve(admin, {
+  await served.services.queues.reserve(admin, {
     name: 'res-1',
     holders: ['user:ana'],
     nodes: ['host-2'],
@@ -99,12 +99,12 @@ export async function openScene(): Promise<Scene> {
     tokens: {
       anonymous: undefined,
       'expired token': expired,
-      viewer: world.signIn('vic'),
-      'member of another team': world.signIn('otto'),
-      member: world.signIn('mia'),
-      owner: world.signIn('ana'),
-      'team admin': world.signIn('tess'),
-      admin: world.signIn(),
+      viewer: world.logIn('vic'),
+      'member of another team': world.logIn('otto'),
+      member: world.logIn('mia'),
+      owner: world.logIn('ana'),
+      'team admin': world.logIn('tess'),
+      admin: world.logIn(),
       'token of narrower scope': world.apiToken('ana', { id: 'tok-narrow', scopes: ['node:read'] }),
       'task token': running[0],
     },
