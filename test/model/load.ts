@@ -6,7 +6,7 @@ import type * as describe from '../../raft/core/describe.ts'
 import type * as node from '../../raft/core/node.ts'
 import type * as types from '../../raft/core/types.ts'
 
-/** A line of the core to replace while loading it: how the search is shown to find what it should. */
+/** A replacement in a file of raft/core, applied while loading it. Tests use it to plant bugs. */
 export interface Edit {
   readonly file: string
   readonly from: string
@@ -15,7 +15,7 @@ export interface Edit {
 
 export type Core = typeof node & typeof describe & typeof types
 
-const raft = path.join(import.meta.dirname, '..', '..', 'raft')
+const raft = path.join(import.meta.dirname, '../../raft/core')
 
 /**
  * The real core, with private fields opened (`#x` is read as `$x`), because the search copies and compares whole
@@ -39,7 +39,7 @@ export async function loadCore(edits: readonly Edit[] = []): Promise<Core> {
 function checkEdit({ file, from }: Edit): void {
   const found = readFileSync(path.join(raft, file), 'utf8').split(from).length - 1
   if (found !== 1)
-    throw new Error(`raft/${file} has ${found} places that read "${from}", there should be one`)
+    throw new Error(`raft/core/${file} has ${found} places that read "${from}", there should be one`)
 }
 
 function opened(file: string, edits: readonly Edit[]): string {

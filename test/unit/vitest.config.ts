@@ -37,7 +37,7 @@ export default defineConfig({
           name: 'isolated',
           include: [
             '{raft,agent,onboarding,cli,main,renderer,resources,bench}/**/*.test.ts',
-            'test/{unit,sim}/**/*.test.ts',
+            'test/{unit,sim,model}/**/*.test.ts',
           ],
           exclude: [...exclude, ...pure],
         },
