@@ -86,8 +86,8 @@ export const memory: Probe = {
 
 /** Checks the free space for the agent's data, its programs and the uploaded bundle. */
 export const disk: Probe = {
-  script: `for folder in /var/lib /usr/lib /var/tmp; do
-      df -Pk $folder | awk -v folder=$folder 'NR == 2 { print folder "=" $4 * 1024 " " $6 }'
+  script: `for dir in /var/lib /usr/lib /var/tmp; do
+      df -Pk $dir | awk -v dir=$dir 'NR == 2 { print dir "=" $4 * 1024 " " $6 }'
     done`,
   evaluate: (output) => {
     const fact = factsOf(output)

@@ -15,7 +15,7 @@ export const retiredTerms: readonly (readonly [term: string, instead: string, un
   ['elders?', '"aging"'],
   ['of late', '"recently" or "fair share"'],
   ['folders?', '"directory"'],
-  ['(?<!(certificate|certification) )authority', '"certificate authority" or "CA"'],
+  ['(?<!(certificate|certification) )authority', '"certificate authority" or "CA"', /id: 'Authority'/],
   [
     'ranks?',
     '"role" (a rank is a process index in distributed training)',

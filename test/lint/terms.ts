@@ -9,7 +9,7 @@ type Piece = readonly [text: string, offset: number]
 
 const rules = retiredTerms.map(([term, instead, unless]) => ({
   // A word inside a path, a flag or a dotted name is an identifier.
-  pattern: new RegExp(`(?<![\\w/.$-])(${term.replaceAll(' ', '\\s+')})(?![\\w/=]|[.-]\\w)`, 'gi'),
+  pattern: new RegExp(`(?<![\\w/.$=-])(${term.replaceAll(' ', '\\s+')})(?![\\w/=]|[.-]\\w)`, 'gi'),
   instead,
   unless,
 }))
