@@ -85,7 +85,7 @@ describe('signing in', () => {
     expect(await login(['--ca', ca])).toMatchObject({ code: 0 })
     const wrong = await login(['--ca', ca], 'wrong\n')
     expect(wrong).toMatchObject({ code: 4 })
-    expect(wrong.stderr).toContain('hint: Check both')
+    expect(wrong.stderr).toContain('hint: Check your user name and password')
   })
 
   it('refuses plain HTTP to another machine', async () => {

@@ -29,6 +29,8 @@ export function openApi(version: string): Json {
     openapi: '3.1.0',
     info: {
       title: 'submarine-docker-cluster',
+      description:
+        'Every agent serves this API. Authenticate with a bearer token from POST /api/v2/login, or with an API token. Errors use RFC 9457 problem details, with a stable `code` and a `hint`.',
       version,
       license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
     },

@@ -71,7 +71,7 @@ describe('the submarine command on a real cluster', () => {
     const { code, err } = await run('experiment', 'submit', '-f', 'bad.yaml')
     expect(code).toBe(2)
     expect(err).toContain('bad.yaml:4')
-    expect(err).toContain('expected cores')
+    expect(err).toContain('expected a number of CPUs')
   })
 
   it('goes on through another agent when the leader it talks to is killed, and loses no line', async () => {

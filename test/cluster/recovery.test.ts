@@ -297,7 +297,7 @@ describe('recovery from one host', () => {
     expect(recovered.out).toContain('node-4')
     expect(await submarine(undefined, ...recover)).toMatchObject({
       code: 5,
-      err: expect.stringContaining('is the only member of lab already') as string,
+      err: expect.stringContaining('is already the only member of lab') as string,
     })
     await survivor.start()
     const { client } = await signIn(survivor)

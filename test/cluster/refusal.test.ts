@@ -80,9 +80,7 @@ describe('an agent refuses to start', () => {
       const { code, said } = await refusal(agent)
       // Not one after which the service would leave it down: the port may be free in a moment.
       expect(code).toBe(1)
-      expect(said).toContain(
-        `error: another process listens at 127.0.0.1:${agent.tls} already\nhint: Is an agent`,
-      )
+      expect(said).toContain(`error: Address 127.0.0.1:${agent.tls} is already in use.\nhint: Stop the agent`)
     } finally {
       taken.close()
     }
