@@ -142,7 +142,7 @@ async function leave(agent: RunningAgent, data: string, log: Logger): Promise<vo
   log.flush(() => process.exit(5))
 }
 
-/** What a person reads who started it by hand; where a password was chosen beforehand, none is shown. */
+/** Prints the start-up banner, and the admin password if it was generated. */
 function announce(agent: RunningAgent, given: AgentOptions): void {
   const { identity, credentials } = agent.folder
   process.stderr.write(

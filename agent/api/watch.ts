@@ -54,7 +54,7 @@ const stalledMs = 1000
 const bookmarkMs = 5000
 const usageMs = 1000
 
-/** An entry as it was applied: what it means to those who watch is worked out once somebody does. */
+/** An applied entry. Its changes are computed only when a watcher needs them. */
 interface Kept {
   readonly applied: Applied
   readonly before: State
@@ -75,7 +75,7 @@ export class Watch implements WatchService {
   #ring: Kept[] = []
   /** Changes in the ring. */
   #count = 0
-  /** By name, since which version somebody sees other things than before. */
+  /** For each user, the version at which their permissions last changed. */
   readonly #movedAt = new Map<string, number>()
   #usageAt = 0
   #usageTimer: NodeJS.Timeout | undefined
@@ -233,7 +233,7 @@ interface Watcher {
 /** One reader. What waits for it is bounded: newer changes of an object replace older ones, and past that it ends. */
 class Subscription {
   readonly #cluster: Cluster
-  /** Whose it is; undefined when no person's. */
+  /** The watching user, or undefined for other actors. */
   readonly name: string | undefined
   readonly #sees: Watcher['sees']
   readonly #actor: Actor

@@ -35,8 +35,8 @@ export function nextStep(
 ): Step | undefined {
   if (conf.votersOutgoing.length || !nodes.length) return undefined
   const known = [...conf.voters, ...conf.learners]
-  const stranger = nodes.find(({ member }) => !known.includes(member))
-  if (stranger) return { change: { changes: [{ type: 'learner', id: stranger.member }] } }
+  const newcomer = nodes.find(({ member }) => !known.includes(member))
+  if (newcomer) return { change: { changes: [{ type: 'learner', id: stranger.member }] } }
   const voters = nodes.filter(({ member }) => conf.voters.includes(member))
   const spare = nodes.filter(
     ({ member, ready, leaving }) => ready && !leaving && conf.learners.includes(member),

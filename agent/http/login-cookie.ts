@@ -6,7 +6,7 @@ import type { Problem } from '../../contract/index.ts'
 const cookieName = 'submarine_login'
 /** What ties the answer of an identity provider to the browser that asked; sealed. */
 const stateName = 'submarine_login_state'
-/** What came of a sign-in, for the console to show once: in an address, anybody could write it. */
+/** A login error for the console to show once. In a URL, anyone could forge it. */
 const problemName = 'submarine_login_problem'
 const stateSeconds = 600
 const problemSeconds = 30

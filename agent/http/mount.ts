@@ -22,7 +22,7 @@ import { type Credential, credentialOf } from './login-cookie.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** Answers go on until somebody leaves. */
+    /** The response continues until either side disconnects. */
     isStream?: boolean
     /** Its entry in the contract's table. */
     route?: Route
@@ -128,7 +128,7 @@ function admit(services: Services) {
 
 const isOpen = ({ access }: Route) => access === 'public' || access === 'join token'
 
-/** Doors before sign-in look at no credential, so a stale cookie does not close them. */
+/** Public routes ignore credentials, so that a stale cookie does not block them. */
 async function whoAsks(
   { account }: Services,
   route: Route,

@@ -108,7 +108,7 @@ export class Listener {
   }
 
   #dispatch(socket: TLSSocket): void {
-    // Until somebody takes the socket over; a reset is no reason to end the agent.
+    // Until a handler takes over the socket, a reset must not crash the agent.
     socket.on('error', () => undefined)
     const { http1, http2, renew } = this.#options
     if (socket.alpnProtocol === alpn.renew) {

@@ -71,7 +71,7 @@ export class Renewals {
   readonly #told: Told
   /** A voter that has heard no leader since it started may not know who votes now. */
   #wasLed = false
-  /** Since when these vote: who voted before may have told somebody. */
+  /** Since when these members have been the voters. Earlier voters may have renewed leases. */
   #confs: { readonly key: string; readonly since: number }
   readonly #unsubscribe: () => void
 

@@ -67,7 +67,7 @@ export class Certificates {
   readonly #closing = new AbortController()
   #credentials: Credentials
   #onDisk: Credentials
-  /** Somebody has a certificate of an authority that this node's state knows nothing of. */
+  /** Whether a peer has a certificate from a CA that is missing from this node's state. */
   #outdated = false
   #telling = false
   #timer: NodeJS.Timeout | undefined
@@ -158,7 +158,7 @@ export class Certificates {
     return [this.#credentials, this.#onDisk, this.#outdated, cluster.get(theCluster), own?.certificate]
   }
 
-  /** What counts is the replicated state's to say, but for a node that was away: that heard of what came after at a door. */
+  /** The state lists the trusted CAs, but a node that was offline may have learned of a newer one during a renewal. */
   #trustAsTold(): void {
     const row = this.#options.state().cluster.get(theCluster)
     const [newest] = certificatesIn(this.#credentials.ca)

@@ -48,7 +48,7 @@ export class KeyRotation {
         await cluster.propose(await this.#prepared(), actor)
         return
       } catch (error) {
-        // Somebody changed a secret just now.
+        // A secret was changed concurrently.
         const again = error instanceof ProblemError && error.code === 'conflict' && attempt < attempts
         if (!again) throw error
       }

@@ -14,7 +14,7 @@ interface Options {
 }
 
 const timeoutMs = 3_000
-/** Callers on this door may show certificates that are good for nothing else. */
+/** Renewal callers may present certificates that are not valid for anything else. */
 const mostCallers = 32
 
 /** Returns the trusted CA certificates as one PEM text, newest first. */

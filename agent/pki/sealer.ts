@@ -12,18 +12,18 @@ export { credentialsContext, providerContext } from '../state/sealed.ts'
 
 /** Returns the encryption context for the state of a login in progress, which the client holds but must not read. */
 export const loginContext = (provider: string, kind: 'browser' | 'device'): string =>
-  `sign-in:${kind}:${provider}`
+  `login:${kind}:${provider}`
 
 const Asked = z.object({
   text: z.string().max(100_000),
-  context: z.string().regex(/^(registry|identity-provider|sign-in|resource):/),
+  context: z.string().regex(/^(registry|identity-provider|login|resource):/),
 })
 
 const AskedForTask = z.object({ task: z.string(), attempt: z.int(), id: z.string() })
 
-/** A sign-in under way is short, and soon over: it needs no key of its own. */
+/** Login state is small and short-lived, so it needs no data key of its own. */
 const seal = (key: Uint8Array, text: string, context: string) =>
-  (context.startsWith('sign-in:') ? sealText : sealEnvelope)(key, text, context)
+  (context.startsWith('login:') ? sealText : sealEnvelope)(key, text, context)
 
 /**
  * Encrypts and decrypts secrets with the cluster key. Only voters have the key, so other members ask a voter. They can

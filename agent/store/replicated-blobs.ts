@@ -67,7 +67,7 @@ export class ReplicatedBlobs implements Blobs {
       const { body } = await this.#openElsewhere(sha256, [], { start: 0, end: Infinity })
       await this.local.put(body, { sha256 }).finally(() => body.destroy())
     } catch {
-      // Where no other has it, it stays: a part of it may be of use to somebody.
+      // Retain the only replica, because part of it may still be useful.
     } finally {
       this.#replacing.delete(sha256)
     }

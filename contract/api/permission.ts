@@ -46,7 +46,7 @@ export interface AccessTarget {
 }
 
 /**
- * What an action needs. `logged-in`: any person. `member`: a person who is more than a viewer. `team-admin`: an admin of the
+ * What an action needs. `logged-in`: any user. `member`: any user except viewers. `team-admin`: an admin of the
  * team in question. `cluster-admin`: an admin of the cluster. A level: that much of the object; of none, only admins.
  */
 type Requirement = 'logged-in' | 'member' | 'team-admin' | 'cluster-admin' | Level
@@ -126,7 +126,7 @@ const byTask: ReadonlySet<Action> = new Set([
   'self:read',
 ])
 
-/** All that somebody with a one-time password may do. */
+/** The only actions allowed to a user with a one-time password. */
 const beforeChange: ReadonlySet<Action> = new Set(['self:read'])
 
 /**

@@ -102,5 +102,5 @@ const isOfAnotherKind = (issue: z.core.$ZodIssue) =>
 const depth = (issues: readonly z.core.$ZodIssue[]) =>
   Math.max(0, ...issues.map((issue) => issue.path.length))
 
-/** A key may itself be megabytes of somebody's mistake; the reply must not echo it whole. */
+/** An invalid key may be megabytes long, and the response must not repeat all of it. */
 const clip = (text: string) => (text.length > 300 ? `${text.slice(0, 297)}...` : text)

@@ -8,7 +8,7 @@ const UserRole = z
   .enum(roles)
   .describe('An admin manages the cluster. A viewer can only read what is shared with them.')
 const TeamRole = z.enum(teamRoles)
-/** Where a person's password is checked: here, or by an identity provider of that name. */
+/** Where a user's password is checked: locally, or by the named identity provider. */
 const Source = z.string().describe('local, or the name of the identity provider.')
 /** The minimum password length, in characters. */
 export const shortestPassword = 10

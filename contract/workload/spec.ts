@@ -352,7 +352,7 @@ function faultsOfRestart(
 
 interface DesignReading {
   value: unknown
-  /** New pointer → the pointer where the person wrote it. */
+  /** Maps each new pointer to the pointer in the user's input. */
   moved: Map<string, string>
   errors: FieldError[]
 }

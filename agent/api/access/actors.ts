@@ -27,7 +27,7 @@ function membershipsOf(teams: State['teams']): ReadonlyMap<string, Teams> {
 /** Returns the actor for a user's token. */
 export function userActorOf(state: State, user: UserRow, token: TokenRow, sha256: string): UserActor {
   const teams = teamsOf(state, user.name)
-  // A program's token was made by somebody who had a password of their own.
+  // An API token was created by a user who had already changed their one-time password.
   const must_change = user.must_change && token.kind !== 'api'
   return {
     kind: 'user',

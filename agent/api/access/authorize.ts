@@ -56,7 +56,7 @@ export function ownTarget(actor: Actor): AccessTarget {
   return actor.kind === 'task' ? { workload: actor.workload } : {}
 }
 
-/** The person behind a token, whatever it is for. */
+/** The user behind a token, without the token's scopes. */
 const unscoped = ({ scopes: _, ...actor }: UserActor): Actor => actor
 
 export const workloadTarget = (row: WorkloadRow): AccessTarget => ({
@@ -166,7 +166,7 @@ function ofOneName(actor: Actor, action: Action, rows: readonly WorkloadRow[]): 
   return live.length ? live : found.slice(0, 1)
 }
 
-/** Somebody who is nobody, or must first choose a password, is told so, whatever they ask for. */
+/** Anonymous callers and users with a one-time password get that error, whatever they request. */
 function checkPresent(actor: Actor): void {
   if (actor.kind !== 'system' && actor.kind !== 'node') authorize(actor, 'self:read')
   if (actor.kind === 'user' && actor.must_change) throw refusal(actor, 'experiment:read')

@@ -22,11 +22,11 @@ interface Patience {
   readonly longest: number
 }
 
-/** Of one person at one address. */
+/** The limit for one user at one address. */
 const ofPair: Patience = { free: 5, longest: 60_000 }
-/** Of all people at one address: an office has one, and on Monday everybody mistypes. */
+/** The limit for all users at one address. A whole office may share an address. */
 const ofAddress: Patience = { free: 500, longest: 10_000 }
-/** Of one person, wherever from: many hosts may guess together. */
+/** The limit for one user from all addresses, against distributed guessing. */
 const ofUser: Patience = { free: 50, longest: 10_000 }
 const keepMs = 15 * 60_000
 const most = 30_000

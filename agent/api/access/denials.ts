@@ -127,7 +127,7 @@ export function noteOf(call: DeniedRequest, at: string): AuditNote {
     token: actor.kind === 'user' ? (actor.token ?? null) : null,
     address,
     request,
-    // Whoever looks for sign-ins finds those that failed beside those that did not.
+    // Use the same action as for successful logins, so that one search finds both.
     action: account === undefined ? (access?.replace(':', '.') ?? 'request') : 'token.create',
     object: { kind, id: id === undefined ? null : printable(id) },
     decision: 'refused',

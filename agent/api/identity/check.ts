@@ -94,7 +94,7 @@ function errorText(error: unknown): string {
   return clip(plain === undefined ? text : `${plain} (${text})`)
 }
 
-/** What the system's own words mean to somebody who set up a server. */
+/** Explanations of common network and TLS errors. */
 const explanations: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED/, 'connection refused; check the address and port'],
   [/ENOTFOUND|EAI_AGAIN/, 'host name not found; check the address and DNS'],

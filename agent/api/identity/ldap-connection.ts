@@ -15,7 +15,7 @@ import { trusted } from './trust.ts'
 
 const connectMs = 5000
 const answerMs = 10_000
-/** A server that did not answer is asked last for so long, or every sign-in would wait for it. */
+/** How long an unresponsive server is tried last, so that it does not delay every login. */
 const avoidMs = 30_000
 const mostFound = 1000
 /** Not text: read as bytes. */
@@ -57,7 +57,7 @@ export async function withDirectory<T>(
       failures.push(`${url}: ${error.message}`)
     }
   }
-  // Whoever tries to sign in need not know where the directory is: the cause is for the agent's log.
+  // Anonymous callers must not learn the server addresses, so the cause goes only to the agent log.
   throw new ProblemError('provider_unreachable', 'No LDAP server is reachable.', {
     cause: new Error(failures.join('; ')),
   })

@@ -23,7 +23,7 @@ export function translated(error: unknown): unknown {
       },
     )
   if (error instanceof ResponseBodyError) return refused(error)
-  if (error instanceof WWWAuthenticateChallengeError) return stranger(error)
+  if (error instanceof WWWAuthenticateChallengeError) return invalidClient(error)
   if (!(error instanceof ClientError))
     return new ProblemError('provider_unreachable', 'The identity provider is not responding.', {
       cause: withCause(error),
@@ -51,7 +51,7 @@ function refused(error: ResponseBodyError): ProblemError {
     return new ProblemError('bad_credentials', 'The login was not confirmed in time.', { cause: error })
   if (error.error === 'access_denied')
     return new ProblemError('bad_credentials', 'The login was denied in the browser.', { cause: error })
-  if (error.error === 'invalid_client' || error.error === 'unauthorized_client') return stranger(error)
+  if (error.error === 'invalid_client' || error.error === 'unauthorized_client') return invalidClient(error)
   return new ProblemError(
     'provider_failed',
     `The identity provider rejected the request: ${clip(error.error)}.`,
@@ -61,7 +61,7 @@ function refused(error: ResponseBodyError): ProblemError {
   )
 }
 
-const stranger = (error: Error) =>
+const invalidClient = (error: Error) =>
   new ProblemError('provider_failed', 'The identity provider rejected the client ID or client secret.', {
     cause: withCause(error),
   })

@@ -191,7 +191,7 @@ async function take(deps: ServiceDeps, actor: Actor, image: Contained): Promise<
   const { digest, media_type, manifests, names, created_at } = image
   const files = blobsOf(image).map((blob) => ({ sha256: hexOf(blob.digest), bytes: blob.bytes }))
   const holders = await copiedTogether(deps, files, digest)
-  // Copying took its time: somebody may have given a name away meanwhile.
+  // Check again, because a name may have changed during replication.
   await cluster.barrier()
   if (!mayName(cluster.state(), actor, image)) return
   const replaces = namesakesOf(cluster.state(), image).map((row) => row.digest)

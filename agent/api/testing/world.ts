@@ -64,7 +64,7 @@ export class World {
   readonly space = new SpaceDouble()
   /** The cluster's. */
   readonly key = newClusterKey()
-  /** Wall clock of sign-ins, ms. */
+  /** The wall clock for logins, in ms. */
   now = Date.parse('2026-03-01T08:00:00.000Z')
   readonly agents: ClusterDouble[]
 
@@ -175,7 +175,7 @@ export class World {
     return token
   }
 
-  /** A person whose password is their name. */
+  /** A user whose password is their name. */
   addUser(name: string, role: UserRole = 'member'): void {
     this.log.propose({ type: 'user.create', name, role, password_hash: name }, admin)
   }

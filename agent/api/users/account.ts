@@ -20,7 +20,7 @@ import { admit, type Origin, logInAs } from './login.ts'
 import type { TokenUse } from '../access/token-use.ts'
 import { userView } from './users.ts'
 
-/** Each check of a password takes tens of MiB and milliseconds: a flood of sign-ins must not take the agent along. */
+/** Each password check takes tens of MiB and milliseconds, so a flood of logins could exhaust the agent. */
 const mostChecks = 8
 
 export interface AccountService {

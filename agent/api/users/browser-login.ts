@@ -40,7 +40,7 @@ export interface BrowserLoginService {
   ): Promise<{ login: LoginReply | null; interval: number }>
 }
 
-/** So long somebody may take on the provider's pages. */
+/** How long a user has to log in on the provider's site. */
 const minutes = 10
 /** Of one address in a minute. An office has one, too: hundreds may come at nine, and each program asks twelve times. */
 const mostPerMinute = 1200

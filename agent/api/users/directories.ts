@@ -6,7 +6,7 @@ import { checkPassword } from '../identity/ldap.ts'
 import type { ExternalUser } from '../identity/external-user.ts'
 import type { ProviderSecrets } from '../identity/secrets.ts'
 
-/** A directory that is slow must not pile up sign-ins without end. */
+/** Limits the logins that can pile up behind a slow directory. */
 const mostAtOnce = 64
 
 export interface Vouched {

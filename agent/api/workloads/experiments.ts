@@ -201,7 +201,7 @@ async function readSpec(cluster: Cluster, actor: Actor, input: unknown): Promise
   return parsed.spec
 }
 
-/** Its token may allow less than the person may; what they may is asked once more where the log decides. */
+/** The token may allow less than its user. The user's permissions are checked again when the entry is applied. */
 async function withSecrets(cluster: Cluster, actor: Actor, spec: ExperimentSpec): Promise<ExperimentSpec> {
   if (!spec.secrets) return spec
   await cluster.barrier()

@@ -12,7 +12,7 @@ const current = new AsyncLocalStorage<Origin>()
 export const withOrigin = <T>(origin: Origin, act: () => T): T => current.run(origin, act)
 export const currentOrigin = (): Origin | undefined => current.getStore()
 
-/** Changes made from outside although no person of the cluster asks for them. */
+/** Commands that come from outside the cluster although no user sends them. */
 const fromOutside: ReadonlySet<Command['type']> = new Set<Command['type']>(['cluster.create', 'node.join'])
 
 /** Returns the origin to store with a command, or undefined for the cluster's own commands, which are not audited. */

@@ -169,7 +169,7 @@ async function issue(
       extensions: [
         new BasicConstraintsExtension(false, undefined, true),
         new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
-        // Every agent is a server to people and both sides of the peer wire.
+        // Every agent is a server for API clients, and both client and server for its peers.
         new ExtendedKeyUsageExtension(['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']),
         new SubjectAlternativeNameExtension(namesOf(options)),
         await SubjectKeyIdentifierExtension.create(publicKey, false, webcrypto),

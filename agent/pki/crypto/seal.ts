@@ -41,7 +41,7 @@ export function open(key: Uint8Array, sealed: string, context: string): string {
 
 const derive = promisify<'argon2id', Argon2Parameters, Buffer>(argon2)
 
-/** 19 MiB, 2 passes: OWASP's first choice; a sign-in costs tens of milliseconds and cannot exhaust an agent. */
+/** 19 MiB and 2 passes, as OWASP recommends. A login takes tens of milliseconds and cannot exhaust an agent. */
 const cost = { memory: 19_456, passes: 2, parallelism: 1 }
 const unpadded = (bytes: Buffer) => bytes.toString('base64').replace(/=+$/, '')
 

@@ -102,7 +102,7 @@ export async function makeData(data: string): Promise<void> {
 
 /** Writes a member's identity and credentials. `identity.json` is written last, and marks the directory as complete. */
 export async function initFolder(data: string, contents: NewFolder): Promise<void> {
-  // Somebody else's folder is left as it is, without even a lock.
+  // Do not touch a directory that is not ours, not even to lock it.
   if (!(await readdir(data).catch(noneIfMissing)).some((name) => ours.has(name))) await checkUnused(data)
   await makeData(data)
   const unlock = await lockFolder(join(data, lockFile))

@@ -49,7 +49,7 @@ async function take(draft: string, path: string, generation: number): Promise<bo
   return won
 }
 
-/** The file stays, without a holder: numbers must not begin again while somebody still counts on the last one. */
+/** The file stays, without a holder, because numbering must not restart while another process relies on it. */
 async function release(path: string, generation: number): Promise<void> {
   // Truncating needs no free space, unlike writing a new file.
   await truncate(`${path}.${generation}`)
