@@ -92,16 +92,16 @@ export const disk: Probe = {
   evaluate: (output) => {
     const fact = factsOf(output)
     const needs = { '/var/lib': 2 * gib, '/usr/lib': gib / 2, '/var/tmp': gib / 2 }
-    const free = (folder: string) => Number(fact(folder).split(' ')[0])
+    const free = (directory: string) => Number(fact(directory).split(' ')[0])
     const freeIn = (path: string) => message('disk.free', { size: size(free(path)), path })
     const what = freeIn('/var/lib')
-    for (const [folder, needed] of Object.entries(needs))
-      if (free(folder) < needed)
+    for (const [directory, needed] of Object.entries(needs))
+      if (free(directory) < needed)
         return {
           state: 'failed',
-          what: freeIn(folder),
+          what: freeIn(directory),
           why: message('disk.insufficient', { size: size(needed) }),
-          command: `du -xh --max-depth=3 '${fact(folder).split(' ')[1] ?? '/'}' | sort -h | tail -n 20`,
+          command: `du -xh --max-depth=3 '${fact(directory).split(' ')[1] ?? '/'}' | sort -h | tail -n 20`,
         }
     return free('/var/lib') < 20 * gib
       ? { state: 'warn', what, why: message('disk.low') }

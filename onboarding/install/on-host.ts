@@ -21,9 +21,9 @@ command -v flock >/dev/null && flock -w 120 9`
 export const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
 
 /** Creates and prints a private upload directory, so that no other user can replace the bundle. */
-export const uploadDirectoryScript = `folder=/var/tmp/submarine-$(id -u)
-mkdir -m 700 "$folder" 2>/dev/null
-[ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u "$folder")" = "$(id -u)" ] && chmod 700 "$folder" && echo "$folder"`
+export const uploadDirectoryScript = `directory=/var/tmp/submarine-$(id -u)
+mkdir -m 700 "$directory" 2>/dev/null
+[ -d "$directory" ] && [ ! -L "$directory" ] && [ "$(stat -c %u "$directory")" = "$(id -u)" ] && chmod 700 "$directory" && echo "$directory"`
 
 export const digestScript = (file: string): string => `sha256sum ${quoted(file)} | cut -d ' ' -f 1`
 
