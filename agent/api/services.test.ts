@@ -5,6 +5,7 @@ import { parseJoinToken } from '../cluster/join/token.ts'
 import { sha256Of } from '../pki/crypto/seal.ts'
 import { createServices, type Services } from './index.ts'
 import { admin, GiB, World } from './testing/world.ts'
+import { because } from '../cluster/testing/reasons.ts'
 
 let world: World
 let services: Services
@@ -40,14 +41,16 @@ describe('the cluster', () => {
     await start(1)
     const { warnings, may_fail, voters } = await services.cluster.get(admin, strong)
     expect([may_fail, voters]).toEqual([0, 1])
-    expect(warnings).toEqual([expect.stringMatching(/^host-1 is the only host: it may not fail/)])
+    expect(warnings).toEqual([
+      expect.stringMatching(/^host-1 is the only node\. The cluster tolerates no node failure/),
+    ])
   })
 
   it('of two hosts says which one may not, and what the other keeps', async () => {
     await start(2)
     const { warnings } = await services.cluster.get(admin, strong)
     expect(warnings).toHaveLength(1)
-    expect(warnings[0]).toMatch(/^host-1 is the only voter and may not fail.*host-2 keeps a full copy/)
+    expect(warnings[0]).toMatch(/^host-1 is the only voter\. If it fails.*host-2 has a full replica/)
   })
 
   it('of three has nothing to warn of until a voter is silent, a disk full, the leader gone', async () => {
@@ -66,19 +69,21 @@ describe('the cluster', () => {
     live('node-2', 'ready', true)
     const { warnings } = await services.cluster.get(admin, strong)
     expect(warnings).toEqual([
-      expect.stringMatching(/^host-3 cannot be reached: no further voter may fail/),
+      expect.stringMatching(/^host-3 is unreachable\. If another voter fails/),
       expect.stringMatching(/^The disk of host-2 is nearly full/),
     ])
     world.log.setLeader(null)
     const stale = await services.cluster.get(admin, { consistency: 'local' })
-    expect(stale.warnings[0]).toMatch(/^There is no leader: nothing can be changed until 2 of the 3 voters/)
+    expect(stale.warnings[0]).toMatch(
+      /^The cluster has no leader\. No changes are possible until 2 of the 3 voters/,
+    )
     expect(stale.leader).toBeNull()
   })
 
   it('warns of a host that can start nothing, until something starts there', async () => {
     await start(3)
     for (const node of ['node-1', 'node-2', 'node-3']) live(node, 'ready')
-    const reason = { code: 'start_failed', message: 'no runtime nvidia' }
+    const reason = because('start_failed', 'no runtime nvidia')
     const report = (id: string, more: object) => {
       const [task = ''] = world.submit(id)
       const placement = { task, attempt: 1, node: 'node-2' }
@@ -94,7 +99,7 @@ describe('the cluster', () => {
     expect(await warnings()).toEqual([])
     report('c', { reason, finished_at: '2026-03-01T08:00:01.000Z' })
     expect(await warnings()).toEqual([
-      'host-2 could not start the last 3 experiments that went there: no runtime nvidia',
+      'host-2 failed to start the last 3 experiments that were placed on it: no runtime nvidia',
     ])
     report('d', { started_at: '2026-03-01T08:00:02.000Z', exit_code: 1 })
     expect(await warnings()).toEqual([])

@@ -2,6 +2,7 @@ import {
   type Event,
   type Experiment,
   holdsResources,
+  type Inventory,
   isolationOf,
   type Liveness,
   type Node,
@@ -9,7 +10,7 @@ import {
   type Task,
   type Usage,
 } from '../../contract/index.ts'
-import { render } from '../../contract/messages/cluster.ts'
+import { reasonView, render } from '../../contract/messages/cluster.ts'
 import type { Cluster, NodeLiveness } from '../cluster/cluster.ts'
 import { withFiles } from '../state/rules/attempts.ts'
 import { deviceFaults } from '../state/rules/devices.ts'
@@ -32,7 +33,7 @@ export function taskView(state: State, row: TaskRow): Task {
     role: row.role,
     index: row.index,
     state: row.state,
-    reason: row.reason,
+    reason: reasonView(row.reason),
     attempt: row.attempt,
     node: row.node,
     node_name: nameOf(row.node),
@@ -49,7 +50,7 @@ export function taskView(state: State, row: TaskRow): Task {
     log: row.log && keptView(row.log),
     ...(row.metrics?.last ? { results: { ...row.metrics.last } } : {}),
     ...(row.array_index === undefined ? {} : { array_index: row.array_index }),
-    evict: row.evict ?? null,
+    evict: row.evict ? { ...row.evict, reason: reasonView(row.evict.reason) } : null,
     retried: row.retried ?? 0,
     not_before: row.not_before ?? null,
     idle_since: row.idle_since ?? null,
@@ -58,7 +59,7 @@ export function taskView(state: State, row: TaskRow): Task {
       node: at,
       node_name: nameOf(at),
       gpus: [...gpus],
-      reason,
+      reason: reasonView(reason),
       exit_code,
       started_at,
       finished_at,
@@ -80,7 +81,7 @@ export function experimentView(state: State, row: WorkloadRow): Experiment {
     tags: row.tags ?? {},
     spec: row.spec,
     state: row.state,
-    reason: row.reason,
+    reason: reasonView(row.reason),
     stop_requested: row.stop_requested,
     created_at: row.created_at,
     started_at: row.started_at,
@@ -98,6 +99,7 @@ const silent: NodeLiveness = { liveness: 'unknown', silent_ms: null, usage: null
 export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
   const holders = occupantsOf(state, row.id)
   const live = livenessOf(cluster, row.id, state)
+  const faults = [...deviceFaults(state, row), ...(live.usage?.warning_texts ?? [])]
   return {
     id: row.id,
     name: row.name,
@@ -109,10 +111,11 @@ export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
     joined_at: row.joined_at,
     labels: row.labels ?? {},
     cordon: row.cordon ?? null,
-    inventory: row.inventory,
+    inventory: row.inventory && inventoryView(row.inventory),
     allocatable: row.allocatable,
     allocated: allocatedBy(holders),
-    faults: [...deviceFaults(state, row), ...(live.usage?.warnings ?? [])],
+    faults: faults.map((text) => render(text)),
+    fault_texts: faults,
     gpus_pooled: [...row.gpus],
     gpus_held: holders.flatMap((task) => task.gpus.map((uuid) => ({ uuid, task: task.id }))),
     tasks: holders.length,
@@ -147,4 +150,16 @@ export function livenessOf(
   return { liveness: lost ? 'unreachable' : liveness, silent_ms, usage }
 }
 
-export const eventView = (row: EventRow): Event => ({ ...row, message: render(row.text) })
+export const eventView = (row: EventRow): Event => ({
+  ...row,
+  message: render(row.text),
+  reason: reasonView(row.reason),
+})
+
+function inventoryView(inventory: Inventory): Inventory {
+  if (!inventory.gpus?.some(({ fault }) => fault)) return inventory
+  return {
+    ...inventory,
+    gpus: inventory.gpus.map((gpu) => (gpu.fault ? { ...gpu, fault: reasonView(gpu.fault) } : gpu)),
+  }
+}

@@ -35,11 +35,11 @@ it('a node that falls silent and returns is told of once each, a flapping one at
   expect(told()).toEqual([])
   judged('node-2', 'unreachable', 8_000)
   for (let n = 0; n < 5; n++) await after(1_000)
-  expect(told()).toEqual([expect.stringMatching(/^host-2 does not answer since 2026-03-01T08:/)])
+  expect(told()).toEqual([expect.stringMatching(/^host-2 has been unreachable since 2026-03-01T08:/)])
   expect(since('node-2')).toMatch(/^2026-/)
   judged('node-2', 'ready')
   for (let n = 0; n < 5; n++) await after(1_000)
-  expect(told()[1]).toMatch(/^host-2 answers again, after \d+s$/)
+  expect(told()[1]).toMatch(/^host-2 is reachable again after \d+s$/)
   expect(since('node-2')).toBeNull()
   judged('node-2', 'unreachable', 8_000)
   await after(30_000)
@@ -79,6 +79,6 @@ it('a leader is told of when it lasts, and when it is another than before', asyn
     now += 1_000
     await other.reconcile()
   }
-  expect(told()).toEqual(['host-2 leads now, before it host-1'])
+  expect(told()).toEqual(['host-2 is the new leader (previously host-1)'])
   other.stop()
 })

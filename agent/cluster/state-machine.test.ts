@@ -108,7 +108,7 @@ describe('the state machine on LevelDB', () => {
     const one = await machine()
     run(one, found)
     const before = one.state
-    expect(() => run(one, { type: 'workload.stop', id: 'nobody' })).toThrow('there is no workload nobody')
+    expect(() => run(one, { type: 'workload.stop', id: 'nobody' })).toThrow('Workload nobody not found.')
     expect(one.state).toBe(before)
   })
 
@@ -267,7 +267,7 @@ describe('the archive', () => {
     await recall(one, 'e1')
     run(one, { type: 'workload.delete', id: 'e1' })
     expect(() => run(one, { type: 'workload.recall', record: record as Archived, read_at })).toThrow(
-      'comes from the archive',
+      'is being restored from the archive',
     )
     expect(one.state.workloads.size).toBe(0)
   })

@@ -133,10 +133,12 @@ describe('what ended long ago', () => {
     const leave = (node: string) =>
       world.log.propose({ type: 'node.remove', node, force: false }, { kind: 'system' })
     leave('node-3')
-    expect(() => leave('node-2')).toThrow('host-2 holds the only copy of what was kept of old experiments')
+    expect(() => leave('node-2')).toThrow(
+      'host-2 holds the only copy of the logs and outputs of archived experiments',
+    )
     await archivist.reconcile()
     expect(names(3, 'lost').map((id) => world.log.state.workloads.has(id))).toEqual([true, true, true])
     // Where they are seen by whoever makes copies.
-    expect(() => leave('node-2')).toThrow('host-2 holds the only copy of what was kept of lost-')
+    expect(() => leave('node-2')).toThrow('host-2 holds the only copy of the logs and outputs of lost-')
   })
 })

@@ -1,4 +1,5 @@
 import { holdsResources } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
 import type { Command } from '../state/commands.ts'
 import type { NodeRow, State } from '../state/state.ts'
 import type { Controller } from './controller.ts'
@@ -33,8 +34,10 @@ function evictionsFrom(state: State, node: NodeRow): Evict[] {
 
 function evictionFrom({ name, cordon }: NodeRow, workload: string): Evict & { tasks: string[] } {
   const grace = cordon?.drain?.grace_seconds
-  const why = cordon?.reason ? ` (${cordon.reason})` : ''
-  const reason = { code: 'drained', message: `${cordon?.by ?? 'somebody'} emptied ${name}${why}` }
+  const reason = {
+    code: 'drained',
+    text: message('end.drained', { who: cordon?.by ?? 'system', node: name, note: cordon?.reason ?? '' }),
+  }
   return {
     type: 'workload.evict',
     id: workload,

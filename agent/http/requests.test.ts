@@ -287,7 +287,7 @@ describe('reading', () => {
     served.world.finish(task)
     expect(await (await change('POST', '/stop')).json()).toMatchObject({ id: 'exp-named' })
     const ended = await problem(await change('POST', '/stop'))
-    expect(ended.detail).toContain('has ended already')
+    expect(ended.detail).toContain('has already finished')
     expect(await (await served.fetch('/api/v2/nodes/host-2', { headers: bearer })).json()).toMatchObject({
       id: 'node-2',
     })

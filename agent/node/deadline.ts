@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 export async function within<T>(ms: number, promise: Promise<T>, who: string): Promise<T> {
   const answered = new AbortController()
   const late = delay(ms, undefined, { signal: answered.signal }).then(() => {
-    throw new Error(`no answer from ${who} within ${ms / 1000} s`)
+    throw new Error(`${who} did not respond within ${ms / 1000} s`)
   })
   // Called off when the answer comes first.
   late.catch(() => undefined)

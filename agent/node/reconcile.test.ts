@@ -7,6 +7,7 @@ import pino from 'pino'
 import { create } from 'tar'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { isFinal } from '../../contract/index.ts'
+import { reasonView } from '../../contract/messages/cluster.ts'
 import type { StoredOutput, PastAttempt } from '../state/state.ts'
 import { DoubleBlobs, DoubleSpace, DoubleStreams } from './testing/store.ts'
 import { DoubleCluster } from './testing/cluster.ts'
@@ -14,6 +15,7 @@ import { DoubleRuntime } from './testing/runtime.ts'
 import { workloadRow, resources, taskRow } from './testing/rows.ts'
 import { NodeReconciler } from './reconcile.ts'
 import { type Exit, StartFailure } from './runtime.ts'
+import { because } from '../cluster/testing/reasons.ts'
 
 const task = 'exp-1-worker-0'
 let dataDir: string
@@ -147,29 +149,25 @@ test.each([
   [{ exitCode: 3 }, 'exit_code', /exit code 3/],
   [{ exitCode: 137 }, 'exit_code', /killed by SIGKILL/],
   [{ exitCode: 127 }, 'exit_code', /not found/],
-  [{ exitCode: 137, oomKilled: true }, 'oom_killed', /more memory than its limit of 1 GiB/],
-  [
-    { exitCode: null, failure: { code: 'container_lost', message: 'It vanished.' } },
-    'container_lost',
-    /vanished/,
-  ],
+  [{ exitCode: 137, oomKilled: true }, 'oom_killed', /Out of memory .* limit of 1 GiB/],
+  [{ exitCode: null, failure: because('container_lost', 'It vanished.') }, 'container_lost', /vanished/],
 ])('the end %j is told as %s', async (exit, code, message) => {
   await agent()
   await isRunning()
   runtime.get().end(exit)
   await isOver()
   expect(cluster.task()).toMatchObject({ state: 'Failed', exit_code: exit.exitCode, reason: { code } })
-  expect(cluster.task()?.reason?.message).toMatch(message)
+  expect(reasonView(cluster.task()?.reason)?.message).toMatch(message)
 })
 
 test('an attempt that cannot start fails and says why', async () => {
-  runtime.startError = new StartFailure('image_missing', 'No such image; load it.')
+  runtime.startError = new StartFailure('image_missing', because('', 'No such image; load it.').text)
   await agent()
   await isOver()
   expect(cluster.task()).toMatchObject({
     state: 'Failed',
     exit_code: null,
-    reason: { code: 'image_missing', message: 'No such image; load it.' },
+    reason: because('image_missing', 'No such image; load it.'),
   })
   await isTidy()
 })
@@ -210,7 +208,7 @@ test('code that fills the disk while it is unpacked fails the task, and says so'
   expect(cluster.task()?.reason).toMatchObject({
     code: 'disk_low',
     message: expect.stringContaining(
-      'Its code would fill the disk of this node: Only 10 MiB are free.',
+      'Insufficient disk space on the node for the uploaded code: Only 10 MiB are free.',
     ) as string,
   })
   expect(runtime.started).toEqual([])
@@ -282,7 +280,7 @@ test('a time limit ends the task, counted from its start and not from the restar
   await agent()
   await isOver()
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'timeout' } })
-  expect(cluster.task()?.reason?.message).toContain('1 hour')
+  expect(reasonView(cluster.task()?.reason)?.message).toContain('1 hour')
 })
 
 test('a task that holds more disk than it asked for is stopped, and says so', async () => {
@@ -293,7 +291,7 @@ test('a task that holds more disk than it asked for is stopped, and says so', as
   await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'core'), Buffer.alloc(2 * 1024 ** 2, 1))
   await isOver()
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'disk_exceeded' } })
-  expect(cluster.task()?.reason?.message).toMatch(
+  expect(reasonView(cluster.task()?.reason)?.message).toMatch(
     /^Stopped because the task used [12](\.\d)? MiB of disk, more than the 1 MiB that it requested/,
   )
 })
@@ -305,7 +303,7 @@ test('a task that asked for no disk is stopped when it fills the host, and says 
   await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'core'), Buffer.alloc(65 * 1024 ** 2, 1))
   await isOver()
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'disk_exceeded' } })
-  expect(cluster.task()?.reason?.message).toMatch(
+  expect(reasonView(cluster.task()?.reason)?.message).toMatch(
     /^Stopped because the node's disk was nearly full .*--disk 50Gi/,
   )
 })
@@ -436,7 +434,7 @@ test('how a task ended while no agent was there is asked of its runtime', async 
   await isRunning()
   await kill(first)
   runtime.get().end()
-  const failure = { code: 'engine_stopped', message: 'It was stopped.' }
+  const failure = because('engine_stopped', 'It was stopped.')
   vi.spyOn(runtime, 'wait').mockImplementation(async ({ exit }) => ({ ...(exit as Exit), failure }))
   await agent()
   await isOver()
@@ -552,7 +550,7 @@ test('of a task that is placed here again only the new attempt runs', async () =
 test('an evicted task gets the grace it is given, and says that it was stopped', async () => {
   await agent()
   await isRunning()
-  const reason = { code: 'preempted', message: 'a higher class needs it' }
+  const reason = because('preempted', 'a higher class needs it')
   const evict = { cause: 'preempted', reason, grace_seconds: 77, then: 'queue', at: '' } as const
   cluster.change({ task: taskRow({ ...cluster.task(), evict }) })
   await isOver()
@@ -659,7 +657,8 @@ test('output that cannot be kept is laid aside, and where is said', async () => 
   runtime.get().end()
   await isOver()
   expect(cluster.task()).toMatchObject({ state: 'Failed', exit_code: 0, reason: { code: 'output_not_kept' } })
-  const folder = /It lies in (\S+) on/.exec(cluster.task()?.reason?.message ?? '')?.[1] ?? ''
+  const folder =
+    /The files are in (\S+) on/.exec(reasonView(cluster.task()?.reason)?.message ?? '')?.[1] ?? ''
   expect(await readFile(path.join(folder, 'model.bin'), 'utf8')).toBe('weights')
 })
 

@@ -145,7 +145,7 @@ export class NodeReconciler {
       for (const found of observed.get(runtime.name) ?? [])
         if (!found.exit && found.startedAt !== null)
           await runtime.stop(found, 10).catch((error: unknown) => {
-            this.#options.log.warn({ err: error, task: found.task }, 'a task could not be stopped')
+            this.#options.log.warn({ err: error, task: found.task }, 'failed to stop a task')
           })
   }
 
@@ -214,7 +214,7 @@ export class NodeReconciler {
       try {
         await this.#pass()
       } catch (error) {
-        this.#options.log.error({ err: error }, 'a pass over the tasks of this node failed')
+        this.#options.log.error({ err: error }, "failed to reconcile the node's tasks")
       }
     }
   }
@@ -270,7 +270,7 @@ export class NodeReconciler {
   #tellSilent(runtime: RuntimeName, why: string): void {
     if (this.#silent.get(runtime) === why) return
     this.#silent.set(runtime, why)
-    this.#options.log.warn({ runtime, why }, 'a runtime does not answer')
+    this.#options.log.warn({ runtime, why }, 'a runtime is not responding')
   }
 
   async #take(key: string, { task, workload }: Desired, observed: Observed): Promise<void> {

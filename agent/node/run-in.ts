@@ -13,5 +13,5 @@ export async function runIn(
     const found = all.find(({ task, attempt }) => task === where.task && attempt === where.attempt)
     if (found) return runtime.exec(found, asked)
   }
-  throw new ProblemError('conflict', 'nothing of that task runs in a container of this node')
+  throw new ProblemError('conflict', 'The task has no running container on this node.')
 }

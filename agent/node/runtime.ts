@@ -1,4 +1,6 @@
-import type { ContainerAsks, Reason, Resources, RuntimeName, WindowSize } from '../../contract/index.ts'
+import type { ContainerAsks, StoredReason, Resources, RuntimeName, WindowSize } from '../../contract/index.ts'
+import { render } from '../../contract/messages/cluster.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import type { LogRecord } from '../store/store.ts'
 
 /** What runs an attempt's command on this host: a Docker Engine, or plain processes without isolation. */
@@ -14,7 +16,7 @@ export interface Runtime {
   /** Resolves when it has ended, or when nothing is left of it (`failure`). */
   wait(found: Found, signal: AbortSignal): Promise<Exit>
   /** What is wrong with the devices that a running attempt sees; absent where nothing keeps it from all of them. */
-  wrongDevices?(found: Found, gpus: readonly string[]): Promise<Reason | undefined>
+  wrongDevices?(found: Found, gpus: readonly string[]): Promise<StoredReason | undefined>
   /** What a running attempt has used since it began, and takes now; undefined when it has just ended. */
   counters?(found: Found): Promise<TaskCounters | undefined>
   /** Where an attempt can hold disk space outside its own directory. */
@@ -131,7 +133,7 @@ export interface Exit {
   readonly exitCode: number | null
   readonly oomKilled: boolean
   /** Set when it has no exit code of its own: what went wrong and what to do. */
-  readonly failure: { readonly code: string; readonly message: string } | null
+  readonly failure: StoredReason | null
   readonly finishedAt: string
 }
 
@@ -150,10 +152,16 @@ export interface LogResume {
 /** The attempt cannot be started on this host: the reason code and what to do, for people. */
 export class StartFailure extends Error {
   readonly code: string
-  constructor(code: string, message: string, cause?: unknown) {
-    super(message, { cause })
+  readonly text: Message
+  constructor(code: string, text: Message, cause?: unknown) {
+    super(render(text), { cause })
+    this.text = text
     this.name = 'StartFailure'
     this.code = code
+  }
+
+  get reason(): StoredReason {
+    return { code: this.code, text: this.text }
   }
 }
 

@@ -35,7 +35,10 @@ export class Sweeper {
       if (wanted(key) || this.#under.has(key)) continue
       const done = this.#end(leftover)
         .catch((error: unknown) =>
-          this.#options.log.warn({ err: error, ...leftover, found: undefined }, 'a leftover stays for now'),
+          this.#options.log.warn(
+            { err: error, ...leftover, found: undefined },
+            'failed to clean up a leftover attempt',
+          ),
         )
         .finally(() => this.#under.delete(key))
       this.#under.set(key, done)
@@ -63,7 +66,10 @@ export class Sweeper {
   async #end({ task, attempt, found }: Leftover): Promise<void> {
     const { records, folders, log, onEnded, graceSeconds = 10 } = this.#options
     if (found) {
-      log.info({ task, attempt, runtime: found.runtime.name }, 'ending an attempt that is not wanted here')
+      log.info(
+        { task, attempt, runtime: found.runtime.name },
+        'stopping an attempt that no longer belongs on this node',
+      )
       if (!found.found.exit && found.found.startedAt !== null) {
         await found.runtime.stop(found.found, graceSeconds)
         onEnded?.()

@@ -70,7 +70,7 @@ export class TaskRunner {
       } catch (error) {
         if (signal.aborted) return
         if (error instanceof Unwanted) return await this.#cleanUp()
-        this.#log.error({ err: error }, 'an attempt cannot go on just now; trying again')
+        this.#log.error({ err: error }, 'error while running an attempt; retrying')
         await delay(this.#context.timing.retry, undefined, { signal }).catch(() => undefined)
       }
   }
@@ -90,7 +90,7 @@ export class TaskRunner {
     } catch (error) {
       signal.throwIfAborted()
       if (error instanceof StartFailure) {
-        await attempt.ended(notRun({ code: error.code, message: error.message }))
+        await attempt.ended(notRun(error.reason))
       } else if (this.#stop.signal.aborted && attempt.record.phase !== 'running') {
         await attempt.save({ stopped: (this.#stop.signal.reason as StopOrder).cause })
         await attempt.ended(notRun(null))
@@ -148,7 +148,7 @@ export class TaskRunner {
     }
     const ignored = deviceVariables(attempt.workload.spec.roles[attempt.task.role]?.env ?? {})
     const notes = ignored.map(
-      (name) => `${name} of the experiment was not used: a task sees exactly the GPUs it was given`,
+      (name) => `${name} in the spec was ignored: a task sees exactly the GPUs that are allocated to it`,
     )
     const finished = await finish(attempt.task.id, attempt.task.attempt, { ...options, notes }, signal)
     await attempt.save({ phase: 'collected', report: attempt.finalReport(finished) })
@@ -163,7 +163,7 @@ export class TaskRunner {
     const tooLate = async () => {
       await this.#exited.promise
       await delay(timing.drain, undefined, { signal: either })
-      this.#log.warn('the log of an ended attempt could not be read to its end')
+      this.#log.warn('failed to read the end of the log of a finished attempt')
     }
     const following = collector.follow(found, either)
     // Whatever is called off here was called off by us.
@@ -182,7 +182,7 @@ export class TaskRunner {
       await records.delete(task.id, task.attempt)
       leases?.forget(task.id, task.attempt)
     } catch (error) {
-      this.#log.warn({ err: error }, 'an ended attempt could not be cleaned up yet')
+      this.#log.warn({ err: error }, 'failed to clean up a finished attempt')
     }
   }
 }

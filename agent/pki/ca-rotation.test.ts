@@ -133,10 +133,10 @@ describe('a new certificate authority', () => {
       sealed_ca_key: 'x',
       link: 'x',
     } as const
-    expect(() => log.propose(command, admin)).toThrow(/replaced meanwhile/)
+    expect(() => log.propose(command, admin)).toThrow(/already rotated/)
     expect(() =>
       log.propose({ type: 'node.certificate', node: 'node-2', key: 'another', ca: 'x' }, system),
-    ).toThrow(/another key/)
+    ).toThrow(/different key/)
   })
 })
 

@@ -169,7 +169,7 @@ it('a secret that is set while the key is replaced is neither lost nor sealed by
   })
   await rotation.rotate(admin)
   await expectRotated(secrets.map((text) => (text === 'hunter2' ? 'hunter3' : text)))
-  expect(() => putSecret('late', 'x', old)).toThrow(/the cluster key was replaced meanwhile/)
+  expect(() => putSecret('late', 'x', old)).toThrow(/The cluster key was rotated during the request/)
   putSecret('late', 'x', voters[0].keys.current())
 })
 

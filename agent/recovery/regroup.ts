@@ -1,5 +1,5 @@
-import { type EventCode, holdsResources, isFinal, type Reason } from '../../contract/index.ts'
-import { message, render } from '../../contract/messages/cluster.ts'
+import { type EventCode, holdsResources, isFinal, type StoredReason } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { archiveOf, theArchive } from '../state/rules/archive.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
@@ -178,7 +178,7 @@ function failLost(tx: Transaction, { event }: NewGroup, node: string): string[] 
   for (const { id } of tx.state.tasks.values()) {
     // Failing one of a gang may have ended others.
     const task = tx.getOrThrow('tasks', id, 'task')
-    const reason = isFinal(task.state) ? undefined : reasonToFail(tx, task, node, render(event.text))
+    const reason = isFinal(task.state) ? undefined : reasonToFail(tx, task, node, event.text)
     if (!reason) continue
     tx.put('tasks', id, { ...task, state: 'Failed', reason, token_sha256: null, finished_at: tx.at })
     taskEvent(tx, task, 'Failed', reason)
@@ -196,13 +196,13 @@ function reasonToFail(
     readonly workload: string
   },
   node: string,
-  lost: string,
-): Reason | undefined {
+  lost: Message,
+): StoredReason | undefined {
   if (holdsResources(task.state))
     return task.node === node
       ? undefined
-      : { code: 'node_lost', message: `what became of it is not known: ${lost}` }
+      : { code: 'node_lost', text: message('lost.outcome', { cause: lost }) }
   const upload = tx.get('workloads', task.workload)?.spec.code?.upload
   if (upload === undefined || tx.get('blobs', upload)) return undefined
-  return { code: 'code_lost', message: `its uploaded code is not there any more: ${lost}` }
+  return { code: 'code_lost', text: message('lost.code', { cause: lost }) }
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { reasonView } from '../../contract/messages/cluster.ts'
 import { cluster, day, hour, type Replica } from '../cluster/testing/replica.ts'
 import { finish } from './cluster-index.ts'
 import { explainSteps } from './explain.ts'
@@ -6,7 +7,7 @@ import { plan } from './plan.ts'
 import { calm } from './surroundings.ts'
 import { begin, pass, passAndTell } from './testing/pass.ts'
 
-const reasonOf = ({ state }: Replica, id: string) => state.workloads.get(id)?.reason
+const reasonOf = ({ state }: Replica, id: string) => reasonView(state.workloads.get(id)?.reason)
 
 /** Each on a GPU, for two days at most. */
 function running(replica: Replica, owners: Record<string, string>, team?: string): void {
@@ -41,7 +42,7 @@ describe('room that is kept', () => {
     expect(passAndTell(replica)).toEqual([])
     expect(reasonOf(replica, 'large')).toEqual({
       code: 'next_in_line',
-      message: 'it has waited long and is next in line; no node has room (host-1: 2 GPUs asked, 1 GPU free)',
+      message: 'Next in line after a long wait. Insufficient capacity (host-1: 2 GPUs requested, 1 free).',
     })
     expect(plan(replica.state, calm(replica.now))).toMatchObject({ commands: [], wait: [] })
     replica.end('long', hour)
@@ -116,7 +117,7 @@ describe('a quota', () => {
     const replica = halfUsed(13 * hour)
     expect(passAndTell(replica)).toEqual([])
     expect(reasonOf(replica, 'small')?.message).toMatch(
-      /^what is free of the quota of team vision is kept for .*, which has waited long; with a time limit/,
+      /^The remaining quota of team vision is held for .*, which has waited a long time\. With a time limit/,
     )
     replica.end('long', hour)
     expect(passAndTell(replica)).toEqual(['large'])

@@ -1,13 +1,14 @@
-import { formatBytes, type GpuProcess, type Reason, type Usage } from '../../contract/index.ts'
+import type { GpuProcess, StoredReason, Usage } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
 
-const unseen: Reason = { code: 'gpu_unseen', message: 'its node has not told yet who uses it' }
+const unseen: StoredReason = { code: 'gpu_unseen', text: message('gpu.unseen') }
 
 /**
  * Which of a node's devices must not be handed out just now, as its newest figures say, and why. One of which they say
  * nothing was not looked at since the agent or the leader began: somebody may be at work on it.
  */
-export function blockedGpus(gpus: readonly string[], usage: Usage | null): ReadonlyMap<string, Reason> {
-  const blocked = new Map<string, Reason>()
+export function blockedGpus(gpus: readonly string[], usage: Usage | null): ReadonlyMap<string, StoredReason> {
+  const blocked = new Map<string, StoredReason>()
   if (!gpus.length) return blocked
   const seen = new Map(usage?.gpus.map((gpu) => [gpu.uuid, gpu]))
   for (const uuid of gpus) {
@@ -17,16 +18,15 @@ export function blockedGpus(gpus: readonly string[], usage: Usage | null): Reado
   return blocked
 }
 
-function whyBlocked(seen: Usage['gpus'][number] | undefined): Reason | null {
+function whyBlocked(seen: Usage['gpus'][number] | undefined): StoredReason | null {
   if (!seen) return unseen
   const foreign = (seen.processes ?? []).filter((process) => process.blocking)
   return seen.fault ?? (foreign.length ? outside(foreign) : null)
 }
 
-function outside(processes: readonly GpuProcess[]): Reason {
-  const each = processes.map(({ pid, user, name, memory }) => {
-    const size = memory === null ? '' : `, ${formatBytes(memory)}`
-    return `${name} (pid ${pid}${user === null ? '' : ` of ${user}`}${size})`
-  })
-  return { code: 'gpu_in_use', message: `in use outside the cluster by ${each.join(', ')}` }
+function outside(processes: readonly GpuProcess[]): StoredReason {
+  const each = processes.map(({ pid, user, name, memory }) =>
+    message('gpu.process', { name, pid, user, memory }),
+  )
+  return { code: 'gpu_in_use', text: message('gpu.in_use', { processes: each }) }
 }

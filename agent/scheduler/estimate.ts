@@ -1,4 +1,4 @@
-import type { Explanation, Reason } from '../../contract/index.ts'
+import type { Explanation, StoredReason } from '../../contract/index.ts'
 import type { State } from '../state/state.ts'
 import type { Take } from './capacity-view.ts'
 import type { ClusterIndex } from './cluster-index.ts'
@@ -18,7 +18,7 @@ interface Asked {
   readonly surroundings: Surroundings
   readonly entry: Entry
   readonly before: readonly Entry[]
-  readonly rules: readonly Reason[]
+  readonly rules: readonly StoredReason[]
 }
 
 /** Only room is played out, which may well be there now. */

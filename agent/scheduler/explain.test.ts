@@ -4,6 +4,7 @@ import { finish } from './cluster-index.ts'
 import { explainSteps } from './explain.ts'
 import { checkFeasible } from './feasible.ts'
 import { calm } from './surroundings.ts'
+import { because } from '../cluster/testing/reasons.ts'
 
 const why = ({ state, now }: Replica, id: string) => finish(explainSteps(state, calm(now), id))
 
@@ -45,7 +46,7 @@ describe('beside a reservation', () => {
   it('it is named with its node, and who waits for a full one is not', () => {
     const { reason, nodes } = why(reservedIn(2), 'any')
     expect(reason?.message).toBe(
-      'the free room is kept for the reservation course; with a time limit it could run until then',
+      'The free capacity is held for reservation course. With a time limit, this job could be backfilled.',
     )
     expect(nodes[1]).toMatchObject({
       fits: false,
@@ -55,7 +56,7 @@ describe('beside a reservation', () => {
 
   it('no time limit is advised once it has begun', () => {
     const { reason, help } = why(reservedIn(0), 'any')
-    expect([reason?.message, ...help]).toEqual(['the free room is kept for the reservation course'])
+    expect([reason?.message, ...help]).toEqual(['The free capacity is held for reservation course.'])
   })
 
   it('people of its team are told how to use it', () => {
@@ -63,9 +64,7 @@ describe('beside a reservation', () => {
     replica.do({ type: 'team.put', name: 'vision', change: {} })
     replica.do({ type: 'team.member', team: 'vision', user: 'admin', role: 'member' })
     replica.submit('own', { gpu: 1, owner: 'admin' })
-    expect(why(replica, 'own').help).toEqual([
-      'as work of the team vision it would start now: `--team vision`',
-    ])
+    expect(why(replica, 'own').help).toEqual(['As a job of team vision, it would start now: `--team vision`'])
   })
 })
 
@@ -84,7 +83,7 @@ it('what a lowered quota never admits is not told to wait for others', () => {
   const replica = cluster([1])
   replica.submit('large', { cpu: 4 })
   replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { cpu: 2 } } })
-  expect(why(replica, 'large').help).toEqual([expect.stringContaining('it alone is over the quota')])
+  expect(why(replica, 'large').help).toEqual([expect.stringContaining('This job alone exceeds the quota')])
 })
 
 describe('that work will give way', () => {
@@ -99,13 +98,14 @@ describe('that work will give way', () => {
     return replica
   }
   const on = (host: string) => [{ attribute: 'node', operator: '=' as const, values: [host] }]
-  const said = (replica: Replica, id: string) => why(replica, id).help.filter((one) => /gives way/.test(one))
+  const said = (replica: Replica, id: string) =>
+    why(replica, id).help.filter((one) => /can be preempted/.test(one))
 
   it('is told only to whom its place is of use', () => {
     const replica = besideLow()
     replica.submit('here', { gpu: 1, constraints: on('host-1') })
     replica.submit('there', { gpu: 1, constraints: on('host-2') })
-    expect(said(replica, 'here')).toEqual([expect.stringMatching(/lower class .* in 9m 0s at the latest/)])
+    expect(said(replica, 'here')).toEqual([expect.stringMatching(/Lower-priority .* in 9m 0s at the latest/)])
     expect(said(replica, 'there')).toEqual([])
   })
 
@@ -120,7 +120,7 @@ describe('that work will give way', () => {
     const replica = besideLow()
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { guaranteed_gpu: 1 } })
     replica.submit('there', { gpu: 1, constraints: on('host-2') })
-    expect(said(replica, 'there')).toEqual([expect.stringContaining('work on borrowed GPUs')])
+    expect(said(replica, 'there')).toEqual([expect.stringContaining('Jobs on borrowed GPUs')])
   })
 })
 
@@ -129,7 +129,7 @@ it('what waits for a node that was renamed is told that waiting does not help', 
   replica.submit('pinned', { constraints: [{ attribute: 'node', operator: '=', values: ['host-1'] }] })
   replica.do({ type: 'node.rename', node: 'node-1', name: 'gpu-1' })
   expect(why(replica, 'pinned').reason?.message).toBe(
-    'no node could run it as the nodes are now (gpu-1: does not meet node = host-1)',
+    'Unschedulable on the current nodes (gpu-1: does not meet node = host-1).',
   )
 })
 
@@ -149,7 +149,7 @@ describe('GPUs that are out of the pool', () => {
     const replica = cluster([2])
     const { address, inventory, allocatable } = replica.state.nodes.get('node-1') ?? {}
     if (!address || !inventory || !allocatable) throw new Error('expected a node that has reported')
-    const gpus = inventory.gpus.map((gpu) => ({ ...gpu, fault: { code, message: 'it is not well' } }))
+    const gpus = inventory.gpus.map((gpu) => ({ ...gpu, fault: because(code, 'it is not well') }))
     replica.do({
       type: 'node.report',
       node: 'node-1',
@@ -169,11 +169,11 @@ describe('GPUs that are out of the pool', () => {
   it.each(['driver_silent', 'gpu_needs_reset', 'gpu_failed'])('are waited for while it is %s', (code) => {
     const replica = withFault(code)
     submit(replica)
-    expect(why(replica, 'a').reason?.message).toContain('0 GPUs there (2 out of the pool: it is not well)')
+    expect(why(replica, 'a').reason?.message).toContain('0 allocatable (2 faulty: it is not well)')
   })
 
   it('are named in the refusal when they are lost', () => {
-    expect(() => submit(withFault('gpu_lost'))).toThrow(/could ever run .*2 out of the pool: it is not well/)
+    expect(() => submit(withFault('gpu_lost'))).toThrow(/Unschedulable: .*2 faulty: it is not well/)
   })
 })
 

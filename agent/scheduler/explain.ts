@@ -1,4 +1,5 @@
-import { type Explanation, holdsResources, isFinal, type Reason } from '../../contract/index.ts'
+import { type Explanation, holdsResources, isFinal, type StoredReason } from '../../contract/index.ts'
+import { reasonView, render } from '../../contract/messages/cluster.ts'
 import { wholeGpusAsked } from '../state/rules/prices.ts'
 import type { State, TaskRow } from '../state/state.ts'
 import { type Workload, workloadOf } from '../state/workloads.ts'
@@ -35,7 +36,7 @@ export function* explainSteps(
   id: string,
 ): Generator<void, Explanation, void> {
   const workload = workloadOf(state, id)
-  if (!workload) throw new Error(`there is no workload ${id}`)
+  if (!workload) throw new Error(`Workload ${id} not found.`)
   const index = yield* ClusterIndex.build(state)
   const entry = index.lanes.entry(id)
   if (!entry) return settled(state, workload)
@@ -60,31 +61,32 @@ export function* explainSteps(
   const expected_start = placeable
     ? { at: new Date(surroundings.now).toISOString(), confidence: 'high' as const }
     : yield* estimate(index, { state, plan, surroundings, entry, before, rules: seen.rules })
+  const help = [
+    ...(placeable
+      ? []
+      : suggestionsFor(index, surroundings, { state, entry, plan, rules: seen.rules, quotaAgainst })),
+    ...imagesToPull(index, state, surroundings, entry),
+  ]
+  const whyAhead = ({ workload: other }: Entry) =>
+    reasonView(seen.verdicts.get(other.id)?.reason(workload))?.message.slice(0, 500) ?? 'Placed first.'
   return {
     workload: id,
     placeable,
-    reason: placeable ? null : (seen.rules[0] ?? null),
+    reason: placeable ? null : reasonView(seen.rules[0]),
     position,
     ahead: [...first].map((other) => ({
       workload: other.workload.id,
       name: other.workload.name,
       owner: other.workload.owner,
-      why: (seen.verdicts.get(other.workload.id)?.reason(workload).message ?? 'is placed first').slice(
-        0,
-        500,
-      ),
+      why: whyAhead(other),
     })),
-    rules: placeable ? [] : seen.rules,
+    rules: placeable ? [] : seen.rules.map((rule) => reasonView(rule)),
     nodes: seen.nodes,
     placements: seen.placements,
     victims: victimsOf(plan, state, id),
     expected_start,
-    help: [
-      ...(placeable
-        ? []
-        : suggestionsFor(index, surroundings, { state, entry, plan, rules: seen.rules, quotaAgainst })),
-      ...imagesToPull(index, state, surroundings, entry),
-    ],
+    help: help.map((text) => render(text)),
+    help_texts: help,
   }
 }
 
@@ -94,7 +96,9 @@ function settled(state: State, { id, tasks }: Workload): Explanation {
   const placements = rows
     .filter((task) => holdsResources(task.state))
     .flatMap(({ id: task, node, gpus }) => (node === null ? [] : [{ task, node, gpus: [...gpus] }]))
-  const reason = rows.every((task) => isFinal(task.state)) ? (state.workloads.get(id)?.reason ?? null) : null
+  const reason = rows.every((task) => isFinal(task.state))
+    ? reasonView(state.workloads.get(id)?.reason)
+    : null
   const nodes = [...new Set(placements.map(({ node }) => node))].map((node) => ({
     node,
     name: state.nodes.get(node)?.name ?? node,
@@ -147,7 +151,7 @@ function victimsOf({ preempt }: Plan, state: State, id: string): Explanation['vi
 /** Looks on while the pass is made; what it tells of nodes is as they were when the workload's turn came. */
 class Witness implements Trace {
   readonly verdicts = new Map<string, Why>()
-  rules: Reason[] = []
+  rules: StoredReason[] = []
   nodes: Explanation['nodes'] = []
   placements: Explanation['placements'] = []
   readonly #index: ClusterIndex
@@ -211,16 +215,16 @@ class Witness implements Trace {
         node: site.row.id,
         name: site.row.name,
         fits: !reasons.length,
-        reasons,
+        reasons: reasons.map((reason) => reasonView(reason)),
         holders: holders.slice(0, mostNamed).map((task) => this.#holder(task)),
       }
     })
   }
 
   /** Rules that would stand in its way beside the first. */
-  #others(gang: Gang): Reason[] {
+  #others(gang: Gang): StoredReason[] {
     const { board } = this.#index
-    const rules: Reason[] = []
+    const rules: StoredReason[] = []
     if (gang.notBefore > this.#surroundings.now)
       rules.push(why.notBefore(gang.notBefore).reason(gang.workload))
     const quota = new QuotaCheck(this.#state, this.#surroundings.now).over(gang, this.#target.running === 0)

@@ -7,6 +7,8 @@ import {
   ProblemError,
   type Resources,
 } from '../../contract/index.ts'
+import { amount, gpuAmount, listed } from '../../contract/messages/format.ts'
+import { message, render } from '../../contract/messages/cluster.ts'
 import { tried } from '../state/apply.ts'
 import { add, lacking, nothing } from '../state/rules/capacity.ts'
 import { meets } from '../state/rules/constraints.ts'
@@ -15,13 +17,13 @@ import { askOf, overLimits } from '../state/rules/quota.ts'
 import type { NodeRow, State } from '../state/state.ts'
 import { queueOf, workloadOf } from '../state/workloads.ts'
 import { ClusterIndex } from './cluster-index.ts'
-import { amount, runtimeFor, whyNoRuntime } from './fit.ts'
+import { runtimeFor, whyNoRuntime } from './fit.ts'
 import { type Gang, gangOf, gpusOf, type Part, waitingGangs } from './gang.ts'
 import { placeGang } from './place.ts'
 import type { Shape } from './shape.ts'
 import type { NodeCapacity } from './node-capacity.ts'
 import { calm } from './surroundings.ts'
-import { gpuWords, listed, reasonsOn } from './pending-reasons.ts'
+import { reasonsOn } from './pending-reasons.ts'
 
 /** The state as it would be with this submitted. Throws the problem it would be refused with. */
 export function withSubmission(
@@ -47,8 +49,8 @@ export function checkFeasible(state: State, spec: WorkloadSpec, owner: string, n
   if (!gang) return
   const quota = overLimits(state, gang.workload, askOf(state, gang.tasks, true), () => nothingUsed)
   if (quota)
-    throw new ProblemError('never_fits', `it could never run: ${quota.message}`, {
-      hint: 'Ask for less at once, or have an admin raise the quota; see `submarine quota list`.',
+    throw new ProblemError('never_fits', `Unschedulable. ${render(quota.text)}`, {
+      hint: 'Request fewer resources, or ask an admin to raise the quota. See `submarine quota list`.',
     })
   const { constraints } = queueOf(state, gang.workload.queue)
   for (const part of gang.parts) checkPart(index, gang, part, spec, constraints)
@@ -119,7 +121,7 @@ function checkPart(
       errors: [
         {
           pointer: isPlain(spec) ? '/environment' : `/roles/${role}/environment`,
-          message: 'expected {image: …}: no node has an image of its own for commands without one',
+          message: 'no image specified, and the cluster has no default image; use `--image`',
         },
       ],
     })
@@ -128,19 +130,19 @@ function checkPart(
   if (unmet?.attribute === 'kerberos' && spec.secrets?.some(({ ticket }) => ticket))
     throw new ProblemError(
       'never_fits',
-      `no node could ever run a task of ${role}: none has kinit to get its Kerberos ticket with`,
-      { hint: 'Have an admin install the package krb5-user on a node that reaches the realm.' },
+      `Unschedulable: no node can run a task of role ${role}. No node has kinit, which is needed for its Kerberos ticket.`,
+      { hint: 'Ask an admin to install the package krb5-user on a node that can reach the realm.' },
     )
   const isOfQueue = (one: Constraint) => ofItsQueue.map(formatConstraint).includes(formatConstraint(one))
   if (unmet)
     throw new ProblemError(
       'never_fits',
-      `no node could ever run a task of ${role}: none meets ${formatConstraint(unmet)}`,
+      `Unschedulable: no node can run a task of role ${role}. No node meets the constraint ${formatConstraint(unmet)}.`,
       { hint: isOfQueue(unmet) ? ofQueue(gang.workload.queue) : ofConstraints },
     )
   const nearest = nearestSite(index, shape, able)
-  const reasons = nearest ? reasonsOn(index.board, shape, nearest, 'there') : []
-  const why = `${nearest?.row.name ?? ''} comes nearest: ${reasons.map(({ message }) => message).join('; ')}`
+  const reasons = nearest ? reasonsOn(index.board, shape, nearest, true) : []
+  const why = `The closest is ${render(message('fit.node', { name: nearest?.row.name ?? '', causes: reasons.map(({ text }) => text) }))}.`
   const lacks = (code: string) => reasons.some((reason) => reason.code === code)
   const hint = lacks('constraint')
     ? ofConstraints
@@ -148,27 +150,29 @@ function checkPart(
       (lacks('no_gpu') ? gpusThere(index, shape) : nearest && allOf(index, shape, nearest)))
   throw new ProblemError(
     'never_fits',
-    `no node could ever run a task of ${role}: ${why}`,
+    `Unschedulable: no node can run a task of role ${role}. ${why}`,
     hint ? { hint } : {},
   )
 }
 
 const ofConstraints =
-  'Change the constraint, or have an admin give a node what it asks for; `submarine node get NAME` shows labels.'
+  'Change the constraint, or ask an admin to label a node accordingly. `submarine node get NAME` shows the labels.'
 
 const ofQueue = (queue: string) =>
-  `The queue ${queue} asks for that: choose another, or have an admin change it; see \`submarine queue list\`.`
+  `Queue ${queue} sets this constraint. Choose another queue, or ask an admin to change it. See \`submarine queue list\`.`
 
 function whyNoImage(sites: readonly NodeCapacity[], shape: Shape, role: string): [string, { hint: string }] {
   const other = sites.find(({ row }) => runtimeFor(row, { image: shape.image }))
   return other
     ? [
-        `no node could ever run a task of ${role}: ${other.row.name} ${whyNoRuntime(other.row, shape)}`,
-        { hint: 'Import the image for the processors of the nodes too: `docker buildx build --platform`.' },
+        `Unschedulable: no node can run a task of role ${role}. On ${other.row.name}, ${render(whyNoRuntime(other.row, shape))}.`,
+        {
+          hint: "Build the image for the nodes' architecture too (`docker buildx build --platform`), and import it.",
+        },
       ]
     : [
-        `no node has a Docker Engine to run the image ${shape.image ?? ''} of ${role}`,
-        { hint: 'Leave the image out, or have an admin start Docker on a node; see `submarine node list`.' },
+        `Unschedulable: no node has a Docker Engine to run the image ${shape.image ?? ''} of role ${role}.`,
+        { hint: 'Omit the image, or ask an admin to start Docker on a node. See `submarine node list`.' },
       ]
 }
 
@@ -201,7 +205,7 @@ function nearestSite(
 function allOf(index: ClusterIndex, shape: Shape, site: NodeCapacity): string {
   const most = mostOn(index, shape, site)
   const kinds = (['cpu', 'memory', 'disk', 'gpu'] as const).filter((kind) => shape.resources[kind] > 0)
-  return `Ask for no more a task than ${site.row.name} has: ${listed(kinds.map((kind) => amount(kind, most)))}.`
+  return `Request no more per task than ${site.row.name} has: ${listed(kinds.map((kind) => amount(kind, most[kind])))}.`
 }
 
 /** Was it written without roles? Then its fields stand at the top. */
@@ -220,16 +224,16 @@ function fewerGpus(index: ClusterIndex, { workload }: Gang, { shape, tasks }: Pa
   }
   for (let count = 2; count <= shape.gpu; count++)
     if (shape.gpu % count === 0 && withGpus(shape.gpu / count, count))
-      return `The nearest that fits: ${count} tasks of ${gpuWords(shape.gpu / count, shape)} each.`
+      return `The closest request that fits is ${count} tasks with ${gpuAmount(shape.gpu / count, shape.need)} each.`
   for (let gpu = shape.gpu - 1; gpu > 0; gpu--)
-    if (withGpus(gpu, 1)) return `The nearest that fits: ${gpuWords(gpu, shape)} in one task.`
+    if (withGpus(gpu, 1)) return `The closest request that fits is ${gpuAmount(gpu, shape.need)} in one task.`
   return undefined
 }
 
 /** Where no number of them would do: what there is, by model. */
 function gpusThere({ board }: ClusterIndex, { need }: Shape): string {
   if (need?.share && !board.sites.some(({ devices }) => devices.some(({ gpu }) => gpu?.shared)))
-    return 'No GPU is shared: ask for a whole one, or have an admin start an agent with `--share-gpu`.'
+    return 'No GPU is shared. Request a whole GPU, or ask an admin to start an agent with `--share-gpu`.'
   const models = new Map<string, number>()
   for (const { row } of board.sites)
     for (const { uuid, model, memory } of row.inventory?.gpus ?? []) {
@@ -237,8 +241,8 @@ function gpusThere({ board }: ClusterIndex, { need }: Shape): string {
       const name = `${model}${memory ? ` (${formatBytes(memory)})` : ''}`
       models.set(name, (models.get(name) ?? 0) + 1)
     }
-  if (!models.size) return 'No node gives GPUs to tasks; `submarine node get NAME` says what it has.'
-  return `The GPUs there are: ${[...models].map(([name, count]) => `${count} × ${name}`).join(', ')}.`
+  if (!models.size) return 'No node has allocatable GPUs. See `submarine node get NAME`.'
+  return `Available GPUs: ${[...models].map(([name, count]) => `${count} × ${name}`).join(', ')}.`
 }
 
 /** A gang starts together, so all of it must fit at once into all nodes at their emptiest. */
@@ -246,13 +250,17 @@ function tooMany(index: ClusterIndex, gang: Gang): ProblemError {
   const have = index.board.sites.reduce((sum, { row }) => add(sum, row.allocatable ?? nothing), nothing)
   const asked = gang.tasks.reduce((sum, task) => add(sum, task.resources), nothing)
   const parts = lacking(asked, have).map(
-    (kind) => `${amount(kind, asked)} asked, ${amount(kind, have)} there`,
+    (kind) => `${amount(kind, asked[kind])} requested, ${amount(kind, have[kind])} allocatable`,
   )
   const why = parts.length
-    ? `all nodes together have not enough: ${parts.join('; ')}`
-    : `they do not fit beside each other on the nodes there are`
+    ? `the cluster is too small (${parts.join('; ')})`
+    : 'they do not all fit on the current nodes'
   let room = gang.tasks.length - 1
   while (room > 0 && !fits(index, gangOf(gang.workload, gang.tasks.slice(0, room), index.shapes))) room--
   const hint = room > 0 ? { hint: `At most ${room} of them fit at once.` } : {}
-  return new ProblemError('never_fits', `the ${gang.tasks.length} tasks start together, and ${why}`, hint)
+  return new ProblemError(
+    'never_fits',
+    `Unschedulable: the ${gang.tasks.length} tasks must start together, but ${why}.`,
+    hint,
+  )
 }

@@ -1,4 +1,6 @@
-import { formatBytes, type Resources, type RuntimeName } from '../../contract/index.ts'
+import type { RuntimeName } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import type { NodeRow } from '../state/state.ts'
 import type { WorkloadRole } from '../state/workloads.ts'
 
@@ -16,17 +18,10 @@ const isForNode = ({ inventory }: NodeRow, { image_arch }: Image): boolean =>
   !image_arch || !inventory || image_arch.includes(inventory.arch)
 
 /** Why a node has no runtime for a role. */
-export function whyNoRuntime(node: NodeRow, role: Image): string {
-  if (!role.image) return 'has no default image; name one'
+export function whyNoRuntime(node: NodeRow, role: Image): Message {
+  const { image, image_arch: supported = [] } = role
+  if (!image) return message('fit.no_image')
   return isForNode(node, role)
-    ? 'has no Docker Engine'
-    : `is ${node.inventory?.arch ?? ''}, and ${role.image} is for ${role.image_arch?.join(' and ') ?? ''}`
-}
-
-/** `3 cores`, `20 GiB of memory`, `2 GPUs`. */
-export function amount(kind: keyof Resources, of: Resources): string {
-  const value = Math.max(0, of[kind])
-  if (kind === 'cpu') return `${value} ${value === 1 ? 'core' : 'cores'}`
-  if (kind === 'gpu') return `${value} ${value === 1 ? 'GPU' : 'GPUs'}`
-  return `${formatBytes(value)} of ${kind}`
+    ? message('fit.no_docker')
+    : message('fit.arch', { arch: node.inventory?.arch ?? '', image, supported })
 }

@@ -34,7 +34,7 @@ it('work that holds guaranteed GPUs beside borrowed ones stays, and who waits fo
   replica.do({ type: 'quota.put', subject: 'team:speech', change: { guaranteed_gpu: 1 } })
   replica.submit('ours', { gpu: 1, team: 'vision' })
   expect(pass(replica).left).toEqual([])
-  expect(help()).toContain('smaller guarantees for others')
+  expect(help()).toContain('lower the guarantees of others')
   replica.do({ type: 'quota.put', subject: 'team:speech', change: { guaranteed_gpu: 0 } })
   expect(help()).not.toContain('guarantees')
   expect(pass(replica).left).toEqual(['theirs'])

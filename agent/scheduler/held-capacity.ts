@@ -1,4 +1,4 @@
-import type { Reason } from '../../contract/index.ts'
+import type { StoredReason } from '../../contract/index.ts'
 import type { Workload } from '../state/workloads.ts'
 import type { CapacityView, Take } from './capacity-view.ts'
 import { endOf, type Gang, hasGpus } from './gang.ts'
@@ -74,7 +74,7 @@ export class HeldCapacity {
   }
 
   /** What keeps a task of the workload off a site that has room for it; nothing where enough is left beside. */
-  reasonsOn(workload: Workload, shape: Shape, site: NodeCapacity, now: number): Reason[] {
+  reasonsOn(workload: Workload, shape: Shape, site: NodeCapacity, now: number): StoredReason[] {
     const end = endOf(workload, now)
     const bound = this.boundsFor(workload, end).get(site.index)
     if (!bound || this.#board.capacityWithin(shape, site, bound) > 0) return []

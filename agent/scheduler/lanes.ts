@@ -1,4 +1,4 @@
-import { priorityClasses, type Reason } from '../../contract/index.ts'
+import { priorityClasses, type StoredReason } from '../../contract/index.ts'
 import { sharersOf } from '../state/rules/billing.ts'
 import type { Workload } from '../state/workloads.ts'
 import type { Gang } from './gang.ts'
@@ -10,7 +10,7 @@ export interface Entry {
   /** Tasks that run already, of an array. */
   readonly running: number
   /** What its row says of why it waits. */
-  readonly told: Reason | null
+  readonly told: StoredReason | null
   /** ms. */
   readonly createdAt: number
   /** The same, or when some of it last had its turn, ms: an array that gets on does not starve. Infinity: it has now. */
@@ -60,7 +60,7 @@ const shortages: ReadonlySet<string | null> = new Set([
 export const shortage = 'shortage'
 
 /** A reason's code, but one for all shortages. */
-export function causeOf(reason: Pick<Reason, 'code'> | null): string | null {
+export function causeOf(reason: Pick<StoredReason, 'code'> | null): string | null {
   const code = reason?.code ?? null
   return shortages.has(code) ? shortage : code
 }

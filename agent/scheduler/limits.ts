@@ -1,4 +1,4 @@
-import type { Reason } from '../../contract/index.ts'
+import type { StoredReason } from '../../contract/index.ts'
 import { hasBudget, overBudget } from '../state/rules/budget.ts'
 import { usageOf, type Use } from '../state/rules/allocations.ts'
 import { askOf, overLimitsOf, plus, roomOf } from '../state/rules/quota.ts'
@@ -19,7 +19,7 @@ export class QuotaCheck {
   readonly #hasBudgets: boolean
   readonly #subjects = new ByOwner(subjectsOf)
   /** By subject and family, for work of which nothing runs yet: all people of a team at its limit get the same. */
-  readonly #verdicts = new Map<string, Map<string, Reason | null>>()
+  readonly #verdicts = new Map<string, Map<string, StoredReason | null>>()
 
   constructor(state: State, now: number) {
     this.#state = state
@@ -34,7 +34,7 @@ export class QuotaCheck {
   }
 
   /** Which quota the gang would break; `first`: nothing of its workload runs yet. */
-  over(gang: Gang, first: boolean): Reason | null {
+  over(gang: Gang, first: boolean): StoredReason | null {
     if (!this.#state.quotas.size) return null
     const { workload, parts } = gang
     if (!isWithin(this.#room.of(workload), parts, first))
@@ -46,15 +46,15 @@ export class QuotaCheck {
   }
 
   /** Which budget of the month is used up. */
-  spent(gang: Gang): Reason | null {
+  spent(gang: Gang): StoredReason | null {
     return this.#hasBudgets ? this.#budget.of(gang.workload) : null
   }
 
-  #overOf(subject: string, { family, tasks }: Gang, first: boolean): Reason | null {
+  #overOf(subject: string, { family, tasks }: Gang, first: boolean): StoredReason | null {
     const judge = () => overLimitsOf(this.#state, subject, askOf(this.#state, tasks, first), this.useOf)
     if (!first) return judge()
     let known = this.#verdicts.get(subject)
-    if (!known) this.#verdicts.set(subject, (known = new Map<string, Reason | null>()))
+    if (!known) this.#verdicts.set(subject, (known = new Map<string, StoredReason | null>()))
     if (!known.has(family)) known.set(family, judge())
     return known.get(family) ?? null
   }

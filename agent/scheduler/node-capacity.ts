@@ -1,4 +1,6 @@
-import type { Gpu, Reason } from '../../contract/index.ts'
+import type { Gpu, StoredReason } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
+import { sameMessage } from '../../contract/messages/catalog.ts'
 import type { NodeRow, TaskRow } from '../state/state.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -12,7 +14,7 @@ export interface Device {
   holders: number
   /** Bytes promised of a shared one. */
   promised: number
-  blocked: Reason | null
+  blocked: StoredReason | null
 }
 
 /** What a site has more of when all have left who are to. */
@@ -33,7 +35,7 @@ export interface NodeCapacity {
   readonly index: number
   /** Its row's id, and why its row alone closes it: every pass asks this of all nodes, and reads no row for it. */
   readonly node: string
-  closedByRow: Reason | null
+  closedByRow: StoredReason | null
   row: NodeRow
   cpu: number
   memory: number
@@ -44,7 +46,7 @@ export interface NodeCapacity {
   whole: number
   devices: Device[]
   /** Why it takes nothing at all; null when it does. */
-  closed: Reason | null
+  closed: StoredReason | null
   readonly holders: Map<string, TaskRow>
   /** Grows with each change of its row or of who holds what; what is tried on it does not count. */
   version: number
@@ -133,33 +135,35 @@ export function occupy(
 /** Answers whether anything about it changed. */
 export function refresh(site: NodeCapacity, surroundings: Surroundings): boolean {
   const closed = closedWhy(site, surroundings)
-  let changed = closed?.message !== site.closed?.message
+  let changed = !sameMessage(closed?.text, site.closed?.text)
   site.closed = closed
   const blocked = surroundings.blockedGpus(site.node)
   if (!blocked.size && !site.blocked) return changed
   site.blocked = blocked.size > 0
   for (const device of site.devices) {
     const why = blocked.get(device.uuid) ?? null
-    changed ||= why?.message !== device.blocked?.message
+    changed ||= !sameMessage(why?.text, device.blocked?.text)
     device.blocked = why
   }
   return changed
 }
 
-function closedWhy({ node, closedByRow }: NodeCapacity, { liveness, diskLow }: Surroundings): Reason | null {
+function closedWhy(
+  { node, closedByRow }: NodeCapacity,
+  { liveness, diskLow }: Surroundings,
+): StoredReason | null {
   const life = liveness(node)
-  if (life !== 'ready')
-    return { code: 'node_silent', message: life === 'unknown' ? 'not heard of yet' : `is ${life}` }
-  return closedByRow ?? (diskLow(node) ? { code: 'disk_low', message: 'disk low' } : null)
+  if (life !== 'ready') return { code: 'node_silent', text: message(`fit.${life}`) }
+  return closedByRow ?? (diskLow(node) ? { code: 'disk_low', text: message('fit.disk_low') } : null)
 }
 
-function closedByRow(row: NodeRow): Reason | null {
+function closedByRow(row: NodeRow): StoredReason | null {
   if (row.cordon) {
     const { by, reason, drain } = row.cordon
-    const message = `${drain ? 'is drained' : 'takes nothing new'} (${by}${reason ? `: ${reason}` : ''})`
-    return { code: 'node_cordoned', message }
+    const text = message('fit.cordoned', { who: by, note: reason, drain: drain !== null })
+    return { code: 'node_cordoned', text }
   }
-  return row.inventory ? null : { code: 'node_unknown', message: 'has not reported yet' }
+  return row.inventory ? null : { code: 'node_unknown', text: message('fit.unreported') }
 }
 
 /** Bytes a shared device still has to promise; none while somebody has it alone. */

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import { cluster, GiB, hour, type Replica } from '../cluster/testing/replica.ts'
 import { begin, leave, pass } from './testing/pass.ts'
+import { because } from '../cluster/testing/reasons.ts'
 
 /** Two of a low class that ran for an hour. */
 function running(replica: Replica, needs: { gpu?: number; cpu?: number }): Replica {
@@ -33,7 +34,7 @@ it('what is kept of a node for several is kept for all of them together', () => 
       type: 'workload.preempt',
       id: `mine-${n}`,
       victims: [{ workload: `low-${n}` }],
-      reason: { code: 'preempted', message: 'of a higher class' },
+      reason: because('preempted', 'of a higher class'),
       nominate: [{ task: `mine-${n}-worker-0`, node: 'node-1', gpus: [] }],
     })
   }

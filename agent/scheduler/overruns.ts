@@ -1,4 +1,4 @@
-import { formatUtc } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
 import type { Command } from '../state/commands.ts'
 import { isHolder } from '../state/rules/reserved.ts'
 import { billOf } from '../state/rules/billing.ts'
@@ -72,6 +72,6 @@ function tooMany(
 }
 
 function eviction(id: string, tasks: readonly string[], { name, ends_at }: ReservationRow): Eviction {
-  const message = `its place is reserved (${name}) until ${formatUtc(ends_at)}, and it has no time limit`
-  return { id, tasks, eviction: { cause: 'reserved', reason: { code: 'reserved', message }, then: 'queue' } }
+  const text = message('evict.reserved', { name, until: ends_at })
+  return { id, tasks, eviction: { cause: 'reserved', reason: { code: 'reserved', text }, then: 'queue' } }
 }

@@ -22,7 +22,7 @@ import type { Surroundings } from './surroundings.ts'
 import { type Tell, ReasonUpdates } from './reason-updates.ts'
 import { type Shares, FairShareQueue } from './fair-share-queue.ts'
 import { type Blocked, lacksRoom, type Why, why } from './pending-reasons.ts'
-import type { Reason } from '../../contract/index.ts'
+import type { StoredReason } from '../../contract/index.ts'
 import type { Hold } from './hold.ts'
 import type { Preemption } from './preemption.ts'
 
@@ -37,7 +37,7 @@ export interface Plan {
   /** All that is to be done, in the order in which it was found: each step counts on those before it. */
   readonly commands: readonly Command[]
   readonly place: readonly { readonly workload: string; readonly placements: readonly Placement[] }[]
-  readonly wait: readonly { readonly workload: string; readonly reason: Reason }[]
+  readonly wait: readonly { readonly workload: string; readonly reason: StoredReason }[]
   readonly preempt: readonly Preemption[]
   /** What has to leave the devices of a reservation that has begun. */
   readonly evict: readonly Eviction[]

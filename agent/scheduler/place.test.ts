@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import { cluster, GiB, type Replica } from '../cluster/testing/replica.ts'
 import { plan } from './plan.ts'
 import { calm, type Surroundings } from './surroundings.ts'
+import { because } from '../cluster/testing/reasons.ts'
 
 const retries = { limit: 3, backoff_seconds: 0, max_backoff_seconds: 0 }
 const placed = (replica: Replica, more: Partial<Surroundings> = {}) =>
@@ -19,7 +20,7 @@ it('goes elsewhere after a host could not even start it, and back only where the
   expect(placed(replica)).toEqual(['node-1'])
   const fail = (node: string, gpu: string) => {
     replica.place('a', [['a-worker-0', node, [gpu]]])
-    replica.report('a-worker-0', 'Failed', { reason: { code: 'start_failed', message: 'no GPU containers' } })
+    replica.report('a-worker-0', 'Failed', { reason: because('start_failed', 'no GPU containers') })
   }
   fail('node-1', 'GPU-1-0')
   expect(placed(replica)).toEqual(['node-2'])

@@ -1,12 +1,14 @@
 import { Map as ImmutableMap } from 'immutable'
 import { describe, expect, it } from 'vitest'
 import type { Inventory, Resources, RunState } from '../../contract/index.ts'
+import { reasonView } from '../../contract/messages/cluster.ts'
 import type { WorkloadRow, NodeRow, State, TaskRow } from '../state/state.ts'
 import { emptyState } from '../state/transaction.ts'
 import { finish } from './cluster-index.ts'
 import { explainSteps } from './explain.ts'
 import { plan, type Surroundings } from './plan.ts'
 import { calm } from './surroundings.ts'
+import { because } from '../cluster/testing/reasons.ts'
 
 const GiB = 1024 ** 3
 const ready: Surroundings = calm(Date.parse('2026-03-01T08:00:00Z'))
@@ -110,7 +112,7 @@ describe('plan', () => {
         workload: 'gang',
         reason: expect.objectContaining({
           code: 'no_room',
-          message: expect.stringContaining('its 3 tasks start together, and there is room for 2'),
+          message: expect.stringContaining('3 tasks must start together, but only 2 would fit'),
         }),
       },
     ])
@@ -119,15 +121,15 @@ describe('plan', () => {
   it('tells first of the nodes that could have it', () => {
     const nodes = [node(1, 8), node(2, 8, ['GPU-a'])]
     const { wait } = plan(state(nodes, [experiment('a', [{ gpu: 1 }]), experiment('b', [{ gpu: 1 }])]), ready)
-    expect(wait[0]?.reason.message).toBe(
-      'no node has room (host-2: 1 GPU asked, 0 GPUs free; host-1: 1 GPU asked, 0 GPUs there)',
+    expect(reasonView(wait[0]?.reason)?.message).toBe(
+      'Insufficient capacity (host-2: 1 GPU requested, 0 free; host-1: 1 GPU requested, 0 allocatable).',
     )
   })
 
   it('says what each node lacks', () => {
     const result = plan(state([node(1, 2), node(2, 1)], [experiment('a', [{ cpu: 4, gpu: 1 }])]), ready)
-    expect(result.wait[0]?.reason.message).toBe(
-      'no node could run it as the nodes are now (host-1: 4 cores asked, 2 cores free; 1 GPU asked, 0 GPUs there; host-2: 4 cores asked, 1 core free; 1 GPU asked, 0 GPUs there)',
+    expect(reasonView(result.wait[0]?.reason)?.message).toBe(
+      'Unschedulable on the current nodes (host-1: 4 CPUs requested, 2 CPUs free; 1 GPU requested, 0 allocatable; host-2: 4 CPUs requested, 1 CPU free; 1 GPU requested, 0 allocatable).',
     )
   })
 
@@ -159,7 +161,9 @@ describe('plan', () => {
       diskLow: (id) => id === 'node-2',
     }
     const result = plan(state([node(1, 2), node(2, 2)], [experiment('a', [{}])]), surroundings)
-    expect(result.wait[0]?.reason.message).toBe('no node has room (host-1: is unreachable; host-2: disk low)')
+    expect(reasonView(result.wait[0]?.reason)?.message).toBe(
+      'Insufficient capacity (host-1: unreachable; host-2: low on disk space).',
+    )
   })
 
   it('runs a named image only in Docker, and no image where processes are allowed', () => {
@@ -208,12 +212,10 @@ it('names the host of what runs', () => {
 })
 
 it('names hosts whose GPUs somebody uses outside the cluster', () => {
-  const blocked = new Map([
-    ['GPU-a', { code: 'gpu_in_use', message: 'in use outside the cluster by python' }],
-  ])
+  const blocked = new Map([['GPU-a', because('gpu_in_use', 'in use outside the cluster by python')]])
   const now = state([node(1, 8, ['GPU-a'])], [experiment('a', [{ gpu: 1 }])])
   const { help } = finish(explainSteps(now, { ...ready, blockedGpus: () => blocked }, 'a'))
-  expect(help).toContain('processes outside the cluster use GPUs of host-1; see `submarine node get`')
+  expect(help).toContain('Processes outside the cluster are using GPUs on host-1. See `submarine node get`.')
 })
 
 it('what will give way, once it has run long enough, is told to who waits for it', () => {
@@ -230,7 +232,7 @@ it('what will give way, once it has run long enough, is told to who waits for it
     return finish(explainSteps(now, ready, 'a')).help
   }
   expect(helpAfter(4)).toContain(
-    'work of a lower class gives way once it has run for 10 minutes, in 6m 0s at the latest',
+    'Lower-priority jobs can be preempted once they have run for 10 minutes, in 6m 0s at the latest.',
   )
   expect(helpAfter(11)).toEqual([])
 })

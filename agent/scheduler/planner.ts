@@ -1,4 +1,4 @@
-import { type Actor, ProblemError, type Reason } from '../../contract/index.ts'
+import { type Actor, ProblemError, type StoredReason } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Applied, Command } from '../state/commands.ts'
 import type { State } from '../state/state.ts'
@@ -153,7 +153,7 @@ export class Planner {
   /** Each command is checked again where it is applied; one that is refused stands in no other's way. */
   async #propose({ commands, wait }: Plan, state: State): Promise<void> {
     await this.#inTurn(commands)
-    const isNew = ({ workload, reason }: { workload: string; reason: Reason }) =>
+    const isNew = ({ workload, reason }: { workload: string; reason: StoredReason }) =>
       state.workloads.get(workload)?.reason?.code !== reason.code
     const { fresh = [], known = [] } = Object.groupBy(wait, (one) => (isNew(one) ? 'fresh' : 'known'))
     const told = [...fresh.slice(0, mostFresh), ...known.slice(0, mostTexts)]
@@ -174,7 +174,7 @@ export class Planner {
     } catch (error) {
       // A lost leadership, or the state moved on: the next pass starts from the newest.
       if (error instanceof ProblemError) this.#meter?.refused(error.code)
-      this.#log.warn({ err: error, command: command.type }, 'what was planned is refused')
+      this.#log.warn({ err: error, command: command.type }, 'planned command rejected')
     }
   }
 }

@@ -1,3 +1,5 @@
+import { message } from '../../contract/messages/cluster.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import { publicName } from '../state/public-name.ts'
 import { isBorrowed, isGuaranteed, isSameTeam } from '../state/rules/guarantees.ts'
 import type { Use } from '../state/rules/allocations.ts'
@@ -24,7 +26,7 @@ export interface Victims {
   readonly hold: Hold
   readonly tasks: readonly string[]
   /** For people. */
-  readonly names: readonly string[]
+  readonly names: readonly (string | Message)[]
 }
 
 export interface Wanting {
@@ -201,8 +203,8 @@ function describe({ gang, now }: Wanting, takes: readonly Take[], gone: readonly
   }))
   const places = takes.map(({ site, shape, gpus }) => ({ site, resources: shape.resources, gpus }))
   const reason = gone.some(({ lender }) => lender)
-    ? { code: 'reclaimed', message: `${name} is guaranteed what was borrowed` }
-    : { code: 'preempted', message: `${name} is of class ${priority} and needs its place` }
+    ? { code: 'reclaimed', text: message('evict.reclaimed', { name }) }
+    : { code: 'preempted', text: message('evict.preempted', { name, priority }) }
   return {
     preemption: { id, victims, reason, nominate },
     hold: nominationHold(gang.workload, places, now, (other) => other.id === id),

@@ -1,4 +1,5 @@
-import { formatDuration } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import { preemptionBounds } from '../state/rules/preemption.ts'
 import { subjectsOf } from '../state/rules/billing.ts'
 import type { State } from '../state/state.ts'
@@ -26,7 +27,7 @@ export function protectedWorkloadHints(
   index: ClusterIndex,
   surroundings: Surroundings,
   asked: Asked,
-): string[] {
+): Message[] {
   const { state, gang } = asked
   const { now } = surroundings
   const { useOf } = new QuotaCheck(state, now)
@@ -35,17 +36,16 @@ export function protectedWorkloadHints(
     const own = subjectsOf(gang.workload)
     const rich = (subject: string) =>
       own.includes(subject) ? useOf(subject) : { ...useOf(subject), gpu: Infinity }
-    return state.quotas.size && laterVictims(index, surroundings, asked, rich) ? [shielded] : []
+    return state.quotas.size && laterVictims(index, surroundings, asked, rich)
+      ? [message('help.guarantees')]
+      : []
   }
   const begun = Math.max(...victims.tasks.map((id) => Date.parse(state.tasks.get(id)?.started_at ?? '')))
   const rest = Math.ceil((begun + preemptionBounds.youngestMs - now) / 1000)
   if (!(rest > 0)) return []
-  const who = victims.preemption.reason.code === 'reclaimed' ? 'on borrowed GPUs' : 'of a lower class'
-  return [`work ${who} gives way once it has run for 10 minutes, in ${formatDuration(rest)} at the latest`]
+  const borrowed = victims.preemption.reason.code === 'reclaimed'
+  return [message('help.preemption', { borrowed, seconds: rest })]
 }
-
-const shielded =
-  'smaller guarantees for others: work that could give way stays, since without it its owner or team would have fewer GPUs than they are guaranteed'
 
 /** The search for victims as it will be when all that runs now has run long enough. */
 function laterVictims(

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { reasonView } from '../../contract/messages/cluster.ts'
 import { cluster, hour, type Replica } from '../cluster/testing/replica.ts'
 import { ClusterIndex, finish } from './cluster-index.ts'
 import { plan, planSteps } from './plan.ts'
@@ -28,9 +29,9 @@ it('a pending reason does not name private work, even of the same owner', () => 
   replica.submit('open', { gpu: 1 })
   replica.do({ type: 'workload.share', id: 'open', sharing: { visibility: 'everyone', shares: [] } })
   passAndTell(replica)
-  const told = (id: string) => replica.state.workloads.get(id)?.reason?.message
-  expect(told('mine')).toContain('kept for work of ana')
-  expect(told('open')).toContain('kept for work of ana')
+  const told = (id: string) => reasonView(replica.state.workloads.get(id)?.reason)?.message
+  expect(told('mine')).toContain('held for a job of ana')
+  expect(told('open')).toContain('held for a job of ana')
 })
 
 /** So many small ones were told that there is no room; then a GPU came free, which is kept for the large one. */

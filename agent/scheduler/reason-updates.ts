@@ -1,4 +1,5 @@
-import type { Reason } from '../../contract/index.ts'
+import type { StoredReason } from '../../contract/index.ts'
+import { sameMessage } from '../../contract/messages/catalog.ts'
 import type { Command } from '../state/commands.ts'
 import { isNextInLine } from './aging.ts'
 import { causeOf, type Entry, type Lane, shortage } from './lanes.ts'
@@ -21,7 +22,7 @@ const longQueue = 50
 
 /** What a pass says of those who go on waiting. */
 export class ReasonUpdates {
-  readonly wait: { workload: string; reason: Reason }[] = []
+  readonly wait: { workload: string; reason: StoredReason }[] = []
   /** How many were made, told or not. */
   sentences = 0
   readonly #what: Tell
@@ -55,7 +56,7 @@ export class ReasonUpdates {
     if ((!isUrgent && this.#what === 'cause') || this.#lined.has(entry)) return
     this.sentences++
     const reason = verdict.reason(entry.workload)
-    if (isNew || entry.told?.message !== reason.message)
+    if (isNew || !sameMessage(entry.told?.text, reason.text))
       this.wait.push({ workload: entry.workload.id, reason })
   }
 

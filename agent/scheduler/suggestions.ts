@@ -1,4 +1,6 @@
-import { formatConstraint, formatDuration, normalImage, type Reason } from '../../contract/index.ts'
+import { formatConstraint, normalImage, type StoredReason } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import { imageFor } from '../state/images.ts'
 import { teamsOf } from '../state/user-ids.ts'
 import { nothingUsed } from '../state/rules/allocations.ts'
@@ -15,13 +17,13 @@ import type { Plan } from './pass.ts'
 import { Calendar } from './reservations.ts'
 import { protectedWorkloadHints } from './protected.ts'
 import type { Surroundings } from './surroundings.ts'
-import { listed, type Why } from './pending-reasons.ts'
+import type { Why } from './pending-reasons.ts'
 
 interface Asked {
   readonly state: State
   readonly entry: Entry
   readonly plan: Plan
-  readonly rules: readonly Reason[]
+  readonly rules: readonly StoredReason[]
   readonly quotaAgainst: (gang: Gang) => Why | undefined
 }
 
@@ -30,7 +32,7 @@ export function suggestionsFor(
   index: ClusterIndex,
   surroundings: Surroundings,
   { state, entry, plan, rules, quotaAgainst }: Asked,
-): string[] {
+): Message[] {
   const gang = entry.gangs[0]
   if (!gang) return []
   const leaving = new Leaving(state)
@@ -58,17 +60,17 @@ export function suggestionsFor(
   ]
 }
 
-function ofQuotas(state: State, { workload, tasks }: Gang, rules: readonly Reason[]): string[] {
+function ofQuotas(state: State, { workload, tasks }: Gang, rules: readonly StoredReason[]): Message[] {
   // A quota may have been lowered since it was submitted.
   if (overLimits(state, workload, askOf(state, tasks, true), () => nothingUsed))
-    return ['it alone is over the quota: submit it with less, or have an admin raise the quota']
+    return [message('help.alone_over_quota')]
   return rules.flatMap(({ code }) => quotaHelp[code] ?? [])
 }
 
-const quotaHelp: Readonly<Record<string, string>> = {
-  over_quota: 'an admin could raise the quota, or other work that counts to it could end',
-  quota_kept: 'an admin could raise the quota: `submarine quota set`',
-  budget_used: 'an admin could raise what may be used in a month: `submarine quota set`',
+const quotaHelp: Readonly<Record<string, Message>> = {
+  over_quota: message('help.over_quota'),
+  quota_kept: message('help.quota_held'),
+  budget_used: message('help.budget'),
 }
 
 /** Of images that no node has and nobody imported: what runs in them begins with a pull, if a registry answers. */
@@ -77,13 +79,11 @@ export function imagesToPull(
   state: State,
   { images }: Surroundings,
   { gangs }: Entry,
-): string[] {
+): Message[] {
   const named = new Set(gangs.flatMap(({ parts }) => parts.flatMap(({ shape }) => shape.image ?? [])))
   const isThere = (image: string) =>
     imageFor(state, image) || board.sites.some(({ row }) => images(row.id).has(normalImage(image)))
-  return [...named]
-    .filter((image) => !isThere(image))
-    .map((image) => `no node has ${image}: it is pulled first, or \`submarine image import\` brings it`)
+  return [...named].filter((image) => !isThere(image)).map((image) => message('help.pull', { image }))
 }
 
 function fitsNow({ board }: ClusterIndex, surroundings: Surroundings, gang: Gang, bounds: Bounds): boolean {
@@ -96,7 +96,7 @@ function fitsNow({ board }: ClusterIndex, surroundings: Surroundings, gang: Gang
 }
 
 /** What is reserved for a team is for work that names it, not for all that its people submit. */
-function inTeam(index: ClusterIndex, state: State, gang: Gang, fits: (gang: Gang) => boolean): string[] {
+function inTeam(index: ClusterIndex, state: State, gang: Gang, fits: (gang: Gang) => boolean): Message[] {
   const { workload, tasks } = gang
   return teamsOf(state, workload.owner)
     .filter(
@@ -104,7 +104,7 @@ function inTeam(index: ClusterIndex, state: State, gang: Gang, fits: (gang: Gang
         team !== workload.team && state.reservations.some(({ holders }) => holders.includes(`team:${team}`)),
     )
     .filter((team) => fits(gangOf({ ...workload, team }, tasks, index.shapes)))
-    .map((team) => `as work of the team ${team} it would start now: \`--team ${team}\``)
+    .map((team) => message('help.team', { team }))
 }
 
 /** The longest time limit with which it starts now. `keptIn`: in so many ms something that is kept for others is needed. */
@@ -113,16 +113,14 @@ function shorter(
   { workload, tasks }: Gang,
   keptIn: readonly number[],
   fits: (gang: Gang) => boolean,
-): string[] {
+): Message[] {
   const seconds = keptIn
     .map((ms) => Math.floor(ms / 1000) - workload.grace_seconds)
     .filter((limit) => limit >= 60 && limit < (workload.limit_seconds ?? Infinity))
     .toSorted((a, b) => b - a)
     .find((limit_seconds) => fits(gangOf({ ...workload, limit_seconds }, tasks, index.shapes)))
   if (seconds === undefined) return []
-  return [
-    `a time limit of at most ${formatDuration(seconds)} would let it use what is kept for others until then`,
-  ]
+  return [message('help.time_limit', { seconds })]
 }
 
 const changed = (
@@ -132,47 +130,44 @@ const changed = (
   more: Partial<Workload> = {},
 ): Gang => gangOf({ ...gang.workload, ...more }, gang.tasks.map(change), index.shapes)
 
-function fewerGpus(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): string[] {
+function fewerGpus(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): Message[] {
   const most = Math.max(...gang.tasks.map(({ resources }) => resources.gpu))
   for (let gpu = most - 1; gpu > 0; gpu--) {
     const less = (task: TaskRow) =>
       task.resources.gpu > gpu ? { ...task, resources: { ...task.resources, gpu } } : task
     if (fits(changed(index, gang, less)))
-      return [
-        `with ${gpu} ${gpu === 1 ? 'GPU' : 'GPUs'} ${gang.tasks.length > 1 ? 'a task ' : ''}instead of ${most} it would start now`,
-      ]
+      return [message('help.fewer_gpus', { gpus: gpu, now: most, each: gang.tasks.length > 1 })]
   }
   return []
 }
 
-function fewerTasks(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): string[] {
+function fewerTasks(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): Message[] {
   if (gang.tasks.length < 2 || gang.parts.length > 1) return []
   const room = Math.min(gang.tasks.length - 1, index.board.capacity(gang.parts[0]?.shape ?? raise()).total)
   if (room < 1) return []
   const less = gangOf(gang.workload, gang.tasks.slice(0, room), index.shapes)
-  return fits(less) ? [`with ${room} instead of ${gang.tasks.length} tasks it would start now`] : []
+  return fits(less) ? [message('help.fewer_tasks', { tasks: room, now: gang.tasks.length })] : []
 }
 
 /** Each thing it insists on, left out. */
-function without(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): string[] {
+function without(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): Message[] {
   const same = (task: TaskRow) => task
-  const help: string[] = []
+  const help: Message[] = []
   const { constraints } = gang.workload
   for (const one of constraints)
     if (fits(changed(index, gang, same, { constraints: constraints.filter((other) => other !== one) })))
-      help.push(`without ${formatConstraint(one)} it would start now`)
+      help.push(message('help.constraint', { constraint: formatConstraint(one) }))
   const model = gang.tasks.find(({ gpu }) => gpu?.model)?.gpu?.model
   const anyModel = ({ gpu, ...task }: TaskRow): TaskRow => {
     const { model: _, ...rest } = gpu ?? {}
     return { ...task, ...(Object.keys(rest).length ? { gpu: rest } : {}) }
   }
-  if (model && fits(changed(index, gang, anyModel)))
-    help.push(`on GPUs other than ${model} it would start now`)
+  if (model && fits(changed(index, gang, anyModel))) help.push(message('help.any_model', { model }))
   return help
 }
 
 /** Nodes that could take it, were they not kept from work. */
-function ofNodes({ board }: ClusterIndex, gang: Gang): string[] {
+function ofNodes({ board }: ClusterIndex, gang: Gang): Message[] {
   const able = board.sites.filter((site) => gang.parts.some(({ shape }) => board.able(shape, site)))
   const cordoned = able
     .filter((site) => site.row.cordon && gang.parts.some(({ shape }) => board.roomIfOpen(shape, site) > 0))
@@ -184,15 +179,9 @@ function ofNodes({ board }: ClusterIndex, gang: Gang): string[] {
         .map(({ row }) => row.name)
     : []
   return [
-    ...(cordoned.length
-      ? [`an admin could let ${listed(cordoned)} take work again: \`submarine node uncordon ${cordoned[0]}\``]
-      : []),
-    ...(silent.length
-      ? [`no answer comes from ${listed(silent)}; see to ${silent.length > 1 ? 'them' : 'it'}`]
-      : []),
-    ...(foreign.length
-      ? [`processes outside the cluster use GPUs of ${listed(foreign)}; see \`submarine node get\``]
-      : []),
+    ...(cordoned.length ? [message('help.uncordon', { nodes: cordoned })] : []),
+    ...(silent.length ? [message('help.unreachable', { nodes: silent })] : []),
+    ...(foreign.length ? [message('help.foreign', { nodes: foreign })] : []),
   ]
 }
 

@@ -1,4 +1,4 @@
-import type { Liveness, Reason } from '../../contract/index.ts'
+import type { Liveness, StoredReason } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { imagesOn } from '../state/images.ts'
 import type { BlobRow } from '../state/state.ts'
@@ -11,14 +11,14 @@ export interface Surroundings {
   readonly liveness: (node: string) => Liveness
   readonly diskLow: (node: string) => boolean
   /** GPUs that are not given out now, by UUID, and why: somebody else's processes, sick ones. */
-  readonly blockedGpus: (node: string) => ReadonlyMap<string, Reason>
+  readonly blockedGpus: (node: string) => ReadonlyMap<string, StoredReason>
   /** Names of the images that lie there: what is there need not be fetched. */
   readonly images: (node: string) => ReadonlySet<string>
   /** How large an uploaded file is, by its digest, and which nodes have it. */
   readonly upload: (sha256: string) => Pick<BlobRow, 'bytes' | 'holders'> | undefined
 }
 
-const nothingBlocked: ReadonlyMap<string, Reason> = new Map()
+const nothingBlocked: ReadonlyMap<string, StoredReason> = new Map()
 const noImages: ReadonlySet<string> = new Set()
 
 /** Every node answers and nothing is in the way. */

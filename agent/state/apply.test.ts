@@ -8,10 +8,12 @@ import {
   type Inventory,
   type ProblemError,
 } from '../../contract/index.ts'
+import { message } from '../../contract/messages/cluster.ts'
 import { apply, UnknownCommand } from './apply.ts'
 import type { Command, TaskReport } from './commands.ts'
 import type { State } from './state.ts'
 import { emptyState } from './transaction.ts'
+import { because } from '../cluster/testing/reasons.ts'
 
 const GiB = 1024 ** 3
 const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
@@ -145,15 +147,13 @@ describe('an experiment', () => {
     const replica = cluster()
     replica.do(create('e1'))
     replica.do(place('e1', [[0, 'node-1']]))
-    replica.do(
-      report('e1', 'Failed', { exit_code: 3, reason: { code: 'exit_code', message: 'exited with 3' } }),
-    )
+    replica.do(report('e1', 'Failed', { exit_code: 3, reason: because('exit_code', 'exited with 3') }))
     replica.do(report('e1', 'Running'))
     replica.do(report('e1', 'Succeeded', { exit_code: 0 }))
     expect(replica.state.tasks.get('e1-worker-0')).toMatchObject({ state: 'Failed', exit_code: 3 })
     expect(replica.state.workloads.get('e1')).toMatchObject({
       state: 'Failed',
-      reason: { message: 'exited with 3' },
+      reason: because('exit_code', 'exited with 3'),
     })
   })
 
@@ -242,12 +242,12 @@ describe('an experiment', () => {
         [1, 'node-2'],
       ]),
     )
-    replica.do(report('gang', 'Failed', { reason: { code: 'exit_code', message: 'exited with 1' } }))
+    replica.do(report('gang', 'Failed', { reason: because('exit_code', 'exited with 1') }))
     expect(replica.state.workloads.get('gang')).toMatchObject({ stop_requested: true, state: 'Starting' })
     replica.do({ ...report('gang', 'Stopped'), task: 'gang-worker-1', node: 'node-2' })
     expect(replica.state.workloads.get('gang')).toMatchObject({
       state: 'Failed',
-      reason: { message: 'exited with 1' },
+      reason: because('exit_code', 'exited with 1'),
     })
   })
 
@@ -432,7 +432,7 @@ describe('removing a node', () => {
     expect(replica.state.tasks.get('e1-worker-1')).toMatchObject({
       state: 'Failed',
       token_sha256: null,
-      reason: { code: 'node_removed', message: 'admin removed node host-2 while it ran there' },
+      reason: { code: 'node_removed', text: message('lost.node_removed', { who: 'admin', node: 'host-2' }) },
     })
     expect(replica.state.workloads.get('e1')).toMatchObject({ state: 'Starting', stop_requested: true })
     // Word of it from there comes too late.
@@ -498,7 +498,7 @@ describe('any sequence of commands', () => {
       })),
     fc
       .constantFrom(...ids)
-      .map((id): Command => ({ type: 'workload.wait', id, reason: { code: 'no_room', message: 'full' } })),
+      .map((id): Command => ({ type: 'workload.wait', id, reason: because('no_room', 'full') })),
   )
 
   it('never over-commits a node, never gives a GPU twice, never leaves a final state', () => {

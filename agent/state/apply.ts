@@ -140,7 +140,7 @@ export function apply(state: State, index: number, entry: Entry): Audited {
     : undefined
   if (entry.v !== 1 || !rule)
     throw new UnknownCommand(
-      `entry ${index} holds the command ${String(entry.command.type)} of version ${String(entry.v)}`,
+      `Entry ${index} contains the unknown command ${String(entry.command.type)} (version ${String(entry.v)}).`,
     )
   const tx = new Transaction(state, index, entry.at, actorName(entry.actor))
   try {

@@ -4,7 +4,7 @@ import {
   type Inventory,
   type ProblemCode,
   ProblemError,
-  type Reason,
+  type StoredReason,
   type Resources,
   type RunState,
   type RuntimeName,
@@ -87,7 +87,7 @@ export type Command =
   /** Somebody wants to do something with an archived one. `read_at`: the newest entry that was applied before it was read. */
   | { type: 'workload.recall'; record: Archived; read_at: number }
   /** The planner looked at it and could not place it: why. */
-  | { type: 'workload.wait'; id: string; reason: Reason }
+  | { type: 'workload.wait'; id: string; reason: StoredReason }
   | { type: 'workload.place'; id: string; placements: readonly Placement[] }
   | TaskReport
   /** What one node observed of several attempts at about the same time. */
@@ -135,7 +135,7 @@ export interface TaskReport {
   readonly attempt: number
   readonly node: string
   readonly state: Extract<RunState, 'Starting' | 'Running' | 'Succeeded' | 'Failed' | 'Stopped'>
-  readonly reason?: Reason
+  readonly reason?: StoredReason
   readonly token_sha256?: string
   /** Of its host, told with the announcement. */
   readonly boot_id?: string

@@ -224,13 +224,13 @@ function whyEngineKeeps(
   wanted: Set<string>,
 ): string | undefined {
   if (state.tasks.some((task) => task.node === node && task.image_id === id && holdsResources(task.state)))
-    return 'a task runs from it'
+    return 'in use by a running task'
   const imported = state.images.find((row) => idsOf(row).includes(id))
   if (
     [...names, ...digests].some((name) => wanted.has(name)) ||
     (imported && isWanted(state, imported, wanted))
   )
-    return 'something waits for it'
+    return 'needed by a pending job'
   if (brought === 'registry' || (imported && keepersOf(state, imported).length > 0)) return undefined
   const elsewhere = [...state.engineImages].some(
     ([other, row]) =>
@@ -238,7 +238,7 @@ function whyEngineKeeps(
       state.nodes.has(other) &&
       row.images.some((one) => one.id === id && one.brought === null),
   )
-  return elsewhere ? undefined : 'it is the only copy'
+  return elsewhere ? undefined : 'the only copy'
 }
 
 function whyClusterKeeps(
@@ -247,7 +247,7 @@ function whyClusterKeeps(
   wanted: Set<string>,
   leaving: Garbage['engines'],
 ): string | undefined {
-  if (isWanted(state, row, wanted)) return 'something waits for it or runs from it'
+  if (isWanted(state, row, wanted)) return 'needed by a pending or running job'
   // A name was given to another image on purpose: nobody can ask for this one any more.
   if (row.names.length === 0) return undefined
   const ids = idsOf(row)
@@ -258,5 +258,5 @@ function whyClusterKeeps(
         ({ id }) => ids.includes(id) && !leaving.some((gone) => gone.node === node && gone.image.id === id),
       ),
   )
-  return remains ? undefined : 'it is the only copy'
+  return remains ? undefined : 'the only copy'
 }

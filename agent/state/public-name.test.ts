@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
+import { message } from '../../contract/messages/cluster.ts'
 import { publicName } from './public-name.ts'
 
 test.each([
-  ['private', 'work of ana'],
-  ['team', 'work of ana'],
+  ['private', message('workload.hidden', { owner: 'ana' })],
+  ['team', message('workload.hidden', { owner: 'ana' })],
   ['everyone', 'unet'],
 ] as const)('a workload with the visibility %s is called "%s"', (visibility, expected) => {
-  expect(publicName({ name: 'unet', owner: 'ana', visibility })).toBe(expected)
+  expect(publicName({ name: 'unet', owner: 'ana', visibility })).toEqual(expected)
 })

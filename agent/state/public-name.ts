@@ -1,3 +1,5 @@
+import { message } from '../../contract/messages/cluster.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import type { Workload } from './workloads.ts'
 
 /**
@@ -8,5 +10,5 @@ export const publicName = ({
   name,
   owner,
   visibility,
-}: Pick<Workload, 'name' | 'owner' | 'visibility'>): string =>
-  visibility === 'everyone' ? name : `work of ${owner}`
+}: Pick<Workload, 'name' | 'owner' | 'visibility'>): string | Message =>
+  visibility === 'everyone' ? name : message('workload.hidden', { owner })

@@ -1,5 +1,5 @@
 import { Map as ImmutableMap } from 'immutable'
-import { type Event, type EventCode, ProblemError, type Reason } from '../../contract/index.ts'
+import { type Event, type EventCode, ProblemError, type StoredReason } from '../../contract/index.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { resourceRefs, workloadRefs } from './references.ts'
 import { updateAllocations, updateNominations } from './rules/allocations.ts'
@@ -97,7 +97,8 @@ export class Transaction {
   /** Throws ProblemError `not_found`. */
   getOrThrow<T extends TableName>(table: T, key: string, what: string): Rows[T] {
     const row = this.get(table, key)
-    if (!row) throw new ProblemError('not_found', `there is no ${what} ${key}`)
+    if (!row)
+      throw new ProblemError('not_found', `${what.charAt(0).toUpperCase()}${what.slice(1)} ${key} not found.`)
     return row
   }
 
@@ -120,7 +121,7 @@ export class Transaction {
   }
 
   /** Records an event. `text` comes from `message()`: the state never contains a rendered sentence. */
-  event(code: EventCode, subject: Event['subject'], text: Message, reason: Reason | null = null): void {
+  event(code: EventCode, subject: Event['subject'], text: Message, reason: StoredReason | null = null): void {
     const id = `${String(this.index).padStart(14, '0')}.${String(this.#events.length).padStart(3, '0')}`
     this.#events.push({ id, at: this.at, code, subject, text, reason, actor: this.actor })
   }

@@ -33,17 +33,16 @@ describe('the built-in cluster', () => {
   })
 
   it.each([
-    ['cpu=9', 'comes nearest: 9 cores asked, 8 cores there'],
-    ['mem=65gb', 'comes nearest: 65 GiB of memory asked, 64 GiB of memory there'],
-    ['gpu=3', 'comes nearest: 3 GPUs asked, 2 GPUs there'],
-    [
-      'cpu=16, mem=1tb, gpu=1, disk=1tb',
-      'comes nearest: 16 cores asked, 8 cores there; 1 TiB of memory asked',
-    ],
+    ['cpu=9', '9 CPUs requested, 8 CPUs allocatable'],
+    ['mem=65gb', '65 GiB of memory requested, 64 GiB of memory allocatable'],
+    ['gpu=3', '3 GPUs requested, 2 allocatable'],
+    ['cpu=16, mem=1tb, gpu=1, disk=1tb', '16 CPUs requested, 8 CPUs allocatable; 1 TiB of memory requested'],
   ])('refuses %s, and names the node that comes nearest', (resources, message) => {
     const problem = validate({ resources })
     expect(problem?.code).toBe('never_fits')
-    expect(problem?.message).toMatch(/no node could ever run a task of worker: host-3 comes nearest: /)
+    expect(problem?.message).toMatch(
+      /Unschedulable: no node can run a task of role worker\. The closest is host-3: /,
+    )
     expect(problem?.message).toContain(message)
   })
 
@@ -56,13 +55,11 @@ describe('the built-in cluster', () => {
       memory: 40 * GiB,
     }))
     world.report('node-3', { gpuIds: ['GPU-a', 'GPU-b'], gpus })
-    expect(validate({ resources: 'gpu=1, gpu.model=H100' })?.hint).toBe(
-      'The GPUs there are: 2 × A100 (40 GiB).',
-    )
+    expect(validate({ resources: 'gpu=1, gpu.model=H100' })?.hint).toBe('Available GPUs: 2 × A100 (40 GiB).')
     world.report('node-3')
-    expect(validate({ resources: 'gpu=1' })?.hint).toMatch(/^No node gives GPUs to tasks/)
+    expect(validate({ resources: 'gpu=1' })?.hint).toMatch(/^No node has allocatable GPUs/)
     expect(validate({ resources: 'cpu=9' })?.hint).toBe(
-      'Ask for no more a task than host-1 has: 8 cores and 16 GiB of memory.',
+      'Request no more per task than host-1 has: 8 CPUs and 16 GiB of memory.',
     )
   })
 
@@ -70,7 +67,7 @@ describe('the built-in cluster', () => {
     world.report('node-1', { allocatable: { cpu: 32, disk: 50 * GiB } })
     const hint = (resources: string) => validate({ resources })?.hint
     expect(hint('cpu=20, mem=60gb')).toBe(
-      'Ask for no more a task than host-3 has: 8 cores and 64 GiB of memory.',
+      'Request no more per task than host-3 has: 8 CPUs and 64 GiB of memory.',
     )
     expect(hint('cpu=1, mem=1gb, disk=10tb')).toMatch(/ 64 GiB of memory and \S+ GiB of disk\.$/)
   })
@@ -89,7 +86,7 @@ describe('the built-in cluster', () => {
     expect(validate({ roles: { worker: { replicas: 24 } } })).toBeUndefined()
     const problem = validate({ roles: { worker: { replicas: 20 }, ps: { replicas: 5 } } })
     expect(problem?.message).toBe(
-      'the 25 tasks start together, and all nodes together have not enough: 25 cores asked, 24 cores there',
+      'Unschedulable: the 25 tasks must start together, but the cluster is too small (25 CPUs requested, 24 CPUs allocatable).',
     )
   })
 

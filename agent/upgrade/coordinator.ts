@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
-import { message } from '../../contract/messages/cluster.ts'
+import { message, render } from '../../contract/messages/cluster.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { upgradeOf, waitingOf } from '../state/rules/upgrade.ts'
 import type { NodeRow, State, UpgradeRow } from '../state/state.ts'
@@ -10,7 +11,7 @@ type View = Pick<Cluster, 'state' | 'status' | 'self'> & {
   readonly peers: Pick<Cluster['peers'], 'liveness'>
 }
 
-type Step = { readonly turn: string } | { readonly finish: true } | { readonly wait: string }
+type Step = { readonly turn: string } | { readonly finish: true } | { readonly wait: Message }
 
 /**
  * Returns the next upgrade step, or undefined if there is none. It depends only on the state, so every leader agrees.
@@ -20,16 +21,18 @@ export function nextStep(cluster: View): Step | undefined {
   const row = upgradeOf(state)
   if (row?.state !== 'running') return undefined
   const nameOf = (id: string) => state.nodes.get(id)?.name ?? id
-  if (row.turn !== null) return { wait: `${nameOf(row.turn)} changes its version` }
+  if (row.turn !== null) return { wait: message('upgrade.switching', { name: nameOf(row.turn) }) }
   const waiting = waitingOf(state, row)
   if (!waiting.length) return { finish: true }
   const silent = silentVoters(cluster, state)
   // With one more away the cluster might lose its majority.
   if (silent.length)
-    return { wait: `${silent.map(({ name }) => name).join(', ')} must answer first: it votes` }
+    return { wait: message('upgrade.voters_down', { nodes: silent.map(({ name }) => name) }) }
   const able = waiting.filter((node) => isReady(cluster, node))
   const next = inOrder(cluster, able)[0]
-  return next ? { turn: next.id } : { wait: `${waiting.map(({ name }) => name).join(', ')} does not answer` }
+  return next
+    ? { turn: next.id }
+    : { wait: message('upgrade.nodes_down', { nodes: waiting.map(({ name }) => name) }) }
 }
 
 const silentVoters = (cluster: View, state: State): NodeRow[] =>
@@ -66,8 +69,9 @@ export function upgradeController(cluster: View, log: Pick<Logger, 'info'>): Con
       if (row.turn && !state.nodes.has(row.turn)) return { commands: [removedNode(row, row.turn)] }
       if ('finish' in step) return { commands: [{ type: 'upgrade.finish' }] }
       if ('turn' in step) return { commands: [{ type: 'upgrade.turn', node: step.turn }] }
-      if (step.wait !== lastWait) log.info(`upgrade: ${step.wait}`)
-      lastWait = step.wait
+      const wait = render(step.wait)
+      if (wait !== lastWait) log.info(`upgrade: ${wait}`)
+      lastWait = wait
       return { runAt: now + pollMs }
     },
   }

@@ -31,7 +31,7 @@ test('a node shows each device, who uses it, and what is wrong', () => {
       gpus: [
         gpu('GPU-a', 0, { links: { 'GPU-b': 'NV12', 'GPU-c': 'NV12' }, numa: 1, shared: true }),
         gpu('GPU-b', 1),
-        gpu('GPU-c', 2, { fault: { code: 'gpu_lost', message: 'gone' } }),
+        gpu('GPU-c', 2, { fault: { code: 'gpu_lost', message: 'gone', text: { key: 'gone' } } }),
       ],
     },
     usage: {
@@ -55,7 +55,10 @@ test('a node shows each device, who uses it, and what is wrong', () => {
 })
 
 test('a device that is not the node’s to give is not free, and a sick one still shows who holds it', () => {
-  const gpus = [gpu('GPU-a', 0), gpu('GPU-b', 1, { fault: { code: 'driver_silent', message: 'silent' } })]
+  const gpus = [
+    gpu('GPU-a', 0),
+    gpu('GPU-b', 1, { fault: { code: 'driver_silent', message: 'silent', text: { key: 'silent' } } }),
+  ]
   const node = {
     inventory: { gpus },
     gpus_pooled: [],

@@ -5,7 +5,7 @@ import { Allocated, Liveness, Node, RuntimeName, Usage } from '../cluster/nodes.
 import { Resources } from '../grammar/resources.ts'
 import { Sharing } from './sharing.ts'
 import { roles } from './permission.ts'
-import { MessageSchema, Reason } from './reason.ts'
+import { MessageSchema, Reason, Texts } from './reason.ts'
 import { seconds } from '../workload/scheduling-input.ts'
 import { ExperimentSpec } from '../workload/spec.ts'
 import { runStates, workloadKinds } from '../workload/states.ts'
@@ -72,6 +72,7 @@ export const Cluster = z
     may_fail: z.int().describe('Number of voter failures that the cluster can tolerate.'),
     members: z.array(Member),
     warnings: z.array(z.string()),
+    warning_texts: Texts,
     copy_age: z
       .int()
       .nullable()

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { Reason } from '../api/reason.ts'
+import { StoredReason, Texts } from '../api/reason.ts'
 import { Resources } from '../grammar/resources.ts'
 import { Name, ResourceVersion, Time } from '../grammar/text.ts'
 
@@ -12,6 +12,9 @@ export const GpuLink = z.union([
   z.enum(['XGMI', 'PIX', 'PXB', 'PHB', 'NODE', 'SYS']),
 ])
 export type GpuLink = z.infer<typeof GpuLink>
+
+/** A fault is stored without its `message`. The API adds it. */
+const GpuFault = StoredReason.extend({ message: z.string().optional() })
 
 export const Gpu = z
   .object({
@@ -40,7 +43,7 @@ export const Gpu = z
         'Whether tasks can share the GPU by declaring their memory use. Sharing is not enforced and gives no isolation.',
       ),
     device: z.string().optional().describe('Device file that is passed to tasks (AMD only).'),
-    fault: Reason.nullable()
+    fault: GpuFault.nullable()
       .optional()
       .describe('Reason why the GPU cannot be allocated. Absent or null if it is healthy.'),
   })
@@ -149,7 +152,7 @@ export const Usage = z
         temperature_c: z.number().nullable(),
         power_w: z.number().nullable(),
         processes: z.array(GpuProcess).optional(),
-        fault: Reason.nullable()
+        fault: GpuFault.nullable()
           .optional()
           .describe('Fault found by the latest reading, or null if the GPU is healthy.'),
       }),
@@ -158,6 +161,7 @@ export const Usage = z
       .array(z.string())
       .optional()
       .describe('Measurement problems, such as a driver that is not responding.'),
+    warning_texts: Texts,
     disk_low: z.boolean(),
     pulls: z
       .array(z.object({ image: z.string(), bytes: z.int(), total: z.int().nullable() }))
@@ -226,6 +230,7 @@ export const Node = z
     allocatable: Resources.nullable(),
     allocated: Allocated,
     faults: z.array(z.string()).optional().describe('Problems with the node or its devices.'),
+    fault_texts: Texts,
     gpus_pooled: z.array(z.string()).optional().describe('UUIDs of the GPUs that can be allocated to tasks.'),
     gpus_held: z.array(z.object({ uuid: z.string(), task: z.string() })),
     tasks: z.int().describe('Number of tasks that hold resources on the node.'),

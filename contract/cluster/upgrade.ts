@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { line, ResourceVersion, Sha256, Time } from '../grammar/text.ts'
+import { MessageSchema } from '../api/reason.ts'
 
 /** Versions are ordered by their three numbers. */
 export const ReleaseVersion = z
@@ -78,6 +79,8 @@ export const Upgrade = z
     started_by: z.string().nullable(),
     turn: z.string().nullable().describe('ID of the node that is being upgraded.'),
     message: z.string().nullable().describe('What the upgrade is waiting for, or why it stopped.'),
+    text: MessageSchema.nullable().optional().describe('`message` as a key and arguments.'),
+    no_way_back_text: MessageSchema.nullable().optional(),
     no_way_back: z
       .string()
       .nullable()

@@ -1,5 +1,17 @@
+import type { Reason, StoredReason } from '../api/reason.ts'
 import { catalog } from './catalog.ts'
+import { devices } from './devices.ts'
 import { events } from './events.ts'
+import { reasons } from './reasons.ts'
+import { scheduler } from './scheduler.ts'
+import { warnings } from './warnings.ts'
 
 /** Creates and renders what a cluster says: events, reasons and warnings. One catalog lets them nest. */
-export const { message, render } = catalog({ ...events })
+export const { message, render } = catalog({ ...events, ...reasons, ...scheduler, ...devices, ...warnings })
+
+/** Returns a reason as the API shows it, with its English sentence. */
+export function reasonView(reason: StoredReason): Required<Reason> & StoredReason
+export function reasonView(reason: StoredReason | null | undefined): (Required<Reason> & StoredReason) | null
+export function reasonView(reason: StoredReason | null | undefined): Reason | null {
+  return reason ? { code: reason.code, message: render(reason.text), text: reason.text } : null
+}

@@ -1,12 +1,14 @@
+import { formatBytes } from '../grammar/bytes.ts'
+import { counted } from '../grammar/counted.ts'
 import { formatDuration } from '../grammar/duration.ts'
 
 /** The arguments of a template: the names of its strings, and of its numbers. */
 export type Args<Strings extends string, Numbers extends string = never> = Record<Strings, string> &
   Record<Numbers, number>
 
-/** Returns `a, b and c`. Of more than five names, it lists four and counts the rest. */
-export function listed(names: readonly string[]): string {
-  const shown = names.length > 5 ? [...names.slice(0, 4), `${names.length - 4} more`] : names
+/** Returns `a, b and c`. Beyond `most` names, it counts the rest. */
+export function listed(names: readonly string[], most = 5): string {
+  const shown = names.length > most ? [...names.slice(0, most - 1), `${names.length - most + 1} more`] : names
   return shown.length > 1 ? `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}` : (shown[0] ?? '')
 }
 export const listedZh = (names: readonly string[]): string =>
@@ -40,3 +42,35 @@ export const subjectName = (subject: string): string =>
   subject === 'cluster' ? 'the cluster' : subject.replace(':', ' ')
 export const subjectNameZh = (subject: string): string =>
   subject.replace(/^(\w+)(:?)/, (_, kind: string, colon: string) => wordZh(kind) + (colon && ' '))
+
+export type AmountKind = 'cpu' | 'memory' | 'gpu' | 'disk' | 'running'
+
+/** Returns `3 CPUs`, `20 GiB of memory` or `2 GPUs`. Memory and disk are given in bytes. */
+export function amount(kind: AmountKind, value: number): string {
+  if (kind === 'memory' || kind === 'disk') return `${formatBytes(value)} of ${kind}`
+  return counted(value, { cpu: 'CPU', gpu: 'GPU', running: 'running job' }[kind])
+}
+export function amountZh(kind: AmountKind, value: number): string {
+  if (kind === 'memory' || kind === 'disk')
+    return `${formatBytes(value)} ${kind === 'disk' ? '磁盘' : '内存'}`
+  return `${value} 个${{ cpu: ' CPU', gpu: ' GPU', running: '运行中的作业' }[kind]}`
+}
+
+/** The kind of GPU that a task asks for. `share` and `memory` are in bytes. */
+export type GpuKind = { [K in 'mig' | 'model']?: string | undefined } & {
+  [K in 'share' | 'memory']?: number | undefined
+}
+
+/** Returns `2 GPUs`, `1 A100 GPU with at least 40 GiB` or `3 MIG slices (1g.10gb)`. */
+export function gpuAmount(count: number, { mig, share, memory, model }: GpuKind = {}): string {
+  if (mig) return `${counted(count, 'MIG slice')} (${mig})`
+  if (share) return `${counted(count, 'GPU share')} of ${formatBytes(share)}`
+  return (
+    counted(count, model ? `${model} GPU` : 'GPU') + (memory ? ` with at least ${formatBytes(memory)}` : '')
+  )
+}
+export function gpuAmountZh(count: number, { mig, share, memory, model }: GpuKind): string {
+  if (mig) return `${count} 个 MIG 切片（${mig}）`
+  if (share) return `${count} 份 ${formatBytes(share)} 的共享 GPU`
+  return `${count} 个 ${model ? `${model} ` : ''}GPU${memory ? `（显存至少 ${formatBytes(memory)}）` : ''}`
+}

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { Resources } from '../grammar/resources.ts'
-import { Reason } from '../api/reason.ts'
+import { Reason, Texts } from '../api/reason.ts'
 import { line, Name, ResourceVersion, Time } from '../grammar/text.ts'
 import { invalid } from '../messages/validation.ts'
 
@@ -228,6 +228,7 @@ export const Explanation = z
         'Estimate based on the time limits of running tasks. Null if the workload waits for a quota, a very long queue, or tasks without a time limit.',
       ),
     help: z.array(line(500)).describe('Suggestions for starting sooner.'),
+    help_texts: Texts,
   })
   .meta({ id: 'Explanation' })
 export type Explanation = z.infer<typeof Explanation>

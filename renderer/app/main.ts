@@ -4,6 +4,7 @@ import '../theme/fonts.css'
 import '../theme/tokens.css'
 import '../theme/base.css'
 import { mount } from 'svelte'
+import { loadClusterMessages } from '../messages/localized.ts'
 import App from './App.svelte'
 
 const target = document.getElementById('app') as HTMLElement
@@ -13,4 +14,5 @@ if (location.pathname === '/connect')
   void import('../pages/connect/Connect.svelte').then((page) => mount(page.default, { target }))
 else if (location.pathname === '/create')
   void import('../pages/hosts/CreateCluster.svelte').then((page) => mount(page.default, { target }))
-else mount(App, { target })
+// Without the templates, the console still works and shows the cluster's messages in English.
+else void loadClusterMessages().finally(() => mount(App, { target }))

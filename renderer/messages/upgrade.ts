@@ -1,6 +1,5 @@
 import { count } from '../ui/format.ts'
 import { texts } from './language.ts'
-import { speaker } from './spoken.ts'
 
 export const t = texts({
   importRelease: ['Import release', '导入版本包'],
@@ -104,17 +103,3 @@ export const t = texts({
   ],
   digest: ['SHA-256', 'SHA-256'],
 })
-
-/** What the upgrade waits for, why it stopped, and why there is no way back: agents speak English. */
-export const said = speaker({}, [
-  [/^(\S+) changes its version$/, '$1 正在切换版本'],
-  [/^(.+) must answer first: it votes$/, '须等待投票成员 $1 响应'],
-  [/^(.+) does not answer$/, '$1 没有响应'],
-  [/^(\S+) could not change to (\S+): (.+)$/, '$1 未能切换到 $2：$3'],
-  [/^there was no upgrade$/, '还没有升级过'],
-  [/^it is rolled back already$/, '已经回退'],
-  [
-    /^the state is written in the form of (\S+), which older versions cannot read$/,
-    '状态已按 $1 的格式写入，旧版本无法读取',
-  ],
-])

@@ -149,10 +149,10 @@ function invented(): Omit<Experiment, keyof ReturnType<typeof summarizeTasks>>[]
         ? {
             code: 'oom_killed',
             message:
-              'It needed more memory than its limit of 32 GiB and was killed. Ask for more memory, or use less (a smaller batch, fewer data loaders).',
+              'Out of memory (OOM): killed for exceeding the limit of 32 GiB. Request more memory, or use less (a smaller batch, fewer data loaders).',
           }
         : exit === 127
-          ? { code: 'exit_code', message: 'It ended with exit code 127: the command was not found.' }
+          ? { code: 'exit_code', message: 'Exited with code 127 (command not found).' }
           : null
     const reason = waiting ?? failed
     return {

@@ -50,7 +50,7 @@ export const upgrade = (nodes: readonly Node[]): Upgrade => ({
   started_at: ago(0.1),
   started_by: 'user:admin',
   turn: 'node-2',
-  message: 'gpu-02 changes its version',
+  message: 'gpu-02 is switching versions',
   no_way_back: null,
   state_level: 1,
   nodes: nodes.map(({ id, name }, at) => ({

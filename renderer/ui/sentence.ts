@@ -1,8 +1,8 @@
-import { spoken } from '../messages/spoken.ts'
+import { type Localizable, localized } from '../messages/localized.ts'
 
-/** Begin with a capital, end with a full stop: messages come from many places. */
-export function sentence(message: string): string {
-  const text = spoken(message)
+/** Returns a text as a sentence: localized, capitalized, and with a final full stop. */
+export function sentence(source: string | Localizable): string {
+  const text = typeof source === 'string' ? source : localized(source)
   const capital = text.charAt(0).toUpperCase() + text.slice(1)
   if (/[.!?…。！？]$/.test(capital)) return capital
   return capital + (/\p{Script=Han}/u.test(capital) ? '。' : '.')

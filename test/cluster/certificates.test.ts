@@ -68,7 +68,7 @@ describe('the certificate authority', () => {
     const only = [made.ca_sha256]
     await eventually('it alone is waited for', async () => {
       const { warnings } = await here.client().call('cluster.get', {})
-      return warnings.some((text) => text.includes(`counts: ${away.name} will have a new certificate`))
+      return warnings.some((text) => text.includes(`trusted. ${away.name} will get a new certificate`))
     })
     expect(await here.client().call('cluster.finish_ca', {})).toMatchObject({ former_sha256: null })
     await eventually('the old one is off their disks', async () => {

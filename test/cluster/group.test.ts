@@ -125,7 +125,7 @@ describe('three agents', () => {
     for (const id of holders) await lab.until(id, ({ state }) => state === 'Running')
     const waiting = await lab.submit({ ...whole, name: 'waiting', command: 'true' })
     const queued = await lab.until(waiting.id, ({ state }) => state === 'Queued')
-    expect(queued.reason?.message).toMatch(/host-1: 2 cores asked, 0 cores free/)
+    expect(queued.reason?.message).toMatch(/host-1: 2 CPUs requested, 0 CPUs free/)
     await lab.client().call('experiments.stop', { params: { experiment: holders[1] ?? '' } })
     expect((await lab.ended(waiting.id)).tasks[0]?.node).toBe('node-2')
     for (const id of [holders[0], holders[2]])

@@ -83,7 +83,7 @@ describe('a task whose node falls silent', () => {
       expect(task?.node).not.toBe(away.node)
       expect(task?.past?.[0]?.reason).toMatchObject({
         code: 'node_lost',
-        message: expect.stringContaining('may still run there') as string,
+        message: expect.stringContaining('may keep running there') as string,
       })
     },
   )

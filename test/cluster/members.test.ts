@@ -68,7 +68,7 @@ describe('removing a node', () => {
     const holder = here.agentOf(running.tasks[0]?.node ?? null)
     await expect(remove(here, holder)).rejects.toMatchObject({
       code: 'conflict',
-      message: expect.stringContaining(`${holder.name} runs ${id}-worker-0`) as string,
+      message: expect.stringContaining(`${holder.name} is running ${id}-worker-0`) as string,
       hint: expect.stringContaining('--force') as string,
     })
     const [silent, other] = here.agents.filter((agent) => agent !== holder) as [Agent, Agent]
@@ -167,7 +167,7 @@ describe('a node that falls silent', () => {
     await here.until(id, ({ tasks }) => tasks[0]?.node_unreachable_since === null)
     const told = await codes()
     expect(told.filter((line) => line.startsWith(`node.unreachable: ${holder.name}`))).toEqual([
-      `node.unreachable: ${holder.name} does not answer since ${since}`,
+      `node.unreachable: ${holder.name} has been unreachable since ${since}`,
     ])
     expect(told.filter((line) => line.startsWith(`node.returned: ${holder.name}`))).toHaveLength(1)
     if (led === holder)

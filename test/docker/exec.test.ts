@@ -178,12 +178,12 @@ describe('a shell in a running task', needs.engine, () => {
       {
         action: 'experiment.exec',
         decision: 'allowed',
-        message: 'opens a shell in worker-0',
+        message: 'Opened a shell in worker-0',
         object: { id: experiment.id },
       },
       {
         action: 'experiment.exec_end',
-        message: expect.stringMatching(/in worker-0 ended after \d+ s: You may not/) as string,
+        message: expect.stringMatching(/in worker-0 ended after \d+ s: forbidden/) as string,
       },
     ])
     const logs = await Promise.all(lab.agents.map((agent) => agent.log()))

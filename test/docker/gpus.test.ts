@@ -78,7 +78,7 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded' })
     const [line, ...notes] = await lab.logOf(id)
     expect(line).toBe('void []')
-    expect(notes.join()).toContain('CUDA_VISIBLE_DEVICES of the experiment was not used')
+    expect(notes.join()).toContain('CUDA_VISIBLE_DEVICES in the spec was ignored')
   })
 
   it('shows none either where the image itself asks for all, and its own to a task that holds some', async () => {
@@ -121,7 +121,7 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     const { id } = await lab.submit({ name: 'too-many', command: 'sleep 600', resources: resources(1) })
     const done = await lab.ended(id)
     expect(done).toMatchObject({ state: 'Failed', reason: { code: 'gpu_mismatch' } })
-    expect(done.reason?.message).toContain('is not its own')
+    expect(done.reason?.message).toMatch(/unexpected: (?!none)/)
   })
 
   it('keeps from tasks what somebody else computes on, and shows who', async () => {
@@ -156,6 +156,6 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     expect(done).toMatchObject({ state: 'Failed', reason: { code: 'device_lost' } })
     expect(done.reason?.message).toContain(second.uuid)
     await untilNode('it is offered no more', ({ allocatable }) => allocatable?.gpu === 1)
-    expect((await node()).faults?.join()).toContain('it is gone from the host')
+    expect((await node()).faults?.join()).toContain('no longer detected')
   })
 })

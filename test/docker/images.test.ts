@@ -273,7 +273,9 @@ describe('images without a registry', needs.engine, () => {
           })
         await add('another password')
         await pull(image, elsewhere)
-        await eventually('refused with a wrong one', () => refused('refuses lab/private to the user ana'))
+        await eventually('refused with a wrong one', () =>
+          refused('denied access to lab/private for user ana'),
+        )
         const added = await add(registry.password)
         expect(added).toMatchObject({ host: registry.host, user: 'ana', ca: true, insecure: false })
         // One after the other: two nodes that start within the same few milliseconds may both ask the registry.

@@ -250,7 +250,7 @@ describe('the console', needs.chromium, () => {
     const { page } = await at(`/experiments/${id}`, 'twice')
     await expect.poll(() => new ExperimentPage(page).state(), later).toBe('Succeeded')
     const earlier = page.getByRole('table', { name: 'Previous attempts' })
-    expect(await earlier.innerText()).toMatch(/exit code 3/)
+    expect(await earlier.innerText()).toMatch(/Exited with code 3/)
     await earlier.getByRole('link', { name: '1 (log)' }).click()
     await page.getByRole('tabpanel', { name: 'Log' }).getByText('try 1').waitFor()
   })
@@ -421,7 +421,7 @@ describe('the console', needs.chromium, () => {
     expect(await list.names()).toEqual(['gone-wrong'])
     await page.goForward()
     await new ExperimentPage(page).settled('gone-wrong')
-    expect(await page.locator('main').innerText()).toContain('exit code 3')
+    expect(await page.locator('main').innerText()).toContain('Exited with code 3')
     // Another part of a page is a step of its own.
     await new ExperimentPage(page).tab('Spec')
     await page.goBack()
@@ -562,7 +562,7 @@ describe('the console', needs.chromium, () => {
     await page.getByRole('dialog').getByLabel('Maximum time limit').fill('12h')
     await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
     // A class of its own above the highest: said where it was written, and nothing is lost.
-    await page.getByRole('alert').getByText('highest class of the queue').waitFor()
+    await page.getByRole('alert').getByText('maximum priority').waitFor()
     await page.getByRole('dialog').getByLabel('Default priority').selectOption('low')
     await page.getByRole('dialog').getByLabel('Nodes').fill('arch = x64')
     await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()

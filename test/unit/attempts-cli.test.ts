@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import type { Experiment } from '../../contract/index.ts'
+import { because } from '../../agent/cluster/testing/reasons.ts'
 
 let served: Served
 let env: Record<string, string>
@@ -32,7 +33,7 @@ async function running(...options: string[]): Promise<{ id: string; tasks: reado
 }
 
 function fail(task = '', more = {}): void {
-  const reason = { code: 'exit_code', message: 'it ended with exit code 3' } as const
+  const reason = because('exit_code', 'it ended with exit code 3')
   served.world.log.propose(
     {
       type: 'task.report',

@@ -126,7 +126,7 @@ describe('the command line sets the order of work', () => {
     expect(twice).toMatchObject({
       code: 5,
       stderr: expect.stringMatching(
-        /host-2 is reserved already \(course\).*\nhint: Choose another time/,
+        /host-2 is already reserved \(course\).*\nhint: Choose another time/,
       ) as string,
     })
     expect((await cli('team', 'delete', 'vision', '--yes')).stderr).toContain(
@@ -197,7 +197,7 @@ describe('the command line asks, and says what it waits for', () => {
   it('names each fault of a submit once, with the exit code of bad requests', async () => {
     const nowhere = await cli('run', '--no-upload', '--queue', 'nigthly', '--dry-run', '--', 'true')
     expect(nowhere.code).toBe(2)
-    expect(nowhere.stderr.match(/there is no queue/g)).toHaveLength(1)
+    expect(nowhere.stderr.match(/queue \S+ not found/g)).toHaveLength(1)
     const never = await cli('run', '--no-upload', '--gpu', '4', '--dry-run', '--', 'true')
     expect(never.code).toBe(2)
     const unmet = await cli('run', '--no-upload', '--constraint', 'label.pool = a', '--dry-run', '--', 'true')
@@ -224,7 +224,7 @@ describe('the command line asks, and says what it waits for', () => {
   it('names the queue whose constraint no node meets, and the option that shares a GPU', async () => {
     await cli('queue', 'set', 'far', '--constraint', 'label.pool = a')
     const far = await cli('run', '--no-upload', '--queue', 'far', '--dry-run', '--', 'true')
-    expect(far.stderr).toContain('hint: The queue far asks for that')
+    expect(far.stderr).toContain('hint: Queue far sets this constraint')
     await cli('queue', 'delete', 'far')
     const share = await cli('run', '--no-upload', '--gpu-share', '4Gi', '--dry-run', '--', 'true')
     expect(share.stderr).toContain('`--share-gpu`')

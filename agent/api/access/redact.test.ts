@@ -101,7 +101,7 @@ describe('why something waits', () => {
     const seen = (actor: Actor) => explanationFor(actor, world.cluster.state(), { ...made, ahead }).ahead
     expect(seen(ana)).toEqual(ahead)
     expect(seen(otto)).toEqual([
-      { workload: '', name: 'work of ana', owner: 'ana', why: 'has its turn first' },
+      { workload: '', name: 'a job of ana', owner: 'ana', why: 'has its turn first' },
     ])
   })
 })

@@ -78,7 +78,7 @@ export function namesFor(actor: Actor, state: Pick<State, 'workloads'>) {
   return <T extends { readonly workload: string }>(one: T): T => {
     const row: WorkloadRow | undefined = state.workloads.get(one.workload)
     if (!row || mayRead(actor, row)) return one
-    const name = 'name' in one ? { name: `work of ${row.owner}` } : {}
+    const name = 'name' in one ? { name: `a job of ${row.owner}` } : {}
     return { ...one, workload: '', ...name, ...('task' in one ? { task: '' } : {}) }
   }
 }
@@ -133,6 +133,6 @@ function tasksFor(actor: Actor, { tasks, workloads }: Pick<State, 'tasks' | 'wor
   return (task: string): string => {
     const row = workloads.get(tasks.get(task)?.workload ?? '')
     if (row && mayRead(actor, row)) return task
-    return row ? `work of ${row.owner}` : 'work of others'
+    return row ? `a job of ${row.owner}` : 'a job of another user'
   }
 }

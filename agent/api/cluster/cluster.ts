@@ -21,6 +21,8 @@ import { authorize } from '../access/authorize.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { livenessOf, roleOf } from '../views.ts'
 import { permits } from '../../../contract/index.ts'
+import { render } from '../../../contract/messages/cluster.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import { warningsOf } from './warnings.ts'
 
 const joinTokenMs = 24 * 3600 * 1000
@@ -197,7 +199,12 @@ function clusterView(
     // Beyond those that have failed already.
     may_fail: Math.max(0, Math.floor((voters.length - 1) / 2) - silent),
     members: members.toSorted((a, b) => a.member - b.member),
-    warnings: warningsOf(cluster, permits(actor, 'node:admin')),
+    ...warningsView(warningsOf(cluster, permits(actor, 'node:admin'))),
     copy_age: copyAge(cluster),
   }
 }
+
+const warningsView = (texts: Message[]) => ({
+  warnings: texts.map((text) => render(text)),
+  warning_texts: texts,
+})

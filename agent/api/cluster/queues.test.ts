@@ -104,7 +104,7 @@ describe('queues, quotas, prices and reservations', () => {
       starts_at: '2026-03-01T08:00:00.000Z',
       created_by: 'user:admin',
     })
-    expect(await problem(queues.reserve(admin, input))).toContain('host-2 is reserved already (course)')
+    expect(await problem(queues.reserve(admin, input))).toContain('host-2 is already reserved (course)')
     const holders = ['user:admin', 'user:nobody']
     expect(await problem(queues.reserve(admin, { ...input, holders }))).toContain('/holders/1')
     await queues.reserve(admin, { ...input, nodes: ['node-1'] })

@@ -2,6 +2,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { message } from '../../../contract/messages/cluster.ts'
 import { nextStep } from '../../upgrade/coordinator.ts'
 import { readManifest } from '../../upgrade/verify.ts'
 import { createUpgrade, type UpgradeService } from './upgrade.ts'
@@ -107,7 +108,7 @@ describe('an upgrade', () => {
     expect(() => turn('node-3')).toThrow('turn')
     expect(await upgrade.get(admin, strong)).toMatchObject({
       turn: 'node-2',
-      message: 'host-2 changes its version',
+      message: 'host-2 is switching versions',
     })
     comesUp('node-2', '2.0.0')
     expect(all('2.0.0')).toEqual(['node-3', 'node-1'])
@@ -122,7 +123,7 @@ describe('an upgrade', () => {
     await give()
     await upgrade.start(admin, { version: '2.0.0' })
     world.log.liveness.set('node-3', { liveness: 'suspect', silent_ms: 5000, usage: null })
-    expect(step()).toEqual({ wait: 'host-3 must answer first: it votes' })
+    expect(step()).toEqual({ wait: message('upgrade.voters_down', { nodes: ['host-3'] }) })
     world.log.liveness.set('node-3', { liveness: 'ready', silent_ms: 0, usage: null })
     await upgrade.pause(admin)
     expect([step(), (await upgrade.get(admin, strong)).state]).toEqual([undefined, 'paused'])
@@ -146,7 +147,7 @@ describe('an upgrade', () => {
     expect(step()).toBeUndefined()
     expect(await upgrade.get(admin, strong)).toMatchObject({
       state: 'failed',
-      message: 'host-3 could not change to 2.0.0: it ended 3 times',
+      message: 'host-3 failed to switch to 2.0.0: it ended 3 times',
     })
     await upgrade.start(admin, { version: '2.0.0' })
     expect(step()).toEqual({ turn: 'node-3' })
@@ -166,7 +167,7 @@ describe('an upgrade', () => {
       'upgrade.node_done',
       'upgrade.rolled_back',
     ])
-    await expect(upgrade.rollback(admin)).rejects.toThrow('rolled back already')
+    await expect(upgrade.rollback(admin)).rejects.toThrow('already rolled back')
   })
 
   it('raises the form of the state when all run it, and then there is no way back', async () => {
@@ -178,21 +179,21 @@ describe('an upgrade', () => {
       state_level: 2,
       no_way_back: expect.stringContaining('older versions cannot read'),
     })
-    await expect(upgrade.rollback(admin)).rejects.toThrow('no way back')
+    await expect(upgrade.rollback(admin)).rejects.toThrow('Cannot roll back')
     await give({ version: '3.0.0', state_level: 1 })
-    await expect(upgrade.start(admin, { version: '3.0.0' })).rejects.toThrow('does not know the form')
+    await expect(upgrade.start(admin, { version: '3.0.0' })).rejects.toThrow('cannot read the current format')
   })
 
   it.each<[string, Parameters<World['report']>[1], string]>([
     [
       'an agent that no service started',
       { agent_version: '1.0.0', self_upgrade: false },
-      'host-3 cannot install a version by itself',
+      'host-3 cannot upgrade itself',
     ],
     [
       'a machine that it has no agent for',
       { agent_version: '1.0.0', arch: 'arm64' },
-      'host-3 is a machine of arm64',
+      'host-3 is an arm64 machine',
     ],
     ['an agent that is too old', { agent_version: '0.4.0' }, 'host-3 runs 0.4.0: 2.0.0 follows 0.5.0'],
     ['a newer agent', { agent_version: '10.0.0' }, 'host-3 runs 10.0.0, which is newer'],

@@ -152,6 +152,8 @@ function upgradeView({ cluster }: ServiceDeps): Upgrade {
   const row = upgradeOf(state)
   const waiting = new Set(row && row.state !== 'done' ? waitingOf(state, row).map(({ id }) => id) : [])
   const next = nextStep(cluster)
+  const text = row?.message ?? (next && 'wait' in next ? next.wait : null)
+  const no_way_back_text = noWayBack(row) ?? null
   return {
     state: row?.state ?? 'none',
     direction: row?.direction ?? 'forward',
@@ -159,8 +161,10 @@ function upgradeView({ cluster }: ServiceDeps): Upgrade {
     started_at: row?.started_at ?? null,
     started_by: row?.started_by ?? null,
     turn: row?.turn ?? null,
-    message: row?.message ? render(row.message) : next && 'wait' in next ? next.wait : null,
-    no_way_back: noWayBack(row) ?? null,
+    message: text && render(text),
+    text,
+    no_way_back: no_way_back_text && render(no_way_back_text),
+    no_way_back_text,
     state_level: levelOf(state),
     nodes: [...state.nodes.values()]
       .toSorted((a, b) => a.member - b.member)

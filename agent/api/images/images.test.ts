@@ -6,6 +6,7 @@ import { createExperiments } from '../workloads/experiments.ts'
 import { createImages, type ImageService } from './images.ts'
 import { layerOf, layoutArchive, savedArchive, tarOf } from '../testing/image-archives.ts'
 import { admin, World } from '../testing/world.ts'
+import { because } from '../../cluster/testing/reasons.ts'
 
 let world: World
 let images: ImageService
@@ -228,7 +229,7 @@ describe('what nodes have', () => {
       image: 'tool:v1',
       nodes: ['host-2', 'host-3'],
     })
-    const reason = { code: 'image_missing', message: 'no disk' }
+    const reason = because('image_missing', 'no disk')
     world.log.propose(
       { type: 'image.done', kind: 'pull', node: 'node-2', image: 'tool:v1', reason },
       { kind: 'node', node: 'node-2' },

@@ -1,4 +1,5 @@
 import type { Image } from '../../../contract/index.ts'
+import { reasonView } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { bytesOf, idsOf, keepersOf } from '../../state/images.ts'
 import type { EngineImage, ImageRow, NodeRow, State } from '../../state/state.ts'
@@ -92,7 +93,7 @@ function nodesOf(
         name: node.name,
         ...has(node, state.engineImages.get(node.id)?.images ?? []),
         pull: pull ? { bytes: pull.bytes, total: pull.total } : null,
-        job: job ? { kind: job.kind, reason: job.reason } : null,
+        job: job ? { kind: job.kind, reason: reasonView(job.reason) } : null,
       }
     })
 }

@@ -1,7 +1,7 @@
 import { type Actor, ProblemError } from '../../../contract/index.ts'
 import { fieldError, invalid } from '../../../contract/messages/validation.ts'
+import { subjectName } from '../../../contract/messages/format.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { whose } from '../../state/rules/fair-share.ts'
 import type { State } from '../../state/state.ts'
 
 /**
@@ -39,7 +39,7 @@ export async function deleteSubject(
       ({ holders, ends_at }) => Date.parse(ends_at) > now && holders.every((one) => one === subject),
     )
   if (reserved)
-    throw new ProblemError('conflict', `Reservation ${reserved.name} is only for ${whose(subject)}.`, {
+    throw new ProblemError('conflict', `Reservation ${reserved.name} is only for ${subjectName(subject)}.`, {
       hint: `Delete it first: \`submarine reservation delete ${reserved.id}\`.`,
     })
   await cluster.propose({ type: `${kind}.delete`, name }, actor)

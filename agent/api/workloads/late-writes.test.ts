@@ -5,6 +5,7 @@ import type { Command } from '../../state/commands.ts'
 import { TokenReader } from '../access/actors.ts'
 import { createServices, type Services } from '../index.ts'
 import { admin, World } from '../testing/world.ts'
+import { because } from '../../cluster/testing/reasons.ts'
 
 let world: World
 let services: Services[]
@@ -23,7 +24,7 @@ afterEach(async () => {
 })
 
 function replace(): void {
-  const reason = { code: 'node_lost', message: 'host-2 does not answer' }
+  const reason = because('node_lost', 'host-2 does not answer')
   world.log.propose({ type: 'task.lost', task, attempt: 1, reason }, { kind: 'system' })
   world.run('exp-1', 'node-3')
   expect(world.log.state.tasks.get(task)).toMatchObject({ attempt: 2, node: 'node-3', state: 'Running' })
@@ -84,7 +85,7 @@ test('how it ended, what it left and who copied that change nothing', () => {
       log: kept,
       metrics: kept,
     },
-    { type: 'task.report', ...of, state: 'Failed', reason: { code: 'exit_code', message: 'it failed' } },
+    { type: 'task.report', ...of, state: 'Failed', reason: because('exit_code', 'it failed') },
     { type: 'task.copied', task, attempt: 1, kind: 'artifacts', holders: ['node-1'] },
     { type: 'task.idle', task, attempt: 1, idle_seconds: 600 },
   ]

@@ -10,6 +10,7 @@ import type { Command } from '../../state/commands.ts'
 import { ClusterStateMachine, encodeEntry, readAnswer } from '../state-machine.ts'
 import type { AuditNote } from '../../state/commands/audit.ts'
 import type { Origin } from '../../state/audit/origin.ts'
+import { because } from '../testing/reasons.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member', token: 'tok-1' }
 const system: Actor = { kind: 'system' }
@@ -111,7 +112,7 @@ describe('the audit log', () => {
     const log = await machine()
     run(log, found, system, null)
     run(log, submit('e1'), ana, null)
-    run(log, { type: 'workload.wait', id: 'e1', reason: { code: 'busy', message: 'busy' } }, system, null)
+    run(log, { type: 'workload.wait', id: 'e1', reason: because('busy', 'busy') }, system, null)
     expect(await all(log)).toEqual([])
     expect(log.state.auditHead.size).toBe(0)
   })

@@ -1,4 +1,5 @@
-import { holdsResources, type Reason } from '../../../contract/index.ts'
+import { holdsResources, type StoredReason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { NodeLiveness } from '../../cluster/cluster.ts'
 import type { Command } from '../../state/commands.ts'
 import { hasBegun } from '../../state/rules/loss.ts'
@@ -42,20 +43,19 @@ function lossOf(
   const workload = workloadOf(state, task.workload)
   if (!workload || silent_ms === null) return undefined
   const name = state.nodes.get(task.node ?? '')?.name ?? task.node ?? ''
-  const lost = (message: string, unstarted = false): Lost => {
-    const reason: Reason = { code: 'node_lost', message: `${name} does not answer: ${message}` }
+  const lost = (how: 'unstarted' | 'replaced' | 'lease', unstarted = false): Lost => {
+    const reason: StoredReason = { code: 'node_lost', text: message(`lost.${how}`, { node: name }) }
     const { id, attempt } = task
     return { type: 'task.lost', task: id, attempt, reason, ...(unstarted ? { unstarted } : {}) }
   }
   const unreachable = liveness === 'unreachable'
-  if (unreachable && !hasBegun(task)) return lost('it had not begun there', true)
+  if (unreachable && !hasBegun(task)) return lost('unstarted', true)
   const policy = workload.loss_policy
-  if (unreachable && policy.kind === 'replace-now')
-    return lost('it is replaced at once, and may still run there until that host is heard again')
+  if (unreachable && policy.kind === 'replace-now') return lost('replaced')
   if (policy.kind !== 'lease') return undefined
   const over = 1000 * (policy.seconds + graceOf(task, workload.grace_seconds) + leaseMarginSeconds)
   if (silent_ms < over || unrenewed(task.node ?? '') < over) return undefined
-  return lost('its lease is over, so it was stopped there by now')
+  return lost('lease')
 }
 
 /** The longest that its node may take from SIGTERM to SIGKILL, whatever it was asked. */

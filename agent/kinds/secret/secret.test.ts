@@ -66,11 +66,11 @@ it('tells what waits or runs with it; of others’ private work whose it is alon
     (await service.get(actor, 'ana/s3', { consistency: 'strong' })).used_by
   expect(await users(ana)).toEqual([
     { workload: mine.id, name: 'x' },
-    { workload: '', name: 'work of ben' },
+    { workload: '', name: 'a job of ben' },
   ])
   expect((await users(admin)).every(({ name }) => name === 'x')).toBe(true)
   await createExperiments(deps()).stop(ana, mine.id)
-  expect(await users(ana)).toEqual([{ workload: '', name: 'work of ben' }])
+  expect(await users(ana)).toEqual([{ workload: '', name: 'a job of ben' }])
 })
 
 it('of a keytab gives a ticket, the keytab where a file is asked for, and neither of a realm nobody named', async () => {
@@ -85,7 +85,7 @@ it('of a keytab gives a ticket, the keytab where a file is asked for, and neithe
   await kerberos.set(admin, { realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc'], domains: [] }] })
   await expect(submit(ana, ['hdfs'])).rejects.toMatchObject({
     code: 'never_fits',
-    message: expect.stringContaining('none has kinit') as string,
+    message: expect.stringContaining('No node has kinit') as string,
   })
   world.report('node-2', { kerberos: '1.20.1' })
   expect((await submit(ana, ['hdfs'])).spec.secrets).toEqual([{ name: 'hdfs', ticket: true }])

@@ -1,4 +1,5 @@
-import type { Gpu, GpuLink, Reason } from '../../../contract/index.ts'
+import type { Gpu, GpuLink, StoredReason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { type Found, type GpuReading, type RawProcess } from './reading.ts'
 
 type Json = Record<string, unknown>
@@ -39,7 +40,7 @@ export function parseAmd(outputs: AmdOutputs): Found {
 function byGpu(output: string): Map<number, Json> {
   const parsed = JSON.parse(output) as unknown
   const list = Array.isArray(parsed) ? parsed : (parsed as { gpu_data?: unknown } | null)?.gpu_data
-  if (!Array.isArray(list)) throw new Error('amd-smi answered something else than a list of GPUs')
+  if (!Array.isArray(list)) throw new Error('unexpected output from amd-smi: not a list of GPUs')
   return new Map(
     (list as Json[]).flatMap((one) => (typeof one['gpu'] === 'number' ? [[one['gpu'], one]] : [])),
   )
@@ -87,11 +88,11 @@ function figures(now: Json) {
   }
 }
 
-function faultOf(now: Json): { fault: Reason } | undefined {
+function faultOf(now: Json): { fault: StoredReason } | undefined {
   const errors = amount(at(now, 'ecc', 'total_uncorrectable_count')) ?? 0
   if (!errors) return undefined
-  const message = `${errors} uncorrectable memory errors (ECC) since the driver was loaded; reset it or restart the host`
-  return { fault: { code: 'gpu_memory_errors', message } }
+  const text = message('gpu.ecc', { errors })
+  return { fault: { code: 'gpu_memory_errors', text } }
 }
 
 function processesOf(entry: Json | undefined): RawProcess[] {

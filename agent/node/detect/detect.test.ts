@@ -4,6 +4,7 @@ import path from 'node:path'
 import pino from 'pino'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { Inventory, Usage } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { needs } from '../../../test/setup/needs.ts'
 import { DoubleCluster } from '../testing/cluster.ts'
 import { allocatable } from './allocatable.ts'
@@ -145,7 +146,7 @@ describe('live figures', () => {
       usage: new Map([['GPU-1', { uuid: 'GPU-1', ...figures, utilization_percent }]]),
       minors: new Map(),
       answered: new Set(['nvidia' as const]),
-      warnings: ['The GPUs of this host cannot be read: it hangs.'],
+      warnings: [message('gpu.unreadable', { cause: 'it hangs' })],
     })
     const answer = Promise.withResolvers<GpuState>()
     const gpus = {

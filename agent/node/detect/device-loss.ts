@@ -1,7 +1,9 @@
-import { type Gpu, holdsResources, type Reason } from '../../../contract/index.ts'
+import { type Gpu, holdsResources, type StoredReason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../../state/commands.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { endsTasks } from './nvidia-health.ts'
+import { nameOf } from '../../state/rules/devices.ts'
 
 type Evict = Extract<Command, { type: 'workload.evict' }>
 
@@ -36,9 +38,9 @@ export function evictionsFor(state: Pick<State, 'tasks'>, node: string, broken: 
 const failsAlready = ({ evict }: TaskRow) => evict?.then === 'fail' || evict?.cause === 'retry'
 
 function evictionOf(task: TaskRow, gpu: Gpu): Evict {
-  const reason: Reason = {
+  const reason: StoredReason = {
     code: 'device_lost',
-    message: `Its GPU ${gpu.index} (${gpu.model}, ${gpu.uuid}) failed: ${gpu.fault?.message ?? 'it is gone from the host'}.`,
+    text: message('gpu.failed', { gpu: nameOf(gpu), cause: gpu.fault?.text ?? message('gpu.lost', {}) }),
   }
   return {
     type: 'workload.evict',

@@ -3,6 +3,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Gpu, Inventory, Usage } from '../../../contract/index.ts'
+import { message, reasonView, render } from '../../../contract/messages/cluster.ts'
 import { blockedGpus } from '../../scheduler/blocked.ts'
 import { emptyState } from '../../state/transaction.ts'
 import { identify } from '../process/proc.ts'
@@ -13,6 +14,7 @@ import { GpuWatch } from './gpu-watch.ts'
 import { KernelLog } from './kernel-log.ts'
 import { type Ours, ProcessOwners } from './processes.ts'
 import type { Found, GpuReading } from './reading.ts'
+import { because } from '../../cluster/testing/reasons.ts'
 
 const MiB = 1024 ** 2
 
@@ -78,7 +80,7 @@ describe('what is known of the devices', () => {
     const a = reading('a', 0)
     const gpus = watch([found(a), { readings: [], lost: new Map([['0000:00:00', 'GPU is lost']]) }])
     await gpus.read()
-    expect((await gpus.read()).gpus[0]?.fault?.message).toContain('GPU is lost')
+    expect(reasonView((await gpus.read()).gpus[0]?.fault)?.message).toContain('GPU is lost')
   })
 
   test('a driver that does not answer takes them out of use, and says why; nothing is lost by that', async () => {
@@ -90,8 +92,8 @@ describe('what is known of the devices', () => {
     await gpus.read()
     const silent = await gpus.read()
     expect(faults(silent)).toEqual(['driver_silent'])
-    expect(silent.warnings).toEqual([
-      'The GPUs of this host cannot be read: nvidia-smi did not answer within 20 s.',
+    expect(silent.warnings.map((text) => render(text))).toEqual([
+      'Failed to query the GPUs of this node: nvidia-smi did not answer within 20 s.',
     ])
     expect(offered(silent.gpus)).toEqual([])
     expect([...silent.usage.values()].map(({ processes }) => processes)).toEqual([undefined])
@@ -127,7 +129,9 @@ describe('what is known of the devices', () => {
     await gpus.read()
     const { gpus: all, warnings } = await gpus.read()
     expect(all.filter((gpu) => gpu.shared).map(({ uuid }) => uuid)).toEqual(['b'])
-    expect(warnings).toEqual(['--share-gpu 7 names no GPU of this host.'])
+    expect(warnings.map((text) => render(text))).toEqual([
+      '--share-gpu 7 does not match any GPU of this node.',
+    ])
   })
 
   test('the kernel tells of a failure that the driver does not', async () => {
@@ -139,7 +143,7 @@ describe('what is known of the devices', () => {
     const gpus = watch([found(reading('a', 0), reading('b', 1))], { kernel })
     const seen = await gpus.read()
     expect(faults(seen)).toEqual([null, 'gpu_failed'])
-    expect(seen.gpus[1]?.fault?.message).toContain('fell off the bus (Xid 79')
+    expect(reasonView(seen.gpus[1]?.fault)?.message).toContain('fallen off the bus (Xid 79')
     await writeFile(log, line('loading NVIDIA UNIX x86_64 Kernel Module  550.90.07'), { flag: 'a' })
     expect(faults(await gpus.read())).toEqual([null, null])
     kernel.close()
@@ -167,7 +171,7 @@ describe('what is known of the devices', () => {
 describe('a task on a device that failed', () => {
   const held = { ...taskRow({ gpus: ['a'], state: 'Running' }) }
   const state = (task = held) => ({ tasks: emptyState.tasks.set(task.id, task) })
-  const sick = (code: string) => reading('a', 0, { fault: { code, message: 'it broke' } }).gpu
+  const sick = (code: string) => reading('a', 0, { fault: because(code, 'it broke') }).gpu
 
   test('leaves with the reason', () => {
     expect(
@@ -184,7 +188,10 @@ describe('a task on a device that failed', () => {
         eviction: {
           cause: 'device_lost',
           then: 'fail',
-          reason: { code: 'device_lost', message: 'Its GPU 0 (NVIDIA L4, a) failed: it broke.' },
+          reason: {
+            code: 'device_lost',
+            text: message('gpu.failed', { gpu: 'GPU 0 (NVIDIA L4, a)', cause: because('', 'it broke').text }),
+          },
         },
       },
     ])
@@ -351,16 +358,24 @@ test('devices that are sick or used from outside are blocked, and why is said', 
   const usage = {
     gpus: [
       gpu('a', { processes: [theirs] }),
-      gpu('b', { fault: { code: 'gpu_lost', message: 'gone' } }),
+      gpu('b', { fault: because('gpu_lost', 'gone') }),
       gpu('c', { processes: [{ ...theirs, task: 't', blocking: false }] }),
     ],
   } as unknown as Usage
   expect([...blockedGpus(['a', 'b', 'c'], usage)]).toEqual([
-    ['a', { code: 'gpu_in_use', message: 'in use outside the cluster by ollama (pid 7 of eva, 2 GiB)' }],
-    ['b', { code: 'gpu_lost', message: 'gone' }],
+    [
+      'a',
+      {
+        code: 'gpu_in_use',
+        text: message('gpu.in_use', {
+          processes: [message('gpu.process', { name: 'ollama', pid: 7, user: 'eva', memory: 2 * 1024 ** 3 })],
+        }),
+      },
+    ],
+    ['b', because('gpu_lost', 'gone')],
   ])
   // Its agent has just begun: nobody knows yet who uses what.
-  const unseen = { code: 'gpu_unseen', message: 'its node has not told yet who uses it' }
+  const unseen = { code: 'gpu_unseen', text: message('gpu.unseen') }
   expect([...blockedGpus(['a'], null)]).toEqual([['a', unseen]])
   expect([...blockedGpus(['a', 'd'], { ...usage, gpus: [] })].map(([, why]) => why.code)).toEqual([
     'gpu_unseen',

@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Gpu, GpuProcess, Reason } from '../../../contract/index.ts'
+import type { Gpu, GpuProcess, StoredReason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import type { Vendor } from './gpus.ts'
 import { busKey, type Found, type GpuReading, type GpuUsage, type RawProcess } from './reading.ts'
 
@@ -8,7 +10,7 @@ export interface GpuWatchOptions {
   /** Whose the processes of each device are. */
   readonly owners: (devices: readonly (readonly RawProcess[])[]) => Promise<GpuProcess[][]>
   /** By bus key. */
-  readonly kernelFaults?: () => ReadonlyMap<string, Reason>
+  readonly kernelFaults?: () => ReadonlyMap<string, StoredReason>
   /** UUIDs or indexes of the GPUs that tasks may share, or `all`. */
   readonly shared?: readonly string[]
   /** A device came, went, or is sick or well again. Not called for the first reading. */
@@ -24,7 +26,7 @@ export interface GpuState {
   /** Vendors whose driver told its devices. */
   readonly answered: ReadonlySet<Gpu['vendor']>
   /** What could not be read, a sentence each. */
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Message[]
 }
 
 const nothing: GpuState = {
@@ -39,7 +41,7 @@ interface Told {
   readonly vendor: Gpu['vendor']
   readonly answered: boolean
   readonly readings: readonly GpuReading[]
-  readonly warning?: string
+  readonly warning?: Message
 }
 
 /**
@@ -100,14 +102,14 @@ export class GpuWatch {
     const known = this.state.gpus.filter((gpu) => gpu.vendor === vendor)
     try {
       const found = await ask()
-      if (!found && known.length) throw new Error("the driver's program is gone")
+      if (!found && known.length) throw new Error("the driver's management tool is no longer installed")
       const readings = found ? this.#judged(found, known) : []
       return { vendor, answered: found !== undefined, readings }
     } catch (error) {
-      const warning = `The GPUs of this host cannot be read: ${(error as Error).message.replace(/\.+$/, '')}.`
+      const warning = message('gpu.unreadable', { cause: (error as Error).message })
       const silent = {
         code: 'driver_silent',
-        message: 'its driver does not answer, so nobody knows how it is',
+        text: message('gpu.driver_down'),
       }
       const readings = known.map((gpu) => unread(gpu, gpu.fault ?? silent, this.#minor(gpu)))
       return { vendor, answered: false, readings, warning }
@@ -115,7 +117,7 @@ export class GpuWatch {
   }
 
   #judged({ readings, lost }: Found, known: readonly Gpu[]): GpuReading[] {
-    const faults = this.#options.kernelFaults?.() ?? new Map<string, Reason>()
+    const faults = this.#options.kernelFaults?.() ?? new Map<string, StoredReason>()
     this.#shared = this.#shared.map((given) => uuidAt(given, readings) ?? given)
     const present = readings.map((reading) => this.#withFault(this.#withShare(reading), faults))
     const here = new Set(present.map(({ gpu }) => gpu.uuid))
@@ -124,7 +126,7 @@ export class GpuWatch {
     return [...present, ...gone.map((gpu) => unread(gpu, lossOf(gpu, lost), this.#minor(gpu)))]
   }
 
-  #withFault(reading: GpuReading, faults: ReadonlyMap<string, Reason>): GpuReading {
+  #withFault(reading: GpuReading, faults: ReadonlyMap<string, StoredReason>): GpuReading {
     const { gpu } = reading
     const fault = gpu.fault ?? (gpu.bus_id === undefined ? undefined : faults.get(busKey(gpu.bus_id)))
     return fault ? { ...reading, gpu: { ...gpu, fault }, usage: { ...reading.usage, fault } } : reading
@@ -136,10 +138,10 @@ export class GpuWatch {
     return { ...reading, gpu: { ...gpu, shared: true } }
   }
 
-  #unknownShares(readings: readonly GpuReading[]): string[] {
+  #unknownShares(readings: readonly GpuReading[]): Message[] {
     return this.#shared
       .filter((given) => given !== 'all' && readings.length && !readings.some(({ gpu }) => isGpu(given, gpu)))
-      .map((given) => `--share-gpu ${given} names no GPU of this host.`)
+      .map((given) => message('gpu.unknown_share', { given }))
   }
 
   #minor({ uuid }: Gpu): number | undefined {
@@ -158,13 +160,12 @@ function uuidAt(index: string, readings: readonly GpuReading[]): string | undefi
   return gpu?.mig?.parent ?? gpu?.uuid
 }
 
-function lossOf(gpu: Gpu, lost: ReadonlyMap<string, string>): Reason {
-  const words = gpu.bus_id === undefined ? undefined : lost.get(busKey(gpu.bus_id))
-  const why = words === undefined ? 'it is gone from the host' : `the driver says of it: ${words}`
-  return { code: 'gpu_lost', message: `${why}; restart the host, and look at its power and seat` }
+function lossOf(gpu: Gpu, lost: ReadonlyMap<string, string>): StoredReason {
+  const report = gpu.bus_id === undefined ? undefined : lost.get(busKey(gpu.bus_id))
+  return { code: 'gpu_lost', text: message('gpu.lost', { report }) }
 }
 
-function unread(gpu: Gpu, fault: Reason, minor: number | undefined): GpuReading {
+function unread(gpu: Gpu, fault: StoredReason, minor: number | undefined): GpuReading {
   const { uuid } = gpu
   return {
     gpu: { ...gpu, fault },

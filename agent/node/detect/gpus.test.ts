@@ -11,6 +11,7 @@ import { listedUuids } from './nvidia-mig.ts'
 import { parseTopology } from './nvidia-topology.ts'
 import { busKey } from './reading.ts'
 import { parseRocm } from './rocm.ts'
+import { because } from '../../cluster/testing/reasons.ts'
 
 const MiB = 1024 ** 2
 const at = (name: string) => path.join(import.meta.dirname, 'fixtures', name)
@@ -118,9 +119,9 @@ describe('nvidia-smi', () => {
     ])
   })
 
-  test('of something else is an error', () => {
-    expect(() => parseNvidia('NVIDIA-SMI has failed')).toThrow('something else')
-    expect(() => parseNvidia('<html><body/></html>')).toThrow('something else')
+  test('of unexpected output is an error', () => {
+    expect(() => parseNvidia('NVIDIA-SMI has failed')).toThrow('unexpected output')
+    expect(() => parseNvidia('<html><body/></html>')).toThrow('unexpected output')
     expect(parseNvidia('<nvidia_smi_log><attached_gpus>0</attached_gpus></nvidia_smi_log>').readings).toEqual(
       [],
     )
@@ -144,7 +145,7 @@ describe('a device is sick', () => {
     expect(await codes('rtx-3080')).toEqual(['well'])
   })
   test('so that its task ends, or only so that it takes no further one', () => {
-    const ends = (code: string) => endsTasks({ code, message: '' })
+    const ends = (code: string) => endsTasks(because(code, ''))
     expect(['gpu_lost', 'gpu_needs_reset', 'gpu_memory_errors', 'gpu_failed'].every(ends)).toBe(true)
     expect(['gpu_repair_pending', 'driver_silent', 'gpu_memory_broken'].some(ends)).toBe(false)
   })
@@ -230,8 +231,8 @@ describe('amd-smi', () => {
     expect(readings[0]?.gpu).not.toHaveProperty('numa')
   })
 
-  test('of something else is an error', () => {
-    expect(() => parseAmd({ list: '{"error": 1}', static: '[]', metric: '[]' })).toThrow('something else')
+  test('of unexpected output is an error', () => {
+    expect(() => parseAmd({ list: '{"error": 1}', static: '[]', metric: '[]' })).toThrow('unexpected output')
   })
 })
 
@@ -283,7 +284,7 @@ esac`,
     expect(await amd({ amdSmi: path.join(folder, 'a'), rocmSmi: path.join(folder, 'b') })()).toBeUndefined()
     const hangs = await program('nvidia-smi', 'exec sleep 60')
     await expect(nvidia({ nvidiaSmi: hangs, timeoutMs: 100 })()).rejects.toThrow(
-      'did not answer within 0.1 s',
+      'did not respond within 0.1 s',
     )
     const fails = await program('nvidia-smi', 'echo "Driver/library version mismatch"; exit 18')
     await expect(nvidia({ nvidiaSmi: fails })()).rejects.toThrow('exit code 18: Driver/library version')

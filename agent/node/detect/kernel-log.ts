@@ -1,17 +1,8 @@
 import { closeSync, constants, openSync, readSync } from 'node:fs'
-import type { Reason } from '../../../contract/index.ts'
+import type { StoredReason } from '../../../contract/index.ts'
+import { fatalXids } from '../../../contract/messages/devices.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { busKey } from './reading.ts'
-
-/** After these a device needs a reset or the host a restart; others are an application's own mistakes. */
-const fatal: ReadonlyMap<number, string> = new Map([
-  [48, 'its memory had an error that could not be corrected'],
-  [62, 'its microcontroller halted'],
-  [64, 'bad memory could not be put aside'],
-  [79, 'it fell off the bus'],
-  [95, 'its memory had an error that was not contained'],
-  [119, 'its system processor stopped answering'],
-  [120, 'its system processor failed'],
-])
 
 /**
  * A device is well again after a reset. Drivers from 565 on say that nothing is left to be done; for older ones, which
@@ -31,7 +22,7 @@ const wasReset = new RegExp(
  */
 export class KernelLog {
   readonly #path: string
-  readonly #faults = new Map<string, Reason>()
+  readonly #faults = new Map<string, StoredReason>()
   #fd: number | undefined
   #unreadable = false
 
@@ -40,7 +31,7 @@ export class KernelLog {
   }
 
   /** Faults by bus key, with everything written so far. Empty where the log may not be read. */
-  faults(): ReadonlyMap<string, Reason> {
+  faults(): ReadonlyMap<string, StoredReason> {
     for (const line of this.#newLines()) this.#take(line)
     return this.#faults
   }
@@ -56,11 +47,11 @@ export class KernelLog {
     const reset = wasReset.exec(line)?.slice(1).find(Boolean)
     if (reset) return void this.#faults.delete(busKey(reset))
     const match = /NVRM: Xid \(PCI:([0-9a-f:.]+)\): (\d+)/i.exec(line)
-    const why = match && fatal.get(Number(match[2]))
-    if (!match?.[1] || !why) return
+    const xid = Number(match?.[2])
+    if (!match?.[1] || !(xid in fatalXids)) return
     const bus = busKey(match[1])
-    const message = `${why} (Xid ${match[2]} in the kernel's log); load the driver anew, restart the host, or reset it and say so there: echo 'submarine: reset ${bus}' > /dev/kmsg`
-    this.#faults.set(bus, { code: 'gpu_failed', message })
+    const text = message('gpu.xid', { xid, bus })
+    this.#faults.set(bus, { code: 'gpu_failed', text })
   }
 
   *#newLines(): Generator<string> {

@@ -14,7 +14,7 @@ export function parseLog(xml: string): Element {
     isArray: (name) => lists.has(name),
   })
   const log = child(parser.parse(xml) as Element, 'nvidia_smi_log')
-  if (!log) throw new Error('nvidia-smi answered something else than its log')
+  if (!log) throw new Error('unexpected output from nvidia-smi: no nvidia_smi_log element')
   return log
 }
 

@@ -74,10 +74,10 @@ export class NodeReporter {
         known?.inventory && known.allocatable && isSame({ ...known, inventory: known.inventory }, now)
       if (!same || givenUp(known, cluster.state())) {
         await this.#propose({ type: 'node.report', node: cluster.self.node, ...now })
-        log.info({ gpus: gpus.length, ...resources }, 'reported what this node has')
+        log.info({ gpus: gpus.length, ...resources }, 'reported node inventory')
       }
     } catch (error) {
-      log.warn({ err: error }, 'could not report what this node has; trying again soon')
+      log.warn({ err: error }, 'failed to report node inventory; retrying')
       // No leader yet, most likely: until it is told, nothing can be placed here.
       clearTimeout(this.#retry)
       this.#retry = setTimeout(() => void this.check(), retryMs)

@@ -17,7 +17,7 @@ export function parseRocm(
   const cards = Object.entries(parsed)
     .flatMap(([name, card]) => (/^card\d+$/.test(name) ? [{ index: Number(name.slice(4)), card }] : []))
     .toSorted((a, b) => a.index - b.index)
-  if (!cards.length && !parsed['system']) throw new Error('rocm-smi answered something else than its cards')
+  if (!cards.length && !parsed['system']) throw new Error('unexpected output from rocm-smi: no cards')
   const uuids = new Map(cards.map(({ index, card }) => [index, uuidOf(card)]))
   const readings = cards.flatMap(({ index, card }): GpuReading[] => {
     const uuid = uuids.get(index)

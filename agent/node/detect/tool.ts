@@ -48,7 +48,7 @@ interface Failed extends Error {
 }
 
 function whatFailed(program: string, { killed, code, stderr, stdout, message }: Failed, ms: number): string {
-  if (killed) return `${program} did not answer within ${ms / 1000} s`
+  if (killed) return `${program} did not respond within ${ms / 1000} s`
   const said = (stderr?.trim() || stdout?.trim() || message).split('\n')[0] ?? ''
   return `${program} failed${typeof code === 'number' ? ` with exit code ${code}` : ''}: ${said.slice(0, 300)}`
 }

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import os from 'node:os'
 import type { Usage } from '../../../contract/index.ts'
+import { reasonView, render } from '../../../contract/messages/cluster.ts'
 import type { GpuWatch } from './gpu-watch.ts'
 
 export interface UsageOptions {
@@ -43,11 +44,15 @@ export class UsageReader {
       disk_free: space.free(),
       disk_total: space.total(),
       load1: os.loadavg()[0] ?? 0,
-      gpus: gpus.flatMap(({ uuid }) => usage.get(uuid) ?? []),
+      gpus: gpus
+        .flatMap(({ uuid }) => usage.get(uuid) ?? [])
+        .map((one) => (one.fault ? { ...one, fault: reasonView(one.fault) } : one)),
       disk_low: space.low(),
       ...(this.#options.pulls ? { pulls: this.#options.pulls() } : {}),
       ...(this.#options.tasks ? { tasks: this.#options.tasks() } : {}),
-      ...(warnings.length ? { warnings: [...warnings] } : {}),
+      ...(warnings.length
+        ? { warnings: warnings.map((text) => render(text)), warning_texts: [...warnings] }
+        : {}),
     }
   }
 
@@ -86,7 +91,7 @@ export function parseCpu(text: string): CpuTimes {
   const ticks = /^cpu +([\d ]+)/.exec(text)?.[1]?.split(' ').map(Number) ?? []
   // What guests took is counted as user time already.
   const total = ticks.slice(0, 8).reduce((sum, n) => sum + n, 0)
-  if (!(total > 0)) throw new Error('/proc/stat reads otherwise')
+  if (!(total > 0)) throw new Error('unexpected format of /proc/stat')
   return { idle: (ticks[3] ?? 0) + (ticks[4] ?? 0), total }
 }
 
@@ -103,6 +108,7 @@ export function parseMeminfo(text: string): { total: number; available: number }
   const bytes = (line: RegExp) => Number(line.exec(text)?.[1] ?? NaN) * 1024
   const total = bytes(/^MemTotal:\s+(\d+) kB/m)
   const available = bytes(/^MemAvailable:\s+(\d+) kB/m)
-  if (!Number.isFinite(total) || !Number.isFinite(available)) throw new Error('/proc/meminfo reads otherwise')
+  if (!Number.isFinite(total) || !Number.isFinite(available))
+    throw new Error('unexpected format of /proc/meminfo')
   return { total, available }
 }

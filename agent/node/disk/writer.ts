@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
-import { formatBytes } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import { ask } from '../detect/tool.ts'
 import { removeTree } from '../files.ts'
 import type { Found, Runtime } from '../runtime.ts'
@@ -60,16 +61,13 @@ export class AttemptWriter implements Writer {
     log.warn({ task: this.#found.task, bytes: grown }, 'stopping a task that fills the disk')
     // A grace period would let it go on writing.
     await runtime.stop(this.#found, 0)
-    const deleted = discard ? await this.#discard() : ''
-    const cause = grown
-      ? `this task had written ${formatBytes(grown)}`
-      : 'this task held files that could not be measured'
-    const message = `Stopped because the node's disk was nearly full and ${cause}. Write less data, or request disk space with --disk (for example --disk 50Gi).${deleted}`
-    await this.#attempt.remember({ violation: { code: 'disk_exceeded', message } })
+    const deleted = discard ? await this.#discard() : []
+    const text = message('sentences', { all: [message('disk.node_full', { bytes: grown }), ...deleted] })
+    await this.#attempt.remember({ violation: { code: 'disk_exceeded', text } })
   }
 
   /** Frees space, the least valuable files first. Returns a sentence about the outputs that were deleted. */
-  async #discard(): Promise<string> {
+  async #discard(): Promise<Message[]> {
     const { code, own, output } = this.#folder
     for (const folder of [code, own]) await removeTree(folder).catch(() => undefined)
     const usage = await this.measure(AbortSignal.timeout(10_000)).catch(() => undefined)
@@ -80,23 +78,22 @@ export class AttemptWriter implements Writer {
     if (!this.hasFreeSpace(1)) await remove()
     if (this.hasFreeSpace(1)) return deleted
     await deleteChanged(output, this.#attempt.record.diskBaseline?.at, [])
-    return ' The files that it wrote to /output while the disk filled up were deleted.'
+    return [message('disk.deleted_all')]
   }
 
   /**
    * If the disk has no space to save the output, deletes the large files that changed since the baseline. Returns a
-   * sentence that names them, or "".
+   * sentence that names them, if there are any.
    */
-  async trimOutput(): Promise<string> {
+  async trimOutput(): Promise<Message[]> {
     const { output } = this.#folder
     const { free, floor } = this.#context.diskGuard.levels().files
     // Saving the output copies it, and must leave space for other work.
-    if (free - (await du('-k', [output])) * 1024 >= 2 * floor) return ''
+    if (free - (await du('-k', [output])) * 1024 >= 2 * floor) return []
     const tests = ['-type', 'f', '-size', '+1024k', '-printf', '%P\\0']
     const large = await deleteChanged(output, this.#attempt.record.diskBaseline?.at, tests)
     const names = large.slice(0, 5).map((name) => JSON.stringify(name.slice(0, 100)))
-    const more = large.length > names.length ? ` and ${large.length - names.length} more` : ''
-    return names.length ? ` Deleted from /output to free space: ${names.join(', ')}${more}.` : ''
+    return names.length ? [message('disk.deleted', { names, more: large.length - names.length })] : []
   }
 }
 

@@ -5,6 +5,7 @@ import { PassThrough } from 'node:stream'
 import type Docker from 'dockerode'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Gpu } from '../../../contract/index.ts'
+import { reasonView } from '../../../contract/messages/cluster.ts'
 import { mismatch } from './devices.ts'
 
 let proc: string
@@ -66,8 +67,10 @@ test('exactly its own, seen from inside, is right; more, less or others is not',
   expect(await check(engine(list('GPU-a', 'GPU-b')), ['GPU-b', 'GPU-a'])).toBeUndefined()
   const more = await check(engine(list('GPU-a', 'GPU-b')), ['GPU-a'])
   expect(more).toMatchObject({ code: 'gpu_mismatch' })
-  expect(more?.message).toContain('it sees GPU-b, which is not its own')
-  expect((await check(engine(list('GPU-a')), ['GPU-a', 'GPU-b']))?.message).toContain('does not see GPU-b')
+  expect(reasonView(more)?.message).toContain('unexpected: GPU-b;')
+  expect(reasonView(await check(engine(list('GPU-a')), ['GPU-a', 'GPU-b']))?.message).toContain(
+    'missing: GPU-b)',
+  )
 })
 
 test('a slice is right by its own UUID', async () => {
@@ -80,7 +83,7 @@ test('a container that lost its way to the driver is told apart from one that se
     'GPU-a',
   ])
   expect(lost).toMatchObject({ code: 'gpu_unreachable' })
-  expect(lost?.message).toContain('Failed to initialize NVML: Unknown Error')
+  expect(reasonView(lost)?.message).toContain('Failed to initialize NVML: Unknown Error')
 })
 
 test('without nvidia-smi in the image the device files tell, by their numbers', async () => {
@@ -96,10 +99,10 @@ test('a task without GPUs must see none, of either vendor', async () => {
   await files('null')
   expect(await check(engine(), [])).toBeUndefined()
   await files('nvidia0')
-  expect((await check(engine(), []))?.message).toContain('it sees /dev/nvidia0, which is not its own')
+  expect(reasonView(await check(engine(), []))?.message).toContain('unexpected: /dev/nvidia0;')
   await rm(path.join(proc, '7/root/dev/nvidia0'))
   await files('dri/renderD128')
-  expect((await check(engine(), []))?.message).toContain('/dev/dri/renderD128')
+  expect(reasonView(await check(engine(), []))?.message).toContain('/dev/dri/renderD128')
 })
 
 test('where nobody can tell, nothing is wrong', async () => {

@@ -2,7 +2,8 @@ import { readdir, stat } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
 import type { Readable } from 'node:stream'
 import type Docker from 'dockerode'
-import type { Gpu, Reason } from '../../../contract/index.ts'
+import type { Gpu, StoredReason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { listedUuids } from '../detect/nvidia-mig.ts'
 import { within } from '../deadline.ts'
 import { FrameParser } from './frames.ts'
@@ -31,7 +32,7 @@ export async function mismatch(
   wanted: readonly string[],
   host: HostDevices,
   proc = '/proc',
-): Promise<Reason | undefined> {
+): Promise<StoredReason | undefined> {
   // A host without GPUs has none to show.
   if (!host.gpus.length) return undefined
   const container = docker.getContainer(id)
@@ -65,13 +66,11 @@ async function listedInside(container: Docker.Container): Promise<Listing | unde
   }
 }
 
-function judgeInside({ output, exitCode }: Listing, wanted: readonly string[]): Reason | undefined {
+function judgeInside({ output, exitCode }: Listing, wanted: readonly string[]): StoredReason | undefined {
   if (exitCode !== 0)
     return {
       code: 'gpu_unreachable',
-      message:
-        `Its container cannot reach its GPUs: ${firstLine(output)}. If systemd was reloaded on the host, set the cgroup driver of ` +
-        'the Docker Engine to cgroupfs or use the Container Device Interface.',
+      text: message('gpu.unreachable', { cause: firstLine(output) }),
     }
   return judge(listedUuids(output), wanted)
 }
@@ -81,7 +80,7 @@ function judgeOutside(
   files: readonly string[] | undefined,
   wanted: readonly string[],
   { gpus, minors }: HostDevices,
-): Reason | undefined {
+): StoredReason | undefined {
   if (!files) return undefined
   const fileOf = ({ uuid, device }: Gpu) =>
     device ?? (minors.has(uuid) ? `/dev/nvidia${minors.get(uuid)}` : undefined)
@@ -92,21 +91,13 @@ function judgeOutside(
   return judge(files, own)
 }
 
-function judge(seen: readonly string[], wanted: readonly string[]): Reason | undefined {
+function judge(seen: readonly string[], wanted: readonly string[]): StoredReason | undefined {
   const more = seen.filter((one) => !wanted.includes(one))
   const less = wanted.filter((one) => !seen.includes(one))
   if (!more.length && !less.length) return undefined
-  const parts = [
-    ...(more.length
-      ? [`it sees ${more.join(', ')}, which ${more.length > 1 ? 'are' : 'is'} not its own`]
-      : []),
-    ...(less.length ? [`it does not see ${less.join(', ')}`] : []),
-  ]
   return {
     code: 'gpu_mismatch',
-    message:
-      `Its container does not see exactly the GPUs that it was given: ${parts.join('; ')}. ` +
-      "Look at this node's NVIDIA container toolkit and at the engine's default runtime.",
+    text: message('gpu.mismatch', { extra: more, missing: less }),
   }
 }
 

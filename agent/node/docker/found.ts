@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type Docker from 'dockerode'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Exit, Found } from '../runtime.ts'
 import { type DockerEngine, gone } from './engine.ts'
 import { labels } from './spec.ts'
@@ -42,7 +43,7 @@ export async function exitOf(
 
 const stopped = {
   code: 'engine_stopped',
-  message: 'Its Docker Engine was stopped while it ran, or somebody stopped its container.',
+  text: message('lost.engine_stopped', {}),
 }
 
 /** Returns when the container may have ended; the engine is asked again by then. */
@@ -68,7 +69,7 @@ function lost(): Exit {
     oomKilled: false,
     failure: {
       code: 'container_lost',
-      message: 'Its container vanished from the Docker Engine: somebody or something else removed it.',
+      text: message('lost.container'),
     },
     finishedAt: new Date().toISOString(),
   }

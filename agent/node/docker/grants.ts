@@ -1,5 +1,6 @@
 import { lstat, realpath } from 'node:fs/promises'
 import type { ContainerAsks } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { absent } from '../files.ts'
 import { StartFailure } from '../runtime.ts'
 
@@ -10,19 +11,13 @@ import { StartFailure } from '../runtime.ts'
 export async function checkGrants(asks: ContainerAsks): Promise<void> {
   for (const { path } of asks.mounts ?? [])
     if (!(await its(path))?.isDirectory())
-      throw refused(`${path} is no folder of this node, or lies behind a link`)
+      throw new StartFailure('grant_missing', message('start.mount', { path }))
   for (const path of asks.devices ?? [])
     if (!(await its(path))?.isCharacterDevice())
-      throw refused(`${path} is no character device of this node, or lies behind a link`)
+      throw new StartFailure('grant_missing', message('start.device', { path }))
 }
 
 async function its(path: string) {
   if ((await realpath(path).catch(absent)) !== path) return undefined
   return lstat(path).catch(absent)
 }
-
-const refused = (what: string) =>
-  new StartFailure(
-    'grant_missing',
-    `It asks for a part of the host that is not there as it was allowed: ${what}. An admin can correct the policy or the node.`,
-  )

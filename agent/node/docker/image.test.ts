@@ -44,7 +44,7 @@ test('an image whose registry cannot be asked is not said to be renewed; one of 
   offered.clear()
   await expect(images().ensure(train, { anew: true })).rejects.toMatchObject({
     code: 'image_not_renewed',
-    message: `This host keeps the ${train} it had: it could not be pulled again: no such host.`,
+    message: `Failed to pull ${train} again, so the node keeps its current copy: no such host.`,
   })
   held.set('mine:v1', 'own')
   expect(await images().ensure('mine:v1', { anew: true })).toBe('own')

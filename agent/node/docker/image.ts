@@ -1,5 +1,8 @@
 import type Docker from 'dockerode'
 import { formatImage, normalImage, parseImage, ProblemError } from '../../../contract/index.ts'
+import { ended } from '../../../contract/messages/format.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import { archOf, bytesOf, idsOf, imageToRun } from '../../state/images.ts'
 import type { ImageRow, State } from '../../state/state.ts'
 import type { PulledImages } from '../images/pulled.ts'
@@ -89,7 +92,7 @@ export class EngineImages {
       .replace(/\.$/, '')
     throw new StartFailure(
       'image_not_renewed',
-      `This host keeps the ${name} it had: it could not be pulled again: ${why}.`,
+      message('image.not_updated', { image: name, cause: why }),
       error,
     )
   }
@@ -162,7 +165,7 @@ export class EngineImages {
       if (onPull) mine.listeners.delete(onPull)
       if (--mine.waiting === 0) {
         if (this.#running.get(key) === mine) this.#running.delete(key)
-        mine.stop.abort(new Error('nobody waits for the image any more'))
+        mine.stop.abort(new Error('the image is no longer needed'))
       }
     }
   }
@@ -218,9 +221,8 @@ export class EngineImages {
   async #pulled(docker: Docker, name: string, source: Source, row: ImageRow | undefined): Promise<string> {
     const found = await inspect(docker, source.reference)
     // A registry may answer well and yet hold nothing for this machine's architecture.
-    if (!found) throw missing(name, 'there is no image for this kind of machine under that name')
-    if (row && !idsOf(row).includes(found.Id))
-      throw missing(name, 'the engine unpacked a different image than the one that was imported')
+    if (!found) throw missing(name, message('image.wrong_platform'))
+    if (row && !idsOf(row).includes(found.Id)) throw missing(name, message('image.wrong_content'))
     if (source.credentials) {
       await tag(docker, found.Id, [...new Set([...(row?.names ?? []), name])])
       const named = (await inspect(docker, found.Id))?.RepoTags ?? []
@@ -234,18 +236,16 @@ export class EngineImages {
 function failureOf(name: string, error: unknown, behind: string | undefined): unknown {
   if (error instanceof StartFailure) return error
   if (error instanceof ProblemError && error.code !== 'node_unreachable')
-    return missing(name, `${error.message}. ${error.hint}`, error)
+    return missing(name, `${ended(error.message)} ${error.hint}`, error)
   // Without an answer the engine itself is down.
   if (statusOf(error) === undefined && !(error instanceof PullError)) return error
   return missing(name, behind ? `${messageOf(error).trim()} (${behind})` : messageOf(error), error)
 }
 
-function missing(image: string, why: string, cause?: unknown): StartFailure {
+function missing(image: string, why: string | Message, cause?: unknown): StartFailure {
   return new StartFailure(
     'image_missing',
-    `The image ${image} is not on this host and could not be pulled: ${why.trim().replace(/\.$/, '')}. ` +
-      `Check its name, bring it to every node with \`submarine image import FILE\` (docker save ${image} > FILE on a host that has it), ` +
-      'or make its registry reachable from this host; one that asks for a password is added with `submarine registry add`.',
+    message('start.image_missing', { image, cause: typeof why === 'string' ? why.trim() : why }),
     cause,
   )
 }

@@ -71,7 +71,7 @@ async function findOrMake(docker: Docker, name: string, owner: Owner, person: st
     await make()
   }
   const made = await find(docker, name)
-  if (!made) throw new Error(`the engine does not know the network ${name} that it made`)
+  if (!made) throw new Error(`network ${name} not found after it was created`)
   return made
 }
 

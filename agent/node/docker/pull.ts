@@ -19,10 +19,7 @@ export interface PullOptions {
 export async function pull(docker: Docker, image: string, options: PullOptions = {}): Promise<void> {
   const { credentials, signal, idleMs = 120_000 } = options
   const stalled = new AbortController()
-  const idle = setTimeout(
-    () => stalled.abort(new PullError(`nothing has moved for ${idleMs / 1000} s`)),
-    idleMs,
-  )
+  const idle = setTimeout(() => stalled.abort(new PullError(`no progress for ${idleMs / 1000} s`)), idleMs)
   const either = signal ? AbortSignal.any([signal, stalled.signal]) : stalled.signal
   const tagged = /@|:[^/]*$/.test(image) ? image : `${image}:latest`
   const meter = new Meter(options.total ?? null)

@@ -2,7 +2,8 @@ import { chmod } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type Docker from 'dockerode'
-import { type Reason, ticketFiles } from '../../../contract/index.ts'
+import { type StoredReason, ticketFiles } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { LogRecord } from '../../store/store.ts'
 import { within } from '../deadline.ts'
 import { absent } from '../files.ts'
@@ -97,7 +98,7 @@ export class DockerRuntime implements Runtime {
     // Nobody can be joined just now, so this time it gets a network of its own.
     if (begins && !(await this.#begin(docker, id, launch))) return this.start(launch, signal)
     const found = foundOf(await docker.getContainer(id).inspect())
-    if (!found) throw new Error(`the engine does not know its own container ${id}`)
+    if (!found) throw new Error(`container ${id} not found after it was created`)
     void this.#ready?.fill(docker, networkName(this.#options.owner, undefined))
     return found
   }
@@ -131,7 +132,7 @@ export class DockerRuntime implements Runtime {
     }
   }
 
-  async wrongDevices(found: Found, gpus: readonly string[]): Promise<Reason | undefined> {
+  async wrongDevices(found: Found, gpus: readonly string[]): Promise<StoredReason | undefined> {
     const docker = await this.#options.engine.client()
     return mismatch(docker, found.handle, gpus, this.#devices())
   }
@@ -195,11 +196,7 @@ export class DockerRuntime implements Runtime {
     signal?: AbortSignal,
   ): Promise<{ id: string; isNew: boolean }> {
     const image = launch.image ?? this.#options.defaultImage
-    if (!image)
-      throw new StartFailure(
-        'image_missing',
-        'The experiment names no image and this agent has no default one. Name one under environment, or start the agent with --default-image.',
-      )
+    if (!image) throw new StartFailure('image_missing', message('start.no_image'))
     const id = await this.#images.ensure(image, { signal, onPull: (now) => launch.onPull?.(image, now) })
     signal?.throwIfAborted()
     await checkGrants(launch.asks)
@@ -230,7 +227,7 @@ export class DockerRuntime implements Runtime {
     if (known) return known.Id
     throw new StartFailure(
       'start_failed',
-      `A container named ${containerName(task, attempt)} that is not this agent's stands in the way. Remove or rename it.`,
+      message('start.name_taken', { name: containerName(task, attempt) }),
       cause,
     )
   }
@@ -338,7 +335,7 @@ function refused(error: unknown): unknown {
   if (statusOf(error) === undefined) return error
   return new StartFailure(
     'start_failed',
-    `The Docker Engine could not start the container: ${messageOf(error).trim()}`,
+    message('start.container', { cause: messageOf(error).trim() }),
     error,
   )
 }

@@ -21,7 +21,7 @@ export function clusterImageSource(
     },
     async blob(_repository, digest, range) {
       const found = find(state(), digest)
-      if (!found) throw new ProblemError('not_found', `no imported image has the blob ${digest}`)
+      if (!found) throw new ProblemError('not_found', `Blob ${digest} not found in any imported image.`)
       return incoming.read(hexOf(digest), found.bytes, found.holders, range)
     },
   }
@@ -29,7 +29,7 @@ export function clusterImageSource(
 
 function need(state: State, reference: string): ImageRow {
   const row = imageFor(state, reference)
-  if (!row) throw new ProblemError('not_found', `the cluster keeps no image ${reference}`)
+  if (!row) throw new ProblemError('not_found', `Image ${reference} not found in the cluster.`)
   return row
 }
 

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
-import { ProblemError, type Reason } from '../../../contract/index.ts'
+import { ProblemError, type StoredReason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { garbage, policyOf } from '../../state/images.ts'
 import type { ImageJobRow } from '../../state/state.ts'
@@ -70,13 +71,12 @@ export class ImageJobs {
       await this.#tell(job, reason)
     } catch (err) {
       // Looked at again soon: the engine is down, or there is no leader to tell.
-      if (!this.#stopped.signal.aborted)
-        log.warn({ err, image: job.image }, 'an image could not be seen to just now')
+      if (!this.#stopped.signal.aborted) log.warn({ err, image: job.image }, 'image job failed; retrying')
     }
   }
 
   /** Why it cannot be done; undefined when it is. Throws what may pass. */
-  async #try({ kind, image }: ImageJobRow): Promise<Reason | undefined> {
+  async #try({ kind, image }: ImageJobRow): Promise<StoredReason | undefined> {
     const { images } = this.#options
     try {
       if (kind === 'pull') await images.ensure(image, { signal: this.#stopped.signal, anew: true })
@@ -84,17 +84,17 @@ export class ImageJobs {
       return undefined
     } catch (error) {
       this.#stopped.signal.throwIfAborted()
-      if (error instanceof StartFailure) return { code: error.code, message: error.message }
+      if (error instanceof StartFailure) return error.reason
       if (kind === 'remove' && statusOf(error) === 409)
         return {
           code: 'image_in_use',
-          message: `a container of this host was made of it: ${messageOf(error)}`,
+          text: message('image.in_use', { cause: messageOf(error) }),
         }
       throw error
     }
   }
 
-  async #tell({ kind, node, image }: ImageJobRow, reason: Reason | undefined): Promise<void> {
+  async #tell({ kind, node, image }: ImageJobRow, reason: StoredReason | undefined): Promise<void> {
     const { cluster } = this.#options
     await cluster.propose(
       { type: 'image.done', kind, node, image, ...(reason ? { reason } : {}) },
@@ -116,12 +116,12 @@ export class ImageJobs {
           // A container of somebody else was made of it.
           if (statusOf(error) !== 409) throw error
         })
-        log.info({ image: image.names[0] ?? image.id }, 'removed an image that nobody used')
+        log.info({ image: image.names[0] ?? image.id }, 'removed an unused image')
       }
       if (ours.length) await reporter.check()
       if (cluster.status().isLeader) for (const { digest } of found.cluster) await this.#drop(digest)
     } catch (err) {
-      if (!this.#stopped.signal.aborted) log.warn({ err }, 'unused images could not be freed just now')
+      if (!this.#stopped.signal.aborted) log.warn({ err }, 'failed to remove unused images')
     }
   }
 

@@ -95,7 +95,10 @@ export class LoopbackRegistry {
     try {
       if (!this.#knows(request)) {
         response.setHeader('www-authenticate', 'Basic realm="agent"')
-        throw new ProblemError('unauthenticated', 'this registry serves the engine of its own agent only')
+        throw new ProblemError(
+          'unauthenticated',
+          'This registry serves only the Docker Engine of its own agent.',
+        )
       }
       await this.#serve(request, response)
     } catch (error) {
@@ -113,13 +116,13 @@ export class LoopbackRegistry {
     const { method = '' } = request
     const path = decodeURIComponent((request.url ?? '/').split('?', 1)[0] ?? '/')
     if (method !== 'GET' && method !== 'HEAD')
-      throw new ProblemError('invalid_request', 'this registry is read-only')
+      throw new ProblemError('invalid_request', 'This registry is read-only.')
     if (/^\/v2\/?$/.test(path))
       return void response.writeHead(200, { 'content-type': 'application/json' }).end('{}')
     const [, shelf = '', repository = '', kind, reference = ''] =
       /^\/v2\/([a-z]+)\/(.+)\/(manifests|blobs)\/([^/]+)$/.exec(path) ?? []
     const served = Object.hasOwn(this.#shelves, shelf) ? this.#shelves[shelf] : undefined
-    if (!served) throw new ProblemError('not_found', `nothing is served at ${path}`)
+    if (!served) throw new ProblemError('not_found', `${path} not found.`)
     if (kind === 'manifests')
       return this.#manifest(await served.manifest(repository, reference), method, response)
     return this.#blob(served, repository, reference, request, response)
@@ -145,7 +148,7 @@ export class LoopbackRegistry {
     const { range } = headers
     const asked = range === undefined ? undefined : /^bytes=(\d+)-(\d*)$/.exec(range)
     if (range !== undefined && !asked)
-      throw new ProblemError('invalid_request', 'expected a range such as bytes=0-99')
+      throw new ProblemError('invalid_request', 'Invalid range. Expected a range such as bytes=0-99.')
     const start = Number(asked?.[1] ?? 0)
     const last = asked?.[2] ? Number(asked[2]) : Infinity
     const { bytes, body } = await shelf.blob(repository, digest, { start, end: last })
@@ -180,7 +183,8 @@ export class LoopbackRegistry {
     if (response.headersSent) return void response.destroy()
     const known = error instanceof ProblemError ? problemOf[error.code] : undefined
     const [status, code] = known ?? [503, 'UNAVAILABLE']
-    if (!known) this.#log.warn({ err: error, path: request.url }, 'the engine could not be given an image')
+    if (!known)
+      this.#log.warn({ err: error, path: request.url }, 'failed to serve an image to the Docker Engine')
     response.writeHead(status, { 'content-type': 'application/json' })
     response.end(JSON.stringify({ errors: [{ code, message }] }))
   }

@@ -52,7 +52,7 @@ export class ImageReporter {
     this.#checking = this.#checking
       .then(() => this.#check())
       // An engine that is down, or no leader: the next look tells it.
-      .catch((err: unknown) => this.#options.log.debug({ err }, 'the images of the engine were not told'))
+      .catch((err: unknown) => this.#options.log.debug({ err }, "failed to report the node's images"))
     return this.#checking
   }
 

@@ -78,13 +78,13 @@ export class Upstream implements ImageSource {
     const body = response.body ? Readable.fromWeb(response.body) : Readable.from([])
     if (!whole && response.status === 200) {
       body.destroy()
-      throw new ProblemError('invalid_request', `${host} sends whole blobs only`)
+      throw new ProblemError('invalid_request', `Registry ${host} does not support range requests.`)
     }
     const length = Number(response.headers.get('content-length') ?? NaN)
     const total = Number(/\/(\d+)$/.exec(response.headers.get('content-range') ?? '')?.[1] ?? length)
     if (Number.isSafeInteger(total)) return { bytes: total, body }
     body.destroy()
-    throw new ProblemError('invalid_request', `${host} does not say how large ${digest} is`)
+    throw new ProblemError('invalid_request', `Registry ${host} did not report the size of ${digest}.`)
   }
 
   async close(): Promise<void> {
@@ -103,13 +103,19 @@ export class Upstream implements ImageSource {
     for await (const chunk of response.body ?? []) {
       bytes += (chunk as Uint8Array).length
       if (bytes > mostManifest)
-        throw new ProblemError('invalid_request', `${host} sent no manifest of ${repository}`)
+        throw new ProblemError(
+          'invalid_request',
+          `Registry ${host} sent an oversized manifest for ${repository}.`,
+        )
       parts.push(Buffer.from(chunk as Uint8Array))
     }
     const body = Buffer.concat(parts)
     const digest = `sha256:${createHash('sha256').update(body).digest('hex')}`
     if (reference.startsWith('sha256:') && reference !== digest)
-      throw new ProblemError('invalid_request', `${host} sent something else than ${reference}`)
+      throw new ProblemError(
+        'invalid_request',
+        `Registry ${host} sent content that does not match ${reference}.`,
+      )
     return { digest, media_type: response.headers.get('content-type') ?? '', body }
   }
 
@@ -141,7 +147,7 @@ export class Upstream implements ImageSource {
 
   #session(host: string): Session {
     const row = this.#options.state().registries.get(host)
-    if (!row) throw new ProblemError('not_found', `nothing is known of the registry ${host}`)
+    if (!row) throw new ProblemError('not_found', `Registry ${host} not found.`)
     const known = this.#sessions.get(host)
     if (known?.row.resource_version === row.resource_version) return known
     void known?.dispatcher.close()
@@ -180,7 +186,7 @@ export class Upstream implements ImageSource {
     }
     const cause = (last as Error).cause
     const why = cause instanceof Error ? cause.message : String(last)
-    throw new ProblemError('node_unreachable', `the registry ${row.host} cannot be reached: ${why}`, {
+    throw new ProblemError('node_unreachable', `Registry ${row.host} is unreachable: ${why}`, {
       cause: last,
     })
   }
@@ -231,12 +237,12 @@ export class Upstream implements ImageSource {
 
 function refusal({ host, user }: RegistryRow, repository: string, status: number): ProblemError {
   if (status === 404)
-    return new ProblemError('not_found', `the registry ${host} has no such image in ${repository}`)
+    return new ProblemError('not_found', `Image not found in ${repository} on registry ${host}.`)
   if (status !== 401 && status !== 403)
-    return new ProblemError('node_unreachable', `the registry ${host} answered HTTP ${status}`)
-  const who = user === null ? 'nobody in particular' : `the user ${user}`
-  return new ProblemError('forbidden', `the registry ${host} refuses ${repository} to ${who}`, {
-    hint: `Give it another user and password: \`submarine registry add ${host} --user NAME --password-stdin\`.`,
+    return new ProblemError('node_unreachable', `Registry ${host} responded with HTTP ${status}.`)
+  const who = user === null ? 'anonymous users' : `user ${user}`
+  return new ProblemError('forbidden', `Registry ${host} denied access to ${repository} for ${who}.`, {
+    hint: `Set other credentials: \`submarine registry add ${host} --user NAME --password-stdin\`.`,
   })
 }
 

@@ -1,11 +1,13 @@
 import { realmOf } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import { StartFailure } from '../runtime.ts'
 
 /** No ticket, and why. `passing`: the same may do later. */
 export class NoTicket extends StartFailure {
   readonly passing: boolean
-  constructor(code: string, message: string, passing = false) {
-    super(code, message)
+  constructor(code: string, text: Message, passing = false) {
+    super(code, text)
     this.name = 'NoTicket'
     this.passing = passing
   }
@@ -14,55 +16,48 @@ export class NoTicket extends StartFailure {
 interface Known {
   readonly says: RegExp
   readonly code: string
-  readonly means: (principal: string) => string
+  readonly means: (principal: string) => Message
   readonly passing?: true
 }
-
-const anew = 'Export the keytab anew and replace it with `submarine secret set`.'
 
 /** What MIT's kinit says in the C locale. */
 const known: readonly Known[] = [
   {
     says: /Cannot (contact|find|resolve).*KDC|Cannot resolve network address/i,
     code: 'kerberos_unreachable',
-    means: (principal) =>
-      `No server of the realm ${realmOf(principal)} answers this node. Are they up, and named right in \`submarine kerberos get\`?`,
+    means: (principal) => message('kerberos.unreachable', { realm: realmOf(principal) }),
     passing: true,
   },
   {
     says: /Clock skew too great/i,
     code: 'kerberos_clock',
-    means: (principal) =>
-      `The clock of this node and that of the realm ${realmOf(principal)} differ by more than Kerberos allows (5 minutes). Set both by a time server.`,
+    means: (principal) => message('kerberos.clock', { realm: realmOf(principal) }),
     passing: true,
   },
   {
     says: /no suitable keys/i,
     code: 'kerberos_principal',
-    means: (principal) =>
-      `The keytab has no key for ${principal} that can be used. \`klist -k\` shows for whom it is: name that one with \`submarine secret set --principal\`, or give the right keytab.`,
+    means: (principal) => message('kerberos.no_key', { principal }),
   },
   {
     says: /Unsupported key table|Bad format in keytab|keytab file.*(end|format)/i,
     code: 'kerberos_keytab',
-    means: () => `The secret is no keytab that can be read. ${anew}`,
+    means: () => message('kerberos.bad_keytab'),
   },
   {
     says: /Preauthentication failed|Password incorrect|Decrypt integrity check failed/i,
     code: 'kerberos_keytab',
-    means: (principal) =>
-      `The realm does not take the key of ${principal} in the keytab: its password or key was changed since. ${anew}`,
+    means: (principal) => message('kerberos.old_key', { principal }),
   },
   {
     says: /not found in Kerberos database/i,
     code: 'kerberos_principal',
-    means: (principal) => `The realm ${realmOf(principal)} knows no ${principal}.`,
+    means: (principal) => message('kerberos.unknown', { principal, realm: realmOf(principal) }),
   },
   {
     says: /credentials have been revoked|entry in database has expired|Password has expired/i,
     code: 'kerberos_locked',
-    means: (principal) =>
-      `The realm gives ${principal} no ticket: the account is locked, or it or its key has expired. Who runs the realm can change that.`,
+    means: (principal) => message('kerberos.locked', { principal }),
   },
 ]
 
@@ -72,12 +67,9 @@ export function noTicket(said: string, principal: string): NoTicket {
   if (found)
     return new NoTicket(
       found.code,
-      `There is no Kerberos ticket for ${principal}. ${found.means(principal)}`,
+      message('kerberos.failed', { principal, cause: found.means(principal) }),
       found.passing,
     )
   const last = said.trim().split('\n').at(-1)?.slice(0, 300) ?? ''
-  return new NoTicket(
-    'kerberos_failed',
-    `There is no Kerberos ticket for ${principal}: ${last || 'kinit says nothing of why'}`,
-  )
+  return new NoTicket('kerberos_failed', message('kerberos.failed', { principal, cause: last }))
 }

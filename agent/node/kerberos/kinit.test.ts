@@ -93,11 +93,11 @@ describe('a ticket', () => {
   ])('%s: %s', (says, code, passing) => {
     const failure = noTicket(`kinit: ${says}\n`, 'ana@LAB.EXAMPLE')
     expect(failure).toMatchObject({ code, passing })
-    expect(failure.message).toMatch(/^There is no Kerberos ticket for ana@LAB\.EXAMPLE[.:] \S/)
+    expect(failure.message).toMatch(/^Failed to get a Kerberos ticket for ana@LAB\.EXAMPLE[.:] \S/)
   })
 
   it('whose end klist does not tell is none', () => {
-    expect(() => expiryIn('klist: No credentials cache found', 'ana@LAB.EXAMPLE')).toThrow(/when it ends/)
+    expect(() => expiryIn('klist: No credentials cache found', 'ana@LAB.EXAMPLE')).toThrow(/when it expires/)
   })
 })
 

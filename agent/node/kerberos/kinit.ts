@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { chmod, chown, mkdir, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { buffer } from 'node:stream/consumers'
+import { message } from '../../../contract/messages/cluster.ts'
 import { NoTicket, noTicket } from './failure.ts'
 
 export interface TicketOptions {
@@ -82,10 +83,7 @@ async function output(program: string, words: readonly string[], running: Runnin
   const [code, out, err] = await Promise.all([ended, buffer(child.stdout), buffer(child.stderr)]).catch(
     (error: NodeJS.ErrnoException): never => {
       if (error.code === 'ENOENT')
-        throw new NoTicket(
-          'kerberos_missing',
-          `This node has no ${program}, so it can get no Kerberos ticket. Install the package krb5-user there.`,
-        )
+        throw new NoTicket('kerberos_missing', message('kerberos.no_program', { program }))
       if (limit.aborted) throw noTicket('Cannot contact any KDC in time', principal)
       throw error
     },
@@ -102,10 +100,6 @@ export function expiryIn(listed: string, principal: string): number {
   const to = line.exec(listed)?.groups?.['to']
   const [month, day, year, time] = to?.split(/[/ ]/) ?? []
   const at = Date.parse(`20${year}-${month}-${day}T${time}Z`)
-  if (Number.isNaN(at))
-    throw new NoTicket(
-      'kerberos_failed',
-      `A ticket for ${principal} came, but klist does not say when it ends.`,
-    )
+  if (Number.isNaN(at)) throw new NoTicket('kerberos_failed', message('kerberos.no_expiry', { principal }))
   return at
 }

@@ -71,7 +71,7 @@ export class LeaseGuard implements Leases {
     this.#write(this.#leases())
     // Told again by the next heartbeat that is taken: a node that was away is given work before that.
     if (isOver(lease, this.#heard, this.#options.clock()))
-      throw new Error('no leader in office has heard this node for as long as its lease')
+      throw new Error('the lease has expired: this node has had no contact with a leader')
     this.holds(task)
   }
 
@@ -107,7 +107,7 @@ export class LeaseGuard implements Leases {
       if (leases.length) this.#options.ensureKeeper(dataDir)
     } catch (error) {
       // The watchdog then judges by an older heartbeat: it may end too early, never too late.
-      log.warn({ err: error }, 'the lease watchdog cannot be told')
+      log.warn({ err: error }, 'failed to update the lease watchdog')
     }
   }
 

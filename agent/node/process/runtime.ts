@@ -4,6 +4,8 @@ import { chmod, mkdir, open, readdir, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type Gpu, ticketFiles } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import { shippedFiles } from '../../shipped-files.ts'
 import type { LogRecord } from '../../store/store.ts'
 import { absent, readJson, writeJson } from '../files.ts'
@@ -61,10 +63,7 @@ export class ProcessRuntime implements Runtime {
   async start(launch: Launch): Promise<Found> {
     // What a process is started with is kept in a file.
     if (Object.keys(launch.secrets?.env ?? {}).length)
-      throw new StartFailure(
-        'secret_refused',
-        'Without containers secrets are given as files only, in the folder $SUBMARINE_SECRETS.',
-      )
+      throw new StartFailure('secret_refused', message('secret.files_only'))
     if (launch.secrets?.ticket) await chmod(path.join(launch.secrets.folder, ticketFiles.cache), 0o600)
     const handle = path.join(this.#folder, attemptKey(launch.task, launch.attempt))
     await mkdir(handle, { recursive: true, mode: 0o700 })
@@ -78,7 +77,7 @@ export class ProcessRuntime implements Runtime {
     }
     if (found.exit?.failure?.code === 'start_failed') {
       await rm(handle, { recursive: true, force: true })
-      throw new StartFailure('start_failed', found.exit.failure.message)
+      throw new StartFailure('start_failed', found.exit.failure.text)
     }
     return found
   }
@@ -189,7 +188,7 @@ async function begun(handle: string, of: { task: string; attempt: number }): Pro
     const found = await observe(handle, of)
     if (found.startedAt !== null || found.exit) return found
     if (Date.now() > deadline)
-      throw new Error(`nothing began in ${handle} within ${beginMs / 1000} s; see shim.err there`)
+      throw new Error(`the process in ${handle} did not start within ${beginMs / 1000} s; see shim.err there`)
     await delay(20)
   }
 }
@@ -210,8 +209,8 @@ async function observe(handle: string, of: { task: string; attempt: number }): P
   const ended = await exit()
   if (ended) return found(ended)
   if (!claim)
-    return found((await readJson(files.launch)) ? null : lost('container_lost', 'Its files were removed.'))
-  if (claim.bootId !== bootId()) return found(lost('host_restarted', 'The host was restarted while it ran.'))
+    return found((await readJson(files.launch)) ? null : lost('container_lost', message('lost.container')))
+  if (claim.bootId !== bootId()) return found(lost('host_restarted', message('lost.host_restarted', {})))
   if (isAlive(claim.shim)) return found(null)
   // The shim may have ended in order between the two looks.
   return found((await exit()) ?? (await abandoned(handle)))
@@ -220,14 +219,14 @@ async function observe(handle: string, of: { task: string; attempt: number }): P
 /** Nobody keeps its output or its end any more: what is left of it is ended, so that it cannot run on unseen. */
 async function abandoned(handle: string): Promise<Exit> {
   await signalTask(handle, 'SIGKILL')
-  return lost('container_lost', 'The process that watched over it was killed, and the task with it.')
+  return lost('container_lost', message('lost.supervisor'))
 }
 
-function lost(code: string, message: string): Exit {
+function lost(code: string, text: Message): Exit {
   return {
     exitCode: null,
     oomKilled: false,
-    failure: { code, message },
+    failure: { code, text },
     finishedAt: new Date().toISOString(),
   }
 }

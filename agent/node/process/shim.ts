@@ -14,6 +14,7 @@ import {
 import os from 'node:os'
 import type { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import { LineSplitter } from '../log/lines.ts'
 import { rfc3339 } from '../log/time.ts'
 import type { Exit } from '../runtime.ts'
@@ -84,17 +85,18 @@ function ending(child: ChildProcess): Promise<Exit> {
   return new Promise((resolve) => {
     const end = (exitCode: number | null, failure: Exit['failure']) =>
       resolve({ exitCode, oomKilled: false, failure, finishedAt: new Date().toISOString() })
-    child.once('error', (error) => end(null, { code: 'start_failed', message: reasonOf(error) }))
+    child.once('error', (error) => end(null, { code: 'start_failed', text: reasonOf(error) }))
     child.once('exit', (code, signal) =>
       end(code ?? (signal ? 128 + os.constants.signals[signal] : null), null),
     )
   })
 }
 
-function reasonOf(error: NodeJS.ErrnoException): string {
-  if (error.code === 'ENOENT')
-    return `The command could not be started: there is no program "${error.path}" on this host's PATH. Install it, or run the experiment in a container.`
-  return `The command could not be started: ${error.message}.`
+/** The keys are those of contract/messages/reasons.ts. The catalog is not loaded here, to keep the shim small. */
+function reasonOf({ code, path = '', message }: NodeJS.ErrnoException): Message {
+  return code === 'ENOENT'
+    ? { key: 'start.no_program', args: { program: path } }
+    : { key: 'start.command', args: { cause: message } }
 }
 
 async function keep(stream: Readable, source: 'o' | 'e', log: Log): Promise<void> {
@@ -132,7 +134,7 @@ function openLog(): Log {
   const write = (s: 'o' | 'e', l: string) => {
     if (bytes > maxLogBytes) return
     put(s, l)
-    if (bytes > maxLogBytes) put('e', '[submarine] the log is longer than 1 GiB; what follows is not kept')
+    if (bytes > maxLogBytes) put('e', '[submarine] The log exceeds 1 GiB. Further output is discarded.')
   }
   return { write, close: () => closeSync(fd) }
 }

@@ -1,4 +1,5 @@
 import os from 'node:os'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { TaskReport } from '../../state/commands.ts'
 import type { WorkloadRow, TaskRow } from '../../state/state.ts'
 import { sinceBoot } from '../lease/deadlines.ts'
@@ -85,7 +86,7 @@ export class Attempt {
     if (byItself) return exit
     return {
       ...exit,
-      failure: { code: 'host_restarted', message: 'The host was restarted while it ran.' },
+      failure: { code: 'host_restarted', text: message('lost.host_restarted', {}) },
     }
   }
 
@@ -119,7 +120,11 @@ export class Attempt {
     const reason = rescued
       ? {
           code: isOverfull ? 'disk_exceeded' : 'output_not_kept',
-          message: `It ended (${outcome.reason?.message ?? 'exit code 0'}), but its output could not be kept: ${rescued.why}. It lies in ${rescued.folder} on this node.`,
+          text: message('end.output_not_saved', {
+            outcome: outcome.reason?.text ?? message('exit.code', { code: 0 }),
+            cause: rescued.why,
+            path: rescued.folder,
+          }),
         }
       : outcome.reason
     return {

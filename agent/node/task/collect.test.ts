@@ -81,7 +81,7 @@ test('a link to a file of the folder is kept as that file: programs find their n
     { path: 'best', ...weights },
     { path: 'run/latest.pth', ...weights },
   ])
-  expect(notes).toEqual(['not kept as an artifact: lost (a link)'])
+  expect(notes).toEqual(['not saved as an artifact: lost (symlink)'])
 })
 
 test('no file is lost for its name', async () => {

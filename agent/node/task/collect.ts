@@ -110,7 +110,7 @@ async function keepFile(
   notes: string[],
 ): Promise<ManifestLine | undefined> {
   if (!ArtifactPath.safeParse(path).success) {
-    notes.push(`${JSON.stringify(path.slice(0, 200))} (a name that artifacts cannot have)`)
+    notes.push(`${JSON.stringify(path.slice(0, 200))} (invalid artifact name)`)
     return undefined
   }
   let file: FileHandle
@@ -132,6 +132,6 @@ async function keepFile(
 
 /** A few of many are enough for people. */
 function summary(notes: readonly string[]): string[] {
-  if (notes.length <= 20) return notes.map((note) => `not kept as an artifact: ${note}`)
+  if (notes.length <= 20) return notes.map((note) => `not saved as an artifact: ${note}`)
   return [...summary(notes.slice(0, 20)), `and ${notes.length - 20} more`]
 }

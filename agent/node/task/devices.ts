@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { render } from '../../../contract/messages/cluster.ts'
 import type { Found } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
@@ -19,7 +20,7 @@ export async function endOnWrongDevices(
     const wrong = await runtime.wrongDevices?.(found, gpus).catch(() => undefined)
     signal.throwIfAborted()
     if (wrong) {
-      log.error({ task: id, code: wrong.code }, wrong.message)
+      log.error({ task: id, code: wrong.code }, render(wrong.text))
       await attempt.save({ violation: wrong })
       return await runtime.stop(found, 0)
     }

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { formatBytes } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { baselineOf } from '../disk/usage.ts'
 import { AttemptWriter } from '../disk/writer.ts'
 import type { Found } from '../runtime.ts'
@@ -38,13 +38,15 @@ export async function watchDisk(
     signal.throwIfAborted()
     const bytes = usage ? usage.files + usage.layers : 0
     if (resources.disk && bytes > resources.disk) {
-      const message = `Stopped because the task used ${formatBytes(bytes)} of disk, more than the ${formatBytes(resources.disk)} that it requested. Request more with --disk, or delete files that it no longer needs.`
-      log.warn({ task: id, bytes }, message)
-      await attempt.remember({ violation: { code: 'disk_exceeded', message } })
+      const text = message('disk.over_request', { used: bytes, requested: resources.disk })
+      log.warn({ task: id, bytes }, 'stopping a task that exceeds its disk request')
+      await attempt.remember({ violation: { code: 'disk_exceeded', text } })
       await runtime.stop(found, Math.min(graceOf(attempt.workload, timing), longestGrace))
       const deleted = await writer.trimOutput()
-      if (deleted)
-        await attempt.remember({ violation: { code: 'disk_exceeded', message: message + deleted } })
+      if (deleted.length)
+        await attempt.remember({
+          violation: { code: 'disk_exceeded', text: message('sentences', { all: [text, ...deleted] }) },
+        })
       return
     }
     if (usage && writer.hasFreeSpace(baselineFloors))

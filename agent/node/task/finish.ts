@@ -82,7 +82,7 @@ async function keepOutput(task: string, attempt: number, options: FinishOptions,
       signal.throwIfAborted()
       // With nothing to save, a full disk must not keep the task from ending.
       if (await isEmpty(folder)) return { kept: null, rescued: null }
-      log.warn({ err: error, task }, 'the output cannot be kept just now; trying again')
+      log.warn({ err: error, task }, 'failed to save the output; retrying')
       if (Date.now() - began > (options.patienceMs ?? 300_000) / (options.isUrgent?.() ? 30 : 1)) {
         files.undo()
         const why = error instanceof Error ? error.message : String(error)
@@ -110,7 +110,7 @@ async function note(
   const records = notes.map((text) => ({ t, s: 'e' as const, l: `[submarine] ${text}` }))
   await streams
     .append({ task, attempt, kind: 'log' }, records, 1)
-    .catch((error: unknown) => log.warn({ err: error, task }, 'could not note what was not kept'))
+    .catch((error: unknown) => log.warn({ err: error, task }, 'failed to log the files that were not saved'))
 }
 
 /** With what lists show of them. */
@@ -136,7 +136,7 @@ async function seal(
     return { files: 1, bytes, sha256, holders }
   } catch (error) {
     signal.throwIfAborted()
-    log.warn({ err: error, task: key.task, kind: key.kind }, 'could not be sealed')
+    log.warn({ err: error, task: key.task, kind: key.kind }, 'failed to seal a stream')
     return null
   }
 }

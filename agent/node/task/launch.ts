@@ -4,9 +4,10 @@ import {
   type WorkloadSpec,
   pinnedImage,
   ProblemError,
-  type Reason,
+  type StoredReason,
   type RoleSpec,
 } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { waitForSpace } from '../../store/space.ts'
@@ -47,14 +48,8 @@ export async function launched(
 
 function nothingLeft(bootedThen: string): StartFailure {
   return bootedThen === bootId()
-    ? new StartFailure(
-        'container_lost',
-        'It was running, but nothing is left of it on this host: somebody or something else removed it.',
-      )
-    : new StartFailure(
-        'host_restarted',
-        'The host was restarted while it ran, and nothing is left of it there.',
-      )
+    ? new StartFailure('container_lost', message('lost.container'))
+    : new StartFailure('host_restarted', message('lost.host_restarted', {}))
 }
 
 async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSignal): Promise<void> {
@@ -77,7 +72,11 @@ async function checkSpace({ space, timing }: RunnerContext, signal: AbortSignal)
   try {
     await waitForSpace(space, timing.startPatience / 4, signal)
   } catch (error) {
-    if (error instanceof ProblemError) throw new StartFailure(error.code, `${error.message}. ${error.hint}`)
+    if (error instanceof ProblemError)
+      throw new StartFailure(
+        error.code,
+        message('sentences', { all: [error.message, error.hint].filter(Boolean) }),
+      )
     throw error
   }
 }
@@ -87,11 +86,7 @@ async function announce(attempt: Attempt, { reports }: RunnerContext, signal: Ab
   const { id, attempt: number } = attempt.task
   const token_sha256 = tokenDigest(attempt.record.token)
   const before = reports.current(id, number)?.token_sha256
-  if (before && before !== token_sha256)
-    throw new StartFailure(
-      'state_lost',
-      "The agent lost its notes of this attempt, so it cannot tell whether it ran. Submit the experiment again, and check this host's disk.",
-    )
+  if (before && before !== token_sha256) throw new StartFailure('state_lost', message('lost.records'))
   const boot_id = bootId()
   const reported = await reports.send({ ...attempt.report('Starting'), token_sha256, boot_id }, signal)
   // A late report is taken without complaint; whether it still counts the state says.
@@ -107,7 +102,7 @@ async function start(
 ): Promise<Found> {
   const { runtime, timing, leases, log, reports } = context
   let deadline = Date.now() + timing.startPatience
-  const tell = (reason: Reason) =>
+  const tell = (reason: StoredReason) =>
     // A late one does no harm: a task that runs does not start again.
     void reports.send({ ...attempt.report('Starting'), reason }, either).catch(() => undefined)
   const tellPull = pullProgressReporter(tell)
@@ -131,9 +126,9 @@ async function start(
       const waits = error instanceof NoTicket && error.passing ? error : undefined
       if (error instanceof StartFailure && !waits) throw error
       if (either.aborted) return await whatStarted(attempt, context)
-      log.warn({ err: error, task: attempt.task.id }, 'could not be started just now; trying again')
+      log.warn({ err: error, task: attempt.task.id }, 'failed to start a task; retrying')
       if (Date.now() > deadline) throw waits ?? startFailed(runtime, error)
-      if (waits && waits.code !== awaited) tell({ code: waits.code, message: waits.message })
+      if (waits && waits.code !== awaited) tell(waits.reason)
       awaited = waits?.code
     }
     await delay(timing.retry, undefined, { signal })
@@ -143,7 +138,7 @@ async function start(
 const startFailed = (runtime: Runtime, error: unknown) =>
   new StartFailure(
     'start_failed',
-    `The ${runtime.name} runtime of this node could not start it: ${(error as Error).message}`,
+    message('start.runtime', { runtime: runtime.name, cause: (error as Error).message }),
     error,
   )
 
@@ -152,7 +147,7 @@ async function whatStarted(attempt: Attempt, { runtime }: RunnerContext): Promis
   const { id, attempt: number } = attempt.task
   attempt.found = (await runtime.list()).find((one) => one.task === id && one.attempt === number)
   if (attempt.found && attempt.found.startedAt !== null) return attempt.found
-  throw new Error('called off before it started')
+  throw new Error('cancelled before it started')
 }
 
 /** What its name meant when it was submitted, where the cluster keeps it: all tasks and attempts run the same. */
@@ -167,11 +162,7 @@ function checkPolicy({ workload }: Attempt, { cluster }: RunnerContext): void {
     checkContainer(cluster.state(), workload.spec, workload.owner)
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
-    throw new StartFailure(
-      'policy_forbids',
-      `${error.message}. It was allowed when this was submitted.`,
-      error,
-    )
+    throw new StartFailure('policy_forbids', message('start.policy', { cause: error.message }), error)
   }
 }
 

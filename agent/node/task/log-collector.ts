@@ -43,7 +43,7 @@ export class LogCollector {
       } catch (error) {
         signal.throwIfAborted()
         // Most likely the disk is full; the runtime holds the log meanwhile.
-        log.warn({ err: error, task: found.task }, 'the log cannot be kept just now; trying again')
+        log.warn({ err: error, task: found.task }, 'failed to save the log; retrying')
         await delay(retryMs, undefined, { signal })
       } finally {
         over.abort()
@@ -64,7 +64,7 @@ export class LogCollector {
           {
             t: last.t,
             s: 'e',
-            l: `[submarine] the log has reached ${maxBytes} bytes; no more of it is kept`,
+            l: `[submarine] The log has reached ${maxBytes} bytes. Further output is discarded.`,
           },
         ],
         1,

@@ -1,5 +1,6 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { StartFailure } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
@@ -10,13 +11,13 @@ export async function openedSecret(
   { secretFor }: Pick<RunnerContext, 'secretFor'>,
   name: string,
 ): Promise<Buffer> {
-  if (!secretFor) throw new StartFailure('secret_refused', 'This node is given no secrets.')
+  if (!secretFor) throw new StartFailure('secret_refused', message('secret.unavailable'))
   const asked = { task: task.id, attempt: task.attempt, id: resourceId(workload.owner, name) }
   return Buffer.from(await secretFor(asked).catch(refused), 'base64')
 }
 
 function refused(error: unknown): never {
   if (error instanceof ProblemError && error.code === 'forbidden')
-    throw new StartFailure('secret_refused', `It was not given ${error.message}.`, error)
+    throw new StartFailure('secret_refused', message('verbatim', { text: error.message }), error)
   throw error
 }

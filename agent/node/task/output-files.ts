@@ -38,7 +38,7 @@ async function* filesBelow(folder: OutputFile, root: string, walked: Walked): As
       const one = below(folder, entry.name)
       if (entry.isDirectory()) inner.push(one)
       else if (entry.isFile()) yield one
-      else if (!entry.isSymbolicLink()) notes.push(`${one.path} (no regular file)`)
+      else if (!entry.isSymbolicLink()) notes.push(`${one.path} (not a regular file)`)
       else await noteLink(one, root, walked)
     }
     notes.length = Math.min(notes.length, mostNotes)
@@ -71,7 +71,7 @@ async function noteLink(
 ): Promise<void> {
   const to = await fileBehind(at, root).catch(() => undefined)
   if (to !== undefined && links.length < mostLinks) links.push({ path: from, to })
-  else notes.push(`${from} (a link)`)
+  else notes.push(`${from} (symlink)`)
 }
 
 async function fileBehind(link: Buffer, root: string): Promise<string | undefined> {

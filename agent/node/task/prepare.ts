@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { WorkloadRow } from '../../state/state.ts'
 import type { Blobs, Space } from '../../store/store.ts'
@@ -30,20 +31,16 @@ export async function fetchCode(
       const { body } = await blobs.open(sha256, cluster.state().blobs.get(sha256)?.holders ?? [])
       const read = await unpack(body, folder, space)
       if (read === sha256) return
-      throw new Error('what arrived is not what was uploaded')
+      throw new Error('the downloaded data does not match the upload')
     } catch (error) {
       signal.throwIfAborted()
-      if (isDiskLow(error)) throw noRoom('Its code', error)
+      if (isDiskLow(error)) throw noRoom(null, error)
       if (error instanceof BadArchive)
-        throw new StartFailure(
-          'code_invalid',
-          `The uploaded code cannot be unpacked: ${error.message}. Upload it again as a plain or gzip tar file.`,
-          error,
-        )
+        throw new StartFailure('code_invalid', message('start.code_invalid', { cause: error.message }), error)
       if ((error instanceof ProblemError && error.code === 'not_found') || Date.now() > deadline)
         throw new StartFailure(
           'code_missing',
-          `The uploaded code could not be fetched: ${(error as Error).message}. Submit the experiment again when the nodes that hold it are back.`,
+          message('start.code_missing', { cause: (error as Error).message }),
           error,
         )
     }
@@ -54,10 +51,9 @@ export async function fetchCode(
 export const isDiskLow = (error: unknown): error is ProblemError =>
   error instanceof ProblemError && error.code === 'disk_low'
 
-/** What had been written is removed, so that those who run here keep their room. */
-export const noRoom = (what: string, cause: ProblemError): StartFailure =>
-  new StartFailure(
-    cause.code,
-    `${what} would fill the disk of this node: ${cause.message}. Upload only what the task reads, free space there, or let it run on another node.`,
-    cause,
-  )
+/**
+ * Returns the failure for a disk that is too full for the output of an earlier `attempt`, or for the code if it is
+ * null.
+ */
+export const noRoom = (attempt: number | null, cause: ProblemError): StartFailure =>
+  new StartFailure(cause.code, message('start.disk_low', { attempt, cause: cause.message }), cause)

@@ -1,6 +1,6 @@
 import { mkdir, readdir, rename } from 'node:fs/promises'
 import path from 'node:path'
-import type { Reason, RuntimeName } from '../../../contract/index.ts'
+import type { StoredReason, RuntimeName } from '../../../contract/index.ts'
 import type { TaskReport } from '../../state/commands.ts'
 import type { TaskRow } from '../../state/state.ts'
 import type { Baseline } from '../disk/usage.ts'
@@ -39,7 +39,7 @@ export interface AttemptRecord {
   /** From SIGTERM to SIGKILL when this agent ends it; absent: not said yet. */
   readonly graceSeconds?: number
   /** It saw other devices than its own, or held more disk than it may, and was ended for it. */
-  readonly violation?: Reason
+  readonly violation?: StoredReason
   /** Bytes of disk that the task requested. */
   readonly diskRequest?: number
   readonly diskBaseline?: Baseline

@@ -49,7 +49,7 @@ export class Reports {
           return 'refused'
         }
         if (!(error instanceof ProblemError) || error.code === 'internal')
-          this.#log.warn({ err: error, task: report.task }, 'a report failed; trying again')
+          this.#log.warn({ err: error, task: report.task }, 'failed to send a task report; retrying')
       }
       await this.#leaderOr(pause, signal)
     }

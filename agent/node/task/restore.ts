@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
 import { ArtifactPath, Sha256 } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { StoredOutput, TaskRow } from '../../state/state.ts'
 import { continuedFrom } from '../../state/rules/attempts.ts'
 import { diskProblem } from '../../store/disk.ts'
@@ -32,12 +33,12 @@ export async function restoreOutput(
     } catch (cause) {
       signal.throwIfAborted()
       const error = diskProblem(cause)
-      if (isDiskLow(error)) throw noRoom(`What attempt ${before.attempt} left`, error)
+      if (isDiskLow(error)) throw noRoom(before.attempt, error)
       if (brought.size > had) [had, since] = [brought.size, performance.now()]
       if (performance.now() - since > patienceMs)
         throw new StartFailure(
           'output_missing',
-          `What attempt ${before.attempt} left could not be fetched: ${(error as Error).message}. Try again when the nodes that hold it are back.`,
+          message('start.output_missing', { attempt: before.attempt, cause: (error as Error).message }),
           error,
         )
     }

@@ -1,6 +1,7 @@
 import { chmod, mkdir, rm, statfs, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { fileOfSecret } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { type Launch, StartFailure } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
@@ -40,10 +41,7 @@ async function makeFolder(folder: string): Promise<void> {
   await mkdir(above, { recursive: true, mode: 0o700 })
   await chmod(above, 0o700)
   if ((await statfs(above)).type !== tmpfs)
-    throw new StartFailure(
-      'secret_refused',
-      `${path.dirname(above)} of this node is not in memory (tmpfs), so no secret is put there.`,
-    )
+    throw new StartFailure('secret_refused', message('secret.not_tmpfs', { path: path.dirname(above) }))
   await rm(folder, { recursive: true, force: true })
   await mkdir(folder)
   await chmod(folder, 0o755)
@@ -57,9 +55,6 @@ async function writeSecret(file: string, value: Buffer): Promise<void> {
 function textOf(value: Buffer, name: string): string {
   const text = value.toString('utf8')
   if (text.includes('\0') || !Buffer.from(text).equals(value))
-    throw new StartFailure(
-      'secret_refused',
-      `The secret ${name} is no text, which a variable has to be; give it as a file.`,
-    )
+    throw new StartFailure('secret_refused', message('secret.not_text', { name }))
   return text
 }

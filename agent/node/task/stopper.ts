@@ -40,7 +40,7 @@ export async function stopWhenDue(
       return await runtime.stop(found, order.graceSeconds)
     } catch (error) {
       signal.throwIfAborted()
-      log.warn({ err: error, task: attempt.task.id }, 'could not be stopped just now; trying again')
+      log.warn({ err: error, task: attempt.task.id }, 'failed to stop a task; retrying')
       await delay(timing.retry, undefined, { signal })
     }
   }

@@ -150,7 +150,7 @@ describe('a task with a ticket', { skip: process.platform !== 'linux' }, () => {
       state: 'Running',
       reason: {
         message: expect.stringMatching(
-          /is not renewed: It was not given the secret ana\/hdfs.* Its ticket ends at 20/,
+          /could not be renewed\. .*secret ana\/hdfs.* The current ticket expires at 20/,
         ) as string,
       },
     })

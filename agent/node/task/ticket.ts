@@ -1,10 +1,11 @@
 import { chmod, chown, rename, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { realmOf, type Reason, ticketFiles } from '../../../contract/index.ts'
+import { realmOf, type StoredReason, ticketFiles } from '../../../contract/index.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { kerberosOf } from '../../state/rules/kerberos.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { resourceOf } from '../../state/references.ts'
 import { absent } from '../files.ts'
 import { kerberosConfig } from '../kerberos/config.ts'
@@ -57,10 +58,7 @@ export async function renewTickets(attempt: Attempt, context: Context, signal: A
       signal.throwIfAborted()
       failed = true
       const trouble = troubleOf(error, attempt.ticketUntil)
-      log.warn(
-        { err: error, code: trouble.code },
-        'a Kerberos ticket could not be renewed just now; trying again',
-      )
+      log.warn({ err: error, code: trouble.code }, 'failed to renew a Kerberos ticket; retrying')
       teller(trouble)
     }
   }
@@ -114,23 +112,26 @@ function settingsOf({ workload }: Attempt, { cluster }: Context, name: string) {
   const id = resourceId(workload.owner, name)
   const principal = resourceOf(state, 'secret', id)?.spec.principal
   if (principal === undefined)
-    throw new NoTicket('kerberos_principal', `The secret ${id} has no principal any more, or is gone.`)
+    throw new NoTicket('kerberos_principal', message('kerberos.no_principal', { id }))
   const settings = kerberosOf(state)
   const realm = realmOf(principal)
   if (!settings.realms.some((known) => known.realm === realm))
-    throw new NoTicket(
-      'kerberos_realm',
-      `The cluster does not know the realm ${realm} of ${principal} any more; see \`submarine kerberos get\`.`,
-    )
+    throw new NoTicket('kerberos_realm', message('kerberos.no_realm', { realm, principal }))
   return { principal, config: kerberosConfig(settings, realm) }
 }
 
 const folderOf = ({ task }: Attempt, { folders }: Context) => folders.of(task.id, task.attempt)
 
-function troubleOf(error: unknown, until: number | undefined): Reason {
+function troubleOf(error: unknown, until: number | undefined): StoredReason {
   const code = error instanceof StartFailure ? error.code : 'kerberos_failed'
-  const ends = until === undefined ? '' : ` Its ticket ends at ${new Date(until).toISOString()}.`
-  return { code, message: `its Kerberos ticket is not renewed: ${(error as Error).message}${ends}` }
+  const cause = error instanceof StartFailure ? error.text : (error as Error).message
+  return {
+    code,
+    text: message('kerberos.not_renewed', {
+      cause,
+      until: until === undefined ? null : new Date(until).toISOString(),
+    }),
+  }
 }
 
 /** Tells what changes, in order, and holds nobody up. */
@@ -138,7 +139,7 @@ function tellTrouble(attempt: Attempt, { reports }: Context, signal: AbortSignal
   // What an agent before this one told.
   let known = reports.current(attempt.task.id, attempt.task.attempt)?.reason?.code
   let telling: Promise<unknown> = Promise.resolve()
-  return (trouble: Reason | undefined): void => {
+  return (trouble: StoredReason | undefined): void => {
     if (trouble?.code === known) return
     known = trouble?.code
     const report = { ...attempt.report('Running'), ...(trouble ? { reason: trouble } : {}) }

@@ -119,7 +119,7 @@ describe('an archive', () => {
         { path: 'l', type: 'SymbolicLink', linkpath: 'd' },
         { path: 'l/file', content: 'x' },
       ],
-      /behind a link/,
+      /inside a symlink/,
     ],
     [
       'a link behind a link',
@@ -127,7 +127,7 @@ describe('an archive', () => {
         { path: 'x', type: 'SymbolicLink', linkpath: '.' },
         { path: './x/./y', type: 'SymbolicLink', linkpath: '../z' },
       ],
-      /behind a link/,
+      /inside a symlink/,
     ],
     [
       'a file in place of a link',
@@ -135,7 +135,7 @@ describe('an archive', () => {
         { path: 'l', type: 'SymbolicLink', linkpath: 'target' },
         { path: 'l', content: 'x' },
       ],
-      /behind a link/,
+      /inside a symlink/,
     ],
     ['a hard link to outside', [{ path: 'l', type: 'Link', linkpath: '../../evil' }], /outside/],
     ['an absolute hard link', [{ path: 'l', type: 'Link', linkpath: '/etc/passwd' }], /outside/],

@@ -126,16 +126,17 @@ export class EntryChecker {
   check(entry: ArchiveEntry): string | undefined {
     const shown = JSON.stringify(entry.path.slice(0, 200))
     const at = inside(entry.path)
-    if (at === undefined) return `the entry ${shown} leads outside of the code folder`
-    if (this.#throughLink(at)) return `the entry ${shown} lies behind a link of the same archive`
+    if (at === undefined) return `the entry ${shown} points outside the code directory`
+    if (this.#throughLink(at)) return `the entry ${shown} is inside a symlink of the same archive`
     this.#files++
     this.#bytes += entry.size
-    if (this.#files > this.#limits.files) return `it holds more than ${this.#limits.files} files`
-    if (this.#bytes > this.#limits.bytes) return `it unpacks to more than ${this.#limits.bytes} bytes`
+    if (this.#files > this.#limits.files) return `the archive has more than ${this.#limits.files} files`
+    if (this.#bytes > this.#limits.bytes)
+      return `the archive unpacks to more than ${this.#limits.bytes} bytes`
     if (fileTypes.has(entry.type) || entry.type === 'Directory') return undefined
     if (entry.type === 'SymbolicLink') return this.#symbolic(at, entry.linkpath ?? '', shown)
     if (entry.type === 'Link') return this.#hard(entry.linkpath ?? '', shown)
-    return `the entry ${shown} is neither a file, a folder nor a link (${entry.type})`
+    return `the entry ${shown} is not a file, directory or link (${entry.type})`
   }
 
   /**
@@ -149,7 +150,7 @@ export class EntryChecker {
     const depth = at.split('/').length - 1
     const up = climbs < 0 ? parts.length : climbs
     if (target === '' || target.startsWith('/') || later.includes('..') || up > depth)
-      return `the link ${shown} leads outside of the code folder`
+      return `the link ${shown} points outside the code directory`
     this.#links.add(at)
     return undefined
   }
@@ -158,7 +159,7 @@ export class EntryChecker {
   #hard(target: string, shown: string): string | undefined {
     const at = inside(target)
     return at === undefined || this.#throughLink(at)
-      ? `the link ${shown} leads outside of the code folder`
+      ? `the link ${shown} points outside the code directory`
       : undefined
   }
 

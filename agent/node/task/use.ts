@@ -43,7 +43,7 @@ export async function keepUse(
         await streams
           .append({ task: task.id, attempt: task.attempt, kind: 'metrics' }, records, 1)
           .catch((err: unknown) => {
-            if (!told) log.warn({ err }, 'what a task uses could not be kept')
+            if (!told) log.warn({ err }, "failed to save a task's resource usage")
             told = true
           })
       }

@@ -1,4 +1,4 @@
-import type { Reason } from '../../../contract/index.ts'
+import type { StoredReason } from '../../../contract/index.ts'
 import type { Eviction } from '../state.ts'
 
 /** What ends attempts before their time. */
@@ -8,7 +8,7 @@ export type AttemptCommand =
       type: 'workload.preempt'
       id: string
       victims: readonly Victim[]
-      reason: Reason
+      reason: StoredReason
       nominate?: readonly { readonly task: string; readonly node: string; readonly gpus: readonly string[] }[]
     }
   /** Tasks leave their nodes, each with the whole of its gang. */
@@ -22,7 +22,7 @@ export type AttemptCommand =
    * Nothing more is expected from an attempt's node. `unstarted`: only if the cluster never heard that it begins, for
    * then it cannot have.
    */
-  | { type: 'task.lost'; task: string; attempt: number; reason: Reason; unstarted?: boolean }
+  | { type: 'task.lost'; task: string; attempt: number; reason: StoredReason; unstarted?: boolean }
   /** What a running task holds, its GPUs if it has any, does nothing for so long now; 0: it works again. */
   | { type: 'task.idle'; task: string; attempt: number; idle_seconds: number }
 

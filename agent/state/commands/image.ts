@@ -1,4 +1,4 @@
-import type { ImagePolicy, Reason } from '../../../contract/index.ts'
+import type { ImagePolicy, StoredReason } from '../../../contract/index.ts'
 import type { EngineImage, ImageManifest } from '../state.ts'
 
 /** What changes images, where they are, and whom they are pulled from. */
@@ -24,7 +24,7 @@ export type ImageCommand =
   /** These nodes shall bring the image into their engines, or remove it from them. */
   | { type: 'image.job'; kind: 'pull' | 'remove'; image: string; nodes: readonly string[] }
   /** A node did it, or failed for a reason that trying again does not mend. */
-  | { type: 'image.done'; kind: 'pull' | 'remove'; node: string; image: string; reason?: Reason }
+  | { type: 'image.done'; kind: 'pull' | 'remove'; node: string; image: string; reason?: StoredReason }
   | { type: 'image.policy'; policy: ImagePolicy }
   /** All that the node's engine has. */
   | { type: 'node.images'; node: string; images: readonly EngineImage[] }

@@ -1,4 +1,4 @@
-import type { Event, Inventory, Reason, Resources } from '../../../contract/index.ts'
+import type { Event, Inventory, StoredReason, Resources } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import type { Versioned } from './versioned.ts'
 
@@ -107,5 +107,5 @@ export interface UpgradeRow extends Versioned {
 /** An event as it is stored. Its sentence is rendered from `text` when it is read. */
 export interface EventRow extends Omit<Event, 'message' | 'text' | 'reason'> {
   readonly text: Message
-  readonly reason: Reason | null
+  readonly reason: StoredReason | null
 }

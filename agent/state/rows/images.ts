@@ -1,4 +1,4 @@
-import type { ImagePolicy, Reason } from '../../../contract/index.ts'
+import type { ImagePolicy, StoredReason } from '../../../contract/index.ts'
 import type { Versioned } from './versioned.ts'
 
 /** Content named by its digest, as manifests write it. */
@@ -65,7 +65,7 @@ export interface ImageJobRow extends Versioned {
   readonly asked_at: string
   readonly asked_by: string
   /** Why it failed; it stays to be seen until it is asked for again. */
-  readonly reason: Reason | null
+  readonly reason: StoredReason | null
 }
 
 /** How long unused images are kept. The only row's key is `self`. */

@@ -2,7 +2,7 @@ import type {
   WorkloadKind,
   WorkloadSpec,
   GpuNeed,
-  Reason,
+  StoredReason,
   Resources,
   RuntimeName,
   Sharing,
@@ -23,7 +23,7 @@ export interface WorkloadRow extends Versioned {
   readonly description?: string
   readonly tags?: Readonly<Record<string, string>>
   readonly state: RunState
-  readonly reason: Reason | null
+  readonly reason: StoredReason | null
   readonly stop_requested: boolean
   /** Its tasks are killed without a grace period. */
   readonly kill_requested?: boolean
@@ -73,7 +73,7 @@ export interface TaskRow extends Versioned {
   readonly role: string
   readonly index: number
   readonly state: RunState
-  readonly reason: Reason | null
+  readonly reason: StoredReason | null
   readonly resources: Resources
   /** 0 before the first placement; fences every write of an older attempt. */
   readonly attempt: number
@@ -114,7 +114,7 @@ export interface TaskRow extends Versioned {
 
 export interface Eviction {
   readonly cause: 'preempted' | 'drained' | 'retry' | 'idle' | 'device_lost' | 'reserved'
-  readonly reason: Reason
+  readonly reason: StoredReason
   /** From SIGTERM to SIGKILL. */
   readonly grace_seconds: number
   /** When its node has ended it: wait for a place again, or be over. */
@@ -126,7 +126,7 @@ export interface PastAttempt {
   readonly attempt: number
   readonly node: string | null
   readonly gpus: readonly string[]
-  readonly reason: Reason | null
+  readonly reason: StoredReason | null
   /** It failed by itself, and was tried again. */
   readonly failed?: true
   /** When it was asked to make room for others. */

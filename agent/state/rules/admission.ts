@@ -1,5 +1,6 @@
 import { formatDuration, priorityClasses, ProblemError } from '../../../contract/index.ts'
 import type { WorkloadSpec } from '../../../contract/index.ts'
+import { render } from '../../../contract/messages/cluster.ts'
 import type { NodeRow, State, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { defaultQueue, queueOf, type Workload } from '../workloads.ts'
@@ -10,20 +11,20 @@ import { reservedFor } from './reserved.ts'
 export function checkQueue(state: Pick<State, 'queues'>, spec: WorkloadSpec): void {
   const name = spec.queue ?? defaultQueue
   if (name !== defaultQueue && !state.queues.has(name))
-    throw refusal('/queue', `there is no queue ${name}; see \`submarine queue list\``)
+    throw refusal('/queue', `queue ${name} not found; see \`submarine queue list\``)
   const queue = queueOf(state, name)
-  if (!queue.open) throw refusal('/queue', `the queue ${name} takes no new work at present`)
+  if (!queue.open) throw refusal('/queue', `queue ${name} is closed`)
   const level = (priority: (typeof priorityClasses)[number]) => priorityClasses.indexOf(priority)
   if (spec.priority && level(spec.priority) > level(queue.max_priority))
-    throw refusal('/priority', `the queue ${name} takes at most class ${queue.max_priority}`)
+    throw refusal('/priority', `queue ${name} allows at most priority ${queue.max_priority}`)
   const { max_runtime_seconds: most } = queue
   const asked = spec.timeout_seconds ?? queue.default_runtime_seconds
   if (most === null || (asked !== null && asked <= most)) return
   throw refusal(
     '/timeout',
     asked === null
-      ? `expected a timeout: the queue ${name} takes at most ${formatDuration(most)}`
-      : `the queue ${name} takes at most ${formatDuration(most)}`,
+      ? `expected a time limit: queue ${name} allows at most ${formatDuration(most)}`
+      : `queue ${name} allows a time limit of at most ${formatDuration(most)}`,
   )
 }
 
@@ -33,7 +34,7 @@ const refusal = (pointer: string, message: string) =>
 /** Before anything is placed: no quota may be passed by it. */
 export function checkQuota(tx: Transaction, workload: Workload, tasks: readonly TaskRow[]): void {
   const over = overQuota(tx.state, workload, tasks, Date.parse(tx.at))
-  if (over) throw new ProblemError('conflict', over.message)
+  if (over) throw new ProblemError('conflict', render(over.text))
 }
 
 /** What is reserved for others on the nodes of a placement; each task that is placed there uses some of the rest. */
@@ -43,13 +44,13 @@ export function reservedOn(tx: Transaction, workload: Workload) {
     let here = left.get(node.id)
     if (!here) {
       const reserved = reservedFor(tx.state, workload, node, Date.parse(tx.at), holders)
-      if (reserved.whole) throw new ProblemError('conflict', reserved.whole.message)
+      if (reserved.whole) throw new ProblemError('conflict', render(reserved.whole.text))
       left.set(node.id, (here = { held: new Set(holders.flatMap((task) => task.gpus)), gpus: reserved.gpus }))
     }
     const more = gpus.filter((uuid) => !here.held.has(uuid))
     here.gpus -= more.length
     for (const uuid of more) here.held.add(uuid)
     if (more.length && here.gpus < 0)
-      throw new ProblemError('conflict', `${gpus.length} GPUs of ${node.name} are reserved for others`)
+      throw new ProblemError('conflict', `${gpus.length} GPUs of ${node.name} are reserved for other users.`)
   }
 }

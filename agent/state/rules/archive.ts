@@ -35,7 +35,9 @@ export function recall(tx: Transaction, { record, read_at }: Of<'workload.recall
   if (tx.get('workloads', workload.id)) return
   // Somebody may have brought it back since, and changed or deleted it.
   if (read_at < archiveOf(tx.state).recalled_at)
-    throw new ProblemError('busy', `${workload.name} comes from the archive`, { hint: 'Try again.' })
+    throw new ProblemError('busy', `${workload.name} is being restored from the archive.`, {
+      hint: 'Try again.',
+    })
   tx.archive({ record, kept: false })
   for (const task of tasks) tx.restore('tasks', task.id, task)
   tx.restore('workloads', workload.id, { ...workload, recalled: tx.index })

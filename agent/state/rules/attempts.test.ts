@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import type { Actor, WorkloadSpec, Inventory, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { apply } from '../apply.ts'
 import type { Command, Placement, TaskReport } from '../commands.ts'
 import { emptyState } from '../transaction.ts'
+import { because } from '../../cluster/testing/reasons.ts'
 
 const GiB = 1024 ** 3
 const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
@@ -116,7 +118,7 @@ const lost = (id: string, more: Partial<Extract<Command, { type: 'task.lost' }>>
   type: 'task.lost',
   task: `${id}-worker-0`,
   attempt: 1,
-  reason: { code: 'node_lost', message: 'gone' },
+  reason: because('node_lost', 'gone'),
   ...more,
 })
 
@@ -124,8 +126,8 @@ it('that something waits is told once for each cause', () => {
   const replica = new Replica()
   replica.do(create('e'))
   replica.events = []
-  const wait = (code: string, message: string) =>
-    replica.do({ type: 'workload.wait', id: 'e', reason: { code, message } })
+  const wait = (code: string, words: string) =>
+    replica.do({ type: 'workload.wait', id: 'e', reason: because(code, words) })
   wait('no_room', '1 core free')
   expect(replica.events).toEqual(['experiment.queued'])
   wait('no_room', '2 cores free')
@@ -148,7 +150,7 @@ describe('a failure', () => {
         not_before: at(100 * attempt + pause),
       })
       expect(replica.refused(place('e', [0], attempt + 1), 100 * attempt + pause - 1)).toMatch(
-        /not tried again before/,
+        /cannot be retried before/,
       )
       replica.do(place('e', [0], attempt + 1), 100 * attempt + pause)
       replica.do(report('e', 'Running', { attempt: attempt + 1 }))
@@ -163,15 +165,15 @@ describe('a failure', () => {
     const replica = new Replica()
     replica.run('e', retries(3))
     replica.do(report('e', 'Failed'), 7200)
-    expect(replica.refused(place('e', [0], 2), 30)).toMatch(/not tried again before/)
-    const wait = (message: string): Command => ({
+    expect(replica.refused(place('e', [0], 2), 30)).toMatch(/cannot be retried before/)
+    const wait = (words: string): Command => ({
       type: 'workload.wait',
       id: 'e',
-      reason: { code: 'not_before', message },
+      reason: because('not_before', words),
     })
     replica.do(wait('in two hours'), 1)
     replica.do(wait('soon'), 15)
-    expect(replica.refused(place('e', [0], 2), 20)).toMatch(/not tried again before/)
+    expect(replica.refused(place('e', [0], 2), 20)).toMatch(/cannot be retried before/)
     replica.do(place('e', [0], 2), 21)
   })
 
@@ -229,7 +231,7 @@ describe('a failure', () => {
   it('for its time is final, and a report of an attempt that is over is refused', () => {
     const replica = new Replica()
     replica.run('slow', retries(3))
-    replica.do(report('slow', 'Failed', { reason: { code: 'timeout', message: 'too long' } }))
+    replica.do(report('slow', 'Failed', { reason: because('timeout', 'too long') }))
     expect(replica.experiment('slow')?.state).toBe('Failed')
     replica.run('e', retries(3))
     replica.do(report('e', 'Failed'))
@@ -245,10 +247,10 @@ describe('a failure', () => {
       state: 'Running',
       evict: { cause: 'retry', then: 'queue' },
     })
-    expect(replica.refused(place('g', [1], 2), 99)).toMatch(/still runs/)
+    expect(replica.refused(place('g', [1], 2), 99)).toMatch(/still running/)
     replica.do(report('g', 'Stopped'), 55)
     expect(replica.experiment('g')?.state).toBe('Queued')
-    expect(replica.refused(place('g', [1], 2), 99)).toMatch(/each of the 2 waiting tasks/)
+    expect(replica.refused(place('g', [1], 2), 99)).toMatch(/each of the 2 pending tasks/)
     replica.do(place('g', [0, 1], 2), 99)
     expect([0, 1].map((n) => replica.task(`g-worker-${n}`)?.retried)).toEqual([1, 1])
   })
@@ -262,7 +264,7 @@ describe('a failure', () => {
       tasks: [`g-worker-${n}`],
       eviction: {
         cause: 'device_lost',
-        reason: { code: 'device_lost', message: 'Its GPU failed.' },
+        reason: because('device_lost', 'Its GPU failed.'),
         then: 'fail',
       },
     })
@@ -294,7 +296,7 @@ describe('preemption', () => {
     type: 'workload.preempt',
     id,
     victims: [{ workload: victim }],
-    reason: { code: 'preempted', message: 'needed' },
+    reason: because('preempted', 'needed'),
   })
   const high = { priority: 'high' } as const
   const low = { priority: 'low', grace_seconds: 60 } as const
@@ -349,7 +351,7 @@ describe('a lost attempt', () => {
       past: [{ reason: { code: 'node_lost' } }],
     })
     expect(replica.task('lease-worker-0')?.retried).toBeUndefined()
-    expect(replica.refused(lost('lease'))).toMatch(/is over/)
+    expect(replica.refused(lost('lease'))).toMatch(/has already ended/)
   })
 
   it('that never began starts anew under any policy, unless it begins just then', () => {
@@ -359,7 +361,7 @@ describe('a lost attempt', () => {
     replica.do(create('begins'))
     replica.do(place('begins', [0]))
     replica.do(report('begins', 'Starting', { token_sha256: 't' }))
-    expect(replica.refused(lost('begins', { unstarted: true }))).toMatch(/has begun/)
+    expect(replica.refused(lost('begins', { unstarted: true }))).toMatch(/has started/)
     replica.do(lost('e', { unstarted: true }))
     expect(replica.task('e-worker-0')?.state).toBe('Queued')
   })
@@ -372,12 +374,15 @@ describe('a lost attempt', () => {
     replica.do(boots(2))
     expect(replica.events).toContain('node.rebooted')
     expect(replica.task('cut-worker-0')?.state).toBe('Running')
-    replica.do(report('cut', 'Failed', { reason: { code: 'host_restarted', message: '' }, artifacts }))
+    replica.do(report('cut', 'Failed', { reason: because('host_restarted', ''), artifacts }))
     replica.do(report('done', 'Succeeded', { exit_code: 0, artifacts }))
     expect(replica.task('cut-worker-0')).toMatchObject({
       state: 'Queued',
       past: [
-        { reason: { code: 'host_restarted', message: 'host-1 was restarted while it ran there' }, artifacts },
+        {
+          reason: { code: 'host_restarted', text: message('lost.host_restarted', { node: 'host-1' }) },
+          artifacts,
+        },
       ],
     })
     expect(replica.task('cut-worker-0')?.retried).toBeUndefined()
@@ -387,10 +392,10 @@ describe('a lost attempt', () => {
   it('is one whose engine was stopped, whatever its exit code: it goes on from what it left', () => {
     const replica = new Replica()
     const artifacts = { files: 1, bytes: 1, sha256: 'a', holders: ['node-1'] }
-    const reason = { code: 'engine_stopped', message: 'It was stopped.' }
+    const reason = because('engine_stopped', 'It was stopped.')
     const named = {
       ...reason,
-      message: expect.stringMatching(/Docker Engine of host-1 was stopped/) as string,
+      text: message('lost.engine_stopped', { node: 'host-1' }),
     }
     replica.run('again', retries(1))
     replica.run('once')

@@ -1,4 +1,4 @@
-import type { Reason, RunState } from '../../../contract/index.ts'
+import type { StoredReason, RunState } from '../../../contract/index.ts'
 import type { PastAttempt, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { accountFor } from './accounting.ts'
@@ -10,7 +10,7 @@ const mostPast = 20
 
 export interface End {
   readonly state: Extract<RunState, 'Succeeded' | 'Failed' | 'Stopped'>
-  readonly reason: Reason | null
+  readonly reason: StoredReason | null
 }
 
 /** An attempt ended, and with it the task. */
@@ -33,7 +33,7 @@ export function finish(tx: Transaction, task: TaskRow, { state, reason }: End): 
  * An attempt ended, and its task waits for the next: nothing of the node it was on stays with it. `failure`: why, where
  * it failed by itself.
  */
-export function requeue(tx: Transaction, task: TaskRow, reason: Reason, failure?: Reason): void {
+export function requeue(tx: Transaction, task: TaskRow, reason: StoredReason, failure?: StoredReason): void {
   const ended = { ...task, reason: failure ?? reason, finished_at: task.finished_at ?? tx.at }
   const past = { ...pastOf(ended), ...(failure ? { failed: true as const } : {}) }
   tx.put('tasks', task.id, {

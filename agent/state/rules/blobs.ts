@@ -29,8 +29,8 @@ export function use(tx: Transaction, sha256: string): void {
   const row = tx.get('blobs', sha256)
   if (!row)
     throw new ProblemError('invalid_spec', undefined, {
-      errors: [{ pointer: '/code/upload', message: 'no file with this SHA-256 was uploaded' }],
-      hint: 'What nobody uses is removed after a day: upload it again.',
+      errors: [{ pointer: '/code/upload', message: 'no upload with this SHA-256 was found' }],
+      hint: 'Unused uploads are deleted after a day. Upload the code again.',
     })
   tx.put('blobs', sha256, { ...row, used_at: tx.at })
 }

@@ -1,9 +1,10 @@
-import type { Reason } from '../../../contract/index.ts'
+import type { StoredReason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { QuotaRow, State, TaskRow } from '../state.ts'
 import type { Workload } from '../workloads.ts'
 import { allocationsOf } from './allocations.ts'
 import { moneyPerSecond, thePrices } from './prices.ts'
-import { quotaOf, whose } from './fair-share.ts'
+import { quotaOf } from './fair-share.ts'
 import { gpusOf, subjectsOf } from './billing.ts'
 
 export interface MonthUse {
@@ -83,30 +84,26 @@ export function overBudget(
   state: State,
   workload: Pick<Workload, 'owner' | 'team'>,
   now: number,
-): Reason | null {
+): StoredReason | null {
   for (const subject of subjectsOf(workload)) {
     const limits = quotaOf(state, subject)?.limits
     if (!limits || !hasBudget(limits)) continue
     const use = monthUseOf(state, subject, now)
-    const next = `it begins anew on ${nextMonth(now)}`
+    const exhausted = (used: number, limit: number, currency: string | null): StoredReason => ({
+      code: 'budget_used',
+      text: message('pending.budget', { subject, used, limit, currency, reset: nextMonth(now) }),
+    })
     if (limits.gpu_hours_month !== null && use.gpu_hours >= limits.gpu_hours_month)
-      return {
-        code: 'budget_used',
-        message: `${whose(subject)} has used ${hours(use.gpu_hours)} of its ${hours(limits.gpu_hours_month)} of this month; ${next}`,
-      }
-    if (limits.money_month !== null && use.money >= limits.money_month) {
-      const { currency = '' } = state.prices.get(thePrices) ?? {}
-      const sum = (value: number) => `${Math.round(value * 100) / 100} ${currency}`.trim()
-      return {
-        code: 'budget_used',
-        message: `${whose(subject)} has spent ${sum(use.money)} of its ${sum(limits.money_month)} of this month; ${next}`,
-      }
-    }
+      return exhausted(Math.round(use.gpu_hours * 10) / 10, limits.gpu_hours_month, null)
+    if (limits.money_month !== null && use.money >= limits.money_month)
+      return exhausted(
+        Math.round(use.money * 100) / 100,
+        limits.money_month,
+        state.prices.get(thePrices)?.currency ?? '',
+      )
   }
   return null
 }
-
-const hours = (value: number) => `${Math.round(value * 10) / 10} GPU-hours`
 
 function nextMonth(now: number): string {
   const date = new Date(now)

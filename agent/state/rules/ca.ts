@@ -25,8 +25,8 @@ export function rotate(tx: Transaction, { from, ca, sealed_ca_key, link }: Of<'a
   const row = tx.getOrThrow('cluster', theCluster, 'cluster')
   if (row.former_ca !== undefined) throw underWay(tx)
   if (fingerprint(row.ca) !== from)
-    throw new ProblemError('conflict', 'the certificate authority was replaced meanwhile', {
-      hint: 'Nothing else needs to be done.',
+    throw new ProblemError('conflict', 'The CA was already rotated by another request.', {
+      hint: 'No further action is needed.',
     })
   checkKey(tx, sealed_ca_key)
   const ca_links = [link, ...(row.ca_links ?? [])].slice(0, mostLinks)
@@ -43,8 +43,8 @@ export function rotate(tx: Transaction, { from, ca, sealed_ca_key, link }: Of<'a
 export function finish(tx: Transaction): void {
   const row = tx.getOrThrow('cluster', theCluster, 'cluster')
   if (row.former_ca === undefined)
-    throw new ProblemError('conflict', 'no former certificate authority counts any more', {
-      hint: '`submarine cluster rotate-ca` makes a new one.',
+    throw new ProblemError('conflict', 'No CA rotation is in progress.', {
+      hint: 'Start one with `submarine cluster rotate-ca`.',
     })
   retire(tx, row, withoutCertificate(tx.state))
 }
@@ -53,7 +53,7 @@ export function certificate(tx: Transaction, { node, key, ca }: Of<'node.certifi
   const row = tx.getOrThrow('nodes', node, 'node')
   // It is by this key that a node is known when nothing else of its certificate counts any more.
   if (row.certificate && row.certificate.key !== key)
-    throw new ProblemError('conflict', `${row.name} has another key than the one it is known by`)
+    throw new ProblemError('conflict', `${row.name} presented a different key than the one it registered.`)
   tx.put('nodes', node, { ...row, certificate: { key, ca } })
   retireIfDone(tx)
 }
@@ -77,9 +77,9 @@ function underWay(tx: Transaction): ProblemError {
   const late = withoutCertificate(tx.state)
   return new ProblemError(
     'conflict',
-    `the certificate authority is being replaced: ${late.join(', ')} ${late.length > 1 ? 'have' : 'has'} no new certificate yet`,
+    `A CA rotation is in progress: ${late.join(', ')} ${late.length > 1 ? 'have' : 'has'} no new certificate yet.`,
     {
-      hint: 'It ends by itself when all have. `submarine cluster rotate-ca --finish` ends it now; who was away gets its certificate when it is back.',
+      hint: 'The rotation finishes when all nodes have one. To finish it now, run `submarine cluster rotate-ca --finish`; offline nodes get their certificates when they return.',
     },
   )
 }

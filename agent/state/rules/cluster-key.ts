@@ -8,12 +8,13 @@ import type { Transaction } from '../transaction.ts'
 
 type Rotate = Extract<AuthorityCommand, { type: 'clusterKey.rotate' }>
 
-const changed = (what: string) => new ProblemError('conflict', `${what} meanwhile`, { hint: 'Try again.' })
+const changed = (what: string) =>
+  new ProblemError('conflict', `${what} during the request.`, { hint: 'Try again.' })
 
 /** All or nothing: afterwards the old cluster key opens nothing that the state holds. */
 export function rotate(tx: Transaction, { key, from, texts }: Rotate): void {
   const row = tx.getOrThrow('cluster', theCluster, 'cluster')
-  if (row.key !== from) throw changed('another cluster key came into use')
+  if (row.key !== from) throw changed('Another cluster key came into use')
   for (const text of texts)
     if (!rewrapIn(tx, key, text)) throw changed(`${text.table} ${text.id} was changed`)
   const left = otherThan(tx.state, key)
@@ -30,5 +31,5 @@ export function rotate(tx: Transaction, { key, from, texts }: Rotate): void {
 export function checkKey(tx: Transaction, sealed: string | null | undefined): void {
   const key = tx.get('cluster', theCluster)?.key
   if (key !== undefined && typeof sealed === 'string' && envelopeKey(sealed) !== key)
-    throw changed('the cluster key was replaced')
+    throw changed('The cluster key was rotated')
 }

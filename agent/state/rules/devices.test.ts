@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest'
 import type { Gpu, Inventory } from '../../../contract/index.ts'
+import { render } from '../../../contract/messages/cluster.ts'
 import { taskRow } from '../../node/testing/rows.ts'
 import type { NodeRow } from '../state.ts'
 import { emptyState, Transaction } from '../transaction.ts'
 import { deviceFaults, ownedOf, tellOfDevices } from './devices.ts'
+import { because } from '../../cluster/testing/reasons.ts'
 
 const gpu = (uuid: string, fault?: string): Gpu => ({
   uuid,
@@ -11,7 +13,7 @@ const gpu = (uuid: string, fault?: string): Gpu => ({
   vendor: 'nvidia',
   model: 'L4',
   memory: 1,
-  ...(fault ? { fault: { code: fault, message: 'it broke' } } : {}),
+  ...(fault ? { fault: because(fault, 'it broke') } : {}),
 })
 const inventory = (...gpus: Gpu[]) => ({ gpus }) as unknown as Inventory
 const row = (n: number, part: Partial<NodeRow> = {}): NodeRow => ({
@@ -42,8 +44,8 @@ test('a device that its node gave up is nobody else’s while a task of that nod
   const state = { ...emptyState, nodes: nodes(row(1), second), tasks: emptyState.tasks.set(task.id, task) }
   expect(ownedOf({ state }, 'node-2', ['a', 'b']).owned).toEqual(['b'])
   expect(ownedOf({ state }, 'node-1', ['a']).owned).toEqual(['a'])
-  expect(deviceFaults(state, second)).toEqual([
-    'a is not handed out here until the task that runs on it for host-1 has ended.',
+  expect(deviceFaults(state, second).map((text) => render(text))).toEqual([
+    'a is not allocatable on this node until the task that host-1 runs on it has ended.',
   ])
   const ended = { ...state, tasks: state.tasks.set(task.id, { ...task, state: 'Succeeded' }) }
   expect(ownedOf({ state: ended }, 'node-2', ['a']).owned).toEqual(['a'])
@@ -51,10 +53,12 @@ test('a device that its node gave up is nobody else’s while a task of that nod
 
 test('what is wrong with devices is said in words, and no more once their owner gave them up', () => {
   const second = row(2, { inventory: inventory(gpu('b', 'gpu_lost'), gpu('c')), refused_gpus: ['a'] })
-  const faults = deviceFaults({ ...emptyState, nodes: nodes(row(1, { gpus: ['a'] }), second) }, second)
+  const faults = deviceFaults({ ...emptyState, nodes: nodes(row(1, { gpus: ['a'] }), second) }, second).map(
+    (text) => render(text),
+  )
   expect(faults).toEqual([
     'GPU 0 (L4, b): it broke.',
-    'a is not handed out here: host-1 reported it first. Two agents on one host each need --share-gpus.',
+    'a is not allocatable on this node: host-1 reported it first. Two agents on one host each need --share-gpus.',
   ])
   expect(deviceFaults({ ...emptyState, nodes: nodes(row(1), second) }, second)).toHaveLength(1)
 })

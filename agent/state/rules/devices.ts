@@ -1,5 +1,6 @@
 import type { Gpu, Inventory } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import type { NodeRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { occupantsOf } from './allocations.ts'
@@ -72,7 +73,7 @@ export function tellOfDevices(
       tx.event(
         'node.gpu_fault',
         subject,
-        message('node.gpu_fault', { name, gpu: nameOf(gpu), cause: fault.message }),
+        message('node.gpu_fault', { name, gpu: nameOf(gpu), cause: fault.text }),
         fault,
       )
     if (was && !fault)
@@ -80,20 +81,19 @@ export function tellOfDevices(
   }
 }
 
-export const nameOf = ({ uuid, index, model }: Gpu): string => `GPU ${index} (${model}, ${uuid})`
+export const nameOf = ({ uuid, index, model }: Pick<Gpu, 'uuid' | 'index' | 'model'>): string =>
+  `GPU ${index} (${model}, ${uuid})`
 
 /** What is wrong with a node's devices, for people. */
-export function deviceFaults(state: Tables, row: NodeRow): string[] {
+export function deviceFaults(state: Tables, row: NodeRow): Message[] {
   const sick = (row.inventory?.gpus ?? []).flatMap((gpu) =>
-    gpu.fault && !gpu.mig ? [`${nameOf(gpu)}: ${gpu.fault.message}.`] : [],
+    gpu.fault && !gpu.mig ? [message('gpu.fault', { gpu: nameOf(gpu), cause: gpu.fault.text })] : [],
   )
   const { refused } = ownedOf({ state }, row.id, row.refused_gpus ?? [])
   return [
     ...sick,
     ...refused.map(({ uuid, owner, task }) =>
-      task === undefined
-        ? `${uuid} is not handed out here: ${owner} reported it first. Two agents on one host each need --share-gpus.`
-        : `${uuid} is not handed out here until the task that runs on it for ${owner} has ended.`,
+      message(task === undefined ? 'gpu.owned' : 'gpu.busy', { uuid, owner }),
     ),
   ]
 }

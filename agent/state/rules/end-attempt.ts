@@ -1,4 +1,5 @@
-import { formatDuration, type Reason } from '../../../contract/index.ts'
+import type { StoredReason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import type { Workload } from '../workloads.ts'
@@ -27,22 +28,26 @@ export function endAttempt(tx: Transaction, task: TaskRow, end: End): void {
   finish(tx, task, end)
 }
 
-const unexplained: Reason = { code: 'failed', message: 'it failed without saying why' }
+const unexplained: StoredReason = { code: 'failed', text: message('end.unknown') }
 
 /** One failure of a gang is one failure: its other tasks are stopped and wait for the same next attempt. */
-export function retryOrFail(tx: Transaction, task: TaskRow, workload: Workload, reason: Reason): void {
+export function retryOrFail(tx: Transaction, task: TaskRow, workload: Workload, reason: StoredReason): void {
   const { limit } = workload.retries
   const { retried, not_before, pause } = nextTry(tx, task, workload)
   if (retried > limit || hopeless.has(reason.code)) return finish(tx, task, { state: 'Failed', reason })
-  const count = limit === Infinity ? '' : `, ${retried} of ${limit}`
-  const message = `${trimmed(reason.message)}; tried again${pause}${count}`
-  requeueGang(tx, { ...task, retried, not_before }, { code: 'retry', message }, reason)
+  const text = message('end.retry', {
+    cause: reason.text,
+    seconds: pause,
+    retry: retried,
+    limit: limit === Infinity ? null : limit,
+  })
+  requeueGang(tx, { ...task, retried, not_before }, { code: 'retry', text }, reason)
 }
 
 /** It is to run until somebody stops it. */
 function restart(tx: Transaction, task: TaskRow, workload: Workload): void {
   const { retried, not_before, pause } = nextTry(tx, task, workload)
-  const reason = { code: 'restarted', message: `it ended, and is started again${pause}` }
+  const reason = { code: 'restarted', text: message('end.restart', { seconds: pause }) }
   // Where retries are counted, a good end uses up none.
   const counted = workload.retries.limit === Infinity ? retried : retried - 1
   requeue(tx, { ...task, state: 'Succeeded', retried: counted, not_before }, reason)
@@ -59,7 +64,7 @@ function nextTry(tx: Transaction, task: TaskRow, workload: Workload) {
   return {
     retried: before + 1,
     not_before: new Date(Date.parse(tx.at) + pause * 1000).toISOString(),
-    pause: pause ? ` in ${formatDuration(pause)}` : '',
+    pause,
   }
 }
 
@@ -84,10 +89,13 @@ export function boundedPause(
   return task.not_before > latest ? { not_before: latest } : {}
 }
 
-const trimmed = (sentence: string) => sentence.replace(/[.\s]+$/, '')
-
 /** The rest of its gang leaves too, and waits as long. */
-export function requeueGang(tx: Transaction, task: TaskRow, reason: Reason, failure?: Reason): void {
+export function requeueGang(
+  tx: Transaction,
+  task: TaskRow,
+  reason: StoredReason,
+  failure?: StoredReason,
+): void {
   for (const peer of peersOf(tx, task))
     if (peer.state !== 'Succeeded')
       tx.put('tasks', peer.id, {
@@ -98,7 +106,10 @@ export function requeueGang(tx: Transaction, task: TaskRow, reason: Reason, fail
         ...(peer.evict?.then === 'fail' && { evict: { ...peer.evict, cause: 'retry', then: 'queue' } }),
       })
   const { grace_seconds } = workloadFor(tx, task)
-  const why: Reason = { code: 'peer_retried', message: `${task.id} ended: ${reason.message}` }
+  const why: StoredReason = {
+    code: 'peer_retried',
+    text: message('end.peer_retried', { id: task.id, cause: reason.text }),
+  }
   evictPeers(tx, task, { cause: 'retry', reason: why, grace_seconds, then: 'queue' })
   requeue(tx, task, reason, failure)
 }

@@ -31,7 +31,7 @@ function evict(tx: Transaction, id: string, eviction: Eviction): void {
   tx.event(
     'task.evicted',
     { kind: 'task', id },
-    message('task.evicted', { id, cause: eviction.reason.message }),
+    message('task.evicted', { id, cause: eviction.reason.text }),
     eviction.reason,
   )
 }
@@ -40,7 +40,7 @@ export function evictTasks(tx: Transaction, { id, tasks, eviction }: Of<'workloa
   let any = false
   for (const name of tasks) {
     const task = tx.getOrThrow('tasks', name, 'task')
-    if (task.workload !== id) throw new ProblemError('conflict', `${name} is no task of ${id}`)
+    if (task.workload !== id) throw new ProblemError('conflict', `${name} is not a task of ${id}.`)
     if (!holdsResources(task.state)) continue
     const { grace_seconds = workloadFor(tx, task).grace_seconds } = eviction
     evictGang(tx, task, { ...eviction, grace_seconds })

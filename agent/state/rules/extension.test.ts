@@ -24,9 +24,11 @@ it('runs longer, as far as its queue allows, and a repeat gives no more', () => 
   replica.do(extend('a', 2))
   expect(workloadOf(replica.state, 'a')?.limit_seconds).toBe(3 * 3600)
   expect(replica.events.filter((code) => code === 'experiment.extended')).toHaveLength(1)
-  expect(replica.refusal(extend('a', 9))).toMatch(/^conflict: a may run for 8h 0m in all: .* queue day/)
+  expect(replica.refusal(extend('a', 9))).toMatch(
+    /^conflict: a cannot be extended: queue day allows at most 8h 0m/,
+  )
   replica.end('a', hour)
-  expect(replica.refusal(extend('a', 4))).toContain('has ended already')
+  expect(replica.refusal(extend('a', 4))).toContain('has already finished')
 })
 
 it('leaves what is reserved for others to them, and needs no limit that it has not', () => {
@@ -70,7 +72,7 @@ it('is refused once its time is up, not where only other GPUs of its node are re
   replica.run('b', 'node-1', ['GPU-1-1'])
   expect(replica.refusal(extend('b', 6))).toContain('1 GPU of host-1 is reserved (course)')
   replica.now += 7 * hour
-  expect(replica.refusal(extend('a', 8))).toContain('has used its time up')
+  expect(replica.refusal(extend('a', 8))).toContain('has reached its time limit')
 })
 
 it('has the limit that its queue gave when it was submitted, whatever that gives later', () => {

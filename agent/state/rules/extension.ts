@@ -1,5 +1,5 @@
 import { formatDuration, isFinal, ProblemError } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -16,21 +16,23 @@ export function extend(
   const row = tx.getOrThrow('workloads', id, 'workload')
   const workload = workloadOf(tx.state, id)
   const refuse = (why: string, hint?: string) =>
-    new ProblemError('conflict', `${row.name} ${why}`, hint === undefined ? {} : { hint })
+    new ProblemError('conflict', `${row.name} ${why}.`, hint === undefined ? {} : { hint })
   if (!workload || isFinal(row.state))
-    throw refuse(`has ended already: ${row.state}`, 'Submit it again with a longer time limit.')
+    throw refuse(`has already finished (${row.state})`, 'Submit it again with a longer time limit.')
   if (row.stop_requested) throw refuse('is being stopped')
-  if (workload.limit_seconds === null)
-    throw refuse('has no time limit: it may run as long as it needs', 'There is nothing to extend.')
+  if (workload.limit_seconds === null) throw refuse('has no time limit', 'There is nothing to extend.')
   if (timeout_seconds <= workload.limit_seconds) return
   const { name, max_runtime_seconds: most } = queueOf(tx.state, workload.queue)
   if (most !== null && timeout_seconds > most)
-    throw refuse(`may run for ${formatDuration(most)} in all: more the queue ${name} does not give`)
+    throw refuse(`cannot be extended: queue ${name} allows at most ${formatDuration(most)} in total`)
   const open = tasksOf(tx, row).filter((task) => !isFinal(task.state))
   const isOver = ({ started_at }: TaskRow) =>
     started_at !== null && Date.parse(started_at) + (workload.limit_seconds ?? 0) * 1000 <= Date.parse(tx.at)
   if (open.every(isOver))
-    throw refuse('has used its time up and is being ended', 'Submit it again with a longer time limit.')
+    throw refuse(
+      'has reached its time limit and is being stopped',
+      'Submit it again with a longer time limit.',
+    )
   for (const node of new Set(open.map((task) => task.node)))
     if (node)
       checkReservations(
@@ -67,7 +69,7 @@ function checkReservations(
   const needed = new Set(own.flatMap((task) => task.gpus)).size
   const refusal = whole ?? (needed > 0 && needed > gpus ? reason : null)
   if (refusal)
-    throw new ProblemError('conflict', `${refusal.message}: it must have ended by then`, {
-      hint: 'Ask for a time that ends before the reservation begins; see `submarine reservation list`.',
+    throw new ProblemError('conflict', `Cannot extend the time limit: ${render(refusal.text)}`, {
+      hint: 'Choose a time limit that ends before the reservation begins. See `submarine reservation list`.',
     })
 }

@@ -60,7 +60,3 @@ export function sharesOf(
     return (past + running) / weightOf(state, subject)
   }
 }
-
-/** `team vision`, `user ana`, `the cluster`. */
-export const whose = (subject: string): string =>
-  subject === 'cluster' ? 'the cluster' : subject.replace(':', ' ')

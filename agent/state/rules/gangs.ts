@@ -10,7 +10,7 @@ export const waits = (task: Pick<TaskRow, 'state'>): boolean =>
 /** The workload a task belongs to. */
 export function workloadFor(tx: Transaction, task: Pick<TaskRow, 'workload'>): Workload {
   const workload = workloadOf(tx.state, task.workload)
-  if (!workload) throw new Error(`task of a workload that is not there: ${task.workload}`)
+  if (!workload) throw new Error(`Workload ${task.workload} of a task not found.`)
   return workload
 }
 

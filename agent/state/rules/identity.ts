@@ -44,9 +44,9 @@ function checkSamePeople(
   if (same || !tx.state.users.some((user) => user.source === name)) return
   throw new ProblemError(
     'conflict',
-    `people came by ${name}, and another provider would take others for them`,
+    `Users have logged in through ${name}. A different provider could be given their accounts.`,
     {
-      hint: 'Add the other one under a name of its own.',
+      hint: 'Add the other provider under a new name.',
     },
   )
 }
@@ -66,15 +66,19 @@ export function remove(tx: Transaction, { name }: Of<'identityProvider.delete'>)
 export function sync(tx: Transaction, command: Sync): { name: string } {
   const provider = tx.getOrThrow('identityProviders', command.provider, 'identity provider')
   const { settings } = provider
-  if (!settings.enabled) throw new ProblemError('forbidden', `nobody signs in by ${provider.name} at present`)
+  if (!settings.enabled) throw new ProblemError('forbidden', `Login through ${provider.name} is disabled.`)
   const isIn = membership(provider, command.groups)
   if (settings.allowed_groups.length > 0 && !isIn(settings.allowed_groups))
-    throw new ProblemError('forbidden', 'you are in none of the groups that may sign in here', {
-      hint: 'Ask those who run the cluster which group you should be in.',
-    })
+    throw new ProblemError(
+      'forbidden',
+      'Permission denied: you are not in any group that may log in to this cluster.',
+      {
+        hint: 'Ask an admin which group you need to be in.',
+      },
+    )
   const known = whoIs(tx, command)
   if (known?.disabled)
-    throw new ProblemError('forbidden', `the account of ${known.name} is disabled`, {
+    throw new ProblemError('forbidden', `User ${known.name} is disabled.`, {
       hint: 'Ask an admin of the cluster.',
     })
   const role = isIn(settings.admin_groups) ? 'admin' : settings.role
@@ -95,9 +99,9 @@ function whoIs({ state }: Transaction, { provider, external_id, name }: Sync): U
   const low = name.toLowerCase()
   const same = state.users.find((user) => user.name.toLowerCase() === low)
   if (!same || (same.source === provider && same.external_id === undefined)) return same
-  const whose = same.source === undefined ? 'of an account with a password kept here' : 'of somebody else'
-  throw new ProblemError('conflict', `the name ${name} is that ${whose}`, {
-    hint: 'Two people cannot have one name. Ask an admin of the cluster.',
+  const whose = same.source === undefined ? 'a local account' : 'another user'
+  throw new ProblemError('conflict', `The name ${name} already belongs to ${whose}.`, {
+    hint: 'User names must be unique. Ask an admin of the cluster.',
   })
 }
 

@@ -1,4 +1,4 @@
-import { formatDuration, isFinal, ProblemError } from '../../../contract/index.ts'
+import { isFinal, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
@@ -14,14 +14,16 @@ export function idle(
 ): void {
   const task = tx.getOrThrow('tasks', id, 'task')
   if (task.attempt !== attempt || task.state !== 'Running')
-    throw new ProblemError('stale_attempt', `attempt ${attempt} of ${id} does not run`)
+    throw new ProblemError('stale_attempt', `Attempt ${attempt} of ${id} is not running.`)
   if (idle_seconds === 0) {
     tx.put('tasks', id, { ...task, idle_seconds: idledUntil(task, tx.at), idle_since: null })
     return
   }
-  const what = task.gpus.length ? 'its GPUs have' : 'it has'
-  const reason = { code: 'idle', message: `${what} done nothing for ${formatDuration(idle_seconds)}` }
-  tx.event('task.idle', { kind: 'task', id }, message('about', { name: id, text: reason.message }), reason)
+  const reason = {
+    code: 'idle',
+    text: message('end.idle', { gpus: task.gpus.length > 0, seconds: idle_seconds }),
+  }
+  tx.event('task.idle', { kind: 'task', id }, message('about', { name: id, text: reason.text }), reason)
   const since = new Date(Date.parse(tx.at) - idle_seconds * 1000).toISOString()
   // A new leader counts anew: what was known before is the longer time.
   tx.put('tasks', id, { ...task, idle_since: task.idle_since ?? since })

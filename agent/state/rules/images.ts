@@ -47,8 +47,8 @@ const union = <T>(some: readonly T[] = [], more: readonly T[]): T[] => [...new S
 
 /** It takes minutes to send one, and whose names are whose is looked at before the log is asked. */
 const overtaken = (name: string) =>
-  new ProblemError('conflict', `somebody else imported ${name} in the meantime`, {
-    hint: 'See `submarine image list`, and import it again if it is still needed.',
+  new ProblemError('conflict', `Another user imported ${name} in the meantime.`, {
+    hint: 'See `submarine image list`, and import the image again if you still need it.',
   })
 
 /** A name means one image: the newest that it was given to. */
@@ -75,11 +75,15 @@ export function remove(tx: Transaction, { digest, name }: Of<'image.remove'>): v
   const row = tx.getOrThrow('images', digest, 'image')
   const normal = name === undefined ? undefined : normalImage(name)
   if (normal !== undefined && !row.names.includes(normal))
-    throw new ProblemError('not_found', `the image ${digest} is not called ${normal}`)
+    throw new ProblemError('not_found', `Image ${digest} does not have the name ${normal}.`)
   if (isWanted(tx.state, { ...row, names: normal === undefined ? row.names : [normal] }))
-    throw new ProblemError('conflict', `something waits for ${normal ?? shown(row)} or runs from it`, {
-      hint: 'Stop the experiments that name it, or wait for their end; see `submarine experiment list`.',
-    })
+    throw new ProblemError(
+      'conflict',
+      `Image ${normal ?? shown(row)} is in use by a pending or running job.`,
+      {
+        hint: 'Stop the experiments that use it, or wait for them to finish. See `submarine experiment list`.',
+      },
+    )
   const subject = { kind: 'image', id: digest } as const
   const names = row.names.filter((one) => one !== normal)
   if (normal !== undefined && names.length > 0) {
@@ -110,8 +114,8 @@ export function ask(tx: Transaction, { kind, image: given, nodes }: Of<'image.jo
   for (const id of nodes) {
     const node = tx.getOrThrow('nodes', id, 'node')
     if (!node.inventory?.runtimes.includes('docker'))
-      throw new ProblemError('conflict', `${node.name} has no Docker Engine`, {
-        hint: 'Name nodes that have one; see `submarine node list`.',
+      throw new ProblemError('conflict', `${node.name} has no Docker Engine.`, {
+        hint: 'Choose nodes that have one. See `submarine node list`.',
       })
     const key = `${id}/${image}`
     if (tx.get('imageJobs', key)?.kind === kind && !tx.get('imageJobs', key)?.reason) continue
@@ -158,7 +162,7 @@ export function done(tx: Transaction, { kind, node: id, image, reason }: Of<'ima
   if (reason) {
     tx.put('imageJobs', key, { ...job, reason })
     const code = pull ? 'image.pull_failed' : 'image.remove_failed'
-    return tx.event(code, subject, message(code, { name, image, cause: reason.message }), reason)
+    return tx.event(code, subject, message(code, { name, image, cause: reason.text }), reason)
   }
   tx.delete('imageJobs', key)
   if (pull) tx.event('image.pulled', subject, message('image.pulled', { name, image }))

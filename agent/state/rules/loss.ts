@@ -1,4 +1,4 @@
-import { holdsResources, ProblemError, type Reason } from '../../../contract/index.ts'
+import { holdsResources, ProblemError, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Command, TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
@@ -13,21 +13,15 @@ type Of<T extends Command['type']> = Extract<Command, { type: T }>
 const mostLosses = 5
 const withinMs = 24 * 3600_000
 /** Ends that a node tells of, and that were its host's doing. */
-const hostEnds: ReadonlyMap<string, (host: string) => string> = new Map([
-  [
-    'engine_stopped',
-    (host) => `the Docker Engine of ${host} was stopped while it ran, or somebody stopped its container`,
-  ],
-  ['host_restarted', (host) => `${host} was restarted while it ran there`],
-])
-const lossCodes: ReadonlySet<string> = new Set(['node_lost', 'node_down', 'node_removed', ...hostEnds.keys()])
+const hostEnds = ['engine_stopped', 'host_restarted'] as const
+const lossCodes: ReadonlySet<string> = new Set(['node_lost', 'node_down', 'node_removed', ...hostEnds])
 
 export function taskLost(tx: Transaction, command: Of<'task.lost'>): void {
   const task = tx.getOrThrow('tasks', command.task, 'task')
   if (command.attempt !== task.attempt || !holdsResources(task.state))
-    throw new ProblemError('stale_attempt', `attempt ${command.attempt} of ${task.id} is over`)
+    throw new ProblemError('stale_attempt', `Attempt ${command.attempt} of ${task.id} has already ended.`)
   if (command.unstarted && hasBegun(task))
-    throw new ProblemError('conflict', `${task.id} has begun on its node meanwhile`)
+    throw new ProblemError('conflict', `${task.id} has started on its node in the meantime.`)
   lose(tx, task, command.reason)
 }
 
@@ -35,18 +29,18 @@ export function taskLost(tx: Transaction, command: Of<'task.lost'>): void {
 export const hasBegun = (task: TaskRow): boolean => task.state !== 'Starting' || task.token_sha256 !== null
 
 /** Why a reported end is no failure of the program; undefined where it is its own end. */
-export function lossOf(tx: Transaction, { node, reason }: TaskReport): Reason | undefined {
-  const told = reason && hostEnds.get(reason.code)
-  return told && { code: reason.code, message: told(tx.get('nodes', node)?.name ?? node) }
+export function lossOf(tx: Transaction, { node, reason }: TaskReport): StoredReason | undefined {
+  const code = hostEnds.find((one) => one === reason?.code)
+  return code && { code, text: message(`lost.${code}`, { node: tx.get('nodes', node)?.name ?? node }) }
 }
 
 /** An attempt ends by no fault of its own, most often without its node's word: its own reports come too late from here on. */
-export function lose(tx: Transaction, task: TaskRow, reason: Reason): void {
+export function lose(tx: Transaction, task: TaskRow, reason: StoredReason): void {
   const workload = workloadFor(tx, task)
   tx.event(
     'task.lost',
     { kind: 'task', id: task.id },
-    message('task.lost', { id: task.id, cause: reason.message }),
+    message('task.lost', { id: task.id, cause: reason.text }),
     reason,
   )
   if (workload.stop_requested) return finish(tx, task, { state: 'Stopped', reason })
@@ -57,12 +51,12 @@ export function lose(tx: Transaction, task: TaskRow, reason: Reason): void {
   const recent = (task.past ?? []).filter(({ finished_at }) => finished_at > since)
   const losses = recent.filter((past) => lossCodes.has(past.reason?.code ?? '')).length + 1
   if (losses < mostLosses) return requeueGang(tx, task, reason)
-  const text = `${reason.message}; it lost its node ${losses} times within a day`
-  finish(tx, task, { state: 'Failed', reason: { ...reason, message: text } })
+  const text = message('lost.repeatedly', { cause: reason.text, count: losses })
+  finish(tx, task, { state: 'Failed', reason: { ...reason, text } })
 }
 
 /** Everything placed on a node is lost. */
-export function loseAllOn(tx: Transaction, node: string, reason: Reason): number {
+export function loseAllOn(tx: Transaction, node: string, reason: StoredReason): number {
   let count = 0
   for (const task of heldOn(tx, node)) {
     lose(tx, task, reason)

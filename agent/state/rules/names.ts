@@ -12,13 +12,13 @@ export function checkNew(tx: Transaction, kind: Kind, name: string): void {
   const low = name.toLowerCase()
   const same = tx.state[tables[kind]].findKey((_, key) => key.toLowerCase() === low)
   if (same !== undefined)
-    throw new ProblemError('already_exists', `there is a ${kind} named ${same} already`, {
-      hint: 'Choose another name; capitals alone do not make one.',
+    throw new ProblemError('already_exists', `A ${kind} named ${same} already exists.`, {
+      hint: 'Choose another name. Names are not case-sensitive.',
     })
   const former = tx.state.formerNames.findKey((_, key) => key.toLowerCase() === `${kind}:${low}`)
   if (former !== undefined)
-    throw new ProblemError('already_exists', `${name} was the name of a ${kind} that was deleted`, {
-      hint: 'What is left under a name must not become somebody else’s: choose another one.',
+    throw new ProblemError('already_exists', `The name ${name} belonged to a deleted ${kind}.`, {
+      hint: 'Names cannot be reused, because old jobs and files still belong to them. Choose another name.',
     })
 }
 

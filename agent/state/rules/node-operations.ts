@@ -1,5 +1,5 @@
 import { mostLabels, ProblemError } from '../../../contract/index.ts'
-import { message, render } from '../../../contract/messages/cluster.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import type { Cordon, NodeRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -76,7 +76,7 @@ export function label(tx: Transaction, { node: id, labels }: Of<'node.label'>): 
   if (next.size > mostLabels)
     throw new ProblemError('invalid_request', undefined, {
       errors: [
-        { pointer: '/labels', message: `expected at most ${mostLabels} labels in all, not ${next.size}` },
+        { pointer: '/labels', message: `expected at most ${mostLabels} labels in total, got ${next.size}` },
       ],
     })
   tx.put('nodes', id, { ...node, labels: Object.fromEntries(next) })
@@ -94,7 +94,9 @@ export function rename(tx: Transaction, { node: id, name }: Of<'node.rename'>): 
   if (taken)
     throw new ProblemError(
       'already_exists',
-      taken.name === name ? `a node is named ${name} already` : `${name} is the id of the node ${taken.name}`,
+      taken.name === name
+        ? `A node named ${name} already exists.`
+        : `${name} is the ID of node ${taken.name}.`,
     )
   tx.put('nodes', id, { ...node, name })
   tx.event('node.renamed', subject(node), message('node.renamed', { who: tx.who, before: node.name, name }))
@@ -103,12 +105,12 @@ export function rename(tx: Transaction, { node: id, name }: Of<'node.rename'>): 
 export function confirmDown(tx: Transaction, { node: id }: Of<'node.confirm_down'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   if (!node.unreachable_since)
-    throw new ProblemError('conflict', `${node.name} answers: it is not down`, {
-      hint: 'To empty a host that works, drain it. To take it out for good, remove it.',
+    throw new ProblemError('conflict', `${node.name} is reachable, so it cannot be marked as down.`, {
+      hint: 'To move tasks off a working node, drain it. To take it out of the cluster, remove it.',
     })
   const text = message('node.confirmed_down', { who: tx.who, name: node.name })
   tx.event('node.confirmed_down', subject(node), text)
-  loseAllOn(tx, id, { code: 'node_down', message: render(text) })
+  loseAllOn(tx, id, { code: 'node_down', text })
 }
 
 /** Another boot: a restart that was announced is over. */

@@ -50,7 +50,7 @@ it('who removes a node is not told to stop what is being stopped', () => {
     expect.objectContaining({ hint: expect.stringMatching(hint) as string }) as Error
   expect(remove).toThrow(withHint(/^Stop them first/))
   replica.do({ type: 'workload.stop', id: 'a' })
-  expect(remove).toThrow(withHint(/^They were asked to stop/))
+  expect(remove).toThrow(withHint(/^Wait for them to finish stopping/))
 })
 
 it('what ran on a removed node is billed as its GPUs cost', () => {

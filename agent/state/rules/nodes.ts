@@ -15,7 +15,7 @@ export const memberIn = (node: string): number | undefined =>
   Number(/^node-(\d+)$/.exec(node)?.[1]) || undefined
 
 export function createCluster(tx: Transaction, command: Of<'cluster.create'>): void {
-  if (tx.get('cluster', theCluster)) throw new ProblemError('conflict', 'the cluster exists already')
+  if (tx.get('cluster', theCluster)) throw new ProblemError('conflict', 'The cluster already exists.')
   const { id, name, ca, sealed_ca_key, admin } = command
   tx.put('cluster', theCluster, { id, name, created_at: tx.at, ca, sealed_ca_key, next_member: 1 })
   addUser(tx, { role: 'admin', ...admin })
@@ -36,16 +36,14 @@ export function joinNode(
   if (!token || token.expires_at <= tx.at)
     throw new ProblemError(
       'bad_credentials',
-      'this join token is not known: it was used, has expired, or is of another cluster',
+      'Invalid join token: it was already used, has expired, or belongs to another cluster.',
       {
-        hint: 'Make a new one with `submarine cluster token`.',
+        hint: 'Create a new one with `submarine cluster token`.',
       },
     )
   if (tx.state.nodes.some((node) => node.name === name))
-    throw new ProblemError('already_exists', `a node named ${name} is in the cluster already`, {
-      hint:
-        `If this is that host without its old data, remove the old node first: \`submarine node remove ${name}\`. ` +
-        'If it is another host, start its agent with another --name.',
+    throw new ProblemError('already_exists', `A node named ${name} already exists.`, {
+      hint: `If this is the same host without its old data, remove the old node first: \`submarine node remove ${name}\`. Otherwise, start the agent with another --name.`,
     })
   tx.delete('joinTokens', token_sha256)
   return addNode(tx, name, address)

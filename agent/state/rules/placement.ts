@@ -21,11 +21,11 @@ export function place(
   const row = tx.getOrThrow('workloads', id, 'workload')
   const workload = workloadOf(tx.state, id)
   if (!workload || workload.stop_requested || isFinal(workload.state))
-    throw new ProblemError('conflict', `${id} is not waiting to be placed`)
+    throw new ProblemError('conflict', `${id} is not pending.`)
   const placed = new Map(placements.map((placement) => [placement.task, placement]))
   const tasks = namedTasks(tx, workload, placed)
   if (!placements.length || placed.size !== placements.length || tasks.length !== placed.size)
-    throw new ProblemError('conflict', `a placement must name tasks of ${id} that wait, each once`)
+    throw new ProblemError('conflict', `A placement must name pending tasks of ${id}, each once.`)
   checkArrayLimit(tx, workload, tasks.length)
   checkQuota(tx, workload, tasks)
   const reserved = reservedOn(tx, workload)
@@ -59,13 +59,13 @@ function namedTasks(tx: Transaction, workload: Workload, placed: ReadonlyMap<str
     if (!waiting.every((task) => placed.has(task.id)))
       throw new ProblemError(
         'conflict',
-        `a placement must name each of the ${waiting.length} waiting tasks of ${workload.id} once`,
+        `A placement must name each of the ${waiting.length} pending tasks of ${workload.id} once.`,
       )
     const still = gang.find((task) => holdsResources(task.state))
-    if (still) throw new ProblemError('conflict', `${still.id} of the same gang still runs`)
+    if (still) throw new ProblemError('conflict', `${still.id} of the same gang is still running.`)
     const early = waiting.find((task) => (task.not_before ?? '') > tx.at)
     if (early)
-      throw new ProblemError('conflict', `${early.id} is not tried again before ${early.not_before ?? ''}`)
+      throw new ProblemError('conflict', `${early.id} cannot be retried before ${early.not_before ?? ''}.`)
     named.push(...waiting)
   }
   return named
@@ -77,15 +77,15 @@ function checkArrayLimit(tx: Transaction, workload: Workload, more: number): voi
   if (running + more > workload.array_limit)
     throw new ProblemError(
       'conflict',
-      `${workload.id} runs ${workload.array_limit} tasks at once; ${running} run already`,
+      `${workload.id} may run ${workload.array_limit} tasks at once, and ${running} are already running.`,
     )
 }
 
 function checkNode(tx: Transaction, { node: id, runtime }: Placement): NodeRow {
   const node = tx.getOrThrow('nodes', id, 'node')
-  if (node.cordon) throw new ProblemError('conflict', `node ${node.name} takes nothing new: it is cordoned`)
+  if (node.cordon) throw new ProblemError('conflict', `Node ${node.name} is cordoned.`)
   if (!node.inventory?.runtimes.includes(runtime))
-    throw new ProblemError('conflict', `node ${node.name} has no runtime ${runtime}`)
+    throw new ProblemError('conflict', `Node ${node.name} has no ${runtime} runtime.`)
   return node
 }
 
@@ -100,12 +100,15 @@ function checkConstraints(
   if (unmet)
     throw new ProblemError(
       'conflict',
-      `node ${node.name} does not meet ${formatConstraint(unmet)}, as ${task.id} asks`,
+      `Node ${node.name} does not meet the constraint ${formatConstraint(unmet)} of ${task.id}.`,
     )
   const known = new Map(node.inventory?.gpus.map((gpu) => [gpu.uuid, gpu]))
   const unfit = gpus.find((uuid) => !usableGpu(known.get(uuid), task.gpu, constraints))
   if (unfit)
-    throw new ProblemError('conflict', `${unfit} on ${node.name} is not a GPU as ${task.id} asks for`)
+    throw new ProblemError(
+      'conflict',
+      `${unfit} on ${node.name} is not the kind of GPU that ${task.id} requests.`,
+    )
 }
 
 /** What each node has left for this workload, looked up when it is first asked for. */
@@ -126,16 +129,16 @@ function freeFor(tx: Transaction, workload: Workload, holders: (node: string) =>
 /** What is left of a node after the placement; throws when it would be over-committed or a device had two owners. */
 function take(task: TaskRow, node: NodeRow, { attempt, gpus }: Placement, free: Free): Free {
   if (attempt !== task.attempt + 1)
-    throw new ProblemError('stale_attempt', `${task.id} is at attempt ${task.attempt}`)
+    throw new ProblemError('stale_attempt', `${task.id} is at attempt ${task.attempt}.`)
   const short = lacking(asked(task), free.resources)
   if (short.length)
-    throw new ProblemError('conflict', `${node.id} has not enough ${short.join(', ')} left for ${task.id}`)
+    throw new ProblemError('conflict', `Insufficient ${short.join(', ')} on ${node.id} for ${task.id}.`)
   const may = devicesFor(node, task, free)
   const unavailable = gpus.filter((uuid) => !may.includes(uuid))
   if (gpus.length !== task.resources.gpu || new Set(gpus).size !== gpus.length || unavailable.length)
     throw new ProblemError(
       'conflict',
-      `the GPUs chosen on ${node.id} for ${task.id} are not ${task.resources.gpu} free ones of the kind it asks for`,
+      `The GPUs chosen on ${node.id} for ${task.id} are not ${task.resources.gpu} free GPUs of the requested kind.`,
     )
   return without(free, task, gpus)
 }

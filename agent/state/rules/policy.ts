@@ -46,6 +46,6 @@ export function checkContainer(state: Readable, spec: WorkloadSpec, owner: strin
   if (errors[0])
     throw new ProblemError('invalid_spec', errors[0].message, {
       errors,
-      hint: 'Leave it out, or ask an admin of the cluster to allow it.',
+      hint: 'Remove it from the spec, or ask an admin to allow it.',
     })
 }

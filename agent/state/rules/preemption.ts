@@ -1,4 +1,4 @@
-import { holdsResources, isFinal, ProblemError, type Reason } from '../../../contract/index.ts'
+import { holdsResources, isFinal, ProblemError, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import type { Victim } from '../commands/attempt.ts'
@@ -28,10 +28,10 @@ export function preempt(
 ): void {
   const preemptor = workloadOf(tx.state, id)
   if (!preemptor || preemptor.stop_requested || isFinal(preemptor.state))
-    throw new ProblemError('conflict', `${id} does not wait for a place`)
+    throw new ProblemError('conflict', `${id} is not pending.`)
   const waiting = waitingOf(tx, preemptor, nominate)
   if (!waiting.length || !victims.length)
-    throw new ProblemError('conflict', `${id} does not wait for the place of others`)
+    throw new ProblemError('conflict', `${id} has no pending tasks, or no jobs to preempt were named.`)
   const leaving: TaskRow[] = []
   const chosen = victims.map((victim) => {
     const checked = checkVictim(tx, preemptor, victim)
@@ -64,22 +64,22 @@ function checkVictim(
 ): { workload: Workload; tasks: TaskRow[] } {
   const workload = workloadOf(tx.state, victim.workload)
   if (!workload || workload.id === preemptor.id)
-    throw new ProblemError('conflict', `${victim.workload} is nothing that could give way`)
+    throw new ProblemError('conflict', `${victim.workload} cannot be preempted.`)
   const refuse = (why: string) => refusal(workload, why)
   const named = victim.tasks && new Set(victim.tasks)
   const tasks = tasksFor(tx, workload).filter(
     (task) => holdsResources(task.state) && !task.evict && (!named || named.has(task.id)),
   )
-  if (!tasks.length) throw refuse('none of it runs')
+  if (!tasks.length) throw refuse('none of its tasks is running')
   const now = Date.parse(tx.at)
   const { youngestMs, most, withinMs } = preemptionBounds
   const young = tasks.some(({ started_at }) => !started_at || now - Date.parse(started_at) <= youngestMs)
-  if (young) throw refuse('it runs for less than 10 minutes')
+  if (young) throw refuse('it has run for less than 10 minutes')
   const since = new Date(now - withinMs).toISOString()
   const { preempted } = tx.getOrThrow('workloads', workload.id, 'workload')
   const gangs = gangsOf(workload, tasks).map((gang) => preemptionsOf(workload, preempted, gang))
   const times = Math.max(...gangs.map((all) => all.filter((at) => at > since).length))
-  if (times >= most) throw refuse(`it was ${times} times within a day already`)
+  if (times >= most) throw refuse(`it was already preempted ${times} times within a day`)
   return { workload, tasks }
 }
 
@@ -107,19 +107,24 @@ function checkReason(
   if (mayReclaim(tx.state, preemptor, waiting, victim, leaving)) return
   if (!victim.preemptible) throw refusal(victim, 'it is not preemptible')
   if (priorityOf(preemptor.priority) <= priorityOf(victim.priority))
-    throw refusal(victim, `it is of class ${victim.priority}`)
-  if (!mayTakeFrom(tx.state, preemptor, victim, leaving)) throw refusal(victim, 'it has what is guaranteed')
+    throw refusal(victim, `it has ${victim.priority} priority`)
+  if (!mayTakeFrom(tx.state, preemptor, victim, leaving)) throw refusal(victim, 'its GPUs are guaranteed')
 }
 
 const refusal = (workload: Workload, why: string) =>
-  new ProblemError('conflict', `${workload.name} is not made to give way: ${why}`)
+  new ProblemError('conflict', `${workload.name} cannot be preempted: ${why}.`)
 
-function yieldPlace(tx: Transaction, workload: Workload, tasks: readonly TaskRow[], reason: Reason): void {
+function yieldPlace(
+  tx: Transaction,
+  workload: Workload,
+  tasks: readonly TaskRow[],
+  reason: StoredReason,
+): void {
   const { id, name, grace_seconds } = workload
   const row = tx.getOrThrow('workloads', id, 'workload')
   const preempted = [...(row.preempted ?? []), tx.at].slice(-preemptionBounds.most)
   tx.put('workloads', id, { ...row, preempted })
-  workloadEvent(tx, row, 'preempted', message('workload.preempted', { name, cause: reason.message }), reason)
+  workloadEvent(tx, row, 'preempted', message('workload.preempted', { name, cause: reason.text }), reason)
   for (const task of tasks) evictGang(tx, task, { cause: 'preempted', reason, grace_seconds, then: 'queue' })
   failGang(tx, id)
 }
@@ -132,7 +137,7 @@ function namedPlaces(waiting: readonly TaskRow[], nominate: Nominees): Nominatio
   const byId = new Map(waiting.map((task) => [task.id, task]))
   return nominate.map(({ task, node, gpus }) => {
     const resources = byId.get(task)?.resources
-    if (!resources) throw new ProblemError('conflict', `${task} does not wait for a place`)
+    if (!resources) throw new ProblemError('conflict', `${task} is not pending.`)
     return { node, gpus, resources }
   })
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Gpu, GpuNeed, Inventory } from '../../../contract/index.ts'
+import { reasonView } from '../../../contract/messages/cluster.ts'
 import {
   cluster,
   day,
@@ -17,6 +18,7 @@ import { isBorrowed } from './guarantees.ts'
 import { usageOf } from './allocations.ts'
 import { overQuota } from './quota.ts'
 import { decayed, sharesOf } from './fair-share.ts'
+import { because } from '../../cluster/testing/reasons.ts'
 
 const used = {
   attempts: 1,
@@ -33,27 +35,25 @@ const why = (replica: Replica, id: string) => {
   const workload = workloadOf(replica.state, id)
   if (!workload) throw new Error(`no workload ${id}`)
   const tasks = workload.tasks.flatMap((task) => replica.state.tasks.get(task) ?? [])
-  return overQuota(replica.state, workload, tasks, replica.now)
+  return reasonView(overQuota(replica.state, workload, tasks, replica.now))
 }
 
 describe('queues', () => {
   it('take what they are open for', () => {
     const replica = cluster([0])
-    expect(replica.refusal(submission('a', { queue: 'nightly' }))).toContain(
-      '/queue there is no queue nightly',
-    )
+    expect(replica.refusal(submission('a', { queue: 'nightly' }))).toContain('/queue queue nightly not found')
     replica.do({
       type: 'queue.put',
       name: 'nightly',
       change: { priority: 'low', max_priority: 'normal', max_runtime_seconds: 3600 },
     })
     expect(replica.refusal(submission('a', { queue: 'nightly', priority: 'high' }))).toContain(
-      '/priority the queue nightly takes at most class normal',
+      '/priority queue nightly allows at most priority normal',
     )
     expect(replica.refusal(submission('a', { queue: 'nightly', timeout_seconds: 3601 }))).toContain(
       '/timeout',
     )
-    expect(replica.refusal(submission('a', { queue: 'nightly' }))).toContain('/timeout expected a timeout')
+    expect(replica.refusal(submission('a', { queue: 'nightly' }))).toContain('/timeout expected a time limit')
     replica.do({ type: 'queue.put', name: 'nightly', change: { default_runtime_seconds: 600 } })
     replica.submit('a', { queue: 'nightly' })
     expect(workloadOf(replica.state, 'a')).toMatchObject({
@@ -62,8 +62,8 @@ describe('queues', () => {
       queue: 'nightly',
     })
     replica.do({ type: 'queue.put', name: 'nightly', change: { open: false } })
-    expect(replica.refusal(submission('b', { queue: 'nightly' }))).toContain('takes no new work')
-    expect(replica.refusal({ type: 'queue.delete', name: 'nightly' })).toContain('1 workload waits or runs')
+    expect(replica.refusal(submission('b', { queue: 'nightly' }))).toContain('is closed')
+    expect(replica.refusal({ type: 'queue.delete', name: 'nightly' })).toContain('1 pending or running job')
     replica.do({ type: 'workload.stop', id: 'a' })
     replica.do({ type: 'queue.delete', name: 'nightly' })
     expect(replica.events.filter((code) => code.startsWith('queue'))).toEqual([
@@ -95,7 +95,7 @@ describe('queues', () => {
   it('the one without a name can be closed, and set back', () => {
     const replica = cluster([0])
     replica.do({ type: 'queue.put', name: 'default', change: { open: false } })
-    expect(replica.refusal(submission('a'))).toContain('takes no new work')
+    expect(replica.refusal(submission('a'))).toContain('is closed')
     replica.do({ type: 'queue.delete', name: 'default' })
     replica.submit('a')
   })
@@ -122,21 +122,21 @@ describe('quotas', () => {
     replica.submit('b', { gpu: 1 })
     expect(why(replica, 'b')).toEqual({
       code: 'over_quota',
-      message: 'the quota of user ana is 2 GPUs at once: 2 GPUs in use, 1 GPU asked',
+      message: 'Quota exceeded: user ana is limited to 2 GPUs (2 GPUs in use, 1 GPU requested).',
     })
     expect(replica.refusal(placement(replica.state, 'b', [['b-worker-0', 'node-1', gpus(1, 2)]]))).toContain(
       'quota of user ana',
     )
     replica.submit('c', { gpu: 4, owner: 'bob', team: 'vision' })
-    expect(why(replica, 'c')?.message).toContain('team vision is 3 GPUs')
+    expect(why(replica, 'c')?.message).toContain('team vision is limited to 3 GPUs')
     replica.submit('d', { gpu: 4, owner: 'bob' })
-    expect(why(replica, 'd')?.message).toContain('quota of the cluster is 5 GPUs')
+    expect(why(replica, 'd')?.message).toContain('the cluster is limited to 5 GPUs')
     for (const id of ['e', 'f']) {
       replica.submit(id, { owner: 'bob' })
       replica.run(id, 'node-1')
     }
     replica.submit('g', { owner: 'bob' })
-    expect(why(replica, 'g')?.message).toContain('3 workloads at once')
+    expect(why(replica, 'g')?.message).toContain('limited to 3 running jobs')
     replica.end('e', hour)
     expect(why(replica, 'g')).toBeNull()
     expect(usageOf(replica.state, 'cluster')).toMatchObject({ gpu: 2, cpu: 2000, running: 2 })
@@ -147,7 +147,7 @@ describe('quotas', () => {
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { cpu: 1.5, running: 1 } } })
     replica.submit('gang', { cpu: 0.6, replicas: 3 })
     expect(why(replica, 'gang')?.message).toBe(
-      'the quota of user ana is 1.5 cores at once: 0 cores in use, 1.8 cores asked',
+      'Quota exceeded: user ana is limited to 1.5 CPUs (0 CPUs in use, 1.8 CPUs requested).',
     )
     replica.submit('array', { cpu: 0.5, array: { indices: [1, 2, 3], limit: 3 } })
     replica.place('array', [['array-worker-1', 'node-1']])
@@ -194,7 +194,7 @@ describe('quotas', () => {
     expect(usageOf(replica.state, 'user:ana').gpu).toBe(0.75)
     submit('more', 1, { share: 15 * GiB })
     expect(why(replica, 'more')?.message).toBe(
-      'the quota of user ana is 1 GPU at once: 0.75 GPUs in use, 0.38 GPUs asked',
+      'Quota exceeded: user ana is limited to 1 GPU (0.75 GPUs in use, 0.38 GPUs requested).',
     )
     expect(sharesOf(replica.state, replica.now + hour)('user:ana')).toBe(0.75 * 3600)
     replica.end('slices', hour)
@@ -231,14 +231,14 @@ describe('quotas', () => {
     expect(why(replica, 'next')).toEqual({
       code: 'budget_used',
       message:
-        'user ana has used 10 GPU-hours of its 10 GPU-hours of this month; it begins anew on 2026-04-01',
+        'Monthly budget exhausted: user ana has used 10 of 10 GPU-hours. The budget resets on 2026-04-01.',
     })
     replica.submit('b', { gpu: 2, team: 'vision', owner: 'bob' })
     replica.run('b', 'node-1', gpus(1, 0, 1))
     replica.submit('c', { team: 'vision', owner: 'bob' })
     replica.now += 3 * hour
     expect(why(replica, 'c')?.message).toBe(
-      'team vision has spent 32 EUR of its 30 EUR of this month; it begins anew on 2026-04-01',
+      'Monthly budget exhausted: team vision has used 32 of 30 EUR. The budget resets on 2026-04-01.',
     )
     replica.now = Date.parse('2026-04-01T00:00:00Z')
     expect(why(replica, 'next')).toBeNull()
@@ -269,7 +269,7 @@ describe('what is guaranteed', () => {
   const preempt = (...victims: string[]) => ({
     type: 'workload.preempt' as const,
     id: 'mine',
-    reason: { code: 'reclaimed', message: 'lent' },
+    reason: because('reclaimed', 'lent'),
     victims: victims.map((workload) => ({ workload })),
   })
 
@@ -279,7 +279,7 @@ describe('what is guaranteed', () => {
     replica.now += hour
     const before = replica.state
     expect(replica.refusal(preempt('two', 'three', 'four'))).toContain(
-      'is not made to give way: it is not preemptible',
+      'cannot be preempted: it is not preemptible',
     )
     expect(replica.state).toBe(before)
     replica.do(preempt('three', 'four'))
@@ -502,13 +502,13 @@ describe('reservations', () => {
   it('do not overlap, unless there are GPUs enough for both', () => {
     const replica = cluster([4, 0])
     replica.do(reserve('r1', 10, 20))
-    expect(replica.refusal(reserve('r2', 19, 21))).toContain('host-1 is reserved already (r1)')
+    expect(replica.refusal(reserve('r2', 19, 21))).toContain('host-1 is already reserved (r1)')
     replica.do(reserve('r3', 20, 30, { gpus: 2 }))
     replica.do(reserve('r4', 25, 35, { gpus: 2 }))
-    expect(replica.refusal(reserve('r5', 29, 31, { gpus: 1 }))).toContain('reserved already')
+    expect(replica.refusal(reserve('r5', 29, 31, { gpus: 1 }))).toContain('already reserved')
     replica.do(reserve('r6', 30, 31, { gpus: 2 }))
     expect(replica.refusal(reserve('r7', 50, 40))).toContain('/ends_at')
-    expect(replica.refusal(reserve('r7', -5, -1))).toContain('/ends_at expected a time to come')
+    expect(replica.refusal(reserve('r7', -5, -1))).toContain('/ends_at expected a time in the future')
     expect(replica.refusal(reserve('r7', 50, 60, { gpus: 5 }))).toContain('host-1 has 4 GPUs')
     expect(replica.refusal(reserve('r7', 50, 60, { nodes: ['node-9'] }))).toContain('not_found')
     replica.do({ type: 'reservation.delete', id: 'r1' })
@@ -548,12 +548,12 @@ describe('reservations', () => {
     replica.submit('more', { gpu: 1, team: 'vision', owner: 'bob' })
     replica.run('b', 'node-1', gpus(1, 0, 1))
     expect(replica.refusal(placement(replica.state, 'c', [['c-worker-0', 'node-1', gpus(1, 2)]]))).toContain(
-      'reserved for others',
+      'reserved for other users',
     )
     replica.run('cpu', 'node-1')
     replica.run('ours', 'node-1', gpus(1, 2))
     expect(replica.refusal(placement(replica.state, 'c', [['c-worker-0', 'node-1', gpus(1, 3)]]))).toContain(
-      'reserved for others',
+      'reserved for other users',
     )
     replica.run('more', 'node-1', gpus(1, 3))
   })
@@ -562,9 +562,9 @@ describe('reservations', () => {
     const replica = cluster([4])
     replica.submit('long', { gpu: 2 })
     replica.run('long', 'node-1', gpus(1, 0, 1))
-    expect(replica.refusal(reserve('r1', 30, 40))).toContain('long of ana may still run on host-1')
+    expect(replica.refusal(reserve('r1', 30, 40))).toContain('long of ana may still be running on host-1')
     replica.do(reserve('r2', 30, 40, { gpus: 2 }))
-    expect(replica.refusal(reserve('r3', 30, 40, { gpus: 1 }))).toContain('may still run')
+    expect(replica.refusal(reserve('r3', 30, 40, { gpus: 1 }))).toContain('may still be running')
     replica.do(reserve('r4', 50, 60, { over_running: true }))
   })
 })

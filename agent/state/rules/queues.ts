@@ -17,12 +17,12 @@ export function putQueue(tx: Transaction, { name, change, if_version }: Of<'queu
   const next: Without<QueueRow> = { ...queueOf(tx.state, name), ...given(change) }
   const level = (priority: QueueRow['priority']) => priorityClasses.indexOf(priority)
   if (level(next.priority) > level(next.max_priority))
-    throw invalid('/priority', `expected at most the highest class of the queue, ${next.max_priority}`)
+    throw invalid('/priority', `expected at most the queue's maximum priority, ${next.max_priority}`)
   const { max_runtime_seconds: most, default_runtime_seconds: usual } = next
   if (most !== null && usual !== null && usual > most)
     throw invalid(
       '/default_runtime',
-      `expected at most the longest timeout of the queue, ${formatDuration(most)}`,
+      `expected at most the queue's maximum time limit, ${formatDuration(most)}`,
     )
   tx.put('queues', name, next)
   const isNew = !before && name !== defaultQueue
@@ -35,8 +35,8 @@ export function putQueue(tx: Transaction, { name, change, if_version }: Of<'queu
 
 export function deleteQueue(tx: Transaction, { name }: Of<'queue.delete'>): void {
   if (name === defaultQueue && !tx.get('queues', name))
-    throw new ProblemError('conflict', 'the queue default is as it was made, and cannot be deleted', {
-      hint: '`submarine queue set default --close` closes it for new work.',
+    throw new ProblemError('conflict', 'The default queue cannot be deleted.', {
+      hint: 'To close it to new jobs, run `submarine queue set default --close`.',
     })
   tx.getOrThrow('queues', name, 'queue')
   const inside = [...tx.state.workloads.values()].filter(
@@ -45,9 +45,9 @@ export function deleteQueue(tx: Transaction, { name }: Of<'queue.delete'>): void
   if (inside.length && name !== defaultQueue)
     throw new ProblemError(
       'conflict',
-      `${inside.length} ${inside.length === 1 ? 'workload waits or runs' : 'workloads wait or run'} in the queue ${name}`,
+      `Queue ${name} has ${counted(inside.length, 'pending or running job')}.`,
       {
-        hint: 'Close it, so that nothing new comes in, and wait until they are done, or stop them.',
+        hint: 'Close the queue, then wait for its jobs to finish or stop them.',
       },
     )
   tx.delete('queues', name)
@@ -82,7 +82,7 @@ export function putQuota(tx: Transaction, { subject, change, if_version }: Of<'q
   if (subject === 'cluster' && (guaranteed_gpu > 0 || weight !== 1))
     throw invalid(
       guaranteed_gpu > 0 ? '/guaranteed_gpu' : '/weight',
-      'expected none: the cluster shares with nobody',
+      'not allowed for the quota of the cluster',
     )
   tx.put('quotas', subject, { limits, guaranteed_gpu, weight })
   const values = Object.entries({ ...limits, guaranteed_gpu, weight }).filter(([, value]) => value !== null)

@@ -1,10 +1,11 @@
-import { formatBytes, holdsResources, type Reason } from '../../../contract/index.ts'
+import { holdsResources, type StoredReason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { QuotaRow, State, TaskRow } from '../state.ts'
 import type { Workload } from '../workloads.ts'
 import { overBudget } from './budget.ts'
 import { nothingUsed, type Use, usageOf } from './allocations.ts'
 import { wholeGpusAsked } from './prices.ts'
-import { quotaOf, whose } from './fair-share.ts'
+import { quotaOf } from './fair-share.ts'
 import { subjectsOf } from './billing.ts'
 
 const kinds = ['gpu', 'cpu', 'memory', 'disk', 'running'] as const
@@ -42,7 +43,7 @@ export function overQuota(
   workload: Workload,
   tasks: readonly TaskRow[],
   now: number,
-): Reason | null {
+): StoredReason | null {
   if (!state.quotas.size) return null
   const first = !workload.tasks.some((id) => holdsResources(state.tasks.get(id)?.state ?? 'Accepted'))
   const ask = askOf(state, tasks, first)
@@ -56,7 +57,7 @@ export function overLimits(
   workload: Pick<Workload, 'owner' | 'team'>,
   ask: Use,
   useOf: (subject: string) => Use,
-): Reason | null {
+): StoredReason | null {
   for (const subject of subjectsOf(workload)) {
     const over = overLimitsOf(state, subject, ask, useOf)
     if (over) return over
@@ -70,7 +71,7 @@ export function overLimitsOf(
   subject: string,
   ask: Use,
   useOf: (subject: string) => Use,
-): Reason | null {
+): StoredReason | null {
   const limits = quotaOf(state, subject)?.limits
   if (!limits) return null
   const use = useOf(subject)
@@ -99,16 +100,8 @@ export function roomOf(
   return room
 }
 
-function amount(kind: Kind, value: number): string {
-  if (kind === 'memory' || kind === 'disk') return `${formatBytes(value)} of ${kind}`
-  const count = kind === 'cpu' ? value / 1000 : Math.round(value * 100) / 100
-  const [one, many] = { gpu: ['GPU', 'GPUs'], cpu: ['core', 'cores'], running: ['workload', 'workloads'] }[
-    kind
-  ] as [string, string]
-  return `${count} ${count === 1 ? one : many}`
-}
-
-function refusal(subject: string, kind: Kind, limit: number, used: number, asked: number): Reason {
-  const message = `the quota of ${whose(subject)} is ${amount(kind, limit)} at once: ${amount(kind, used)} in use, ${amount(kind, asked)} asked`
-  return { code: 'over_quota', message }
+function refusal(subject: string, kind: Kind, limit: number, used: number, asked: number): StoredReason {
+  const shown = (value: number) => (kind === 'cpu' ? value / 1000 : Math.round(value * 100) / 100)
+  const amounts = { limit: shown(limit), used: shown(used), requested: shown(asked) }
+  return { code: 'over_quota', text: message('pending.quota', { subject, kind, ...amounts }) }
 }

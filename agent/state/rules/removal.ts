@@ -1,4 +1,4 @@
-import { holdsResources, ProblemError, type Reason } from '../../../contract/index.ts'
+import { holdsResources, ProblemError, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import type { NodeRow, TaskRow } from '../state.ts'
@@ -17,16 +17,16 @@ export function removeNode(
 ): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   if (tx.state.nodes.size === 1)
-    throw new ProblemError('conflict', `${node.name} is the only node of the cluster`, {
-      hint: 'Let another host join first. To end the cluster, stop the agent and delete its data folder.',
+    throw new ProblemError('conflict', `${node.name} is the only node of the cluster.`, {
+      hint: 'Add another node first. To delete the cluster, stop the agent and delete its data directory.',
     })
   const running = [...tx.state.tasks.values()].filter(
     (task) => task.node === id && holdsResources(task.state),
   )
   if (!force) checkDispensable(tx, node, running)
-  const reason: Reason = {
+  const reason: StoredReason = {
     code: 'node_removed',
-    message: `${tx.who} removed node ${node.name} while it ran there`,
+    text: message('lost.node_removed', { who: tx.who, node: node.name }),
   }
   // While its row is there, which says what its GPUs cost.
   loseAllOn(tx, id, reason)
@@ -60,17 +60,15 @@ function leaveReservations(tx: Transaction, { id, name }: NodeRow): void {
 /** Nothing runs there, nobody counts on it, and nothing is kept there alone. */
 function checkDispensable(tx: Transaction, { id, name }: NodeRow, running: readonly TaskRow[]): void {
   const isStopping = (task: TaskRow) => task.evict || workloadFor(tx, task).stop_requested
-  const first = running.every(isStopping)
-    ? 'They were asked to stop: wait until they have'
-    : 'Stop them first'
+  const first = running.every(isStopping) ? 'Wait for them to finish stopping' : 'Stop them first'
   if (running.length)
-    throw new ProblemError('conflict', `${name} runs ${tasks(running)}`, {
-      hint: `${first}. If the host is gone for good, --force counts them as failed.`,
+    throw new ProblemError('conflict', `${name} is running ${tasks(running)}.`, {
+      hint: `${first}. If the node is permanently gone, use --force to mark them as failed.`,
     })
   const reserved = reservationsOf(tx.state).find((row) => row.nodes.includes(id) && row.ends_at > tx.at)
   if (reserved)
-    throw new ProblemError('conflict', `${name} is reserved (${reserved.name}) until ${reserved.ends_at}`, {
-      hint: 'Delete that reservation first, or use --force: it then goes on without the node.',
+    throw new ProblemError('conflict', `${name} is reserved (${reserved.name}) until ${reserved.ends_at}.`, {
+      hint: 'Delete the reservation first, or use --force to remove the node from it.',
     })
   const isAlone = (kept: { readonly holders: readonly string[] } | null) =>
     !!kept?.holders.includes(id) && kept.holders.every((holder) => holder === id || !tx.get('nodes', holder))
@@ -81,14 +79,14 @@ function checkDispensable(tx: Transaction, { id, name }: NodeRow, running: reado
   const old = Object.keys(archiveOf(tx.state).holders).some((ids) => isAlone({ holders: ids.split(',') }))
   if (!kept.length && !image && !old && !tx.state.blobs.some(isAlone)) return
   const what = kept.length
-    ? `what was kept of ${tasks(kept)}`
+    ? `the logs and outputs of ${tasks(kept)}`
     : old
-      ? 'what was kept of old experiments'
+      ? 'the logs and outputs of archived experiments'
       : image
         ? `the image ${image.names[0] ?? image.digest}`
         : 'an uploaded file'
-  throw new ProblemError('conflict', `${name} holds the only copy of ${what}`, {
-    hint: 'While its agent runs, a second copy is made within a minute. --force gives the only copy up.',
+  throw new ProblemError('conflict', `${name} holds the only copy of ${what}.`, {
+    hint: 'While its agent is running, a second copy is made within a minute. Use --force to discard the only copy.',
   })
 }
 

@@ -19,11 +19,11 @@ export function create(
   const { id, name, nodes, holders } = asked
   const starts_at = instant(asked.starts_at, '/starts_at')
   const ends_at = instant(asked.ends_at, '/ends_at')
-  if (tx.get('reservations', id)) throw new ProblemError('conflict', `the id ${id} is taken`)
-  if (starts_at >= ends_at) throw invalid('/ends_at', 'expected a time after its begin')
-  if (ends_at <= tx.at) throw invalid('/ends_at', 'expected a time to come')
+  if (tx.get('reservations', id)) throw new ProblemError('conflict', `The ID ${id} already exists.`)
+  if (starts_at >= ends_at) throw invalid('/ends_at', 'expected a time after the start')
+  if (ends_at <= tx.at) throw invalid('/ends_at', 'expected a time in the future')
   if (!nodes.length || new Set(nodes).size !== nodes.length)
-    throw invalid('/nodes', 'expected one node or more, each once')
+    throw invalid('/nodes', 'expected at least one node, without duplicates')
   if (!holders.length) throw invalid('/holders', 'expected user:NAME or team:NAME')
   const kept = new Date(Date.parse(tx.at) - keepMs).toISOString()
   for (const [key, row] of tx.state.reservations) if (row.ends_at < kept) tx.delete('reservations', key)
@@ -53,8 +53,8 @@ const during = ({ starts_at, ends_at }: ReservationRow) =>
 function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunning: boolean): void {
   const all = node.gpus.length
   if (row.gpus !== null && row.gpus > all)
-    throw new ProblemError('conflict', `${node.name} has ${counted(all, 'GPU')}, not ${row.gpus}`, {
-      hint: 'Reserve fewer of each node, or leave the number out for whole nodes.',
+    throw new ProblemError('conflict', `${node.name} has only ${counted(all, 'GPU')}, not ${row.gpus}.`, {
+      hint: 'Reserve fewer GPUs per node, or omit the number to reserve whole nodes.',
     })
   const same = reservationsOf(tx.state).filter(
     (other) => other.nodes.includes(node.id) && overlaps(other, row),
@@ -63,8 +63,8 @@ function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunn
   const sum = same.reduce((gpus, other) => gpus + (other.gpus ?? all), row.gpus ?? all)
   const first = whole ?? same[0]
   if (first && (whole || sum > all))
-    throw new ProblemError('conflict', `${node.name} is reserved already (${first.name}) ${during(first)}`, {
-      hint: 'Choose another time or other nodes, or delete that one first; see `submarine reservation list`.',
+    throw new ProblemError('conflict', `${node.name} is already reserved (${first.name}) ${during(first)}.`, {
+      hint: 'Choose another time or other nodes, or delete that reservation first. See `submarine reservation list`.',
     })
   if (overRunning) return
   const at = Math.max(Date.parse(row.starts_at), Date.parse(tx.at))
@@ -77,9 +77,9 @@ function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunn
   const stays = workloadOf(tx.state, staying.map(({ workload }) => workload).toSorted()[0] ?? '')
   throw new ProblemError(
     'conflict',
-    `${stays?.name} of ${stays?.owner} may still run on ${node.name} when the reservation begins`,
+    `${stays?.name} of ${stays?.owner} may still be running on ${node.name} when the reservation begins.`,
     {
-      hint: 'Let it begin later, drain the node, or reserve it over what runs (`--over-running`): that runs on to its time limit, or makes room when it begins if it has none.',
+      hint: 'Start the reservation later, drain the node, or use `--over-running`: jobs with a time limit then run until their limit, and others are requeued when the reservation begins.',
     },
   )
 }

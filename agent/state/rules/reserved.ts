@@ -1,4 +1,5 @@
-import type { Reason } from '../../../contract/index.ts'
+import type { StoredReason } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { NodeRow, ReservationRow, State, TaskRow } from '../state.ts'
 import { type Workload, workloadOf } from '../workloads.ts'
 
@@ -24,10 +25,10 @@ export function endOf({ limit_seconds, grace_seconds }: Workload, from: number):
 /** How much of a node a workload may take at this time beside what is reserved for others. */
 export interface Reserved {
   /** Why it may have nothing of it. */
-  readonly whole: Reason | null
+  readonly whole: StoredReason | null
   /** So many devices more than are held now, free or not. */
   readonly gpus: number
-  readonly reason: Reason | null
+  readonly reason: StoredReason | null
 }
 
 /** In one order on every replica: their map has another one after a restart, and what a rule says enters the audit log. */
@@ -106,12 +107,8 @@ function roomAt(
   return left
 }
 
-function reasonOf(row: ReservationRow, node: NodeRow, now: number): Reason {
-  const what =
-    row.gpus === null ? node.name : `${row.gpus} ${row.gpus === 1 ? 'GPU' : 'GPUs'} of ${node.name}`
-  const when = startOf(row) <= now ? `until ${row.ends_at}` : `from ${row.starts_at}`
-  return {
-    code: 'reserved',
-    message: `${what} ${row.gpus === 1 || row.gpus === null ? 'is' : 'are'} reserved (${row.name}) ${when}`,
-  }
+function reasonOf({ name, gpus, ...span }: ReservationRow, node: NodeRow, now: number): StoredReason {
+  const begun = Date.parse(span.starts_at) <= now
+  const at = begun ? span.ends_at : span.starts_at
+  return { code: 'reserved', text: message('pending.reserved', { node: node.name, gpus, name, begun, at }) }
 }

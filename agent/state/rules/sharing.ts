@@ -29,14 +29,14 @@ export function checkSharing(
   team: string | undefined,
 ): void {
   if (visibility === 'team' && team === undefined)
-    throw refusal('/visibility', 'it has no team; expected private or everyone')
+    throw refusal('/visibility', 'expected private or everyone, because there is no team')
   const seen = new Set<string>()
   for (const [at, { with: whom }] of shares.entries()) {
     const [kind = '', name = ''] = whom.split(/:(.*)/, 2)
-    if (seen.has(whom)) throw refusal(`/shares/${at}/with`, `${whom} is named twice`)
+    if (seen.has(whom)) throw refusal(`/shares/${at}/with`, `${whom} is listed twice`)
     seen.add(whom)
     const row = kind === 'team' ? tx.get('teams', name) : tx.get('users', name)
-    if (!row) throw refusal(`/shares/${at}/with`, `there is no ${kind} ${name}`)
+    if (!row) throw refusal(`/shares/${at}/with`, `${kind} ${name} not found`)
   }
 }
 

@@ -2,7 +2,7 @@ import {
   holdsResources,
   isFinal,
   isLegal,
-  type Reason,
+  type StoredReason,
   type RunState,
   type WorkloadEvent,
   workloadState,
@@ -21,7 +21,7 @@ export function failGang(tx: Transaction, id: string): void {
   if (failed && !alone && !workload.stop_requested && !tasks.every((task) => isFinal(task.state)))
     return requestStop(tx, workload, {
       code: 'peer_failed',
-      message: `${failed.id} failed: ${failed.reason?.message ?? ''}`,
+      text: message('workload.state', { name: failed.id, state: 'Failed', cause: failed.reason?.text }),
     })
   updateStatus(tx, id)
 }
@@ -49,17 +49,22 @@ export function updateStatus(tx: Transaction, id: string): void {
   if (state !== workload.state && state !== 'Accepted') stateEvent(tx, next, state)
 }
 
-function waitingFor(state: RunState, workload: WorkloadRow, tasks: readonly TaskRow[]): Reason | null {
+function waitingFor(state: RunState, workload: WorkloadRow, tasks: readonly TaskRow[]): StoredReason | null {
   if (state !== 'Queued' && state !== 'Accepted') return null
   return workload.reason ?? tasks.find((task) => task.state === 'Queued')?.reason ?? null
 }
 
-function causeOf(tasks: readonly TaskRow[]): Reason | null {
+function causeOf(tasks: readonly TaskRow[]): StoredReason | null {
   const failed = tasks.filter((task) => task.state === 'Failed')
   const [first] = failed.length ? failed : tasks.filter((task) => task.state === 'Stopped')
   if (failed.length < 2 || !first) return first?.reason ?? null
-  const message = `${failed.length} of its ${tasks.length} tasks failed; ${first.id}: ${first.reason?.message ?? ''}`
-  return { code: first.reason?.code ?? 'failed', message }
+  const text = message('end.many_failed', {
+    failed: failed.length,
+    total: tasks.length,
+    id: first.id,
+    cause: first.reason?.text,
+  })
+  return { code: first.reason?.code ?? 'failed', text }
 }
 
 const earliest = (times: readonly (string | null)[]) =>
@@ -76,7 +81,7 @@ const lowerCase = (state: NewState) => state.toLowerCase() as Lowercase<NewState
 
 function stateEvent(tx: Transaction, workload: Omit<WorkloadRow, 'resource_version'>, state: NewState): void {
   const { name, reason } = workload
-  const text = message('workload.state', { name, state, cause: reason?.message })
+  const text = message('workload.state', { name, state, cause: reason?.text })
   workloadEvent(tx, workload, lowerCase(state), text, reason)
 }
 
@@ -86,7 +91,7 @@ export function workloadEvent(
   { kind, id }: Pick<WorkloadRow, 'kind' | 'id'>,
   what: WorkloadEvent,
   text: Message,
-  reason: Reason | null = null,
+  reason: StoredReason | null = null,
 ): void {
   tx.event(`${kind}.${what}`, { kind, id }, text, reason)
 }
@@ -95,14 +100,14 @@ export function taskEvent(
   tx: Transaction,
   task: Pick<TaskRow, 'id'>,
   state: NewState,
-  reason: Reason | null,
+  reason: StoredReason | null,
 ): void {
-  const text = message('workload.state', { name: task.id, state, cause: reason?.message })
+  const text = message('workload.state', { name: task.id, state, cause: reason?.text })
   tx.event(`task.${lowerCase(state)}`, { kind: 'task', id: task.id }, text, reason)
 }
 
 /** Tasks not placed yet end here; the nodes see `stop_requested` and end the others. */
-export function requestStop(tx: Transaction, workload: WorkloadRow, reason: Reason): void {
+export function requestStop(tx: Transaction, workload: WorkloadRow, reason: StoredReason): void {
   tx.put('workloads', workload.id, { ...workload, stop_requested: true })
   for (const task of tasksOf(tx, workload)) {
     if (isFinal(task.state) || holdsResources(task.state)) continue

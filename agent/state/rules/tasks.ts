@@ -1,4 +1,10 @@
-import { isFinal, isLegal, type ProblemCode, ProblemError, type Reason } from '../../../contract/index.ts'
+import {
+  isFinal,
+  isLegal,
+  type ProblemCode,
+  ProblemError,
+  type StoredReason,
+} from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Command, TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
@@ -14,14 +20,14 @@ export function report(tx: Transaction, command: TaskReport): void {
   if (command.attempt < task.attempt)
     throw new ProblemError(
       'stale_attempt',
-      `${task.id} is at attempt ${task.attempt}, the report is of ${command.attempt}`,
+      `${task.id} is at attempt ${task.attempt}, but the report is for attempt ${command.attempt}.`,
     )
   if (command.attempt === task.attempt && task.node === null && task.attempt > 0)
-    throw new ProblemError('stale_attempt', `attempt ${task.attempt} of ${task.id} is over`)
+    throw new ProblemError('stale_attempt', `Attempt ${task.attempt} of ${task.id} has already ended.`)
   if (command.attempt > task.attempt || command.node !== task.node)
     throw new ProblemError(
       'conflict',
-      `attempt ${command.attempt} of ${task.id} was not placed on ${command.node}`,
+      `Attempt ${command.attempt} of ${task.id} was not placed on ${command.node}.`,
     )
   if (isFinal(task.state)) return
   const forward = command.state === task.state || isLegal(task.state, command.state)
@@ -44,11 +50,11 @@ export function report(tx: Transaction, command: TaskReport): void {
 }
 
 /** It goes on, without something that it was given. */
-function troubled(tx: Transaction, { id }: TaskRow, reason: Reason): void {
+function troubled(tx: Transaction, { id }: TaskRow, reason: StoredReason): void {
   tx.event(
     'task.troubled',
     { kind: 'task', id },
-    message('task.troubled', { id, cause: reason.message }),
+    message('task.troubled', { id, cause: reason.text }),
     reason,
   )
 }
@@ -104,7 +110,7 @@ export function copied(
   const past = task.past?.findIndex((one) => one.attempt === attempt) ?? -1
   const of = past >= 0 ? task.past?.[past] : task.attempt === attempt ? task : undefined
   const kept = of?.[kind]
-  if (!kept) throw new ProblemError('stale_attempt', `${id} is at attempt ${task.attempt}`)
+  if (!kept) throw new ProblemError('stale_attempt', `${id} is at attempt ${task.attempt}.`)
   const more = holders.filter((node) => !kept.holders.includes(node))
   if (!more.length) return
   const copies = { [kind]: { ...kept, holders: [...kept.holders, ...more] } }

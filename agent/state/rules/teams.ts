@@ -1,4 +1,4 @@
-import { isFinal, ProblemError } from '../../../contract/index.ts'
+import { counted, isFinal, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { UserCommand } from '../commands/users.ts'
 import type { TeamRow } from '../state.ts'
@@ -41,12 +41,16 @@ export function remove(tx: Transaction, { name }: Of<'team.delete'>): void {
     ({ spec, state }) => spec.team === name && !isFinal(state),
   )
   if (open.length)
-    throw new ProblemError('conflict', `${open.length} experiments of the team ${name} have not ended`, {
-      hint: `Stop them first: ${open
-        .slice(0, 5)
-        .map(({ id }) => id)
-        .join(', ')}`,
-    })
+    throw new ProblemError(
+      'conflict',
+      `Team ${name} has ${counted(open.length, 'pending or running experiment')}.`,
+      {
+        hint: `Stop them first: ${open
+          .slice(0, 5)
+          .map(({ id }) => id)
+          .join(', ')}`,
+      },
+    )
   tx.delete('teams', name)
   retire(tx, 'team', name)
   tx.event(
@@ -61,12 +65,12 @@ export function setMember(tx: Transaction, { team, user, role }: Of<'team.member
   if (role !== null) tx.getOrThrow('users', user, 'user')
   const before = Object.hasOwn(row.members, user) ? row.members[user] : undefined
   if (role === null && before === undefined)
-    throw new ProblemError('not_found', `${user} is no member of the team ${team}`)
+    throw new ProblemError('not_found', `${user} is not a member of team ${team}.`)
   if (before === role) return
   const { [user]: _, ...others } = row.members
   if (role === null) return left(tx, row, others, user)
   if (Object.keys(others).length >= mostMembers)
-    throw new ProblemError('conflict', `a team has at most ${mostMembers} members`)
+    throw new ProblemError('conflict', `A team can have at most ${mostMembers} members.`)
   tx.put('teams', team, { ...row, members: { ...others, [user]: role } })
   tx.event('team.member_set', subject(team), message('team.member_set', { who: tx.who, user, team, role }))
 }
@@ -95,13 +99,9 @@ export function checkOwnTeam(tx: Transaction, owner: string, team: string | unde
   const members: TeamRow['members'] = tx.get('teams', team)?.members ?? {}
   const role = Object.hasOwn(members, owner) ? members[owner] : undefined
   if (role === 'admin' || role === 'member') return
-  throw new ProblemError(
-    'forbidden',
-    `${owner} is no member of the team ${team}, which this would be charged to`,
-    {
-      hint: 'Leave the team out, or ask an admin of the team to take you in.',
-    },
-  )
+  throw new ProblemError('forbidden', `Permission denied: ${owner} is not a member of team ${team}.`, {
+    hint: 'Submit without the team, or ask a team admin to add you.',
+  })
 }
 
 const subject = (id: string) => ({ kind: 'team', id }) as const

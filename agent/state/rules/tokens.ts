@@ -18,7 +18,7 @@ export const tokenId = (sha256: string, { id }: Pick<TokenRow, 'id'>): string =>
 export function create(tx: Transaction, command: Of<'token.create'>): void {
   const { type: _, sha256, ...token } = command
   const user = tx.getOrThrow('users', token.user, 'user')
-  if (user.disabled) throw new ProblemError('forbidden', `the account of ${user.name} is disabled`)
+  if (user.disabled) throw new ProblemError('forbidden', `User ${user.name} is disabled.`)
   for (const [key, other] of tx.state.tokens) if (other.expires_at <= tx.at) tx.delete('tokens', key)
   const same = [...tx.state.tokens].filter(
     ([, other]) => other.user === token.user && kindOf(other) === kindOf(token),
@@ -39,9 +39,13 @@ function createApi(
   same: readonly Entry[],
 ): void {
   if (same.length >= mostApiTokens)
-    throw new ProblemError('conflict', `${token.user} has ${same.length} API tokens, and may have no more`, {
-      hint: 'Revoke some that are not in use: `submarine token list`.',
-    })
+    throw new ProblemError(
+      'conflict',
+      `${token.user} already has the maximum of ${same.length} API tokens.`,
+      {
+        hint: 'Revoke tokens that you no longer use. See `submarine token list`.',
+      },
+    )
   tx.put('tokens', sha256, { ...token, created_at: tx.at })
   const { name = '', user, expires_at } = token
   tx.event(

@@ -22,8 +22,8 @@ export function checkUid({ users, formerNames }: State, uid: number, name: strin
   const other = users.find((row) => row.uid === uid && row.name !== name)
   const former = formerNames.findKey((row) => row.uid === uid)
   if (!other && former === undefined) return
-  const holder = other?.name ?? `${former?.replace(/^user:/, '')}, who was deleted`
-  throw new ProblemError('already_exists', `the user id ${uid} is that of ${holder}`, {
-    hint: 'Choose another, or leave it out: the next one that is free is taken.',
+  const holder = other?.name ?? `the deleted user ${former?.replace(/^user:/, '')}`
+  throw new ProblemError('already_exists', `UID ${uid} already belongs to ${holder}.`, {
+    hint: 'Choose another UID, or omit it to get the next free one.',
   })
 }

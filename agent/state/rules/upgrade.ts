@@ -1,5 +1,6 @@
 import { compareVersions, ProblemError, ReleaseManifest } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import type { UpgradeCommand } from '../commands/upgrade.ts'
 import type { NodeRow, ReleaseRow, State, UpgradeRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -32,8 +33,8 @@ export function importRelease(
 ): void {
   const before = tx.get('releases', id)
   if (before && before.manifest !== manifest)
-    throw new ProblemError('conflict', `the cluster keeps another release ${id} already`, {
-      hint: 'Two releases must not bear one version: pack the newer one with a higher version.',
+    throw new ProblemError('conflict', `A different release ${id} was already imported.`, {
+      hint: 'Each release needs its own version. Pack the newer one with a higher version.',
     })
   const all = [...new Set([...(before?.holders ?? []), ...holders])]
   const first = before ?? { imported_at: tx.at, imported_by: tx.who }
@@ -47,14 +48,14 @@ export function start(tx: Transaction, { version }: Of<'upgrade.start'>): void {
   const release = tx.getOrThrow('releases', version, 'imported version')
   const before = tx.get('upgrade', key)
   if (before?.state === 'running' || before?.state === 'paused')
-    throw new ProblemError('conflict', `an upgrade to ${before.version} is ${before.state} already`, {
+    throw new ProblemError('conflict', `An upgrade to ${before.version} is already ${before.state}.`, {
       hint: 'See `submarine upgrade status`.',
     })
   const level = levelOf(tx.state)
   checkAll(tx.state, manifestOf(release), level)
   const done = [...tx.state.nodes.values()].filter(({ inventory }) => inventory?.agent_version === version)
   if (done.length === tx.state.nodes.size)
-    throw new ProblemError('conflict', `all agents run ${version} already`)
+    throw new ProblemError('conflict', `All agents already run ${version}.`)
   // Where an upgrade stopped half-way, those that went ahead still know what they ran before.
   const from = before?.state === 'failed' && before.version === version ? before.from : {}
   tx.put('upgrade', key, {
@@ -77,35 +78,40 @@ export function start(tx: Transaction, { version }: Of<'upgrade.start'>): void {
 function checkAll(state: State, manifest: ReleaseManifest, level: number): void {
   const { version, upgrades_from, state_level } = manifest
   if (state_level < level)
-    throw new ProblemError('conflict', `${version} does not know the form of the state that is written now`, {
-      hint: 'Only newer versions do.',
-    })
+    throw new ProblemError(
+      'conflict',
+      `Version ${version} cannot read the current format of the cluster state.`,
+      {
+        hint: 'Use a newer version.',
+      },
+    )
   for (const { name, inventory } of state.nodes.values()) {
     if (inventory?.agent_version === version) continue
     const refuse = (why: string, hint: string) => {
-      throw new ProblemError('conflict', `${name} ${why}`, { hint })
+      throw new ProblemError('conflict', `${name} ${why}.`, { hint })
     }
-    if (!inventory) return refuse('has not said yet what it runs', 'Wait until it is ready, or remove it.')
+    if (!inventory)
+      return refuse('has not reported its version yet', 'Wait until the node is ready, or remove it.')
     const { agent_version, self_upgrade, arch } = inventory
     if (compareVersions(agent_version, version) > 0)
       refuse(
         `runs ${agent_version}, which is newer than ${version}`,
-        'To go back: `submarine upgrade rollback`.',
+        'To return to the previous version, run `submarine upgrade rollback`.',
       )
     if (compareVersions(agent_version, upgrades_from) < 0)
       refuse(
-        `runs ${agent_version}: ${version} follows ${upgrades_from} and newer alone`,
-        `Upgrade to a version in between first.`,
+        `runs ${agent_version}, but upgrading to ${version} requires ${upgrades_from} or newer`,
+        'Upgrade to an intermediate version first.',
       )
     if (!self_upgrade)
       refuse(
-        'cannot install a version by itself: its agent was not started by its service',
-        `Install ${version} there by hand (docs/operations.md), or start it by its service.`,
+        'cannot upgrade itself, because its agent was not started by its service',
+        `Install ${version} on that node manually (docs/operations.md), or start the agent through its service.`,
       )
     if (!manifest.files.some(({ kind, platform }) => kind === 'agent' && platform === `linux-${arch}`))
       refuse(
-        `is a machine of ${arch}, and the release has no agent for it`,
-        'Pack the release with agents for all kinds of machines.',
+        `is an ${arch} machine, and the release has no agent for that architecture`,
+        'Pack the release with agents for all architectures in the cluster.',
       )
   }
 }
@@ -114,7 +120,7 @@ export function turn(tx: Transaction, { node: id }: Of<'upgrade.turn'>): void {
   const row = running(tx)
   const node = tx.getOrThrow('nodes', id, 'node')
   if (row.turn !== null || row.done.includes(id))
-    throw new ProblemError('conflict', `it is not ${node.name}'s turn`)
+    throw new ProblemError('conflict', `It is not ${node.name}'s turn to upgrade.`)
   const from = { ...row.from, [id]: row.from[id] ?? node.inventory?.agent_version ?? '' }
   tx.put('upgrade', key, { ...row, turn: id, from })
   const to = wantedOf({ ...row, from }, id) ?? row.version
@@ -154,24 +160,24 @@ export function pause(tx: Transaction): void {
 
 export function resume(tx: Transaction): void {
   const row = tx.get('upgrade', key)
-  if (row?.state !== 'paused') throw new ProblemError('conflict', 'no upgrade is paused')
+  if (row?.state !== 'paused') throw new ProblemError('conflict', 'No upgrade is paused.')
   tx.put('upgrade', key, { ...row, state: 'running' })
   tx.event('upgrade.resumed', cluster, message('upgrade.resumed', { who: tx.who, version: row.version }))
 }
 
 /** Why no agent may go back; undefined when they may. */
-export function noWayBack(row: UpgradeRow | undefined): string | undefined {
-  if (!row) return 'there was no upgrade'
-  if (row.direction === 'back' && row.state !== 'failed') return 'it is rolled back already'
-  if (row.level > row.level_before)
-    return `the state is written in the form of ${row.version}, which older versions cannot read`
+export function noWayBack(row: UpgradeRow | undefined): Message | undefined {
+  if (!row) return message('rollback.no_upgrade')
+  if (row.direction === 'back' && row.state !== 'failed') return message('rollback.done')
+  if (row.level > row.level_before) return message('rollback.format', { version: row.version })
   return undefined
 }
 
 export function rollback(tx: Transaction): void {
   const row = tx.get('upgrade', key)
   const why = noWayBack(row)
-  if (!row || why !== undefined) throw new ProblemError('conflict', `there is no way back: ${why}`)
+  if (!row || why !== undefined)
+    throw new ProblemError('conflict', `Cannot roll back: ${render(why ?? message('rollback.no_upgrade'))}.`)
   // Who is in the midst of it is asked again, since nobody knows yet what it runs.
   const next = { ...row, direction: 'back', state: 'running', turn: null, message: null, done: [] } as const
   tx.put('upgrade', key, next)
@@ -185,7 +191,7 @@ export function rollback(tx: Transaction): void {
 export function finish(tx: Transaction): void {
   const row = running(tx)
   if (row.turn !== null || waitingOf(tx.state, row).length)
-    throw new ProblemError('conflict', 'not every node had its turn')
+    throw new ProblemError('conflict', 'Some nodes have not been upgraded yet.')
   const back = row.direction === 'back'
   const release = tx.get('releases', row.version)
   const level = back || !release ? row.level : Math.max(row.level, manifestOf(release).state_level)
@@ -200,6 +206,6 @@ function running(tx: Transaction): UpgradeRow {
   if (row?.state === 'running') return row
   throw new ProblemError(
     'conflict',
-    row ? `the upgrade to ${row.version} is ${row.state}` : 'no upgrade runs',
+    row ? `The upgrade to ${row.version} is ${row.state}.` : 'No upgrade is running.',
   )
 }

@@ -82,7 +82,7 @@ describe('users', () => {
     refused(
       { type: 'user.edit', name: 'ana', change: { uid: 30_001 } },
       'already_exists',
-      /cleo, who was deleted/,
+      /the deleted user cleo/,
     )
   })
 
@@ -234,7 +234,7 @@ describe('teams', () => {
       spec,
       owner,
     })
-    refused(submit('exp-1', 'ana'), 'forbidden', /no member of the team vision/)
+    refused(submit('exp-1', 'ana'), 'forbidden', /not a member of team vision/)
     run({ type: 'team.member', team: 'vision', user: 'ana', role: 'viewer' })
     refused(submit('exp-1', 'ana'), 'forbidden')
     run({ type: 'team.member', team: 'vision', user: 'ana', role: 'member' })

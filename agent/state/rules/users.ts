@@ -62,8 +62,8 @@ export function setPassword(
 ): void {
   const before = tx.getOrThrow('users', name, 'user')
   if (before.source !== undefined)
-    throw new ProblemError('conflict', `the password of ${name} is kept by ${before.source}, not here`, {
-      hint: 'Change it there.',
+    throw new ProblemError('conflict', `The password of ${name} is managed by ${before.source}.`, {
+      hint: 'Change it at that identity provider.',
     })
   tx.put('users', name, { ...before, password_hash, must_change })
   endTokens(tx, name, ([key, token]) => key !== keep && token.kind !== 'api' && token.only === undefined)
@@ -99,8 +99,8 @@ const isMainstay = ({ role, disabled, source }: UserRow): boolean =>
 
 function checkAnother({ users }: State, name: string): void {
   if (users.some((other) => other.name !== name && isMainstay(other))) return
-  throw new ProblemError('conflict', `${name} is the last admin who can sign in with a password kept here`, {
-    hint: 'Make another person an admin first: `submarine user edit NAME --role admin`.',
+  throw new ProblemError('conflict', `${name} is the last admin who can log in with a local password.`, {
+    hint: 'Make another user an admin first: `submarine user edit NAME --role admin`.',
   })
 }
 

@@ -3,9 +3,10 @@ import {
   isFinal,
   mostTags,
   ProblemError,
-  type Reason,
+  type StoredReason,
 } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { sameMessage } from '../../../contract/messages/catalog.ts'
 import type { Command, Results } from '../commands.ts'
 import { tasksOfSpec } from '../spec-tasks.ts'
 import { descendantsOf } from '../references.ts'
@@ -23,6 +24,7 @@ import { checkContainer } from './policy.ts'
 import { checkOwnTeam } from './teams.ts'
 import { ensureUid } from './uids.ts'
 import { workloadVersion, updateStatus, requestStop, tasksOf, workloadEvent } from './status.ts'
+import { checkVersion } from './versions.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -32,7 +34,7 @@ export function create(
 ): Results['workload.create'] {
   const earlier = replayOf(tx, idempotency, id)
   if (earlier !== undefined) return { id: earlier, made: false }
-  if (tx.get('workloads', id)) throw new ProblemError('conflict', `the id ${id} is taken`)
+  if (tx.get('workloads', id)) throw new ProblemError('conflict', `The ID ${id} already exists.`)
   if (parent !== undefined) checkParent(tx, parent)
   checkQueue(tx.state, spec)
   if (tx.actor.startsWith('user:')) checkActive(tx.state, owner, sizeOfSpec(spec))
@@ -97,9 +99,7 @@ function addTask(tx: Transaction, workload: string, task: ReturnType<typeof task
 /** A merge patch (RFC 7396). One that changes nothing leaves the version as it is. */
 export function edit(tx: Transaction, { id, patch, if_version }: Of<'workload.edit'>): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
-  const version = workloadVersion(workload, tasksOf(tx, workload))
-  if (if_version !== undefined && if_version !== version)
-    throw new ProblemError('precondition_failed', `${id} is at version ${version}`)
+  checkVersion(id, workloadVersion(workload, tasksOf(tx, workload)), if_version)
   const { description = '', tags = {} } = workload
   const next = {
     description: patch.description === undefined ? description : (patch.description ?? ''),
@@ -131,7 +131,9 @@ function mergedTags(tags: Tags, patch: ExperimentPatch['tags']): Tags {
     else merged.set(key, value)
   if (merged.size > mostTags)
     throw new ProblemError('invalid_request', undefined, {
-      errors: [{ pointer: '/tags', message: `expected at most ${mostTags} tags in all, not ${merged.size}` }],
+      errors: [
+        { pointer: '/tags', message: `expected at most ${mostTags} tags in total, got ${merged.size}` },
+      ],
     })
   return Object.fromEntries(merged)
 }
@@ -146,7 +148,7 @@ function sameTags(a: Tags, b: Tags): boolean {
 export function stop(tx: Transaction, { id, force }: Of<'workload.stop'>): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
   if (isFinal(workload.state))
-    throw new ProblemError('conflict', `${workload.name} has ended already: ${workload.state}`, {
+    throw new ProblemError('conflict', `${workload.name} has already finished (${workload.state}).`, {
       hint: 'There is nothing left to stop.',
     })
   for (const row of [workload, ...descendantsOf(tx.state, id)])
@@ -163,17 +165,16 @@ function stopOne(tx: Transaction, workload: WorkloadRow, force = false): void {
     'stop_requested',
     message('workload.stop_requested', { who: tx.who, name: workload.name }),
   )
-  requestStop(tx, marked, { code: 'stopped', message: `stopped by ${tx.who}` })
+  requestStop(tx, marked, { code: 'stopped', text: message('end.stopped_by', { who: tx.who }) })
 }
 
 /** Deletes a finished workload with its descendants. Throws ProblemError `conflict` if one of them is active. */
 export function remove(tx: Transaction, { id, if_version }: Of<'workload.delete'>): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
-  if (if_version !== undefined && if_version !== workload.resource_version)
-    throw new ProblemError('precondition_failed', `${id} is at version ${workload.resource_version}`)
+  checkVersion(id, workload.resource_version, if_version)
   for (const row of [workload, ...descendantsOf(tx.state, id)]) {
     if (!isFinal(row.state))
-      throw new ProblemError('conflict', `${row.name} is ${row.state}`, { hint: 'Stop it first.' })
+      throw new ProblemError('conflict', `${row.name} is still ${row.state}.`, { hint: 'Stop it first.' })
     for (const task of row.tasks) tx.delete('tasks', task)
     tx.delete('workloads', row.id)
     workloadEvent(tx, row, 'deleted', message('workload.deleted', { who: tx.who, name: row.name }))
@@ -200,9 +201,10 @@ export function queue(tx: Transaction, { id, reason }: Of<'workload.wait'>): voi
       tx,
       workload,
       'queued',
-      message('workload.state', { name: workload.name, state: 'Queued', cause: reason.message }),
+      message('workload.state', { name: workload.name, state: 'Queued', cause: reason.text }),
       reason,
     )
 }
 
-const sameReason = (a: Reason | null, b: Reason) => a?.code === b.code && a.message === b.message
+const sameReason = (a: StoredReason | null, b: StoredReason) =>
+  a?.code === b.code && sameMessage(a.text, b.text)

@@ -1,11 +1,11 @@
 <script lang="ts">
   import type { Event } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
-  import { spoken } from '../../messages/spoken.ts'
   import { clock } from '../../state/clock.svelte.ts'
   import { sentence } from '../../ui/sentence.ts'
   import Time from '../../ui/Time.svelte'
   import { actorName, told, toneOf, withLocalTimes } from './events.ts'
+  import { localized } from '../../messages/localized.ts'
 
   interface Props {
     events: readonly Event[]
@@ -26,10 +26,10 @@
           {#if said}{said.before}<a href={said.at}>{said.name}</a>{withLocalTimes(
               said.after,
               clock.now,
-            )}{:else}{withLocalTimes(spoken(event.message), clock.now)}{/if}
+            )}{:else}{withLocalTimes(localized(event), clock.now)}{/if}
         </p>
         {#if event.reason && !event.message.includes(event.reason.message)}<p class="reason">
-            {sentence(event.reason.message)}
+            {sentence(event.reason)}
           </p>{/if}
       </div>
       {#if !brief}<span class="code"><code>{event.code}</code></span><span class="actor"

@@ -1,9 +1,9 @@
 import type { Event, ExperimentSummary } from '../../../contract/api/objects.ts'
 import { experimentOfTask } from '../../../contract/workload/tasks.ts'
 import { href } from '../../app/routes.ts'
-import { spoken } from '../../messages/spoken.ts'
 import { localTime } from '../../ui/format.ts'
 import { countTasks } from '../experiments/experiments.ts'
+import { localized } from '../../messages/localized.ts'
 
 export type Tone = 'good' | 'bad' | 'busy' | 'plain'
 
@@ -29,9 +29,9 @@ export interface Told {
   readonly after: string
 }
 
-export function told(event: Pick<Event, 'subject' | 'message'>, known: Known): Told | undefined {
+export function told(event: Pick<Event, 'subject' | 'message' | 'text'>, known: Known): Told | undefined {
   const { kind, id } = event.subject
-  const message = spoken(event.message)
+  const message = localized(event)
   if (kind === 'node') {
     const name = known.nodeName(id) ?? id
     return cut(message, name, name, href('node', { name }))

@@ -36,7 +36,7 @@
 {/snippet}
 {#snippet node({ node_name }: EarlierAttempt)}{node_name ?? unknown}{/snippet}
 {#snippet why({ reason }: EarlierAttempt)}
-  <span class="whole">{reason ? sentence(reason.message) : unknown}</span>
+  <span class="whole">{reason ? sentence(reason) : unknown}</span>
 {/snippet}
 {#snippet ended({ finished_at }: EarlierAttempt)}<Time at={finished_at} />{/snippet}
 {#snippet ran(one: EarlierAttempt)}<Duration from={one.started_at} to={one.finished_at} />{/snippet}

@@ -16,6 +16,7 @@
   import { sentence } from '../../ui/sentence.ts'
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
+  import { paired } from '../../messages/localized.ts'
 
   type OnNode = Explanation['nodes'][number]
   const { experiment }: { experiment: Experiment } = $props()
@@ -41,7 +42,7 @@
 
 {#snippet node({ name }: OnNode)}<a href={href('node', { name })}>{name}</a>{/snippet}
 {#snippet reasons({ fits, reasons: why }: OnNode)}<span class="whole"
-    >{fits ? t.fits : why.map(({ message }) => sentence(message)).join(' ')}</span
+    >{fits ? t.fits : why.map(sentence).join(' ')}</span
   >{/snippet}
 {#snippet holders({ holders: held }: OnNode)}
   {#each new Map(held.map( (one) => [`${one.workload} ${one.owner}`, one] )) as [work, { workload, name: called, owner }] (work)}
@@ -60,7 +61,7 @@
 <Card title={t.pendingReason} flush>
   {#if why}
     <ul>
-      {#each why.rules as { message }, at (at)}<li>{sentence(message)}</li>{/each}
+      {#each why.rules as rule, at (at)}<li>{sentence(rule)}</li>{/each}
       {#if why.position}<li>
           {t.position(
             why.position,
@@ -73,7 +74,7 @@
       {#if start}<li>
           {(start.confidence === 'low' ? t.guessed : t.expected)(localTime(start.at, clock.now))}
         </li>{/if}
-      {#each why.help as text, at (at)}<li class="help">
+      {#each paired(why.help, why.help_texts) as text, at (at)}<li class="help">
           {#each sentence(text).split('`') as part, nth (nth)}{#if nth % 2}<code>{part}</code
               >{:else}{part}{/if}{/each}
         </li>{/each}

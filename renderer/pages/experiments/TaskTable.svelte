@@ -17,6 +17,7 @@
   import Time from '../../ui/Time.svelte'
   import { explainExit } from './explain.ts'
   import { gpusOfTask } from './experiments.ts'
+  import { localized } from '../../messages/localized.ts'
 
   interface Props {
     tasks: readonly Task[]
@@ -50,7 +51,9 @@
     >{cluster.experiment(task.workload)?.name ?? task.workload}</a
   >
 {/snippet}
-{#snippet state(task: Task)}<span title={task.reason?.message}><Status state={task.state} /></span>{/snippet}
+{#snippet state(task: Task)}<span title={task.reason && localized(task.reason)}
+    ><Status state={task.state} /></span
+  >{/snippet}
 {#snippet node(task: Task)}
   {#if task.node}<a href={href('node', { name: cluster.nodeName(task.node) ?? task.node })}
       >{cluster.nodeName(task.node)}</a

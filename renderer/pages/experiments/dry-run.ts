@@ -1,6 +1,7 @@
 import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import { t } from '../../messages/editor.ts'
 import { sentence } from '../../ui/sentence.ts'
+import { paired } from '../../messages/localized.ts'
 
 interface DryRunSummary {
   readonly text: string
@@ -14,10 +15,10 @@ export function dryRunSummary(plan: Explanation | null): DryRunSummary {
   if (!plan) return { text: t.startsNow, waits: false, notes: [] }
   if (!plan.placeable) {
     const why = plan.reason ?? plan.rules[0]
-    return { text: t.wouldQueue(why ? sentence(why.message) : '…'), waits: true, notes: [] }
+    return { text: t.wouldQueue(why ? sentence(why) : '…'), waits: true, notes: [] }
   }
   const names = new Map(plan.nodes.map(({ node, name }) => [node, name]))
   const nodes = [...new Set(plan.placements.map(({ node }) => names.get(node) ?? node))]
   const text = nodes.length ? t.startsOn(nodes.join(', ')) : t.startsNow
-  return { text, waits: false, notes: plan.help.map(sentence) }
+  return { text, waits: false, notes: paired(plan.help, plan.help_texts).map(sentence) }
 }

@@ -34,7 +34,7 @@ export function explain(experiment: Experiment): Explanation | undefined {
   const hint = exit && cause.code === 'exit_code' ? (exitAdvice[exit] ?? null) : null
   // Of several tasks one alone failed: which one says where to look.
   const which = tasks.length > 1 && failed?.reason?.message === cause.message ? `${taskName(failed)}: ` : ''
-  return { text: which + sentence(cause.message), code: cause.code, hint }
+  return { text: which + sentence(cause), code: cause.code, hint }
 }
 
 const waiting = (tasks: readonly Task[]) =>

@@ -3,6 +3,7 @@ import type { Image } from '../../../contract/cluster/images.ts'
 import type { Api } from '../../api/client.ts'
 import { t } from '../../messages/images.ts'
 import { bytes, share, unknown } from '../../ui/format.ts'
+import { localized } from '../../messages/localized.ts'
 
 export type OnNode = Image['nodes'][number]
 
@@ -19,7 +20,7 @@ export interface Place {
 export function placeOf({ engine, layers, pull, job }: OnNode): Place {
   if (job?.reason) {
     const text = job.kind === 'pull' ? t.pullFailed : t.removalFailed
-    return { kind: 'failed', text, why: job.reason.message }
+    return { kind: 'failed', text, why: localized(job.reason) }
   }
   if (pull) {
     const text = pull.total === null ? bytes(pull.bytes) : t.of(bytes(pull.bytes), bytes(pull.total))

@@ -2,9 +2,9 @@ import type { AgentLogLine } from '../../../contract/cluster/agent-log.ts'
 import type { Gpu, GpuProcess, Node } from '../../../contract/cluster/nodes.ts'
 import type { Reservation } from '../../../contract/workload/scheduling.ts'
 import { t } from '../../messages/nodes.ts'
-import { spoken } from '../../messages/spoken.ts'
 import { bytes, cores, percent, share, unknown, localTime } from '../../ui/format.ts'
 import { named } from '../sharing/sharing.ts'
+import { localized, paired } from '../../messages/localized.ts'
 
 /** The utilization of a resource. `value` and `reserved` are fractions of the node's total capacity. */
 export interface Level {
@@ -86,9 +86,9 @@ export function gpuViews(node: Node): GpuView[] {
     const tasks = node.gpus_held.filter(({ uuid }) => uuid === gpu.uuid).map(({ task }) => task)
     const utilization = now?.utilization_percent ?? null
     const memory = share(now?.memory_used, gpu.memory)
-    const said = gpu.fault?.message ?? now?.fault?.message
+    const cause = gpu.fault ?? now?.fault
     const isOurs = gpu.mig_mode === true || tasks.length > 0 || (node.gpus_pooled?.includes(gpu.uuid) ?? true)
-    const fault = said === undefined ? (isOurs ? null : t.notInPool) : spoken(said)
+    const fault = cause ? localized(cause) : isOurs ? null : t.notInPool
     return {
       gpu,
       state: stateOf(node, {
@@ -155,8 +155,11 @@ export interface NodeNotice {
 /** Returns the node's cordon notice and warnings. `at` formats a time. */
 export function nodeNotices(node: Node, at: (time: string) => string): NodeNotice[] {
   // A node repeats what the cluster found out from its report.
-  const faults = new Set([...(node.faults ?? []), ...(node.usage?.warnings ?? [])])
-  return [...cordonNotice(node, at), ...Array.from(faults, (text) => ({ text: spoken(text), bad: true }))]
+  const { faults: found, fault_texts, usage } = node
+  const faults = new Set(
+    [...paired(found, fault_texts), ...paired(usage?.warnings, usage?.warning_texts)].map(localized),
+  )
+  return [...cordonNotice(node, at), ...Array.from(faults, (text) => ({ text, bad: true }))]
 }
 
 /**

@@ -37,6 +37,7 @@ test('what a demo is meant to do is a quiet note', () => {
   const text = 'gpu-01 may run tasks as plain processes, without isolation from the host and from each other.'
   const info = {
     warnings: [text],
+    warning_texts: [{ key: 'warning.no_isolation', args: { nodes: ['gpu-01'] } }],
     leader: 'node-1',
     voters: 1,
     may_fail: 0,
@@ -62,7 +63,12 @@ test('what is wrong on a node is said once, and leads there', () => {
   const text = 'The GPUs of this host cannot be read.'
   const sick = node({ faults: [text], usage: usage({ warnings: [text] }) })
   expect(nodeNotices(sick, String)).toEqual([{ text, bad: true }])
-  const info = { warnings: [`gpu-01: ${text}`, `gpu-01: ${text}`], leader: null } as unknown as Cluster
+  const about = { key: 'about', args: { name: 'gpu-01', text } }
+  const info = {
+    warnings: [`gpu-01: ${text}`, `gpu-01: ${text}`],
+    warning_texts: [about, about],
+    leader: null,
+  } as unknown as Cluster
   expect(clusterProblems([sick], [], info, now)).toMatchObject([{ verb: 'View', at: '/nodes/gpu-01' }])
 })
 

@@ -2,7 +2,7 @@ import type { Cluster, ExperimentSummary } from '../../../contract/api/objects.t
 import type { Node } from '../../../contract/cluster/nodes.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/overview.ts'
-import { spoken } from '../../messages/spoken.ts'
+import { localized, paired } from '../../messages/localized.ts'
 
 export interface ClusterProblem {
   readonly key: string
@@ -13,8 +13,6 @@ export interface ClusterProblem {
 }
 
 const ranks = { bad: 0, warn: 1, info: 2 }
-/** The settings list who votes; of everything else the nodes tell more. */
-const aboutMembers = /voter|leader|certificate authority/
 const recentMs = 24 * 3600_000
 
 /** Lists the problems that need attention, most severe first, each with a link. */
@@ -36,16 +34,15 @@ export function clusterProblems(
     if (node.inventory?.runtimes.length === 0)
       add('warn', `${node.id}-runtime`, t.noRuntime(node.name), t.open, at)
   }
-  for (const text of new Set(info?.warnings)) {
-    const about = nodes.find(({ name }) => text.startsWith(`${name}: `))
-    if (about) {
-      add('warn', text, spoken(text), t.open, href('node', { name: about.name }))
-      continue
-    }
+  for (const warning of paired(info?.warnings, info?.warning_texts)) {
+    const text = localized(warning)
+    if (found.some(({ key }) => key === text)) continue
+    const { key = '', args } = warning.text ?? {}
+    const about = key === 'about' ? nodes.find(({ name }) => name === args?.['name']) : undefined
+    if (about) add('warn', text, text, t.open, href('node', { name: about.name }))
+    else if (key.startsWith('members.')) add('warn', text, text, t.members, href('settings'))
     // A demo is meant to run on a host without Docker.
-    const meant = demo && text.includes('without isolation')
-    const [verb, at] = aboutMembers.test(text) ? [t.members, href('settings')] : [t.nodes, href('nodes')]
-    add(meant ? 'info' : 'warn', text, spoken(text), verb, at)
+    else add(demo && key === 'warning.no_isolation' ? 'info' : 'warn', text, text, t.nodes, href('nodes'))
   }
   if (info?.leader && info.voters >= 3 && info.may_fail === 0)
     add('warn', 'voters', t.noFurtherVoter, t.members, href('settings'))

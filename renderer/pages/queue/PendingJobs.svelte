@@ -44,8 +44,8 @@
 
   /** Every rule in its way, quotas among them; before it is asked about, what the scheduler noted last. */
   function whyOf({ id, reason }: ExperimentSummary): string {
-    const rules = reasons.known.get(id)?.rules.map(({ message }) => sentence(message)) ?? []
-    return rules.join(' ') || (reason ? sentence(reason.message) : t.notEvaluated)
+    const rules = reasons.known.get(id)?.rules.map(sentence) ?? []
+    return rules.join(' ') || (reason ? sentence(reason) : t.notEvaluated)
   }
   function holders({ id }: ExperimentSummary): string {
     const known = reasons.known.get(id)

@@ -6,11 +6,12 @@
   import { inDesktop } from '../../api/desktop.ts'
   import { getConsole } from '../../app/context.ts'
   import { t as app } from '../../messages/app.ts'
-  import { said, t } from '../../messages/upgrade.ts'
+  import { t } from '../../messages/upgrade.ts'
   import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
   import Meter from '../../ui/Meter.svelte'
+  import { localized } from '../../messages/localized.ts'
 
   const { upgrade, changed }: { upgrade: Upgrade; changed: () => void } = $props()
   const { api, notices, login } = getConsole()
@@ -44,7 +45,7 @@
     {#if isOpen}
       <Meter label={t.agents} value={done / concerned.length} text={t.doneOf(done, concerned.length)} />
       <p class={{ bad: upgrade.state === 'failed' }} role={upgrade.state === 'failed' ? 'alert' : 'status'}>
-        {upgrade.message ? said(upgrade.message) : t.inProgress}
+        {upgrade.message ? localized(upgrade) : t.inProgress}
       </p>
     {:else}
       <p>{versions.length === 1 ? t.allRun(versions[0] ?? '') : t.differ}</p>
@@ -73,7 +74,9 @@
             effect={t.rollBackEffect}
             act={() => act('upgrade.rollback', t.rollingBack, t.notRolledBack)}
           />
-        {:else}<p class="quiet">{t.cannotRollBack(said(upgrade.no_way_back))}</p>{/if}
+        {:else}<p class="quiet">
+            {t.cannotRollBack(localized({ message: upgrade.no_way_back, text: upgrade.no_way_back_text }))}
+          </p>{/if}
       </div>
     {/if}
   </div>

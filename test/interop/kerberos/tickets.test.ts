@@ -98,7 +98,7 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     const renewals = async () => (await lab.logOf(id)).filter((line) => line === 'renewed').length
     await eventually('it has got further tickets', async () => (await renewals()) >= 2)
     await realm.pause()
-    expect(await told(id, 'kerberos_unreachable')).toMatch(/is not renewed: .*ends at 20/)
+    expect(await told(id, 'kerberos_unreachable')).toMatch(/could not be renewed\. .*expires at 20/)
     expect((await taskOf(id))?.state).toBe('Running')
     const before = await renewals()
     const [agent] = lab.agents
@@ -111,7 +111,7 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     expect(items.map(({ code }) => code)).toContain('task.troubled')
     await lab.client().call('secrets.delete', { params: { secret: 'hdfs' } })
     expect(await told(id, 'kerberos_principal')).toContain(
-      'The secret admin/hdfs has no principal any more, or is gone.',
+      'Secret admin/hdfs was deleted or no longer has a principal.',
     )
     await lab.client().call('experiments.stop', { params: { experiment: id } })
     await lab.ended(id)
@@ -127,10 +127,10 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     const locked = await realm.keytab('locked')
     realm.admin('modprinc -allow_tix locked')
     for (const [keytab, principal, code, says] of [
-      [former, 'ben', 'kerberos_keytab', /changed since.*Export the keytab anew/],
-      [other, 'zoe', 'kerberos_principal', /no key for zoe@LAB\.TEST/],
-      [locked, 'locked', 'kerberos_locked', /the account is locked/],
-      [Buffer.from([5, 2, 0, 0]), 'ana', 'kerberos_principal', /no key for ana@LAB\.TEST/],
+      [former, 'ben', 'kerberos_keytab', /has changed.*Export a new keytab/],
+      [other, 'zoe', 'kerberos_principal', /no usable key for zoe@LAB\.TEST/],
+      [locked, 'locked', 'kerberos_locked', /is locked or expired/],
+      [Buffer.from([5, 2, 0, 0]), 'ana', 'kerberos_principal', /no usable key for ana@LAB\.TEST/],
     ] as const) {
       await keep('hdfs', keytab, principal)
       const { id } = await submit('true')

@@ -13,6 +13,7 @@ import {
 } from '../../../agent/cluster/testing/replica.ts'
 import { workloadOf } from '../../../agent/state/workloads.ts'
 import type { Check } from './check.ts'
+import { because } from '../../../agent/cluster/testing/reasons.ts'
 
 const perSeed = 1000
 
@@ -161,7 +162,7 @@ function somePreemption(replica: Replica, random: Random): Command {
     type: 'workload.preempt',
     id,
     victims: victims.map((workload) => ({ workload })),
-    reason: { code: 'preempted', message: 'for others' },
+    reason: because('preempted', 'for others'),
   }
 }
 

@@ -4,13 +4,13 @@ import { explainSteps } from '../../../agent/scheduler/explain.ts'
 import { checkFeasible, withSubmission } from '../../../agent/scheduler/feasible.ts'
 import { plan } from '../../../agent/scheduler/plan.ts'
 import { calm } from '../../../agent/scheduler/surroundings.ts'
-import { whose } from '../../../agent/state/rules/fair-share.ts'
 import {
   type Constraint,
   type ExperimentSpec,
   type Explanation,
   ProblemError,
 } from '../../../contract/index.ts'
+import { subjectName } from '../../../contract/messages/format.ts'
 import { Rng } from '../../../raft/testing/rng.ts'
 import { type Job, specOf } from '../jobs.ts'
 import { Lab } from '../lab.ts'
@@ -24,7 +24,7 @@ import { crowdOf } from './few-hosts.ts'
 function withoutNamed(state: State, why: Explanation): State {
   const { code = '', message = '' } = why.reason ?? {}
   if (code === 'over_quota' || code === 'budget_used') {
-    const quotas = state.quotas.filter((_, subject) => !message.includes(whose(subject)))
+    const quotas = state.quotas.filter((_, subject) => !message.includes(subjectName(subject)))
     return quotas.size === state.quotas.size ? state : { ...state, quotas }
   }
   const named = new Set([
@@ -32,7 +32,7 @@ function withoutNamed(state: State, why: Explanation): State {
     ...why.victims.map(({ workload }) => workload),
     ...why.nodes.flatMap(({ holders }) => holders.map(({ workload }) => workload)),
   ])
-  const reservations = state.reservations.filter(({ name }) => !message.includes(`the reservation ${name}`))
+  const reservations = state.reservations.filter(({ name }) => !message.includes(`reservation ${name}`))
   const workloads = state.workloads.filter(({ id }) => id === why.workload || !named.has(id))
   if (reservations.size === state.reservations.size && workloads.size === state.workloads.size) return state
   return {

@@ -61,7 +61,7 @@ describe('attack: reading of what is somebody else’s beside the lists', () => 
     const held = async (actor: Actor) =>
       (await nodes.get(actor, 'node-1', { consistency: 'strong' })).gpus_held.map((each) => each.task)
     expect(await held(ana)).toEqual([task])
-    expect(await held(otto)).toEqual(['work of ana'])
+    expect(await held(otto)).toEqual(['a job of ana'])
     const list = await nodes.list(otto, { page_size: 10, consistency: 'strong' })
     expect(JSON.stringify(list)).not.toContain('secret-plan')
   })

@@ -1,4 +1,5 @@
 import { holdsResources, isFinal } from '../../../../contract/index.ts'
+import { message } from '../../../../contract/messages/cluster.ts'
 import type { Command, TaskReport } from '../../../state/commands.ts'
 import type { State, TaskRow } from '../../../state/state.ts'
 import { workloadOf } from '../../../state/workloads.ts'
@@ -168,7 +169,7 @@ export class Host {
     const report = { type: 'task.report', task: task.id, attempt: task.attempt, node: this.id } as const
     const boot_id = `${this.id}-${this.#boot}`
     if (task.boot_id != null && task.boot_id !== boot_id) {
-      const reason = { code: 'host_restarted', message: 'it ended with its host' }
+      const reason = { code: 'host_restarted', text: message('lost.host_restarted', {}) }
       this.#reports.push({ ...report, state: 'Failed', reason })
       return
     }
@@ -203,7 +204,7 @@ export class Host {
     if (!container || container.stopped) return
     const workload = task && workloadOf(this.#known, task.workload)
     const grace = Math.max(workload?.grace_seconds ?? 0, task?.evict?.grace_seconds ?? 0)
-    container.stopped = { code, message: code }
+    container.stopped = { code, text: { key: code } }
     const takes = 1 + Math.floor(this.#world.random() * (grace + 1))
     container.endsAt = Math.min(container.endsAt, this.#world.now + takes)
   }
@@ -214,7 +215,7 @@ export class Host {
     if (stopped?.code === 'unwanted') return
     const state =
       stopped?.code === 'evicted' ? 'Stopped' : stopped || this.#world.chance(0.3) ? 'Failed' : 'Succeeded'
-    const reason = stopped ?? { code: 'exit_code', message: 'it failed' }
+    const reason = stopped ?? { code: 'exit_code', text: message('exit.code', { code: 1 }) }
     this.#reports.push({ type: 'task.report', task, attempt, node: this.id, state, reason })
   }
 
