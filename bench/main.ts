@@ -1,4 +1,4 @@
-import { becomeLean } from '../cli/lean.ts'
+import { restartWithLowMemory } from '../cli/low-memory.ts'
 import { misused, readArguments } from '../test/setup/arguments.ts'
 import { compare } from './raft/compare.ts'
 import { images, imagesGoals } from './images.ts'
@@ -82,7 +82,7 @@ async function main(): Promise<number> {
   }
   if (positionals[0] === 'schedule') {
     // Garbage collection is much of what holds a loop: the planner is measured on the settings that agents run with.
-    becomeLean()
+    restartWithLowMemory()
     const size = {
       nodes: number(values.nodes ?? String(usualSchedule.nodes), '--nodes'),
       pending: number(values.pending, '--pending'),

@@ -1,15 +1,18 @@
-/** What the command line asks of the agent's own code; `agent/main.ts` exports it. */
+/** The part of the agent that the CLI calls. `agent/main.ts` exports it. */
 export interface AgentModule {
   readonly startAgent: (options: AgentOptions) => Promise<{ stop(): Promise<void> }>
-  /** Writes new addresses of members into a stopped agent's data folder. */
+  /** Writes new member addresses to an agent's data directory. */
   readonly setPeers: (dataDir: string, entries: readonly PeerAddress[]) => Promise<void>
-  /** A key for one backup, and how it comes from the passphrase. */
+  /** Derives the key for one backup from a passphrase, and returns it with the derivation parameters. */
   readonly newPassphraseKey: (passphrase: string) => Promise<{ key: Uint8Array; kdf: BackupKdf }>
-  /** Checks a backup's file; with its passphrase also what is in it. */
+  /** Checks the integrity of a backup file. With the passphrase, also checks its contents. */
   readonly verifyBackup: (path: string, passphrase?: string) => Promise<BackupSummary>
-  /** The data folder of a new cluster's first member, with the state of a backup. */
+  /** Creates the data directory of a new cluster's first member from a backup. */
   readonly restoreBackup: (options: RestoreOptions) => Promise<Restored>
-  /** A stopped member's data folder, to found its cluster anew; `finished` when an earlier run was cut off and is done now. */
+  /**
+   * Opens a stopped member's data directory for recovery. Returns `finished` if it completed an interrupted
+   * recovery.
+   */
   readonly openRecovery: (data: string) => Promise<Recovery | { readonly finished: string }>
 }
 
@@ -62,7 +65,7 @@ export interface RecoveryPlan {
   readonly running_here: readonly string[]
   readonly running_elsewhere: readonly string[]
   readonly same_authority: boolean
-  /** What nobody can open any more: sealed by a key that this host does not have. */
+  /** Credentials that must be set again, because this host does not have the key that encrypts them. */
   readonly set_again: readonly string[]
 }
 

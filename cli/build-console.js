@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { findNode, findScript } from './node24.js'
 
-/** Anew each time: it takes seconds, and is never behind the source. */
+/** Builds the console. It always rebuilds, which takes seconds. Throws if the build fails. */
 export function buildConsole() {
   process.stderr.write('Building the console …\n')
   const cwd = new URL('..', import.meta.url)

@@ -25,14 +25,14 @@ describe('a backup', () => {
   it('is refused in words before anything is asked for, where its folder or the passphrase is missing', async () => {
     const nowhere = await cli('cluster', 'backup', 'none/lab.backup', '--passphrase-file', 'pass')
     expect(nowhere).toMatchObject({ code: 2 })
-    expect(nowhere.stderr).toContain(`there is no folder ${path.join(at.folder, 'none')}\n`)
+    expect(nowhere.stderr).toContain(`Directory ${path.join(at.folder, 'none')} not found.\n`)
     const noPass = await cli('cluster', 'backup', 'lab.backup', '--passphrase-file', 'pass')
     expect(noPass).toMatchObject({ code: 2 })
-    expect(noPass.stderr).toContain('there is no passphrase file pass\n')
+    expect(noPass.stderr).toContain('Passphrase file pass not found.\n')
   })
 })
 
-describe('signing in', () => {
+describe('logging in', () => {
   const login = (args: string[], input = 'right\n') =>
     runCli(['login', first().origin, '--password-stdin', ...args], {
       env: { SUBMARINE_CONFIG: path.join(at.folder, 'new/config.json') },
@@ -55,11 +55,11 @@ describe('signing in', () => {
     })
   })
 
-  it('keeps the sign-ins of two people beside each other', async () => {
+  it('saves the logins of two users side by side', async () => {
     const trust = ['--trust-fingerprint', formatFingerprint(sha256())]
     await login(trust)
     const ana = await login([...trust, '--user', 'ana'])
-    expect(ana.stderr).toContain('Kept as ana@lab')
+    expect(ana.stderr).toContain('Saved as context ana@lab')
     const saved = await readFile(path.join(at.folder, 'new/config.json'), 'utf8')
     const { current, contexts } = JSON.parse(saved) as { current: string; contexts: { name: string }[] }
     expect([current, contexts.map(({ name }) => name)]).toEqual(['ana@lab', ['lab', 'ana@lab']])
@@ -68,7 +68,7 @@ describe('signing in', () => {
   it('refuses another fingerprint before it sends a password', async () => {
     const done = await login(['--trust-fingerprint', 'ab'.repeat(32)])
     expect(done.code).toBe(4)
-    expect(done.stderr).toContain('another fingerprint')
+    expect(done.stderr).toContain('Fingerprint mismatch')
     expect(first().requests.map((r) => r.id)).toEqual(['ca.get'])
   })
 
@@ -91,14 +91,14 @@ describe('signing in', () => {
   it('refuses plain HTTP to another machine', async () => {
     const done = await cli('login', 'http://192.0.2.1:80', '--password-stdin')
     expect(done).toMatchObject({ code: 2 })
-    expect(done.stderr).toContain('only for this machine')
+    expect(done.stderr).toContain('only allowed for localhost')
   })
 
-  it('without an address signs in again where one was, as the same person, and asks for no fingerprint', async () => {
+  it('without an address logs in to the current context again, as the same user, and asks for no fingerprint', async () => {
     await cli('logout')
     first().kill()
     const again = await runCli(['login', '--password-stdin'], { env: at.env, input: 'right\n' })
-    expect(again).toMatchObject({ code: 0, stderr: 'Signed in to lab as admin.\n' })
+    expect(again).toMatchObject({ code: 0, stderr: 'Logged in to lab as admin.\n' })
     expect((await cli('node', 'list')).code).toBe(0)
     const nowhere = await runCli(['login'], { env: { SUBMARINE_CONFIG: path.join(at.folder, 'none.json') } })
     expect(nowhere).toMatchObject({ code: 2 })
@@ -165,9 +165,9 @@ describe('exit codes and output', () => {
     [['help', 'exp'], "error: unknown command 'exp'\n(Did you mean experiment?)"],
     [['help', 'experiment', 'rm'], '(Did you mean experiment delete?)'],
     [['node', 'ls'], '(Did you mean node list?)'],
-    [['team', 'create', 'vision'], '(Did you mean team put?)'],
+    [['team', 'create', 'vision'], '(Did you mean team set?)'],
     [['node', 'list', '-o', 'xml'], "error: --output 'xml': expected one of table"],
-    [['can-i', 'secret:borrow'], 'expected one of secret:read, secret:use'],
+    [['can-i', 'secret:borrow'], 'expected one of secret:use, secret:read'],
     [['can-i', 'submit'], 'such as experiment:create; kinds: self, cluster, node'],
     [['can-i', 'create', 'experiment'], 'expected one of experiment:create, '],
     [
@@ -184,10 +184,10 @@ describe('exit codes and output', () => {
         '--duration',
         '4h',
       ],
-      'it would be over already',
+      'is in the past',
     ],
-    [['experiment', 'submit', '-f', '/'], 'cannot read /: it is a folder'],
-    [['experiment', 'submit', '-f', 'none.yaml'], 'cannot read none.yaml: there is no such file'],
+    [['experiment', 'submit', '-f', '/'], 'Cannot read /: is a directory'],
+    [['experiment', 'submit', '-f', 'none.yaml'], 'Cannot read none.yaml: no such file'],
     [['experiment', 'submit', '-f', '/dev/null'], '/dev/null is empty'],
   ])('%j is told what is wrong with it', async (args, message) => {
     const told = await cli(...args)
@@ -235,7 +235,7 @@ describe('exit codes and output', () => {
     const done = await runCli(['node', 'list'], { env: { ...env, SUBMARINE_CA: ca } })
     await other.remove()
     expect(done.code).toBe(6)
-    expect(done.stderr).toContain('did not come from this cluster')
+    expect(done.stderr).toContain("not signed by this cluster's CA")
     expect(other.cluster.agents[0]?.requests).toEqual([])
   })
 
@@ -243,7 +243,7 @@ describe('exit codes and output', () => {
     at.cluster.add(spec)
     const waiting = await cli('experiment', 'artifacts', 'exp-1')
     expect(waiting).toMatchObject({ code: 0, stdout: '' })
-    expect(waiting.stderr).toContain('no files yet')
+    expect(waiting.stderr).toContain('no artifacts yet')
     at.cluster.finish('exp-1', 'Succeeded')
     expect((await cli('experiment', 'artifacts', 'exp-1')).stderr).toContain('$SUBMARINE_OUTPUT')
   })
@@ -274,7 +274,7 @@ describe('submit', () => {
     for (const done of [list, words])
       expect(done).toMatchObject({
         code: 2,
-        stderr: expect.stringContaining('stdin holds no experiment spec'),
+        stderr: expect.stringContaining('stdin does not contain an experiment spec'),
       })
   })
 
@@ -329,7 +329,7 @@ describe('edit', () => {
     const edit = (...args: string[]) => cli('experiment', 'edit', 'exp-1', ...args)
     expect(await edit('--description', 'a good one', '--tag', 'lr=0.1', '--tag', 'note=a=b')).toMatchObject({
       code: 0,
-      stdout: 'exp-1 edited\n',
+      stdout: 'exp-1 updated\n',
     })
     expect((await cli('experiment', 'get', 'exp-1')).stdout).toMatch(
       /^description +a good one\ntags +nightly, lr=0\.1, note=a=b$/m,
@@ -339,7 +339,7 @@ describe('edit', () => {
     expect(JSON.parse(stdout)).toMatchObject({ description: 'a good one', tags: { note: 'a=b' } })
     expect(await edit('--tag', 'nightly=')).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining('was submitted with the tag nightly, which stays'),
+      stderr: expect.stringContaining('Cannot remove tag nightly: it is part of the submitted spec'),
     })
     expect(await edit()).toMatchObject({ code: 2 })
     expect((await edit('--tag', '=x')).stderr).toContain('expected KEY=VALUE')
@@ -351,7 +351,7 @@ it('says which name is not one, for a node that gets another', async () => {
   const done = await cli('node', 'rename', 'node-1', 'gpu 2')
   expect(done).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('the new name "gpu 2": expected letters'),
+    stderr: expect.stringContaining('Invalid node name "gpu 2": expected letters'),
   })
 })
 

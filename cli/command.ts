@@ -1,7 +1,7 @@
 import { type Command, CommanderError } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
 import { describeFailure, exitCode, exitCodeOf } from './failure.ts'
-import { fieldName, givenAs } from './field.ts'
+import { fieldName, optionForField } from './field.ts'
 import { loadAgent } from './load-agent.ts'
 import { createProgram } from './program.ts'
 import type { Terminal } from './terminal.ts'
@@ -17,7 +17,7 @@ export async function runCommand(terminal: Terminal, args: readonly string[]): P
   } catch (error) {
     // Commander has already printed its message. Help and version are not errors.
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitCode.ok : exitCode.usage
-    const nameOf = (field: string) => (verb ? givenAs(verb, field) : fieldName(field))
+    const nameOf = (field: string) => (verb ? optionForField(verb, field) : fieldName(field))
     terminal.err(describeFailure(error, nameOf, verb && listerOf(verb)))
     return exitCodeOf(error)
   }

@@ -2,7 +2,7 @@ import { ProblemError, type ProblemCode, problems } from '../contract/api/proble
 import { HostError, type HostErrorCode } from '../onboarding/host-error.ts'
 import { fieldLine, fieldName } from './field.ts'
 
-/** What the command line itself got wrong: exit code 2. */
+/** An error in how the command was called. The exit code is 2. */
 export class UsageError extends Error {
   readonly hint: string | undefined
   constructor(message: string, hint?: string) {
@@ -12,7 +12,7 @@ export class UsageError extends Error {
   }
 }
 
-/** An end that is decided already, such as the exit code of a task; `message` may be empty. */
+/** Ends the command with a given exit code, such as a task's. `message` may be empty. */
 export class Exit extends Error {
   readonly code: number
   constructor(code: number, message = '') {
@@ -22,11 +22,11 @@ export class Exit extends Error {
   }
 }
 
-/** Field errors with the place in the file where each was written. */
+/** An invalid input file. `lines` has one line per error, with its position in the file if known. */
 export class SpecError extends Error {
   readonly lines: readonly string[]
   readonly hint: string
-  constructor(message: string, lines: readonly string[], hint = 'Correct the fields listed above.') {
+  constructor(message: string, lines: readonly string[], hint = 'Fix the fields listed above.') {
     super(message)
     this.name = 'SpecError'
     this.lines = lines
@@ -89,29 +89,33 @@ export function exitCodeOf(error: unknown): number {
   return exitCode.failure
 }
 
-const withoutLeader =
-  'Most voters must run: `submarine cluster status --local` shows them. Verbs that only read take --local too, and show ' +
-  "one agent's own copy, which may be old."
+const noLeaderHint =
+  'A majority of voters must be running. Check them with `submarine cluster status --local`. ' +
+  "Other read-only commands also accept --local, which reads one agent's possibly stale state."
 
-/** Is the message the fault itself, or only that there is one? */
-const saysNoMore = (error: unknown, fault: string): boolean =>
+/** Whether the error's message adds nothing to its only field error. */
+const isRedundant = (error: unknown, fault: string): boolean =>
   error instanceof ProblemError && [fault, problems[error.code][1]].includes(error.message)
 
-/** The API knows no verbs: which one lists the objects, the message or whoever called can tell. */
-function listedBy(message: string, hint: string | undefined, lister: string | undefined): string | undefined {
+/** Replaces the API's generic "not found" hint with the command that lists objects of that kind. */
+function withListHint(
+  message: string,
+  hint: string | undefined,
+  lister: string | undefined,
+): string | undefined {
   if (!lister || hint !== problems.not_found[2]) return hint
-  const [, kind] = /^there is no (user|team|node|queue|secret|experiment) /.exec(message) ?? []
+  const [, kind] = /^(user|team|node|queue|secret|experiment) .*not found/.exec(message.toLowerCase()) ?? []
   return `See \`${kind ? `submarine ${kind} list` : lister}\`.`
 }
 
-/** The lines a person reads on stderr: what went wrong, where, and what to do about it. */
+/** Formats an error for stderr: the message, any field errors, and a hint. */
 export function describeFailure(error: unknown, nameOf = fieldName, lister?: string): string {
   if (error instanceof Exit) return error.message ? `${error.message}\n` : ''
   const message = error instanceof Error ? error.message : String(error)
   const faults = error instanceof ProblemError ? (error.errors ?? []) : []
   const [only] = faults
   const lines =
-    only && faults.length === 1 && saysNoMore(error, only.message)
+    only && faults.length === 1 && isRedundant(error, only.message)
       ? [`error: ${nameOf(only.pointer)}: ${only.message}`]
       : [`error: ${message}`, ...faults.map((fault) => `  ${fieldLine(fault, nameOf)}`)]
   if (error instanceof SpecError) lines.push(...error.lines.map((line) => `  ${line}`))
@@ -123,7 +127,7 @@ export function describeFailure(error: unknown, nameOf = fieldName, lister?: str
       ? error.hint
       : undefined
   // The API names a query parameter; not every verb has the option that stands for it.
-  const hint = given?.includes('consistency=local') ? withoutLeader : listedBy(message, given, lister)
+  const hint = given?.includes('consistency=local') ? noLeaderHint : withListHint(message, given, lister)
   if (hint) lines.push(`hint: ${hint}`)
   if (error instanceof HostError && error.command) lines.push(`run:  ${error.command}`)
   return lines.join('\n') + '\n'

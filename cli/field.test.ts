@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { expect, it } from 'vitest'
-import { fieldName, givenAs } from './field.ts'
+import { fieldName, optionForField } from './field.ts'
 
 const command = new Command('run')
   .argument('<subject>')
@@ -22,8 +22,8 @@ it.each([
   ['/holders/0', '--for', 'holders.0'],
   ['/path/subject', 'subject', 'subject'],
   ['/labels/a~1b', 'labels.a/b', 'labels.a/b'],
-  ['', '(whole)', '(whole)'],
+  ['', '(top level)', '(top level)'],
 ])('%j was given as %s', (pointer, given, name) => {
-  expect(givenAs(command, pointer)).toBe(given)
+  expect(optionForField(command, pointer)).toBe(given)
   expect(fieldName(pointer)).toBe(name)
 })

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import type { FieldError } from '../contract/api/problem-schema.ts'
 
-/** Options that are called otherwise than the field that they fill. */
+/** Options whose names differ from the fields that they set. */
 const otherNames: Readonly<Record<string, string>> = {
   constraints: 'constraint',
   affinities: 'prefer',
@@ -14,14 +14,16 @@ const otherNames: Readonly<Record<string, string>> = {
   secrets: 'secret',
 }
 
-/** What people call a field: `/resources/memory` is resources.memory. */
+/** Converts a JSON pointer to a field name: `/resources/memory` becomes `resources.memory`. */
 export function fieldName(pointer: string): string {
   const keys = keysOf(pointer)
-  return (['path', 'query', 'header'].includes(keys[0] ?? '') ? keys.slice(1) : keys).join('.') || '(whole)'
+  return (
+    (['path', 'query', 'header'].includes(keys[0] ?? '') ? keys.slice(1) : keys).join('.') || '(top level)'
+  )
 }
 
-/** The option or argument of the verb that a field was given by: of `run`, `/resources/gpu.model` is `--gpu-model`. */
-export function givenAs(command: Command, pointer: string): string {
+/** Returns the option or argument that set a field. For `run`, `/resources/gpu.model` becomes `--gpu-model`. */
+export function optionForField(command: Command, pointer: string): string {
   const keys = keysOf(pointer)
   for (const [at, key] of keys.entries()) {
     const plain = key.replace(/_seconds$/, '').replaceAll(/[._]/g, '-')

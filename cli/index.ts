@@ -1,11 +1,11 @@
-import { becomeLean } from './lean.ts'
-import { goFirst } from './priority.ts'
+import { restartWithLowMemory } from './low-memory.ts'
+import { raiseCpuPriority } from './priority.ts'
 
 const startsAgent = process.argv[2] === 'agent' && ['start', 'init', 'join'].includes(process.argv[3] ?? '')
 // Before the rest is loaded, or it would be loaded twice.
 if (startsAgent) {
-  becomeLean()
-  goFirst()
+  restartWithLowMemory()
+  raiseCpuPriority()
 }
 const { runCommand } = await import('./command.ts')
 const { processTerminal } = await import('./terminal.ts')

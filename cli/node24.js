@@ -24,19 +24,21 @@ export function isNewEnough(version) {
   return major > oldest[0] || (major === oldest[0] && minor >= oldest[1])
 }
 
-/** The Node that came with the packages, else the running one if it is new enough. */
+/** Returns the path of the packaged Node, or of the running Node if that is new enough. Throws otherwise. */
 export function findNode() {
   const [name, binary] = platformPackages[`${process.platform}-${process.arch}`] ?? []
   const pinned = name && path.join(modules, name, binary)
   if (pinned && existsSync(pinned)) return pinned
   if (isNewEnough(process.versions.node)) return process.execPath
   const remedy = name
-    ? `Run "npm ci" in ${root} without omitting optional packages: it brings ${name}.`
+    ? `Run "npm ci" in ${root} with optional packages enabled to install ${name}.`
     : `No packaged Node exists for ${process.platform}-${process.arch}: install Node ${oldest.join('.')} or newer.`
-  throw new Error(`Node ${oldest.join('.')} or newer is needed, this is ${process.versions.node}. ${remedy}`)
+  throw new Error(
+    `Node ${oldest.join('.')} or newer is required, but this is ${process.versions.node}. ${remedy}`,
+  )
 }
 
-/** The script behind a command: a file as it is, a tool by its package's "bin". */
+/** Resolves a script path, or the name of an installed tool, to the file to run. */
 export function findScript(tool) {
   if (/\.[cm]?[jt]s$/.test(tool)) return path.resolve(tool)
   const folder = path.join(modules, packageOf[tool] ?? tool)
@@ -48,7 +50,7 @@ export function findScript(tool) {
   return path.join(folder, file)
 }
 
-/** Runs a script on the pinned Node in our place: same terminal, same signals, same exit. */
+/** Runs a script on the pinned Node, forwards signals to it, and exits with its status. */
 export function become(script, args) {
   // Compiled code is kept between runs, by us and by all that we start: it halves the CPU that a start takes.
   const env = { NODE_COMPILE_CACHE: path.join(modules, '.cache/compiled'), ...process.env }

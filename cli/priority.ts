@@ -1,16 +1,16 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import os from 'node:os'
 
-const first = os.constants.priority.PRIORITY_ABOVE_NORMAL
+const agentPriority = os.constants.priority.PRIORITY_ABOVE_NORMAL
 
 /**
- * Tasks may keep every core of a host busy, and an agent that waits among them for its turn is thought dead: it goes
- * first, and so does what it starts. The commands of tasks do not (agent/node/process/shim.ts).
+ * Raises the CPU priority of this process and its children, so that busy tasks cannot starve the agent until it
+ * looks unreachable. Task commands do not inherit it (agent/node/process/shim.ts).
  */
-export function goFirst(): void {
+export function raiseCpuPriority(): void {
   try {
     // On Linux each thread has its own.
-    for (const thread of readdirSync('/proc/self/task')) os.setPriority(Number(thread), first)
+    for (const thread of readdirSync('/proc/self/task')) os.setPriority(Number(thread), agentPriority)
     // Where no service says more, the cores are shared out among sessions before any priority counts
     // (sched(7), "The autogroup feature"). A terminal's session is not the agent's alone.
     if (!hasTerminal()) writeFileSync('/proc/self/autogroup', '-10')

@@ -5,11 +5,11 @@ import { bundleVerbs } from './verbs/bundle.ts'
 import { clusterVerbs, eventVerbs, nodeVerbs } from './verbs/cluster.ts'
 import { completionVerb } from './verbs/completion.ts'
 import { experimentVerbs } from './verbs/experiment.ts'
-import { helpVerb } from './verbs/help.ts'
+import { helpVerb, summaryOf } from './verbs/help.ts'
 import { identityProviderVerbs } from './verbs/identity-provider.ts'
 import { imageVerbs } from './verbs/image.ts'
 import { loginVerbs } from './verbs/login.ts'
-import { meVerbs } from './verbs/me.ts'
+import { accountVerbs } from './verbs/account.ts'
 import { kerberosVerbs } from './verbs/kerberos.ts'
 import { policyVerbs } from './verbs/policy.ts'
 import { resourceVerbs } from './verbs/resources.ts'
@@ -26,63 +26,92 @@ import { usageVerbs } from './verbs/usage.ts'
 import type { Tool } from './tool.ts'
 
 const help = `
-Exit codes: 0 done, 1 failed, 2 wrong usage or spec, 3 not found, 4 not signed in or not allowed, 5 conflict,
-6 no agent reachable, 124 wait timed out, 130 interrupted. \`run\` and \`submit --wait\` end with the task's own code.
+Examples:
+  submarine login gpu-1:7460
+  submarine run --gpu 1 --image pytorch/pytorch -- python train.py
+  submarine experiment list
 
-Environment: SUBMARINE_ADDRESS, SUBMARINE_TOKEN, SUBMARINE_CA stand in for a sign-in; SUBMARINE_CONFIG names the file
-that keeps sign-ins; NO_COLOR switches colour off. SUBMARINE_PATIENCE_SECONDS: how long an
-agent or a leader is waited for (default: 15; where something is followed to its end, 300).`
+Environment variables:
+  SUBMARINE_ADDRESS           Agent addresses to use instead of a saved login
+  SUBMARINE_TOKEN             API token to use instead of a saved login
+  SUBMARINE_CA                Path of the cluster's CA certificate
+  SUBMARINE_CONFIG            File that stores logins
+                              (default: ~/.config/submarine/config.json)
+  SUBMARINE_PATIENCE_SECONDS  Seconds to wait for an agent or a leader
+                              (default: 15, or 300 while following or waiting)
+  NO_COLOR                    Disable coloured output
 
-/** The whole command tree; completion and help are made from it. */
+Exit codes:
+  0    Success
+  1    Failure
+  2    Invalid usage or spec
+  3    Not found
+  4    Not logged in, or permission denied
+  5    Conflict
+  6    Cluster or node unreachable
+  124  Timed out while waiting
+  130  Interrupted
+  \`run\` and \`experiment submit --wait\` exit with the task's exit code.`
+
+/** Builds the command tree, from which help and shell completion are generated. */
 export function createProgram(tool: Tool, version: string): Command {
   const program = new Command('submarine')
-    .description('experiments on a cluster of your own hosts')
-    .version(version)
+    .description('Run machine learning experiments on a cluster of your own servers')
+    .version(version, '-V, --version', 'Show the version')
+    .helpOption('-h, --help', 'Show help')
+    .helpCommand('help [command]', 'Show help for a command')
+    .configureHelp({ subcommandDescription: summaryOf })
     .enablePositionalOptions()
     .exitOverride()
     .configureOutput({
       writeOut: tool.terminal.out,
       writeErr: tool.terminal.err,
-      outputError: (text, write) => write(inOurWords(program, text)),
+      outputError: (text, write) => write(rewordError(program, text)),
     })
     .addHelpText('after', help)
+  program.commandsGroup('Login commands:')
   loginVerbs(program, tool)
-  meVerbs(program, tool)
+  accountVerbs(program, tool)
+  program.commandsGroup('Workload commands:')
   runVerb(program, tool)
   demoVerb(program, tool)
   experimentVerbs(program, tool)
-  nodeVerbs(program, tool)
   imageVerbs(program, tool)
   registryVerbs(program, tool)
   policyVerbs(program, tool)
   kerberosVerbs(program, tool)
   resourceVerbs(program, tool)
+  program.commandsGroup('Scheduling commands:')
   queueVerbs(program, tool)
   quotaVerbs(program, tool)
   reservationVerbs(program, tool)
   usageVerbs(program, tool)
+  program.commandsGroup('Access commands:')
   userVerbs(program, tool)
   teamVerbs(program, tool)
   tokenVerbs(program, tool)
   identityProviderVerbs(program, tool)
+  program.commandsGroup('Cluster commands:')
+  nodeVerbs(program, tool)
   clusterVerbs(program, tool)
   upgradeVerbs(program, tool)
   eventVerbs(program, tool)
   auditVerbs(program, tool)
   agentVerbs(program, tool)
   bundleVerbs(program, tool)
+  program.commandsGroup('Other commands:')
   completionVerb(program, tool)
   helpVerb(program)
-  tellHelp(program, program.name())
+  addHelpHints(program, program.name())
   return program
 }
 
-/** Commander calls what stands behind a command a command-argument, and knows a command only at its own place. */
-function inOurWords(program: Command, text: string): string {
+/** Shortens Commander's error messages, and suggests commands from other groups, which Commander does not. */
+function rewordError(program: Command, text: string): string {
   const [, word] = /^error: unknown command '(.*?)'/.exec(text) ?? []
   const [first, second] = program.args
   const group = program.commands.find((command) => command.name() === (first === 'help' ? second : first))
-  const meant = word && (group ? verbOf(group, word) : placeOf(program, word))
+  const meant = word && (group ? findSubcommand(group, word) : suggestCommand(program, word))
   if (meant) return `error: unknown command '${word}'\n(Did you mean ${meant}?)\n`
   return text
     .replace(/^(error: unknown option '--json')\n/, '$1\n(Did you mean -o json?)\n')
@@ -91,8 +120,8 @@ function inOurWords(program: Command, text: string): string {
     .replace("': Allowed choices are ", "': expected one of ")
 }
 
-/** What Docker, Slurm and others call it. */
-const otherWords: Readonly<Record<string, readonly string[]>> = {
+/** Maps command names from Docker, Slurm and other tools to ours. */
+const synonyms: Readonly<Record<string, readonly string[]>> = {
   ls: ['list'],
   ps: ['list'],
   squeue: ['list'],
@@ -106,28 +135,32 @@ const otherWords: Readonly<Record<string, readonly string[]>> = {
   cancel: ['stop'],
   scancel: ['stop'],
   sbatch: ['submit'],
-  create: ['put', 'set'],
-  add: ['create', 'put', 'set'],
+  create: ['set'],
+  add: ['create', 'set'],
   update: ['edit', 'set'],
 }
 
-/** `team create` is team put. */
-function verbOf(group: Command, word: string): string | undefined {
+/** Finds the subcommand that a word stands for: `team create` means `team set`. */
+function findSubcommand(group: Command, word: string): string | undefined {
   const names = group.commands.map((command) => command.name())
-  const verb = [word, ...(otherWords[word] ?? [])].find((name) => names.includes(name))
+  const verb = [word, ...(synonyms[word] ?? [])].find((name) => names.includes(name))
   return verb && `${group.name()} ${verb}`
 }
 
-/** `exp` is experiment, `logs` experiment logs: of the commands that have such a verb, what most people mean. */
-function placeOf({ commands }: Command, word: string): string | undefined {
+/**
+ * Finds the most likely command for an unknown first word: `exp` means `experiment`, `logs` means `experiment
+ * logs`.
+ */
+function suggestCommand({ commands }: Command, word: string): string | undefined {
   const begun = commands.filter((command) => word.length > 2 && command.name().startsWith(word))
   if (begun.length === 1) return begun[0]?.name()
-  const verbs = commands.flatMap((command) => verbOf(command, word) ?? [])
+  const verbs = commands.flatMap((command) => findSubcommand(command, word) ?? [])
   return verbs.find((verb) => verb.startsWith('experiment ')) ?? verbs[0]
 }
 
-/** Whoever calls a command wrongly is told where it is explained. */
-function tellHelp(command: Command, name: string): void {
+/** Marks required options in the help, and makes every usage error point to the command's help page. */
+function addHelpHints(command: Command, name: string): void {
   command.showHelpAfterError(`hint: See \`${name} --help\`.`)
-  for (const below of command.commands) tellHelp(below, `${name} ${below.name()}`)
+  for (const option of command.options) if (option.mandatory) option.description += ' (required)'
+  for (const below of command.commands) addHelpHints(below, `${name} ${below.name()}`)
 }

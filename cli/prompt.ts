@@ -1,13 +1,13 @@
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
 import { Exit, exitCode, UsageError } from './failure.ts'
-import { harmless } from './output/harmless.ts'
+import { sanitize } from './output/sanitize.ts'
 import type { Terminal } from './terminal.ts'
 
-/** The first line of stdin. */
+/** Reads the first line of stdin. Throws UsageError if stdin is empty. */
 export const readLine = async (terminal: Terminal): Promise<string> => (await readLines(terminal, 1))[0]
 
-/** The first lines of stdin, so many. */
+/** Reads the first `count` lines of stdin. Throws UsageError if there are fewer. */
 export async function readLines<N extends 1 | 2>(
   terminal: Terminal,
   count: N,
@@ -19,35 +19,41 @@ export async function readLines<N extends 1 | 2>(
     lines.close()
     return read as N extends 1 ? [string] : [string, string]
   }
-  throw new UsageError(read.length === 0 ? 'stdin is empty' : `stdin has one line, and ${count} are expected`)
+  throw new UsageError(
+    read.length === 0 ? 'No input on stdin.' : `Expected ${count} lines on stdin, but got 1.`,
+  )
 }
 
 export async function confirm(terminal: Terminal, question: string): Promise<boolean> {
   return /^y(es)?$/i.test(await ask(terminal, `${question} [y/N] `, false))
 }
 
-/** Asked on a terminal unless `yes` is given; without a terminal `yes` must be. Throws when it is not meant. */
-export async function agree(
+/** Asks for confirmation unless `yes` is set. Throws UsageError without a terminal, and Exit if the user declines. */
+export async function requireConfirmation(
   terminal: Terminal,
   verb: string,
   { yes, question }: { yes: boolean | undefined; question: () => Promise<boolean> },
 ): Promise<void> {
   if (yes) return
-  if (!terminal.interactive) throw notAsked(verb)
+  if (!terminal.interactive) throw confirmationRequired(verb)
   if (!(await question())) throw new Exit(exitCode.failure, 'Nothing was changed.')
 }
 
-/** Asked on a terminal alone: a script means what it says. Throws when it is not meant. */
-export async function sure(terminal: Terminal, question: string, yes: boolean | undefined): Promise<void> {
+/** Asks for confirmation only on a terminal, so scripts need no --yes. Throws Exit if the user declines. */
+export async function confirmIfInteractive(
+  terminal: Terminal,
+  question: string,
+  yes: boolean | undefined,
+): Promise<void> {
   if (yes || !terminal.interactive || (await confirm(terminal, question))) return
   throw new Exit(exitCode.failure, 'Nothing was changed.')
 }
 
-/** A verb that asks has nobody to ask. */
-export const notAsked = (verb: string): UsageError =>
-  new UsageError(`${verb} asks before it acts, and there is no terminal`, 'Give --yes if it is meant.')
+/** Returns the error for a command that needs confirmation but has no terminal. */
+export const confirmationRequired = (verb: string): UsageError =>
+  new UsageError(`${verb} requires confirmation, but there is no terminal.`, 'Use --yes to confirm.')
 
-/** What was typed must be exactly this. */
+/** Prompts, and returns whether the user typed exactly `expected`. */
 export const confirmByTyping = async (
   terminal: Terminal,
   question: string,
@@ -62,7 +68,7 @@ async function ask(terminal: Terminal, question: string, secret: boolean): Promi
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() })
   const output = secret ? nowhere : (terminal.screen ?? nowhere)
   const lines = createInterface({ input: terminal.stdin, output, terminal: true })
-  // Only now the terminal echoes nothing: who answers at once is not shown. Nor does readline write the question.
+  // Print the prompt only after echo is off, so that a fast reply is not shown. readline does not print it here.
   if (output === nowhere) terminal.err(question)
   try {
     // Ctrl-C, or Ctrl-D, which closes the input.
@@ -73,7 +79,7 @@ async function ask(terminal: Terminal, question: string, secret: boolean): Promi
       }
       lines.once('SIGINT', leave).once('close', leave)
     })
-    return await Promise.race([lines.question(harmless(question)), interrupted])
+    return await Promise.race([lines.question(sanitize(question)), interrupted])
   } finally {
     lines.removeAllListeners('close').close()
     terminal.stdin.pause()

@@ -1,12 +1,12 @@
 import { styleText } from 'node:util'
-import { harmless } from './output/harmless.ts'
+import { sanitize } from './output/sanitize.ts'
 
-/** Where a verb reads and writes. Data goes to stdout, messages to stderr, so that pipes carry data alone. */
+/** A command's input and output. Data goes to stdout and messages go to stderr, so that pipes carry only data. */
 export interface Terminal {
   readonly env: Readonly<Record<string, string | undefined>>
   readonly cwd: string
   readonly stdin: NodeJS.ReadStream
-  /** A person can be asked: stdin and stderr are terminals. */
+  /** Whether prompts are possible: stdin and stderr are both terminals. */
   readonly interactive: boolean
   readonly out: (text: string) => void
   readonly err: (text: string) => void
@@ -32,11 +32,11 @@ export function processTerminal(): Terminal {
   }
 }
 
-/** Files and pipes get what there is, to the byte; a terminal, which obeys what it is told, nothing that rules it. */
+/** Returns a writer that removes control characters for a terminal, and leaves output to files and pipes unchanged. */
 export const writerTo =
   (stream: Pick<NodeJS.WriteStream, 'isTTY' | 'write'>) =>
   (text: string): void =>
-    void stream.write(stream.isTTY ? harmless(text) : text)
+    void stream.write(stream.isTTY ? sanitize(text) : text)
 
 /** https://no-color.org: any non-empty value switches colour off. */
 export const wantsColour = (isTerminal: boolean | undefined, env: Terminal['env']): boolean =>

@@ -1,39 +1,39 @@
 import { type Command, Option } from 'commander'
 import { formatDuration } from '../contract/grammar/duration.ts'
-import { followAuthority } from './connection/follow-authority.ts'
-import { followMembers } from './connection/follow-members.ts'
+import { refreshCa } from './connection/refresh-ca.ts'
+import { refreshMembers } from './connection/refresh-members.ts'
 import { type Connection, openConnection } from './connection/open.ts'
 import type { AgentModule } from './agent-module.ts'
 import { type Format, formats } from './output/print.ts'
 import type { Terminal } from './terminal.ts'
 
-/** What every verb is given. */
+/** The dependencies that every command receives. */
 export interface Tool {
   readonly terminal: Terminal
-  /** Only the entry may reach into the agent, and only when it is asked for. */
+  /** Loads the agent on demand. Only the entry point may import it. */
   readonly loadAgent: () => Promise<AgentModule>
 }
 
-/** Options that every verb talking to a cluster has. */
+/** The options of every command that calls a cluster. */
 export interface CommonOptions {
   output: Format
   context?: string
   local?: boolean
 }
 
-/** A verb that talks to the cluster and prints objects. */
+/** Adds a command that calls the cluster, with --output and --context. */
 export function verb(parent: Command, usage: string, summary: string): Command {
   return withOutput(parent.command(usage).description(summary)).option(
     '--context <name>',
-    'use this signed-in cluster (see: submarine context list)',
+    'Context to use (default: the current context)',
   )
 }
 
-/** A verb that only reads: without a leader, an agent's own copy can be asked for. */
+/** Adds a read-only command, which also has --local. */
 export const readVerb = (parent: Command, usage: string, summary: string): Command =>
   verb(parent, usage, summary).option(
     '--local',
-    "read one agent's own copy, which may be old; works without a leader",
+    "Read one agent's local state, which may be stale (works without a leader)",
   )
 
 /** The query parameter that `--local` stands for. */
@@ -41,9 +41,9 @@ export const consistencyOf = ({ local }: Pick<CommonOptions, 'local'>): { consis
   local ? { consistency: 'local' } : {}
 
 export const withOutput = (command: Command): Command =>
-  command.addOption(new Option('-o, --output <format>', 'output format').choices(formats).default('table'))
+  command.addOption(new Option('-o, --output <format>', 'Output format').choices(formats).default('table'))
 
-/** Verbs that follow something over hours do not end because hosts are restarted meanwhile. */
+/** Options that make a command long-running. Such a command retries for longer, to survive node restarts. */
 interface Following {
   readonly wait?: boolean
   readonly waitTimeout?: number
@@ -52,7 +52,7 @@ interface Following {
 }
 const followPatienceMs = 5 * 60_000
 
-/** Run a job over a connection that is closed in the end. */
+/** Runs a job with a connection to the cluster, and closes the connection afterwards. */
 export async function connected<T>(
   tool: Tool,
   options: Pick<CommonOptions, 'context' | 'local'> & Following,
@@ -67,11 +67,11 @@ export async function connected<T>(
   try {
     const done = await job(connection)
     if (options.local) tool.terminal.err(ageLine(connection.transport.copyAge))
-    // The work is done, and the old one goes on to do: another time, then.
-    await followAuthority(tool.terminal, connection).catch(() => undefined)
+    // The old CA still works, so a failure here can wait for the next command.
+    await refreshCa(tool.terminal, connection).catch(() => undefined)
     const { addresses, answering } = connection.transport
-    // The next command does not wait for whoever is gone.
-    if (answering !== addresses[0]) await followMembers(tool.terminal, connection).catch(() => undefined)
+    // Save the responding agent first, so that the next command does not wait for an unreachable one.
+    if (answering !== addresses[0]) await refreshMembers(tool.terminal, connection).catch(() => undefined)
     return done
   } finally {
     await connection.transport.close()
@@ -79,6 +79,6 @@ export async function connected<T>(
 }
 
 function ageLine(age: number | 'unknown' | undefined): string {
-  if (typeof age === 'number') return `as of ${formatDuration(age)} ago\n`
-  return 'as of an unknown time: the agent has had no leader since it started\n'
+  if (typeof age === 'number') return `Local state as of ${formatDuration(age)} ago.\n`
+  return 'Local state of unknown age: the agent has had no leader since it started.\n'
 }

@@ -7,8 +7,8 @@ import { foundCluster } from '../../agent/cluster/join/create-cluster.ts'
 import { joinCluster } from '../../agent/cluster/join/join-cluster.ts'
 import { openFolder } from '../../agent/store/identity/data-folder.ts'
 import { compose, type RunningAgent } from '../../agent/compose/agent.ts'
-import { smallPools } from '../../cli/lean.ts'
-import { goFirst } from '../../cli/priority.ts'
+import { shrinkBufferPools } from '../../cli/low-memory.ts'
+import { raiseCpuPriority } from '../../cli/priority.ts'
 import { answer, config } from '../child.ts'
 import { pretendingEngine } from './engine.ts'
 
@@ -32,8 +32,8 @@ export interface AgentsConfig {
 export type MemoryKind = 'VmRSS' | 'RssAnon'
 
 // As agents that are started by themselves.
-smallPools()
-goFirst()
+shrinkBufferPools()
+raiseCpuPriority()
 const { password, cpu, taskMs } = config<AgentsConfig>()
 const log = createLog('warn')
 const running: RunningAgent[] = []

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { leanEnvironment, leanFlags, nurseryMiB } from '../../cli/lean.ts'
+import { lowMemoryEnvironment, lowMemoryFlags, youngGenerationMiB } from '../../cli/low-memory.ts'
 import { type Client, createClient } from '../../contract/index.ts'
 import { freePorts } from '../../test/cluster/lab.ts'
 import { Child } from '../child.ts'
@@ -36,10 +36,10 @@ const password = 'placements of the bench'
 
 /** As agents run, each with its part of the nursery: where six share one's, the garbage of each makes the others' objects old. */
 const lean = (agents: number) => ({
-  node: [...leanFlags, `--max-semi-space-size=${nurseryMiB * agents}`],
+  node: [...lowMemoryFlags, `--max-semi-space-size=${youngGenerationMiB * agents}`],
   inside: (line: string[]) => [
     'env',
-    ...Object.entries(leanEnvironment).map(([name, value]) => `${name}=${value}`),
+    ...Object.entries(lowMemoryEnvironment).map(([name, value]) => `${name}=${value}`),
     ...line,
   ],
 })

@@ -3,7 +3,10 @@ import { UsageError } from '../failure.ts'
 
 export const defaultPort = 7460
 
-/** `host`, `host:port` or a URL → origin. Plain HTTP is for this machine alone: elsewhere the token could be read. */
+/**
+ * Converts `host`, `host:port` or a URL to an origin. Throws UsageError for an invalid address, and for plain HTTP
+ * to another machine, which would expose the token.
+ */
 export function originOf(input: string): string {
   const text = input.trim().replace(/\/+$/, '')
   const host = net.isIPv6(text) ? `[${text}]` : text
@@ -17,7 +20,7 @@ export function originOf(input: string): string {
     throw notAnAddress(input)
   if (url.protocol === 'http:' && !isLoopback(url.hostname))
     throw new UsageError(
-      `plain HTTP is only for this machine, not for ${url.hostname}`,
+      `Plain HTTP is only allowed for localhost, not for ${url.hostname}.`,
       `Use https://${url.hostname}.`,
     )
   // new URL() drops a port that is the scheme's own; ours differs, so it is read from the text.
@@ -27,8 +30,8 @@ export function originOf(input: string): string {
 
 const notAnAddress = (input: string) =>
   new UsageError(
-    `not an address: ${JSON.stringify(input)}`,
-    `Give HOST, HOST:PORT (default ${defaultPort}) or https://HOST:PORT.`,
+    `Invalid address ${JSON.stringify(input)}.`,
+    `Use HOST, HOST:PORT or https://HOST:PORT. The default port is ${defaultPort}.`,
   )
 
 export function isLoopback(hostname: string): boolean {
@@ -36,7 +39,7 @@ export function isLoopback(hostname: string): boolean {
   return host === 'localhost' || host === '::1' || (net.isIPv4(host) && host.startsWith('127.'))
 }
 
-/** `HOST:PORT` as agents take it for --advertise and --bind. */
+/** Returns whether the text is a valid `HOST:PORT` for --advertise and --bind. */
 export function isHostPort(text: string): boolean {
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9._-]+)):(\d{1,5})$/.exec(text)
   if (!match || Number(match[3]) < 1 || Number(match[3]) > 65535) return false

@@ -49,13 +49,15 @@ describe('the configuration file', () => {
     await chmod(file, 0o644)
     await loadConfig(terminal())
     expect((await stat(file)).mode & 0o777).toBe(0o600)
-    expect(messages).toContain('readable by others')
+    expect(messages).toContain('readable by other users')
   })
 
   it('is refused when it is no configuration, and left alone', async () => {
     const file = path.join(folder, 'own.json')
     await writeFile(file, '{"version":9}', { mode: 0o600 })
-    await expect(loadConfig(terminal({ SUBMARINE_CONFIG: file }))).rejects.toThrow('own.json is not readable')
+    await expect(loadConfig(terminal({ SUBMARINE_CONFIG: file }))).rejects.toThrow(
+      'own.json is not a valid configuration',
+    )
   })
 })
 
@@ -70,8 +72,8 @@ describe('where to connect', () => {
   it('takes the stored token to its own cluster only', async () => {
     expect(await target({ SUBMARINE_ADDRESS: '10.0.0.2' })).toMatchObject({ token: 'secret', ca: 'PEM' })
     expect((await target({ SUBMARINE_ADDRESS: 'http://127.0.0.1:7000' })).token).toBeUndefined()
-    await expect(target({ SUBMARINE_ADDRESS: '10.9.9.9' })).rejects.toThrow('no certificate authority')
-    await expect(target({ SUBMARINE_ADDRESS: '10.0.0.2,10.9.9.9' })).rejects.toThrow('no certificate')
+    await expect(target({ SUBMARINE_ADDRESS: '10.9.9.9' })).rejects.toThrow('No CA certificate is configured')
+    await expect(target({ SUBMARINE_ADDRESS: '10.0.0.2,10.9.9.9' })).rejects.toThrow('No CA certificate')
   })
 
   it('is nowhere before the first sign-in', async () => {

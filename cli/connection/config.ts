@@ -5,14 +5,14 @@ import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import type { Terminal } from '../terminal.ts'
 import { UsageError } from '../failure.ts'
-import { makeFolder } from './folder.ts'
+import { makeDirectory } from './directory.ts'
 
 const Context = z.strictObject({
   name: z.string().min(1),
   cluster: z.strictObject({ id: z.string(), name: z.string() }),
-  /** Agents' origins, in the order in which they are asked: first the one that answered last. */
+  /** Agent origins in the order in which they are tried. The one that responded last comes first. */
   addresses: z.array(z.string()).min(1),
-  /** The cluster's CA; absent only where plain HTTP on this machine is all there is. */
+  /** The cluster's CA certificate. Absent only for plain HTTP on localhost. */
   ca: z.string().optional(),
   user: z.string(),
   token: z.string().optional(),
@@ -51,20 +51,25 @@ export async function loadConfig(terminal: Terminal): Promise<Config> {
   }
   const parsed = Config.safeParse(json)
   if (parsed.success) return parsed.data
-  throw new UsageError(`${file} is not readable as a configuration`, 'Move it away and sign in again.')
+  throw new UsageError(
+    `${file} is not a valid configuration file.`,
+    'Move or delete the file, then log in again.',
+  )
 }
 
-/** It holds tokens: whatever made it readable for others is undone, and said. */
+/** The file holds tokens, so this restores mode 0600 and warns if other users could read it. */
 async function keepPrivate(terminal: Terminal, file: string): Promise<void> {
   if (process.platform === 'win32' || ((await stat(file)).mode & 0o077) === 0) return
   await chmod(file, 0o600)
-  terminal.err(`warning: ${file} was readable by others; its mode is 0600 again. Consider signing in anew.\n`)
+  terminal.err(
+    `warning: ${file} was readable by other users. Its mode is now 0600. Log in again to get a new token.\n`,
+  )
 }
 
-/** Written beside and renamed: a crash leaves the old file or the new one, never half of one. */
+/** Saves the configuration atomically: a crash leaves either the old file or the new one. */
 export async function saveConfig(terminal: Terminal, config: Config): Promise<void> {
   const file = configPath(terminal.env)
-  await makeFolder(path.dirname(file), 0o700)
+  await makeDirectory(path.dirname(file), 0o700)
   const beside = `${file}.${randomBytes(6).toString('hex')}`
   try {
     await writeFile(beside, JSON.stringify(config, null, 2) + '\n', { mode: 0o600, flag: 'wx' })
@@ -80,18 +85,18 @@ export function findContext(config: Config, name: string): Context {
   if (found) return found
   const known = config.contexts.map((c) => c.name).join(', ')
   throw new UsageError(
-    `no context is named ${JSON.stringify(name)}`,
-    known ? `Known: ${known}.` : 'Run `submarine login ADDRESS` first.',
+    `Context ${JSON.stringify(name)} not found.`,
+    known ? `Available contexts: ${known}.` : 'Run `submarine login ADDRESS` first.',
   )
 }
 
-/** What a sign-in is kept as when nobody says: the cluster's name, or beside another user's of that name, USER@NAME. */
-export function nameFor({ contexts }: Config, cluster: string, user: string): string {
+/** Returns the default context name: the cluster's name, or USER@CLUSTER if another user's context has that name. */
+export function defaultContextName({ contexts }: Config, cluster: string, user: string): string {
   const other = contexts.find(({ name }) => name === cluster)
   return other && other.user !== user ? `${user}@${cluster}` : cluster
 }
 
-/** The configuration with this context in it, in place of one of the same name, and current. */
+/** Returns the configuration with this context added, or replaced, and made current. */
 export function withContext(config: Config, context: Context): Config {
   const others = config.contexts.filter((c) => c.name !== context.name)
   return { version: 1, current: context.name, contexts: [...others, context] }

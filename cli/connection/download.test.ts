@@ -43,10 +43,10 @@ const download = async (name: string, artifact = leave(name)) =>
 describe('downloading artifacts', () => {
   it('says where no folder can be made', async () => {
     await expect(openTarget('/proc/none/such', 'a')).rejects.toThrow(
-      'the folder /proc/none cannot be made (ENOENT)',
+      'Cannot create directory /proc/none (ENOENT)',
     )
     await writeFile(path.join(folder, 'file'), '')
-    await expect(openTarget(path.join(folder, 'file'), 'a')).rejects.toThrow('is no folder')
+    await expect(openTarget(path.join(folder, 'file'), 'a')).rejects.toThrow('is not a directory')
   })
 
   it('goes on where a .part ended and leaves only the file', async () => {
@@ -77,7 +77,9 @@ describe('downloading artifacts', () => {
   })
 
   it('keeps no file whose digest is wrong', async () => {
-    await expect(download('bad.bin', leave('bad.bin', data, 'a'.repeat(64)))).rejects.toThrow('damaged twice')
+    await expect(download('bad.bin', leave('bad.bin', data, 'a'.repeat(64)))).rejects.toThrow(
+      'failed twice: SHA-256',
+    )
     expect(await readdir(folder)).toEqual([])
   })
 
@@ -89,13 +91,13 @@ describe('downloading artifacts', () => {
   it.each(['../out', 'a/../../out', '/etc/passwd', 'a//b', './a', '..', 'a\\..\\b', 'a\u0000b', ''])(
     'refuses the path %j',
     async (name) => {
-      await expect(openTarget(folder, name)).rejects.toThrow('would leave the folder')
+      await expect(openTarget(folder, name)).rejects.toThrow('outside the download directory')
     },
   )
 
   it('refuses to write through a link', async () => {
     await symlink(os.tmpdir(), path.join(folder, 'link'))
-    await expect(openTarget(folder, 'link/file')).rejects.toThrow('would leave the folder')
+    await expect(openTarget(folder, 'link/file')).rejects.toThrow('outside the download directory')
   })
 
   it('refuses them in the command, too, and writes nothing outside', async () => {
@@ -104,7 +106,7 @@ describe('downloading artifacts', () => {
     const env = { SUBMARINE_ADDRESS: cluster.agents[0]?.origin ?? '', SUBMARINE_TOKEN: 'known-token' }
     const done = await runCli(['experiment', 'artifacts', 'exp-1', '--download', inner], { env, cwd: folder })
     expect(done.code).toBe(1)
-    expect(done.stderr).toContain('would leave the folder')
+    expect(done.stderr).toContain('outside the download directory')
     expect(await readdir(folder)).not.toContain('escaped')
   })
 })

@@ -7,12 +7,15 @@ import type { Client } from '../../contract/api/client.ts'
 import type { Artifact } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { isInside } from '../../contract/grammar/text.ts'
-import { makeFolder } from './folder.ts'
+import { makeDirectory } from './directory.ts'
 
-/** Where to save a file below a folder; refuses names, and links on the way, that lead out of it. */
+/**
+ * Returns the path at which to save `name`, and creates its parent directories. Throws ProblemError if the name or
+ * a symlink leads outside the directory.
+ */
 export async function openTarget(folder: string, name: string): Promise<string> {
-  if (!isInside(name) || path.isAbsolute(name) || /[\u0000-\u001f]/.test(name)) throw leavesFolder(name)
-  await makeFolder(folder)
+  if (!isInside(name) || path.isAbsolute(name) || /[\u0000-\u001f]/.test(name)) throw unsafePath(name)
+  await makeDirectory(folder)
   const root = await realpath(folder)
   let at = root
   for (const part of path
@@ -23,19 +26,19 @@ export async function openTarget(folder: string, name: string): Promise<string> 
     await mkdir(at).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'EEXIST') throw error
     })
-    if (!(await lstat(at)).isDirectory()) throw leavesFolder(name)
+    if (!(await lstat(at)).isDirectory()) throw unsafePath(name)
   }
   return path.join(at, path.basename(name))
 }
 
-const leavesFolder = (name: string) =>
-  new ProblemError('internal', `refused to save ${JSON.stringify(name)}: it would leave the folder`, {
-    hint: 'The agent answered with a name it should not have. Report it to an admin of the cluster.',
+const unsafePath = (name: string) =>
+  new ProblemError('internal', `Refusing to save ${JSON.stringify(name)} outside the download directory.`, {
+    hint: 'The agent returned an unsafe file name. Report this to your admin.',
   })
 
 /**
- * Save one artifact: into a `.part` file first, resumed where an earlier try ended, renamed only when its SHA-256 is
- * right. An agent that dies on the way costs nothing but the rest of the file.
+ * Downloads one artifact to a `.part` file, resuming an earlier download, and renames it once its SHA-256 matches.
+ * Returns `present` if the target is already up to date.
  */
 export async function downloadArtifact(
   client: Client,
@@ -45,7 +48,7 @@ export async function downloadArtifact(
   signal?: AbortSignal,
 ): Promise<'saved' | 'present'> {
   if (await hasDigest(target, artifact)) return 'present'
-  // The digest in its name keeps a rest of another version from being continued.
+  // The digest in the name prevents resuming a partial download of another version.
   const part = `${target}.${artifact.sha256.slice(0, 12)}.part`
   for (const last of [false, true]) {
     const digest = await fillPart(client, experiment, artifact, part, signal)
@@ -58,9 +61,9 @@ export async function downloadArtifact(
   }
   throw new ProblemError(
     'internal',
-    `${artifact.path} arrived damaged twice: its SHA-256 is not the listed one`,
+    `Download of ${artifact.path} failed twice: SHA-256 checksum mismatch.`,
     {
-      hint: 'The copy on the agent may be damaged; try again later or through another agent.',
+      hint: 'The stored file may be corrupt. Try again later or through another agent.',
     },
   )
 }
@@ -77,7 +80,7 @@ async function hashFile(file: string): Promise<Hash> {
   return hash
 }
 
-/** Fill the part to its full length over as many connections as it takes; answers its digest. */
+/** Downloads the rest of the file, reconnecting as needed, and returns its digest. */
 async function fillPart(
   client: Client,
   experiment: string,
@@ -97,7 +100,7 @@ async function fillPart(
         if (error instanceof ProblemError || failures > 8) throw error
       }
       failures = (await file.stat()).size > from ? 0 : failures + 1
-      if (failures > 8) throw new Error(`${artifact.path}: the connection brings nothing more`)
+      if (failures > 8) throw new Error(`Download of ${artifact.path} stalled: no more data was received.`)
       if (failures) await sleep(Math.min(100 * 2 ** failures, 2000))
     }
     if ((await file.stat()).size > artifact.bytes) return 'too long'

@@ -17,8 +17,8 @@ type Query = NonNullable<CallInput<'experiments.logs'>['query']>
 type Position = Pick<LogLine, 'attempt' | 'offset'>
 
 /**
- * The log lines of an experiment, each once, whatever agents die meanwhile: a broken stream is opened again where it
- * broke, and what was already given is recognised by its offset. Following ends when every task has.
+ * Yields each log line of an experiment exactly once. A broken stream is reopened, and duplicates are skipped by
+ * offset. With `follow`, it ends when all tasks have finished.
  */
 export async function* readLogs(
   client: Client,
@@ -45,13 +45,13 @@ export async function* readLogs(
       whole = true
     } catch (error) {
       signal?.throwIfAborted()
-      if (!mayPass(error, overBefore) || pauses > 20) throw error
+      if (!isRetryable(error, overBefore) || pauses > 20) throw error
     }
     // The state was final before the stream began, so the stream held the last line.
     if (whole && overBefore) return
     await sleep(Math.min(100 * 2 ** pauses++, 1000), undefined, abort)
     if (query.follow) now = await client.call('experiments.get', { params, ...abort })
-    // A log that stays silent is no failure while its task lives.
+    // An idle log is not a failure while its task is running.
     if (!isOver(now, query.task)) pauses = Math.min(pauses, 4)
   }
 }
@@ -83,8 +83,8 @@ function isNew(seen: Map<string, Position>, line: LogLine): boolean {
   return line.attempt === last.attempt && line.offset > last.offset
 }
 
-/** Broken connections pass; so does an unreachable node while its task may still come back. */
-function mayPass(error: unknown, over: boolean): boolean {
+/** Broken connections are retried, and so is an unreachable node while its task has not finished. */
+function isRetryable(error: unknown, over: boolean): boolean {
   if (!(error instanceof ProblemError)) return true
   return !over && (error.code === 'node_unreachable' || error.code === 'outcome_unknown')
 }

@@ -1,12 +1,12 @@
 import { type Client, createClient } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { UsageError } from '../failure.ts'
-import { readGiven } from '../given-file.ts'
+import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
 import { isLoopback, originOf } from './address.ts'
 import { type Config, type Context, findContext, loadConfig } from './config.ts'
 import { Transport } from './transport.ts'
-import { readAuthority } from './trust.ts'
+import { readCa } from './trust.ts'
 
 export interface Connection {
   readonly client: Client
@@ -14,7 +14,7 @@ export interface Connection {
   readonly user: string | undefined
 }
 
-/** Where to go, whom to trust, who to be: SUBMARINE_* first, then the named or the current context. */
+/** The addresses, CA certificate and credentials of a connection. */
 export interface Target {
   addresses: string[]
   ca?: string | undefined
@@ -22,7 +22,10 @@ export interface Target {
   user?: string | undefined
 }
 
-/** `laterPatienceMs`: how long an agent or a leader is waited for once one answered, unless SUBMARINE_PATIENCE_SECONDS says. */
+/**
+ * Connects using the SUBMARINE_* variables, or else the named or current context. `laterPatienceMs` is the retry
+ * timeout once an agent has responded; SUBMARINE_PATIENCE_SECONDS overrides it.
+ */
 export async function openConnection(
   terminal: Terminal,
   context?: string,
@@ -47,12 +50,12 @@ export async function resolveTarget(terminal: Terminal, config: Config, name?: s
   // Tasks are given SUBMARINE_API: within one, the command reaches its own cluster at once.
   const address = terminal.env.SUBMARINE_ADDRESS ?? SUBMARINE_API
   const ca = SUBMARINE_CA
-    ? readAuthority(String(await readGiven(terminal, SUBMARINE_CA)), SUBMARINE_CA).pem
+    ? readCa(String(await readInputFile(terminal, SUBMARINE_CA)), SUBMARINE_CA).pem
     : undefined
   if (address && !name) return fromEnvironment(address.split(',').map(originOf), config, SUBMARINE_TOKEN, ca)
   const chosen = name ?? config.current
   if (!chosen)
-    throw new ProblemError('unauthenticated', 'not signed in to any cluster', {
+    throw new ProblemError('unauthenticated', 'You are not logged in to a cluster.', {
       hint: 'Run `submarine login ADDRESS` first.',
     })
   const context = findContext(config, chosen)
@@ -75,8 +78,8 @@ function fromEnvironment(addresses: string[], config: Config, token?: string, ca
   const https = addresses.find((address) => address.startsWith('https:'))
   if (https && !target.ca)
     throw new UsageError(
-      `no certificate authority is known for ${https}`,
-      'Set SUBMARINE_CA to the file of its CA certificate, or run `submarine login`.',
+      `No CA certificate is configured for ${https}.`,
+      "Set SUBMARINE_CA to the path of the cluster's CA certificate, or run `submarine login`.",
     )
   return target
 }
@@ -88,13 +91,13 @@ const targetOf = (context: Context): Target => ({
   user: context.user,
 })
 
-/** Origins of all members, so that work goes on when the agent first named is gone. */
+/** Returns the origins of all cluster members, for failover. */
 export async function memberOrigins(client: Client): Promise<string[]> {
   const cluster = await client.call('cluster.get', { query: { consistency: 'local' } })
   return cluster.members.filter((m) => m.address).map((m) => originOf(`https://${m.address}`))
 }
 
-/** Before long work: learn the other agents. What cannot be learnt only narrows the fail-over. */
+/** Adds all cluster members to the connection's failover list. Ignores every error except `unauthenticated`. */
 export async function learnMembers({ client, transport }: Connection): Promise<void> {
   try {
     const origins = await memberOrigins(client)

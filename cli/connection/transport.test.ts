@@ -36,7 +36,7 @@ it('says once that it waits for a leader, and goes on when there is one', async 
   const { items } = await clientWith({ onWait: told }).call('nodes.list', {})
   expect(items).toEqual([])
   expect(told.mock.calls).toEqual([
-    [expect.stringMatching(/^waiting for a leader \(http.*: it has no leader; http/)],
+    [expect.stringMatching(/^Waiting for a leader \(http.*: no leader; http/)],
   ])
 })
 

@@ -7,32 +7,32 @@ import { ProblemError } from '../../contract/api/problem.ts'
 
 export interface TransportOptions {
   addresses: readonly string[]
-  /** The only certificate authority that counts; the system's own are never asked. */
+  /** The only trusted CA certificate. The system's trust store is never used. */
   ca?: string | undefined
   token?: string | undefined
   patienceMs?: number | undefined
-  /** The same once an agent has answered: what is followed goes on through restarts. */
+  /** Retry timeout in milliseconds once an agent has responded, so that following survives restarts. */
   laterPatienceMs?: number | undefined
-  /** Called once per request that has to wait, with what for. */
+  /** Called with a status message, at most once per request that has to wait. */
   onWait?: (reason: string) => void
 }
 
-/** 503 answers that another agent, or the same one a moment later, may turn into a real one. */
-const passing = /"code":\s*"(no_leader|outcome_unknown|busy)"/
-const passingWords: Record<string, string> = {
-  no_leader: 'it has no leader',
-  outcome_unknown: 'it does not know yet what became of the change',
-  busy: 'it has too much to do',
+/** The 503 responses that are worth retrying, on this agent or another. */
+const retryableCodes = /"code":\s*"(no_leader|outcome_unknown|busy)"/
+const retryReasons: Record<string, string> = {
+  no_leader: 'no leader',
+  outcome_unknown: 'the result of the change is not known yet',
+  busy: 'overloaded',
 }
-/** An election takes a few seconds; where there is no majority, nobody should wait much longer for the answer. */
+/** Long enough for an election, and short enough to fail quickly without a quorum. */
 const defaultPatienceMs = 15_000
-const tellAfterMs = 3000
-/** An agent that holds its peace this long counts as gone. Uploads and commits may take longer than reads. */
+const reportWaitAfterMs = 3000
+/** Request timeouts in milliseconds. Uploads and commits may take longer than reads. */
 const patience = { read: 10_000, write: 60_000 }
-/** Streams carry a comment now and then; one silent for longer has a dead peer. */
-const streamSilenceMs = 45_000
+/** Streams carry periodic keep-alive comments, so a stream that is idle for this long is dead. */
+const streamIdleTimeoutMs = 45_000
 
-/** One `Send` over all agents of a cluster: pinned CA, fail-over, back-off, retries that cannot happen twice. */
+/** Sends requests to any agent of a cluster, with a pinned CA, failover, backoff and idempotent retries. */
 export class Transport {
   readonly #options: TransportOptions
   readonly #known: string[]
@@ -51,27 +51,27 @@ export class Transport {
     return this.#known
   }
 
-  /** Whoever answered last; the first until somebody did. */
+  /** The origin of the agent that responded last, or the first address if none has. */
   get answering(): string | undefined {
     return this.#known[this.#at % this.#known.length]
   }
 
-  /** The only authority that is trusted, PEM. */
+  /** The trusted CA certificate, in PEM format. */
   get ca(): string | undefined {
     return this.#options.ca
   }
 
-  /** SHA-256 of the cluster's authority, where an agent said that it is not the first one any more. */
+  /** The SHA-256 of the cluster's current CA certificate, if an agent reported a rotation. */
   get replacedBy(): string | undefined {
     return this.#replacedBy
   }
 
-  /** Seconds: how old the oldest copy is that answered a local read; undefined when none did. */
+  /** The age in seconds of the stalest state that served a local read, or undefined if there was no local read. */
   get copyAge(): number | 'unknown' | undefined {
     return this.#copyAge
   }
 
-  /** Agents heard of meanwhile, tried when the known ones fail. */
+  /** Adds agents to try when the known ones fail. */
   learn(addresses: readonly string[], ca?: string): void {
     for (const address of addresses) if (!this.#known.includes(address)) this.#known.push(address)
     if (ca) this.#dispatcher = pinnedAgent(ca)
@@ -82,10 +82,10 @@ export class Transport {
   }
 
   readonly send: Send = async (path, init) => {
-    const failures: Failures = { reasons: new Map(), strangers: new Set() }
+    const failures: Failures = { reasons: new Map(), untrusted: new Set() }
     const tell = once(() => this.#options.onWait?.(waitingFor(failures)))
     // Sending a file takes as long as it takes.
-    const timer = init.body instanceof Blob ? undefined : setTimeout(tell, tellAfterMs)
+    const timer = init.body instanceof Blob ? undefined : setTimeout(tell, reportWaitAfterMs)
     try {
       return await this.#persist(path, prepared(init, this.#options.token), failures, tell)
     } finally {
@@ -93,7 +93,7 @@ export class Transport {
     }
   }
 
-  /** Round after round over the agents, until one answers or patience ends. */
+  /** Tries the agents in turn until one responds or the timeout expires. */
   async #persist(path: string, init: RequestInit, failures: Failures, tell: () => void): Promise<Response> {
     const { patienceMs = defaultPatienceMs, laterPatienceMs = patienceMs } = this.#options
     const deadline = Date.now() + (this.#answered ? laterPatienceMs : patienceMs)
@@ -112,14 +112,14 @@ export class Transport {
       if (this.#at === at) this.#at++
       if (tries % this.#known.length !== 0) continue
       const pause = backOff(waits++)
-      if (Date.now() + pause > deadline || failures.strangers.size === this.#known.length)
+      if (Date.now() + pause > deadline || failures.untrusted.size === this.#known.length)
         return last ?? fail(failures)
       if (waits === 2) tell()
       await sleep(pause, undefined, init.signal ? { signal: init.signal } : {})
     }
   }
 
-  /** What one agent answers; undefined, with its reason noted, when it does not. */
+  /** Sends the request to one agent. On failure, records the reason and returns undefined. */
   async #attempt(
     at: number,
     path: string,
@@ -130,15 +130,16 @@ export class Transport {
     const origin = this.#known[at % this.#known.length] ?? ''
     try {
       const response = await fetchInTime(origin + path, init, this.#dispatcher, deadline)
-      const why = response.status === 503 ? passing.exec(await response.clone().text())?.[1] : undefined
+      const why =
+        response.status === 503 ? retryableCodes.exec(await response.clone().text())?.[1] : undefined
       this.#noteAge(response.headers.get('submarine-age'))
       this.#replacedBy = response.headers.get('submarine-ca') ?? this.#replacedBy
-      if (why) failures.reasons.set(origin, passingWords[why] ?? why)
+      if (why) failures.reasons.set(origin, retryReasons[why] ?? why)
       return { response, passing: why !== undefined }
     } catch (error) {
       init.signal?.throwIfAborted()
       failures.reasons.set(origin, reasonOf(error))
-      if (isDistrust(error)) failures.strangers.add(origin)
+      if (isCertificateError(error)) failures.untrusted.add(origin)
       return undefined
     }
   }
@@ -150,10 +151,10 @@ export class Transport {
   }
 }
 
-/** Per agent tried in vain: why, and which showed a certificate that is not of this cluster. */
+/** Why each agent failed, and which agents presented a certificate of another cluster. */
 interface Failures {
   readonly reasons: Map<string, string>
-  readonly strangers: Set<string>
+  readonly untrusted: Set<string>
 }
 
 /** A fetch whose headers, and whose whole body if it is JSON, arrive in time. */
@@ -164,32 +165,32 @@ async function fetchInTime(
   deadline: number,
 ): Promise<Response> {
   const late = new AbortController()
-  // A read is let go of when patience ends; of a write the answer is worth the wait.
+  // A read is abandoned at the deadline. The result of a write is worth waiting for.
   const left = Math.max(1000, deadline - Date.now())
   const limit = init.method === 'GET' ? Math.min(patience.read, left) : patience.write
   // Sending a file takes as long as it takes; the dispatcher watches that it moves.
   const timer =
     init.body instanceof Blob
       ? undefined
-      : setTimeout(() => late.abort(new Error(`no answer within ${Math.round(limit / 1000)} s`)), limit)
+      : setTimeout(() => late.abort(new Error(`timed out after ${Math.round(limit / 1000)} s`)), limit)
   const signal = AbortSignal.any(init.signal ? [late.signal, init.signal] : [late.signal])
   try {
     const response = await fetch(url, { ...(init as object), dispatcher, redirect: 'error', signal })
-    return await settled(response)
+    return await buffered(response)
   } finally {
     clearTimeout(timer)
   }
 }
 
 /**
- * Trusts certificates of this CA and of nothing else. Names are not compared: the CA signs agents of this one
- * cluster only, any of which may answer any request, and hosts change their addresses.
+ * Returns a dispatcher that trusts only this CA. Host names are not checked: the CA signs only this cluster's
+ * agents, any agent may serve any request, and addresses change.
  */
 export function pinnedAgent(ca: string | undefined): Agent {
   return new Agent({
     connect: { timeout: 3000, ...(ca ? { ca: [ca], checkServerIdentity: () => undefined } : {}) },
     headersTimeout: 120_000,
-    bodyTimeout: streamSilenceMs,
+    bodyTimeout: streamIdleTimeoutMs,
   })
 }
 
@@ -197,15 +198,15 @@ export function pinnedAgent(ca: string | undefined): Agent {
 function prepared(init: RequestInit, token: string | undefined): RequestInit {
   const headers = new Headers(init.headers)
   if (token) headers.set('authorization', `Bearer ${token}`)
-  // What a sign-in is called in the list of one's tokens.
+  // This becomes the login's name in `submarine token list`.
   headers.set('user-agent', `submarine on ${hostname()}`)
   if (['POST', 'PUT'].includes(init.method ?? '') && !headers.has('idempotency-key'))
     headers.set('idempotency-key', randomUUID())
   return { ...init, headers: Object.fromEntries(headers) }
 }
 
-/** A JSON answer is read whole here, where a connection lost half-way can still be made good. */
-async function settled(response: Response): Promise<Response> {
+/** Buffers a JSON response here, where a connection lost halfway can still be retried. */
+async function buffered(response: Response): Promise<Response> {
   if (!response.body || !/[/+]json\b/.test(response.headers.get('content-type') ?? '')) return response
   const { status, headers } = response
   return new Response(await response.text(), { status, headers })
@@ -219,15 +220,15 @@ function reasonOf(error: unknown): string {
   return cause instanceof Error ? cause.message : String(cause)
 }
 
-function isDistrust(error: unknown): boolean {
+function isCertificateError(error: unknown): boolean {
   const cause = error instanceof Error ? (error.cause as NodeJS.ErrnoException | undefined) : undefined
   return /CERT|SELF_SIGNED|UNABLE_TO|ERR_TLS|ERR_SSL/.test(cause?.code ?? '')
 }
 
 function waitingFor(failures: Failures): string {
-  const lacksLeader = [...failures.reasons.values()].includes(passingWords.no_leader ?? '')
+  const lacksLeader = [...failures.reasons.values()].includes(retryReasons.no_leader ?? '')
   const why = failures.reasons.size ? ` (${whyOf(failures)})` : ''
-  return `waiting for ${lacksLeader ? 'a leader' : 'an agent to answer'}${why}`
+  return `Waiting for ${lacksLeader ? 'a leader' : 'an agent to respond'}${why}`
 }
 
 function once(job: () => void): () => void {
@@ -241,8 +242,8 @@ function once(job: () => void): () => void {
 const whyOf = ({ reasons }: Failures) => [...reasons].map(([origin, why]) => `${origin}: ${why}`).join('; ')
 
 function fail(failures: Failures): never {
-  const hint = failures.strangers.size
-    ? 'A certificate did not come from this cluster. If the cluster was made anew, run `submarine login` again.'
-    : 'Check that the agents run and that this machine reaches them; SUBMARINE_PATIENCE_SECONDS lets it try for longer.'
-  throw new ProblemError('no_leader', `no agent answered (${whyOf(failures)})`, { hint })
+  const hint = failures.untrusted.size
+    ? "An agent's certificate is not signed by this cluster's CA. If the cluster was recreated, run `submarine login` again."
+    : 'Check that the agents are running and reachable from this machine. Set SUBMARINE_PATIENCE_SECONDS to retry for longer.'
+  throw new ProblemError('no_leader', `Cannot reach any agent (${whyOf(failures)}).`, { hint })
 }

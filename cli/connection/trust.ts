@@ -3,27 +3,30 @@ import { Agent, fetch } from 'undici'
 import { UsageError } from '../failure.ts'
 
 /** A CA certificate as PEM with its SHA-256 in lower-case hex. */
-export interface Authority {
+export interface CaCertificate {
   pem: string
   sha256: string
 }
 
-export function readAuthority(pem: string, source: string): Authority {
+export function readCa(pem: string, source: string): CaCertificate {
   let certificate: X509Certificate
   try {
     certificate = new X509Certificate(pem)
   } catch {
-    throw new UsageError(`${source} holds no certificate`, "Give the cluster's CA certificate as PEM.")
+    throw new UsageError(
+      `${source} does not contain a certificate.`,
+      "Provide the cluster's CA certificate in PEM format.",
+    )
   }
   const sha256 = certificate.fingerprint256.replaceAll(':', '').toLowerCase()
   return { pem: certificate.toString(), sha256 }
 }
 
 /**
- * The CA as the agent itself shows it, before anything is trusted: nothing secret is sent on this connection, and the
- * answer counts only once its fingerprint is confirmed.
+ * Fetches an agent's CA certificate over an unverified connection, without sending credentials. The caller must
+ * confirm its fingerprint before trusting it.
  */
-export async function fetchUnverifiedAuthority(origin: string): Promise<Authority> {
+export async function fetchUnverifiedCa(origin: string): Promise<CaCertificate> {
   const dispatcher = new Agent({ connect: { rejectUnauthorized: false, timeout: 5000 } })
   try {
     const response = await fetch(`${origin}/api/v2/ca.pem`, {
@@ -32,13 +35,13 @@ export async function fetchUnverifiedAuthority(origin: string): Promise<Authorit
       signal: AbortSignal.timeout(10_000),
     })
     if (!response.ok) throw new Error(`HTTP ${response.status}`)
-    return readAuthority((await response.text()).slice(0, 64 * 1024), `${origin}/api/v2/ca.pem`)
+    return readCa((await response.text()).slice(0, 64 * 1024), `${origin}/api/v2/ca.pem`)
   } finally {
     await dispatcher.destroy()
   }
 }
 
-/** `SHA256:AB:CD…`, `abcd…`: as browsers, openssl and this program write it. */
+/** Parses a fingerprint such as `SHA256:AB:CD…` or `abcd…` into lower-case hex. Throws UsageError. */
 export function readFingerprint(text: string): string {
   const hex = text
     .trim()
@@ -47,8 +50,8 @@ export function readFingerprint(text: string): string {
     .toLowerCase()
   if (/^[0-9a-f]{64}$/.test(hex)) return hex
   throw new UsageError(
-    'not a SHA-256 fingerprint',
-    'It has 64 hex digits; an agent prints it when it starts.',
+    'Invalid SHA-256 fingerprint.',
+    'A fingerprint has 64 hex digits. The agent prints it at startup.',
   )
 }
 

@@ -4,7 +4,10 @@ import type { Event, Experiment } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { isFinal } from '../../contract/workload/states.ts'
 
-/** Events after a resource version, each once, through any number of agents; expired versions are read up by list. */
+/**
+ * Yields each event after a resource version once, across failovers. Lists events to catch up if the watch
+ * expires.
+ */
 export async function* watchEvents(client: Client, from: number, seen: Set<string>): AsyncGenerator<Event> {
   let version = from
   for (let pauses = 0; ;) {
@@ -31,7 +34,7 @@ export async function* watchEvents(client: Client, from: number, seen: Set<strin
   }
 }
 
-/** Ask until the experiment has ended; every change of state on the way is reported. */
+/** Polls until the experiment has finished, and calls `onChange` for every state change. */
 export async function waitUntilFinal(
   client: Client,
   id: string,

@@ -12,13 +12,13 @@ export interface BundleOptions {
   readonly key?: string
 }
 
-/** The source that this program runs from, if it does; in a bundle this file is elsewhere. */
+/** The root of the source tree, if this program runs from source. */
 const source = path.resolve(import.meta.dirname, '../..')
 const packager = path.join(source, 'resources/agent-package/package.ts')
 
 /**
- * The agents to install, by platform: those that were named, else the newest beside this program or in the folder one stands
- * in; in the source they are made where there are none.
+ * Returns the agent packages to install, by platform: those given with --bundle, or else the newest next to this
+ * program or in the working directory. When run from source, it builds them if there are none.
  */
 export async function bundlesFor(
   terminal: Terminal,
@@ -31,27 +31,25 @@ export async function bundlesFor(
     const folders = isSource ? [dist] : [path.dirname(process.execPath), import.meta.dirname, terminal.cwd]
     let found = await findBundles(folders)
     if (found.size === 0 && isSource) {
-      terminal.err('Making the agent to install (npm run package:agent) …\n')
+      terminal.err('Building the agent package (npm run package:agent) …\n')
       const made = spawnSync(process.execPath, [path.join(source, 'test/run.js'), packager], {
         cwd: source,
         stdio: ['ignore', 'ignore', 'inherit'],
       })
-      if (made.status !== 0) throw new UsageError('the agent could not be made', 'See the lines above.')
+      if (made.status !== 0)
+        throw new UsageError('Failed to build the agent package.', 'See the output above.')
       found = await findBundles(folders)
     }
     files = [...found.values()]
   }
   if (!files.length)
-    throw new UsageError(
-      'there is no agent to install beside this program',
-      'Give it: --bundle submarine-agent-VERSION-linux-x64.tar.gz',
-    )
+    throw new UsageError('No agent package found.', 'Use --bundle submarine-agent-VERSION-linux-x64.tar.gz.')
   const keys = await releaseKeys(terminal, options.key, isSource)
   const bundles = await Promise.all(files.map((file) => openBundle(file, keys)))
   return new Map(bundles.map((bundle) => [bundle.platform, bundle]))
 }
 
-/** Who may sign agents: whom the option names, else whoever signed this program. */
+/** Returns the keys that may sign agent packages: the one given with --key, or else this program's release key. */
 async function releaseKeys(
   terminal: Terminal,
   key: string | undefined,
@@ -67,8 +65,8 @@ async function releaseKeys(
       : path.resolve(terminal.cwd, key)
   const pem = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     throw new UsageError(
-      `cannot read the key that agents are signed with, ${file}: ${error.code ?? error.message}`,
-      'Give --key submarine-release.pub.',
+      `Cannot read the package signing key ${file}: ${error.code ?? error.message}.`,
+      'Use --key submarine-release.pub.',
     )
   })
   return [createPublicKey(pem).export({ type: 'spki', format: 'pem' }).toString()]

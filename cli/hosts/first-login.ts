@@ -4,8 +4,8 @@ import { type Context, loadConfig, saveConfig, withContext } from '../connection
 import { connect } from '../connection/open.ts'
 import type { Terminal } from '../terminal.ts'
 
-/** The sign-in to this cluster that is kept here and still counts. */
-export async function keptSignIn(terminal: Terminal, cluster: string): Promise<Context | undefined> {
+/** Returns the saved context for this cluster if its login is still valid. */
+export async function savedLogin(terminal: Terminal, cluster: string): Promise<Context | undefined> {
   const context = (await loadConfig(terminal)).contexts.find((one) => one.cluster.id === cluster && one.token)
   if (!context) return undefined
   const { client, transport } = connect(terminal, context)
@@ -21,34 +21,31 @@ export async function keptSignIn(terminal: Terminal, cluster: string): Promise<C
 }
 
 /**
- * Signs in to a cluster that was just made, keeps the sign-in, and gives admin the password that somebody chose. Called
- * again after a failure it finds what it did.
+ * Logs in to a new cluster as admin, saves the login, and sets the chosen password if there is one. It is safe to
+ * call again after a failure.
  */
-export async function signInFirst(
+export async function firstLogin(
   terminal: Terminal,
   { cluster, origin, ca, user, password }: Founded,
   chosen: string | undefined,
 ): Promise<void> {
-  const kept = await keptSignIn(terminal, cluster.id)
-  const context = kept ?? (await signIn(terminal, { cluster, origin, ca, user, password }))
+  const kept = await savedLogin(terminal, cluster.id)
+  const context = kept ?? (await logIn(terminal, { cluster, origin, ca, user, password }))
   if (chosen === undefined) {
-    terminal.err(`The password of admin, kept nowhere else:\n\n  ${password}\n\n`)
+    terminal.err(`Password for admin (shown only once):\n\n  ${password}\n\n`)
     return
   }
   const { client, transport } = connect(terminal, context)
   await client
     .call('me.set_password', { body: { old: password, new: chosen } })
     .catch((error: unknown) => {
-      // An earlier run got as far as that.
+      // An earlier run already changed the password.
       if (!kept || !(error instanceof ProblemError) || error.code !== 'bad_credentials') throw error
     })
     .finally(() => transport.close())
 }
 
-async function signIn(
-  terminal: Terminal,
-  { cluster, origin, ca, user, password }: Founded,
-): Promise<Context> {
+async function logIn(terminal: Terminal, { cluster, origin, ca, user, password }: Founded): Promise<Context> {
   const { client, transport } = connect(terminal, { addresses: [origin], ca })
   const { token, expires_at } = await client
     .call('login.create', { body: { user, password } })

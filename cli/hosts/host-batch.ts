@@ -14,13 +14,13 @@ import { findContext, loadConfig } from '../connection/config.ts'
 import { connect } from '../connection/open.ts'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
-import { bring, joinRole } from './install.ts'
+import { installAgent, joinRole } from './install.ts'
 import { type BundleOptions, bundlesFor } from './bundles.ts'
-import { answersFrom, enter, type EnterOptions, firstLine } from './ssh-login.ts'
-import { keptSignIn, signInFirst } from './first-login.ts'
-import { lookAt, refuseBroken } from './preflight.ts'
+import { readCredentials, sshLogin, type SshOptions, firstLine } from './ssh-login.ts'
+import { savedLogin, firstLogin } from './first-login.ts'
+import { runPreflight, requireChecksPassed } from './preflight.ts'
 
-export interface CrewOptions extends EnterOptions, BundleOptions {
+export interface HostBatchOptions extends SshOptions, BundleOptions {
   readonly fix?: boolean
   readonly yes?: boolean
   readonly ignore?: readonly string[]
@@ -28,27 +28,27 @@ export interface CrewOptions extends EnterOptions, BundleOptions {
   readonly adminPasswordFile?: string
 }
 
-export interface Made {
+export interface CreatedCluster {
   readonly cluster: { readonly id: string; readonly name: string }
   readonly origin: string
-  /** Null where somebody chose it, or where it was told before. */
+  /** The generated admin password. Null if the user chose one, or if an earlier run showed it. */
   readonly password: string | null
   readonly nodes: readonly Installed[]
 }
 
-/** Signs in to all hosts, so that every question is asked before the work begins, and signs out of them in the end. */
+/** Connects to all hosts first, so that every prompt comes before the work starts, and disconnects at the end. */
 async function withHosts<T>(
   terminal: Terminal,
   targets: readonly string[],
-  options: EnterOptions,
+  options: SshOptions,
   work: (hosts: readonly Host[]) => Promise<T>,
 ): Promise<T> {
   const twice = targets.find((target, at) => targets.indexOf(target) !== at)
-  if (twice !== undefined) throw new UsageError(`${twice} is named twice`)
+  if (twice !== undefined) throw new UsageError(`Host ${twice} is listed twice.`)
   const hosts: Host[] = []
-  const answers = { current: await answersFrom(terminal, options) }
+  const answers = { current: await readCredentials(terminal, options) }
   try {
-    for (const target of targets) hosts.push(await enter(terminal, target, options, answers))
+    for (const target of targets) hosts.push(await sshLogin(terminal, target, options, answers))
     return await work(hosts)
   } finally {
     for (const host of hosts) host.close()
@@ -58,46 +58,52 @@ async function withHosts<T>(
 export const checkAll = (
   terminal: Terminal,
   targets: readonly string[],
-  options: CrewOptions,
+  options: HostBatchOptions,
 ): Promise<{ host: string; checks: Check[] }[]> =>
   withHosts(terminal, targets, options, async (hosts) => {
-    const looked = []
+    const checked = []
     for (const host of hosts)
-      looked.push({ host: host.target, checks: await lookAt(terminal, host, {}, options) })
-    return looked
+      checked.push({ host: host.target, checks: await runPreflight(terminal, host, {}, options) })
+    return checked
   })
 
-/** The first host makes the cluster, the others join it. Called again it goes on where it was cut off. */
+/** Creates a cluster on the first host and joins the others to it. Running it again resumes an interrupted run. */
 export async function createAll(
   terminal: Terminal,
   targets: readonly string[],
-  options: CrewOptions,
-): Promise<Made> {
+  options: HostBatchOptions,
+): Promise<CreatedCluster> {
   const chosen = options.adminPasswordFile
   const password = chosen === undefined ? undefined : await firstLine(terminal, chosen)
   const bundles = await bundlesFor(terminal, options)
   return withHosts(terminal, targets, options, async (hosts) => {
     const [first, ...rest] = hosts
-    if (!first) throw new UsageError('no host is named')
+    if (!first) throw new UsageError('No host specified.')
     const there = await nodeOn(first)
-    // A finished first host that this command line signed in to is that of an earlier run.
-    const done = there && !there.unfinished && (await keptSignIn(terminal, there.cluster.id))
+    // If the first host is installed and its login is saved, an earlier run created the cluster.
+    const done = there && !there.unfinished && (await savedLogin(terminal, there.cluster.id))
     const wanted = { platforms: [...bundles.keys()], ...(there ? { cluster: there.cluster.id } : {}) }
-    const looked = done
+    const checked = done
       ? []
-      : [{ host: first, checks: await lookAt(terminal, first, { platforms: wanted.platforms }, options) }]
-    for (const host of rest) looked.push({ host, checks: await lookAt(terminal, host, wanted, options) })
-    refuseBroken(looked, options.ignore ?? [])
+      : [
+          {
+            host: first,
+            checks: await runPreflight(terminal, first, { platforms: wanted.platforms }, options),
+          },
+        ]
+    for (const host of rest)
+      checked.push({ host, checks: await runPreflight(terminal, host, wanted, options) })
+    requireChecksPassed(checked, options.ignore ?? [])
     const told: { founded?: Founded } = {}
     const signIn = async (founded: Founded) => {
-      await signInFirst(terminal, founded, password)
+      await firstLogin(terminal, founded, password)
       told.founded = founded
     }
-    const bringFirst = (role: Role) => bring(terminal, first, { bundles, role })
+    const installFirst = (role: Role) => installAgent(terminal, first, { bundles, role })
     const founder = done
-      ? await joinedBy(terminal, there.cluster.id, bringFirst)
-      : await bringFirst({ kind: 'create', clusterName: options.name ?? 'lab', signIn })
-    const others = await joinedBy(terminal, founder.cluster.id, (role) =>
+      ? await withJoinRole(terminal, there.cluster.id, installFirst)
+      : await installFirst({ kind: 'create', clusterName: options.name ?? 'lab', signIn })
+    const others = await withJoinRole(terminal, founder.cluster.id, (role) =>
       joinEach(terminal, rest, role, bundles),
     )
     return {
@@ -109,12 +115,12 @@ export async function createAll(
   })
 }
 
-/** Brings hosts into the cluster that this client is signed in to. */
+/** Installs the agent on the hosts and joins them to the cluster that `client` is logged in to. */
 export async function joinAll(
   terminal: Terminal,
   client: Client,
   targets: readonly string[],
-  options: CrewOptions,
+  options: HostBatchOptions,
 ): Promise<Installed[]> {
   const bundles = await bundlesFor(terminal, options)
   const role = await joinRole(client)
@@ -123,29 +129,30 @@ export async function joinAll(
       platforms: [...bundles.keys()],
       ...(role.kind === 'join' ? { cluster: role.cluster } : {}),
     }
-    const looked = []
-    for (const host of hosts) looked.push({ host, checks: await lookAt(terminal, host, wanted, options) })
-    refuseBroken(looked, options.ignore ?? [])
+    const checked = []
+    for (const host of hosts)
+      checked.push({ host, checks: await runPreflight(terminal, host, wanted, options) })
+    requireChecksPassed(checked, options.ignore ?? [])
     return joinEach(terminal, hosts, role, bundles)
   })
 }
 
-/** All at once: most of the time a host waits for what is sent to it. What failed is told when the others are done. */
+/** Installs in parallel, because uploads take most of the time. A failure is thrown once all hosts have finished. */
 async function joinEach(
   terminal: Terminal,
   hosts: readonly Host[],
   role: Role,
-  bundles: Parameters<typeof bring>[2]['bundles'],
+  bundles: Parameters<typeof installAgent>[2]['bundles'],
 ): Promise<Installed[]> {
-  const ended = await Promise.allSettled(hosts.map((host) => bring(terminal, host, { bundles, role })))
+  const ended = await Promise.allSettled(hosts.map((host) => installAgent(terminal, host, { bundles, role })))
   return ended.map((one) => {
     if (one.status === 'rejected') throw one.reason
     return one.value
   })
 }
 
-/** By the sign-in that is kept for this cluster. */
-async function joinedBy<T>(
+/** Runs `work` with a join role that uses the saved login for this cluster. */
+async function withJoinRole<T>(
   terminal: Terminal,
   cluster: string,
   work: (role: Role) => Promise<T>,
@@ -161,15 +168,19 @@ async function joinedBy<T>(
 export const cleanHost = (
   terminal: Terminal,
   target: string,
-  options: EnterOptions,
+  options: SshOptions,
   data: boolean,
 ): Promise<void> =>
   withHosts(terminal, [target], options, async ([host]) => {
     if (host) await uninstall(host, { data })
   })
 
-export const presence = (terminal: Terminal, target: string, options: EnterOptions): Promise<Check> =>
+export const checkInstalledAgent = (
+  terminal: Terminal,
+  target: string,
+  options: SshOptions,
+): Promise<Check> =>
   withHosts(terminal, [target], options, async ([host]) => {
-    if (!host) throw new UsageError('no host is named')
+    if (!host) throw new UsageError('No host specified.')
     return check(host, 'agent')
   })

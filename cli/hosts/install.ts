@@ -15,17 +15,17 @@ import {
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 
-export interface Bringing {
+export interface InstallOptions {
   readonly bundles: ReadonlyMap<string, Bundle>
   readonly role: Role
   readonly name?: string
 }
 
-/** Makes a host a node, and tells of each step. */
-export async function bring(
+/** Installs the agent on a host and prints each step. Throws HostError. */
+export async function installAgent(
   terminal: Terminal,
   host: Host,
-  { bundles, role, name }: Bringing,
+  { bundles, role, name }: InstallOptions,
 ): Promise<Installed> {
   const platform = await platformOn(host)
   const bundle = bundles.get(platform)
@@ -40,7 +40,7 @@ export async function bring(
   )
 }
 
-/** A line for each step that ended or takes long, and on a terminal how much was sent. */
+/** Prints a line for each finished or slow step and, on a terminal, the upload progress. */
 function progressLines(terminal: Terminal, target: string): (event: Progress) => void {
   const begun = new Map<string, number>()
   let percent = -1
@@ -64,7 +64,7 @@ function progressLines(terminal: Terminal, target: string): (event: Progress) =>
   }
 }
 
-/** Lets a host join the cluster that this client is signed in to. */
+/** Returns the install role that joins a host to the cluster that `client` is logged in to. */
 export async function joinRole(client: Client): Promise<Role> {
   const { id } = await client.call('cluster.get', { query: {} })
   return {

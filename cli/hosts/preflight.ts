@@ -13,20 +13,23 @@ const marks: Readonly<Record<Check['state'], readonly [string, Style]>> = {
   unknown: ['unknown', 'yellow'],
 }
 
-/** One check, and where it is not well what to do about it. */
+/** Formats one check result, with the reason and the fix if it did not pass. */
 export function checkLine(terminal: Terminal, check: Check): string {
   const [word, style] = marks[check.state]
   const line = `  ${terminal.paint(style, word.padEnd(8))} ${check.title.padEnd(22)} ${plain(render(check.what))}\n`
   if (check.state === 'ok') return line
   const more = [
     check.why && render(check.why),
-    check.command === null ? null : `on the host, as root: ${check.command}`,
+    check.command === null ? null : `Run on the host as root: ${check.command}`,
   ]
   return line + more.flatMap((text) => (text === null ? [] : `${' '.repeat(34)}${plain(text)}\n`)).join('')
 }
 
-/** Shows all checks of a host as they come, mends what may be mended, and returns how it stands in the end. */
-export async function lookAt(
+/**
+ * Runs and prints a host's preflight checks, applies the fixes that the user allows, and returns the final
+ * results.
+ */
+export async function runPreflight(
   terminal: Terminal,
   host: Host,
   wanted: Wanted,
@@ -41,35 +44,35 @@ export async function lookAt(
     const ask = () =>
       confirm(
         terminal,
-        `${check.title}: ${plain(render(check.what))}. Run \`${plain(check.command ?? '')}\` there?`,
+        `${check.title}: ${plain(render(check.what))}. Run \`${plain(check.command ?? '')}\` on the host?`,
       )
     if (broken && (fix || (terminal.interactive && !yes && (await ask())))) {
-      terminal.err(`  Repairing: ${plain(check.command ?? '')}\n`)
-      const mended = await repair(host, check.id, wanted)
-      show(mended)
-      after.push(mended)
+      terminal.err(`  Fixing: ${plain(check.command ?? '')}\n`)
+      const repaired = await repair(host, check.id, wanted)
+      show(repaired)
+      after.push(repaired)
     } else after.push(check)
   }
   return after
 }
 
-/** Work would not run there: nothing is installed on any host before all are well. */
-export function refuseBroken(
-  looked: readonly { host: Host; checks: readonly Check[] }[],
+/** Throws Exit if a check that is not ignored failed on any host, so that nothing is installed. */
+export function requireChecksPassed(
+  checked: readonly { host: Host; checks: readonly Check[] }[],
   ignored: readonly string[],
 ): void {
-  const broken = looked.flatMap(({ host, checks }) =>
+  const broken = checked.flatMap(({ host, checks }) =>
     checks
       .filter(({ id, state }) => state === 'failed' && !ignored.includes(id))
       .map((check) => ({ host, check })),
   )
   if (!broken.length) return
   const hint = broken.some(({ check }) => check.fixable)
-    ? 'Give --fix to have repaired what can be, or run the commands above.'
-    : 'Run the commands above, then the same again.'
+    ? 'Use --fix to apply the available fixes, or run the commands above.'
+    : 'Run the commands above, then try again.'
   const ids = [...new Set(broken.map(({ check }) => check.id))]
   throw new Exit(
     exitCode.failure,
-    `error: ${counted(broken.length, 'check')} failed; nothing was installed\nhint: ${hint} To go on all the same: ${ids.map((id) => `--ignore ${id}`).join(' ')}\n`,
+    `error: ${counted(broken.length, 'check')} failed. Nothing was installed.\nhint: ${hint} To continue anyway, add: ${ids.map((id) => `--ignore ${id}`).join(' ')}\n`,
   )
 }

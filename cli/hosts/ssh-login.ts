@@ -3,22 +3,22 @@ import { verbatim } from '../../contract/messages/hosts.ts'
 import { connect, type Host, HostError, type HostKey, type Login } from '../../onboarding/index.ts'
 import { configPath } from '../connection/config.ts'
 import { UsageError } from '../failure.ts'
-import { readGiven } from '../given-file.ts'
+import { readInputFile } from '../input-file.ts'
 import { plain } from '../output/table.ts'
 import { askPassword, confirm } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
 
-export interface EnterOptions {
+export interface SshOptions {
   readonly identity?: string
   readonly passwordFile?: string
   readonly sudoPasswordFile?: string
   readonly hostKey?: readonly string[]
 }
 
-/** What was answered for one host counts for the next as well: a lab's hosts often have one user. */
-export type Answers = Pick<Login, 'passphrase' | 'password' | 'sudoPassword'>
+/** SSH credentials. They are reused for the next host, because a lab's hosts often share one account. */
+export type SshCredentials = Pick<Login, 'passphrase' | 'password' | 'sudoPassword'>
 
-export async function answersFrom(terminal: Terminal, options: EnterOptions): Promise<Answers> {
+export async function readCredentials(terminal: Terminal, options: SshOptions): Promise<SshCredentials> {
   const { passwordFile, sudoPasswordFile } = options
   return {
     ...(passwordFile === undefined ? {} : { password: await firstLine(terminal, passwordFile) }),
@@ -27,7 +27,7 @@ export async function answersFrom(terminal: Terminal, options: EnterOptions): Pr
 }
 
 export async function firstLine(terminal: Terminal, file: string): Promise<string> {
-  const text = String(await readGiven(terminal, file))
+  const text = String(await readInputFile(terminal, file))
   return text.split(/\r?\n/)[0] ?? ''
 }
 
@@ -37,12 +37,12 @@ const questions = {
   sudo_password_needed: 'sudoPassword',
 } as const
 
-/** Signs in to a host; what it lacks is asked for, at most three times each. Throws HostError. */
-export async function enter(
+/** Connects to a host over SSH, and prompts up to three times for missing credentials. Throws HostError. */
+export async function sshLogin(
   terminal: Terminal,
   target: string,
-  options: EnterOptions,
-  answers: { current: Answers },
+  options: SshOptions,
+  answers: { current: SshCredentials },
 ): Promise<Host> {
   const knownHosts = path.join(path.dirname(configPath(terminal.env)), 'known_hosts')
   const identity =
@@ -57,7 +57,7 @@ export async function enter(
     } catch (error) {
       if (!(error instanceof HostError)) throw error
       if (error.code === 'host_key_unknown' && error.hostKey && hostKey === undefined)
-        hostKey = await confirmed(terminal, error, error.hostKey, options.hostKey ?? [])
+        hostKey = await confirmHostKey(terminal, error, error.hostKey, options.hostKey ?? [])
       else if (error.code in questions && terminal.interactive && tries++ < 3) {
         terminal.err(`${plain(error.message)}\n`)
         const field = questions[error.code as keyof typeof questions]
@@ -71,12 +71,12 @@ export async function enter(
 }
 
 const questionFor = (error: HostError, target: string): string =>
-  ({ passphrase_needed: 'Passphrase: ', sudo_password_needed: `Password for sudo, as ${target}: ` })[
+  ({ passphrase_needed: 'Passphrase: ', sudo_password_needed: `[sudo] password for ${target}: ` })[
     error.code as 'passphrase_needed'
-  ] ?? `Password of ${target}: `
+  ] ?? `Password for ${target}: `
 
-/** Trust comes from an option, or from a person who compares. */
-async function confirmed(
+/** A new host key is trusted only if --host-key matches it or the user confirms it. */
+async function confirmHostKey(
   terminal: Terminal,
   error: HostError,
   key: HostKey,
@@ -86,13 +86,13 @@ async function confirmed(
   if (!terminal.interactive)
     throw new HostError(error.code, error.texts.message, {
       hint: verbatim(
-        `If that is the host's key (on the host: ssh-keygen -l -f /etc/ssh/ssh_host_ed25519_key.pub), add --host-key ${key.fingerprint}`,
+        `Check the fingerprint on the host with \`ssh-keygen -l -f /etc/ssh/ssh_host_ed25519_key.pub\`. If it matches, add --host-key ${key.fingerprint}`,
       ),
       hostKey: key,
     })
   terminal.err(
-    `${plain(key.host)} is not known yet. Its ${plain(key.algorithm)} key has the fingerprint\n  ${key.fingerprint}\n`,
+    `${plain(key.host)} is not a known host. Its ${plain(key.algorithm)} key fingerprint is:\n  ${key.fingerprint}\n`,
   )
-  if (await confirm(terminal, 'Is that the host you mean?')) return key.fingerprint
-  throw new UsageError('not trusted; nothing was sent')
+  if (await confirm(terminal, 'Trust this host?')) return key.fingerprint
+  throw new UsageError('The host key was not trusted. No credentials were sent.')
 }

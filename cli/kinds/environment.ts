@@ -56,7 +56,7 @@ function defaultVerb(group: Command, tool: Tool): void {
     .option('--unset', 'Remove the default')
     .action((name: string | undefined, options: CommonOptions & { cluster?: boolean; unset?: boolean }) => {
       if (name !== undefined && options.unset)
-        throw new UsageError('Give either a name or --unset, not both.')
+        throw new UsageError('A name and --unset cannot be used together.')
       const route = options.cluster ? 'environmentDefaults.set_cluster' : 'environmentDefaults.set_user'
       return connected(tool, options, async ({ client }) => {
         const defaults = await (name === undefined && !options.unset

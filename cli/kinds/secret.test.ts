@@ -74,7 +74,7 @@ it('without a value, or with a file that is not there, it says what would be rig
   const missing = await secret(['set', 'git', '--from-file', 'not-there'])
   expect([missing.code, missing.stderr]).toEqual([
     2,
-    expect.stringContaining('cannot read not-there: there is no such file'),
+    expect.stringContaining('Cannot read not-there: no such file'),
   ])
 })
 

@@ -1,7 +1,7 @@
 import { Option } from 'commander'
 import { type Secret, type SecretInput, secretKinds } from '../../contract/kinds/secret.ts'
 import { UsageError } from '../failure.ts'
-import { readGiven } from '../given-file.ts'
+import { readInputFile } from '../input-file.ts'
 import { plain } from '../output/table.ts'
 import { askPassword, readLine } from '../prompt.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
@@ -54,7 +54,7 @@ async function valueOf(
   { fromFile, valueStdin }: SetOptions,
 ): Promise<Pick<SecretInput, 'value' | 'encoding'>> {
   if (fromFile !== undefined) {
-    const bytes = await readGiven(terminal, fromFile)
+    const bytes = await readInputFile(terminal, fromFile)
     return { value: bytes.toString('base64'), encoding: 'base64' }
   }
   if (valueStdin) return { value: await readLine(terminal), encoding: 'text' }

@@ -29,27 +29,27 @@ const ago = (time: string | null): string =>
 const reasonOf = (object: { reason: { code: string; message: string } | null }): string =>
   object.reason ? plain(`${object.reason.message} (${object.reason.code})`) : '-'
 
-/** The runtime, with what it lacks: a task without isolation is never shown as if it had some. */
+/** Returns the task's runtime, marked if it provides no isolation. */
 export function runtimeOf(task: Pick<Task, 'runtime' | 'isolation'>): string {
   if (task.runtime === null) return '-'
   return task.isolation === 'none' ? `${task.runtime} (no isolation)` : task.runtime
 }
 
-/** The node's name; one that does not answer is marked, for the state shown is the last that was heard. */
+/** Returns the node's name. An unreachable node is marked, because the task's state may be stale. */
 const nodeOf = (task: Task): string | null =>
   task.node_unreachable_since === null ? task.node_name : `${task.node_name} (unreachable)`
 
-export const ifDown = (node: string): string =>
-  `What is on hold there waits until it answers; if you know that the host is off: submarine node confirm-down ${plain(node)}`
+export const confirmDownHint = (node: string): string =>
+  `Its tasks are on hold until it responds. If you are sure that the node is powered off, run: submarine node confirm-down ${plain(node)}`
 
-/** A line for each node that holds tasks and does not answer. */
-export function silenceLines(terminal: Terminal, { tasks }: Experiment): string {
+/** Returns a warning for each unreachable node that has tasks of the experiment. */
+export function unreachableWarnings(terminal: Terminal, { tasks }: Experiment): string {
   const since = new Map(tasks.map((t) => [t.node_name, t.node_unreachable_since]))
   return [...since]
     .filter(([, from]) => from !== null)
     .map(
       ([name, from]) =>
-        `${terminal.paint('yellow', 'warning:')} node ${plain(name ?? '-')} unreachable since ${from}\n${ifDown(name ?? 'NAME')}\n`,
+        `${terminal.paint('yellow', 'warning:')} Node ${plain(name ?? '-')} has been unreachable since ${from}.\n${confirmDownHint(name ?? 'NAME')}\n`,
     )
     .join('')
 }
@@ -81,27 +81,27 @@ export function experimentTable(terminal: Terminal, experiments: readonly Experi
   return table(columns, experiments)
 }
 
-/** With the digest that the name meant when it was submitted, where the cluster keeps the image. */
+/** Lists the images, with the digest resolved at submission for those that the cluster stores. */
 function imagesOf({ roles }: Experiment['spec']): string {
   const texts = Object.values(roles).flatMap(({ image, image_digest: digest }) =>
     image === undefined ? [] : [image + (digest === undefined ? '' : ` (${digest.slice(0, 19)})`)],
   )
-  return plain([...new Set(texts)].join(', ')) || "the node's"
+  return plain([...new Set(texts)].join(', ')) || 'node default'
 }
 
-/** What it asked of the scheduler; the queue and the class always, the rest where it was given. */
+/** Returns the scheduling rows: always the queue and the priority, and the others if they are set. */
 function schedulingOf(spec: Experiment['spec']): [string, string][] {
   const { team, queue = 'default', priority, timeout_seconds, retries, restart, array, loss_policy } = spec
   const rows: [string, string][] = [
-    ['queue', queue + (team === undefined ? '' : `, for the team ${team}`)],
-    ['class', priority ?? "the queue's"],
+    ['queue', queue + (team === undefined ? '' : ` (team ${team})`)],
+    ['priority', priority ?? 'queue default'],
   ]
   if (timeout_seconds !== undefined) rows.push(['timeout', formatDuration(timeout_seconds)])
   if (retries)
-    rows.push(['retries', `${retries.limit}, after ${formatDuration(retries.backoff_seconds)} at first`])
-  if (restart) rows.push(['restart', restart])
+    rows.push(['retries', `${retries.limit} (initial backoff ${formatDuration(retries.backoff_seconds)})`])
+  if (restart) rows.push(['restart policy', restart])
   if (array) rows.push(['array', arrayText(array)])
-  if (loss_policy) rows.push(['lost node', lossText(loss_policy)])
+  if (loss_policy) rows.push(['loss policy', lossText(loss_policy)])
   return rows
 }
 
@@ -111,7 +111,7 @@ function arrayText({ indices, limit }: NonNullable<Experiment['spec']['array']>)
   const shown = isRun
     ? `${first}-${last}`
     : `${indices.slice(0, 8).join(',')}${indices.length > 8 ? ',…' : ''}`
-  return `${counted(indices.length, 'task')} (${shown})${limit === undefined ? '' : `, ${limit} at once`}`
+  return `${counted(indices.length, 'task')} (${shown})${limit === undefined ? '' : `, at most ${limit} at a time`}`
 }
 
 const lossText = (policy: NonNullable<Experiment['spec']['loss_policy']>): string =>
@@ -119,7 +119,7 @@ const lossText = (policy: NonNullable<Experiment['spec']['loss_policy']>): strin
 
 function shareOf({ spec }: Experiment, { role }: Task): string {
   const share = spec.roles[role]?.gpu?.share
-  return share === undefined ? '' : ` (a share of ${formatBytes(share)})`
+  return share === undefined ? '' : ` (GPU share: ${formatBytes(share)})`
 }
 
 export function experimentDetails(terminal: Terminal, e: Experiment): string {
@@ -151,10 +151,10 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     { title: 'EXIT', cell: (t) => String(t.exit_code ?? '-') },
     { title: 'REASON', cell: reasonOf },
   ]
-  return `${head}\n${table(columns, e.tasks)}${earlierTable(e)}${silenceLines(terminal, e)}`
+  return `${head}\n${table(columns, e.tasks)}${earlierTable(e)}${unreachableWarnings(terminal, e)}`
 }
 
-/** Why it was started again, the newest last. */
+/** Lists the previous attempts and why they ended, newest last. */
 function earlierTable({ tasks }: Experiment): string {
   const all = earlierAttempts(tasks)
   if (!all.length) return ''
@@ -169,14 +169,15 @@ function earlierTable({ tasks }: Experiment): string {
     ],
     all.slice(-mostEarlier),
   )
-  const part = all.length > mostEarlier ? `, the last ${mostEarlier} of ${all.length} (-o json has all)` : ''
-  return `\nEarlier attempts${part}:\n${shown}`
+  const part =
+    all.length > mostEarlier ? ` (last ${mostEarlier} of ${all.length}; use -o json to see all)` : ''
+  return `\nPrevious attempts${part}:\n${shown}`
 }
 
 const percent = (value: number | undefined) => (value === undefined ? '-' : `${Math.round(value)}%`)
 
-/** Beside how it lives: whether it takes new work. */
-function useOf({ cordon, tasks }: Node): string {
+/** Returns the suffix of a node's state that shows a cordon or a drain. */
+function cordonSuffix({ cordon, tasks }: Node): string {
   if (!cordon) return ''
   if (!cordon.drain) return ', cordoned'
   return tasks ? ', draining' : ', drained'
@@ -188,7 +189,7 @@ export function nodeTable(terminal: Terminal, nodes: readonly Node[]): string {
     { title: 'ID', cell: (n) => n.id },
     {
       title: 'STATE',
-      cell: (n) => terminal.paint(n.liveness === 'ready' ? 'green' : 'red', n.liveness) + useOf(n),
+      cell: (n) => terminal.paint(n.liveness === 'ready' ? 'green' : 'red', n.liveness) + cordonSuffix(n),
     },
     { title: 'ROLE', cell: (n) => n.role },
     { title: 'ADDRESS', cell: (n) => plain(n.address) },
@@ -208,9 +209,9 @@ export function nodeTable(terminal: Terminal, nodes: readonly Node[]): string {
 
 function cordonText({ by, at, reason, drain }: NonNullable<Node['cordon']>): string {
   const why = `by ${by} at ${at}${reason && `: ${reason}`}`
-  if (!drain) return `none, ${why}`
-  const then = drain.reboot ? ', then restarted' : drain.power_off ? ', then switched off' : ''
-  return `none, emptied until ${drain.deadline}${then}, ${why}`
+  if (!drain) return `no, cordoned ${why}`
+  const then = drain.reboot ? ', then reboot' : drain.power_off ? ', then power off' : ''
+  return `no, draining (deadline ${drain.deadline}${then}), cordoned ${why}`
 }
 
 const gpuSummary = ({ inventory, allocatable }: Node): string => {
@@ -219,18 +220,18 @@ const gpuSummary = ({ inventory, allocatable }: Node): string => {
   const driver = gpus.find((gpu) => gpu.driver)
   const cuda = driver?.cuda ? `, CUDA ${driver.cuda}` : ''
   return plain(
-    `${gpus.length}, ${allocatable?.gpu ?? 0} of them in the pool for tasks${driver?.driver ? `; driver ${driver.driver}${cuda}` : ''}`,
+    `${gpus.length} (${allocatable?.gpu ?? 0} allocatable)${driver?.driver ? `; driver ${driver.driver}${cuda}` : ''}`,
   )
 }
 
 function reservationText({ name, gpus, holders, starts_at, ends_at }: Reservation): string {
-  const what = gpus === null ? 'the whole node' : counted(gpus, 'GPU')
+  const what = gpus === null ? 'whole node' : counted(gpus, 'GPU')
   return plain(
     `${what} for ${holders.join(', ')} from ${localTime(starts_at)} to ${localTime(ends_at)} (${name})`,
   )
 }
 
-/** `reservations`: those of this node that are not over. */
+/** Formats a node for `node get`. `reservations` are its current and future reservations. */
 export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly Reservation[]): string {
   const i = n.inventory
   const disk = n.usage && `${formatBytes(n.usage.disk_free)} free of ${formatBytes(n.usage.disk_total)}`
@@ -246,9 +247,9 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
         // A new leader counts silence from its election.
         (n.silent_ms === null || n.unreachable_since !== null
           ? ''
-          : ` (heard ${n.silent_ms < 1000 ? `${n.silent_ms} ms` : formatDuration(n.silent_ms / 1000)} ago)`),
+          : ` (last heartbeat ${n.silent_ms < 1000 ? `${n.silent_ms} ms` : formatDuration(n.silent_ms / 1000)} ago)`),
     ],
-    ['new work', n.cordon ? plain(cordonText(n.cordon)) : 'taken'],
+    ['schedulable', n.cordon ? plain(cordonText(n.cordon)) : 'yes'],
     ...reservations.map((one): [string, string] => ['reservation', reservationText(one)]),
     [
       'labels',
@@ -259,7 +260,7 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
       ) || '-',
     ],
     ['joined', n.joined_at],
-    ['copy of the state', n.state_differs ? plain(`DIFFERS: ${n.state_differs}`) : 'as the others'],
+    ['replicated state', n.state_differs ? plain(`DIVERGED: ${n.state_differs}`) : 'consistent'],
     ['host', i ? plain(`${i.hostname}, ${i.os}, ${i.kernel}, ${i.arch}`) : '-'],
     ['cpu', i ? plain(`${i.cpu.cores} × ${i.cpu.model}`) : '-'],
     ['memory', i ? formatBytes(i.memory) : '-'],
@@ -279,8 +280,8 @@ export function clusterDetails(terminal: Terminal, c: Cluster): string {
     ['cluster', `${plain(c.name)} (${c.id})`],
     ['leader', leader?.name ?? terminal.paint('red', 'none')],
     ['term', String(c.term)],
-    ['applied', `${c.applied_index} of ${c.commit_index}`],
-    ['voters', `${c.voters}, of which ${c.may_fail} may fail`],
+    ['log applied', `${c.applied_index} of ${c.commit_index}`],
+    ['voters', `${c.voters} (tolerates ${counted(c.may_fail, 'node failure')})`],
   ])
   const members = table<Cluster['members'][number]>(
     [
@@ -299,7 +300,7 @@ export function clusterDetails(terminal: Terminal, c: Cluster): string {
   return `${head}\n${members}${warnings}`
 }
 
-/** The reason is added where the message does not tell it already. */
+/** Formats an event as one line. The reason is appended unless the message already contains it. */
 export function eventLine(e: Event): string {
   const { reason } = e
   const why = reason

@@ -31,7 +31,7 @@ it('counts the private work of others by its owner', () => {
     victims: [{ workload: 'exp-1', name: 'unet', owner: 'bob' }],
   }
   const text = explanationText(terminal, why, 1)
-  expect(text).toContain('work of ana (1 GPU), work of bob (2 GPUs), unet of bob (0.14 GPUs)')
+  expect(text).toContain('work of ana (1 GPU), work of bob (2 GPUs), bob/unet (0.14 GPUs)')
   expect(text).toContain('ahead: work of bob: is placed first')
-  expect(text).toContain('makes room for it: unet of bob (exp-1)')
+  expect(text).toContain('Preempts: bob/unet (exp-1)')
 })

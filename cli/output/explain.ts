@@ -4,19 +4,22 @@ import type { Terminal } from '../terminal.ts'
 import { localTime } from './time.ts'
 import { type Column, plain, table } from './table.ts'
 
-/** Of more nodes or names, only the number. */
+/** The maximum number of nodes to list. */
 const mostShown = 12
 
-/** Where it goes, or why it waits: sentences first, then node by node. `tasks`: how many of it are not over. */
+/**
+ * Formats an experiment's placement, or its pending reasons and a table of nodes. `tasks` is its number of
+ * unfinished tasks.
+ */
 export function explanationText(terminal: Terminal, why: Explanation, tasks: number): string {
-  const parts = why.placeable ? placed(why, 'it would be placed now') : waiting(terminal, why)
+  const parts = why.placeable ? placementLines(why, 'Can be scheduled now') : pendingLines(terminal, why)
   const rest = tasks - why.placements.length
   if (why.placements.length && rest > 0)
-    parts.push(`  and ${counted(rest, 'more task')} as room becomes free`)
+    parts.push(`  and ${counted(rest, 'more task')} when capacity is available`)
   return parts.map((line) => `${line}\n`).join('')
 }
 
-function placed({ placements, nodes, help }: Explanation, head: string): string[] {
+function placementLines({ placements, nodes, help }: Explanation, head: string): string[] {
   const nameOf = (id: string) => nodes.find(({ node }) => node === id)?.name ?? id
   const where = placements.map(
     ({ task, node, gpus }) =>
@@ -25,40 +28,40 @@ function placed({ placements, nodes, help }: Explanation, head: string): string[
   return [`${head}:`, ...where, ...help.map((text) => `note: ${plain(text)}`)]
 }
 
-function waiting(terminal: Terminal, why: Explanation): string[] {
+function pendingLines(terminal: Terminal, why: Explanation): string[] {
   if (why.position === null)
     return why.placements.length
-      ? placed(why, 'it does not wait; it is placed')
-      : [`it does not wait: it is over${why.reason ? `: ${plain(why.reason.message)}` : ''}`]
+      ? placementLines(why, 'Already scheduled')
+      : [`Already finished${why.reason ? `: ${plain(why.reason.message)}` : ''}`]
   const { expected_start: start } = why
   const rest = why.position - 1 - why.ahead.length
   return [
     ...why.rules.map(
-      ({ code, message }) => `${terminal.paint('yellow', 'waits:')} ${plain(message)} (${code})`,
+      ({ code, message }) => `${terminal.paint('yellow', 'Pending reason:')} ${plain(message)} (${code})`,
     ),
-    `position ${why.position} in the queue`,
-    ...why.ahead.map((one) => `  ahead: ${called(one)}: ${plain(one.why)}`),
+    `Queue position: ${why.position}`,
+    ...why.ahead.map((one) => `  ahead: ${workloadLabel(one)}: ${plain(one.why)}`),
     ...(rest > 0 ? [`  and ${rest} more`] : []),
     start
-      ? `expected start: ${localTime(start.at)}${start.confidence === 'low' ? ', a guess' : ' at the latest'}`
-      : 'expected start: unknown',
-    ...why.victims.map((one) => `makes room for it: ${called(one)}`),
-    ...why.help.map((text) => `${terminal.paint('green', 'would help:')} ${plain(text)}`),
+      ? `Estimated start: ${localTime(start.at)}${start.confidence === 'low' ? ' (rough estimate)' : ' at the latest'}`
+      : 'Estimated start: unknown',
+    ...why.victims.map((one) => `Preempts: ${workloadLabel(one)}`),
+    ...why.help.map((text) => `${terminal.paint('green', 'Suggestion:')} ${plain(text)}`),
     ...(why.nodes.length ? [nodeTable(why).trimEnd()] : []),
   ]
 }
 
-/** Of somebody else's private work only the owner is told. */
-const called = ({ workload, name, owner }: Explanation['victims'][number]): string =>
-  workload ? `${plain(name)} of ${plain(owner)} (${workload})` : plain(name)
+/** For another user's private workload, the API reveals only the owner. */
+const workloadLabel = ({ workload, name, owner }: Explanation['victims'][number]): string =>
+  workload ? `${plain(owner)}/${plain(name)} (${workload})` : plain(name)
 
 function nodeTable({ nodes }: Explanation): string {
   type Row = Explanation['nodes'][number]
   const columns: Column<Row>[] = [
     { title: 'NODE', cell: (n) => plain(n.name) },
     { title: 'FITS', cell: (n) => (n.fits ? 'yes' : 'no') },
-    { title: 'WHY NOT', cell: (n) => plain(n.reasons.map(({ message }) => message).join('; ')) || '-' },
-    { title: 'HELD BY', cell: (n) => holders(n) },
+    { title: 'REASON', cell: (n) => plain(n.reasons.map(({ message }) => message).join('; ')) || '-' },
+    { title: 'USED BY', cell: (n) => holders(n) },
   ]
   const more = nodes.length > mostShown ? `and ${nodes.length - mostShown} more nodes\n` : ''
   return table(columns, nodes.slice(0, mostShown)) + more
@@ -66,7 +69,7 @@ function nodeTable({ nodes }: Explanation): string {
 
 function holders(node: Explanation['nodes'][number]): string {
   const byWork = Map.groupBy(node.holders, ({ workload, name, owner }) =>
-    workload ? `${name} of ${owner}` : name,
+    workload ? `${owner}/${name}` : name,
   )
   const texts = [...byWork].map(([work, tasks]) => {
     const gpus = tasks.reduce((sum, { resources, whole_gpus }) => sum + (whole_gpus ?? resources.gpu), 0)

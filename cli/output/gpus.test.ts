@@ -47,9 +47,9 @@ test('a node shows each device, who uses it, and what is wrong', () => {
   expect(text).toMatch(
     /0 +NVIDIA A100 +1 GiB\/40 GiB +97% +60 °C +301 W +1 +NV12×2 +exp-1-worker-0 \(shared, no isolation\) +GPU-a/,
   )
-  expect(text).toMatch(/1 +NVIDIA A100 .* used from outside +GPU-b/)
-  expect(text).toMatch(/NOT USED: gpu_lost +GPU-c/)
-  expect(text).toMatch(/1 +7 +eva +2 GiB +compute +outside, BLOCKS +ollama/)
+  expect(text).toMatch(/1 +NVIDIA A100 .* used by an external process +GPU-b/)
+  expect(text).toMatch(/UNAVAILABLE: gpu_lost +GPU-c/)
+  expect(text).toMatch(/1 +7 +eva +2 GiB +compute +external \(blocks GPU\) +ollama/)
   expect(text).toMatch(/0 +7 .* exp-1-worker-0 +ollama/)
   expect(text).toContain('warning: GPU 2 (NVIDIA A100, GPU-c): gone.')
 })
@@ -65,7 +65,7 @@ test('a device that is not the node’s to give is not free, and a sick one stil
     gpus_held: [{ uuid: 'GPU-b', task: 'exp-1-worker-0' }],
   }
   const text = nodeGpus(terminal, node as unknown as Node)
-  expect(text).toMatch(/NOT USED: not given to this node +GPU-a/)
+  expect(text).toMatch(/UNAVAILABLE: not assigned to this node +GPU-a/)
   expect(text).toMatch(/exp-1-worker-0 \(driver_silent\) +GPU-b/)
 })
 

@@ -10,7 +10,7 @@ interface Device {
   readonly pooled: boolean
 }
 
-/** A line for each device of a node, then for each process on them, then what is wrong. */
+/** Formats a node's GPUs, the processes on them, and any faults. */
 export function nodeGpus(terminal: Terminal, n: Node): string {
   const devices = (n.inventory?.gpus ?? []).map((gpu) => ({
     gpu,
@@ -38,7 +38,7 @@ const deviceColumns: Column<Device>[] = [
   { title: 'POWER', cell: ({ usage }) => figure(usage?.power_w, ' W') },
   { title: 'NUMA', cell: ({ gpu }) => String(gpu.numa ?? '-') },
   { title: 'LINKS', cell: linksOf },
-  { title: 'USE', cell: useOf },
+  { title: 'STATUS', cell: useOf },
   { title: 'UUID', cell: ({ gpu }) => plain(gpu.uuid) },
 ]
 
@@ -50,7 +50,7 @@ const processColumns: Column<{ gpu: Gpu; process: GpuProcess }>[] = [
   { title: 'KIND', cell: ({ process }) => process.kind },
   {
     title: 'TASK',
-    cell: ({ process }) => process.task ?? (process.blocking ? 'outside, BLOCKS' : 'outside'),
+    cell: ({ process }) => process.task ?? (process.blocking ? 'external (blocks GPU)' : 'external'),
   },
   { title: 'PROGRAM', cell: ({ process }) => plain(process.name) },
 ]
@@ -63,7 +63,7 @@ function memoryOf({ gpu, usage }: Device): string {
   return used === null ? formatBytes(gpu.memory) : `${formatBytes(used)}/${formatBytes(gpu.memory)}`
 }
 
-/** The kinds of ways to the others: `NV12×7`, `PHB×1 SYS×2`. */
+/** Summarizes the links to the other GPUs, such as `NV12×7` or `PHB×1 SYS×2`. */
 function linksOf({ gpu }: Device): string {
   const counts = new Map<string, number>()
   for (const link of Object.values(gpu.links ?? {})) counts.set(link, (counts.get(link) ?? 0) + 1)
@@ -72,10 +72,12 @@ function linksOf({ gpu }: Device): string {
 
 function useOf({ gpu, usage, held, pooled }: Device): string {
   const fault = gpu.fault ?? usage?.fault
-  if (fault) return plain(held.length ? `${held.join(', ')} (${fault.code})` : `NOT USED: ${fault.code}`)
-  if (gpu.mig_mode) return 'cut into slices'
+  if (fault) return plain(held.length ? `${held.join(', ')} (${fault.code})` : `UNAVAILABLE: ${fault.code}`)
+  if (gpu.mig_mode) return 'MIG enabled'
   const shared = gpu.shared ? ' (shared, no isolation)' : ''
   if (held.length) return plain(held.join(', ')) + shared
-  if (!pooled) return 'NOT USED: not given to this node'
-  return (usage?.processes?.some((process) => process.blocking) ? 'used from outside' : 'free') + shared
+  if (!pooled) return 'UNAVAILABLE: not assigned to this node'
+  return (
+    (usage?.processes?.some((process) => process.blocking) ? 'used by an external process' : 'free') + shared
+  )
 }

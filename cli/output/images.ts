@@ -7,15 +7,15 @@ type OnNode = Image['nodes'][number]
 const platformsOf = ({ platforms }: Image) =>
   [...new Set(platforms.map(({ architecture }) => architecture))].map(plain).join(',') || '-'
 
-/** engine: a task starts at once; layers: it keeps a copy for the cluster. */
+/** Returns an image's state on a node. `pulled`: it is in the Docker Engine. `replica`: the node stores a replica. */
 export function stateOn({ engine, layers, pull, job }: OnNode): string {
   if (pull) return pull.total ? `pulling ${Math.floor((pull.bytes / pull.total) * 100)} %` : 'pulling'
   if (job?.reason) return `${job.kind} failed`
-  if (job) return job.kind === 'pull' ? 'to be pulled' : 'to be removed'
-  return [...(engine ? ['engine'] : []), ...(layers ? ['layers'] : [])].join('+') || '-'
+  if (job) return job.kind === 'pull' ? 'pull pending' : 'removal pending'
+  return [...(engine ? ['pulled'] : []), ...(layers ? ['replica'] : [])].join('+') || '-'
 }
 
-/** A column for each node. */
+/** Formats images as a table with one column per node. */
 export function imageTable(images: readonly Image[]): string {
   const nodes = images[0]?.nodes ?? []
   const columns: Column<Image>[] = [
@@ -23,7 +23,7 @@ export function imageTable(images: readonly Image[]): string {
     { title: 'ID', cell: ({ id }) => id.slice('sha256:'.length, 19) },
     { title: 'ARCH', cell: platformsOf },
     { title: 'SIZE', cell: ({ bytes }) => formatBytes(bytes) },
-    { title: 'COPIES', cell: ({ imported, copies }) => (imported ? `${copies}` : '-') },
+    { title: 'REPLICAS', cell: ({ imported, copies }) => (imported ? `${copies}` : '-') },
     ...nodes.map(({ node, name }) => ({
       title: plain(name),
       cell: (image: Image) => {
@@ -45,7 +45,7 @@ export function imageDetails(image: Image): string {
     ],
     ['size', formatBytes(image.bytes)],
     ['layers', image.layers === null ? '-' : `${image.layers}`],
-    ['copies', image.imported ? `${image.copies}` : 'none: only engines have it'],
+    ['replicas', image.imported ? `${image.copies}` : 'none (not imported)'],
     ['created', image.created_at ?? '-'],
     ['imported', image.imported_at ? `${image.imported_at} by ${plain(image.imported_by ?? '-')}` : '-'],
     ['last used', image.last_used_at ?? '-'],

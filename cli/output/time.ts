@@ -1,4 +1,4 @@
-/** A time as clocks show it here, to the second, with the offset from UTC: `2026-01-31 13:00:05 +01:00`. */
+/** Formats a time in the local time zone, such as `2026-01-31 13:00:05 +01:00`. */
 export function localTime(time: string | number): string {
   const at = new Date(time)
   const two = (value: number) => String(value).padStart(2, '0')

@@ -9,7 +9,7 @@ export interface GitState {
   dirty: boolean
 }
 
-/** The commit a folder stands at; undefined outside a repository, before its first commit, or without git. */
+/** Returns a directory's git commit, or undefined outside a repository, before the first commit, or without git. */
 export async function readGitState(folder: string): Promise<GitState | undefined> {
   const git = async (...args: string[]) =>
     (await exec('git', args, { cwd: folder, timeout: 10_000, maxBuffer: 64 * 1024 ** 2 })).stdout.trim()

@@ -43,9 +43,9 @@ interface Walk {
 }
 
 /** Lists what would be uploaded. Throws UsageError for a home directory or one of its parents unless `force` is set. */
-export async function listFolder(given: string, env: Terminal['env'], force = false): Promise<Listing> {
+export async function listDirectory(given: string, env: Terminal['env'], force = false): Promise<Listing> {
   const found = await stat(given).catch(() => undefined)
-  if (!found?.isDirectory()) throw new UsageError(`there is no folder ${given}`)
+  if (!found?.isDirectory()) throw new UsageError(`Directory ${given} not found.`)
   const root = await realpath(given)
   const homes = await Promise.all([env.HOME ?? os.homedir(), os.homedir()].map(resolved))
   if (!force && homes.some((home) => isInside(root, home)))
@@ -74,8 +74,8 @@ export async function listFolder(given: string, env: Terminal['env'], force = fa
   })
   if (listing.bytes > largest)
     throw new UsageError(
-      `the folder holds ${formatBytes(listing.bytes)}, more than ${formatBytes(largest)}`,
-      'Name data and results in a .submarineignore (written like a .gitignore), or use --no-upload.',
+      `The directory is too large to upload: ${formatBytes(listing.bytes)} (limit: ${formatBytes(largest)}).`,
+      'List data and results in .submarineignore (same syntax as .gitignore), or use --no-upload.',
     )
   return listing
 }
@@ -136,7 +136,10 @@ async function listBelow(folder: string, outer: UploadRules, walk: Walk): Promis
     else if (entry.isSymbolicLink() && (await staysInside(root, at))) {
       listing.paths.push(at)
       listing.sizes.set(at, 0)
-    } else listing.skipped.push(`${at} (${entry.isSymbolicLink() ? 'a link out of the folder' : 'no file'})`)
+    } else
+      listing.skipped.push(
+        `${at} (${entry.isSymbolicLink() ? 'symlink to outside the directory' : 'not a regular file'})`,
+      )
   }
 }
 

@@ -4,8 +4,8 @@ import path from 'node:path'
 import { list } from 'tar'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { UploadRules } from '../../contract/workload/upload-rules.ts'
-import { packFolder } from './folder.ts'
-import { listFolder } from './listing.ts'
+import { packDirectory } from './archive.ts'
+import { listDirectory } from './listing.ts'
 
 let root: string
 beforeEach(async () => {
@@ -60,9 +60,9 @@ describe('packing a folder', () => {
     await symlink('/etc/passwd', path.join(root, 'absolute'))
     await symlink('../../outside', path.join(root, 'lib/outside'))
     await symlink('../train.py', path.join(root, 'lib/inside'))
-    const listing = await listFolder(root, {})
+    const listing = await listDirectory(root, {})
     expect(listing.skipped.map((s) => s.split(' ')[0])).toEqual(['absolute', 'lib/outside'])
-    const packed = await packFolder(root, listing)
+    const packed = await packDirectory(root, listing)
     const names: string[] = []
     await list({ file: packed.file, onReadEntry: (entry) => void names.push(entry.path) })
     await packed.remove()
@@ -75,7 +75,7 @@ describe('packing a folder', () => {
     await files('a', 'b/c')
     const digests = []
     for (let i = 0; i < 2; i++) {
-      const packed = await packFolder(root, await listFolder(root, {}))
+      const packed = await packDirectory(root, await listDirectory(root, {}))
       digests.push(packed.sha256)
       await packed.remove()
     }
@@ -85,7 +85,7 @@ describe('packing a folder', () => {
   it('refuses more than 1 GiB with a way out', async () => {
     await files('huge')
     await truncate(path.join(root, 'huge'), 1024 ** 3 + 1)
-    await expect(listFolder(root, {})).rejects.toMatchObject({
+    await expect(listDirectory(root, {})).rejects.toMatchObject({
       hint: expect.stringContaining('.submarineignore') as string,
     })
   })

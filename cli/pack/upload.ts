@@ -3,21 +3,21 @@ import { formatBytes } from '../../contract/grammar/bytes.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import type { Connection } from '../connection/open.ts'
 import type { Terminal } from '../terminal.ts'
-import { packFolder } from './folder.ts'
+import { packDirectory } from './archive.ts'
 import { readGitState } from './git.ts'
 import type { Listing } from './listing.ts'
 
-/** Upload a folder; its digest lets the cluster refuse a damaged copy. */
-export async function uploadFolder(
+/** Packs and uploads a directory, and returns the spec's `code` field. The cluster verifies the digest. */
+export async function uploadDirectory(
   terminal: Terminal,
   { client }: Connection,
   folder: string,
   listing: Listing,
 ): Promise<NonNullable<ExperimentInput['code']>> {
-  const packed = await packFolder(folder, listing)
+  const packed = await packDirectory(folder, listing)
   try {
     terminal.err(
-      `uploading ${counted(listing.sizes.size, 'file')}, ${formatBytes(listing.bytes)} (${formatBytes(packed.bytes)} packed) …\n`,
+      `Uploading ${counted(listing.sizes.size, 'file')}, ${formatBytes(listing.bytes)} (${formatBytes(packed.bytes)} compressed) …\n`,
     )
     await client.raw('blobs.create', { query: { sha256: packed.sha256 } }, packed.blob)
     const git = await readGitState(folder)
@@ -27,7 +27,7 @@ export async function uploadFolder(
   }
 }
 
-/** A spec with code that was uploaded; some write theirs inside `experiment:`. */
+/** Adds uploaded code to a spec, which may be nested under `experiment:`. */
 export function withCode(
   input: ExperimentInput,
   code: NonNullable<ExperimentInput['code']>,

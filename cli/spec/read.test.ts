@@ -57,7 +57,7 @@ describe('spec files', () => {
 
   it('are one to a file', () => {
     expect(linesOf(() => parseSpecText('a: 1\n---\nb: 2', 'f'))).toEqual([
-      'f:2:1  a second document begins here: give each its own file',
+      'f:2:1  multiple YAML documents are not supported; use one file for each',
     ])
   })
 

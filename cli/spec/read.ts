@@ -6,25 +6,25 @@ import { keepEnvText } from '../../contract/grammar/env-text.ts'
 import { type ExperimentInput, parseSpec } from '../../contract/workload/spec.ts'
 import { fieldLine } from '../field.ts'
 import { SpecError, UsageError } from '../failure.ts'
-import { readGiven } from '../given-file.ts'
+import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
 
 const largest = 1024 ** 2
 
 export interface SpecFile {
   readonly input: ExperimentInput
-  /** An error that tells for each field where in the file it stands. */
+  /** Returns an error that gives each field's position in the file. */
   explain(errors: readonly FieldError[]): SpecError
 }
 
-/** Read a spec from a YAML or JSON file, or from stdin as `-`; every fault is answered with its line. */
+/** Reads and validates a spec from a YAML or JSON file, or from stdin for `-`. Throws UsageError or SpecError. */
 export async function readSpecFile(terminal: Terminal, file: string): Promise<SpecFile> {
   const spec = parseSpecText(await textOf(terminal, file), file === '-' ? 'stdin' : file)
   // What YAML finds in a file with nothing in it, or nothing but comments.
-  if (spec.input === null) throw new UsageError(`${file} is empty`, 'A spec has at least a command.')
+  if (spec.input === null) throw new UsageError(`${file} is empty.`, 'A spec needs at least a command.')
   if (typeof spec.input !== 'object' || Array.isArray(spec.input))
     throw new UsageError(
-      `${file === '-' ? 'stdin' : file} holds no experiment spec`,
+      `${file === '-' ? 'stdin' : file} does not contain an experiment spec.`,
       'Expected lines of the form "field: value", such as "command: python train.py".',
     )
   const parsed = parseSpec(spec.input)
@@ -32,7 +32,7 @@ export async function readSpecFile(terminal: Terminal, file: string): Promise<Sp
   return spec
 }
 
-/** Text of a file, or of stdin as `-`. */
+/** Reads a text file, or stdin for `-`. Throws UsageError above 1 MiB. */
 export const textOf = (terminal: Terminal, file: string): Promise<string> =>
   file === '-' ? readStdin(terminal) : readText(terminal, file)
 
@@ -45,9 +45,9 @@ export function parseSpecText(text: string, name: string): SpecFile {
   }
   if (document.errors.length)
     throw new SpecError(
-      `${name} is not valid YAML`,
+      `${name} is not valid YAML.`,
       document.errors.slice(0, 20).map((e) => `${place(e.pos[0])}  ${faultOf(e)}`),
-      'Correct the lines listed above.',
+      'Fix the lines listed above.',
     )
   let input: unknown
   try {
@@ -60,7 +60,7 @@ export function parseSpecText(text: string, name: string): SpecFile {
     input: input as ExperimentInput,
     explain: (errors) =>
       new SpecError(
-        `the experiment spec in ${name} is not valid`,
+        `The experiment spec in ${name} is not valid.`,
         errors
           .map((error) => ({ error, at: offsetOf(document, error.pointer) }))
           .sort((a, b) => a.at - b.at)
@@ -71,7 +71,7 @@ export function parseSpecText(text: string, name: string): SpecFile {
 
 const faultOf = ({ code, message }: YAMLParseError): string =>
   code === 'MULTIPLE_DOCS'
-    ? 'a second document begins here: give each its own file'
+    ? 'multiple YAML documents are not supported; use one file for each'
     : (message.split('\n')[0] ?? '')
 
 /** Where the value of a pointer begins; where it is missing, its nearest parent. */
@@ -88,7 +88,7 @@ function offsetOf(document: Document, pointer: string): number {
 async function readText(terminal: Terminal, file: string): Promise<string> {
   const info = await stat(path.resolve(terminal.cwd, file)).catch(() => undefined)
   if (info && info.size > largest) throw tooLarge()
-  return String(await readGiven(terminal, file, 'Give the path of a YAML or JSON file, or - for stdin.'))
+  return String(await readInputFile(terminal, file, 'Specify a YAML or JSON file, or - for stdin.'))
 }
 
 async function readStdin(terminal: Terminal): Promise<string> {
@@ -101,4 +101,5 @@ async function readStdin(terminal: Terminal): Promise<string> {
   return Buffer.concat(chunks).toString()
 }
 
-const tooLarge = () => new UsageError('a spec may have at most 1 MiB', 'Put data into the code folder.')
+const tooLarge = () =>
+  new UsageError('The spec is larger than the limit of 1 MiB.', 'Move data to the code directory.')

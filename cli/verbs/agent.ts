@@ -6,7 +6,14 @@ import type { AgentOptions, PeerAddress } from '../agent-module.ts'
 import { isHostPort } from '../connection/address.ts'
 import { UsageError } from '../failure.ts'
 import type { Tool } from '../tool.ts'
-import { bytesOption, cpuOption, durationOption, hostPortOption, nameOption, wholeOption } from './options.ts'
+import {
+  bytesOption,
+  cpuOption,
+  durationOption,
+  hostPortOption,
+  nameOption,
+  integerOption,
+} from './options.ts'
 
 export interface StartOptions {
   data: string
@@ -31,72 +38,89 @@ export interface StartOptions {
 }
 
 export function agentVerbs(program: Command, tool: Tool): void {
-  const agent = program.command('agent').description('the daemon of this host')
+  const agent = program.command('agent').description('Run and configure the agent on this host')
   startOptions(agent.command('start'))
-    .description('run the agent; a new data folder needs --create or --join')
-    .option('--create', 'make a new cluster with this host as its first member')
-    .option('--join <token>', 'join a cluster with a token of `submarine cluster token`')
+    .description('Start the agent\n\nThe first start with a new data directory requires --create or --join.')
+    .option('--create', 'Create a cluster with this host as its first node')
+    .option('--join <token>', 'Join a cluster with a join token from `submarine cluster token`')
     .action((options: StartOptions) => start(tool, options))
   startOptions(agent.command('init'))
-    .description('make a new cluster here and run its first agent (start --create)')
+    .description('Create a cluster and start its first agent (same as start --create)')
     .action((options: StartOptions) => start(tool, { ...options, create: true }))
-  startOptions(agent.command('join <token>'))
-    .description('join a cluster and run the agent (start --join)')
+  startOptions(agent.command('join').argument('<token>', 'Join token from `submarine cluster token`'))
+    .description('Join a cluster and start the agent (same as start --join)')
     .action((token: string, options: StartOptions) => start(tool, { ...options, join: token }))
   agent
-    .command('set-peer <peers...>')
+    .command('set-peer')
+    .argument('<peers...>', 'New addresses as NODE=HOST:PORT, such as node-2=10.0.0.7:7460')
     .description(
-      'write new addresses of members, NODE=HOST:PORT, into the data folder of an agent; while it runs, by id only',
+      "Update the addresses of other nodes in an agent's data directory\n\nNODE is a node name or ID. While the agent is running, only IDs are accepted.",
     )
-    .requiredOption('--data <folder>', 'data folder')
+    .requiredOption('--data <dir>', 'Data directory of the agent')
     .action(async (peers: string[], options: { data: string }) => {
       const entries = peers.map(readPeer)
       const data = path.resolve(tool.terminal.cwd, options.data)
-      if (!existsSync(data)) throw new UsageError(`there is no data folder ${data}`)
+      if (!existsSync(data)) throw new UsageError(`Data directory ${data} not found.`)
       const { setPeers } = await tool.loadAgent()
       await setPeers(data, entries)
-      tool.terminal.err(`Addresses written for ${entries.map((e) => e.node).join(', ')}.\n`)
+      tool.terminal.err(`Updated the addresses of ${entries.map((e) => e.node).join(', ')}.\n`)
     })
 }
 
 function startOptions(command: Command): Command {
   return command
-    .requiredOption('--data <folder>', 'data folder, kept between starts')
-    .option('--cluster-name <name>', 'name of a new cluster', nameOption)
-    .option('--name <name>', "this node's name (default: the host's)", nameOption)
-    .option('--advertise <host:port>', 'address that the others reach it by', hostPortOption)
-    .option('--bind <host:port>', 'address to listen on', hostPortOption)
-    .option('--share-cpu <cores>', 'give the cluster this many cores', cpuOption)
-    .option('--share-memory <size>', 'give it this much memory', bytesOption)
-    .option('--share-gpus <uuids>', 'give it these GPUs, by UUID, comma-separated')
+    .requiredOption('--data <dir>', 'Data directory, which must persist across restarts')
+    .option('--cluster-name <name>', 'Name of the new cluster (default: submarine)', nameOption)
+    .option('--name <name>', 'Node name (default: the hostname)', nameOption)
+    .option(
+      '--advertise <host:port>',
+      "Address that other nodes use to reach this one (default: the --bind address, or this host's first IPv4 address)",
+      hostPortOption,
+    )
+    .option('--bind <host:port>', 'Address to listen on (default: 0.0.0.0:7460)', hostPortOption)
+    .option(
+      '--share-cpu <cpus>',
+      'Limit the CPUs that the cluster may use on this host, such as 16',
+      cpuOption,
+    )
+    .option(
+      '--share-memory <size>',
+      'Limit the memory that the cluster may use on this host, such as 64Gi',
+      bytesOption,
+    )
+    .option('--share-gpus <uuids>', 'Limit the cluster to these GPUs (comma-separated UUIDs)')
     .option(
       '--share-gpu <gpus>',
-      'let tasks share these GPUs by declared memory, without isolation: UUIDs or indexes, comma-separated, or all',
+      'Let several tasks share these GPUs by requested memory, without isolation (comma-separated UUIDs or indexes, or "all")',
       gpusOption,
     )
     .option(
       '--foreign-gpu-memory <size>',
-      'from so much memory on, a program of outside the cluster keeps a GPU from being used (default: 300Mi)',
+      'Treat a GPU as busy when an external process uses at least this much of its memory (default: 300Mi)',
       bytesOption,
     )
-    .option('--default-image <image>', 'image of tasks that name none')
-    .option('--docker-socket <path>', "the engine's socket")
-    .option('--no-docker', 'do not use Docker')
-    .option('--process-runtime', 'also run tasks as plain processes, without isolation')
-    .option('--http-loopback <port>', 'also serve plain HTTP on 127.0.0.1', wholeOption(0, 65_535))
+    .option('--default-image <image>', 'Image for tasks that do not specify one')
+    .option('--docker-socket <path>', 'Path of the Docker Engine socket (default: /var/run/docker.sock)')
+    .option('--no-docker', 'Do not use Docker')
+    .option('--process-runtime', 'Also allow tasks to run as plain processes, without isolation')
+    .option(
+      '--http-loopback <port>',
+      'Also serve plain HTTP on this port of 127.0.0.1',
+      integerOption(0, 65_535),
+    )
     .option(
       '--replace-voter-after <duration>',
-      'replace a voter silent for this long by a live host that does not vote yet (default: 10 mins)',
+      'Replace a voter with a healthy non-voting node after it has been unreachable for this long (default: 10m)',
       durationOption,
     )
     .addOption(
-      new Option('--log-level <level>', 'how much to log')
+      new Option('--log-level <level>', 'Log level')
         .choices(['trace', 'debug', 'info', 'warn', 'error', 'silent'])
         .default('info'),
     )
 }
 
-/** Runs until a signal; a second one does not wait for an orderly end. */
+/** Runs the agent until SIGTERM or SIGINT. A second signal exits without a clean shutdown. */
 async function start(tool: Tool, options: StartOptions): Promise<void> {
   const agentOptions = readStartOptions(options, tool.terminal.cwd)
   const stopSignal = Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')])
@@ -113,10 +137,10 @@ async function start(tool: Tool, options: StartOptions): Promise<void> {
 }
 
 export function readStartOptions(options: StartOptions, cwd: string): AgentOptions {
-  if (options.create && options.join) throw new UsageError('give --create or --join, not both')
-  if (options.clusterName && !options.create) throw new UsageError('--cluster-name goes with --create')
+  if (options.create && options.join) throw new UsageError('--create and --join cannot be used together.')
+  if (options.clusterName && !options.create) throw new UsageError('--cluster-name requires --create.')
   if (options.dockerSocket && !options.docker)
-    throw new UsageError('give --docker-socket or --no-docker, not both')
+    throw new UsageError('--docker-socket and --no-docker cannot be used together.')
   const { name, advertise, bind, defaultImage, dockerSocket, httpLoopback, join, replaceVoterAfter } = options
   const share = shareOf(options)
   return {
@@ -144,7 +168,10 @@ function shareOf(options: StartOptions): AgentOptions['share'] {
   const gpus = shareGpus?.split(',').map((uuid) => uuid.trim())
   const bad = gpus?.find((uuid) => !/^[A-Za-z0-9-]{1,100}$/.test(uuid))
   if (bad !== undefined)
-    throw new UsageError(`--share-gpus: not a GPU's UUID: ${JSON.stringify(bad)}`, 'See `nvidia-smi -L`.')
+    throw new UsageError(
+      `Invalid GPU UUID ${JSON.stringify(bad)} in --share-gpus.`,
+      'List the UUIDs with `nvidia-smi -L`.',
+    )
   if (cpu === undefined && memory === undefined && gpus === undefined) return undefined
   return { ...(cpu && { cpu }), ...(memory && { memory }), ...(gpus && { gpus }) }
 }
@@ -155,8 +182,8 @@ function gpusOption(value: string, before: string[] = []): string[] {
   const bad = gpus.find((gpu) => !/^(all|\d{1,3}|(GPU|MIG)-[A-Za-z0-9-/:.]{1,100})$/.test(gpu))
   if (bad !== undefined)
     throw new UsageError(
-      `--share-gpu: not a GPU: ${JSON.stringify(bad)}`,
-      'Write its UUID or index, see `nvidia-smi -L`; or `all`.',
+      `Invalid GPU ${JSON.stringify(bad)} in --share-gpu.`,
+      'Use a UUID or an index from `nvidia-smi -L`, or `all`.',
     )
   return [...before, ...gpus]
 }
@@ -166,7 +193,7 @@ function readPeer(text: string): PeerAddress {
   const [node, address] = [text.slice(0, Math.max(at, 0)), text.slice(at + 1)]
   if (node && isHostPort(address)) return { node, address }
   throw new UsageError(
-    `not a peer: ${JSON.stringify(text)}`,
-    'Write NODE=HOST:PORT, such as node-2=10.0.0.7:7460.',
+    `Invalid peer ${JSON.stringify(text)}.`,
+    'Use NODE=HOST:PORT, such as node-2=10.0.0.7:7460.',
   )
 }

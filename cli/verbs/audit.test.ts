@@ -47,7 +47,7 @@ async function verify(name: string, records: readonly object[]) {
 
 it('an export that is whole is told to be', async () => {
   const { code, stdout } = await verify('whole.jsonl', chain(3))
-  expect(stdout).toContain('3 records, 1 to 3: the chain is whole')
+  expect(stdout).toContain('3 records, 1 to 3, hash chain verified')
   expect(code).toBe(0)
 })
 

@@ -12,7 +12,7 @@ import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
-import { wholeOption } from './options.ts'
+import { integerOption } from './options.ts'
 import { collect } from './pages.ts'
 
 interface ListOptions extends CommonOptions {
@@ -28,25 +28,30 @@ interface ListOptions extends CommonOptions {
 const timeOption = (text: string): string => {
   const time = Date.parse(text)
   if (Number.isFinite(time)) return new Date(time).toISOString()
-  throw new InvalidArgumentError('expected a time such as 2026-01-31T12:00:00Z, or a day such as 2026-01-31.')
+  throw new InvalidArgumentError(
+    'expected a time such as 2026-01-31T12:00:00Z, or a date such as 2026-01-31.',
+  )
 }
 
 export function auditVerbs(program: Command, tool: Tool): void {
-  const audit = program.command('audit').description('who did what to which object, and what was refused')
+  const audit = program.command('audit').description('View, export and verify the audit log')
   listVerb(audit, tool)
   exportVerb(audit, tool)
   verifyVerb(audit, tool)
 }
 
 function listVerb(audit: Command, tool: Tool): void {
-  verb(audit, 'list', 'records of the audit log, newest first')
-    .option('--actor <name>', 'only what this user, or task:ID, did')
-    .option('--action <action>', 'only this, such as experiment.delete; experiment. for all of that kind')
-    .option('--object <kind/id>', 'only what was done to this, such as node/node-2 or user/ana')
-    .option('--refused', 'only what was refused')
-    .option('--from <time>', 'from this time or day', timeOption)
-    .option('--to <time>', 'up to this time or day', timeOption)
-    .option('--limit <n>', 'how many', wholeOption(1, 100_000), 50)
+  verb(audit, 'list', 'List audit records, newest first')
+    .option('--actor <name>', 'Filter by actor: a user name or task:ID')
+    .option(
+      '--action <action>',
+      'Filter by action, such as experiment.delete, or by prefix, such as "experiment."',
+    )
+    .option('--object <kind/id>', 'Filter by object, such as node/node-2 or user/ana')
+    .option('--refused', 'Show only refused requests')
+    .option('--from <time>', 'Show records from this time or date, such as 2026-01-31', timeOption)
+    .option('--to <time>', 'Show records up to this time or date', timeOption)
+    .option('--limit <n>', 'Maximum number of records', integerOption(1, 100_000), 50)
     .action((options: ListOptions) =>
       connected(tool, options, async ({ client }) => {
         const { actor, action, object, from, to, limit } = options
@@ -65,7 +70,7 @@ const columns: Column<AuditRecord>[] = [
   { title: 'SEQ', cell: ({ seq }) => String(seq) },
   { title: 'TIME', cell: ({ at }) => at.slice(0, 19) + 'Z' },
   { title: 'ACTOR', cell: ({ actor }) => plain(actor) },
-  { title: 'FROM', cell: ({ address }) => plain(address ?? '-') },
+  { title: 'ADDRESS', cell: ({ address }) => plain(address ?? '-') },
   { title: 'ACTION', cell: ({ action }) => plain(action) },
   {
     title: 'OBJECT',
@@ -79,8 +84,14 @@ const columns: Column<AuditRecord>[] = [
 ]
 
 function exportVerb(audit: Command, tool: Tool): void {
-  verb(audit, 'export [file]', 'the whole audit log as JSON lines, to a file or standard output')
-    .option('--after <seq>', 'only records after this one', wholeOption(0, Number.MAX_SAFE_INTEGER), 0)
+  verb(audit, 'export', 'Export the audit log as JSON Lines')
+    .argument('[file]', 'File to create (default: stdout)')
+    .option(
+      '--after <seq>',
+      'Export only records after this sequence number',
+      integerOption(0, Number.MAX_SAFE_INTEGER),
+      0,
+    )
     .action((file: string | undefined, options: CommonOptions & { after: number }) =>
       connected(tool, options, async ({ client }) => {
         const { body } = await client.raw('audit.export', { query: { after: options.after } })
@@ -92,7 +103,7 @@ function exportVerb(audit: Command, tool: Tool): void {
         }
         const target = await open(path.resolve(tool.terminal.cwd, file), 'wx', 0o600).catch(
           (error: Error) => {
-            throw new UsageError(`the file cannot be made: ${error.message}`)
+            throw new UsageError(`Cannot create ${file}: ${error.message}.`)
           },
         )
         try {
@@ -101,41 +112,39 @@ function exportVerb(audit: Command, tool: Tool): void {
         } finally {
           await target.close()
         }
-        tool.terminal.err(`Written to ${file}. Check it with: submarine audit verify ${file}\n`)
+        tool.terminal.err(`Exported to ${file}. To verify it, run: submarine audit verify ${file}\n`)
       }),
     )
 }
 
 function verifyVerb(audit: Command, tool: Tool): void {
-  verb(
-    audit,
-    'verify [file]',
-    'is an export whole and unaltered? Without a file: the log of the cluster itself',
-  ).action((file: string | undefined, options: CommonOptions) => {
-    const { terminal } = tool
-    const tell = (found: Verified) =>
-      print(terminal, options.output, found, () =>
-        properties([
-          [
-            'records',
-            `${counted(found.records, 'record')}, ${found.first} to ${found.last}: the chain is whole`,
-          ],
-          ['last digest', found.sha256 ?? '-'],
-        ]),
-      )
-    if (file !== undefined) return verify(createReadStream(path.resolve(terminal.cwd, file))).then(tell)
-    return connected(tool, options, async ({ client }) => {
-      const { body } = await client.raw('audit.export', {})
-      tell(await verify(Readable.from((body ?? []) as AsyncIterable<Uint8Array>)))
+  verb(audit, 'verify', 'Verify that an audit log is complete and unmodified')
+    .argument('[file]', "Exported audit log (default: the cluster's current log)")
+    .action((file: string | undefined, options: CommonOptions) => {
+      const { terminal } = tool
+      const tell = (found: Verified) =>
+        print(terminal, options.output, found, () =>
+          properties([
+            [
+              'records',
+              `${counted(found.records, 'record')}, ${found.first} to ${found.last}, hash chain verified`,
+            ],
+            ['last digest', found.sha256 ?? '-'],
+          ]),
+        )
+      if (file !== undefined) return verify(createReadStream(path.resolve(terminal.cwd, file))).then(tell)
+      return connected(tool, options, async ({ client }) => {
+        const { body } = await client.raw('audit.export', {})
+        tell(await verify(Readable.from((body ?? []) as AsyncIterable<Uint8Array>)))
+      })
     })
-  })
 }
 
 interface Verified {
   records: number
   first: number
   last: number
-  /** Of the last record: an export of later that goes on from here has the same. */
+  /** The digest of the last record. A later export has the same digest for that record. */
   sha256: string | null
 }
 
@@ -150,12 +159,10 @@ async function verify(source: Readable): Promise<Verified> {
     if (line === '') continue
     records++
     const record = read(line)
-    const fault = record
-      ? chainFault(record, last, sha256)
-      : `line ${records} is not a record of the audit log`
+    const fault = record ? chainFault(record, last, sha256) : `line ${records} is not an audit record`
     if (!record || fault !== undefined)
-      throw new ProblemError('conflict', `the audit log is not whole: ${fault}`, {
-        hint: 'Compare it with an export of another agent, or with an older one: all records before this one are right.',
+      throw new ProblemError('conflict', `Audit log verification failed: ${fault}.`, {
+        hint: 'All earlier records are valid. Compare the log with an older export, or with an export from another agent.',
       })
     if (records === 1) first = record.seq
     last = record

@@ -23,26 +23,27 @@ interface BackupOptions extends CommonOptions, PassphraseOptions {
 }
 
 export const passphraseOption = (command: Command) =>
-  command.option('--passphrase-file <file>', 'read the passphrase from the first line of this file')
+  command.option('--passphrase-file <file>', 'Read the passphrase from the first line of this file')
 
-/** Backups of the state of a whole cluster. */
+/** Adds `cluster backup` and `cluster backup verify`. */
 export function backupVerbs(cluster: Command, tool: Tool): void {
   const backup = passphraseOption(
-    verb(
-      cluster,
-      'backup [file]',
-      'write the whole state of the cluster to one file, sealed by a passphrase',
+    verb(cluster, 'backup', 'Back up the cluster state to an encrypted file').argument(
+      '[file]',
+      'Backup file to create',
     ),
   )
-    .option('--overwrite', 'replace the file if it is there')
+    .option('--overwrite', 'Overwrite the file if it exists')
     .addHelpText('after', notInBackup)
     .action((file: string | undefined, options: BackupOptions) => {
       if (!file)
-        throw new UsageError('give the file to write', 'For example: submarine cluster backup lab.backup')
+        throw new UsageError('No backup file specified.', 'For example: submarine cluster backup lab.backup')
       return takeBackup(tool, path.resolve(tool.terminal.cwd, file), options)
     })
-  passphraseOption(withOutput(backup.command('verify <file>')))
-    .description('is this backup whole? With its passphrase: can it be opened, and what is in it?')
+  passphraseOption(withOutput(backup.command('verify').argument('<file>', 'Backup file')))
+    .description(
+      'Verify a backup file\n\nWith --passphrase-file, also decrypts the backup and summarizes its contents.',
+    )
     // Options that the verb above knows too are read by it.
     .action(async (file: string, _own: object, command: Command) => {
       const options = command.optsWithGlobals<CommonOptions & PassphraseOptions>()
@@ -57,31 +58,35 @@ export function backupVerbs(cluster: Command, tool: Tool): void {
 }
 
 const notInBackup = `
-In the backup: users, experiments, tasks, nodes, events, and the cluster's keys; all of it sealed by the passphrase.
-Not in it: logs, metrics, artifacts and uploaded code. They lie as files in the nodes' data folders.`
+A backup contains users, experiments, tasks, nodes, events and the cluster's
+keys, encrypted with your passphrase. It does not contain logs, metrics,
+artifacts or uploaded code, which are files in the nodes' data directories.`
 
 async function takeBackup(tool: Tool, file: string, options: BackupOptions): Promise<void> {
   const { terminal } = tool
   const there = await stat(file).catch(() => undefined)
-  if (there?.isDirectory()) throw new UsageError(`${file} is a folder`, 'Give the name of a file.')
+  if (there?.isDirectory()) throw new UsageError(`${file} is a directory.`, 'Specify a file name.')
   if (there && !options.overwrite)
     throw new UsageError(
-      `${file} is there already`,
-      'Give another name, or --overwrite: it is replaced when the new backup is whole.',
+      `${file} already exists.`,
+      'Choose another name, or use --overwrite to replace the file once the new backup is complete.',
     )
   const folder = path.dirname(file)
   if (!(await stat(folder).catch(() => undefined))?.isDirectory())
-    throw new UsageError(`there is no folder ${folder}`, 'Make it first, or correct the path of the file.')
+    throw new UsageError(`Directory ${folder} not found.`, 'Create the directory, or choose another path.')
   const passphrase = await newPassphrase(terminal, options)
   const agent = await tool.loadAgent()
   const summary = await connected(tool, options, ({ client }) => save(client, agent, file, passphrase))
   print(terminal, options.output, summary, () => summaryText(summary))
   terminal.err(
-    'Logs, metrics, artifacts and uploaded code are not in it. Keep the passphrase in another place.\n',
+    'The backup does not contain logs, metrics, artifacts or uploaded code. Store the passphrase separately.\n',
   )
 }
 
-/** Under another name until it is whole, opened and on disk: a cut-off download never looks like a backup. */
+/**
+ * Uses a temporary name until the file is verified and synced, so that a partial download never looks like a
+ * backup.
+ */
 async function save(
   client: Client,
   agent: AgentModule,
@@ -115,7 +120,7 @@ async function download(response: Response, draft: string): Promise<void> {
     await target.sync()
   } catch (cause) {
     if (cause instanceof Error && 'code' in cause && cause.code === 'ENOSPC') throw cause
-    throw new ProblemError('node_unreachable', 'the backup was cut off on the way; nothing was written', {
+    throw new ProblemError('node_unreachable', 'The backup download was interrupted. No file was written.', {
       hint: 'Run the command again.',
       cause,
     })
@@ -135,44 +140,48 @@ async function syncFolder(folder: string): Promise<void> {
 
 async function newPassphrase(terminal: Terminal, { passphraseFile }: PassphraseOptions): Promise<string> {
   if (passphraseFile) return passphraseFrom(passphraseFile, terminal)
-  if (!terminal.interactive) throw noPassphrase('A backup holds the keys of the cluster')
-  const first = await askPassword(terminal, 'Passphrase of the backup: ')
-  if ((await askPassword(terminal, 'The same once more: ')) !== first)
-    throw new UsageError('the passphrases differ')
+  if (!terminal.interactive) throw noPassphrase('encrypt')
+  const first = await askPassword(terminal, 'Backup passphrase: ')
+  if ((await askPassword(terminal, 'Confirm passphrase: ')) !== first)
+    throw new UsageError('The passphrases do not match.')
   return first
 }
 
-/** The passphrase of a backup that exists. */
+/** Reads the passphrase of an existing backup from --passphrase-file or a prompt. Throws UsageError. */
 export async function knownPassphrase(
   terminal: Terminal,
   { passphraseFile }: PassphraseOptions,
 ): Promise<string> {
   if (passphraseFile) return passphraseFrom(passphraseFile, terminal)
-  if (!terminal.interactive) throw noPassphrase('The backup is sealed by a passphrase')
-  return askPassword(terminal, 'Passphrase of the backup: ')
+  if (!terminal.interactive) throw noPassphrase('decrypt')
+  return askPassword(terminal, 'Backup passphrase: ')
 }
 
-const noPassphrase = (why: string) =>
+const noPassphrase = (purpose: 'encrypt' | 'decrypt') =>
   new UsageError(
-    `${why}, and there is no terminal to ask for a passphrase`,
-    'Give --passphrase-file FILE: a file that only you may read, with the passphrase on its first line.',
+    `A passphrase is required to ${purpose} the backup, but there is no terminal.`,
+    'Use --passphrase-file FILE. Put the passphrase on the first line, and make the file readable only by you.',
   )
 
 async function passphraseFrom(file: string, { cwd }: Terminal): Promise<string> {
   const at = path.resolve(cwd, file)
   const info = await stat(at).catch(() => undefined)
-  // A pipe of the shell, such as <(pass show lab), is nobody else's.
+  // A shell pipe, such as <(pass show lab), is already private.
   if (info?.isFile() && info.mode & 0o077)
-    throw new UsageError(`other people may read the passphrase in ${file}`, `chmod 600 ${file}`)
+    throw new UsageError(
+      `Passphrase file ${file} is accessible to other users.`,
+      `Run \`chmod 600 ${file}\`.`,
+    )
   const text = await readFile(at, 'utf8').catch((error: unknown) => {
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT')
-      throw new UsageError(`there is no passphrase file ${file}`, 'Correct the path after --passphrase-file.')
+      throw new UsageError(`Passphrase file ${file} not found.`, 'Check the path given to --passphrase-file.')
     throw new UsageError(
-      `cannot read the passphrase: ${error instanceof Error ? error.message : String(error)}`,
+      `Cannot read the passphrase file: ${error instanceof Error ? error.message : String(error)}.`,
     )
   })
   const [first = ''] = text.split(/\r?\n/, 1)
-  if (!first) throw new UsageError(`the first line of ${file} is empty`, 'Write the passphrase there.')
+  if (!first)
+    throw new UsageError(`The first line of ${file} is empty.`, 'Put the passphrase on the first line.')
   return first
 }
 
@@ -183,8 +192,8 @@ function summaryText(summary: BackupSummary): string {
     ['size', formatBytes(summary.bytes)],
     ['sha256', summary.sha256],
     ['cluster', `${plain(cluster.name)} (${plain(cluster.id)})`],
-    ['taken', plain(summary.taken_at)],
-    ['index', String(summary.index)],
+    ['created', plain(summary.taken_at)],
+    ['log index', String(summary.index)],
     [
       'contents',
       contents
@@ -194,7 +203,7 @@ function summaryText(summary: BackupSummary): string {
             counted(contents.experiments ?? 0, 'experiment'),
             counted(contents.events ?? 0, 'event'),
           ].join(', ')
-        : 'whole; give --passphrase-file to open it',
+        : 'checksum verified (use --passphrase-file to decrypt)',
     ],
   ])
 }

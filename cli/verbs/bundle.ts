@@ -1,33 +1,34 @@
 import { createPublicKey, type KeyObject, verify } from 'node:crypto'
 import type { Command } from 'commander'
 import { Exit, exitCode, UsageError } from '../failure.ts'
-import { readGiven } from '../given-file.ts'
+import { readInputFile } from '../input-file.ts'
 import type { Tool } from '../tool.ts'
 
 export function bundleVerbs(program: Command, tool: Tool): void {
   program
     .command('bundle')
-    .description('packages of the agent')
-    .command('verify <file>')
-    .description('check that a package is, byte for byte, what the holder of a key signed')
-    .requiredOption('--key <file>', "the signer's public key (PEM, Ed25519), had from somebody you trust")
-    .option('--signature <file>', 'the signature (default: FILE.sig)')
+    .description('Verify agent packages')
+    .command('verify')
+    .argument('<file>', 'Package file')
+    .description('Verify the signature of an agent package')
+    .requiredOption('--key <file>', 'Public key of the signer (Ed25519, PEM), from a source that you trust')
+    .option('--signature <file>', 'Signature file (default: FILE.sig)')
     .action(async (file: string, options: { key: string; signature?: string }) => {
-      const key = publicKey(await readGiven(tool.terminal, options.key), options.key)
-      const signature = await readGiven(tool.terminal, options.signature ?? `${file}.sig`)
+      const key = publicKey(await readInputFile(tool.terminal, options.key), options.key)
+      const signature = await readInputFile(tool.terminal, options.signature ?? `${file}.sig`)
       const signed = verify(
         null,
-        await readGiven(tool.terminal, file),
+        await readInputFile(tool.terminal, file),
         key,
         Buffer.from(signature.toString(), 'base64'),
       )
       if (!signed)
         throw new Exit(
           exitCode.failure,
-          `${file} is not what the holder of this key signed: it was changed or cut off, or somebody else signed it.\n` +
-            'hint: Do not install it. Fetch it and its signature again.\n',
+          `error: Signature verification failed: ${file} is modified, incomplete, or signed with another key.\n` +
+            'hint: Do not install it. Download the package and its signature again.\n',
         )
-      tool.terminal.out(`${file}: signed by the holder of ${options.key}\n`)
+      tool.terminal.out(`${file}: signature verified with ${options.key}\n`)
     })
 }
 
@@ -38,5 +39,8 @@ function publicKey(pem: Buffer, name: string): KeyObject {
   } catch {
     // Said below.
   }
-  throw new UsageError(`${name} is no Ed25519 public key`, 'It begins with -----BEGIN PUBLIC KEY-----.')
+  throw new UsageError(
+    `${name} is not an Ed25519 public key.`,
+    'Use a PEM file that starts with -----BEGIN PUBLIC KEY-----.',
+  )
 }

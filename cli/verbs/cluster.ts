@@ -5,17 +5,18 @@ import type { Authority } from '../../contract/api/objects.ts'
 import type { Reservation } from '../../contract/workload/scheduling.ts'
 import { eventSearch } from '../../contract/grammar/word-search.ts'
 import { UsageError } from '../failure.ts'
-import { followMembers } from '../connection/follow-members.ts'
+import { refreshMembers } from '../connection/refresh-members.ts'
 import { formatFingerprint } from '../connection/trust.ts'
 import { clusterDetails, eventLine, nodeDetails, nodeTable } from '../output/describe.ts'
 import { print, printItem } from '../output/print.ts'
 import { plain, properties } from '../output/table.ts'
-import { agree, confirm } from '../prompt.ts'
+import { requireConfirmation, confirm } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { watchEvents } from '../connection/watch.ts'
 import { learnMembers } from '../connection/open.ts'
+import { describeArguments } from './help.ts'
 import { collect } from './pages.ts'
-import { wholeOption } from './options.ts'
+import { integerOption } from './options.ts'
 import { nodeLogVerb } from './node-log.ts'
 import { loadVerb, nodeOperationVerbs } from './node-operations.ts'
 import { backupVerbs } from './backup.ts'
@@ -24,15 +25,16 @@ import { monitoringVerbs } from './monitoring.ts'
 import { recoveryVerbs } from './recovery.ts'
 
 export function clusterVerbs(program: Command, tool: Tool): void {
-  const cluster = program.command('cluster').description('the cluster as a whole')
-  readVerb(cluster, 'status', 'members, leader, health').action((options: CommonOptions) =>
-    connected(tool, options, async (connection) => {
-      const status = await connection.client.call('cluster.get', { query: consistencyOf(options) })
-      await followMembers(tool.terminal, connection)
-      print(tool.terminal, options.output, status, () => clusterDetails(tool.terminal, status))
-    }),
+  const cluster = program.command('cluster').description('Create and manage the cluster')
+  readVerb(cluster, 'status', "Show the cluster's members, leader and health").action(
+    (options: CommonOptions) =>
+      connected(tool, options, async (connection) => {
+        const status = await connection.client.call('cluster.get', { query: consistencyOf(options) })
+        await refreshMembers(tool.terminal, connection)
+        print(tool.terminal, options.output, status, () => clusterDetails(tool.terminal, status))
+      }),
   )
-  verb(cluster, 'token', 'a one-use token with which one host joins').action((options: CommonOptions) =>
+  verb(cluster, 'token', 'Create a single-use join token for a new node').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const made = await client.call('joinTokens.create', {})
       print(tool.terminal, options.output, made, () =>
@@ -46,41 +48,50 @@ export function clusterVerbs(program: Command, tool: Tool): void {
       )
     }),
   )
-  verb(cluster, 'voters <most>', 'how many hosts vote on changes at most: 3, 5 or 7 (at first 5)').action(
-    (text: string, options: CommonOptions) =>
+  verb(
+    cluster,
+    'voters',
+    'Set the maximum number of voters\n\nVoters are the nodes that elect the leader and commit changes. A majority of them must be running.',
+  )
+    .argument('<count>', '3, 5 or 7 (a new cluster has a maximum of 5)')
+    .action((text: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const most = ([3, 5, 7] as const).find((count) => String(count) === text)
-        if (!most) throw new UsageError('expected 3, 5 or 7')
+        if (!most) throw new UsageError('The number of voters must be 3, 5 or 7.')
         const limit = await client.call('cluster.set_voters', { body: { most } })
-        print(tool.terminal, options.output, limit, () => `At most ${limit.most} hosts vote.\n`)
+        print(tool.terminal, options.output, limit, () => `Maximum number of voters set to ${limit.most}.\n`)
       }),
-  )
-  verb(cluster, 'rotate-key', 'replace the key that protects secrets; all voters must be up').action(
-    (options: CommonOptions) =>
-      connected(tool, options, async ({ client }) => {
-        await client.call('cluster.rotate_key', {})
-        const done = 'The cluster key was replaced; secrets and other credentials are kept by the new one.\n'
-        print(tool.terminal, options.output, { rotated: true }, () => done)
-      }),
+    )
+  verb(
+    cluster,
+    'rotate-key',
+    'Rotate the cluster key, which encrypts secrets\n\nAll voters must be running.',
+  ).action((options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      await client.call('cluster.rotate_key', {})
+      const done = 'Cluster key rotated. Secrets and other credentials are now encrypted with the new key.\n'
+      print(tool.terminal, options.output, { rotated: true }, () => done)
+    }),
   )
   hostVerbs(program, cluster, tool)
-  authorityVerb(cluster, tool)
+  rotateCaVerb(cluster, tool)
   monitoringVerbs(cluster, tool)
   backupVerbs(cluster, tool)
   recoveryVerbs(cluster, tool)
 }
 
 export function nodeVerbs(program: Command, tool: Tool): void {
-  const node = program.command('node').description('hosts of the cluster')
-  readVerb(node, 'list', 'all nodes with their live figures').action((options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      const page = await collect((query) =>
-        client.call('nodes.list', { query: { ...query, ...consistencyOf(options) } }),
-      )
-      print(tool.terminal, options.output, page, () => nodeTable(tool.terminal, page.items))
-    }),
+  const node = program.command('node').description('Manage nodes')
+  readVerb(node, 'list', 'List nodes with their allocated resources and load').action(
+    (options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const page = await collect((query) =>
+          client.call('nodes.list', { query: { ...query, ...consistencyOf(options) } }),
+        )
+        print(tool.terminal, options.output, page, () => nodeTable(tool.terminal, page.items))
+      }),
   )
-  readVerb(node, 'get <name>', 'one node, by name or id').action((name: string, options: CommonOptions) =>
+  readVerb(node, 'get <name>', 'Show details of a node').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const found = await client.call('nodes.get', { params: { node: name }, query: consistencyOf(options) })
       const its = await reservationsOn(client, found.id, options)
@@ -90,20 +101,24 @@ export function nodeVerbs(program: Command, tool: Tool): void {
   loadVerb(node, tool)
   nodeLogVerb(node, tool)
   nodeOperationVerbs(node, tool)
-  verb(node, 'remove <name>', 'remove a node for good, by name or id; its agent stops and cannot come back')
+  verb(
+    node,
+    'remove <name>',
+    'Remove a node from the cluster permanently\n\nIts agent stops, and the host can only join again as a new node.',
+  )
     .option(
       '--force',
-      'although it runs tasks (they count as failed) or holds the only copy of something, or is reserved',
+      'Remove the node even if it has running tasks (they fail), holds the only replica of any data, or is reserved',
     )
-    .option('--yes', 'do not ask')
+    .option('--yes', 'Skip the confirmation prompt')
     .action((name: string, options: CommonOptions & { force?: boolean; yes?: boolean }) =>
       connected(tool, options, async ({ client }) => {
-        // Looked up first: a repeat after an answer that was lost would find nothing.
+        // Look the node up first: after a lost response, a retry would no longer find it.
         const found = await client.call('nodes.get', { params: { node: name } })
-        const ends = found.tasks ? `, ends ${counted(found.tasks, 'task')} there` : ''
+        const ends = found.tasks ? ` and fail its ${counted(found.tasks, 'task')}` : ''
         const question = () =>
-          confirm(tool.terminal, `This removes ${plain(found.name)} (${found.id}) for good${ends}. Go on?`)
-        await agree(tool.terminal, 'node remove', { yes: options.yes, question })
+          confirm(tool.terminal, `Permanently remove ${plain(found.name)} (${found.id})${ends}?`)
+        await requireConfirmation(tool.terminal, 'node remove', { yes: options.yes, question })
         const left = (await client.call('cluster.get', {})).members.length - 1
         const reserved = options.force ? await reservationsOn(client, found.id, options) : []
         const query = { force: options.force ? ('1' as const) : ('0' as const) }
@@ -112,15 +127,20 @@ export function nodeVerbs(program: Command, tool: Tool): void {
         print(tool.terminal, options.output, removed, () => `${plain(found.name)} (${found.id}) removed\n`)
         for (const { name: of, nodes } of reserved)
           tool.terminal.err(
-            `The reservation ${plain(of)} ${nodes.length > 1 ? 'goes on without it' : 'ends with it'}.\n`,
+            `Reservation ${plain(of)} ${nodes.length > 1 ? 'continues on its other nodes' : 'was deleted with the node'}.\n`,
           )
-        if (left === 2) tool.terminal.err(twoLeft)
-        if (found.role === 'voter') tool.terminal.err(keysOf(found.name))
+        if (left === 2) tool.terminal.err(twoNodesWarning)
+        if (found.role === 'voter') tool.terminal.err(rotateKeysAdvice(found.name))
       }),
     )
+  describeArguments(node, {
+    name: 'Node name or ID',
+    'new-name': 'New name',
+    labels: 'KEY=VALUE to set a label, or KEY= to remove it',
+  })
 }
 
-/** Those that are not over; none for a token that is for nodes alone. */
+/** Returns a node's current and future reservations, or none if the token may not list them. */
 async function reservationsOn(client: Client, node: string, options: CommonOptions): Promise<Reservation[]> {
   const all = await collect((query) =>
     client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } }),
@@ -130,43 +150,47 @@ async function reservationsOn(client: Client, node: string, options: CommonOptio
   )
 }
 
-function authorityVerb(cluster: Command, tool: Tool): void {
-  verb(cluster, 'rotate-ca', "replace the authority that signs the agents' certificates")
-    .option('--finish', 'the old one counts no more, although some nodes have no new certificate yet')
-    .option('--status', 'replace nothing: tell which one counts, and which nodes lack a certificate of it')
+function rotateCaVerb(cluster: Command, tool: Tool): void {
+  verb(cluster, 'rotate-ca', 'Rotate the certificate authority (CA) that signs node certificates')
+    .option('--finish', 'Stop trusting the old CA now, even if some nodes have no new certificate yet')
+    .option(
+      '--status',
+      'Show the current CA and the nodes that still need a new certificate, without rotating',
+    )
     .action((options: CommonOptions & { finish?: boolean; status?: boolean }) =>
       connected(tool, options, async ({ client }) => {
-        if (options.finish && options.status) throw new UsageError('give --finish or --status, not both')
+        if (options.finish && options.status)
+          throw new UsageError('--finish and --status cannot be used together.')
         const changing = options.finish ? 'cluster.finish_ca' : 'cluster.rotate_ca'
         const route = options.status ? 'cluster.authority' : changing
         const authority = await client.call(route, {})
-        print(tool.terminal, options.output, authority, () => authorityText(authority))
+        print(tool.terminal, options.output, authority, () => caText(authority))
       }),
     )
 }
 
-function authorityText({ ca_sha256, former_sha256, waiting }: Authority): string {
-  const known = `The cluster's CA certificate has the SHA-256 fingerprint\n  ${formatFingerprint(ca_sha256)}\n`
-  if (former_sha256 === null) return `${known}The old one counts no more.\n`
+function caText({ ca_sha256, former_sha256, waiting }: Authority): string {
+  const known = `SHA-256 fingerprint of the cluster's CA certificate:\n  ${formatFingerprint(ca_sha256)}\n`
+  if (former_sha256 === null) return `${known}No other CA is trusted.\n`
   const names = plain(waiting.join(', '))
-  return `${known}The old one counts until all nodes have new certificates, in a moment where agents run: ${names}.\n`
+  return `${known}The old CA stays trusted until all nodes have new certificates. Running agents renew theirs shortly. Waiting for: ${names}.\n`
 }
 
-const twoLeft =
-  'Two hosts are left. Only one of them votes, and it may not fail: `submarine cluster status` tells which. With a third, any one may.\n'
+const twoNodesWarning =
+  'Two nodes remain, and only one is a voter. The cluster is unavailable if that node fails (see `submarine cluster status`). Add a third node to tolerate 1 node failure.\n'
 
-/** A voter's disk holds what opens every secret, and what signs certificates in anybody's name. */
-const keysOf = (name: string) =>
-  `${plain(name)} was a voter: its disk holds the cluster key, and with it the key of the certificate authority. If anybody else may\n` +
-  'come by that disk, run `submarine cluster rotate-key` and `submarine cluster rotate-ca`, and replace the secrets that they could\n' +
-  'have read (docs/secrets.md).\n'
+/** A voter's disk holds the keys that decrypt secrets and sign certificates. */
+const rotateKeysAdvice = (name: string) =>
+  `${plain(name)} was a voter, so its disk holds the cluster key and the CA's private key. If others could get access\n` +
+  'to that disk, run `submarine cluster rotate-key` and `submarine cluster rotate-ca`, and change the values\n' +
+  'of your secrets (see docs/secrets.md).\n'
 
 export function eventVerbs(program: Command, tool: Tool): void {
-  const event = program.command('event').description('what happened')
-  readVerb(event, 'list', 'what happened in the cluster, oldest first')
-    .option('-w, --watch', 'go on with what happens from now')
-    .option('--limit <n>', 'how many of the newest', wholeOption(1, 10_000), 50)
-    .option('--search <words>', 'only those with these words, such as "gpu-2 unreachable" or node.drained')
+  const event = program.command('event').description('View cluster events')
+  readVerb(event, 'list', 'List recent cluster events, oldest first')
+    .option('-w, --watch', 'Keep printing new events')
+    .option('--limit <n>', 'Maximum number of recent events', integerOption(1, 10_000), 50)
+    .option('--search <words>', 'Filter by words, such as "gpu-2 unreachable" or node.drained')
     .action((options: CommonOptions & { watch?: boolean; limit: number; search?: string }) =>
       connected(tool, options, async (connection) => {
         const { client } = connection

@@ -13,17 +13,17 @@ import { findExperiment } from './resolve.ts'
 /** Values longer than this would push the others off the screen; JSON has them whole. */
 const longest = 40
 
-/** What was set otherwise, and what came of it. */
+/** Adds `experiment compare`. */
 export function compareVerb(experiment: Command, tool: Tool): void {
-  verb(experiment, 'compare <ids...>', 'what differs between experiments: parameters, spec, last metrics')
-    .option('--all', 'also what is the same')
+  verb(experiment, 'compare <ids...>', 'Compare the parameters, specs and latest metrics of experiments')
+    .option('--all', 'Also show values that are the same')
     .action((ids: string[], options: CommonOptions & { all?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         const found = await Promise.all(ids.map((id) => findExperiment(client, id)))
         if (new Set(found.map(({ id }) => id)).size < 2)
           throw new UsageError(
-            'give two experiments or more',
-            'A name means the newest that has it: give ids.',
+            'At least two different experiments are required.',
+            'A name refers to the newest experiment with that name. Use IDs to compare older ones.',
           )
         const settings = found.map(settingsOf)
         const metrics = await Promise.all(found.map((one) => lastMetrics(tool.terminal, client, one)))
@@ -37,13 +37,13 @@ export function compareVerb(experiment: Command, tool: Tool): void {
         }
         print(tool.terminal, options.output, compared, () => {
           const rows = [...compared.parameters, ...compared.spec, ...compared.metrics]
-          return rows.length ? compareTable(found, rows) : 'nothing differs\n'
+          return rows.length ? compareTable(found, rows) : 'No differences\n'
         })
       }),
     )
 }
 
-/** Of tasks that log the same metric the first speaks for all. */
+/** If several tasks log the same metric, the first task's value is used. */
 async function lastMetrics(
   terminal: Terminal,
   client: Client,
@@ -55,7 +55,7 @@ async function lastMetrics(
     return new Map(series.toReversed().map(({ key, points }) => [key, String(points.at(-1)?.[1] ?? '')]))
   } catch (error) {
     if (!(error instanceof ProblemError) || error.code !== 'node_unreachable') throw error
-    terminal.err(`${id}: ${plain(error.message)}; only what it ended with is compared\n`)
+    terminal.err(`warning: Comparing only the final results of ${id}. ${plain(error.message)}\n`)
     const results = tasks.find((task) => task.results)?.results ?? {}
     return new Map(Object.entries(results).map(([key, value]) => [key, String(value)]))
   }

@@ -1,5 +1,6 @@
 import { Argument, type Command } from 'commander'
 import type { Tool } from '../tool.ts'
+import { summaryOf } from './help.ts'
 
 export const shells = ['bash', 'zsh', 'fish'] as const
 type Shell = (typeof shells)[number]
@@ -16,11 +17,11 @@ interface Place {
 export function completionVerb(program: Command, tool: Tool): void {
   program
     .command('completion')
-    .description('a script that lets the shell complete these commands')
-    .addArgument(new Argument('<shell>').choices(shells))
+    .description('Generate a shell completion script')
+    .addArgument(new Argument('<shell>', 'Shell to generate the script for').choices(shells))
     .addHelpText(
       'after',
-      '\nbash: source <(submarine completion bash)\nfish: submarine completion fish | source',
+      '\nExamples:\n  source <(submarine completion bash)\n  source <(submarine completion zsh)\n  submarine completion fish | source',
     )
     .action((shell: Shell) => tool.terminal.out(completionScript(program, shell)))
 }
@@ -34,7 +35,7 @@ export function completionScript(program: Command, shell: Shell): string {
 function placesOf(command: Command, path: string): Place[] {
   const options = [...command.options.filter((o) => !o.hidden), { flags: '-h, --help', long: '--help' }]
   const words = [
-    ...command.commands.map((c) => ({ text: c.name(), about: c.description() })),
+    ...command.commands.map((c) => ({ text: c.name(), about: summaryOf(c) })),
     ...command.registeredArguments.flatMap((a) => (a.argChoices ?? []).map((text) => ({ text, about: '' }))),
     ...options.flatMap((o) =>
       o.long ? [{ text: o.long, about: 'description' in o ? o.description : '' }] : [],

@@ -15,17 +15,17 @@ interface ExecOptions extends Pick<CommonOptions, 'context'> {
 
 const ctrlC = 0x03
 
-/** `submarine experiment exec NAME -- COMMAND`: as `docker exec`, wherever the task runs. */
+/** Adds `experiment exec`, which works like `docker exec` on whichever node runs the task. */
 export function execVerb(experiment: Command, tool: Tool): void {
   experiment
     .command('exec <id> [command...]')
     .usage('[options] <id> [-- command...]')
-    .description('a shell, or a command, in a running task')
-    .option('-t, --task <task>', 'this task, such as worker-0; needed where several run')
-    .option('--context <name>', 'use this signed-in cluster (see: submarine context list)')
+    .description('Run a command or open a shell in a running task')
+    .option('-t, --task <task>', 'Task to use, such as worker-0 (required if several are running)')
+    .option('--context <name>', 'Context to use (default: the current context)')
     .addHelpText(
       'after',
-      '\nWithout a command it opens a shell. Examples:\n' +
+      '\nExamples:\n' +
         '  submarine experiment exec train\n' +
         '  submarine experiment exec -t worker-1 train -- nvidia-smi -l\n' +
         '  submarine experiment exec train -- tar c /output > output.tar',
@@ -41,7 +41,9 @@ export function execVerb(experiment: Command, tool: Tool): void {
         const link = { isUp: true }
         const onConnected = (isUp: boolean) => {
           link.isUp = isUp
-          tool.terminal.err(isUp ? 'connected again\r\n' : 'connection lost, trying again; Ctrl-C leaves\r\n')
+          tool.terminal.err(
+            isUp ? 'Reconnected.\r\n' : 'Connection lost. Reconnecting (press Ctrl-C to exit) …\r\n',
+          )
         }
         const shell = new ShellConnection({
           client: connection.client,
@@ -57,7 +59,7 @@ export function execVerb(experiment: Command, tool: Tool): void {
     })
 }
 
-/** What stands behind the id: options of ours, then a command with its own, `--` between them or not. */
+/** Parses the words after the experiment ID: applies our options and returns the command. The `--` is optional. */
 export function commandOf(verb: Command, words: string[]): string[] {
   const { operands, unknown } = verb.parseOptions(words)
   const [stray] = unknown
@@ -72,12 +74,12 @@ function onlyRunning(experiment: Experiment): Task {
   if (only && running.length === 1) return only
   if (!only)
     throw new UsageError(
-      `no task of ${experiment.name} runs: it is ${experiment.state}`,
-      'Commands can be run in a task while it is Running.',
+      `Experiment ${experiment.name} has no running task (state: ${experiment.state}).`,
+      'You can run commands only in a task that is Running.',
     )
   throw new UsageError(
-    `${running.length} tasks of ${experiment.name} run`,
-    `Say which: --task ${running.slice(0, 8).map(taskName).join(' | ')}.`,
+    `Experiment ${experiment.name} has ${running.length} running tasks.`,
+    `Choose one with --task ${running.slice(0, 8).map(taskName).join(' | ')}.`,
   )
 }
 
@@ -103,7 +105,8 @@ async function interactive(
   try {
     return await shell.follow((_, bytes) => write(stdout, bytes))
   } catch (error) {
-    if (!link.isUp) throw new Exit(exitCode.unreachable, 'The connection was lost; the shell ends by itself.')
+    if (!link.isUp)
+      throw new Exit(exitCode.unreachable, 'Connection lost. The remote shell will be closed automatically.')
     throw error
   } finally {
     process.off('SIGTERM', hangUp).off('SIGHUP', hangUp)
@@ -149,7 +152,7 @@ async function write(to: NodeJS.WriteStream, bytes: Uint8Array): Promise<void> {
 }
 
 function finish({ terminal }: Tool, { exit_code: code, reason }: ShellEnd, task: string): void {
-  if (reason) terminal.err(`the shell in ${task} was ended: ${reason.message}\n`)
+  if (reason) terminal.err(`The shell in ${task} was closed: ${reason.message}\n`)
   const given = code ?? exitCode.failure
   if (given !== 0 || reason) throw new Exit(given > 0 && given < 256 ? given : exitCode.failure)
 }

@@ -8,13 +8,13 @@ import { downloadArtifact, openTarget } from '../connection/download.ts'
 import { type Connection, learnMembers } from '../connection/open.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
-import { useTable } from '../output/use.ts'
+import { resourceUsageTable } from '../output/resource-usage.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { orInterrupt } from './follow.ts'
 import { collect } from './pages.ts'
 import { findExperiment, findTask } from './resolve.ts'
 
-/** What experiments leave behind: metrics and artifacts. */
+/** Adds `experiment metrics`, `experiment usage` and `experiment artifacts`. */
 export function experimentDataVerbs(experiment: Command, tool: Tool): void {
   metricsVerb(experiment, tool)
   usageVerb(experiment, tool)
@@ -22,8 +22,8 @@ export function experimentDataVerbs(experiment: Command, tool: Tool): void {
 }
 
 function metricsVerb(experiment: Command, tool: Tool): void {
-  verb(experiment, 'metrics <id>', 'metric series')
-    .option('--key <key>', 'only this metric')
+  verb(experiment, 'metrics <id>', 'Show the metrics that an experiment logged')
+    .option('--key <key>', 'Show only this metric')
     .action((id: string, options: CommonOptions & { key?: string }) =>
       connected(tool, options, async ({ client }) => {
         const found = await findExperiment(client, id)
@@ -38,7 +38,7 @@ function metricsVerb(experiment: Command, tool: Tool): void {
 const usePoints = 10_000
 
 function usageVerb(experiment: Command, tool: Tool): void {
-  verb(experiment, 'usage <id>', 'what its tasks used of what they asked for').action(
+  verb(experiment, 'usage <id>', "Show an experiment's resource usage compared with its requests").action(
     (id: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const found = await findExperiment(client, id)
@@ -47,7 +47,7 @@ function usageVerb(experiment: Command, tool: Tool): void {
           query: { source: 'node', max_points: usePoints },
         })
         const tasks = summariesOf(series)
-        print(tool.terminal, options.output, { tasks }, () => useTable(found, tasks))
+        print(tool.terminal, options.output, { tasks }, () => resourceUsageTable(found, tasks))
       }),
   )
 }
@@ -78,9 +78,9 @@ interface ArtifactOptions extends CommonOptions {
 }
 
 function artifactsVerb(experiment: Command, tool: Tool): void {
-  verb(experiment, 'artifacts <id>', 'files its tasks left in /output')
-    .option('--download <folder>', 'save them there; goes on where a broken download stopped')
-    .option('--task <task>', 'only of this task, such as worker-0')
+  verb(experiment, 'artifacts <id>', 'List or download the files that an experiment wrote to /output')
+    .option('--download <dir>', 'Download the files to this directory (resumes an interrupted download)')
+    .option('--task <task>', 'Include only this task, such as worker-0')
     .action((id: string, options: ArtifactOptions) =>
       connected(tool, options, async (connection) => {
         const { client } = connection
@@ -105,8 +105,8 @@ function artifactsVerb(experiment: Command, tool: Tool): void {
 
 const noFiles = ({ id, state }: Experiment): string =>
   isFinal(state)
-    ? `${id} left no files: kept is what its tasks write to the folder that $SUBMARINE_OUTPUT names`
-    : `${id} has no files yet: they are collected when its tasks end`
+    ? `${id} has no artifacts. Only files that tasks write to $SUBMARINE_OUTPUT are saved.`
+    : `${id} has no artifacts yet. They are collected when its tasks finish.`
 
 function artifactTable(experiment: Experiment, artifacts: readonly Artifact[]): string {
   const names = new Map(experiment.tasks.map((t) => [t.id, taskName(t)]))
@@ -115,14 +115,14 @@ function artifactTable(experiment: Experiment, artifacts: readonly Artifact[]): 
       { title: 'TASK', cell: (a) => names.get(a.task) ?? plain(a.task) },
       { title: 'PATH', cell: (a) => plain(a.path) },
       { title: 'SIZE', cell: (a) => formatBytes(a.bytes) },
-      { title: 'COPIES', cell: (a) => String(a.copies) },
+      { title: 'REPLICAS', cell: (a) => String(a.copies) },
       { title: 'SHA256', cell: (a) => a.sha256 },
     ],
     artifacts,
   )
 }
 
-/** One task's files lie in the folder itself; those of several in a folder per task. */
+/** Saves one task's files directly in the directory, and several tasks' files in a subdirectory each. */
 async function downloadAll(
   { terminal }: Tool,
   connection: Connection,
@@ -140,5 +140,5 @@ async function downloadAll(
       const outcome = await downloadArtifact(connection.client, experiment.id, artifact, target, signal)
       terminal.err(`${outcome}  ${plain(name)}  ${formatBytes(artifact.bytes)}\n`)
     }
-  }, 'Download stopped; the same command goes on where it stopped.')
+  }, 'Download interrupted. Run the same command to resume.')
 }

@@ -9,28 +9,29 @@ import { isFinal, type RunState, runStates } from '../../contract/workload/state
 import { type Connection, learnMembers } from '../connection/open.ts'
 import { Exit, UsageError } from '../failure.ts'
 import { explanationText } from '../output/explain.ts'
-import { eventLine, experimentDetails, experimentTable, silenceLines } from '../output/describe.ts'
-import { looseImagesNote } from '../output/loose-images.ts'
+import { eventLine, experimentDetails, experimentTable, unreachableWarnings } from '../output/describe.ts'
+import { unpinnedImagesNote } from '../output/unpinned-images.ts'
 import { print } from '../output/print.ts'
 import { plain } from '../output/table.ts'
-import { listFolder } from '../pack/listing.ts'
+import { listDirectory } from '../pack/listing.ts'
 import { showListing } from '../pack/notices.ts'
-import { uploadFolder, withCode } from '../pack/upload.ts'
+import { uploadDirectory, withCode } from '../pack/upload.ts'
 import { readSpecFile } from '../spec/read.ts'
-import { sure } from '../prompt.ts'
+import { confirmIfInteractive } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { experimentDataVerbs } from './experiment-data.ts'
 import { compareVerb } from './compare.ts'
 import { execVerb } from './exec.ts'
 import { exitOf, followToEnd, orInterrupt, printLogs, stateLine } from './follow.ts'
-import { durationOption, oneOf, sinceOption, tagOption, wholeOption } from './options.ts'
+import { describeArguments } from './help.ts'
+import { durationOption, oneOf, sinceOption, tagOption, integerOption } from './options.ts'
 import { collect } from './pages.ts'
 import { findExperiment, findTask } from './resolve.ts'
 import { rerunVerb } from './rerun.ts'
 import { shareVerb } from './share.ts'
 
 export function experimentVerbs(program: Command, tool: Tool): void {
-  const experiment = program.command('experiment').description('experiments: submit, look, follow, stop')
+  const experiment = program.command('experiment').description('Submit and manage experiments')
   submitVerb(experiment, tool)
   listVerbs(experiment, tool)
   logsVerb(experiment, tool)
@@ -42,6 +43,11 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   stopVerbs(experiment, tool)
   experimentDataVerbs(experiment, tool)
   compareVerb(experiment, tool)
+  describeArguments(experiment, {
+    id: 'Experiment ID or name',
+    ids: 'Experiment IDs or names',
+    command: 'Command to run (default: a shell)',
+  })
 }
 
 interface SubmitOptions extends CommonOptions {
@@ -54,13 +60,18 @@ interface SubmitOptions extends CommonOptions {
 }
 
 function submitVerb(experiment: Command, tool: Tool): void {
-  verb(experiment, 'submit', 'submit an experiment from a spec file')
-    .requiredOption('-f, --file <file>', 'YAML or JSON file; - reads stdin')
-    .option('--code <folder>', 'send the files of this folder along: . is the one you stand in')
+  verb(experiment, 'submit', 'Submit an experiment from a spec file')
+    .requiredOption('-f, --file <file>', 'Spec file in YAML or JSON (- for stdin)')
+    .option('--code <dir>', "Upload this directory as the experiment's code")
     .option('--force-upload', 'Upload the --code directory even if it is your home directory or /')
-    .option('--wait', 'follow it to its end and exit with its code')
-    .option('--wait-timeout <duration>', 'wait no longer than this; then exit with 124', durationOption)
-    .option('--dry-run', 'check it against the cluster without running it')
+    .option('--wait', 'Wait for the experiment to finish, and exit with its exit code')
+    .option(
+      '--wait-timeout <duration>',
+      'Wait at most this long, such as 30m, then exit with code 124',
+      durationOption,
+    )
+    .option('--dry-run', 'Validate the spec and show the placement, without running anything')
+    .addHelpText('after', '\nExample:\n  submarine experiment submit -f train.yaml --code . --wait')
     .action((options: SubmitOptions) => submit(tool, options))
 }
 
@@ -69,7 +80,7 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
   const spec = await readSpecFile(terminal, options.file)
   const folder = options.code === undefined ? undefined : path.resolve(terminal.cwd, options.code)
   const listing =
-    folder === undefined ? undefined : await listFolder(folder, terminal.env, options.forceUpload)
+    folder === undefined ? undefined : await listDirectory(folder, terminal.env, options.forceUpload)
   if (listing) showListing(terminal, listing, options)
   await connected(tool, options, async (connection) => {
     const create = (body: ExperimentInput, query: { dry_run?: '1' } = {}) =>
@@ -81,21 +92,21 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
     if (options.dryRun) {
       const checked = await create(spec.input, { dry_run: '1' })
       const plan = checked.plan ? explanationText(terminal, checked.plan, checked.tasks.length) : ''
-      return show(checked, () => `valid: ${checked.name}\n${plan}`)
+      return show(checked, () => `${checked.name} is valid.\n${plan}`)
     }
     let { input } = spec
     if (folder && listing) {
-      // What would be refused is refused before the folder travels.
+      // Validate first, so that an invalid spec does not cost an upload.
       await create(input, { dry_run: '1' })
-      input = withCode(input, await uploadFolder(terminal, connection, folder, listing))
+      input = withCode(input, await uploadDirectory(terminal, connection, folder, listing))
     }
     const created = await create(input)
-    terminal.err(looseImagesNote(created))
+    terminal.err(unpinnedImagesNote(created))
     if (!options.wait && options.waitTimeout === undefined) return show(created, () => `${created.id}\n`)
     const final = await followToEnd(terminal, connection, created, false, options.waitTimeout)
     show(final, () => experimentDetails(terminal, final))
     const code = exitOf(final)
-    if (code !== 0) throw new Exit(code, `its log: submarine experiment logs ${final.id}`)
+    if (code !== 0) throw new Exit(code, `To see the logs, run: submarine experiment logs ${final.id}`)
   })
 }
 
@@ -108,16 +119,14 @@ function listVerbs(experiment: Command, tool: Tool): void {
     search?: string
     limit: number
   }
-  readVerb(experiment, 'list', 'experiments, newest first')
+  readVerb(experiment, 'list', 'List experiments, newest first')
     .addOption(
-      new Option('--state <state>', 'only those in this state')
-        .choices(runStates)
-        .argParser(oneOf(runStates)),
+      new Option('--state <state>', 'Filter by state').choices(runStates).argParser(oneOf(runStates)),
     )
-    .option('--owner <user>', 'only those of this user')
-    .option('--name <name>', 'only those with this name')
-    .option('--search <words>', 'only those with these words in their name, id, owner or tags')
-    .option('--limit <n>', 'how many', wholeOption(1, 100_000), 100)
+    .option('--owner <user>', 'Filter by owner')
+    .option('--name <name>', 'Filter by name')
+    .option('--search <words>', 'Filter by words in the name, ID, owner or tags')
+    .option('--limit <n>', 'Maximum number of experiments', integerOption(1, 100_000), 100)
     .action((options: ListOptions) =>
       connected(tool, options, async ({ client }) => {
         const { state, owner, name, search } = options
@@ -133,17 +142,18 @@ function listVerbs(experiment: Command, tool: Tool): void {
           options.limit,
         )
         print(terminal, options.output, page, () => experimentTable(terminal, page.items))
-        if (page.next_page_token !== null) terminal.err(`more exist: raise --limit\n`)
+        if (page.next_page_token !== null)
+          terminal.err('More experiments exist. Increase --limit to see them.\n')
       }),
     )
-  readVerb(experiment, 'get <id>', 'one experiment with its tasks').action(
+  readVerb(experiment, 'get <id>', 'Show details of an experiment and its tasks').action(
     (id: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const found = await findExperiment(client, id, consistencyOf(options))
         print(terminal, options.output, found, () => experimentDetails(terminal, found))
       }),
   )
-  readVerb(experiment, 'spec <id>', 'what it was submitted as, for `submit -f`').action(
+  readVerb(experiment, 'spec <id>', "Print an experiment's spec, for use with `submit -f`").action(
     (id: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const spec = specToInput((await findExperiment(client, id, consistencyOf(options))).spec)
@@ -174,15 +184,23 @@ function logsVerb(experiment: Command, tool: Tool): void {
     // An empty log alone does not tell that a task waits, or could not start.
     if (lines > 0) return
     const now = await findExperiment(connection.client, found.id)
-    if (now.reason) tool.terminal.err(`no lines; ${stateLine(now)}\n`)
+    if (now.reason) tool.terminal.err(`No log lines. ${stateLine(now)}\n`)
   }
-  verb(experiment, 'logs <id>', 'log lines of its tasks')
-    .option('-f, --follow', 'go on until its tasks end')
-    .option('--tail <n>', 'only the last lines of each task', wholeOption(0, 100_000))
-    .option('--since <time>', 'only lines since a time, or a span such as "10 mins"', sinceOption)
-    .option('--task <task>', 'only this task, such as worker-0')
-    .option('--attempt <n>', 'this attempt instead of the newest', wholeOption(1, 1_000_000))
-    .option('--search <text>', 'only lines containing this text')
+  verb(experiment, 'logs <id>', 'Show the logs of an experiment')
+    .option('-f, --follow', 'Stream logs until all tasks have finished')
+    .option(
+      '--tail <n>',
+      "Number of lines to show from the end of each task's log (default: all)",
+      integerOption(0, 100_000),
+    )
+    .option(
+      '--since <time>',
+      'Show logs since a time (2026-01-31T12:00:00Z) or for a recent period (10m)',
+      sinceOption,
+    )
+    .option('--task <task>', 'Show only this task, such as worker-0')
+    .option('--attempt <n>', 'Show this attempt (default: the latest)', integerOption(1, 1_000_000))
+    .option('--search <text>', 'Show only lines that contain this text')
     .action((id: string, options: LogOptions) =>
       connected(tool, options, (connection) => show(connection, id, options)),
     )
@@ -194,14 +212,14 @@ function editVerb(experiment: Command, tool: Tool): void {
     description?: string
     tag?: [string, string | null][]
   }
-  verb(experiment, 'edit <id>', 'change its description and tags')
-    .option('--description <text>', 'the new description; "" takes it away')
-    .option('--tag <key=value>', 'set a tag, or take it away with KEY= (repeatable)', tagOption)
+  verb(experiment, 'edit <id>', "Edit an experiment's description and tags")
+    .option('--description <text>', 'New description ("" removes it)')
+    .option('--tag <key=value>', 'Set a tag, or remove it with KEY= (repeatable)', tagOption)
     .action((id: string, options: EditOptions) =>
       connected(tool, options, async ({ client }) => {
         const { description, tag } = options
         if (description === undefined && tag === undefined)
-          throw new UsageError('nothing to change', 'Give --description or --tag.')
+          throw new UsageError('Nothing to change.', 'Use --description or --tag.')
         const gone = tag?.flatMap(([key, value]) => (value === null ? [key] : [])) ?? []
         if (gone.length) refuseSubmitted(gone, await findExperiment(client, id))
         const edited = await client.call('experiments.edit', {
@@ -211,32 +229,32 @@ function editVerb(experiment: Command, tool: Tool): void {
             ...(tag === undefined ? {} : { tags: Object.fromEntries(tag) }),
           },
         })
-        print(terminal, options.output, edited, () => `${edited.id} edited\n`)
+        print(terminal, options.output, edited, () => `${edited.id} updated\n`)
       }),
     )
 }
 
-/** What it was submitted with stays as it was, tags too: taking one away would do nothing, and must not look done. */
+/** Tags in the submitted spec are immutable. Removing one would have no effect, so it is an error. */
 function refuseSubmitted(gone: readonly string[], { name, spec, tags }: Experiment): void {
   const kept = gone.find(
     (key) => !Object.hasOwn(tags, key) && spec.tags.some((tag) => tag === key || tag.startsWith(`${key}=`)),
   )
   if (kept === undefined) return
   throw new UsageError(
-    `${name} was submitted with the tag ${kept}, which stays`,
-    'Only tags that were set by `submarine experiment edit` or in the console can be taken away.',
+    `Cannot remove tag ${kept}: it is part of the submitted spec of ${name}.`,
+    'You can remove only tags that were added with `submarine experiment edit` or in the console.',
   )
 }
 
 function extendVerb(experiment: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(experiment, 'extend <id>', 'raise its time limit while it waits or runs')
-    .argument('<duration>', 'how much longer, such as 2h', durationOption)
+  verb(experiment, 'extend <id>', 'Extend the time limit of a pending or running experiment')
+    .argument('<duration>', 'Time to add, such as 2h', durationOption)
     .action((id: string, by: number, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const extended = await client.call('experiments.extend', { params: { experiment: id }, body: { by } })
         const { limit_seconds: limit = null } = extended
-        const text = limit === null ? '' : `: ${formatDuration(limit)} in all`
+        const text = limit === null ? '' : `: the time limit is now ${formatDuration(limit)}`
         print(terminal, options.output, extended, () => `${extended.id} extended${text}\n`)
       }),
     )
@@ -244,7 +262,11 @@ function extendVerb(experiment: Command, tool: Tool): void {
 
 function stopVerbs(experiment: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(experiment, 'stop <ids...>', 'stop them: SIGTERM, grace, SIGKILL')
+  verb(
+    experiment,
+    'stop <ids...>',
+    'Stop experiments\n\nTasks receive SIGTERM, then SIGKILL after the grace period.',
+  )
     .option('--force', 'Kill the tasks at once, without the grace period')
     .action((ids: string[], options: CommonOptions & { force?: boolean }) =>
       connected(tool, options, async ({ client }) => {
@@ -258,15 +280,15 @@ function stopVerbs(experiment: Command, tool: Tool): void {
         }
       }),
     )
-  verb(experiment, 'delete <ids...>', 'delete finished experiments with their logs, metrics and artifacts')
-    .option('--yes', 'without asking')
+  verb(experiment, 'delete <ids...>', 'Delete finished experiments with their logs, metrics and artifacts')
+    .option('--yes', 'Skip the confirmation prompt')
     .action((ids: string[], options: CommonOptions & { yes?: boolean }) =>
       connected(tool, options, async ({ client }) => {
-        const question = `Delete ${ids.map(plain).join(', ')} with logs, metrics and artifacts?`
-        await sure(terminal, question, options.yes)
+        const question = `Delete ${ids.map(plain).join(', ')}, including logs, metrics and artifacts?`
+        await confirmIfInteractive(terminal, question, options.yes)
         for (const id of ids) {
           const found = await findExperiment(client, id)
-          // As it was typed: where several are called so, the cluster asks instead of guessing.
+          // Pass the argument as typed, so that the cluster rejects an ambiguous name.
           await client.call('experiments.delete', { params: { experiment: id } })
           print(
             terminal,
@@ -277,7 +299,7 @@ function stopVerbs(experiment: Command, tool: Tool): void {
         }
       }),
     )
-  readVerb(experiment, 'why <id>', 'why it waits, when it will start and what would help').action(
+  readVerb(experiment, 'why <id>', 'Explain why an experiment is pending and when it may start').action(
     (id: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const query = consistencyOf(options)
@@ -288,11 +310,11 @@ function stopVerbs(experiment: Command, tool: Tool): void {
           terminal,
           options.output,
           why,
-          () => explanationText(terminal, why, going) + silenceLines(terminal, found),
+          () => explanationText(terminal, why, going) + unreachableWarnings(terminal, found),
         )
       }),
   )
-  readVerb(experiment, 'events <id>', 'what happened to it and its tasks, oldest first').action(
+  readVerb(experiment, 'events <id>', 'List the events of an experiment and its tasks, oldest first').action(
     (id: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const params = { experiment: (await findExperiment(client, id, consistencyOf(options))).id }

@@ -9,7 +9,10 @@ import { type Format, printItem } from '../output/print.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 
-/** Print log lines: those of stderr to stderr, each with its task where there are several. */
+/**
+ * Prints log lines to the stream they came from, prefixed with the task if there are several. Returns their
+ * number.
+ */
 export async function printLogs(
   terminal: Terminal,
   { client }: Connection,
@@ -33,7 +36,7 @@ export async function printLogs(
   return lines
 }
 
-/** Follow an experiment to its end on the terminal: its states on stderr, its log where it belongs. */
+/** Follows an experiment until it finishes, printing state changes to stderr and optionally its logs. */
 export async function followToEnd(
   terminal: Terminal,
   connection: Connection,
@@ -43,13 +46,13 @@ export async function followToEnd(
 ): Promise<Experiment> {
   await learnMembers(connection)
   const goesOn =
-    `Following stopped; the experiment goes on. To follow it again: submarine experiment logs -f ${experiment.id}\n` +
+    `Detached. The experiment was not stopped.\nTo follow it again: submarine experiment logs -f ${experiment.id}\n` +
     `To stop it: submarine experiment stop ${experiment.id}`
   const follow = async (signal: AbortSignal) => {
     let last = ''
     const say = (e: Experiment) => {
       const line = stateLine(e)
-      // Tasks of an array move on by the hundred; what is said of them all stays the same.
+      // An array has many task changes that produce the same line.
       if (line !== last) terminal.err(terminal.paint('dim', line) + '\n')
       last = line
     }
@@ -65,11 +68,11 @@ export async function followToEnd(
 export function stateLine(e: Experiment): string {
   const where = e.tasks.flatMap((t) => (t.node ? [`${t.node_name}, ${runtimeOf(t)}`] : []))
   const place = where.length ? ` on ${[...new Set(where)].join('; ')}` : ''
-  return plain(`${e.id}: ${e.state}${place}${e.reason ? `: ${whoFailed(e) ?? e.reason.message}` : ''}`)
+  return plain(`${e.id}: ${e.state}${place}${e.reason ? `: ${failedTasksText(e) ?? e.reason.message}` : ''}`)
 }
 
-/** Of several tasks, those whose logs to read, and how the first of them ended. */
-function whoFailed({ tasks, state, reason }: Experiment): string | undefined {
+/** For a multi-task experiment, names the failed tasks and why the first one failed. */
+function failedTasksText({ tasks, state, reason }: Experiment): string | undefined {
   const failed = tasks.filter((task) => task.state === 'Failed')
   if (tasks.length < 2 || failed.length === 0) return undefined
   // The experiment's own reason would count them again.
@@ -81,7 +84,7 @@ function whoFailed({ tasks, state, reason }: Experiment): string | undefined {
 /** Beyond this Node's timers fire at once. */
 const longestTimer = 2 ** 31 - 1
 
-/** Ctrl-C, or the end of the time given, ends the watching, not what is watched. */
+/** Runs a job until Ctrl-C or the time limit in seconds aborts it, and then throws Exit with `message`. */
 export async function orInterrupt<T>(
   job: (signal: AbortSignal) => Promise<T>,
   message: string,
@@ -110,7 +113,7 @@ export async function orInterrupt<T>(
   }
 }
 
-/** The code `run` and `--wait` end with: the failed task's own where there is one. */
+/** Returns the exit code for `run` and `--wait`: the failed task's code if there is one. */
 export function exitOf(experiment: Experiment): number {
   if (experiment.state === 'Succeeded') return exitCode.ok
   const failed = experiment.tasks.find((t) => t.state === 'Failed' && t.exit_code)

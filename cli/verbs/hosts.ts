@@ -3,81 +3,92 @@ import { render } from '../../contract/messages/hosts.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import type { Check, Installed } from '../../onboarding/index.ts'
 import { Exit, exitCode } from '../failure.ts'
-import type { CrewOptions } from '../hosts/host-batch.ts'
+import type { HostBatchOptions } from '../hosts/host-batch.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
-import { agree, confirm } from '../prompt.ts'
+import { requireConfirmation, confirm } from '../prompt.ts'
 import { type CommonOptions, connected, type Tool, verb, withOutput } from '../tool.ts'
+import { describeArguments } from './help.ts'
 import { nameOption, repeated } from './options.ts'
 
-type HostOptions = CrewOptions & CommonOptions
+type HostOptions = HostBatchOptions & CommonOptions
 
-/** It brings an SSH client and more, which no other verb needs. */
+/** Loaded on demand, because no other command needs the SSH client. */
 const load = () => import('../hosts/host-batch.ts')
 
-/** From bare hosts to a cluster over SSH. */
+/** Adds the commands that work over SSH: `cluster create`, `cluster join` and `host`. */
 export function hostVerbs(program: Command, cluster: Command, tool: Tool): void {
   installOptions(withOutput(cluster.command('create <hosts...>')))
-    .description('make a cluster from bare hosts, over SSH: user@host …')
-    .option('--name <name>', 'name of the cluster', nameOption)
+    .description(
+      'Create a cluster by installing the agent on hosts over SSH\n\nThe first host creates the cluster and the others join it. Run the command again to resume after a failure.',
+    )
+    .option('--name <name>', 'Cluster name (default: lab)', nameOption)
     .option(
       '--admin-password-file <file>',
-      "admin's password, on its first line (default: one is made and shown once)",
+      'Read the admin password from the first line of this file (default: generate one and show it once)',
     )
+    .addHelpText('after', '\nExample:\n  submarine cluster create ana@gpu-1 ana@gpu-2 ana@gpu-3')
     .action((targets: string[], options: HostOptions) => create(tool, targets, options))
   installOptions(
-    verb(cluster, 'join <hosts...>', 'bring bare hosts into the cluster, over SSH: user@host …'),
+    verb(cluster, 'join <hosts...>', 'Add hosts to the cluster by installing the agent over SSH'),
   ).action((targets: string[], options: HostOptions) =>
     connected(tool, options, async ({ client }) => {
       const nodes = await (await load()).joinAll(tool.terminal, client, targets, options)
       print(tool.terminal, options.output, { items: nodes }, () => nodeLines(nodes))
     }),
   )
-  const host = program.command('host').description('machines that are no nodes yet, over SSH')
-  enterOptions(withOutput(host.command('check <hosts...>')))
-    .description('what would keep them from being nodes, and what mends it')
+  const host = program.command('host').description('Check and clean up hosts over SSH')
+  sshOptions(withOutput(host.command('check <hosts...>')))
+    .description('Check that hosts meet the requirements for a node, and suggest fixes')
     .action((targets: string[], options: HostOptions) => checkHosts(tool, targets, options))
-  enterOptions(host.command('clean <host>'))
-    .description('take the agent off a host, with its settings and what it has of its cluster')
-    .option('--yes', 'do not ask')
-    .option('--keep-data', 'keep its data, for an agent that is installed later')
+  sshOptions(host.command('clean <host>'))
+    .description('Uninstall the agent from a host, and delete its settings and data')
+    .option('--yes', 'Skip confirmation prompts')
+    .option('--keep-data', 'Keep the data directory for a later installation')
     .action((target: string, options: HostOptions & { keepData?: boolean }) => clean(tool, target, options))
+  const targets = { hosts: 'SSH destinations, such as user@host', host: 'SSH destination, such as user@host' }
+  for (const group of [cluster, host]) describeArguments(group, targets)
 }
 
-const enterOptions = (command: Command): Command =>
+const sshOptions = (command: Command): Command =>
   command
     .option(
       '-i, --identity <file>',
-      'private key to sign in with (default: the SSH agent, the usual files, a password)',
+      'SSH private key (default: try ssh-agent and the keys in ~/.ssh, then a password)',
     )
-    .option('--password-file <file>', "the user's password, on the first line")
-    .option('--sudo-password-file <file>', 'what sudo asks for there (default: the same)')
+    .option('--password-file <file>', 'Read the SSH password from the first line of this file')
+    .option(
+      '--sudo-password-file <file>',
+      'Read the sudo password from the first line of this file (default: the SSH password)',
+    )
     .option(
       '--host-key <fingerprint>',
-      'SHA256:… that a host not known yet must show; may be repeated',
+      'Trust a new host whose key has this SHA256:… fingerprint (repeatable)',
       repeated,
     )
 
 const installOptions = (command: Command): Command =>
-  enterOptions(command)
+  sshOptions(command)
     .option(
       '--bundle <file>',
-      'the agent to install; once for each kind of machine (default: found beside this program, or made)',
+      'Agent package to install, one per platform (repeatable; default: look next to this program and in the working directory, or build from source)',
       repeated,
     )
-    .option('--key <file>', 'public key that its signature must be of (default: that of this program)')
-    .option('--fix', 'repair what can be repaired without ending anything')
-    .option('--ignore <check>', 'go on although this check fails; may be repeated', repeated)
-    .option('--yes', 'do not ask')
+    .option('--key <file>', "Public key that verifies the package (default: this program's release key)")
+    .option('--fix', 'Fix failed checks automatically where this does not interrupt anything')
+    .option('--ignore <check>', 'Continue even if this check fails (repeatable)', repeated)
+    .option('--yes', 'Skip confirmation prompts')
 
 async function create({ terminal }: Tool, targets: string[], options: HostOptions): Promise<void> {
   const made = await (await load()).createAll(terminal, targets, options)
   print(terminal, options.output, made, () => nodeLines(made.nodes))
   const name = plain(made.cluster.name)
   const more =
-    made.nodes.length < 3 ? ' From three hosts on, any one may fail: submarine cluster join user@host' : ''
+    made.nodes.length < 3
+      ? ' Three nodes tolerate 1 node failure. To add a node, run: submarine cluster join user@host'
+      : ''
   terminal.err(
-    `The cluster ${name} has ${counted(made.nodes.length, 'node')}, and you are signed in to it as admin.${more}\n`,
+    `Cluster ${name} is ready with ${counted(made.nodes.length, 'node')}. You are logged in as admin.${more}\n`,
   )
   terminal.err(`Console: ${made.origin}\nTry it:  submarine run --image debian:stable-slim -- echo hello\n`)
 }
@@ -102,7 +113,7 @@ async function checkHosts({ terminal }: Tool, targets: string[], options: HostOp
   const rendered = items.map(({ host, checks }) => ({ host, checks: checks.map(inEnglish) }))
   if (options.output !== 'table') print(terminal, options.output, { items: rendered }, () => '')
   const failed = items.flatMap(({ checks }) => checks).filter(({ state }: Check) => state === 'failed')
-  if (failed.length) throw new Exit(exitCode.failure, `error: ${counted(failed.length, 'check')} failed\n`)
+  if (failed.length) throw new Exit(exitCode.failure, `error: ${counted(failed.length, 'check')} failed.\n`)
 }
 
 async function clean(
@@ -110,17 +121,17 @@ async function clean(
   target: string,
   options: HostOptions & { keepData?: boolean },
 ): Promise<void> {
-  const crew = await load()
+  const batch = await load()
   const question = async () => {
-    const { what } = await crew.presence(terminal, target, options)
+    const { what } = await batch.checkInstalledAgent(terminal, target, options)
     return confirm(
       terminal,
-      `${plain(target)}: ${plain(render(what))}. Tasks that run there go on and keep their GPUs: stop them first. Take all of it away?`,
+      `${plain(target)}: ${plain(render(what))}. Stop its tasks first, or they keep running and hold their GPUs. Uninstall the agent?`,
     )
   }
-  await agree(terminal, 'host clean', { yes: options.yes, question })
-  await crew.cleanHost(terminal, target, options, !options.keepData)
+  await requireConfirmation(terminal, 'host clean', { yes: options.yes, question })
+  await batch.cleanHost(terminal, target, options, !options.keepData)
   terminal.err(
-    `Nothing of submarine is left on ${plain(target)}${options.keepData ? ' but its data' : ''}.\n`,
+    `Uninstalled the agent from ${plain(target)}.${options.keepData ? ' Its data directory was not deleted.' : ''}\n`,
   )
 }

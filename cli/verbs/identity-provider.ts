@@ -9,10 +9,11 @@ import { fieldLine } from '../field.ts'
 import { Exit, exitCode, SpecError, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
-import { agree, askPassword, confirm, readLine } from '../prompt.ts'
+import { requireConfirmation, askPassword, confirm, readLine } from '../prompt.ts'
 import { parseSpecText, textOf } from '../spec/read.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { describeArguments } from './help.ts'
 import { collect } from './pages.ts'
 
 interface SetOptions extends CommonOptions {
@@ -24,15 +25,16 @@ interface SetOptions extends CommonOptions {
 export function identityProviderVerbs(program: Command, tool: Tool): void {
   const providers = program
     .command('identity-provider')
-    .description('directories (LDAP) and OpenID Connect providers that people sign in by')
+    .description('Manage LDAP and OpenID Connect identity providers')
   readVerbs(providers, tool)
   changeVerbs(providers, tool)
   checkVerb(providers, tool)
+  describeArguments(providers, { name: 'Identity provider name' })
 }
 
 function readVerbs(providers: Command, tool: Tool): void {
   const { terminal } = tool
-  readVerb(providers, 'list', 'all of them').action((options: CommonOptions) =>
+  readVerb(providers, 'list', 'List identity providers').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const page = await collect((query) =>
         client.call('identityProviders.list', { query: { ...query, ...consistencyOf(options) } }),
@@ -40,7 +42,7 @@ function readVerbs(providers: Command, tool: Tool): void {
       print(terminal, options.output, page, () => table(columns, page.items))
     }),
   )
-  readVerb(providers, 'get <name>', 'one of them, without its secret').action(
+  readVerb(providers, 'get <name>', 'Show details of an identity provider, without its secret').action(
     (name: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const found = await client.call('identityProviders.get', {
@@ -54,16 +56,22 @@ function readVerbs(providers: Command, tool: Tool): void {
 
 function changeVerbs(providers: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(providers, 'set <name>', 'add one, or change all that is told of it')
+  verb(providers, 'set <name>', 'Add an identity provider, or replace its settings')
     .requiredOption(
       '-f, --file <file>',
-      'its settings, YAML or JSON; - reads stdin (docs/login.md has examples)',
+      'Settings file in YAML or JSON (- for stdin); see docs/login.md for examples',
     )
-    .option('--secret-stdin', 'read the password of bind_dn, or the secret of the client, from stdin')
-    .option('--no-secret', 'it has none; default: the one that is kept stays')
+    .option(
+      '--secret-stdin',
+      'Read the LDAP bind password or the OpenID Connect client secret from stdin (default: keep the stored secret)',
+    )
+    .option('--no-secret', 'Remove the stored secret')
     .action(async (name: string, options: SetOptions) => {
       if (options.secretStdin && options.file === '-')
-        throw new UsageError('stdin cannot be both', 'Give the settings as a file.')
+        throw new UsageError(
+          '--secret-stdin and --file - cannot be used together.',
+          'Put the settings in a file.',
+        )
       const settings = readSettings(await textOf(terminal, options.file), options.file)
       const secret = options.secretStdin
         ? { secret: await readLine(terminal) }
@@ -78,12 +86,20 @@ function changeVerbs(providers: Command, tool: Tool): void {
         print(terminal, options.output, set, () => details(set))
       })
     })
-  verb(providers, 'delete <name>', 'forget it: its people cannot sign in any more, and their sign-ins end')
-    .option('--yes', 'without asking')
+  verb(
+    providers,
+    'delete <name>',
+    'Delete an identity provider\n\nIts users are logged out and can no longer log in.',
+  )
+    .option('--yes', 'Skip the confirmation prompt')
     .action((name: string, options: CommonOptions & { yes?: boolean }) =>
       connected(tool, options, async ({ client }) => {
-        const question = () => confirm(terminal, `Forget ${plain(name)}? Its people cannot sign in any more.`)
-        await agree(terminal, 'identity-provider delete', { yes: options.yes, question })
+        const question = () =>
+          confirm(
+            terminal,
+            `Delete identity provider ${plain(name)}? Its users will no longer be able to log in.`,
+          )
+        await requireConfirmation(terminal, 'identity-provider delete', { yes: options.yes, question })
         await client.call('identityProviders.delete', { params: { provider: name } })
         print(terminal, options.output, { name, deleted: true }, () => `${plain(name)} deleted\n`)
       }),
@@ -92,10 +108,10 @@ function changeVerbs(providers: Command, tool: Tool): void {
 
 function checkVerb(providers: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(providers, 'check <name>', 'does it answer, and what does it say of somebody?')
-    .option('--user <name>', 'LDAP: look this person up')
-    .option('--password', 'and ask for a password to try to sign in with')
-    .option('--password-stdin', 'the same, with the password from stdin')
+  verb(providers, 'check <name>', 'Test the connection to an identity provider')
+    .option('--user <name>', 'Also look up this user (LDAP only)')
+    .option('--password', "Prompt for the user's password and test the login")
+    .option('--password-stdin', "Read the user's password from stdin and test the login")
     .action(
       (
         name: string,
@@ -120,15 +136,15 @@ async function passwordFor(
 ): Promise<{ password?: string }> {
   if (options.passwordStdin) return { password: await readLine(terminal) }
   if (!options.password) return {}
-  if (terminal.interactive) return { password: await askPassword(terminal, `Password of ${options.user}: `) }
-  throw new UsageError('nobody can be asked for the password', 'Give it on stdin with --password-stdin.')
+  if (terminal.interactive) return { password: await askPassword(terminal, `Password for ${options.user}: `) }
+  throw new UsageError('Cannot prompt for a password without a terminal.', 'Use --password-stdin.')
 }
 
 function readSettings(text: string, file: string): ProviderSettings {
   const parsed = ProviderSettings.safeParse(parseSpecText(text, file).input ?? {})
   if (parsed.success) return parsed.data
   throw new SpecError(
-    `the settings in ${file} are not valid`,
+    `The settings in ${file} are not valid.`,
     fieldErrors(parsed.error).map((fault) => fieldLine(fault)),
   )
 }
@@ -136,8 +152,8 @@ function readSettings(text: string, file: string): ProviderSettings {
 const columns: Column<IdentityProvider>[] = [
   { title: 'NAME', cell: ({ name }) => plain(name) },
   { title: 'KIND', cell: ({ settings }) => settings.kind },
-  { title: 'AT', cell: ({ settings }) => plain(placeOf(settings)) },
-  { title: 'IN USE', cell: ({ settings }) => (settings.enabled ? 'yes' : 'no') },
+  { title: 'URL', cell: ({ settings }) => plain(placeOf(settings)) },
+  { title: 'ENABLED', cell: ({ settings }) => (settings.enabled ? 'yes' : 'no') },
   { title: 'ADDED', cell: ({ added_at, added_by }) => `${added_at} by ${plain(added_by)}` },
 ]
 
@@ -148,23 +164,23 @@ const details = ({ name, settings, secret, added_at, added_by }: IdentityProvide
   properties([
     ['name', plain(name)],
     ['kind', settings.kind],
-    ['at', plain(placeOf(settings))],
-    ['secret', secret ? 'kept, never shown' : 'none'],
-    ['in use', settings.enabled ? 'yes' : 'no'],
-    ['role of newcomers', settings.role],
-    ['admins are', plain(settings.admin_groups.join(', ')) || 'made here'],
+    ['url', plain(placeOf(settings))],
+    ['secret', secret ? 'set (hidden)' : 'none'],
+    ['enabled', settings.enabled ? 'yes' : 'no'],
+    ['default role', settings.role],
+    ['admin groups', plain(settings.admin_groups.join(', ')) || 'none (admins are assigned in the cluster)'],
     ['added', `${added_at} by ${plain(added_by)}`],
   ])
 
 function checkText({ steps, user, redirect_uris }: ProviderCheck): string {
   const lines = steps.map(
-    ({ what, ok, message }) => `${ok ? 'ok ' : 'no '} ${plain(what)}: ${plain(message)}\n`,
+    ({ what, ok, message }) => `${ok ? 'ok    ' : 'failed'} ${plain(what)}: ${plain(message)}\n`,
   )
   const who = user
     ? [
-        `signed in as ${plain(user.name)}, ${user.role}; teams: ${plain(user.teams.join(', ')) || '-'}; groups: ${plain(user.groups.join(', ')) || '-'}\n`,
+        `User: ${plain(user.name)}; role: ${user.role}; teams: ${plain(user.teams.join(', ')) || '-'}; groups: ${plain(user.groups.join(', ')) || '-'}\n`,
       ]
     : []
-  const uris = redirect_uris.map((uri) => `to be registered at the provider: ${plain(uri)}\n`)
+  const uris = redirect_uris.map((uri) => `Redirect URI to register with the provider: ${plain(uri)}\n`)
   return [...lines, ...who, ...uris].join('')
 }

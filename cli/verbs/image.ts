@@ -7,33 +7,34 @@ import { formatDuration } from '../../contract/grammar/duration.ts'
 import type { Image } from '../../contract/cluster/images.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { learnMembers } from '../connection/open.ts'
-import { counted } from '../connection/counted.ts'
+import { withReadProgress } from '../connection/read-progress.ts'
 import { UsageError } from '../failure.ts'
 import { imageDetails, imageTable } from '../output/images.ts'
 import { print } from '../output/print.ts'
 import { plain, properties, table } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { describeArguments } from './help.ts'
 import { durationOption, repeated } from './options.ts'
 import { collect } from './pages.ts'
 
 export function imageVerbs(program: Command, tool: Tool): void {
-  const image = program.command('image').description('container images, without a registry')
+  const image = program.command('image').description('Manage container images')
   importVerb(image, tool)
   listVerbs(image, tool)
   pullVerb(image, tool)
   removeVerb(image, tool)
   collectVerb(image, tool)
   policyVerb(image, tool)
+  describeArguments(image, {
+    name: 'Image name or digest',
+    file: 'Archive from `docker save`, or an OCI layout (.tar or .tar.gz)',
+  })
 }
 
 function importVerb(image: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(
-    image,
-    'import <file>',
-    'give the cluster an image: what `docker save` writes, or an OCI layout; .tar or .tar.gz',
-  )
+  verb(image, 'import <file>', 'Import an image archive, so that nodes can use it without a registry')
     .option(
       '--name <name>',
       'Name of the image; members must use USER/NAME or TEAM/NAME (default: the names in the file)',
@@ -41,12 +42,12 @@ function importVerb(image: Command, tool: Tool): void {
     .action(async (given: string, options: CommonOptions & { name?: string }) => {
       const file = path.resolve(terminal.cwd, given)
       const found = await stat(file).catch(() => undefined)
-      if (!found) throw new UsageError(`there is no file ${given}`)
-      if (!found.isFile()) throw new UsageError(`${given} is no file`, notAFile)
+      if (!found) throw new UsageError(`File ${given} not found.`)
+      if (!found.isFile()) throw new UsageError(`${given} is not a regular file.`, notAFile)
       await connected(tool, options, async (connection) => {
         await learnMembers(connection)
-        const meter = new Meter(terminal, 'sent', found.size)
-        const body = counted(await openAsBlob(file), (bytes) => meter.show(bytes))
+        const meter = new Meter(terminal, 'uploaded', found.size)
+        const body = withReadProgress(await openAsBlob(file), (bytes) => meter.show(bytes))
         const query = options.name === undefined ? {} : { name: options.name }
         const response = await connection.client
           .raw('images.import', { query }, body)
@@ -58,12 +59,12 @@ function importVerb(image: Command, tool: Tool): void {
 }
 
 const notAFile =
-  'Give an image archive: what `docker save IMAGE -o FILE` writes, or an OCI layout packed with `tar -cf FILE -C FOLDER .`'
+  'Create an archive with `docker save IMAGE -o FILE`, or from an OCI layout with `tar -cf FILE -C DIR .`'
 
 const importedLine = ({ names, id, bytes, layers, copies }: Image): string =>
   `${plain(names.join(', '))}  ${id.slice(0, 19)}  ${formatBytes(bytes)} in ${layers ?? 0} ${layers === 1 ? 'layer' : 'layers'} on ${copies} ${copies === 1 ? 'node' : 'nodes'}\n`
 
-/** How far something is, in one line of a terminal that is written over; quiet elsewhere. */
+/** A one-line progress meter. It prints nothing unless stderr is a terminal. */
 class Meter {
   readonly #terminal: Terminal
   readonly #what: string
@@ -91,8 +92,12 @@ class Meter {
 }
 
 function listVerbs(image: Command, tool: Tool): void {
-  readVerb(image, 'list', 'images, and which node has which')
-    .option('--imported', 'only those that the cluster keeps')
+  readVerb(
+    image,
+    'list',
+    'List images and their state on each node\n\n"pulled" means that the image is in the node\'s Docker Engine. "replica" means that the node stores a replica of an imported image.',
+  )
+    .option('--imported', 'Show only imported images')
     .action((options: CommonOptions & { imported?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         const imported = options.imported ? { imported: '1' as const } : {}
@@ -102,15 +107,14 @@ function listVerbs(image: Command, tool: Tool): void {
         print(tool.terminal, options.output, page, () => imageTable(page.items))
       }),
     )
-  readVerb(image, 'get <name>', 'one image, by name or digest').action(
-    (name: string, options: CommonOptions) =>
-      connected(tool, options, async ({ client }) => {
-        const found = await client.call('images.get', {
-          params: { image: name },
-          query: consistencyOf(options),
-        })
-        print(tool.terminal, options.output, found, () => imageDetails(found))
-      }),
+  readVerb(image, 'get <name>', 'Show details of an image').action((name: string, options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      const found = await client.call('images.get', {
+        params: { image: name },
+        query: consistencyOf(options),
+      })
+      print(tool.terminal, options.output, found, () => imageDetails(found))
+    }),
   )
 }
 
@@ -120,9 +124,9 @@ interface OnNodes extends CommonOptions {
 
 function pullVerb(image: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(image, 'pull <name>', 'have nodes bring an image into their engines before it is needed')
-    .option('--node <name>', 'only this node; may be given several times', repeated)
-    .option('--wait', 'show how far they are, and end when all are done')
+  verb(image, 'pull <name>', 'Pull an image onto nodes in advance')
+    .option('--node <name>', 'Pull only on this node (repeatable; default: all nodes)', repeated)
+    .option('--wait', 'Show progress and wait until all pulls have finished')
     .action((name: string, options: OnNodes & { wait?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         const asked = await client.call('images.pull', { body: jobOf(name, options) })
@@ -132,7 +136,7 @@ function pullVerb(image: Command, tool: Tool): void {
           options.output,
           asked,
           () =>
-            `${plain(asked.image)}: ${options.wait ? 'ready on' : 'asked'} ${plain(asked.nodes.join(', '))}${options.wait ? '' : '; with --wait you see whether they get it'}\n`,
+            `${plain(asked.image)}: ${options.wait ? 'ready on' : 'pull requested on'} ${plain(asked.nodes.join(', '))}${options.wait ? '' : ' (use --wait to see the result)'}\n`,
         )
       }),
     )
@@ -140,18 +144,19 @@ function pullVerb(image: Command, tool: Tool): void {
 
 const jobOf = (image: string, { node }: OnNodes) => ({ image, ...(node ? { nodes: node } : {}) })
 
-/** Until each node has it; throws with the first node's reason when one cannot get it. */
+/** Waits until every node has the image. Throws UsageError with the reason of the first node that fails. */
 async function waitForPull(terminal: Terminal, client: Client, name: string, nodes: string[]): Promise<void> {
   let meter: Meter | undefined
   try {
     for (;;) {
-      const found = await lookFor(client, name)
+      const found = await findImage(client, name)
       const asked = found?.nodes.filter((one) => nodes.includes(one.name)) ?? []
       const failed = asked.find((one) => one.job?.reason)
-      if (failed?.job?.reason) throw new UsageError(`${failed.name}: ${failed.job.reason.message}`)
+      if (failed?.job?.reason)
+        throw new UsageError(`Pull failed on ${failed.name}: ${failed.job.reason.message}`)
       if (asked.length === nodes.length && asked.every((one) => one.engine && !one.job)) return
       const [bytes, total] = sums(asked.map(({ pull }) => pull))
-      if (total > 0) (meter ??= new Meter(terminal, 'brought', total)).show(bytes)
+      if (total > 0) (meter ??= new Meter(terminal, 'pulled', total)).show(bytes)
       await new Promise((resolve) => setTimeout(resolve, 1000))
     }
   } finally {
@@ -160,7 +165,7 @@ async function waitForPull(terminal: Terminal, client: Client, name: string, nod
 }
 
 /** An image of a registry is known only once a node has it. */
-async function lookFor(client: Client, name: string): Promise<Image | undefined> {
+async function findImage(client: Client, name: string): Promise<Image | undefined> {
   const page = await collect((query) => client.call('images.list', { query }))
   return page.items.find(
     ({ id, names }) => id === name || names.includes(name) || names.includes(`${name}:latest`),
@@ -174,13 +179,13 @@ const sums = (pulls: readonly Image['nodes'][number]['pull'][]): [number, number
 
 function removeVerb(image: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(image, 'remove <name>', "take a name away; with the last one, or by digest, the cluster's copies go")
-    .option(
-      '--node <name>',
-      "instead remove it from this node's engine; may be given several times",
-      repeated,
-    )
-    .option('--engines', 'instead remove it from the engines of all nodes')
+  verb(
+    image,
+    'remove <name>',
+    'Remove an image from the cluster or from nodes\n\nRemoves one name of an imported image. Removing its last name, or removing it by digest, also deletes its replicas.',
+  )
+    .option('--node <name>', "Remove the image only from this node's Docker Engine (repeatable)", repeated)
+    .option('--engines', 'Remove the image only from the Docker Engines of all nodes')
     .action((name: string, options: OnNodes & { engines?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         if (options.node || options.engines) {
@@ -189,7 +194,7 @@ function removeVerb(image: Command, tool: Tool): void {
             terminal,
             options.output,
             asked,
-            () => `${plain(asked.image)}: asked ${plain(asked.nodes.join(', '))}\n`,
+            () => `${plain(asked.image)}: removal requested on ${plain(asked.nodes.join(', '))}\n`,
           )
         }
         await client.call('images.remove', { params: { image: name } })
@@ -203,10 +208,14 @@ function collectVerb(image: Command, tool: Tool): void {
   verb(
     image,
     'gc',
-    'remove images that nobody used for a while; never the only copy, never what waits or runs',
+    'Remove unused images\n\nNever removes the only copy of an image, or an image that a pending or running experiment needs.',
   )
-    .option('--unused <duration>', 'unused for so long, instead of as the policy says', durationOption)
-    .option('--dry-run', 'only say what would go')
+    .option(
+      '--unused <duration>',
+      'Remove images unused for this long, such as 14d (default: see `submarine image policy`)',
+      durationOption,
+    )
+    .option('--dry-run', 'Show what would be removed, without removing anything')
     .action((options: CommonOptions & { unused?: number; dryRun?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         const query = {
@@ -225,12 +234,12 @@ function collectedText({ engines, cluster, kept }: CallOutput<'images.collect'>,
     ...engines.map(({ image, node, bytes }) => ({ image, where: node, bytes })),
   ]
   const columns = [
-    { title: dry ? 'WOULD GO' : 'GOES', cell: (row: (typeof rows)[number]) => plain(row.image) },
+    { title: dry ? 'WOULD REMOVE' : 'REMOVED', cell: (row: (typeof rows)[number]) => plain(row.image) },
     { title: 'FROM', cell: (row: (typeof rows)[number]) => plain(row.where) },
     { title: 'SIZE', cell: (row: (typeof rows)[number]) => formatBytes(row.bytes) },
   ]
-  const staying = kept.map(({ image, why }) => `${plain(image)} stays: ${plain(why)}\n`).join('')
-  return (rows.length ? table(columns, rows) : 'nothing to remove\n') + staying
+  const staying = kept.map(({ image, why }) => `Skipped ${plain(image)}: ${plain(why)}\n`).join('')
+  return (rows.length ? table(columns, rows) : 'No images to remove\n') + staying
 }
 
 /** `14 days`, or `never`. */
@@ -238,9 +247,17 @@ const ageOption = (text: string): number | null => (text === 'never' ? null : du
 
 function policyVerb(image: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(image, 'policy', 'show or say how long unused images are kept')
-    .option('--engine-unused <duration>', 'in engines, of what agents brought there; or never', ageOption)
-    .option('--cluster-unused <duration>', 'imported ones that an engine has too; or never', ageOption)
+  verb(image, 'policy', 'Show or set how long unused images are retained')
+    .option(
+      '--engine-unused <duration>',
+      'Retention of unused images that agents pulled into Docker Engines, such as 14d, or "never" to never remove them (initially 28d)',
+      ageOption,
+    )
+    .option(
+      '--cluster-unused <duration>',
+      'Retention of unused imported images that a Docker Engine also has, or "never" to never remove them (initially never)',
+      ageOption,
+    )
     .action((options: CommonOptions & { engineUnused?: number | null; clusterUnused?: number | null }) =>
       connected(tool, options, async ({ client }) => {
         const { engineUnused, clusterUnused } = options
@@ -252,11 +269,11 @@ function policyVerb(image: Command, tool: Tool): void {
         const asked = engineUnused !== undefined || clusterUnused !== undefined
         const policy = asked ? await client.call('imagePolicy.set', { body }) : before
         const words = (seconds: number | null) =>
-          seconds === null ? 'kept for ever' : `removed after ${formatDuration(seconds)}`
+          seconds === null ? 'never removed' : `removed after ${formatDuration(seconds)}`
         print(terminal, options.output, policy, () =>
           properties([
-            ['unused in an engine', words(policy.engine_unused_seconds)],
-            ['unused in the cluster', words(policy.cluster_unused_seconds)],
+            ['unused pulled images', words(policy.engine_unused_seconds)],
+            ['unused imported images', words(policy.cluster_unused_seconds)],
           ]),
         )
       }),

@@ -19,7 +19,7 @@ it('sign-in by the wrong one of http and https names the right one', async () =>
   const open = `127.0.0.1:${(plain.address() as AddressInfo).port}`
   const said = async (address: string) => (await runCli(['login', address])).stderr
   expect(await said(`http://${secure}`)).toContain(
-    `hint: That port may speak HTTPS only: try https://${secure}.`,
+    `hint: That port may serve only HTTPS. Try https://${secure}.`,
   )
-  expect(await said(`https://${open}`)).toContain(`hint: That port speaks plain HTTP: try http://${open}.`)
+  expect(await said(`https://${open}`)).toContain(`hint: That port serves plain HTTP. Try http://${open}.`)
 })

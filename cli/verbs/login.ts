@@ -6,27 +6,27 @@ import {
   type Context,
   findContext,
   loadConfig,
-  nameFor,
+  defaultContextName,
   saveConfig,
   withContext,
 } from '../connection/config.ts'
 import { connect, memberOrigins, type Target } from '../connection/open.ts'
 import {
-  type Authority,
-  fetchUnverifiedAuthority,
+  type CaCertificate,
+  fetchUnverifiedCa,
   formatFingerprint,
-  readAuthority,
+  readCa,
   readFingerprint,
 } from '../connection/trust.ts'
 import { UsageError } from '../failure.ts'
-import { readGiven } from '../given-file.ts'
+import { readInputFile } from '../input-file.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
 import { askPassword, confirm, readLine } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, type Tool, withOutput } from '../tool.ts'
-import { signInByBrowser } from './device.ts'
-import { newPassword } from './me.ts'
+import { logInWithBrowser } from './device-login.ts'
+import { newPassword } from './account.ts'
 import { nameOption } from './options.ts'
 
 interface LoginOptions extends CommonOptions {
@@ -39,85 +39,92 @@ interface LoginOptions extends CommonOptions {
 }
 
 export function loginVerbs(program: Command, tool: Tool): void {
-  withOutput(program.command('login [address]'))
-    .description('sign in to a cluster through any of its agents; without an address, to the one of before')
-    .option('--user <name>', 'user name (default: who you were there, or admin)')
-    .option('--provider <name>', 'sign in by this OpenID Connect provider, in a browser on any machine')
-    .option('--password-stdin', 'read the password from the first line of stdin')
-    .option('--ca <file>', "trust the cluster's CA certificate in this file")
-    .option('--trust-fingerprint <sha256>', 'trust the CA certificate with this fingerprint')
-    .option('--name <context>', "name to keep it under (default: the cluster's)", nameOption)
+  withOutput(
+    program.command('login').argument('[address]', 'HOST[:PORT] of any node (default: the current context)'),
+  )
+    .description('Log in to a cluster')
+    .option('--user <name>', "User name (default: admin, or the context's user if no address is given)")
+    .option('--provider <name>', 'Log in through this OpenID Connect provider, with a browser on any device')
+    .option('--password-stdin', 'Read the password from the first line of stdin')
+    .option('--ca <file>', 'Trust the CA certificate in this file')
+    .option('--trust-fingerprint <sha256>', 'Trust the CA certificate with this SHA-256 fingerprint')
+    .option('--name <context>', 'Name of the saved context (default: the cluster name)', nameOption)
+    .addHelpText('after', '\nExample:\n  submarine login gpu-1:7460 --user ana')
     .action((address: string | undefined, options: LoginOptions) => login(tool, address, options))
   program
     .command('logout')
-    .description('sign out and forget the token')
-    .option('--context <name>', 'of this cluster instead of the current one')
+    .description('Log out and delete the saved login token')
+    .option('--context <name>', 'Context to log out of (default: the current context)')
     .action((options: { context?: string }) => logout(tool, options.context))
   contextVerbs(program, tool)
 }
 
-interface Where {
+interface LoginTarget {
   readonly addresses: string[]
-  readonly authority: Authority
-  /** Who signs in. */
+  readonly authority: CaCertificate
+  /** The user to log in as. */
   readonly user: string
-  /** The sign-in that is done again, when no address was given. */
+  /** The saved context that is renewed when no address is given. */
   readonly before?: Context
 }
 
-async function whereTo(
+async function resolveLoginTarget(
   terminal: Terminal,
   address: string | undefined,
   options: LoginOptions,
-): Promise<Where> {
+): Promise<LoginTarget> {
   if (options.ca && options.trustFingerprint)
-    throw new UsageError('give --ca or --trust-fingerprint, not both')
-  const before = address === undefined ? await earlierSignIn(terminal, options.name) : undefined
+    throw new UsageError('--ca and --trust-fingerprint cannot be used together.')
+  const before = address === undefined ? await previousContext(terminal, options.name) : undefined
   const user = options.user ?? before?.user ?? 'admin'
   const [first = ''] = before?.addresses ?? [originOf(address ?? '')]
   // Over plain HTTP this machine's own agent is asked anew: it may be of another cluster by now.
   if (before?.ca && first.startsWith('https:') && !options.ca && !options.trustFingerprint)
-    return { addresses: before.addresses, authority: readAuthority(before.ca, before.name), user, before }
-  const authority = await trustedAuthority(terminal, first, options)
+    return { addresses: before.addresses, authority: readCa(before.ca, before.name), user, before }
+  const authority = await trustedCa(terminal, first, options)
   return { addresses: [first], authority, user, ...(before ? { before } : {}) }
 }
 
-async function earlierSignIn(terminal: Terminal, name: string | undefined): Promise<Context> {
+async function previousContext(terminal: Terminal, name: string | undefined): Promise<Context> {
   const config = await loadConfig(terminal)
   const chosen = name ?? config.current
   if (chosen !== undefined) return findContext(config, chosen)
   throw new UsageError(
-    'there was no sign-in before: where is the cluster?',
-    'Give the address of any of its agents: submarine login gpu-1:7460',
+    'No address specified, and there is no saved login.',
+    'Specify the address of any node, such as `submarine login gpu-1:7460`.',
   )
 }
 
 async function login(tool: Tool, address: string | undefined, options: LoginOptions): Promise<void> {
   const { terminal } = tool
-  const { addresses, authority, user, before } = await whereTo(terminal, address, options)
+  const { addresses, authority, user, before } = await resolveLoginTarget(terminal, address, options)
   const target: Target = { addresses, ca: authority.pem }
   const password = options.provider === undefined ? await passwordOf(terminal, user, options) : ''
   const { transport, client } = connect(terminal, target)
   try {
     const version = await client.call('version.get', {})
-    // One kept from before vouched for the connection; if it was replaced since, the next verb follows.
+    // A saved CA has verified the connection. If it was rotated since, the next command saves the new one.
     if (version.ca_sha256 !== authority.sha256 && authority.pem !== before?.ca)
-      throw new ProblemError('internal', 'the agent names another CA certificate than the trusted one', {
-        hint: 'Ask an admin of the cluster for the right fingerprint.',
-      })
+      throw new ProblemError(
+        'internal',
+        'The agent reports a CA certificate that differs from the trusted one.',
+        {
+          hint: 'Ask your admin for the correct fingerprint.',
+        },
+      )
     const signedIn = await (options.provider === undefined
       ? client.call('login.create', { body: { user, password } })
-      : signInByBrowser(terminal, client, options.provider))
-    const session = connect(terminal, { ...target, token: signedIn.token })
-    const origins = await originsFor(session.client, {
+      : logInWithBrowser(terminal, client, options.provider))
+    const authenticated = connect(terminal, { ...target, token: signedIn.token })
+    const origins = await originsFor(authenticated.client, {
       terminal,
       password,
       once: signedIn.must_change === true,
-    }).finally(() => session.transport.close())
+    }).finally(() => authenticated.transport.close())
     const config = await loadConfig(terminal)
     const again = before?.user === signedIn.user ? before.name : undefined
     const context: Context = {
-      name: options.name ?? again ?? nameFor(config, version.cluster.name, signedIn.user),
+      name: options.name ?? again ?? defaultContextName(config, version.cluster.name, signedIn.user),
       cluster: version.cluster,
       addresses: [...new Set([...addresses, ...origins])],
       ca: authority.pem,
@@ -128,17 +135,17 @@ async function login(tool: Tool, address: string | undefined, options: LoginOpti
     await saveConfig(terminal, withContext(config, context))
     const { token: _token, ...shown } = context
     print(terminal, options.output, shown, () => '')
-    terminal.err(`Signed in to ${plain(context.cluster.name)} as ${plain(context.user)}.\n`)
+    terminal.err(`Logged in to ${plain(context.cluster.name)} as ${plain(context.user)}.\n`)
     if (context.name !== (options.name ?? again ?? context.cluster.name))
       terminal.err(
-        `Kept as ${plain(context.name)}, beside another user's; \`submarine context use\` changes between them.\n`,
+        `Saved as context ${plain(context.name)}, because another user is logged in too. Switch with \`submarine context use\`.\n`,
       )
   } finally {
     await transport.close()
   }
 }
 
-/** Where the other agents are, which one learns only once the password is one's own. */
+/** Returns the other agents' origins. They cannot be listed until a one-time password has been changed. */
 async function originsFor(
   client: Client,
   { terminal, password, once }: { terminal: Terminal; password: string; once: boolean },
@@ -147,29 +154,25 @@ async function originsFor(
   return memberOrigins(client)
 }
 
-/** With a one-time password nothing else can be done before another one is chosen. */
+/** Prompts for a new password, because a one-time password allows nothing else. Returns false without a terminal. */
 async function chosePassword(terminal: Terminal, client: Client, old: string): Promise<boolean> {
   if (!terminal.interactive) {
-    terminal.err('The password is a one-time one: choose another with `submarine passwd`.\n')
+    terminal.err('You logged in with a one-time password. Change it with `submarine passwd`.\n')
     return false
   }
-  terminal.err('The password is a one-time one.\n')
+  terminal.err('You logged in with a one-time password. Choose a new password.\n')
   await client.call('me.set_password', { body: { old, new: await newPassword(terminal) } })
   return true
 }
 
-/** Trust comes from a file, a fingerprint, or a person who compares; never from the network alone. */
-async function trustedAuthority(
-  terminal: Terminal,
-  origin: string,
-  options: LoginOptions,
-): Promise<Authority> {
-  if (options.ca) return readAuthority(String(await readGiven(terminal, options.ca)), options.ca)
+/** A CA is trusted through a file, a fingerprint or the user's confirmation, never through the network alone. */
+async function trustedCa(terminal: Terminal, origin: string, options: LoginOptions): Promise<CaCertificate> {
+  if (options.ca) return readCa(String(await readInputFile(terminal, options.ca)), options.ca)
   const wanted = options.trustFingerprint && readFingerprint(options.trustFingerprint)
-  const shown = await fetchUnverifiedAuthority(origin).catch((error: unknown) => {
+  const shown = await fetchUnverifiedCa(origin).catch((error: unknown) => {
     if (error instanceof UsageError) throw error
-    throw new ProblemError('no_leader', `no agent answers at ${origin}`, {
-      hint: otherScheme(origin, error) ?? 'Check the address, and that the agent runs.',
+    throw new ProblemError('no_leader', `Cannot connect to an agent at ${origin}.`, {
+      hint: otherScheme(origin, error) ?? 'Check the address, and that the agent is running.',
       cause: error,
     })
   })
@@ -177,26 +180,23 @@ async function trustedAuthority(
     if (wanted === shown.sha256) return shown
     throw new ProblemError(
       'bad_credentials',
-      `the agent's CA has another fingerprint: ${formatFingerprint(shown.sha256)}`,
-      { hint: 'Somebody may stand between you and the cluster. Ask an admin for the right fingerprint.' },
+      `Fingerprint mismatch: the agent's CA certificate has the fingerprint ${formatFingerprint(shown.sha256)}.`,
+      { hint: 'The connection may be intercepted. Ask your admin for the correct fingerprint.' },
     )
   }
-  // What this machine says about itself needs no witness.
+  // A loopback connection cannot be intercepted from the network.
   if (origin.startsWith('http:') && isLoopback(new URL(origin).hostname)) return shown
-  terminal.err(
-    `The cluster's CA certificate has the SHA-256 fingerprint\n  ${formatFingerprint(shown.sha256)}\n`,
-  )
+  terminal.err(`SHA-256 fingerprint of the cluster's CA certificate:\n  ${formatFingerprint(shown.sha256)}\n`)
   if (!terminal.interactive)
     throw new UsageError(
-      'nobody can be asked whether to trust it',
-      'Give --trust-fingerprint or --ca; an agent prints the fingerprint when it starts.',
+      'Cannot confirm the fingerprint without a terminal.',
+      'Use --trust-fingerprint or --ca. The agent prints the fingerprint at startup.',
     )
-  if (await confirm(terminal, 'Does an admin of the cluster, or the agent at its start, show the same?'))
-    return shown
-  throw new UsageError('not trusted; nothing was sent')
+  if (await confirm(terminal, 'Check this fingerprint with your admin. Trust this cluster?')) return shown
+  throw new UsageError('The cluster was not trusted. No credentials were sent.')
 }
 
-/** Whoever speaks plain HTTP to a TLS port, or TLS to a plain one, is told so. */
+/** Returns a hint if the error suggests HTTP on an HTTPS port, or the reverse. */
 function otherScheme(origin: string, error: unknown): string | undefined {
   const { host, protocol } = new URL(origin)
   const { code, message = '' } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
@@ -206,26 +206,26 @@ function otherScheme(origin: string, error: unknown): string | undefined {
       code === 'ERR_SSL_PACKET_LENGTH_TOO_LONG' ||
       /wrong version number/i.test(message))
   )
-    return `That port speaks plain HTTP: try http://${host}.`
+    return `That port serves plain HTTP. Try http://${host}.`
   if (
     protocol === 'http:' &&
     (code === 'ECONNRESET' || code === 'UND_ERR_SOCKET' || code?.startsWith('HPE_'))
   )
-    return `That port may speak HTTPS only: try https://${host}.`
+    return `That port may serve only HTTPS. Try https://${host}.`
   return undefined
 }
 
 async function passwordOf(terminal: Terminal, user: string, options: LoginOptions): Promise<string> {
   if (options.passwordStdin) return readLine(terminal)
-  if (terminal.interactive) return askPassword(terminal, `Password of ${user}: `)
-  throw new UsageError('nobody can be asked for the password', 'Give it on stdin with --password-stdin.')
+  if (terminal.interactive) return askPassword(terminal, `Password for ${user}: `)
+  throw new UsageError('Cannot prompt for a password without a terminal.', 'Use --password-stdin.')
 }
 
 async function logout(tool: Tool, name: string | undefined): Promise<void> {
   const { terminal } = tool
   const config = await loadConfig(terminal)
   const chosen = name ?? config.current
-  if (!chosen) throw new ProblemError('unauthenticated', 'not signed in to any cluster', { hint: '' })
+  if (!chosen) throw new ProblemError('unauthenticated', 'You are not logged in to a cluster.', { hint: '' })
   const context = findContext(config, chosen)
   const { client, transport } = connect(terminal, context)
   delete context.token
@@ -235,19 +235,21 @@ async function logout(tool: Tool, name: string | undefined): Promise<void> {
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     if (error.code !== 'unauthenticated')
-      terminal.err(`warning: the cluster was not told (${error.message}); the token ends by itself.\n`)
+      terminal.err(
+        `warning: The login token could not be revoked and stays valid until it expires. ${error.message}\n`,
+      )
   } finally {
     await transport.close()
     await saveConfig(terminal, config)
   }
-  terminal.err(`Signed out of ${plain(context.cluster.name)}.\n`)
+  terminal.err(`Logged out of ${plain(context.cluster.name)}.\n`)
 }
 
 function contextVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
-  const context = program.command('context').description('clusters signed in to')
+  const context = program.command('context').description('Manage contexts (saved cluster logins)')
   withOutput(context.command('list'))
-    .description('all of them')
+    .description('List contexts')
     .action(async (options: CommonOptions) => {
       const { current, contexts } = await loadConfig(terminal)
       const items = contexts.map(({ token, ca: _ca, ...rest }) => ({
@@ -261,7 +263,7 @@ function contextVerbs(program: Command, tool: Tool): void {
             { title: 'CURRENT', cell: (c) => (c.current ? '*' : '') },
             { title: 'NAME', cell: (c) => plain(c.name) },
             { title: 'USER', cell: (c) => plain(c.user) },
-            { title: 'SIGNED IN', cell: (c) => (c.signed_in ? 'yes' : 'no') },
+            { title: 'LOGGED IN', cell: (c) => (c.signed_in ? 'yes' : 'no') },
             { title: 'ADDRESSES', cell: (c) => plain(c.addresses.join(' ')) },
           ],
           items,
@@ -269,12 +271,13 @@ function contextVerbs(program: Command, tool: Tool): void {
       )
     })
   context
-    .command('use <name>')
-    .description('make one the current one')
+    .command('use')
+    .argument('<name>', 'Context name')
+    .description('Switch the current context')
     .action(async (name: string) => {
       const config = await loadConfig(terminal)
       config.current = findContext(config, name).name
       await saveConfig(terminal, config)
-      terminal.err(`Now using ${name}.\n`)
+      terminal.err(`Switched to context ${name}.\n`)
     })
 }

@@ -2,12 +2,12 @@ import type { Command } from 'commander'
 import { print } from '../output/print.ts'
 import { properties } from '../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
-import { wholeOption } from './options.ts'
+import { integerOption } from './options.ts'
 
 export function monitoringVerbs(cluster: Command, tool: Tool): void {
-  verb(cluster, 'monitor-token', 'a token with which Prometheus reads the metrics of every agent')
-    .option('--days <n>', 'how long it is good', wholeOption(1, 3650), 365)
-    .option('--revoke', 'take back every such token instead')
+  verb(cluster, 'monitor-token', 'Create a token that lets Prometheus scrape metrics from every agent')
+    .option('--days <n>', 'Number of days until the token expires', integerOption(1, 3650), 365)
+    .option('--revoke', 'Revoke all monitor tokens instead of creating one')
     .action((options: CommonOptions & { days: number; revoke?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         if (options.revoke) {

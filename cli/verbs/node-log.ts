@@ -8,14 +8,14 @@ import {
 } from '../../contract/cluster/agent-log.ts'
 import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { harmless } from '../output/harmless.ts'
+import { sanitize } from '../output/sanitize.ts'
 import { printItem } from '../output/print.ts'
 import { plain } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { orInterrupt } from './follow.ts'
-import { wholeOption } from './options.ts'
+import { integerOption } from './options.ts'
 
 interface LogOptions extends CommonOptions {
   follow?: boolean
@@ -25,14 +25,12 @@ interface LogOptions extends CommonOptions {
 
 const everyMs = 1000
 
-/** What an agent says of itself, without a way to its host. */
+/** Adds `node logs`, which reads an agent's log through the API. */
 export function nodeLogVerb(node: Command, tool: Tool): void {
-  verb(node, 'logs <name>', 'what its agent wrote of late; only for admins')
-    .option('-f, --follow', 'go on until you stop it')
-    .option('--tail <n>', 'only the last lines', wholeOption(0, mostAgentLines))
-    .addOption(
-      new Option('--level <level>', 'only lines at least so bad').choices(logLevels).default('trace'),
-    )
+  verb(node, 'logs <name>', "Show the recent logs of a node's agent (admins only)")
+    .option('-f, --follow', 'Stream new log lines until interrupted')
+    .option('--tail <n>', 'Number of lines to show from the end of the log', integerOption(0, mostAgentLines))
+    .addOption(new Option('--level <level>', 'Minimum log level to show').choices(logLevels).default('trace'))
     .action((name: string, options: LogOptions) =>
       connected(tool, options, ({ client }) =>
         orInterrupt((signal) => show(tool.terminal, client, name, options, signal), ''),
@@ -54,17 +52,17 @@ async function show(
     return next
   }
   let after = await read(tail === undefined ? {} : { tail })
-  let silent = false
+  let unreachable = false
   while (follow) {
     await sleep(everyMs, undefined, { signal })
     try {
       after = await read({ after })
-      silent = false
+      unreachable = false
     } catch (error) {
-      // It may be starting again, and that is what one wants to see.
+      // The agent may be restarting, and its startup log is what the user wants to see.
       if (!(error instanceof ProblemError) || error.code !== 'node_unreachable') throw error
-      if (!silent) terminal.err(terminal.paint('dim', `${plain(error.message)}; waiting for it\n`))
-      silent = true
+      if (!unreachable) terminal.err(terminal.paint('dim', `${plain(error.message)} Retrying …\n`))
+      unreachable = true
     }
   }
 }
@@ -73,6 +71,6 @@ function asText({ paint }: Terminal, { time, level, message, about, stack }: Age
   const bad = level === 'error' || level === 'fatal'
   const said = `${level.toUpperCase().padEnd(5)} ${plain(message)}`
   const shown = bad ? paint('red', said) : level === 'warn' ? paint('yellow', said) : said
-  const trace = bad && stack ? `${harmless(stack).replace(/^/gm, '    ')}\n` : ''
+  const trace = bad && stack ? `${sanitize(stack).replace(/^/gm, '    ')}\n` : ''
   return `${paint('dim', localTime(time))} ${shown}${paint('dim', about && ` ${plain(about)}`)}\n${trace}`
 }

@@ -5,7 +5,7 @@ import { type LoadPoint, LoadSpan, type Node } from '../../contract/cluster/node
 import type { Constraint } from '../../contract/workload/scheduling.ts'
 import { isFinal, runStates } from '../../contract/workload/states.ts'
 import { UsageError } from '../failure.ts'
-import { ifDown } from '../output/describe.ts'
+import { confirmDownHint } from '../output/describe.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
@@ -13,7 +13,7 @@ import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { durationOption, graceOption, nameOption } from './options.ts'
 import { collect } from './pages.ts'
 
-/** How busy a host was. */
+/** Adds `node load`. */
 export function loadVerb(node: Command, tool: Tool): void {
   const percent = (value: number | null) => (value === null ? '-' : `${Math.round(value)}%`)
   const columns: Column<LoadPoint>[] = [
@@ -22,8 +22,8 @@ export function loadVerb(node: Command, tool: Tool): void {
     { title: 'MEMORY', cell: ([, , memory]) => percent(memory) },
     { title: 'GPUS', cell: ([, , , gpus]) => percent(gpus) },
   ]
-  verb(node, 'load <name>', 'how busy it was, as far as its agent remembers')
-    .addOption(new Option('--span <time>', 'how far back').choices(LoadSpan.options).default('1h'))
+  verb(node, 'load <name>', "Show a node's recent CPU, memory and GPU load")
+    .addOption(new Option('--span <time>', 'Period to show').choices(LoadSpan.options).default('1h'))
     .action((name: string, { span, ...options }: CommonOptions & { span: LoadSpan }) =>
       connected(tool, options, async ({ client }) => {
         const load = await client.call('nodes.load', { params: { node: name }, query: { span } })
@@ -32,45 +32,40 @@ export function loadVerb(node: Command, tool: Tool): void {
     )
 }
 
-/** What an admin does with a host. */
+/** Adds the node maintenance commands, such as `cordon`, `drain`, `rename` and `confirm-down`. */
 export function nodeOperationVerbs(node: Command, tool: Tool): void {
   cordonVerbs(node, tool)
   drainVerbs(node, tool)
   nameVerbs(node, tool)
-  verb(
-    node,
-    'confirm-down <name>',
-    'vouch that a silent host does not run: what is on hold there is released',
-  )
+  verb(node, 'confirm-down <name>', 'Mark an unreachable node as down and release its tasks')
     .addHelpText(
       'after',
-      '\nOnly when you know that the host is off: what it still runs would run twice. What may be tried again is,\nthe rest fails. The cluster keeps who said so.',
+      '\nUse this only if you are sure that the node is powered off. Otherwise its tasks\ncould run twice. Tasks that can be retried are restarted, and the others fail.\nThe cluster records who confirmed it.',
     )
     .action((name: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const done = await client.call('nodes.confirm_down', { params: { node: name } })
-        print(tool.terminal, options.output, done, () => `${plain(done.name)} counts as down\n`)
+        print(tool.terminal, options.output, done, () => `${plain(done.name)} marked as down\n`)
       }),
     )
 }
 
 function cordonVerbs(node: Command, tool: Tool): void {
-  verb(node, 'cordon <name>', 'it takes nothing new; what runs goes on')
-    .option('--reason <text>', 'for the people who wonder')
+  verb(node, 'cordon <name>', 'Mark a node as unschedulable\n\nRunning tasks are not affected.')
+    .option('--reason <text>', 'Reason to show to other users')
     .action((name: string, { reason = '', ...options }: CommonOptions & { reason?: string }) =>
       connected(tool, options, async ({ client }) => {
         const done = await client.call('nodes.cordon', { params: { node: name }, body: { reason } })
-        const drain = done.cordon?.drain
-          ? '; its drain goes on, until `submarine node uncordon` calls it off'
-          : ''
-        print(tool.terminal, options.output, done, () => `${plain(done.name)} takes nothing new${drain}\n`)
+        const drain = done.cordon?.drain ? ' (still draining; cancel with `submarine node uncordon`)' : ''
+        print(tool.terminal, options.output, done, () => `${plain(done.name)} cordoned${drain}\n`)
       }),
     )
-  verb(node, 'uncordon <name>', 'it takes new work again').action((name: string, options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      const done = await client.call('nodes.uncordon', { params: { node: name } })
-      print(tool.terminal, options.output, done, () => `${plain(done.name)} takes new work\n`)
-    }),
+  verb(node, 'uncordon <name>', 'Mark a node as schedulable, and cancel any drain').action(
+    (name: string, options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const done = await client.call('nodes.uncordon', { params: { node: name } })
+        print(tool.terminal, options.output, done, () => `${plain(done.name)} uncordoned\n`)
+      }),
   )
 }
 
@@ -91,50 +86,60 @@ function drainVerbs(node: Command, tool: Tool): void {
     command
       .option(
         '--deadline <duration>',
-        'so long what runs may go on; default: it is stopped now',
+        'Time to let running tasks finish, such as 2h (default: stop them now)',
         durationOption,
       )
-      .option('--grace <duration>', 'from SIGTERM to SIGKILL; default: each task’s own', graceOption)
-      .option('--reason <text>', 'for the people who wonder')
-  drainOptions(verb(node, 'drain <name>', 'empty it: what is stopped waits for another place'))
-    .option('--power-off', 'it will be switched off: its vote and leadership go to others')
+      .option(
+        '--grace <duration>',
+        "Time between SIGTERM and SIGKILL, such as 30s (default: each task's grace period)",
+        graceOption,
+      )
+      .option('--reason <text>', 'Reason to show to other users')
+  drainOptions(
+    verb(
+      node,
+      'drain <name>',
+      'Drain a node for maintenance\n\nCordons the node. Tasks that are still running at the deadline are stopped and requeued.',
+    ),
+  )
+    .option('--power-off', "Prepare for power-off: hand over the node's voter and leader roles")
     .action((name: string, options: DrainOptions) =>
       connected(tool, options, async ({ client }) => {
         const request = { ...body(options), power_off: options.powerOff ?? false }
         const done = await client.call('nodes.drain', { params: { node: name }, body: request })
-        print(tool.terminal, options.output, done, () => `${emptied(done)}\n`)
+        print(tool.terminal, options.output, done, () => `${drainText(done)}\n`)
         if (done.tasks && done.liveness === 'unreachable')
-          tool.terminal.err(`warning: it is unreachable. ${ifDown(done.name)}\n`)
-        if (request.power_off && done.role === 'voter') tool.terminal.err(await keepsItsVote(client))
+          tool.terminal.err(`warning: The node is unreachable. ${confirmDownHint(done.name)}\n`)
+        if (request.power_off && done.role === 'voter') tool.terminal.err(await noSpareVoterWarning(client))
       }),
     )
   drainOptions(
     verb(
       node,
       'reboot-notice <name>',
-      'it will be restarted: emptied until then, in use again when it is back',
+      'Drain a node for a reboot, and uncordon it afterwards\n\nThis command does not reboot the node. Reboot it yourself once it is drained.',
     ),
   ).action((name: string, options: DrainOptions) =>
     connected(tool, options, async ({ client }) => {
       const done = await client.call('nodes.reboot_notice', { params: { node: name }, body: body(options) })
-      print(tool.terminal, options.output, done, () => `${emptied(done)}\n`)
+      print(tool.terminal, options.output, done, () => `${drainText(done)}\n`)
     }),
   )
 }
 
-async function keepsItsVote(client: Client): Promise<string> {
+async function noSpareVoterWarning(client: Client): Promise<string> {
   const { members, may_fail } = await client.call('cluster.get', {})
   if (members.some(({ role, reachable }) => role === 'learner' && reachable !== false)) return ''
   const then = may_fail
-    ? `while it is off, ${counted(may_fail - 1, 'further voter')} may fail`
-    : 'while it is off, the cluster takes no changes'
-  return `warning: no host is there to take its vote: ${then}\n`
+    ? `the cluster tolerates ${counted(may_fail - 1, 'more node failure')}`
+    : 'the cluster cannot accept changes'
+  return `warning: No other node can take over as voter. While this node is off, ${then}.\n`
 }
 
-const emptied = ({ name, tasks, cordon }: Node) =>
+const drainText = ({ name, tasks, cordon }: Node) =>
   tasks === 0
-    ? `${plain(name)} is empty${cordon?.drain?.reboot ? ': restart it now, and it takes work again when it is back' : ''}`
-    : `${plain(name)} takes nothing new; tasks there: ${tasks}. What still runs ${cordon?.drain ? `at ${localTime(cordon.drain.deadline)}` : 'now'} is stopped. The event node.drained tells when it is empty.`
+    ? `${plain(name)} drained${cordon?.drain?.reboot ? '. Reboot it now. It is uncordoned when it comes back.' : ''}`
+    : `${plain(name)} is draining (${counted(tasks, 'task')} left). Tasks still running ${cordon?.drain ? `at ${localTime(cordon.drain.deadline)}` : 'now'} will be stopped. The node.drained event reports completion.`
 
 /** Queues and unfinished experiments that name a node in a constraint. */
 async function constrainedBy(client: Client, node: string): Promise<string[]> {
@@ -160,43 +165,43 @@ async function constrainedBy(client: Client, node: string): Promise<string[]> {
 }
 
 function nameVerbs(node: Command, tool: Tool): void {
-  verb(node, 'rename <name> <new-name>', 'give it another name; its id stays').action(
+  verb(node, 'rename <name> <new-name>', 'Rename a node (its ID does not change)').action(
     (name: string, to: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const body = { name: newName(to) }
         const before = await client.call('nodes.get', { params: { node: name } })
         const done = await client.call('nodes.edit', { params: { node: before.id }, body })
-        print(tool.terminal, options.output, done, () => `${done.id} is named ${plain(done.name)}\n`)
+        print(tool.terminal, options.output, done, () => `${done.id} renamed to ${plain(done.name)}\n`)
         const left = done.name === before.name ? [] : await constrainedBy(client, before.name)
         if (left.length)
           tool.terminal.err(
-            `warning: these have ${plain(before.name)} in a constraint, which no longer means this node: ${plain(left.join(', '))}\n`,
+            `warning: Constraints still refer to the old name ${plain(before.name)} in: ${plain(left.join(', '))}\n`,
           )
       }),
   )
-  verb(node, 'label <name> <labels...>', 'KEY=VALUE sets a label, KEY= takes it away').action(
+  verb(node, 'label <name> <labels...>', 'Set or remove node labels').action(
     (name: string, given: string[], options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const labels = Object.fromEntries(given.map(labelOf))
         const done = await client.call('nodes.edit', { params: { node: name }, body: { labels } })
         const now = Object.entries(done.labels ?? {}).map(([key, value]) => `${key}=${value}`)
-        print(tool.terminal, options.output, done, () => `${plain(now.join(' ')) || 'no labels'}\n`)
+        print(tool.terminal, options.output, done, () => `${plain(now.join(' ')) || 'No labels'}\n`)
       }),
   )
 }
 
-/** An argument, so commander says nothing of it by itself. */
+/** Validates the new name, which Commander does not do for this argument. */
 function newName(text: string): string {
   try {
     return nameOption(text)
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error)
-    throw new UsageError(`the new name ${JSON.stringify(text)}: ${why}`)
+    throw new UsageError(`Invalid node name ${JSON.stringify(text)}: ${why}`)
   }
 }
 
 function labelOf(text: string): [string, string | null] {
   const at = text.indexOf('=')
-  if (at < 1) throw new UsageError(`expected KEY=VALUE, or KEY= to take it away, not ${text}`)
+  if (at < 1) throw new UsageError(`Invalid label "${text}": expected KEY=VALUE, or KEY= to remove it.`)
   return [text.slice(0, at), text.slice(at + 1) || null]
 }

@@ -5,7 +5,7 @@ import { parseCpu, parseGpu } from '../../contract/grammar/resources.ts'
 import { Name } from '../../contract/grammar/text.ts'
 import { isHostPort } from '../connection/address.ts'
 
-// Readers of option values: commander turns what they throw into a usage error that names the option.
+// Parsers for option values. Commander turns their errors into usage errors that name the option.
 
 const reader =
   <T>(parse: (text: string) => T) =>
@@ -21,7 +21,7 @@ export const bytesOption = reader(parseSize)
 export const gpuOption = reader(parseGpu)
 export const durationOption = reader(parseDuration)
 
-/** From SIGTERM to SIGKILL: at most an hour; none at all is a grace too. */
+/** Parses a grace period, from 0 to 1 hour, into seconds. */
 export function graceOption(text: string): number {
   const seconds = /^0+\s*(s|secs?|seconds?)?$/.test(text) ? 0 : durationOption(text)
   if (seconds <= 3600) return seconds
@@ -33,7 +33,7 @@ export const nameOption = reader((text) => {
   return parsed.success ? text : { error: parsed.error.issues[0]?.message ?? 'expected a name' }
 })
 
-/** Whatever its capitals. */
+/** Returns a case-insensitive parser for one of the given values. */
 export const oneOf = (all: readonly string[]) =>
   reader(
     (text) =>
@@ -46,7 +46,7 @@ export const hostPortOption = reader((text) =>
   isHostPort(text) ? text : { error: `expected HOST:PORT, not ${JSON.stringify(text)}` },
 )
 
-export const wholeOption = (from: number, to: number) =>
+export const integerOption = (from: number, to: number) =>
   reader((text) => {
     const value = Number(text)
     return /^\d{1,15}$/.test(text) && value >= from && value <= to
@@ -54,32 +54,32 @@ export const wholeOption = (from: number, to: number) =>
       : { error: `expected a whole number from ${from} to ${to}` }
   })
 
-/** An RFC 3339 time, or a span such as `10 mins` back from now. */
+/** Parses an RFC 3339 time, or a duration before now such as `10m`, into an ISO time. */
 export const sinceOption = reader((text) => {
   const span = parseDuration(text)
   if (typeof span === 'number') return new Date(Date.now() - span * 1000).toISOString()
   const time = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : NaN
   return Number.isNaN(time)
-    ? { error: 'expected a time such as 2026-01-31T12:00:00Z or a span such as "10 mins"' }
+    ? { error: 'expected a time such as 2026-01-31T12:00:00Z or a duration such as 10m' }
     : new Date(time).toISOString()
 })
 
-/** `KEY=VALUE`, several times; an empty value takes the tag away. */
+/** Parses a repeatable `KEY=VALUE` option. An empty value becomes null, which removes the tag. */
 export const tagOption = (
   text: string,
   before: [string, string | null][] | undefined,
 ): [string, string | null][] => {
   const at = text.indexOf('=')
-  if (at < 1) throw new InvalidArgumentError('expected KEY=VALUE, or KEY= to take the tag away.')
+  if (at < 1) throw new InvalidArgumentError('expected KEY=VALUE, or KEY= to remove the tag.')
   return [...(before ?? []), [text.slice(0, at), text.slice(at + 1) || null]]
 }
 
-/** `user:NAME` or `team:NAME`, several times. */
+/** Parses a repeatable `user:NAME` or `team:NAME` option. */
 export const sharedWith = (who: string, before: string[] | undefined): string[] => {
   if (!/^(user|team):./.test(who))
     throw new InvalidArgumentError(`expected user:NAME or team:NAME, such as user:${who}.`)
   return repeated(who, before)
 }
 
-/** Options that may be given several times. */
+/** Collects the values of a repeatable option. */
 export const repeated = (text: string, before: string[] | undefined): string[] => [...(before ?? []), text]

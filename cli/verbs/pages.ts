@@ -4,7 +4,10 @@ interface Page<T> {
   resource_version: number
 }
 
-/** All pages of a list as one, up to a limit; the version is the first page's, where a watch may begin. */
+/**
+ * Fetches the pages of a list, up to `limit` items. The resource version is the first page's, so a watch can start
+ * there.
+ */
 export async function collect<T>(
   list: (query: { page_size: number; page_token?: string }) => Promise<Page<T>>,
   limit = Infinity,

@@ -9,11 +9,12 @@ import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
-import { type Bound, bound, boundOr, given, nothingToChange } from './change.ts'
+import { type Limit, limitOrNull, limitOption, definedFields, nothingToChange } from './partial-update.ts'
+import { describeArguments } from './help.ts'
 import { repeated } from './options.ts'
 import { collect } from './pages.ts'
 
-const runtimeOption = boundOr(parseDuration)
+const runtimeOption = limitOption(parseDuration)
 const constraintOption = (text: string, before: string[] | undefined): string[] => {
   const read = parseConstraint(text)
   if ('error' in read) throw new InvalidArgumentError(read.error + '.')
@@ -23,8 +24,8 @@ const constraintOption = (text: string, before: string[] | undefined): string[] 
 interface QueueOptions extends CommonOptions {
   priority?: PriorityClass
   maxPriority?: PriorityClass
-  maxRuntime?: Bound
-  defaultRuntime?: Bound
+  maxRuntime?: Limit
+  defaultRuntime?: Limit
   constraint?: string[]
   constraints?: boolean
   open?: boolean
@@ -33,40 +34,38 @@ interface QueueOptions extends CommonOptions {
 
 export function queueVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
-  const queue = program.command('queue').description('queues: what they take, and how far')
-  readVerb(queue, 'list', 'all queues').action((options: CommonOptions) =>
+  const queue = program.command('queue').description('Manage queues and their limits')
+  readVerb(queue, 'list', 'List queues').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const page = await allQueues(client, options)
       print(terminal, options.output, page, () => queueTable(page.items))
     }),
   )
-  readVerb(queue, 'get <name>', 'one queue').action((name: string, options: CommonOptions) =>
+  readVerb(queue, 'get <name>', 'Show a queue').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const { items } = await allQueues(client, options)
       const found = items.find((one) => one.name === name)
-      if (!found) throw new ProblemError('not_found', `there is no queue ${name}`)
+      if (!found) throw new ProblemError('not_found', `Queue ${name} not found.`)
       print(terminal, options.output, found, () => queueTable([found]))
     }),
   )
-  verb(queue, 'set <name>', 'make a queue, or change what is given of one')
+  verb(queue, 'set <name>', 'Create or update a queue\n\nSettings that you do not specify stay unchanged.')
     .addOption(
-      new Option('--priority <class>', 'class of what is submitted without one').choices(priorityClasses),
+      new Option('--priority <priority>', 'Default priority of experiments in the queue').choices(
+        priorityClasses,
+      ),
     )
-    .addOption(new Option('--max-priority <class>', 'higher classes are refused').choices(priorityClasses))
-    .option('--max-runtime <duration>', 'longer timeouts are refused, such as 12h; or none', runtimeOption)
-    .option(
-      '--default-runtime <duration>',
-      'timeout of what is submitted without one; or none',
-      runtimeOption,
-    )
+    .addOption(new Option('--max-priority <priority>', 'Highest priority allowed').choices(priorityClasses))
+    .option('--max-runtime <duration>', 'Longest time limit allowed, such as 12h, or "none"', runtimeOption)
+    .option('--default-runtime <duration>', 'Default time limit, such as 4h, or "none"', runtimeOption)
     .option(
       '--constraint <text>',
-      'added to everything in it, such as "label.pool = batch"',
+      'Node constraint for every experiment in the queue, such as "label.pool = batch" (repeatable)',
       constraintOption,
     )
-    .option('--no-constraints', 'take the constraints away')
-    .option('--open', 'it takes new work')
-    .option('--close', 'it takes no new work; what is in it goes on')
+    .option('--no-constraints', 'Remove all constraints')
+    .option('--open', 'Accept new experiments')
+    .option('--close', 'Reject new experiments (pending and running ones are not affected)')
     .action((name: string, options: QueueOptions) =>
       connected(tool, options, async ({ client }) => {
         const body = queueChange(options)
@@ -78,13 +77,14 @@ export function queueVerbs(program: Command, tool: Tool): void {
         print(terminal, options.output, done, () => queueTable([done]))
       }),
     )
-  verb(queue, 'delete <name>', 'delete a queue in which nothing waits or runs').action(
+  verb(queue, 'delete <name>', 'Delete a queue that has no pending or running experiments').action(
     (name: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         await client.call('queues.delete', { params: { queue: name } })
-        print(terminal, options.output, { name, deleted: true }, () => `queue ${plain(name)} deleted\n`)
+        print(terminal, options.output, { name, deleted: true }, () => `Queue ${plain(name)} deleted\n`)
       }),
   )
+  describeArguments(queue, { name: 'Queue name' })
 }
 
 const allQueues = (client: Client, options: CommonOptions) =>
@@ -92,12 +92,12 @@ const allQueues = (client: Client, options: CommonOptions) =>
 
 function queueChange(options: QueueOptions): QueueInput {
   const { priority, maxPriority, maxRuntime, defaultRuntime, constraint, open, close } = options
-  if (open && close) throw new UsageError('--open and --close exclude each other')
-  return given({
+  if (open && close) throw new UsageError('--open and --close cannot be used together.')
+  return definedFields({
     priority,
     max_priority: maxPriority,
-    max_runtime: bound(maxRuntime),
-    default_runtime: bound(defaultRuntime),
+    max_runtime: limitOrNull(maxRuntime),
+    default_runtime: limitOrNull(defaultRuntime),
     constraints: options.constraints === false ? [] : constraint,
     open: close ? false : open,
   })
@@ -109,11 +109,11 @@ const queueTable = (queues: readonly Queue[]) =>
   table<Queue>(
     [
       { title: 'NAME', cell: (q) => q.name },
-      { title: 'TAKES NEW', cell: (q) => (q.open ? 'yes' : 'no') },
-      { title: 'WAITING', cell: (q) => String(q.waiting) },
+      { title: 'OPEN', cell: (q) => (q.open ? 'yes' : 'no') },
+      { title: 'PENDING', cell: (q) => String(q.waiting) },
       { title: 'RUNNING', cell: (q) => String(q.running) },
-      { title: 'CLASS', cell: (q) => q.priority },
-      { title: 'UP TO', cell: (q) => q.max_priority },
+      { title: 'PRIORITY', cell: (q) => q.priority },
+      { title: 'MAX PRIORITY', cell: (q) => q.max_priority },
       { title: 'MAX RUNTIME', cell: (q) => runtime(q.max_runtime_seconds) },
       { title: 'DEFAULT RUNTIME', cell: (q) => runtime(q.default_runtime_seconds) },
       { title: 'CONSTRAINTS', cell: (q) => plain(q.constraints.map(formatConstraint).join('; ')) || '-' },

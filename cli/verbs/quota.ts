@@ -7,77 +7,80 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
-import { type Bound, bound, boundOr, given, nothingToChange } from './change.ts'
-import { wholeOption } from './options.ts'
+import { type Limit, limitOrNull, limitOption, definedFields, nothingToChange } from './partial-update.ts'
+import { describeArguments } from './help.ts'
+import { integerOption } from './options.ts'
 import { collect } from './pages.ts'
 
-const sizeOption = boundOr((text) => (text === '0' ? 0 : parseSize(text)))
+const sizeOption = limitOption((text) => (text === '0' ? 0 : parseSize(text)))
 const numberOption = (text: string): number => {
   const value = Number(text)
   if (/^\d+(\.\d+)?$/.test(text) && value <= 1e9) return value
   throw new InvalidArgumentError('expected a number such as 4 or 0.5.')
 }
-const amountOption = boundOr((text) =>
+const amountOption = limitOption((text) =>
   /^\d+(\.\d+)?$/.test(text) ? Number(text) : { error: 'expected a number such as 8' },
 )
-const countOption = boundOr((text) =>
+const countOption = limitOption((text) =>
   /^\d{1,9}$/.test(text) ? Number(text) : { error: 'expected a whole number' },
 )
 
 interface QuotaOptions extends CommonOptions {
-  gpu?: Bound
-  cpu?: Bound
-  memory?: Bound
-  disk?: Bound
-  running?: Bound
-  gpuHoursMonth?: Bound
-  moneyMonth?: Bound
+  gpu?: Limit
+  cpu?: Limit
+  memory?: Limit
+  disk?: Limit
+  running?: Limit
+  gpuHoursMonth?: Limit
+  moneyMonth?: Limit
   guaranteedGpu?: number
   weight?: number
 }
 
 export function quotaVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
-  const quota = program
-    .command('quota')
-    .description('quotas of users, teams and the cluster, and what is used of them')
-  readVerb(quota, 'list', 'all quotas with what is used of them').action((options: CommonOptions) =>
+  const quota = program.command('quota').description('Manage quotas of users, teams and the cluster')
+  readVerb(quota, 'list', 'List quotas and their usage (used/limit)').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const page = await allQuotas(client, options)
       print(terminal, options.output, page, () => quotaTable(page.items))
     }),
   )
-  readVerb(quota, 'get <subject>', 'one quota with what is used of it').action(
+  readVerb(quota, 'get <subject>', 'Show a quota and its usage (used/limit)').action(
     (subject: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const { items } = await allQuotas(client, options)
         const found = items.find((one) => one.subject === subject)
-        if (!found) throw new ProblemError('not_found', `${subject} has no quota of its own`)
+        if (!found) throw new ProblemError('not_found', `Quota for ${subject} not found.`)
         print(terminal, options.output, found, () => quotaTable([found]))
       }),
   )
-  verb(quota, 'set <subject>', 'set a quota: cluster, user:NAME, team:NAME; user:*, team:* for all others')
-    .option('--gpu <n>', 'GPUs at once; `none` takes a bound away, here and below', countOption)
-    .option('--cpu <cores>', 'cores at once', amountOption)
-    .option('--memory <size>', 'memory at once, such as 512Gi', sizeOption)
-    .option('--disk <size>', 'disk at once', sizeOption)
-    .option('--running <n>', 'workloads at once', countOption)
+  verb(
+    quota,
+    'set <subject>',
+    'Create or update a quota\n\nLimits that you do not specify stay unchanged. Set a limit to "none" to remove it.',
+  )
+    .option('--gpu <n>', 'Maximum number of GPUs in use at a time', countOption)
+    .option('--cpu <cpus>', 'Maximum number of CPUs in use at a time', amountOption)
+    .option('--memory <size>', 'Maximum memory in use at a time, such as 512Gi', sizeOption)
+    .option('--disk <size>', 'Maximum disk space in use at a time, such as 500Gi', sizeOption)
+    .option('--running <n>', 'Maximum number of running workloads', countOption)
     .option(
       '--gpu-hours-month <n>',
-      'GPU-hours in a calendar month; then nothing more begins, what runs goes on',
+      'GPU-hours per calendar month; at the limit, running tasks continue but no new ones start',
       amountOption,
     )
     .option(
-      '--money-month <sum>',
-      'money in a calendar month, likewise; see `submarine usage prices`',
+      '--money-month <amount>',
+      'Budget per calendar month, enforced like --gpu-hours-month (see `submarine usage prices`)',
       amountOption,
     )
     .option(
       '--guaranteed-gpu <n>',
-      'GPUs that are given back by who borrowed them',
-      wholeOption(0, 1_000_000),
+      'Number of guaranteed GPUs; others may borrow idle ones, and are preempted when they are needed',
+      integerOption(0, 1_000_000),
     )
-    .option('--weight <n>', 'its part of the fair share (1 without a quota)', numberOption)
+    .option('--weight <n>', 'Fair-share weight (default: 1)', numberOption)
     .action((subject: string, options: QuotaOptions) =>
       connected(tool, options, async ({ client }) => {
         const body = quotaChange(options)
@@ -87,23 +90,30 @@ export function quotaVerbs(program: Command, tool: Tool): void {
         if (options.guaranteedGpu) terminal.err(await overpromised(client))
       }),
     )
-  verb(quota, 'delete <subject>', 'take a quota away').action((subject: string, options: CommonOptions) =>
+  verb(quota, 'delete <subject>', 'Delete a quota').action((subject: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       await client.call('quotas.delete', { params: { subject } })
       print(
         terminal,
         options.output,
         { subject, deleted: true },
-        () => `quota of ${plain(subject)} deleted\n`,
+        () => `Quota for ${plain(subject)} deleted\n`,
       )
     }),
   )
+  describeArguments(quota, {
+    subject:
+      'cluster, user:NAME or team:NAME; user:* and team:* apply to each user or team without its own quota',
+  })
 }
 
 const allQuotas = (client: Client, options: CommonOptions) =>
   collect((query) => client.call('quotas.list', { query: { ...query, ...consistencyOf(options) } }))
 
-/** Not refused, for hosts may be on their way. A GPU counts for a person and for a team, so each kind is summed alone. */
+/**
+ * Only a warning, because nodes may be added later. A GPU counts for both a user and a team, so they are summed
+ * separately.
+ */
 async function overpromised(client: Client): Promise<string> {
   const [quotas, nodes] = await Promise.all([client.call('quotas.list', {}), client.call('nodes.list', {})])
   const gpus = nodes.items.reduce((sum, { allocatable }) => sum + (allocatable?.gpu ?? 0), 0)
@@ -111,21 +121,21 @@ async function overpromised(client: Client): Promise<string> {
     quotas.items.reduce((sum, one) => sum + (one.subject.startsWith(kind) ? one.guaranteed_gpu : 0), 0)
   const most = Math.max(promised('team:'), promised('user:'))
   if (most <= gpus) return ''
-  return `warning: guarantees add up to ${counted(most, 'GPU')}, and the cluster has ${gpus}: not all of them can be kept at once\n`
+  return `warning: Guarantees add up to ${counted(most, 'GPU')}, but the cluster has ${gpus}. They cannot all be met at the same time.\n`
 }
 
 function quotaChange(options: QuotaOptions): QuotaInput {
   const { gpu, cpu, memory, disk, running, gpuHoursMonth, moneyMonth, guaranteedGpu, weight } = options
-  const limits = given({
-    gpu: bound(gpu),
-    cpu: bound(cpu),
-    memory: bound(memory),
-    disk: bound(disk),
-    running: bound(running),
-    gpu_hours_month: bound(gpuHoursMonth),
-    money_month: bound(moneyMonth),
+  const limits = definedFields({
+    gpu: limitOrNull(gpu),
+    cpu: limitOrNull(cpu),
+    memory: limitOrNull(memory),
+    disk: limitOrNull(disk),
+    running: limitOrNull(running),
+    gpu_hours_month: limitOrNull(gpuHoursMonth),
+    money_month: limitOrNull(moneyMonth),
   })
-  return given({
+  return definedFields({
     limits: Object.keys(limits).length ? limits : undefined,
     guaranteed_gpu: guaranteedGpu,
     weight,
@@ -142,7 +152,7 @@ function usedOf(
   const limit = limits[kind]
   const used = use === null ? null : use[kind]
   if (limit === null && (used === null || used === 0)) return '-'
-  return `${used === null ? '' : `${text(used)}/`}${limit === null ? 'any' : text(limit)}`
+  return `${used === null ? '' : `${text(used)}/`}${limit === null ? 'unlimited' : text(limit)}`
 }
 const tenth = (value: number) => String(Math.round(value * 10) / 10)
 
@@ -157,7 +167,7 @@ const quotaTable = (quotas: readonly QuotaUse[]) =>
       { title: 'DISK', cell: (q) => usedOf(q, 'disk', formatBytes) },
       { title: 'RUNNING', cell: (q) => usedOf(q, 'running') },
       { title: 'GPU-HOURS/MONTH', cell: (q) => usedOf(q, 'gpu_hours_month', tenth) },
-      { title: 'MONEY/MONTH', cell: (q) => usedOf(q, 'money_month', tenth) },
+      { title: 'COST/MONTH', cell: (q) => usedOf(q, 'money_month', tenth) },
       { title: 'WEIGHT', cell: (q) => String(q.weight) },
     ],
     quotas,

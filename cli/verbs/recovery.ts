@@ -4,7 +4,7 @@ import { counted } from '../../contract/grammar/counted.ts'
 import type { Recovered, RecoveryPlan, Restored } from '../agent-module.ts'
 import { print } from '../output/print.ts'
 import { plain, properties, table } from '../output/table.ts'
-import { agree, confirmByTyping, notAsked } from '../prompt.ts'
+import { requireConfirmation, confirmByTyping, confirmationRequired } from '../prompt.ts'
 import { type CommonOptions, type Tool, withOutput } from '../tool.ts'
 import { knownPassphrase, type PassphraseOptions, passphraseOption } from './backup.ts'
 import { hostPortOption, nameOption } from './options.ts'
@@ -21,36 +21,47 @@ interface RecoverOptions extends Pick<CommonOptions, 'output'> {
   yes?: boolean
 }
 
-/** What is done on a host itself when a cluster is gone, or its majority. */
+/**
+ * Adds `cluster restore` and `cluster recover`, which run offline on a host after the cluster or its quorum is
+ * lost.
+ */
 export function recoveryVerbs(cluster: Command, tool: Tool): void {
-  passphraseOption(withOutput(cluster.command('restore <file>')))
-    .description("make the first host's data folder of a new cluster from a backup (offline)")
-    .requiredOption('--data <folder>', 'new data folder')
-    .option('--name <name>', "this node's name (default: the host's)", nameOption)
-    .option('--advertise <host:port>', 'address that the others will reach it by', hostPortOption)
-    .option('--new-cluster', 'a copy beside the original: an authority of its own, nobody signed in')
+  passphraseOption(withOutput(cluster.command('restore').argument('<file>', 'Backup file')))
+    .description(
+      "Restore a cluster from a backup (offline)\n\nRun this on the host that will be the first node. It creates that node's data directory.",
+    )
+    .requiredOption('--data <dir>', 'Data directory to create')
+    .option('--name <name>', 'Node name (default: the hostname)', nameOption)
+    .option('--advertise <host:port>', 'Address that other nodes will use to reach this one', hostPortOption)
+    .option(
+      '--new-cluster',
+      'Restore as a separate cluster that can run alongside the original, with a new CA and no logins',
+    )
     .addHelpText('after', restoreHelp)
     .action((file: string, options: RestoreOptions) => restore(tool, file, options))
   withOutput(cluster.command('recover'))
-    .description(
-      'found the cluster anew from one surviving host, when its majority is gone for good (offline)',
-    )
-    .requiredOption('--from-data <folder>', "the survivor's data folder; no agent may run on it")
-    .option('--yes', 'do not ask')
+    .description('Recover a cluster from one surviving node after losing quorum (offline)')
+    .requiredOption('--from-data <dir>', 'Data directory of the surviving node (stop its agent first)')
+    .option('--yes', 'Skip the confirmation prompt')
     .addHelpText('after', recoverHelp)
     .action((options: RecoverOptions) => recover(tool, options))
 }
 
 const restoreHelp = `
-Users, experiments and events are as in the backup. Its hosts are not members any more and join anew with tokens. What
-ran then counts as failed. Logs, metrics, artifacts and uploaded code are not in a backup: what is kept of old
-experiments cannot be read. Never start the old hosts with their old data folders again; only beside a copy
-made with --new-cluster they go on as they are.`
+Users, experiments and events are restored. Tasks that were running are marked
+as failed, and the other nodes must rejoin with new join tokens. Logs, metrics,
+artifacts and uploaded code are not in a backup and are not restored.
+
+Never start the old nodes with their old data directories again, unless you
+used --new-cluster.`
 
 const recoverHelp = `
-For when most voters are lost and will not come back: their disks are gone. As long as they may come back, wait.
-What only the lost hosts had acknowledged is lost; what this host had in its log and was perhaps never acknowledged
-counts. Never start the lost hosts with their old data folders again: they would go on as the old cluster.`
+Use this only if a majority of voters is permanently lost, for example because
+their disks failed. If they might come back, wait for them.
+
+Changes that had not reached this node are lost. Uncommitted changes in this
+node's log take effect. Never start the lost nodes with their old data
+directories again: they would continue as the old cluster.`
 
 async function restore(tool: Tool, file: string, options: RestoreOptions): Promise<void> {
   const { terminal } = tool
@@ -67,28 +78,30 @@ async function restore(tool: Tool, file: string, options: RestoreOptions): Promi
   })
   print(terminal, options.output, restored, () => restoredText(restored))
   terminal.err(
-    'Logs, metrics, artifacts and uploaded code were not in the backup.\n' +
+    'Logs, metrics, artifacts and uploaded code were not in the backup and were not restored.\n' +
       nextSteps(options.data, restored.same_authority) +
       (newCluster
-        ? 'The original cluster is not touched: its hosts go on as they are.\n'
-        : 'Never start the old hosts with their old data folders again.\n'),
+        ? 'The original cluster is not affected, and its nodes can keep running.\n'
+        : 'Never start the old nodes with their old data directories again.\n'),
   )
 }
 
 const nextSteps = (data: string, sameAuthority: boolean) =>
-  `Now start the agent, with the options it should have:\n  submarine agent start --data ${data}\n` +
-  'Let the other hosts join with empty data folders: `submarine cluster token` here, for each.\n' +
-  (sameAuthority ? '' : 'Consoles and command lines trust it after a new sign-in: `submarine login HOST`.\n')
+  `Next, start the agent with your usual options:\n  submarine agent start --data ${data}\n` +
+  'Then join each other host with an empty data directory and a token from `submarine cluster token`.\n' +
+  (sameAuthority
+    ? ''
+    : 'The cluster has a new CA. Log in again in the console and with `submarine login HOST`.\n')
 
 function restoredText(restored: Restored): string {
   const { cluster } = restored
   return properties([
     ['cluster', `${plain(cluster.name)} (${cluster.id})`],
     ['node', `${plain(restored.name)} (${restored.node})`],
-    ['as of', plain(restored.taken_at)],
+    ['backup created', plain(restored.taken_at)],
     ['contents', `${counted(restored.users, 'user')}, ${counted(restored.experiments, 'experiment')}`],
-    ['must join anew', plain(restored.lost_nodes.join(', ')) || 'none'],
-    ['counted as failed', failedText(restored.failed_tasks)],
+    ['must rejoin', plain(restored.lost_nodes.join(', ')) || 'none'],
+    ['failed tasks', failedText(restored.failed_tasks)],
   ])
 }
 
@@ -96,47 +109,47 @@ const failedText = (tasks: readonly string[]) => plain(tasks.join(', ')) || 'non
 
 async function recover(tool: Tool, options: RecoverOptions): Promise<void> {
   const { terminal } = tool
-  if (!options.yes && !terminal.interactive) throw notAsked('recover')
+  if (!options.yes && !terminal.interactive) throw confirmationRequired('cluster recover')
   const agent = await tool.loadAgent()
   const opened = await agent.openRecovery(path.resolve(terminal.cwd, options.fromData))
   if ('finished' in opened) {
-    terminal.err(`An interrupted recovery is finished now. What was before is kept in ${opened.finished}\n`)
+    terminal.err(`Completed an interrupted recovery. The previous data is saved in ${opened.finished}\n`)
     return terminal.err(nextSteps(options.fromData, true))
   }
   try {
     terminal.err(planText(opened.plan))
     const { name } = opened.plan.cluster
-    const question = () => confirmByTyping(terminal, `To go on, type the cluster's name (${name}):`, name)
-    await agree(terminal, 'recover', { yes: options.yes, question })
+    const question = () => confirmByTyping(terminal, `To continue, type the cluster name (${name}):`, name)
+    await requireConfirmation(terminal, 'cluster recover', { yes: options.yes, question })
     const recovered = await opened.carryOut()
     print(terminal, options.output, recovered, () => recoveredText(recovered))
-    const lost = setAgain(opened.plan)
+    const lost = lostCredentialsText(opened.plan)
     terminal.err(nextSteps(options.fromData, opened.plan.same_authority) + (lost && `${lost}\n`))
   } finally {
     await opened.close()
   }
 }
 
-/** Said before, and once more when it is done. */
-const setAgain = ({ set_again: lost }: RecoveryPlan): string =>
+/** Printed both before and after the recovery. */
+const lostCredentialsText = ({ set_again: lost }: RecoveryPlan): string =>
   lost.length
-    ? `Sealed by the lost key, so that nobody can open it any more; set it again: ${plain(lost.join(', '))}.`
+    ? `These were encrypted with the lost cluster key and must be set again: ${plain(lost.join(', '))}.`
     : ''
 
 function planText(plan: RecoveryPlan): string {
   const { cluster, members, uncertain } = plan
   const head = properties([
     ['cluster', `${plain(cluster.name)} (${plain(cluster.id)})`],
-    ['this host', `${plain(plan.name)} (${plain(plan.node)}), ${plan.role}`],
-    ['last written', plan.last_written],
+    ['this node', `${plain(plan.name)} (${plain(plan.node)}), ${plan.role}`],
+    ['last write', plan.last_written],
     ['log', `ends at entry ${plan.index} of term ${plan.term}`],
     ['contents', `${counted(plan.users, 'user')}, ${counted(plan.experiments, 'experiment')}`],
-    ['goes on here', failedText(plan.running_here)],
-    ['will count as failed', failedText(plan.running_elsewhere)],
+    ['tasks that continue', failedText(plan.running_here)],
+    ['tasks that will fail', failedText(plan.running_elsewhere)],
   ])
   const list = table(
     [
-      { title: 'MEMBER', cell: (m) => plain(m.name) + (m.here ? ' (this host)' : '') },
+      { title: 'MEMBER', cell: (m) => plain(m.name) + (m.here ? ' (this node)' : '') },
       { title: 'ID', cell: (m) => plain(m.node) },
       { title: 'ROLE', cell: (m) => plain(m.role) },
       { title: 'ADDRESS', cell: (m) => plain(m.address) },
@@ -148,17 +161,15 @@ function planText(plan: RecoveryPlan): string {
     head,
     '',
     list,
-    'This host becomes the only member of the cluster, under a new id.',
-    others.length ? `No longer members: ${others.join(', ')}.` : '',
-    `What may be lost: everything that was acknowledged after ${plan.last_written}, or that had not reached this host.`,
-    uncertain > 0
-      ? `Entries at the end of the log that may never have been acknowledged, and count from now on: ${uncertain}.`
-      : '',
+    'This node will become the only member, and the cluster will get a new ID.',
+    others.length ? `Nodes to be removed: ${others.join(', ')}.` : '',
+    `Possible data loss: all changes committed after ${plan.last_written}, and any that had not reached this node.`,
+    uncertain > 0 ? `Log entries that may never have been committed but will take effect: ${uncertain}.` : '',
     plan.same_authority
       ? ''
-      : 'This host was no voter and has no cluster key: the cluster gets a new authority, and consoles must sign in anew.',
-    setAgain(plan),
-    'The lost hosts must never be started with their old data folders again.',
+      : 'This node was not a voter and does not have the cluster key. The cluster will get a new CA, and users must log in again.',
+    lostCredentialsText(plan),
+    'Never start the lost nodes with their old data directories again.',
     '',
   ]
     .filter((line, at, all) => line !== '' || all[at - 1] !== '')
@@ -170,8 +181,8 @@ function recoveredText(recovered: Recovered): string {
   return properties([
     ['cluster', `${plain(cluster.name)} (${cluster.id})`],
     ['only member', `${plain(recovered.name)} (${recovered.node})`],
-    ['no longer members', plain(recovered.lost_nodes.join(', ')) || 'none'],
-    ['counted as failed', failedText(recovered.failed_tasks)],
-    ['what was before', plain(recovered.aside)],
+    ['removed nodes', plain(recovered.lost_nodes.join(', ')) || 'none'],
+    ['failed tasks', failedText(recovered.failed_tasks)],
+    ['previous data', plain(recovered.aside)],
   ])
 }

@@ -7,11 +7,11 @@ import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { findExperiment } from './resolve.ts'
 import { follow } from './run.ts'
 
-/** The same once more, with the same files, under the same name. */
+/** Adds `experiment rerun`. */
 export function rerunVerb(experiment: Command, tool: Tool): void {
-  verb(experiment, 'rerun <id>', 'submit the same again')
-    .option('--failed', 'of an array, only the indexes that failed or were stopped')
-    .option('--wait', 'follow its log to its end and exit with its code')
+  verb(experiment, 'rerun <id>', 'Resubmit an experiment with the same spec and code')
+    .option('--failed', 'Rerun only the array tasks that failed or were stopped')
+    .option('--wait', 'Stream the logs until the experiment finishes, and exit with its exit code')
     .action((id: string, options: CommonOptions & { failed?: boolean; wait?: boolean }) =>
       connected(tool, options, async (connection) => {
         const found = await findExperiment(connection.client, id)
@@ -23,10 +23,10 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
 }
 
 function failedPart({ id, spec, tasks }: Experiment): Experiment['spec'] {
-  if (!spec.array) throw new UsageError(`--failed is for arrays, and ${id} is none: leave it out`)
+  if (!spec.array) throw new UsageError(`--failed applies only to job arrays, and ${id} is not an array.`)
   const indices = tasks.flatMap(({ state, array_index }) =>
     isFinal(state) && state !== 'Succeeded' ? (array_index ?? []) : [],
   )
-  if (!indices.length) throw new UsageError(`no task of ${id} has failed or was stopped`)
+  if (!indices.length) throw new UsageError(`${id} has no failed or stopped tasks.`)
   return { ...spec, array: { ...spec.array, indices } }
 }

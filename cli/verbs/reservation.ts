@@ -7,7 +7,8 @@ import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
-import { durationOption, repeated, wholeOption } from './options.ts'
+import { describeArguments } from './help.ts'
+import { durationOption, repeated, integerOption } from './options.ts'
 import { collect } from './pages.ts'
 
 interface ReserveOptions extends CommonOptions {
@@ -32,16 +33,14 @@ const timeOption = (text: string): string => {
   // Date makes the 2nd of March of the 30th of February.
   const day = text.slice(0, 10)
   if (new Date(day).getUTCDate() !== Number(day.slice(8)))
-    throw new InvalidArgumentError(`there is no day ${day}.`)
+    throw new InvalidArgumentError(`${day} is not a valid date.`)
   return new Date(at).toISOString()
 }
 
 export function reservationVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
-  const reservation = program
-    .command('reservation')
-    .description('nodes and GPUs kept for somebody for a time')
-  readVerb(reservation, 'list', 'reservations, the earliest first').action((options: CommonOptions) =>
+  const reservation = program.command('reservation').description('Manage node and GPU reservations')
+  readVerb(reservation, 'list', 'List reservations, earliest first').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const page = await collect((query) =>
         client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } }),
@@ -50,16 +49,32 @@ export function reservationVerbs(program: Command, tool: Tool): void {
       print(terminal, options.output, page, () => reservationTable(page.items, names))
     }),
   )
-  verb(reservation, 'create <name>', 'keep nodes, or GPUs of them, for users or teams')
-    .requiredOption('--for <holder>', 'user:NAME or team:NAME (repeatable)', repeated)
-    .requiredOption('--node <name>', 'a node, by name or id (repeatable)', repeated)
-    .option('--gpus <n>', 'so many GPUs of each node, instead of the whole node', wholeOption(1, 64))
-    .option('--from <time>', 'when it begins, such as 2026-01-31T08:00:00Z or +2h (default: now)', timeOption)
-    .option('--to <time>', 'when it ends', timeOption)
-    .option('--duration <duration>', 'how long it lasts, instead of --to', durationOption)
+  verb(reservation, 'create <name>', 'Reserve nodes or GPUs for users or teams')
+    .requiredOption(
+      '--for <subject>',
+      'User or team to reserve for, as user:NAME or team:NAME (repeatable)',
+      repeated,
+    )
+    .requiredOption('--node <name>', 'Name or ID of a node to reserve (repeatable)', repeated)
+    .option(
+      '--gpus <n>',
+      'Number of GPUs to reserve on each node (default: the whole node)',
+      integerOption(1, 64),
+    )
+    .option('--from <time>', 'Start time, such as 2026-01-31T08:00:00Z or +2h (default: now)', timeOption)
+    .option('--to <time>', 'End time, in the same format as --from', timeOption)
+    .option(
+      '--duration <duration>',
+      'Length of the reservation, such as 8h (instead of --to)',
+      durationOption,
+    )
     .option(
       '--over-running',
-      'although work of others may still run there when it begins; what has no time limit makes room then',
+      "Reserve even if other users' tasks may still be running at the start; those without a time limit are then preempted",
+    )
+    .addHelpText(
+      'after',
+      '\nExample:\n  submarine reservation create demo --for team:vision --node gpu-1 --duration 8h',
     )
     .action((name: string, options: ReserveOptions) =>
       connected(tool, options, async ({ client }) => {
@@ -70,13 +85,13 @@ export function reservationVerbs(program: Command, tool: Tool): void {
         print(terminal, options.output, done, () => reservationTable([done], names))
       }),
     )
-  verb(reservation, 'delete <id>', 'take a reservation back, by id or name').action(
-    (id: string, options: CommonOptions) =>
-      connected(tool, options, async ({ client }) => {
-        await client.call('reservations.delete', { params: { reservation: id } })
-        print(terminal, options.output, { id, deleted: true }, () => `reservation ${plain(id)} deleted\n`)
-      }),
+  verb(reservation, 'delete <id>', 'Delete a reservation').action((id: string, options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      await client.call('reservations.delete', { params: { reservation: id } })
+      print(terminal, options.output, { id, deleted: true }, () => `Reservation ${plain(id)} deleted\n`)
+    }),
   )
+  describeArguments(reservation, { name: 'Reservation name', id: 'Reservation ID or name' })
 }
 
 async function namesOfNodes(client: Client, options: CommonOptions): Promise<ReadonlyMap<string, string>> {
@@ -89,13 +104,16 @@ async function namesOfNodes(client: Client, options: CommonOptions): Promise<Rea
 function reservationOf(name: string, options: ReserveOptions) {
   const { from, to, duration, gpus, node: nodes, for: holders, overRunning = false } = options
   if ((to === undefined) === (duration === undefined))
-    throw new UsageError('expected either --to or --duration', 'Say when the reservation ends.')
+    throw new UsageError(
+      'Exactly one of --to and --duration is required.',
+      'Specify when the reservation ends.',
+    )
   const begin = from === undefined ? Date.now() : Date.parse(from)
   const ends_at = to ?? new Date(begin + (duration ?? 0) * 1000).toISOString()
   if (Date.parse(ends_at) <= Date.now())
     throw new UsageError(
-      `it would be over already: it would end at ${localTime(ends_at)}`,
-      'Give a later end, or a longer --duration.',
+      `The end time ${localTime(ends_at)} is in the past.`,
+      'Use a later --to or a longer --duration.',
     )
   return {
     ...{ name, holders, nodes, ends_at, over_running: overRunning },
@@ -111,9 +129,9 @@ const reservationTable = (rows: readonly Reservation[], names: ReadonlyMap<strin
       { title: 'ID', cell: (r) => r.id },
       { title: 'FOR', cell: (r) => plain(r.holders.join(', ')) },
       { title: 'NODES', cell: (r) => plain(r.nodes.map((node) => names.get(node) ?? node).join(', ')) },
-      { title: 'GPUS', cell: (r) => (r.gpus === null ? 'the whole node' : `${r.gpus} each`) },
-      { title: 'FROM', cell: (r) => localTime(r.starts_at) },
-      { title: 'TO', cell: (r) => localTime(r.ends_at) },
+      { title: 'GPUS', cell: (r) => (r.gpus === null ? 'whole node' : `${r.gpus} per node`) },
+      { title: 'START', cell: (r) => localTime(r.starts_at) },
+      { title: 'END', cell: (r) => localTime(r.ends_at) },
     ],
     rows,
   )

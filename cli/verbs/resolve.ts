@@ -4,7 +4,7 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { taskName } from '../../contract/workload/tasks.ts'
 import { UsageError } from '../failure.ts'
 
-/** An experiment by id or name: the newest that is called so. */
+/** Finds an experiment by ID, or the newest one with that name. Throws ProblemError `not_found`. */
 export async function findExperiment(
   client: Client,
   idOrName: string,
@@ -14,13 +14,13 @@ export async function findExperiment(
     return await client.call('experiments.get', { params: { experiment: idOrName }, query })
   } catch (error) {
     if (!(error instanceof ProblemError) || error.code !== 'not_found') throw error
-    throw new ProblemError('not_found', `no experiment has the id or name ${JSON.stringify(idOrName)}`, {
+    throw new ProblemError('not_found', `Experiment ${JSON.stringify(idOrName)} not found.`, {
       hint: 'See `submarine experiment list`.',
     })
   }
 }
 
-/** The newest of that name whose tasks run, else the newest. */
+/** Like `findExperiment`, but for a name it prefers the newest running experiment. */
 export async function findRunning(client: Client, idOrName: string): Promise<Experiment> {
   const newest = await findExperiment(client, idOrName)
   if (newest.id === idOrName || newest.state === 'Running') return newest
@@ -29,7 +29,7 @@ export async function findRunning(client: Client, idOrName: string): Promise<Exp
   return items[0] ? findExperiment(client, items[0].id) : newest
 }
 
-/** A task by id, `worker-0`, or its role where that has one task. */
+/** Finds a task by ID, by name such as `worker-0`, or by role if the role has one task. Throws UsageError. */
 export function findTask(experiment: Experiment, name: string): Task {
   const { tasks } = experiment
   const exact = tasks.find((t) => t.id === name || taskName(t) === name)
@@ -37,7 +37,7 @@ export function findTask(experiment: Experiment, name: string): Task {
   const found = exact ?? (ofRole.length === 1 ? ofRole[0] : undefined)
   if (found) return found
   throw new UsageError(
-    `${experiment.id} has no task ${JSON.stringify(name)}`,
-    `Its tasks: ${tasks.map(taskName).join(', ')}.`,
+    `Task ${JSON.stringify(name)} not found in ${experiment.id}.`,
+    `Available tasks: ${tasks.map(taskName).join(', ')}.`,
   )
 }

@@ -7,7 +7,7 @@ import type { KindCommand } from '../kinds/kind-command.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
-import { sure } from '../prompt.ts'
+import { confirmIfInteractive } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { collect } from './pages.ts'
 import { sharingChange, type ShareOptions, shareOptions, sharingText } from './share.ts'
@@ -69,10 +69,14 @@ function addKind(program: Command, tool: Tool, kind: KindName): void {
   })
   verb(group, 'delete', `Delete ${one}`)
     .argument('<name>', name)
-    .option('--yes', 'Do not ask for confirmation')
+    .option('--yes', 'Skip the confirmation prompt')
     .action((ref: string, options: CommonOptions & { yes?: boolean }) =>
       connected(tool, options, async (connection) => {
-        await sure(terminal, `Delete the ${kind} ${plain(ref)}? This cannot be undone.`, options.yes)
+        await confirmIfInteractive(
+          terminal,
+          `Delete the ${kind} ${plain(ref)}? This cannot be undone.`,
+          options.yes,
+        )
         await api(connection).delete(ref)
         print(
           terminal,

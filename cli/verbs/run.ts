@@ -8,9 +8,9 @@ import { Exit, UsageError } from '../failure.ts'
 import { experimentDetails } from '../output/describe.ts'
 import { explanationText } from '../output/explain.ts'
 import { print } from '../output/print.ts'
-import { listFolder } from '../pack/listing.ts'
+import { listDirectory } from '../pack/listing.ts'
 import { showListing } from '../pack/notices.ts'
-import { uploadFolder } from '../pack/upload.ts'
+import { uploadDirectory } from '../pack/upload.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { exitOf, followToEnd } from './follow.ts'
@@ -39,15 +39,21 @@ interface RunOptions extends CommonOptions, SchedulingOptions {
   dryRun?: boolean
 }
 
+const examples = `
+Examples:
+  submarine run --image python:3.12 -- python train.py
+  submarine run --image pytorch/pytorch --gpu 2 --memory 32Gi -- python train.py
+  submarine run --image python:3.12 --array 1-100%4 --detach -- python sweep.py`
+
 export function runVerb(program: Command, tool: Tool): void {
   const command = verb(
     program,
-    'run <command...>',
-    'run a command on the cluster with the files of this folder',
+    'run',
+    'Run a command on the cluster\n\nUploads the working directory, submits the command as an experiment, and streams its logs. Ctrl-C detaches without stopping the experiment.',
   )
-  schedulingOptions(command)
+    .argument('<command...>', 'Command to run, with its arguments')
     .usage('[options] -- CMD [ARG…]')
-    .option('--name <name>', "experiment's name (default: the folder's)", nameOption)
+    .option('--name <name>', 'Experiment name (default: the name of the working directory)', nameOption)
     .option('--image <image>', 'Container image (default: the image of your default environment)')
     .addOption(
       new Option(
@@ -55,30 +61,36 @@ export function runVerb(program: Command, tool: Tool): void {
         'Environment to run in (NAME, OWNER/NAME or NAME@VERSION)',
       ).conflicts('image'),
     )
-    .option('--cpu <cores>', 'cores, such as 4, 0.5 or 500m', cpuOption)
-    .option('--memory <size>', 'memory, such as 8Gi or 2048M', bytesOption)
+    .option('--cpu <cpus>', 'Number of CPUs, such as 4, 0.5 or 500m (default: 1)', cpuOption)
+    .option('--memory <size>', 'Memory, such as 8Gi or 2048M (default: 1Gi)', bytesOption)
+    .option('--disk <size>', 'Disk space, such as 50Gi; the task is stopped if it uses more', bytesOption)
+    .option('--gpu <n>', 'Number of GPUs (default: 0)', gpuOption)
+    .option('--gpu-model <name>', 'Require this GPU model, such as A100')
+    .option('--gpu-memory <size>', 'Require at least this much memory per GPU, such as 40Gi')
+    .option('--gpu-mig <profile>', 'Use MIG instances of this profile, such as 1g.10gb')
+    .option('--gpu-share <size>', 'Use this much memory of a shared GPU, such as 8Gi (not enforced)')
     .option(
-      '--disk <size>',
-      'disk for its files, such as 50Gi; it is stopped when it holds more',
-      bytesOption,
-    )
-    .option('--gpu <n>', 'whole GPUs', gpuOption)
-    .option('--gpu-model <name>', 'only GPUs of this model, such as A100')
-    .option('--gpu-memory <size>', 'only GPUs with at least so much memory, such as 40Gi')
-    .option('--gpu-mig <profile>', 'slices of GPUs, such as 1g.10gb')
-    .option('--gpu-share <size>', 'so much memory of a GPU that is shared; nothing enforces it')
-    .option('--env <key=value>', 'environment variable; KEY alone takes the value it has here', repeated)
-    .option(
-      '--secret <name>',
-      'a secret as the file /run/secrets/NAME; VARIABLE=NAME gives it as a variable',
+      '--env <key=value>',
+      'Set an environment variable; KEY alone passes its local value (repeatable)',
       repeated,
     )
-    .option('--timeout <duration>', 'end it after this long, such as "30 mins"', durationOption)
-    .option('--tag <text>', 'a tag to find it by', repeated)
+    .option(
+      '--secret <name>',
+      'Mount a secret at /run/secrets/NAME, or set a variable to it with VARIABLE=NAME (repeatable)',
+      repeated,
+    )
+    .option(
+      '--timeout <duration>',
+      'Time limit, such as 30m or 12h (default: set by the queue)',
+      durationOption,
+    )
+    .option('--tag <text>', 'Add a tag (repeatable)', repeated)
     .option('--no-upload', 'Do not upload the working directory')
     .option('--force-upload', 'Upload the working directory even if it is your home directory or /')
-    .option('-d, --detach', 'print the id and do not follow')
+    .option('-d, --detach', 'Print the experiment ID and exit without streaming logs')
     .option('--dry-run', 'List the files to upload and show the placement, without running anything')
+  schedulingOptions(command.optionsGroup('Scheduling options:'))
+    .addHelpText('after', examples)
     .passThroughOptions()
     .action((command: string[], options: RunOptions) => run(tool, command, options))
 }
@@ -88,22 +100,25 @@ async function run(tool: Tool, command: string[], options: RunOptions): Promise<
   const spec = specOf(terminal, command, options)
   refuseBadSpec(spec)
   const listing = options.upload
-    ? await listFolder(terminal.cwd, terminal.env, options.forceUpload)
+    ? await listDirectory(terminal.cwd, terminal.env, options.forceUpload)
     : undefined
   if (listing) showListing(terminal, listing, options)
   if (options.dryRun) return dryRun(tool, spec, options)
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     if (listing?.paths.length) {
-      // What would be refused is refused before the folder travels.
+      // Validate first, so that an invalid spec does not cost an upload.
       await connection.client.call('experiments.create', { query: { dry_run: '1' }, body: spec })
-      spec.code = await uploadFolder(terminal, connection, terminal.cwd, listing)
+      spec.code = await uploadDirectory(terminal, connection, terminal.cwd, listing)
     }
     const experiment = await connection.client.call('experiments.create', { body: spec })
     await follow(terminal, connection, experiment, options)
   })
 }
 
-/** Its log until it ends, and its exit code; detached, its id alone. */
+/**
+ * Streams an experiment's logs until it finishes, and throws Exit if it did not succeed. With `detach`, prints
+ * only its ID.
+ */
 export async function follow(
   terminal: Terminal,
   connection: Connection,
@@ -112,7 +127,7 @@ export async function follow(
 ): Promise<void> {
   if (detach) return print(terminal, output, experiment, () => `${experiment.id}\n`)
   terminal.err(`${experiment.id} (${experiment.name}) submitted\n`)
-  // With an object on stdout the log is a message.
+  // When stdout carries JSON or YAML, the logs go to stderr.
   const told = output === 'table' ? terminal : { ...terminal, out: terminal.err }
   const final = await followToEnd(told, connection, experiment, true)
   if (output !== 'table') print(terminal, output, final, () => experimentDetails(terminal, final))
@@ -121,11 +136,15 @@ export async function follow(
 }
 
 export function demoVerb(program: Command, tool: Tool): void {
-  verb(program, 'demo', 'run a first experiment, which needs no network: it learns to tell penguins apart')
-    .option('-d, --detach', 'print the id and do not follow')
+  verb(
+    program,
+    'demo',
+    'Run a demo experiment\n\nTrains a penguin classifier. No internet access is required.',
+  )
+    .option('-d, --detach', 'Print the experiment ID and exit without streaming logs')
     .action((options: Pick<RunOptions, 'detach' | keyof CommonOptions>) =>
       connected(tool, { ...options, wait: !options.detach }, async (connection) => {
-        tool.terminal.err('preparing its image and code; the first time takes up to a minute …\n')
+        tool.terminal.err('Preparing the demo image and code (up to a minute the first time) …\n')
         await follow(tool.terminal, connection, await connection.client.call('demo.run', {}), options)
       }),
     )
@@ -137,7 +156,7 @@ async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): P
   await connected(tool, options, async ({ client }) => {
     const made = await client.call('experiments.create', { query: { dry_run: '1' }, body: spec })
     print(terminal, options.output, made, () =>
-      made.plan ? explanationText(terminal, made.plan, made.tasks.length) : `valid: ${made.name}\n`,
+      made.plan ? explanationText(terminal, made.plan, made.tasks.length) : `${made.name} is valid.\n`,
     )
   })
 }
@@ -180,7 +199,9 @@ function readEnv(terminal: Terminal, entry: string): [string, string] {
   if (at > 0) return [entry.slice(0, at), entry.slice(at + 1)]
   const value = at < 0 ? terminal.env[entry] : undefined
   if (value !== undefined) return [entry, value]
-  throw new UsageError(`--env ${entry}: expected KEY=VALUE, or KEY of a variable that is set here`)
+  throw new UsageError(
+    `Invalid --env ${entry}: expected KEY=VALUE, or the name of a variable that is set locally.`,
+  )
 }
 
 function readSecret(entry: string): string | { name: string; env: string } {
@@ -188,7 +209,7 @@ function readSecret(entry: string): string | { name: string; env: string } {
   return at < 0 ? entry : { name: entry.slice(at + 1), env: entry.slice(0, at) }
 }
 
-/** A folder's name as an experiment's: what names may not hold becomes "-". */
+/** Derives an experiment name from a directory name, replacing invalid characters with "-". */
 function nameFrom(folder: string): string {
   const name = path
     .basename(folder)
@@ -198,9 +219,9 @@ function nameFrom(folder: string): string {
   return name || 'run'
 }
 
-/** Refused here, before a folder is packed and sent. */
+/** Validates the spec locally, before the directory is packed and uploaded. */
 function refuseBadSpec(spec: ExperimentInput): void {
   const parsed = parseSpec(spec)
   if (!('errors' in parsed)) return
-  throw new ProblemError('invalid_spec', 'the options are not valid', { errors: parsed.errors })
+  throw new ProblemError('invalid_spec', 'The options are not valid.', { errors: parsed.errors })
 }

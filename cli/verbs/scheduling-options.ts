@@ -3,7 +3,7 @@ import { priorityClasses, restartPolicies, type RestartPolicy } from '../../cont
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import { durationOption, graceOption, repeated } from './options.ts'
 
-/** What `run` and `submit` say to the scheduler. */
+/** The scheduling options of `run`. */
 export interface SchedulingOptions {
   queue?: string
   team?: string
@@ -28,38 +28,51 @@ const retriesOption = (text: string): number => {
 
 export function schedulingOptions(command: Command): Command {
   return command
-    .option('--queue <name>', 'the queue it waits in (default: default)')
-    .option('--team <name>', 'the team whose share and quota it counts to')
+    .option('--queue <name>', 'Queue to submit to (default: "default")')
+    .option('--team <name>', 'Team whose quota and fair share to use')
     .addOption(
-      new Option('--priority <class>', 'its class; absent: that of the queue').choices(priorityClasses),
+      new Option('--priority <priority>', 'Priority; the queue sets the default').choices(priorityClasses),
     )
-    .option('--preemptible', 'work of a higher class may take its place; it starts again later')
-    .option('--no-preemptible', 'keep its place, even in class low')
-    .option('--grace <duration>', 'from SIGTERM to SIGKILL, such as "2 mins" (default: 10 s)', graceOption)
-    .option('--retries <n>', 'try again so often when it fails', retriesOption)
+    .option(
+      '--preemptible',
+      'Allow higher-priority experiments to preempt and requeue this one (default for low priority)',
+    )
+    .option('--no-preemptible', 'Do not allow preemption, even at low priority')
+    .option('--grace <duration>', 'Time between SIGTERM and SIGKILL, such as 2m (default: 10s)', graceOption)
+    .option('--retries <n>', 'Maximum number of retries (default: 0)', retriesOption)
     .addOption(
-      new Option('--restart <policy>', 'start again what ended, until it is stopped').choices(
+      new Option('--restart <policy>', 'Restart policy for long-running tasks; the default is never').choices(
         restartPolicies,
       ),
     )
-    .option('--array <indices>', 'one task for each index, so many at once: 1-100%4')
+    .option(
+      '--array <indices>',
+      'Run a job array with one task per index; 1-100%4 runs 100 tasks, 4 at a time',
+    )
     .option(
       '--constraint <text>',
-      'what its nodes must be: "gpu.model = A100", "label.zone in (a, b)"',
+      'Require matching nodes, such as "gpu.model = A100" or "label.zone in (a, b)" (repeatable)',
       repeated,
     )
-    .option('--prefer <text>', 'what its nodes should rather be: "label.zone = a weight 20"', repeated)
-    .option('--spread', 'over many nodes instead of few')
-    .option('--even', 'as many tasks of a role on each node that has any')
-    .option('--loss-policy <policy>', 'when its node falls silent: hold, "lease 10 min" or replace-now')
+    .option(
+      '--prefer <text>',
+      'Prefer matching nodes, such as "label.zone = a weight 20" (repeatable)',
+      repeated,
+    )
+    .option('--spread', 'Spread tasks across nodes instead of packing them')
+    .option('--even', "Place the same number of a role's tasks on each node used")
+    .option(
+      '--loss-policy <policy>',
+      'Action when a task\'s node is unreachable: hold (wait for the node), "lease 10m" (stop the task after that time, then reschedule it) or replace-now (it may run twice) (default: hold, or "lease 10m" with --retries)',
+    )
     .option(
       '--idle-stop <duration>',
-      'stop it when its GPUs, or without GPUs its cores, idle for so long, such as 1h',
+      'Stop the experiment after its GPUs (or CPUs, if it has no GPUs) are idle for this long, such as 1h',
       durationOption,
     )
 }
 
-/** The fields of the spec that were given. */
+/** Converts the specified scheduling options to spec fields. */
 export function schedulingOf(options: SchedulingOptions): Partial<ExperimentInput> {
   const { queue, team, priority, preemptible, grace, retries, restart, array, constraint, prefer, even } =
     options

@@ -20,13 +20,13 @@ export function shareOptions(command: Command, offered: readonly Level[]): Comma
   return command
     .addOption(
       new Option(
-        '--visibility <who>',
+        '--visibility <scope>',
         'Who can see it: only those it is shared with, also its team, or all users',
       ).choices(visibilities),
     )
-    .option('--with <who>', 'Share with user:NAME or team:NAME (repeatable)', sharedWith)
+    .option('--with <subject>', 'Share with user:NAME or team:NAME (repeatable)', sharedWith)
     .addOption(new Option('--level <level>', 'Access level for --with').choices(offered).default(offered[0]))
-    .option('--without <who>', 'Stop sharing with user:NAME or team:NAME (repeatable)', sharedWith)
+    .option('--without <subject>', 'Stop sharing with user:NAME or team:NAME (repeatable)', sharedWith)
 }
 
 /** Returns a function that applies the options to the current sharing. Throws UsageError if they change nothing. */
@@ -59,6 +59,5 @@ export function shareVerb(experiment: Command, tool: Tool): void {
 }
 
 export function sharingText({ visibility, shares }: Sharing): string {
-  const seen = { private: 'private', team: 'its team', everyone: 'everyone' }[visibility]
-  return plain([seen, ...shares.map((share) => `${share.with} (${share.level})`)].join(', '))
+  return plain([visibility, ...shares.map((share) => `${share.with} (${share.level})`)].join(', '))
 }

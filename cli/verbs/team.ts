@@ -2,9 +2,10 @@ import { type Command, Option } from 'commander'
 import type { Team } from '../../contract/cluster/users.ts'
 import { type TeamRole, teamRoles } from '../../contract/api/permission.ts'
 import { print } from '../output/print.ts'
-import { agree, confirm } from '../prompt.ts'
+import { requireConfirmation, confirm } from '../prompt.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { describeArguments } from './help.ts'
 import { repeated } from './options.ts'
 import { collect } from './pages.ts'
 
@@ -15,8 +16,8 @@ interface TeamOptions extends CommonOptions {
 
 export function teamVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
-  const team = program.command('team').description('teams: shared work, quotas and shares')
-  readVerb(team, 'list', 'all teams').action((options: CommonOptions) =>
+  const team = program.command('team').description('Manage teams and their members')
+  readVerb(team, 'list', 'List teams').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const page = await collect((query) =>
         client.call('teams.list', { query: { ...query, ...consistencyOf(options) } }),
@@ -24,19 +25,15 @@ export function teamVerbs(program: Command, tool: Tool): void {
       print(terminal, options.output, page, () => table(columns, page.items))
     }),
   )
-  readVerb(team, 'get <name>', 'one team with its members').action((name: string, options: CommonOptions) =>
+  readVerb(team, 'get <name>', 'Show a team and its members').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const found = await client.call('teams.get', { params: { team: name }, query: consistencyOf(options) })
       print(terminal, options.output, found, () => teamDetails(found))
     }),
   )
-  verb(team, 'put <name>', 'make a team, or change what is given')
-    .option('--description <text>', 'what it is for')
-    .option(
-      '--group <name>',
-      'people of this group of an identity provider are members (repeatable)',
-      repeated,
-    )
+  verb(team, 'set <name>', 'Create or update a team')
+    .option('--description <text>', 'Description of the team')
+    .option('--group <name>', 'Identity provider group whose users become members (repeatable)', repeated)
     .action((name: string, { description, group: groups, ...options }: TeamOptions) =>
       connected(tool, options, async ({ client }) => {
         const body = { ...(description === undefined ? {} : { description }), ...(groups ? { groups } : {}) }
@@ -45,24 +42,23 @@ export function teamVerbs(program: Command, tool: Tool): void {
       }),
     )
   memberVerbs(team, tool)
-  verb(team, 'delete <name>', 'delete a team of which nothing runs or waits')
-    .option('--yes', 'without asking')
+  verb(team, 'delete <name>', 'Delete a team that has no pending or running experiments')
+    .option('--yes', 'Skip the confirmation prompt')
     .action((name: string, options: CommonOptions & { yes?: boolean }) =>
       connected(tool, options, async ({ client }) => {
-        const question = () => confirm(terminal, `Delete the team ${plain(name)}?`)
-        await agree(terminal, 'team delete', { yes: options.yes, question })
+        const question = () => confirm(terminal, `Delete team ${plain(name)}?`)
+        await requireConfirmation(terminal, 'team delete', { yes: options.yes, question })
         await client.call('teams.delete', { params: { team: name } })
         print(terminal, options.output, { team: name, deleted: true }, () => `${plain(name)} deleted\n`)
       }),
     )
+  describeArguments(team, { name: 'Team name', team: 'Team name', user: 'User name' })
 }
 
 function memberVerbs(team: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(team, 'add <team> <user>', 'make somebody a member, or give a member another role')
-    .addOption(
-      new Option('--role <role>', 'what they may do with its work').choices(teamRoles).default('member'),
-    )
+  verb(team, 'add <team> <user>', "Add a user to a team, or change a member's role")
+    .addOption(new Option('--role <role>', 'Role in the team').choices(teamRoles).default('member'))
     .action((name: string, user: string, { role, ...options }: CommonOptions & { role: TeamRole }) =>
       connected(tool, options, async ({ client }) => {
         const params = { team: name, user }
@@ -70,12 +66,12 @@ function memberVerbs(team: Command, tool: Tool): void {
         print(terminal, options.output, changed, () => teamDetails(changed))
       }),
     )
-  verb(team, 'remove <team> <user>', 'take somebody out of a team; everybody may leave').action(
+  verb(team, 'remove <team> <user>', 'Remove a user from a team\n\nAny member can remove themselves.').action(
     (name: string, user: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         await client.call('teams.remove_member', { params: { team: name, user } })
         const said = { team: name, user, removed: true }
-        print(terminal, options.output, said, () => `${plain(user)} is out of ${plain(name)}\n`)
+        print(terminal, options.output, said, () => `${plain(user)} removed from ${plain(name)}\n`)
       }),
   )
 }

@@ -4,14 +4,15 @@ import { actions } from '../../contract/api/actions.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
-import { repeated, wholeOption } from './options.ts'
+import { describeArguments } from './help.ts'
+import { repeated, integerOption } from './options.ts'
 import { collect } from './pages.ts'
 
 export function tokenVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
-  const token = program.command('token').description('sign-ins and tokens for programs')
-  verb(token, 'list', 'your own sign-ins and tokens')
-    .option('--user <name>', "somebody else's (admins); * is everybody's")
+  const token = program.command('token').description('Manage API tokens and logins')
+  verb(token, 'list', 'List your API tokens and logins')
+    .option('--user <name>', 'List another user\'s tokens, or "*" for all users (admins only)')
     .action(({ user, ...options }: CommonOptions & { user?: string }) =>
       connected(tool, options, async ({ client }) => {
         const whose = user === undefined ? {} : { user }
@@ -19,29 +20,35 @@ export function tokenVerbs(program: Command, tool: Tool): void {
         print(terminal, options.output, page, () => table(columns, page.items))
       }),
     )
-  verb(token, 'create <name>', 'a token for a program, shown once')
+  verb(token, 'create <name>', 'Create an API token\n\nThe token is shown only once.')
     .option(
       '--scope <pattern>',
-      'what it may do: *, experiment:*, *:read, experiment:create … (repeatable; default: all you may)',
+      'Limit the token to a scope, such as experiment:create, experiment:* or *:read (repeatable; default: all your permissions)',
       repeated,
     )
-    .option('--days <number>', 'until it expires (default: 90)', wholeOption(1, 3660))
-    .addHelpText('after', () => `\nWhat can be allowed:\n${allowed()}`)
+    .option('--days <number>', 'Number of days until the token expires (default: 90)', integerOption(1, 3660))
+    .addHelpText('after', () => `\nScopes (KIND:ACTION):\n${allowed()}`)
     .action(
       (name: string, { scope, days, ...options }: CommonOptions & { scope?: string[]; days?: number }) =>
         connected(tool, options, async ({ client }) => {
           const body = { name, ...(scope ? { scopes: scope } : {}), ...(days ? { days } : {}) }
           const made = await client.call('tokens.create', { body })
           print(terminal, options.output, made, () => `${made.token}\n`)
-          terminal.err(`Shown this once; ${made.id} until ${made.expires_at}.\n`)
+          terminal.err(
+            `Copy the token now; it will not be shown again. ID: ${made.id}, expires: ${made.expires_at}\n`,
+          )
         }),
     )
-  verb(token, 'delete <id>', 'end a token or a sign-in').action((id: string, options: CommonOptions) =>
+  verb(token, 'delete <id>', 'Revoke an API token or a login').action((id: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       await client.call('tokens.delete', { params: { token: id } })
-      print(terminal, options.output, { token: id, deleted: true }, () => `${plain(id)} ended\n`)
+      print(terminal, options.output, { token: id, deleted: true }, () => `${plain(id)} revoked\n`)
     }),
   )
+  describeArguments(token, {
+    name: 'Name that identifies the token',
+    id: 'Token ID from `submarine token list`',
+  })
 }
 
 /** `experiment  read create edit …`, a line for each kind of object. */
@@ -55,11 +62,11 @@ function allowed(): string {
 }
 
 const columns: Column<Token>[] = [
-  { title: 'ID', cell: ({ id, current }) => id + (current ? ' (this one)' : '') },
+  { title: 'ID', cell: ({ id, current }) => id + (current ? ' (current)' : '') },
   { title: 'KIND', cell: ({ kind }) => kind },
   { title: 'USER', cell: ({ user }) => plain(user) },
   { title: 'NAME', cell: ({ name }) => plain(name) || '-' },
-  { title: 'MAY', cell: ({ scopes }) => plain(scopes.join(' ')) },
+  { title: 'SCOPES', cell: ({ scopes }) => plain(scopes.join(' ')) },
   {
     title: 'LAST USED',
     cell: ({ last_used_at: at, address }) => (at ?? '-') + (at && address ? ` from ${plain(address)}` : ''),

@@ -4,7 +4,7 @@ import { rename, rm } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 import { Exit, exitCode } from '../failure.ts'
 
-/** Writes an answer to a file that bears its name only once it is whole, and what was promised. */
+/** Saves a response to a file, which gets its final name only once it is complete and matches the expected SHA-256. */
 export async function download(
   response: Response,
   to: string,
@@ -21,11 +21,15 @@ export async function download(
   }
   const part = `${to}.part`
   try {
-    if (!response.body) throw new Exit(exitCode.failure, 'the agent sent nothing\n')
+    if (!response.body)
+      throw new Exit(exitCode.failure, 'error: Download failed: the agent sent an empty response.\n')
     await pipeline(response.body as AsyncIterable<Uint8Array>, counted, createWriteStream(part))
     const sha256 = hash.digest('hex')
     if (promised !== undefined && promised !== sha256)
-      throw new Exit(exitCode.failure, `what came has SHA-256 ${sha256}, not ${promised}\n`)
+      throw new Exit(
+        exitCode.failure,
+        `error: Checksum mismatch: expected SHA-256 ${promised}, but got ${sha256}.\n`,
+      )
     await rename(part, to)
     return { path: to, bytes, sha256 }
   } finally {

@@ -11,24 +11,27 @@ import { Exit, exitCode, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { describeArguments } from './help.ts'
 import { download } from './upgrade-file.ts'
 
 type Waiting = CommonOptions & { wait?: boolean }
 
 export function upgradeVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
-  const upgrade = program
-    .command('upgrade')
-    .description('bring all agents to another version while work goes on')
+  const upgrade = program.command('upgrade').description('Upgrade the agents without stopping tasks')
   importVerb(upgrade, tool)
-  readVerb(upgrade, 'list', 'versions that the cluster keeps').action((options: CommonOptions) =>
+  readVerb(upgrade, 'list', 'List imported releases').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const found = await client.call('releases.list', { query: consistencyOf(options) })
       print(terminal, options.output, found, () => releaseTable(found.items))
     }),
   )
-  verb(upgrade, 'download <version> <file>', 'get a file of a version, such as the installer of the console')
-    .option('--to <path>', 'where to put it (default: here, by its name)')
+  verb(
+    upgrade,
+    'download <version> <file>',
+    'Download a file from a release, such as the desktop app installer',
+  )
+    .option('--to <path>', "Destination path (default: the file's name in the working directory)")
     .action((version: string, file: string, options: CommonOptions & { to?: string }) =>
       connected(tool, options, async ({ client }) => {
         const to = path.resolve(terminal.cwd, options.to ?? path.basename(file))
@@ -46,36 +49,45 @@ export function upgradeVerbs(program: Command, tool: Tool): void {
         )
       }),
     )
-  verb(upgrade, 'start <version>', 'upgrade the agents to it, one after the other; tasks go on')
-    .option('--wait', 'follow it until all agents run it')
+  verb(
+    upgrade,
+    'start <version>',
+    'Start a rolling upgrade\n\nAgents are upgraded one at a time. Tasks keep running.',
+  )
+    .option('--wait', 'Wait until all agents are upgraded')
     .action((version: string, options: Waiting) =>
       act(tool, options, (client) => client.call('upgrade.start', { body: { version } })),
     )
-  readVerb(upgrade, 'status', 'which agent runs which version, and how far the upgrade is').action(
+  readVerb(upgrade, 'status', "Show the upgrade progress and each agent's version").action(
     (options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const now = await client.call('upgrade.get', { query: consistencyOf(options) })
         print(terminal, options.output, now, () => statusText(now))
       }),
   )
-  verb(upgrade, 'pause', 'let the agent whose turn it is finish, and begin no other').action(
-    (options: Waiting) => act(tool, options, (client) => client.call('upgrade.pause', {})),
+  verb(upgrade, 'pause', 'Pause the upgrade after the current agent').action((options: Waiting) =>
+    act(tool, options, (client) => client.call('upgrade.pause', {})),
   )
-  verb(upgrade, 'resume', 'go on with a paused upgrade')
-    .option('--wait', 'follow it to its end')
+  verb(upgrade, 'resume', 'Resume a paused upgrade')
+    .option('--wait', 'Wait until all agents have finished')
     .action((options: Waiting) => act(tool, options, (client) => client.call('upgrade.resume', {})))
-  verb(upgrade, 'rollback', 'bring all agents back to what they ran before, one after the other')
-    .option('--wait', 'follow it to its end')
+  verb(upgrade, 'rollback', 'Roll back the agents to their previous version, one at a time')
+    .option('--wait', 'Wait until all agents have finished')
     .action((options: Waiting) => act(tool, options, (client) => client.call('upgrade.rollback', {})))
+  describeArguments(upgrade, {
+    version: 'Version from `submarine upgrade list`',
+    file: 'File name from `submarine upgrade list`',
+  })
 }
 
 function importVerb(upgrade: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(upgrade, 'import <file>', 'give the cluster a version: submarine-release-VERSION.tar').action(
-    async (given: string, options: CommonOptions) => {
+  verb(upgrade, 'import', 'Import a release into the cluster')
+    .argument('<file>', 'Release archive (submarine-release-VERSION.tar)')
+    .action(async (given: string, options: CommonOptions) => {
       const file = path.resolve(terminal.cwd, given)
       if (!(await stat(file).catch(() => undefined))?.isFile())
-        throw new UsageError(`there is no file ${given}`)
+        throw new UsageError(`File ${given} not found.`)
       await connected(tool, options, async ({ client }) => {
         const response = await client.raw('releases.import', {}, await openAsBlob(file))
         const made = (await response.json()) as CallOutput<'releases.import'>
@@ -87,8 +99,7 @@ function importVerb(upgrade: Command, tool: Tool): void {
             `${plain(made.version)}: ${counted(made.files.length, 'file')}, ${formatBytes(made.bytes)} on ${counted(made.copies, 'node')}\n`,
         )
       })
-    },
-  )
+    })
 }
 
 async function act(
@@ -109,16 +120,16 @@ async function act(
     }
     print(terminal, options.output, now, () => statusText(now))
     if (options.wait && now.state !== 'done')
-      throw new Exit(exitCode.failure, `the upgrade is ${now.state}\n`)
+      throw new Exit(exitCode.failure, `error: The upgrade did not complete (state: ${now.state}).\n`)
   })
 }
 
 function releaseTable(items: readonly Release[]): string {
   const columns: Column<Release>[] = [
     { title: 'VERSION', cell: ({ version }) => plain(version) },
-    { title: 'FOLLOWS', cell: ({ upgrades_from }) => `${plain(upgrades_from)} and newer` },
+    { title: 'UPGRADES FROM', cell: ({ upgrades_from }) => `${plain(upgrades_from)} and newer` },
     { title: 'SIZE', cell: ({ bytes }) => formatBytes(bytes) },
-    { title: 'COPIES', cell: ({ copies }) => String(copies) },
+    { title: 'REPLICAS', cell: ({ copies }) => String(copies) },
     { title: 'IMPORTED', cell: ({ imported_at, imported_by }) => `${imported_at} by ${plain(imported_by)}` },
     { title: 'FILES', cell: ({ files }) => files.map(({ name }) => plain(name)).join(', ') },
   ]
@@ -127,13 +138,13 @@ function releaseTable(items: readonly Release[]): string {
 
 function statusText({ state, direction, version, message, no_way_back, nodes }: Upgrade): string {
   const what =
-    version === null ? 'none so far' : `${direction === 'back' ? 'back from' : 'to'} ${version}: ${state}`
+    version === null ? 'none' : `${direction === 'back' ? 'rollback from' : 'to'} ${version}: ${state}`
   const columns: Column<Upgrade['nodes'][number]>[] = [
     { title: 'NODE', cell: ({ name }) => plain(name) },
     { title: 'VERSION', cell: ({ version }) => plain(version ?? '-') },
-    { title: 'BEFORE', cell: ({ before }) => plain(before ?? '-') },
+    { title: 'PREVIOUS', cell: ({ before }) => plain(before ?? '-') },
     { title: 'UPGRADE', cell: ({ state }) => state ?? '-' },
-    { title: 'BY ITSELF', cell: ({ by_itself }) => (by_itself ? 'yes' : 'no') },
+    { title: 'SELF-UPGRADE', cell: ({ by_itself }) => (by_itself ? 'yes' : 'no') },
   ]
   const head = properties([
     ['upgrade', plain(what)],

@@ -4,7 +4,7 @@ import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain, properties, table } from '../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
-import { given } from './change.ts'
+import { definedFields } from './partial-update.ts'
 
 type Group = (typeof usageGroups)[number]
 interface UsageOptions extends CommonOptions {
@@ -16,21 +16,33 @@ interface UsageOptions extends CommonOptions {
 
 const dayOption = (text: string): string => {
   if (/^\d{4}-\d\d-\d\d$/.test(text)) return text
-  throw new InvalidArgumentError('expected a day such as 2026-01-31.')
+  throw new InvalidArgumentError('expected a date such as 2026-01-31.')
 }
 
 export function usageVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
-  const usage = verb(program, 'usage', 'what was used this month, by whom, what came of it and what it cost')
-    .addOption(new Option('--by <what>', 'what the rows are').choices(usageGroups).default('user'))
-    .option('--from <day>', 'first day, UTC (default: the first of this month)', dayOption)
-    .option('--to <day>', 'last day, UTC (default: today)', dayOption)
-    .option('--csv', 'as CSV, for a spreadsheet')
+  const usage = verb(
+    program,
+    'usage',
+    'Report resource usage and cost\n\nWASTED is the GPU-hours of attempts that failed, were preempted or were lost. IDLE is the GPU-hours in which allocated GPUs were not used. GIB-HOURS measures memory.',
+  )
+    .addOption(
+      new Option('--by <group>', 'Group the report by this field; "detail" groups by all of them')
+        .choices(usageGroups)
+        .default('user'),
+    )
+    .option(
+      '--from <date>',
+      'First day as YYYY-MM-DD, in UTC (default: the first day of this month)',
+      dayOption,
+    )
+    .option('--to <date>', 'Last day as YYYY-MM-DD, in UTC (default: today)', dayOption)
+    .option('--csv', 'Print the report as CSV')
     .action((options: UsageOptions) =>
       connected(tool, options, async ({ client }) => {
         const { by, from, to } = options
         if (options.csv && options.output !== 'table')
-          throw new UsageError('--csv and --output exclude each other', 'Give one of them.')
+          throw new UsageError('--csv and --output cannot be used together.', 'Use only one of them.')
         const query = { by, ...(from === undefined ? {} : { from }), ...(to === undefined ? {} : { to }) }
         if (options.csv) return terminal.out(await (await client.raw('usage.csv', { query })).text())
         const report = await client.call('usage.get', { query })
@@ -64,7 +76,7 @@ function usageTable({ rows, total, currency, from, to }: UsageReport, by: Group)
     { title: 'GIB-HOURS', cell: (row: UsageRow) => hours(row.memory_gib_hours) },
     { title: currency.toUpperCase(), cell: (row: UsageRow) => row.money.toFixed(2) },
   ]
-  return `${from} to ${to}\n${table(columns, [...rows, { ...total, [first]: 'in all' }])}`
+  return `${from} to ${to}\n${table(columns, [...rows, { ...total, [first]: 'total' }])}`
 }
 
 interface PriceOptions extends CommonOptions {
@@ -90,24 +102,24 @@ function priceVerbs(usage: Command, tool: Tool): void {
   verb(
     usage,
     'prices',
-    'what an hour of each thing costs; with options, set it, for all of what runs now too',
+    'Show or set the hourly prices of resources\n\nNew prices also apply to the whole runtime of tasks that are running now.',
   )
-    .option('--currency <name>', 'such as EUR, or points')
-    .option('--gpu <price>', 'an hour of a GPU whose model has no price of its own', priceOption)
+    .option('--currency <name>', 'Currency or unit, such as EUR or points')
+    .option('--gpu <price>', 'Price per GPU-hour for models without their own price', priceOption)
     .option(
       '--gpu-model <model=price>',
-      'an hour of a GPU by a part of its model’s name (repeatable)',
+      'Price per GPU-hour for models whose name contains MODEL, such as A100=1.50 (repeatable)',
       modelOption,
     )
-    .option('--cpu <price>', 'an hour of a core', priceOption)
-    .option('--memory-gib <price>', 'an hour of a GiB of memory', priceOption)
+    .option('--cpu <price>', 'Price per CPU-hour', priceOption)
+    .option('--memory-gib <price>', 'Price per GiB-hour of memory', priceOption)
     .action((options: PriceOptions) =>
       connected(tool, options, async ({ client }) => {
         const { currency, gpu, gpuModel, cpu, memoryGib } = options
         const known = await client.call('prices.get', {})
         const models = gpuModel && { ...known.gpu_models, ...Object.fromEntries(gpuModel) }
-        const body = given({ currency, gpu, gpu_models: models, cpu, memory_gib: memoryGib })
-        if (currency === '') throw new UsageError('expected a currency such as EUR')
+        const body = definedFields({ currency, gpu, gpu_models: models, cpu, memory_gib: memoryGib })
+        if (currency === '') throw new UsageError('--currency requires a value such as EUR.')
         const prices = Object.keys(body).length ? await client.call('prices.put', { body }) : known
         print(terminal, options.output, prices, () =>
           properties([
@@ -116,7 +128,7 @@ function priceVerbs(usage: Command, tool: Tool): void {
             ...Object.entries(prices.gpu_models).map(
               ([model, price]) => [plain(model), String(price)] as const,
             ),
-            ['core', String(prices.cpu)],
+            ['CPU', String(prices.cpu)],
             ['GiB of memory', String(prices.memory_gib)],
           ]),
         )

@@ -4,9 +4,10 @@ import { roles } from '../../contract/api/permission.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
-import { agree, confirm, readLine } from '../prompt.ts'
+import { requireConfirmation, confirm, readLine } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
-import { wholeOption } from './options.ts'
+import { describeArguments } from './help.ts'
+import { integerOption } from './options.ts'
 import { collect } from './pages.ts'
 
 interface Profile {
@@ -17,15 +18,16 @@ interface Profile {
 }
 
 export function userVerbs(program: Command, tool: Tool): void {
-  const user = program.command('user').description('people and their accounts')
+  const user = program.command('user').description('Manage users')
   listAndShow(user, tool)
-  makeAndEdit(user, tool)
+  createAndEdit(user, tool)
   disableAndDelete(user, tool)
+  describeArguments(user, { name: 'User name' })
 }
 
 function listAndShow(user: Command, tool: Tool): void {
   const { terminal } = tool
-  readVerb(user, 'list', 'all people').action((options: CommonOptions) =>
+  readVerb(user, 'list', 'List users').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const page = await collect((query) =>
         client.call('users.list', { query: { ...query, ...consistencyOf(options) } }),
@@ -33,7 +35,7 @@ function listAndShow(user: Command, tool: Tool): void {
       print(terminal, options.output, page, () => table(columns, page.items))
     }),
   )
-  readVerb(user, 'get <name>', 'one person').action((name: string, options: CommonOptions) =>
+  readVerb(user, 'get <name>', 'Show details of a user').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const found = await client.call('users.get', { params: { user: name }, query: consistencyOf(options) })
       print(terminal, options.output, found, () => userDetails(found))
@@ -43,10 +45,16 @@ function listAndShow(user: Command, tool: Tool): void {
 
 const withProfile = (command: Command): Command =>
   command
-    .addOption(new Option('--role <role>', 'what they may do in the whole cluster').choices(roles))
-    .option('--display-name <text>', 'as people write it')
-    .option('--email <address>', 'where they read mail')
-    .option('--uid <number>', 'user and group id of their containers', wholeOption(1000, 2_147_483_646))
+    .addOption(
+      new Option('--role <role>', 'Role in the cluster; new users are members by default').choices(roles),
+    )
+    .option('--display-name <text>', 'Display name')
+    .option('--email <address>', 'Email address')
+    .option(
+      '--uid <number>',
+      "UID and GID that the user's containers run as",
+      integerOption(1000, 2_147_483_646),
+    )
 
 const profileOf = ({ role, displayName, email, uid }: Profile): UserPatch => ({
   ...(role ? { role } : {}),
@@ -55,11 +63,11 @@ const profileOf = ({ role, displayName, email, uid }: Profile): UserPatch => ({
   ...(uid === undefined ? {} : { uid }),
 })
 
-function makeAndEdit(user: Command, tool: Tool): void {
+function createAndEdit(user: Command, tool: Tool): void {
   const { terminal } = tool
-  withProfile(verb(user, 'create <name>', 'give a person an account, with a one-time password'))
-    .option('--password-stdin', 'read the password from the first line of stdin instead')
-    .option('--source <name>', 'identity provider that checks the password', 'local')
+  withProfile(verb(user, 'create <name>', 'Create a user with a one-time password'))
+    .option('--password-stdin', 'Read the password from the first line of stdin instead of generating one')
+    .option('--source <name>', 'Identity provider that authenticates the user', 'local')
     .action((name: string, options: CommonOptions & Profile & { passwordStdin?: boolean; source: string }) =>
       connected(tool, options, async ({ client }) => {
         const password = options.passwordStdin ? { password: await readLine(terminal) } : {}
@@ -68,38 +76,45 @@ function makeAndEdit(user: Command, tool: Tool): void {
         print(terminal, options.output, made, () => userDetails(made) + oneTime(made.one_time_password))
       }),
     )
-  withProfile(verb(user, 'edit <name>', 'change what is known of a person')).action(
+  withProfile(verb(user, 'edit <name>', "Edit a user's role or profile")).action(
     (name: string, options: CommonOptions & Profile) => {
       const body = profileOf(options)
       if (!Object.keys(body).length)
-        throw new UsageError('nothing to change', 'Give --role, --display-name, --email or --uid.')
+        throw new UsageError('Nothing to change.', 'Use --role, --display-name, --email or --uid.')
       return edit(tool, name, body, options)
     },
   )
-  verb(user, 'reset-password <name>', 'give a person a new one-time password; their sign-ins end').action(
-    (name: string, options: CommonOptions) =>
-      connected(tool, options, async ({ client }) => {
-        const made = await client.call('users.reset_password', { params: { user: name } })
-        print(terminal, options.output, { user: name, ...made }, () => oneTime(made.one_time_password))
-      }),
+  verb(
+    user,
+    'reset-password <name>',
+    "Reset a user's password\n\nGenerates a one-time password and revokes the user's logins.",
+  ).action((name: string, options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      const made = await client.call('users.reset_password', { params: { user: name } })
+      print(terminal, options.output, { user: name, ...made }, () => oneTime(made.one_time_password))
+    }),
   )
 }
 
 function disableAndDelete(user: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(user, 'disable <name>', 'keep the account, but let nobody use it; their tokens end').action(
+  verb(user, 'disable <name>', 'Disable a user and revoke their tokens').action(
     (name: string, options: CommonOptions) => edit(tool, name, { disabled: true }, options),
   )
-  verb(user, 'enable <name>', 'let a disabled account be used again').action(
-    (name: string, options: CommonOptions) => edit(tool, name, { disabled: false }, options),
+  verb(user, 'enable <name>', 'Enable a disabled user').action((name: string, options: CommonOptions) =>
+    edit(tool, name, { disabled: false }, options),
   )
-  verb(user, 'delete <name>', 'remove a person with their tokens and memberships; their work stays')
-    .option('--yes', 'without asking')
+  verb(
+    user,
+    'delete <name>',
+    "Delete a user\n\nAlso deletes the user's tokens and team memberships. The user's experiments are not deleted.",
+  )
+    .option('--yes', 'Skip the confirmation prompt')
     .action((name: string, options: CommonOptions & { yes?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         const question = () =>
-          confirm(terminal, `Delete the account of ${plain(name)}? The name is not given to anybody again.`)
-        await agree(terminal, 'user delete', { yes: options.yes, question })
+          confirm(terminal, `Delete user ${plain(name)}? The user name cannot be reused.`)
+        await requireConfirmation(terminal, 'user delete', { yes: options.yes, question })
         await client.call('users.delete', { params: { user: name } })
         print(terminal, options.output, { user: name, deleted: true }, () => `${plain(name)} deleted\n`)
       }),
@@ -115,7 +130,7 @@ const edit = (tool: Tool, name: string, body: UserPatch, options: CommonOptions)
 const oneTime = (password: string | null): string =>
   password === null
     ? ''
-    : `\nOne-time password, shown this once: ${password}\nAt the first sign-in another one is to be chosen.\n`
+    : `\nOne-time password (shown only once): ${password}\nThe user must change it at the first login.\n`
 
 const columns: Column<User>[] = [
   { title: 'NAME', cell: ({ name }) => plain(name) },
@@ -123,7 +138,7 @@ const columns: Column<User>[] = [
   { title: 'STATE', cell: stateOf },
   { title: 'TEAMS', cell: ({ teams = [] }) => plain(teams.map(({ team }) => team).join(', ')) || '-' },
   { title: 'DISPLAY NAME', cell: ({ display_name }) => plain(display_name ?? '-') },
-  { title: 'LAST SIGN-IN', cell: ({ last_login }) => last_login ?? '-' },
+  { title: 'LAST LOGIN', cell: ({ last_login }) => last_login ?? '-' },
 ]
 
 function stateOf({ disabled, must_change }: User): string {
@@ -139,12 +154,10 @@ export function userDetails(user: User): string {
     ['state', stateOf(user)],
     ['display name', plain(display_name ?? '-')],
     ...(email === undefined ? [] : [['email', plain(email)] as const]),
-    ...(source === undefined
-      ? []
-      : [['password kept by', source === 'local' ? 'this cluster' : plain(source)] as const]),
-    ...(uid === undefined ? [] : [['user id', String(uid)] as const]),
+    ...(source === undefined ? [] : [['identity provider', plain(source)] as const]),
+    ...(uid === undefined ? [] : [['uid', String(uid)] as const]),
     ['teams', plain(teams.map(({ team, role: inTeam }) => `${team} (${inTeam})`).join(', ')) || '-'],
     ['created', created_at],
-    ...(last_login === undefined ? [] : [['last sign-in', last_login ?? '-'] as const]),
+    ...(last_login === undefined ? [] : [['last login', last_login ?? '-'] as const]),
   ])
 }

@@ -51,7 +51,7 @@ describe('the certificate authority', () => {
       code: 0,
     })
     expect((await cli(['cluster', 'rotate-ca'])).stdout).toContain(
-      'The old one counts until all nodes have new certificates',
+      'The old CA stays trusted until all nodes have new certificates',
     )
     await eventually('all have new certificates', async () => {
       const { items } = await here.client().call('events.list', {})

@@ -59,11 +59,11 @@ describe('the submarine command on a real cluster', () => {
     )
     const { code, err } = await run('experiment', 'submit', '-f', 'filed.yaml', '--code', '.', '--wait')
     expect(code).toBe(1)
-    const [, id = ''] = /its log: submarine experiment logs (\S+)/.exec(err) ?? []
+    const [, id = ''] = /To see the logs, run: submarine experiment logs (\S+)/.exec(err) ?? []
     expect((await run('experiment', 'logs', id)).out).toBe('from a subfolder\n')
     const missing = await run('experiment', 'submit', '-f', 'filed.yaml', '--code', 'nowhere')
     expect(missing).toMatchObject({ code: 2, out: '' })
-    expect(missing.err).toMatch(/there is no folder .*nowhere/)
+    expect(missing.err).toMatch(/Directory .*nowhere not found/)
   })
 
   it('refuses a bad spec at the line where it stands', async () => {

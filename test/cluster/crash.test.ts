@@ -184,7 +184,7 @@ describe('a minority', () => {
     })
     const { stdout, stderr } = await cli(['experiment', 'get', first.id, '--local'], alone.url, here.token)
     expect(stdout).toContain('Succeeded')
-    expect(stderr).toMatch(/^as of \d+s ago$/m)
+    expect(stderr).toMatch(/^Local state as of \d+s ago\.$/m)
 
     const [process] = await alone.processes()
     if (!process) throw new Error('expected the task to run as a process')

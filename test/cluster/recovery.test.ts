@@ -133,7 +133,7 @@ describe('a backup', () => {
     const taken = await submarine(at, 'cluster', 'backup', file, ...pass, '-o', 'json')
     loaded = false
     await load
-    expect(taken.err).toContain('Logs, metrics, artifacts and uploaded code are not in it')
+    expect(taken.err).toContain('does not contain logs, metrics, artifacts or uploaded code')
     expect(taken.code).toBe(0)
     expect(JSON.parse(taken.out)).toMatchObject({
       path: file,
@@ -142,7 +142,9 @@ describe('a backup', () => {
     })
     expect((await stat(file)).mode & 0o077).toBe(0)
     expect((await readdir(here.folder)).filter((name) => name.endsWith('.tmp'))).toEqual([])
-    expect((await submarine(undefined, 'cluster', 'backup', 'verify', file)).out).toContain('whole')
+    expect((await submarine(undefined, 'cluster', 'backup', 'verify', file)).out).toContain(
+      'checksum verified',
+    )
     expect((await submarine(undefined, 'cluster', 'backup', 'verify', file, ...pass)).out).toMatch(
       /1 user, 3 nodes/,
     )
@@ -161,7 +163,7 @@ describe('a backup', () => {
       `127.0.0.1:${first.tls}`,
     ]
     const restored = await submarine(undefined, ...restore, ...pass, '-o', 'json')
-    expect(restored.err).toContain('Never start the old hosts')
+    expect(restored.err).toContain('Never start the old nodes')
     expect(restored.code).toBe(0)
     expect(JSON.parse(restored.out)).toMatchObject({
       node: 'node-4',
@@ -235,11 +237,14 @@ describe('a backup', () => {
     ).toBe(4)
     expect((await submarine(at, 'cluster', 'backup', file, '--passphrase-file', right)).code).toBe(0)
     const again = await submarine(at, 'cluster', 'backup', file, '--passphrase-file', right)
-    expect(again).toMatchObject({ code: 2, err: expect.stringContaining('is there already') as string })
+    expect(again).toMatchObject({ code: 2, err: expect.stringContaining('already exists') as string })
     const open = join(here.folder, 'open')
     await writeFile(open, 'the right passphrase\n', { mode: 0o644 })
     const seen = await submarine(at, 'cluster', 'backup', 'verify', file, '--passphrase-file', open)
-    expect(seen).toMatchObject({ code: 2, err: expect.stringContaining('other people may read') as string })
+    expect(seen).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('is accessible to other users') as string,
+    })
     const bytes = await readFile(file)
     expect(bytes.includes('admin')).toBe(false)
 
@@ -269,9 +274,9 @@ describe('a backup', () => {
     const copy = await restore('whole', bytes, right, '--new-cluster')
     expect(copy).toMatchObject({
       code: 0,
-      err: expect.stringContaining('original cluster is not touched') as string,
+      err: expect.stringContaining('original cluster is not affected') as string,
     })
-    expect(copy.err).not.toContain('Never start the old hosts')
+    expect(copy.err).not.toContain('Never start the old nodes')
   }, 120_000)
 })
 
@@ -293,7 +298,7 @@ describe('recovery from one host', () => {
     expect(undecided).toMatchObject({ code: 2 })
     const recovered = await submarine(undefined, ...recover)
     expect(recovered.code).toBe(0)
-    expect(recovered.err).toContain('What may be lost')
+    expect(recovered.err).toContain('Possible data loss')
     expect(recovered.out).toContain('node-4')
     expect(await submarine(undefined, ...recover)).toMatchObject({
       code: 5,
@@ -340,8 +345,8 @@ describe('recovery from one host', () => {
     await Promise.all([voter.kill(), learner.kill()])
     await rm(voter.data, { recursive: true })
     const recovered = await submarine(undefined, 'cluster', 'recover', '--from-data', learner.data, '--yes')
-    expect(recovered.err).toContain('new authority')
-    expect(recovered.err).toContain('set it again: secret admin/s3.')
+    expect(recovered.err).toContain('will get a new CA')
+    expect(recovered.err).toContain('must be set again: secret admin/s3.')
     expect(recovered.code).toBe(0)
     await learner.start()
     const { client } = await signIn(learner)

@@ -134,10 +134,10 @@ describe('a shell in a running task', needs.engine, () => {
     const screen = await open(name)
     await screen.sees(/[$#] $/)
     await lab.client().call('experiments.stop', { params: { experiment: short.id } })
-    await screen.sees('the shell in worker-0 was ended: The task has ended')
+    await screen.sees('The shell in worker-0 was closed: The task has ended')
     expect(await screen.ended).toBeGreaterThan(0)
     const { err, code } = await run(['true'], '', name)
-    expect(err).toContain(`no task of ${name} runs: it is Stopped`)
+    expect(err).toContain(`Experiment ${name} has no running task (state: Stopped)`)
     expect(code).toBe(2)
   })
 

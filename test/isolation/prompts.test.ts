@@ -15,10 +15,10 @@ test.for([
   [
     'a corrected answer',
     ['n', 'BSpace', 'y', 'Enter'],
-    ['Delete the team vision? [y/N] y', 'vision deleted', 'exit 0'],
+    ['Delete team vision? [y/N] y', 'vision deleted', 'exit 0'],
   ],
-  ['Ctrl-C', ['C-c'], ['Delete the team vision? [y/N]', 'exit 130']],
-  ['Ctrl-D', ['C-d'], ['Delete the team vision? [y/N]', 'exit 130']],
+  ['Ctrl-C', ['C-c'], ['Delete team vision? [y/N]', 'exit 130']],
+  ['Ctrl-D', ['C-d'], ['Delete team vision? [y/N]', 'exit 130']],
 ] as const)('a question looks right on a real terminal: %s', needs.tmux, async ([, keys, lines]) => {
   const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-tmux-'))
   const env = {
@@ -48,7 +48,7 @@ test.for([
     process.execPath,
     entry,
   )
-  await shows(['Delete the team vision? [y/N]'])
+  await shows(['Delete team vision? [y/N]'])
   await tmux('send-keys', ...keys)
   await shows(lines)
 })

@@ -77,8 +77,8 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     )
     const { code, stderr } = await submarine('host', 'check', spare.target, ...ways)
     expect(code).toBe(1)
-    expect(stderr).toMatch(/failed +Port 7460 +in use by perl .*\n.*\n +on the host, as root: kill \d+/)
-    expect(stderr).toMatch(/failed +Disk +50 MiB free in \/var\/tmp\n.*\n +on the host, as root: du /)
+    expect(stderr).toMatch(/failed +Port 7460 +in use by perl .*\n.*\n +Run on the host as root: kill \d+/)
+    expect(stderr).toMatch(/failed +Disk +50 MiB free in \/var\/tmp\n.*\n +Run on the host as root: du /)
     expect(stderr).toMatch(/failed +Docker Engine +not installed\n/)
     await spare.run('umount /var/tmp; pkill perl')
   })
@@ -118,10 +118,10 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
 
   it('makes one of three, and mends what is broken first', async () => {
     const broken = await submarine('cluster', 'create', ...targets(), ...ways, ...agents)
-    expect(broken).toMatchObject({ code: 1, stderr: expect.stringContaining('nothing was installed') })
+    expect(broken).toMatchObject({ code: 1, stderr: expect.stringContaining('Nothing was installed') })
     const began = Date.now()
     const made = await submarine('cluster', 'create', ...targets(), ...ways, ...agents, '--fix', '-o', 'json')
-    expect(made.stderr).toContain('Repairing: service docker start')
+    expect(made.stderr).toContain('Fixing: service docker start')
     expect(made.code, made.stderr).toBe(0)
     console.log(
       `three bare hosts became a cluster in ${((Date.now() - began) / 1000).toFixed(1)} s:\n${made.stderr

@@ -73,7 +73,7 @@ describe('the agent as a bundle', () => {
   it('is verified by its signature, and refused with one byte changed', async () => {
     const key = path.join(folder, 'submarine-release.pub')
     const good = await run(submarine, ['bundle', 'verify', tar, '--key', key])
-    expect(good).toMatchObject({ code: 0, out: expect.stringContaining('signed by the holder') })
+    expect(good).toMatchObject({ code: 0, out: expect.stringContaining('signature verified with') })
     const content = await readFile(tar)
     content[1000] = (content[1000] ?? 0) ^ 1
     const bad = path.join(folder, 'changed.tar.gz')

@@ -52,10 +52,10 @@ function fail(task = '', more = {}): void {
 
 test('`experiment get` tells where and why an earlier attempt ended', async () => {
   const { id, tasks } = await running('--retries', '1')
-  expect((await cli('experiment', 'get', id)).stdout).not.toContain('Earlier')
+  expect((await cli('experiment', 'get', id)).stdout).not.toContain('Previous')
   fail(tasks[0])
   expect((await cli('experiment', 'get', id)).stdout).toMatch(
-    /Earlier attempts:\nTASK .*\nworker-0 +1 +host-1 +2026-03-01T\S+ +3 +it ended with exit code 3/,
+    /Previous attempts:\nTASK .*\nworker-0 +1 +host-1 +2026-03-01T\S+ +3 +it ended with exit code 3/,
   )
 })
 
@@ -73,7 +73,7 @@ test('`rerun --failed` submits the failed indexes of an array, not those that su
   const { id, tasks } = await running('--array', '5-8')
   expect(await cli('experiment', 'rerun', id, '--failed')).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining(`no task of ${id} has failed`) as string,
+    stderr: expect.stringContaining(`${id} has no failed or stopped tasks`) as string,
   })
   fail(tasks[0])
   served.world.finish(tasks[1] ?? '')
@@ -87,6 +87,6 @@ test('`rerun --failed` of what is no array is refused', async () => {
   fail(tasks[0])
   expect(await cli('experiment', 'rerun', id, '--failed')).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('--failed is for arrays') as string,
+    stderr: expect.stringContaining('--failed applies only to job arrays') as string,
   })
 })

@@ -31,7 +31,7 @@ it('somebody at a terminal signs in with a password that is not shown, and is as
     ['y', 0, 'vision deleted'],
   ] as const) {
     const asked = await submarine('team', 'delete', 'vision')
-    await asked.sees('Delete the team vision? [y/N]')
+    await asked.sees('Delete team vision? [y/N]')
     asked.type(`${answer}\r`)
     expect(await asked.ended).toBe(code)
     expect(asked.shown()).toContain(said)

@@ -64,5 +64,5 @@ it('`experiment compare` tells parameters and last metrics that differ', async (
 
 it('wants two different ones', async () => {
   const done = await runCli(['experiment', 'compare', ids[1] ?? '', ids[1] ?? ''], { env })
-  expect(done).toMatchObject({ code: 2, stderr: expect.stringContaining('give ids') })
+  expect(done).toMatchObject({ code: 2, stderr: expect.stringContaining('Use IDs') })
 })

@@ -54,7 +54,7 @@ describe('the command line sets the order of work', () => {
     )
     expect(await cli('queue', 'delete', 'nightly')).toMatchObject({
       code: 0,
-      stdout: 'queue nightly deleted\n',
+      stdout: 'Queue nightly deleted\n',
     })
     expect(await cli('queue', 'delete', 'nightly')).toMatchObject({ code: 3 })
   })
@@ -62,7 +62,7 @@ describe('the command line sets the order of work', () => {
   it('by quotas', async () => {
     expect(await cli('quota', 'set', 'team:vision', '--guaranteed-gpu', '4')).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining('guarantees add up to 4 GPUs, and the cluster has 0') as string,
+      stderr: expect.stringContaining('Guarantees add up to 4 GPUs, but the cluster has 0') as string,
     })
     const set = await json(
       'quota',
@@ -99,7 +99,7 @@ describe('the command line sets the order of work', () => {
   })
 
   it('by quotas that have a unit, and go with their team', async () => {
-    await cli('team', 'put', 'guests')
+    await cli('team', 'set', 'guests')
     expect((await cli('quota', 'set', 'team:guests', '--memory', '64')).stderr).toContain('such as 64Gi')
     expect(await cli('quota', 'set', 'team:guests', '--memory', '0')).toMatchObject({ code: 0 })
     expect(await cli('team', 'delete', 'guests', '--yes')).toMatchObject({ code: 0 })
@@ -109,18 +109,20 @@ describe('the command line sets the order of work', () => {
   it('by reservations', async () => {
     const make = (...more: string[]) =>
       cli('reservation', 'create', 'course', '--for', 'team:vision', '--node', 'host-2', ...more)
-    expect((await make()).stderr).toContain('expected either --to or --duration')
-    expect((await make('--from', '2030-02-30', '--duration', '4h')).stderr).toContain('no day 2030-02-30')
+    expect((await make()).stderr).toContain('Exactly one of --to and --duration')
+    expect((await make('--from', '2030-02-30', '--duration', '4h')).stderr).toContain(
+      '2030-02-30 is not a valid date',
+    )
     const made = await make('--from', '2030-01-31T08:00:00Z', '--duration', '4h')
     expect(made).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(/course .* host-2 +the whole node/) as string,
+      stdout: expect.stringMatching(/course .* host-2 +whole node/) as string,
     })
     expect((await cli('reservation', 'list')).stdout).toMatch(
-      /course +res-\S+ +team:vision +host-2 +the whole node +2030-01-31 \d\d:00:00 \S+ +2030-01-31 \d\d:00:00 /,
+      /course +res-\S+ +team:vision +host-2 +whole node +2030-01-31 \d\d:00:00 \S+ +2030-01-31 \d\d:00:00 /,
     )
     expect((await cli('node', 'get', 'host-2')).stdout).toMatch(
-      /the whole node for team:vision from .*\(course\)/,
+      /whole node for team:vision from .*\(course\)/,
     )
     const twice = await make('--from', '2030-01-31T11:00:00Z', '--duration', '4h')
     expect(twice).toMatchObject({
@@ -146,7 +148,7 @@ describe('the command line sets the order of work', () => {
     const usage = await cli('usage')
     expect(usage).toMatchObject({ code: 0, stderr: '' })
     expect(usage.stdout).toMatch(
-      /USER +ATTEMPTS.*CHF\nadmin +1 +0.00 +0.00 +0.00 +1.00 +1.00 +0.50\nin all +1 /,
+      /USER +ATTEMPTS.*CHF\nadmin +1 +0.00 +0.00 +0.00 +1.00 +1.00 +0.50\ntotal +1 /,
     )
     const csv = await cli('usage', '--by', 'detail', '--csv')
     expect(csv.stdout).toBe(
@@ -165,7 +167,7 @@ describe('the command line asks, and says what it waits for', () => {
 
   it('when a voter is to be switched off and nobody can take its vote', async () => {
     expect((await cli('node', 'drain', 'host-2', '--power-off')).stderr).toContain(
-      'no host is there to take its vote',
+      'No other node can take over as voter',
     )
     await cli('node', 'uncordon', 'host-2')
   })
@@ -173,7 +175,7 @@ describe('the command line asks, and says what it waits for', () => {
   it('before a node is removed: without a terminal only --yes does', async () => {
     expect(await cli('node', 'remove', 'host-3')).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining('Give --yes if it is meant') as string,
+      stderr: expect.stringContaining('Use --yes to confirm') as string,
     })
     expect(await json('node', 'get', 'host-3')).toMatchObject({ name: 'host-3' })
     await json(
@@ -190,7 +192,9 @@ describe('the command line asks, and says what it waits for', () => {
     expect(await cli('node', 'remove', 'host-3', '--yes', '--force')).toMatchObject({
       code: 0,
       stdout: 'host-3 (node-3) removed\n',
-      stderr: expect.stringMatching(/The reservation last ends with it.\nTwo hosts are left/) as string,
+      stderr: expect.stringMatching(
+        /Reservation last was deleted with the node.\nTwo nodes remain/,
+      ) as string,
     })
   })
 
@@ -216,7 +220,7 @@ describe('the command line asks, and says what it waits for', () => {
 
   it('lets a drain go on when the node is cordoned, and says so', async () => {
     await cli('node', 'drain', 'host-2', '--deadline', '2h')
-    expect((await cli('node', 'cordon', 'host-2')).stdout).toContain('its drain goes on')
+    expect((await cli('node', 'cordon', 'host-2')).stdout).toContain('still draining')
     expect((await cli('node', 'list')).stdout).toMatch(/host-2 .*, drained/)
     await cli('node', 'uncordon', 'host-2')
   })
@@ -233,7 +237,9 @@ describe('the command line asks, and says what it waits for', () => {
   it('tells of an array how many tasks are placed, and how many follow', async () => {
     const plan = await cli('run', '--no-upload', '--cpu', '8', '--array', '0-4', '--dry-run', '--', 'true')
     expect(plan.code).toBe(0)
-    expect(plan.stdout).toMatch(/worker-0 on host-\d\n(.*\n)* +and \d more tasks as room becomes free\n/)
+    expect(plan.stdout).toMatch(
+      /worker-0 on host-\d\n(.*\n)* +and \d more tasks when capacity is available\n/,
+    )
   })
 
   it('shows what an experiment asked of the scheduler', async () => {
@@ -252,13 +258,16 @@ describe('the command line asks, and says what it waits for', () => {
     )
     const shown = await cli('experiment', 'get', made.stdout.trim())
     expect(shown.stdout).toMatch(
-      /queue +default\nclass +low\nretries +3, .*\narray +4 tasks \(2-5\), 2 at once\n/,
+      /queue +default\npriority +low\nretries +3 \(.*\)\narray +4 tasks \(2-5\), at most 2 at a time\n/,
     )
   })
 
   it('takes files as images, and no folders', async () => {
     const done = await cli('image', 'import', '/tmp')
-    expect(done).toMatchObject({ code: 2, stderr: expect.stringContaining('/tmp is no file') as string })
+    expect(done).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('/tmp is not a regular file') as string,
+    })
   })
 })
 
@@ -272,7 +281,7 @@ it('names what a node’s new name leaves behind', async () => {
   const pinned = await submit('--constraint', `node in (${name}, elsewhere)`)
   await submit()
   expect((await cli('node', 'rename', 'node-1', 'first')).stderr).toBe(
-    `warning: these have ${name} in a constraint, which no longer means this node: queue pinned, ${pinned}\n`,
+    `warning: Constraints still refer to the old name ${name} in: queue pinned, ${pinned}\n`,
   )
   expect(await cli('node', 'rename', 'first', name)).toMatchObject({ code: 0, stderr: '' })
 })

@@ -62,7 +62,7 @@ describe('signing in by a browser', () => {
     await new Visitor('dana').walk(page, 'never').catch(() => undefined)
     expect(await login.ended).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining('Signed in to lab as dana.') as string,
+      stderr: expect.stringContaining('Logged in to lab as dana.') as string,
     })
     expect((await runCli(['whoami'], { env })).stdout).toMatch(/name +dana\nrole +member/)
   })

@@ -21,8 +21,8 @@ describe('the command line of people', () => {
     const admin = as('admin')
     const made = await admin('user', 'create', 'ana', '--display-name', 'Ana Li', '--role', 'member')
     expect(made).toMatchObject(ended)
-    expect(made.stdout).toMatch(/One-time password, shown this once: \S{10,}\n/)
-    const password = /once: (\S+)/.exec(made.stdout)?.[1] ?? ''
+    expect(made.stdout).toMatch(/One-time password \(shown only once\): \S{10,}\n/)
+    const password = /once\): (\S+)/.exec(made.stdout)?.[1] ?? ''
     const ana = as('ana', `${password}\nmy own long password\n`)
     expect(await ana('experiment', 'list')).toMatchObject({
       code: 4,
@@ -31,7 +31,7 @@ describe('the command line of people', () => {
     const short = await as('ana', `${password}\nshort\n`)('passwd', '--password-stdin')
     expect(short).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining('5 characters is too short') as string,
+      stderr: expect.stringContaining('too short (5 characters)') as string,
     })
     expect(await ana('passwd', '--password-stdin')).toMatchObject({ code: 0 })
     expect((await ana('whoami')).stdout).toMatch(/name +ana\nrole +member\nstate +active\n/)
@@ -55,7 +55,7 @@ describe('the command line of people', () => {
 
   it('puts them into teams', async () => {
     const admin = as('admin')
-    await admin('team', 'put', 'bio', '--description', 'biologists', '--group', 'cn=bio')
+    await admin('team', 'set', 'bio', '--description', 'biologists', '--group', 'cn=bio')
     expect((await admin('team', 'add', 'bio', 'otto', '--role', 'admin')).stdout).toMatch(
       /members +otto \(admin\)\ngroups +cn=bio/,
     )
@@ -68,7 +68,10 @@ describe('the command line of people', () => {
   it('makes tokens for programs, which may do no more than is said', async () => {
     const otto = as('otto')
     const made = await otto('token', 'create', 'dashboard', '--scope', 'node:read', '--days', '7')
-    expect(made).toMatchObject({ code: 0, stderr: expect.stringContaining('Shown this once') as string })
+    expect(made).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('will not be shown again') as string,
+    })
     const env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: made.stdout.trim() }
     expect(await runCli(['node', 'list'], { env })).toMatchObject({ code: 0 })
     expect(await runCli(['experiment', 'list'], { env })).toMatchObject({ code: 4 })

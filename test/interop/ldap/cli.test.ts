@@ -48,13 +48,13 @@ describe('the command line tells of a directory', needs.slapd, () => {
     const set = ['identity-provider', 'set', 'lab', '-f', file]
     expect(await cli([...set, '--secret-stdin'], `${searcher.password}\n`)).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(/secret +kept, never shown/) as string,
+      stdout: expect.stringMatching(/secret +set \(hidden\)/) as string,
     })
     expect((await cli(['identity-provider', 'list'])).stdout).toMatch(/lab +ldap +ldap:\/\/\S+ +yes/)
     const checked = await cli(['identity-provider', 'check', 'lab'])
-    expect(checked).toMatchObject({ code: 0, stdout: expect.stringContaining('ok  ') as string })
+    expect(checked).toMatchObject({ code: 0, stdout: expect.stringContaining('ok     ') as string })
     const nobody = await cli(['identity-provider', 'check', 'lab', '--user', 'nobody'])
-    expect(nobody).toMatchObject({ code: 1, stdout: expect.stringContaining('no  ') as string })
+    expect(nobody).toMatchObject({ code: 1, stdout: expect.stringContaining('failed ') as string })
     expect(await cli(['identity-provider', 'delete', 'lab'])).toMatchObject({ code: 2 })
     expect(await cli(['identity-provider', 'delete', 'lab', '--yes'])).toMatchObject({ code: 0 })
     expect(await cli(['identity-provider', 'get', 'lab'])).toMatchObject({ code: 3 })

@@ -11,30 +11,38 @@ import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { userDetails } from './user.ts'
 
-/** What concerns oneself. */
-export function meVerbs(program: Command, tool: Tool): void {
+/** Adds the commands for the user's own account: `whoami`, `passwd` and `can-i`. */
+export function accountVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(program, 'whoami', 'who you are to the cluster').action((options: CommonOptions) =>
+  verb(program, 'whoami', 'Show the current user').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const me = await client.call('me.get', {})
       print(terminal, options.output, me, () => userDetails(me))
     }),
   )
-  verb(program, 'passwd', 'choose another password; your other sign-ins end')
-    .option('--password-stdin', 'read the old and the new one from the first two lines of stdin')
+  verb(program, 'passwd', 'Change your password\n\nYour other logins are revoked.')
+    .option('--password-stdin', 'Read the current and the new password from the first two lines of stdin')
     .action((options: CommonOptions & { passwordStdin?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         const [old, next] = options.passwordStdin
           ? await passwordLines(terminal)
-          : [await asked(terminal, 'Present password: '), await newPassword(terminal)]
+          : [await promptPassword(terminal, 'Current password: '), await newPassword(terminal)]
         await client.call('me.set_password', { body: { old, new: next } })
-        terminal.err('The password is changed; your other sign-ins have ended.\n')
+        terminal.err('Password changed. Your other logins were revoked.\n')
       }),
     )
-  verb(program, 'can-i', 'may you do that? Exit code 0: yes, 4: no')
-    .addArgument(new Argument('<action>', 'such as experiment:create').choices(actions).argParser(readAction))
-    .addArgument(new Argument('[kind]', 'with one').choices(targetKinds))
-    .argument('[id]', 'its id')
+  verb(
+    program,
+    'can-i',
+    'Check whether you have a permission\n\nExits with code 0 if the action is allowed, and 4 if it is not.',
+  )
+    .addArgument(
+      new Argument('<action>', 'Action to check, such as experiment:create')
+        .choices(actions)
+        .argParser(readAction),
+    )
+    .addArgument(new Argument('[kind]', 'Kind of the object to check the action on').choices(targetKinds))
+    .argument('[id]', 'ID of that object')
     .action(
       (
         action: Action,
@@ -44,7 +52,7 @@ export function meVerbs(program: Command, tool: Tool): void {
       ) =>
         connected(tool, options, async ({ client }) => {
           if (kind !== undefined && id === undefined)
-            throw new UsageError(`which ${kind}?`, 'Give its id after it.')
+            throw new UsageError(`No ${kind} ID specified.`, `Add the ID after "${kind}".`)
           const body = { action, ...(kind && id ? { object: { kind, id } } : {}) }
           const { allowed } = await client.call('auth.can_i', { body })
           print(terminal, options.output, { action, ...body.object, allowed }, () =>
@@ -84,21 +92,21 @@ async function passwordLines(terminal: Terminal): Promise<[string, string]> {
 function refuseShort(password: string): void {
   if (password.length < shortestPassword)
     throw new UsageError(
-      `a password of ${password.length} characters is too short`,
-      `Nothing was changed. Choose one of at least ${shortestPassword}.`,
+      `The password is too short (${password.length} characters).`,
+      `Nothing was changed. Use at least ${shortestPassword} characters.`,
     )
 }
 
-/** Asked for twice: nobody sees what is typed. */
+/** Prompts twice for a new password. Throws UsageError if it is too short or the entries differ. */
 export async function newPassword(terminal: Terminal): Promise<string> {
-  const first = await asked(terminal, `New password (at least ${shortestPassword} characters): `)
+  const first = await promptPassword(terminal, `New password (at least ${shortestPassword} characters): `)
   refuseShort(first)
-  if ((await asked(terminal, 'The same again: ')) !== first)
-    throw new UsageError('the two are not the same', 'Nothing was changed; try again.')
+  if ((await promptPassword(terminal, 'Confirm new password: ')) !== first)
+    throw new UsageError('The passwords do not match.', 'Nothing was changed. Try again.')
   return first
 }
 
-function asked(terminal: Terminal, question: string): Promise<string> {
+function promptPassword(terminal: Terminal, question: string): Promise<string> {
   if (terminal.interactive) return askPassword(terminal, question)
-  throw new UsageError('nobody can be asked for a password', 'Give it on stdin with --password-stdin.')
+  throw new UsageError('Cannot prompt for a password without a terminal.', 'Use --password-stdin.')
 }

@@ -14,8 +14,11 @@ export interface Packed {
   remove(): Promise<void>
 }
 
-/** A tar.gz of the listed paths in a temporary file: the same folder gives the same bytes, so it is kept once. */
-export async function packFolder(root: string, listing: Listing): Promise<Packed> {
+/**
+ * Packs the listed paths into a temporary tar.gz. The output is reproducible, so identical uploads are stored
+ * once.
+ */
+export async function packDirectory(root: string, listing: Listing): Promise<Packed> {
   const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-code-'))
   const remove = () => rm(folder, { recursive: true, force: true })
   try {

@@ -4,20 +4,20 @@ import type { Measured, UseSummary } from '../../contract/workload/task-use.ts'
 import { taskName } from '../../contract/workload/tasks.ts'
 import { type Column, plain, table } from './table.ts'
 
-const cores = (value: number) => String(Math.round(value * 10) / 10)
+const cpus = (value: number) => String(Math.round(value * 10) / 10)
 const percent = (value: number) => `${Math.round(value)}%`
-const ofAll = (
+const meanAndPeak = (
   measured: Measured | undefined,
   text: (value: number) => string,
   asked: string | undefined,
 ): string =>
   measured
-    ? `${text(measured.mean)}, at most ${text(measured.peak)}${asked === undefined ? '' : ` of ${asked}`}`
+    ? `${text(measured.mean)} avg, ${text(measured.peak)} peak${asked === undefined ? '' : ` of ${asked}`}`
     : '-'
 
-/** A row for each task that was measured, and what its owner could ask less of next time. */
-export function useTable({ tasks, name }: Experiment, uses: readonly UseSummary[]): string {
-  if (!uses.length) return `Nothing was measured of ${name} (yet): it did not run, or for a moment only.\n`
+/** Formats each task's measured resource usage next to its request. */
+export function resourceUsageTable({ tasks, name }: Experiment, uses: readonly UseSummary[]): string {
+  if (!uses.length) return `No usage data for ${name}: it has not started, or ran too briefly.\n`
   const taskOf = (use: UseSummary) => tasks.find(({ id }) => id === use.task)
   const sum = (...bytes: (number | undefined)[]) =>
     bytes.every((one) => one === undefined)
@@ -25,11 +25,11 @@ export function useTable({ tasks, name }: Experiment, uses: readonly UseSummary[
       : formatBytes(bytes.reduce<number>((all, one) => all + Math.round(one ?? 0), 0))
   const columns: Column<UseSummary>[] = [
     { title: 'TASK', cell: (use) => plain(taskName(taskOf(use) ?? { role: use.task, index: 0 })) },
-    { title: 'CORES', cell: (use) => ofAll(use.cpu, cores, cores(taskOf(use)?.resources.cpu ?? NaN)) },
+    { title: 'CPUS', cell: (use) => meanAndPeak(use.cpu, cpus, cpus(taskOf(use)?.resources.cpu ?? NaN)) },
     {
       title: 'MEMORY',
       cell: (use) =>
-        ofAll(
+        meanAndPeak(
           use.memory,
           (value) => formatBytes(Math.round(value)),
           formatBytes(taskOf(use)?.resources.memory ?? 0),

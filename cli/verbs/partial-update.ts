@@ -1,12 +1,12 @@
 import { InvalidArgumentError } from 'commander'
 import { UsageError } from '../failure.ts'
 
-// For verbs that change only what is given of a thing.
+// Support for commands that update only the fields that are specified.
 
-export type Bound = number | 'none'
+export type Limit = number | 'none'
 
-/** Reads an option that sets a bound, or takes it away. */
-export const boundOr =
+/** Returns a parser for an option that sets a limit, or removes it with `none`. */
+export const limitOption =
   <T>(read: (text: string) => T | { error: string }) =>
   (text: string): T | 'none' => {
     // Commander takes null for an option without a value.
@@ -17,11 +17,13 @@ export const boundOr =
     return value
   }
 
-/** As the API takes it. */
-export const bound = (value: Bound | undefined) => (value === 'none' ? null : value)
+/** Converts a limit to the API's form, in which null removes it. */
+export const limitOrNull = (value: Limit | undefined) => (value === 'none' ? null : value)
 
-export const given = <T extends object>(fields: T): Partial<{ [K in keyof T]: Exclude<T[K], undefined> }> =>
+export const definedFields = <T extends object>(
+  fields: T,
+): Partial<{ [K in keyof T]: Exclude<T[K], undefined> }> =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never
 
 export const nothingToChange = () =>
-  new UsageError('nothing to change', 'Give at least one option; see --help.')
+  new UsageError('Nothing to change.', 'Specify at least one option. See --help.')

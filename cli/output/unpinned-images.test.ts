@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { Experiment } from '../../contract/api/objects.ts'
 import { parseSpec } from '../../contract/workload/spec.ts'
-import { looseImagesNote } from './loose-images.ts'
+import { unpinnedImagesNote } from './unpinned-images.ts'
 
 /** What is said of so many tasks of an image; `image_digest` is what the cluster keeps under its name. */
 function noteOf(
@@ -16,14 +16,14 @@ function noteOf(
     { ...role, ...(image_digest && { image_digest }) },
   ])
   const spec = { ...parsed.spec, roles: Object.fromEntries(roles) } as Experiment['spec']
-  return looseImagesNote({
+  return unpinnedImagesNote({
     spec,
     tasks: Array.from({ length: replicas }, () => ({}) as Experiment['tasks'][number]),
   })
 }
 
 it('tells of a gang whose hosts may have different images under one tag, and of nothing else', () => {
-  expect(noteOf('lab/train:v3')).toMatch(/^note: each host looks up lab\/train:v3 by itself/)
+  expect(noteOf('lab/train:v3')).toMatch(/^note: Each node resolves lab\/train:v3 separately/)
   expect(noteOf('lab/train:v3', { replicas: 1 })).toBe('')
   expect(noteOf('lab/train:v3', { array: '1-2' })).toBe('')
   expect(noteOf(`lab/train@sha256:${'a'.repeat(64)}`)).toBe('')

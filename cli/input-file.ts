@@ -4,15 +4,15 @@ import { UsageError } from './failure.ts'
 import type { Terminal } from './terminal.ts'
 
 const reasons: Record<string, string> = {
-  ENOENT: 'there is no such file',
-  ENOTDIR: 'there is no such file',
-  EISDIR: 'it is a folder',
-  EACCES: 'you may not read it',
-  ELOOP: 'its links go in circles',
+  ENOENT: 'no such file',
+  ENOTDIR: 'no such file',
+  EISDIR: 'is a directory',
+  EACCES: 'permission denied',
+  ELOOP: 'too many levels of symbolic links',
 }
 
-/** What is in a file that somebody named; that it cannot be read is a fault of the name. */
-export async function readGiven(
+/** Reads a file that the user named. Throws UsageError if it cannot be read. */
+export async function readInputFile(
   { cwd }: Pick<Terminal, 'cwd'>,
   file: string,
   hint?: string,
@@ -21,6 +21,6 @@ export async function readGiven(
     return await readFile(path.resolve(cwd, file))
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException
-    throw new UsageError(`cannot read ${file}: ${reasons[code] ?? message}`, hint)
+    throw new UsageError(`Cannot read ${file}: ${reasons[code] ?? message}.`, hint)
   }
 }

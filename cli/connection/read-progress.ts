@@ -1,5 +1,5 @@
-/** The same file, telling how much of it was read; what is sent again is counted from its beginning. */
-export function counted(file: Blob, count: (bytes: number) => void): Blob {
+/** Makes the blob report the number of bytes read so far. The count restarts when the blob is sent again. */
+export function withReadProgress(file: Blob, count: (bytes: number) => void): Blob {
   const read = file.stream.bind(file)
   file.stream = () => {
     let bytes = 0

@@ -3,10 +3,11 @@ import { loadConfig, saveConfig } from './config.ts'
 import { type Connection, memberOrigins } from './open.ts'
 
 /**
- * Hosts come and go: the stored context follows, so that the next command asks the agents of today, and first the one
- * that answered. What was first or last before stays a last resort: it may be a name or a tunnel that somebody gave.
+ * Updates the saved context with the current members' addresses, starting with the agent that responded. The
+ * previous first and last addresses stay as fallbacks, because they may be a DNS name or a tunnel that the user
+ * chose.
  */
-export async function followMembers(terminal: Terminal, { client, transport }: Connection): Promise<void> {
+export async function refreshMembers(terminal: Terminal, { client, transport }: Connection): Promise<void> {
   const config = await loadConfig(terminal)
   const [used] = transport.addresses
   const context = config.contexts.find((c) => used !== undefined && c.addresses[0] === used)

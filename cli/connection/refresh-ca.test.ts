@@ -24,7 +24,7 @@ it('a context follows its cluster to a new authority, with the next command and 
   // From here on the first one's certificates are no more believed.
   expect(await list()).toMatchObject({
     code: 6,
-    stderr: expect.stringContaining('no agent answered') as string,
+    stderr: expect.stringContaining('Cannot reach any agent') as string,
   })
 })
 
