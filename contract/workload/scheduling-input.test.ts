@@ -140,7 +140,7 @@ describe('GPUs of a task', () => {
     ['gpu=1, gpu.colour=red', '/resources unknown GPU option "colour"; supported: model'],
     ['gpu=0, gpu.model=A100', '/resources expected at least 1 GPU'],
     ['gpu.mig=large', '/resources expected a MIG profile'],
-    ['gpu.mig=1g.10gb, gpu.share=8Gi', '/resources gpu.mig and gpu.share exclude'],
+    ['gpu.mig=1g.10gb, gpu.share=8Gi', '/resources gpu.mig and gpu.share cannot be used together'],
     ['gpu.memory=lots', '/resources expected a size'],
     ['gpu.model=', '/resources expected part'],
     ['gpu.model=a, gpu.model=b', '/resources gpu.model is specified twice'],
