@@ -74,7 +74,7 @@ function filled({ nodes, pending }: ScheduleOptions): Lab {
   let next = 0
   while (held < gpus * 0.95 && next < jobs.length) {
     for (const job of jobs.slice(next, (next += 250))) lab.submit(job.id, specOf(job), job.owner)
-    held += place(lab, finish(planSteps(lab.index, lab.state, calm(lab.now), { tell: 'nothing' })))
+    held += place(lab, finish(planSteps(lab.index, lab.state, calm(lab.now), { updateReasons: 'nothing' })))
     lab.now += 20_000
   }
   for (const job of jobs.slice(next, next + pending)) lab.submit(job.id, specOf(job), job.owner)
@@ -222,8 +222,8 @@ class Slices {
     return this.#collections.reduce((most, { from, to }) => Math.max(most, to - from), 0)
   }
 
-  plan(lab: Lab, tell: 'all' | 'cause'): Promise<Plan> {
-    return this.#through(planSteps(lab.index, lab.state, calm(lab.now), { tell }))
+  plan(lab: Lab, updateReasons: 'all' | 'cause'): Promise<Plan> {
+    return this.#through(planSteps(lab.index, lab.state, calm(lab.now), { updateReasons }))
   }
 
   async longestOfOurs(): Promise<number> {

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 
-/** What the promise gives, or an error that names who did not answer in time. */
+/** Returns the result of the promise. Throws an error that names `who` if it takes longer than `ms`. */
 export async function within<T>(ms: number, promise: Promise<T>, who: string): Promise<T> {
   const answered = new AbortController()
   const late = delay(ms, undefined, { signal: answered.signal }).then(() => {

@@ -3,7 +3,7 @@ import { open, readFile, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
 
-/** Write a small JSON file so that after a crash there is the old one or the new one, whole. */
+/** Writes a small JSON file atomically and durably. */
 export async function writeJson(file: string, value: unknown): Promise<void> {
   const draft = `${file}.draft`
   const handle = await open(draft, 'w', 0o600)
@@ -17,7 +17,7 @@ export async function writeJson(file: string, value: unknown): Promise<void> {
   await syncFolder(path.dirname(file))
 }
 
-/** undefined when there is no such file. */
+/** Reads a JSON file, or returns undefined if it does not exist. */
 export async function readJson(file: string): Promise<unknown> {
   const text = await readFile(file, 'utf8').catch(absent)
   return text === undefined ? undefined : (JSON.parse(text) as unknown)
@@ -44,7 +44,7 @@ async function syncFolder(folder: string): Promise<void> {
   }
 }
 
-/** For `.catch`: a missing file is undefined, any other error stays one. */
+/** A `.catch` handler that turns a missing file into undefined and rethrows other errors. */
 export function absent(error: NodeJS.ErrnoException): undefined {
   if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined
   throw error

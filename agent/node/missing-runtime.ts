@@ -2,7 +2,7 @@ import type { RuntimeName } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import { type Runtime, StartFailure } from './runtime.ts'
 
-/** Stands in for a runtime this agent was started without: whatever is placed on it fails and says why. */
+/** Returns a stand-in for a runtime that this agent was started without. Every start on it fails with a reason. */
 export function missingRuntime(name: RuntimeName): Runtime {
   const failure = () => new StartFailure('runtime_missing', message('start.no_runtime', { runtime: name }))
   return {

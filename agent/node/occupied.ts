@@ -5,7 +5,10 @@ import type { AttemptRecord, AttemptRecords } from './task/records.ts'
 
 type Wanted = (key: string) => boolean
 
-/** By our notes something that is not wanted here any more may run on its GPUs: the host has to be asked. */
+/**
+ * Returns whether the records show an abandoned attempt that may still use the task's GPUs. The runtime must then be
+ * checked.
+ */
 export async function maybeOccupied(
   task: TaskRow,
   records: AttemptRecords,
@@ -17,8 +20,8 @@ export async function maybeOccupied(
 }
 
 /**
- * An attempt that was given up, as this host could not be asked, may still run. It ends before the next of its task
- * begins, and before another task begins on its GPUs, whose memory it holds.
+ * Returns whether an abandoned attempt is still in the way. It must end before its task's next attempt starts, and
+ * before another task starts on its GPUs.
  */
 export async function isOccupied(
   task: TaskRow,

@@ -3,7 +3,7 @@ import { readJson } from './files.ts'
 import { filesIn, type Running } from './process/folder.ts'
 import type { Found, Runtime } from './runtime.ts'
 
-/** What of this cluster runs on the host now. Throws when an engine does not answer. */
+/** Returns the cluster's containers and processes on the host. Throws if an engine does not respond. */
 export async function oursOn(runtimes: readonly Pick<Runtime, 'name' | 'list'>[]): Promise<Ours> {
   const containers = new Map<string, string>()
   const leaders = new Map<number, string>()

@@ -65,8 +65,8 @@ interface Desired {
 }
 
 /**
- * Makes the host do what the replicated state says of this node: level-triggered, woken by every change of its tasks
- * and now and then, so that nothing is lost with a missed event or a killed agent.
+ * Makes the host run what the replicated state assigns to this node. It is level-triggered, and runs on every change
+ * and periodically, so a missed event or a killed agent loses nothing.
  */
 export class NodeReconciler {
   readonly #options: ReconcilerOptions

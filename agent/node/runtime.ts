@@ -3,7 +3,7 @@ import { render } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { LogRecord } from '../store/store.ts'
 
-/** What runs an attempt's command on this host: a Docker Engine, or plain processes without isolation. */
+/** Runs the commands of attempts on this host, in Docker containers or as plain processes without isolation. */
 export interface Runtime {
   readonly name: RuntimeName
   /**
@@ -53,7 +53,7 @@ export interface ExecRequest {
   readonly term: string
 }
 
-/** A command that runs in an attempt beside its own. */
+/** An additional command that runs in an attempt. */
 export interface Execution {
   /** Ends with the command, or with the attempt. With a terminal all is stdout. */
   readonly output: AsyncIterable<{ readonly stream: 'stdout' | 'stderr'; readonly bytes: Buffer }>
@@ -67,7 +67,7 @@ export interface Execution {
   kill(): Promise<void>
 }
 
-/** Bytes where not said otherwise; what cannot be counted is absent. */
+/** The resource usage of an attempt, in bytes unless stated otherwise. Unavailable counters are absent. */
 export interface TaskCounters {
   readonly cpuSeconds: number
   /** Held now, without what caches would give back. */
@@ -78,7 +78,7 @@ export interface TaskCounters {
   readonly written?: number | undefined
 }
 
-/** Whose work it is: a person of the cluster, and the user id of their containers. */
+/** The user who owns an attempt, and the UID of their containers. */
 export interface Person {
   readonly name: string
   readonly uid: number
@@ -138,9 +138,9 @@ export interface Exit {
 }
 
 /**
- * Where to go on reading a log. A runtime tells its records always in the same order, so those kept so far are the
- * first ones: of the records with a time of `since` or later the first `skip` are kept, none of them later than
- * `until`. (Times alone would not do: they may repeat, and two streams' records may stand out of order.)
+ * The position at which to resume a log. A runtime always yields records in the same order. Of those at or after
+ * `since`, the first `skip` are already saved, and none of these is later than `until`. Times alone are not enough,
+ * because they can repeat or be out of order.
  */
 export interface LogResume {
   /** null: from the beginning. */
@@ -149,7 +149,7 @@ export interface LogResume {
   readonly until: string
 }
 
-/** The attempt cannot be started on this host: the reason code and what to do, for people. */
+/** Thrown when an attempt cannot be started on this node. It carries the reason that users see. */
 export class StartFailure extends Error {
   readonly code: string
   readonly text: Message
@@ -165,5 +165,5 @@ export class StartFailure extends Error {
   }
 }
 
-/** What the host has of attempts; a runtime that does not answer is missing, which is not the same as empty. */
+/** The attempts that each runtime has. A runtime that did not respond is absent, which differs from an empty list. */
 export type Observed = ReadonlyMap<RuntimeName, readonly Found[]>

@@ -20,7 +20,7 @@ interface Leftover {
   readonly found?: { readonly runtime: Runtime; readonly found: Found }
 }
 
-/** Ends and forgets attempts that the cluster does not want here (any more): older ones, deleted ones, reported ones. */
+/** Stops and cleans up attempts that no longer belong on this node: superseded, deleted or already reported ones. */
 export class Sweeper {
   readonly #options: SweeperOptions
   readonly #under = new Map<string, Promise<void>>()

@@ -14,8 +14,8 @@ import { beganAt, type StopOrder, stopWhenDue } from './task/stopper.ts'
 import { keepUse } from './task/use.ts'
 
 /**
- * Takes one attempt from its placement to its final report. Every step is on record before it is taken, so that a
- * runner made after the agent was killed goes on where this one stood.
+ * Runs one attempt from its placement to its final report. Each step is recorded before it is taken, so a new runner
+ * can resume after the agent was killed.
  */
 export class TaskRunner {
   readonly #context: RunnerContext

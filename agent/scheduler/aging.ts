@@ -3,7 +3,7 @@ import { before, type Entry, nextInLine, type Turn } from './lanes.ts'
 
 /** Who has waited so long may go before those whose turn it is by shares. */
 const longWaitMs = 12 * 3600_000
-/** Who has waited so long counts as one class higher. */
+/** After waiting this long, a workload is treated as one priority level higher. */
 export const liftAfterMs = 48 * 3600_000
 /** Where everybody waits long, more is asked for than there is, and shares decide. */
 const timesUsual = 1.5
@@ -11,15 +11,15 @@ const timesUsual = 1.5
 export const waitedLong = ({ waitingSince }: Entry, now: number): boolean => now - waitingSince >= longWaitMs
 
 /**
- * It waited long, and then had room or quota kept: it stays first until it starts. Shares change while that room is emptied, not
- * least by what its own team runs there meanwhile, and a large gang would lose it to others again and again.
+ * Returns whether capacity or quota was held for a workload after a long wait. It then stays first until it starts.
+ * Otherwise changing fair shares would starve a large gang.
  */
 export const isNextInLine = (entry: Entry, now: number): boolean =>
-  entry.told?.code === nextInLine && waitedLong(entry, now)
+  entry.storedReason?.code === nextInLine && waitedLong(entry, now)
 
 /**
- * Who goes first in a class, whatever its owner has had: those that are next in line, then the one that has waited
- * longest, if that is clearly longer than usual. One at a time, so that what is due to others is hardly touched.
+ * Lets some workloads go first within their priority, regardless of fair share: those that are next in line, then the
+ * one that has waited longest, if that is clearly longer than usual. Only one goes first at a time.
  */
 export class Aging {
   /** Empty while nobody has waited long: every turn asks. */
@@ -33,11 +33,11 @@ export class Aging {
     const waited = ({ head }: Turn) => now - head.waitingSince
     const usual = Float64Array.from(turns, waited).sort()[(turns.length - 1) >> 1] ?? 0
     const isNext = ({ head }: Turn) => Number(isNextInLine(head, now))
-    const elders = long
+    const aged = long
       .filter((turn) => isNext(turn) || waited(turn) >= timesUsual * usual)
       .sort((a, b) => isNext(b) - isNext(a) || waited(b) - waited(a) || (before(a.head, b.head) ? -1 : 1))
     for (let level = 0; level <= priorityClasses.length; level++) this.#byPriority.push([])
-    for (const turn of elders)
+    for (const turn of aged)
       this.#byPriority[turn.lane.level + Number(waited(turn) >= liftAfterMs)]?.push(turn)
   }
 
@@ -51,14 +51,14 @@ export class Aging {
    */
   hadTurn(turn: Turn): void {
     if (!this.#byPriority.length) return
-    const elders = this.#byPriority.find((all) => all[0] === turn)
-    if (elders && !isNextInLine(turn.head, this.#now)) elders.length = 0
+    const aged = this.#byPriority.find((all) => all[0] === turn)
+    if (aged && !isNextInLine(turn.head, this.#now)) aged.length = 0
     else this.remove(turn)
   }
 
   /** The one after it takes its place. */
   remove(turn: Turn): void {
     if (!this.#byPriority.length) return
-    for (const elders of this.#byPriority) if (elders.includes(turn)) elders.splice(elders.indexOf(turn), 1)
+    for (const aged of this.#byPriority) if (aged.includes(turn)) aged.splice(aged.indexOf(turn), 1)
   }
 }

@@ -10,7 +10,7 @@ import type { Calendar } from './reservations.ts'
 import { CapacityWatch } from './capacity-watch.ts'
 import type { Bound, NodeCapacity } from './node-capacity.ts'
 
-/** What stands in a gang's way beside those who run. */
+/** Everything besides running tasks that limits where a gang can be placed. */
 export interface BackfillSlot {
   /** Room that is kept for others. */
   readonly bounds: Bounds
@@ -29,29 +29,29 @@ export interface Placed {
 const endingsAtOnce = 32
 
 /**
- * The earliest time at which the gang finds room if everything ends at its limit and nothing else begins, and the room
- * it finds: kept for it from then on. undefined when it never does.
+ * Returns a hold for the earliest time at which the gang fits, assuming that everything ends at its time limit and
+ * nothing else starts. Returns undefined if it never fits.
  */
-export function* keepFor(
+export function* holdFor(
   context: PlaceContext,
   index: ClusterIndex,
   gang: Gang,
-  kept: BackfillSlot,
+  slot: BackfillSlot,
   now: number,
 ): Generator<void, Hold | undefined, void> {
-  const { board } = index
-  const mark = board.mark()
+  const { view } = index
+  const mark = view.mark()
   const ended: Ending[] = []
-  const found = yield* firstRoom(context, index, gang, kept, now, ended)
+  const found = yield* firstRoom(context, index, gang, slot, now, ended)
   yield
   const hold = found && holdOf(gang, found)
-  for (const take of found?.takes.toReversed() ?? []) board.giveBack(take)
+  for (const take of found?.takes.toReversed() ?? []) view.giveBack(take)
   for (const [at, { task, take }] of ended.toReversed().entries()) {
-    if (task) board.pretend(task, -1)
-    if (take) board.takeAgain(take)
+    if (task) view.pretend(task, -1)
+    if (take) view.takeAgain(take)
     if (at % endingsAtOnce === 0) yield
   }
-  board.rewind(mark)
+  view.rewind(mark)
   return hold
 }
 
@@ -71,41 +71,41 @@ interface Found extends When {
 /** So often what is reserved is asked about node by node, which takes time. */
 const mostAsked = 16
 
-/** Endings on a site are not worth trying before it could have GPUs enough for one task of the gang. */
+/** Endings on a node are not worth trying before it could have GPUs enough for one task of the gang. */
 class Aside {
-  readonly #board: CapacityView
+  readonly #view: CapacityView
   readonly #least: number
-  readonly #bySite = new Map<NodeCapacity, { gpus: number; endings: Ending[] }>()
+  readonly #byNode = new Map<NodeCapacity, { gpus: number; endings: Ending[] }>()
 
-  constructor(board: CapacityView, gang: Gang) {
-    this.#board = board
+  constructor(view: CapacityView, gang: Gang) {
+    this.#view = view
     this.#least = leastGpus(gang)
   }
 
-  /** Puts it aside, or answers the site with all that is over there and was not answered yet. */
-  add(ending: Ending): { site: NodeCapacity; endings: readonly Ending[] } | undefined {
+  /** Puts it aside, or answers the node with all that is over there and was not answered yet. */
+  add(ending: Ending): { nodeCap: NodeCapacity; endings: readonly Ending[] } | undefined {
     const { task, take } = ending
-    const site = take?.site ?? this.#board.site(task?.node ?? '')
-    if (!site) return undefined
-    let known = this.#bySite.get(site)
-    if (!known) this.#bySite.set(site, (known = { gpus: site.gpu, endings: [] }))
+    const nodeCap = take?.nodeCap ?? this.#view.nodeCap(task?.node ?? '')
+    if (!nodeCap) return undefined
+    let known = this.#byNode.get(nodeCap)
+    if (!known) this.#byNode.set(nodeCap, (known = { gpus: nodeCap.gpu, endings: [] }))
     known.gpus += (take ?? task)?.gpus.length ?? 0
     known.endings.push(ending)
-    return known.gpus < this.#least ? undefined : { site, endings: known.endings.splice(0) }
+    return known.gpus < this.#least ? undefined : { nodeCap, endings: known.endings.splice(0) }
   }
 }
 
-/** Ends one running task after the other on the board until the gang is on it. */
+/** Ends one running task after the other on the view until the gang is on it. */
 function* firstRoom(
   context: PlaceContext,
-  { board, releases }: ClusterIndex,
+  { view, releases }: ClusterIndex,
   gang: Gang,
   { bounds, calendar, placed }: BackfillSlot,
   now: number,
   ended: Ending[],
 ): Generator<void, Found | undefined, void> {
   const { workload } = gang
-  const room = new CapacityWatch(board, gang, bounds)
+  const room = new CapacityWatch(view, gang, bounds)
   let asked = 0
   const attempt = (at: number): Take[] | undefined => {
     if (!room.hasRoom()) return undefined
@@ -121,7 +121,7 @@ function* firstRoom(
     ...calendar.endsAgainst(workload).map((at) => ({ at, certain: true })),
     ...placed.flatMap((one) => endingsOf(one, now)),
   ]
-  const aside = new Aside(board, gang)
+  const aside = new Aside(view, gang)
   let looked = 0
   for (const ending of endings(releases.from(now), others)) {
     // All that ends together ends before anything is tried.
@@ -132,11 +132,11 @@ function* firstRoom(
     const due = aside.add(ending)
     if (due) {
       for (const { task, take } of due.endings) {
-        if (task) board.pretend(task, 1)
-        if (take) board.giveBack(take)
+        if (task) view.pretend(task, 1)
+        if (take) view.giveBack(take)
       }
       ended.push(...due.endings)
-      room.changed(due.site)
+      room.changed(due.nodeCap)
     }
     last = ending
     certain &&= ending.certain
@@ -162,7 +162,7 @@ function* endings(running: Iterable<Ending>, others: readonly Ending[]): Generat
   yield* sorted.slice(next)
 }
 
-/** Made while the board stands as it will then, with the gang on it: what is left beside it is to spare. */
+/** Made while the view stands as it will then, with the gang on it: what is left beside it is to spare. */
 function holdOf(gang: Gang, { takes, at, certain }: Found): Hold {
   const owner = gang.workload
   return {
@@ -171,17 +171,17 @@ function holdOf(gang: Gang, { takes, at, certain }: Found): Hold {
     at,
     certain,
     isFor: (workload) => workload.id === owner.id,
-    kept: keptOf(takes),
+    remaining: remainingOf(takes),
   }
 }
 
-export function keptOf(takes: readonly Take[]): Map<number, Bound> {
-  const kept = new Map<number, Bound>()
-  for (const { site, gpus } of takes) {
-    const without = new Set([...(kept.get(site.index)?.without ?? []), ...gpus])
-    kept.set(site.index, { ...restOf(site), without })
+export function remainingOf(takes: readonly Take[]): Map<number, Bound> {
+  const remaining = new Map<number, Bound>()
+  for (const { nodeCap, gpus } of takes) {
+    const without = new Set([...(remaining.get(nodeCap.index)?.without ?? []), ...gpus])
+    remaining.set(nodeCap.index, { ...restOf(nodeCap), without })
   }
-  return kept
+  return remaining
 }
 
 const restOf = ({ cpu, memory, disk, gpu }: NodeCapacity) => ({ cpu, memory, disk, gpu })

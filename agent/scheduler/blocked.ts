@@ -4,8 +4,8 @@ import { message } from '../../contract/messages/cluster.ts'
 const unseen: StoredReason = { code: 'gpu_unseen', text: message('gpu.unseen') }
 
 /**
- * Which of a node's devices must not be handed out just now, as its newest figures say, and why. One of which they say
- * nothing was not looked at since the agent or the leader began: somebody may be at work on it.
+ * Returns the devices of a node that must not be allocated now, with the reasons. A device without usage data is
+ * blocked, because a process outside the cluster may be using it.
  */
 export function blockedGpus(gpus: readonly string[], usage: Usage | null): ReadonlyMap<string, StoredReason> {
   const blocked = new Map<string, StoredReason>()

@@ -2,7 +2,7 @@ import type { Workload } from '../state/workloads.ts'
 
 type Owned = Pick<Workload, 'owner' | 'team'>
 
-/** What is the same for all work of one owner in one team: made once, and found without making a key for it. */
+/** Memoizes a value per owner and team, without building a key for each lookup. */
 export class ByOwner<T> {
   readonly #make: (workload: Owned) => T
   readonly #made = new Map<string, Map<string | null, T>>()

@@ -16,13 +16,13 @@ import {
 } from './node-capacity.ts'
 import type { Surroundings } from './surroundings.ts'
 
-/** How many tasks of a shape each site could take, kept up to date as sites change. */
+/** How many tasks of a shape each node could take, kept up to date as nodes change. */
 interface Capacity {
   readonly of: number[]
   total: number
-  /** How well each site suits the shape, filled in by who asks; undefined when it changed since. */
+  /** How well each node suits the shape, filled in by who asks; undefined when it changed since. */
   readonly suits: (number | undefined)[]
-  /** Changes of sites that are accounted for. */
+  /** Changes of nodes that are accounted for. */
   seen: number
   /** Sites to be counted anew although no change tells of them: what was tried on them was taken back. */
   readonly stale: Set<number>
@@ -30,9 +30,9 @@ interface Capacity {
   readonly able: { row: NodeRow; able: boolean }[]
 }
 
-/** One task put on a site for the time being. */
+/** A tentative placement of one task on a node. */
 export interface Take {
-  readonly site: NodeCapacity
+  readonly nodeCap: NodeCapacity
   readonly shape: Shape
   readonly gpus: readonly string[]
   /** Of these, the ones that nobody had: a share may be of one that others share already. */
@@ -44,13 +44,13 @@ const mostChanges = 100_000
 const mostOfOne = 2_000
 
 /**
- * What is free where. It follows the replicated state by rows, and plans are tried on it: what is taken is given back
- * before the next change of rows.
+ * The free capacity of every node. It follows the replicated state, and the planner tries placements on it. Every take
+ * must be given back before the next update.
  */
 export class CapacityView {
-  readonly sites: NodeCapacity[] = []
+  readonly nodeCaps: NodeCapacity[] = []
   readonly #byId = new Map<string, NodeCapacity>()
-  readonly #siteOfTask = new Map<string, NodeCapacity>()
+  readonly #nodeOfTask = new Map<string, NodeCapacity>()
   readonly #capacities = new Map<Shape, Capacity>()
   readonly #kinds = new Map<string, number>()
   readonly #usable = new Map<Shape, (boolean | undefined)[]>()
@@ -58,65 +58,65 @@ export class CapacityView {
   #forgotten = 0
 
   setNode(id: string, row: NodeRow | undefined): void {
-    const site = this.#byId.get(id)
+    const nodeCap = this.#byId.get(id)
     if (!row) {
-      if (site) this.#remove(site)
-    } else if (site) {
-      setRow(site, row, this.#kindOf)
-      this.#touch(site)
+      if (nodeCap) this.#remove(nodeCap)
+    } else if (nodeCap) {
+      setRow(nodeCap, row, this.#kindOf)
+      this.#touch(nodeCap)
     } else this.#add(row)
   }
 
   /** Sites stand in the order in which their nodes joined, whatever order the rows came in. */
   #add(row: NodeRow): void {
-    const site = newNodeCapacity(this.sites.length, row, this.#kindOf)
-    this.#byId.set(row.id, site)
-    this.sites.push(site)
-    const last = this.sites[this.sites.length - 2]
+    const nodeCap = newNodeCapacity(this.nodeCaps.length, row, this.#kindOf)
+    this.#byId.set(row.id, nodeCap)
+    this.nodeCaps.push(nodeCap)
+    const last = this.nodeCaps[this.nodeCaps.length - 2]
     if (last && last.row.member > row.member) this.#reorder()
-    this.#touch(site)
+    this.#touch(nodeCap)
   }
 
-  #remove(site: NodeCapacity): void {
-    this.#byId.delete(site.row.id)
-    for (const task of site.holders.keys()) this.#siteOfTask.delete(task)
-    this.sites.splice(site.index, 1)
+  #remove(nodeCap: NodeCapacity): void {
+    this.#byId.delete(nodeCap.row.id)
+    for (const task of nodeCap.occupants.keys()) this.#nodeOfTask.delete(task)
+    this.nodeCaps.splice(nodeCap.index, 1)
     this.#reorder()
   }
 
   #reorder(): void {
-    this.sites.sort((a, b) => a.row.member - b.row.member)
-    this.sites.forEach((site, index) => ((site as { index: number }).index = index))
+    this.nodeCaps.sort((a, b) => a.row.member - b.row.member)
+    this.nodeCaps.forEach((nodeCap, index) => ((nodeCap as { index: number }).index = index))
     this.#capacities.clear()
     this.#changes = []
   }
 
-  site(node: string): NodeCapacity | undefined {
+  nodeCap(node: string): NodeCapacity | undefined {
     return this.#byId.get(node)
   }
 
   /** `task` as it is now, when it holds resources. */
   setTask(id: string, task: TaskRow | undefined): void {
-    const before = this.#siteOfTask.get(id)
-    const held = before?.holders.get(id)
-    const site = task?.node ? this.#byId.get(task.node) : undefined
+    const before = this.#nodeOfTask.get(id)
+    const held = before?.occupants.get(id)
+    const nodeCap = task?.node ? this.#byId.get(task.node) : undefined
     if (before && held) {
-      if (before === site && task && isSameHold(held, task)) {
+      if (before === nodeCap && task && isSameHold(held, task)) {
         before.version++
-        return void before.holders.set(id, task)
+        return void before.occupants.set(id, task)
       }
-      before.holders.delete(id)
+      before.occupants.delete(id)
       before.version++
-      this.#siteOfTask.delete(id)
+      this.#nodeOfTask.delete(id)
       occupy(before, held, held.gpus, -1)
       this.#touch(before)
     }
-    if (!task || !site) return
-    site.holders.set(id, task)
-    site.version++
-    this.#siteOfTask.set(id, site)
-    occupy(site, task, task.gpus, 1)
-    this.#touch(site)
+    if (!task || !nodeCap) return
+    nodeCap.occupants.set(id, task)
+    nodeCap.version++
+    this.#nodeOfTask.set(id, nodeCap)
+    occupy(nodeCap, task, task.gpus, 1)
+    this.#touch(nodeCap)
   }
 
   /** Where something begins that is all undone by `rewind`. */
@@ -137,10 +137,10 @@ export class CapacityView {
   }
 
   refresh(surroundings: Surroundings): void {
-    for (const site of this.sites) if (refresh(site, surroundings)) this.#touch(site)
+    for (const nodeCap of this.nodeCaps) if (refresh(nodeCap, surroundings)) this.#touch(nodeCap)
   }
 
-  /** How many tasks of the shape each site takes, by its index; and all of them together. */
+  /** How many tasks of the shape each node takes, by its index; and all of them together. */
   capacity(shape: Shape): Pick<Capacity, 'suits' | 'total'> & { readonly of: readonly number[] } {
     let known = this.#capacities.get(shape)
     if (!known)
@@ -149,9 +149,9 @@ export class CapacityView {
         (known = { of: [], total: 0, suits: [], seen: -1, stale: new Set(), able: [] }),
       )
     const end = this.#forgotten + this.#changes.length
-    if (known.seen < 0 || known.seen < this.#forgotten || known.of.length !== this.sites.length)
+    if (known.seen < 0 || known.seen < this.#forgotten || known.of.length !== this.nodeCaps.length)
       this.#countAll(shape, known)
-    else if (end - known.seen > this.sites.length) this.#countAll(shape, known)
+    else if (end - known.seen > this.nodeCaps.length) this.#countAll(shape, known)
     else {
       for (const index of known.stale) this.#count(shape, known, index)
       for (let at = known.seen; at < end; at++)
@@ -163,49 +163,49 @@ export class CapacityView {
     return known
   }
 
-  /** The same for one site of which some is kept for others. */
-  capacityWithin(shape: Shape, site: NodeCapacity, bound: Bound): number {
-    return (this.capacity(shape).of[site.index] ?? 0) === 0 ? 0 : this.#room(shape, site, bound)
+  /** The same for one node of which some is kept for others. */
+  capacityWithin(shape: Shape, nodeCap: NodeCapacity, bound: Bound): number {
+    return (this.capacity(shape).of[nodeCap.index] ?? 0) === 0 ? 0 : this.#room(shape, nodeCap, bound)
   }
 
-  /** Takes what a task needs; undefined when the site has no room for it. */
-  take(shape: Shape, site: NodeCapacity, bound?: Bound): Take | undefined {
-    if (this.#room(shape, site, bound) < 1) return undefined
-    const gpus = this.#devices(shape, site, bound)
-    const before = site.gpu
-    occupy(site, { resources: shape.resources, ...(shape.need && { gpu: shape.need }) }, gpus, 1)
-    this.#touch(site)
-    return { site, shape, gpus, opened: before - site.gpu }
+  /** Takes what a task needs; undefined when the node has no room for it. */
+  take(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): Take | undefined {
+    if (this.#room(shape, nodeCap, bound) < 1) return undefined
+    const gpus = this.#devices(shape, nodeCap, bound)
+    const before = nodeCap.gpu
+    occupy(nodeCap, { resources: shape.resources, ...(shape.need && { gpu: shape.need }) }, gpus, 1)
+    this.#touch(nodeCap)
+    return { nodeCap, shape, gpus, opened: before - nodeCap.gpu }
   }
 
-  giveBack({ site, shape, gpus }: Take): void {
-    occupy(site, { resources: shape.resources, ...(shape.need && { gpu: shape.need }) }, gpus, -1)
-    this.#touch(site)
+  giveBack({ nodeCap, shape, gpus }: Take): void {
+    occupy(nodeCap, { resources: shape.resources, ...(shape.need && { gpu: shape.need }) }, gpus, -1)
+    this.#touch(nodeCap)
   }
 
   /** What was given back is taken as it was before. */
-  takeAgain({ site, shape, gpus }: Take): void {
-    occupy(site, { resources: shape.resources, ...(shape.need && { gpu: shape.need }) }, gpus, 1)
-    this.#touch(site)
+  takeAgain({ nodeCap, shape, gpus }: Take): void {
+    occupy(nodeCap, { resources: shape.resources, ...(shape.need && { gpu: shape.need }) }, gpus, 1)
+    this.#touch(nodeCap)
   }
 
   /** For trying what would be if a task ended: give back what it holds (1), and take it again (-1). */
   pretend(task: TaskRow, ended: 1 | -1): void {
-    const site = this.#siteOfTask.get(task.id)
-    if (!site) return
-    occupy(site, task, task.gpus, ended === 1 ? -1 : 1)
-    this.#touch(site)
+    const nodeCap = this.#nodeOfTask.get(task.id)
+    if (!nodeCap) return
+    occupy(nodeCap, task, task.gpus, ended === 1 ? -1 : 1)
+    this.#touch(nodeCap)
   }
 
   /** The same as `able`, remembered. */
-  canEver(shape: Shape, site: NodeCapacity): boolean {
+  canEver(shape: Shape, nodeCap: NodeCapacity): boolean {
     this.capacity(shape)
-    return this.#capacities.get(shape)?.able[site.index]?.able ?? false
+    return this.#capacities.get(shape)?.able[nodeCap.index]?.able ?? false
   }
 
   /** Could the node as it is described ever run the shape, empty? */
-  able(shape: Shape, site: NodeCapacity): boolean {
-    const { row } = site
+  able(shape: Shape, nodeCap: NodeCapacity): boolean {
+    const { row } = nodeCap
     const { resources } = shape
     const { allocatable } = row
     if (!allocatable || !runtimeFor(row, shape)) return false
@@ -213,14 +213,14 @@ export class CapacityView {
     if (resources.disk > allocatable.disk) return false
     if (!shape.constraints.every((constraint) => meets(row, constraint))) return false
     if (shape.gpu === 0) return true
-    return site.devices.filter((device) => this.#isUsable(shape, device)).length >= shape.gpu
+    return nodeCap.devices.filter((device) => this.#isUsable(shape, device)).length >= shape.gpu
   }
 
   /** Free devices a task of the shape may have, and those that others have. */
-  devicesFor(shape: Shape, site: NodeCapacity): { free: Device[]; held: Device[]; blocked: Device[] } {
-    const usable = site.devices.filter((device) => this.#isUsable(shape, device))
+  devicesFor(shape: Shape, nodeCap: NodeCapacity): { free: Device[]; held: Device[]; blocked: Device[] } {
+    const usable = nodeCap.devices.filter((device) => this.#isUsable(shape, device))
     const isFree = (device: Device) =>
-      shape.need?.share === undefined ? device.holders === 0 : shareLeft(device) >= shape.need.share
+      shape.need?.share === undefined ? device.occupants === 0 : shareLeft(device) >= shape.need.share
     return {
       blocked: usable.filter((device) => device.blocked),
       free: usable.filter((device) => !device.blocked && isFree(device)),
@@ -236,59 +236,59 @@ export class CapacityView {
     return known
   }
 
-  #touch(site: NodeCapacity): void {
-    this.#changes.push(site.index)
+  #touch(nodeCap: NodeCapacity): void {
+    this.#changes.push(nodeCap.index)
     if (this.#changes.length <= mostChanges) return
     this.#forgotten += this.#changes.length
     this.#changes = []
   }
 
   #countAll(shape: Shape, known: Capacity): void {
-    known.of.length = this.sites.length
+    known.of.length = this.nodeCaps.length
     known.of.fill(0)
     known.total = 0
-    for (let index = 0; index < this.sites.length; index++) this.#count(shape, known, index)
+    for (let index = 0; index < this.nodeCaps.length; index++) this.#count(shape, known, index)
   }
 
   #count(shape: Shape, known: Capacity, index: number): void {
-    const site = this.sites[index]
-    if (!site) return
+    const nodeCap = this.nodeCaps[index]
+    if (!nodeCap) return
     const judged = known.able[index]
-    if (judged?.row !== site.row) known.able[index] = { row: site.row, able: this.able(shape, site) }
-    const room = known.able[index]?.able ? this.#room(shape, site) : 0
+    if (judged?.row !== nodeCap.row) known.able[index] = { row: nodeCap.row, able: this.able(shape, nodeCap) }
+    const room = known.able[index]?.able ? this.#room(shape, nodeCap) : 0
     known.total += room - (known.of[index] ?? 0)
     known.of[index] = room
     known.suits[index] = undefined
   }
 
-  #room(shape: Shape, site: NodeCapacity, bound?: Bound): number {
-    return site.closed ? 0 : this.roomIfOpen(shape, site, bound)
+  #room(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): number {
+    return nodeCap.closed ? 0 : this.roomIfOpen(shape, nodeCap, bound)
   }
 
-  /** For how many tasks of the shape the site has enough free, whether or not it takes work now. */
-  roomIfOpen(shape: Shape, site: NodeCapacity, bound?: Bound): number {
-    const cpu = bound ? Math.min(bound.cpu, site.cpu) : site.cpu
-    const memory = bound ? Math.min(bound.memory, site.memory) : site.memory
+  /** For how many tasks of the shape the node has enough free, whether or not it takes work now. */
+  roomIfOpen(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): number {
+    const cpu = bound ? Math.min(bound.cpu, nodeCap.cpu) : nodeCap.cpu
+    const memory = bound ? Math.min(bound.memory, nodeCap.memory) : nodeCap.memory
     let room = Math.min(mostOfOne, Math.floor(cpu / shape.cpu), Math.floor(memory / shape.memory))
-    const disk = bound ? Math.min(bound.disk, site.disk) : site.disk
+    const disk = bound ? Math.min(bound.disk, nodeCap.disk) : nodeCap.disk
     if (shape.disk > 0) room = Math.min(room, Math.floor(disk / shape.disk))
     if (room <= 0) return 0
-    if (shape.gpu > 0 || shape.need?.share) room = Math.min(room, this.#gpuRoom(shape, site, bound))
+    if (shape.gpu > 0 || shape.need?.share) room = Math.min(room, this.#gpuRoom(shape, nodeCap, bound))
     return Math.max(0, room)
   }
 
-  #gpuRoom(shape: Shape, site: NodeCapacity, bound?: Bound): number {
+  #gpuRoom(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): number {
     const share = shape.need?.share
     let count = 0
     let idle = bound?.gpu ?? Infinity
-    for (const device of site.devices) {
-      if (device.blocked || (share === undefined && device.holders > 0)) continue
+    for (const device of nodeCap.devices) {
+      if (device.blocked || (share === undefined && device.occupants > 0)) continue
       if (bound?.without.has(device.uuid) || !this.#isUsable(shape, device)) continue
-      if (share !== undefined && device.holders === 0 && idle-- < 1) continue
+      if (share !== undefined && device.occupants === 0 && idle-- < 1) continue
       count += share === undefined ? 1 : Math.floor(shareLeft(device) / share)
     }
     if (share !== undefined) return Math.floor(count / Math.max(1, shape.gpu))
-    return Math.floor(Math.min(count, site.gpu, bound?.gpu ?? Infinity) / shape.gpu)
+    return Math.floor(Math.min(count, nodeCap.gpu, bound?.gpu ?? Infinity) / shape.gpu)
   }
 
   /** The same question for all devices of one kind, asked once. */
@@ -298,11 +298,11 @@ export class CapacityView {
     return (known[device.kind] ??= usableGpu(device.gpu, shape.need, shape.constraints))
   }
 
-  #devices(shape: Shape, site: NodeCapacity, bound: Bound | undefined): string[] {
+  #devices(shape: Shape, nodeCap: NodeCapacity, bound: Bound | undefined): string[] {
     if (shape.gpu === 0 && !shape.need?.share) return []
     const mayOpen = shape.need?.share === undefined || !bound || bound.gpu >= 1
-    const free = this.devicesFor(shape, site).free.filter(
-      ({ uuid, holders }) => !bound?.without.has(uuid) && (mayOpen || holders > 0),
+    const free = this.devicesFor(shape, nodeCap).free.filter(
+      ({ uuid, occupants }) => !bound?.without.has(uuid) && (mayOpen || occupants > 0),
     )
     const count = Math.max(1, shape.gpu)
     // Fill the fullest shared GPU first, so that an empty one stays for a larger share.

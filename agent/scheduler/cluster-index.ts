@@ -10,13 +10,13 @@ import { Releases } from './releases.ts'
 import { CalendarMemory } from './reservations.ts'
 import { Shapes } from './shape.ts'
 
-/** What runs of a workload. */
+/** The tasks of a workload that hold resources. */
 export interface Live {
   readonly workload: Workload
   readonly tasks: readonly TaskRow[]
   /** When it had to make room for others. */
   readonly preempted: readonly string[]
-  readonly leavers: readonly VictimGang[]
+  readonly victimGangs: readonly VictimGang[]
 }
 
 const never: readonly string[] = []
@@ -24,17 +24,17 @@ const never: readonly string[] = []
 const rowsAtOnce = 4
 
 /**
- * The state as the planner asks it, kept up to date change by change. An index that followed every change and one
- * built anew from the same state give the same plans.
+ * The planner's index of the state, updated incrementally. It gives the same plans as an index that is rebuilt from
+ * the same state.
  */
 export class ClusterIndex {
-  readonly board = new CapacityView()
+  readonly view = new CapacityView()
   readonly shapes = new Shapes()
   readonly lanes = new Lanes()
   readonly releases = new Releases()
   readonly calendar = new CalendarMemory()
   readonly live = new Map<string, Live>()
-  /** Those of them that a higher class may take the place of. */
+  /** Those of them that a higher priority may take the place of. */
   readonly preemptible = new Map<string, Live>()
   /** Workloads for which others were made to leave. */
   readonly nominated = new Set<string>()
@@ -44,7 +44,7 @@ export class ClusterIndex {
     const index = new ClusterIndex()
     let done = 0
     for (const row of [...state.nodes.values()].toSorted((a, b) => a.member - b.member)) {
-      index.board.setNode(row.id, row)
+      index.view.setNode(row.id, row)
       if (++done % rowsAtOnce === 0) yield
     }
     for (const id of state.workloads.keys()) {
@@ -72,7 +72,7 @@ export class ClusterIndex {
       // What a queue adds is part of the workloads in it.
       if (changed.has('queues')) for (const id of state.workloads.keys()) workloads.add(id)
     }
-    for (const id of nodes) this.board.setNode(id, state.nodes.get(id))
+    for (const id of nodes) this.view.setNode(id, state.nodes.get(id))
     for (const id of workloads) this.#setWorkload(state, id)
   }
 
@@ -102,17 +102,17 @@ export class ClusterIndex {
     const kept = new Set(tasks.map((task) => task.id))
     for (const task of before?.tasks ?? []) {
       if (kept.has(task.id)) continue
-      this.board.setTask(task.id, undefined)
+      this.view.setTask(task.id, undefined)
       this.releases.delete(task.id)
     }
     this.live.delete(id)
     this.preemptible.delete(id)
     if (!workload || !tasks.length) return
     for (const task of tasks) {
-      this.board.setTask(task.id, task)
+      this.view.setTask(task.id, task)
       this.releases.set(task, workload)
     }
-    const live = { workload, tasks, preempted, leavers: victimGangsOf(workload, tasks, preempted) }
+    const live = { workload, tasks, preempted, victimGangs: victimGangsOf(workload, tasks, preempted) }
     this.live.set(id, live)
     if (workload.preemptible) this.preemptible.set(id, live)
   }
@@ -130,7 +130,7 @@ export class ClusterIndex {
       waitingSince: Math.max(createdAt, lastServed(tasks)),
       span: endOf(workload, 0),
       running: tasks.filter((task) => holdsResources(task.state)).length,
-      told: first.state === 'Queued' ? first.reason : null,
+      storedReason: first.state === 'Queued' ? first.reason : null,
     }
   }
 }

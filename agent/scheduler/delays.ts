@@ -7,25 +7,25 @@ import { planSteps } from './plan.ts'
 import type { Surroundings } from './surroundings.ts'
 
 /**
- * The room that is kept for somebody else, of the workload's class or a higher one, and would be free later if the state were
- * `longer`, in which the workload has more time. Backfill lets work go first only because it will be gone by then.
+ * Returns another user's hold, of the same or a higher priority, that would be delayed in the state `longer`, where
+ * the workload has a longer time limit. Backfill relies on the original limit.
  */
 export function* delayedBy(
   workload: Workload,
   { state, longer }: { readonly state: State; readonly longer: State },
   surroundings: Surroundings,
 ): Generator<void, Hold | undefined, void> {
-  const promised = (yield* keptAhead(state, surroundings)).filter(
+  const promised = (yield* holdsAhead(state, surroundings)).filter(
     ({ owner, certain }) =>
       certain && owner.owner !== workload.owner && priorityOf(owner) >= priorityOf(workload),
   )
   if (!promised.length) return undefined
-  const then = yield* keptAhead(longer, surroundings)
+  const then = yield* holdsAhead(longer, surroundings)
   return promised.find(({ owner, at }) => then.some((hold) => hold.owner.id === owner.id && hold.at > at))
 }
 
-function* keptAhead(state: State, surroundings: Surroundings): Generator<void, Hold[], void> {
+function* holdsAhead(state: State, surroundings: Surroundings): Generator<void, Hold[], void> {
   const index = yield* ClusterIndex.build(state)
-  const { holds } = yield* planSteps(index, state, surroundings, { tell: 'nothing' })
+  const { holds } = yield* planSteps(index, state, surroundings, { updateReasons: 'nothing' })
   return holds.filter(({ kind }) => kind === 'ahead')
 }

@@ -13,8 +13,8 @@ const byLink: Record<string, number> = { XGMI: 10, PIX: 8, PXB: 6, PHB: 4, NODE:
 const mostSets = 2_000
 
 /**
- * Which `count` of the free devices: those that reach each other best, then those whose going leaves the best set for
- * the next task, then the first. Positions in `free`.
+ * Returns the positions in `free` of the `count` best-connected devices. Ties go to the set that leaves the best
+ * remainder, then to the first.
  */
 export function chooseDevices(free: readonly (Gpu | undefined)[], count: number): number[] {
   const all = free.map((_, at) => at)

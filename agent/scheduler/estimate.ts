@@ -30,8 +30,8 @@ const mostTries = 3_000
 const mostAsked = 16
 
 /**
- * When it will begin: from when room is kept for it, or when everything before it was placed in turn as what runs
- * reaches its limit. null when something before it has no limit, or a quota is in its way.
+ * Estimates when a workload starts, from its hold or by simulating the queue ahead of it. Returns null if something
+ * ahead has no time limit, or a quota blocks it.
  */
 export function* estimate(
   index: ClusterIndex,
@@ -41,7 +41,7 @@ export function* estimate(
   const hold = plan.holds.find(({ owner, kind }) => owner.id === id && kind === 'ahead')
   if (hold) return hold.certain ? { at: new Date(hold.at).toISOString(), confidence: 'high' } : null
   if (before.length > mostBefore || rules.some(({ code }) => ofQuotas.has(code))) return null
-  const calendar = new Calendar(state, index.board, index.calendar, surroundings.now)
+  const calendar = new Calendar(state, index.view, index.calendar, surroundings.now)
   const at = yield* playOut(
     index,
     surroundings,
@@ -58,23 +58,23 @@ interface Ending {
 }
 
 /** Room that is not for everybody. */
-interface Kept {
+interface Obstacles {
   readonly calendar: Calendar
   readonly holds: readonly Hold[]
   readonly leaving: Leaving
 }
 
-/** Time runs on the board until the last of those waiting is on it; then the board is put back. */
+/** Time runs on the view until the last of those waiting is on it; then the view is put back. */
 function* playOut(
   index: ClusterIndex,
   surroundings: Surroundings,
-  { calendar, holds, leaving }: Kept,
+  { calendar, holds, leaving }: Obstacles,
   waiting: readonly Entry[],
 ): Generator<void, number | null, void> {
-  const { board, releases } = index
+  const { view, releases } = index
   const { now } = surroundings
-  const context = { ...surroundings, board }
-  const mark = board.mark()
+  const context = { ...surroundings, view }
+  const mark = view.mark()
   const ended = new Set<string>()
   const undo: (() => void)[] = []
   const last = waiting.at(-1)?.gangs[0]
@@ -83,9 +83,9 @@ function* playOut(
     at,
     certain,
     free: () => {
-      board.pretend(task, 1)
+      view.pretend(task, 1)
       ended.add(task.id)
-      undo.push(() => board.pretend(task, -1))
+      undo.push(() => view.pretend(task, -1))
     },
   }))
   for (const at of last ? calendar.endsAgainst(last.workload) : [])
@@ -100,11 +100,11 @@ function* playOut(
     return placeGang(context, gang, within(beside, calendar.boundsAt(gang.workload, at, ended)))
   }
   const put = (gang: Gang, takes: readonly Take[], at: number) => {
-    for (const take of takes) undo.push(() => board.giveBack(take))
+    for (const take of takes) undo.push(() => view.giveBack(take))
     const end = endOf(gang.workload, at)
     const free = () => {
-      for (const take of takes) board.giveBack(take)
-      undo.push(() => takes.forEach((take) => board.takeAgain(take)))
+      for (const take of takes) view.giveBack(take)
+      undo.push(() => takes.forEach((take) => view.takeAgain(take)))
     }
     insert(endings, { at: end, certain: end !== Infinity, free })
   }
@@ -115,7 +115,7 @@ function* playOut(
     const left: Gang[] = []
     for (const gang of gangs) {
       const takes =
-        !failed.has(gang === last ? '' : gang.family) && ++tries && hasRoom(board, gang)
+        !failed.has(gang === last ? '' : gang.family) && ++tries && hasRoom(view, gang)
           ? place(gang, at)
           : undefined
       if (takes) put(gang, takes, at)
@@ -134,7 +134,7 @@ function* playOut(
     while (endings[0] && endings[0].at <= at) endings.shift()?.free()
   }
   for (const back of undo.reverse()) back()
-  board.rewind(mark)
+  view.rewind(mark)
   return found
 }
 

@@ -18,17 +18,17 @@ import { shareTable } from './fair-share.ts'
 import type { NodeCapacity } from './node-capacity.ts'
 import type { Surroundings } from './surroundings.ts'
 import { FairShareQueue } from './fair-share-queue.ts'
-import { reasonsOn, type Why, why } from './pending-reasons.ts'
+import { reasonsOn, type Verdict, verdicts } from './pending-reasons.ts'
 
 /** So many of those ahead, and of those who hold what is asked for, are named. */
 const mostNamed = 10
 /** Has the node all but the GPUs for so many tasks? */
-const hasOther = (site: NodeCapacity, { cpu, memory, disk }: Shape, tasks: number): boolean =>
-  cpu * tasks <= site.cpu && memory * tasks <= site.memory && disk * tasks <= site.disk
+const hasOther = (nodeCap: NodeCapacity, { cpu, memory, disk }: Shape, tasks: number): boolean =>
+  cpu * tasks <= nodeCap.cpu && memory * tasks <= nodeCap.memory && disk * tasks <= nodeCap.disk
 
 /**
- * Why a workload waits and what would help, by the pass that would place it: where that pass places it, it is
- * `placeable`. In steps, since it looks at everything.
+ * Explains why a workload is pending and what would help, by tracing a real planning pass. It yields between steps,
+ * because it examines the whole state.
  */
 export function* explainSteps(
   state: State,
@@ -40,8 +40,8 @@ export function* explainSteps(
   const index = yield* ClusterIndex.build(state)
   const entry = index.lanes.entry(id)
   if (!entry) return settled(state, workload)
-  const seen = new Witness(index, state, surroundings, entry)
-  const pass = new Pass(index, state, surroundings, { trace: seen, tell: 'nothing' })
+  const seen = new ExplainTrace(index, state, surroundings, entry)
+  const pass = new Pass(index, state, surroundings, { trace: seen, updateReasons: 'nothing' })
   let plan: Plan
   try {
     plan = yield* pass.run()
@@ -149,8 +149,8 @@ function victimsOf({ preempt }: Plan, state: State, id: string): Explanation['vi
 }
 
 /** Looks on while the pass is made; what it tells of nodes is as they were when the workload's turn came. */
-class Witness implements Trace {
-  readonly verdicts = new Map<string, Why>()
+class ExplainTrace implements Trace {
+  readonly verdicts = new Map<string, Verdict>()
   rules: StoredReason[] = []
   nodes: Explanation['nodes'] = []
   placements: Explanation['placements'] = []
@@ -168,52 +168,58 @@ class Witness implements Trace {
     this.#target = target
   }
 
-  visited(entry: Entry, gang: Gang, verdict: Why | null, takes: readonly Take[], kept: HeldCapacity): void {
+  visited(
+    entry: Entry,
+    gang: Gang,
+    verdict: Verdict | null,
+    takes: readonly Take[],
+    held: HeldCapacity,
+  ): void {
     if (verdict && !this.verdicts.has(entry.workload.id)) this.verdicts.set(entry.workload.id, verdict)
     if (entry !== this.#target) {
-      for (const [at, { site, gpus }] of takes.entries()) {
+      for (const [at, { nodeCap, gpus }] of takes.entries()) {
         const task = gang.tasks[at]
-        if (task) this.#goes.set(site, [...(this.#goes.get(site) ?? []), { ...task, gpus }])
+        if (task) this.#goes.set(nodeCap, [...(this.#goes.get(nodeCap) ?? []), { ...task, gpus }])
       }
       return
     }
     if (!verdict) this.#placed(gang, takes)
-    else if (!this.rules.length) this.#look(gang, verdict, kept)
+    else if (!this.rules.length) this.#look(gang, verdict, held)
   }
 
   #placed(gang: Gang, takes: readonly Take[]): void {
     for (const { task, node, gpus } of placementsOf(gang, takes))
       this.placements.push({ task, node, gpus: [...gpus] })
-    for (const { row } of new Set(takes.map(({ site }) => site)))
+    for (const { row } of new Set(takes.map(({ nodeCap }) => nodeCap)))
       this.nodes.push({ node: row.id, name: row.name, fits: true, reasons: [], holders: [] })
   }
 
-  #look(gang: Gang, verdict: Why, kept: HeldCapacity): void {
+  #look(gang: Gang, verdict: Verdict, held: HeldCapacity): void {
     const first = verdict.reason(gang.workload)
     this.rules = [first, ...this.#others(gang).filter(({ code }) => code !== first.code)]
-    const { board } = this.#index
+    const { view } = this.#index
     const part =
-      gang.parts.find(({ shape, tasks }) => board.capacity(shape).total < tasks.length) ?? gang.parts[0]
+      gang.parts.find(({ shape, tasks }) => view.capacity(shape).total < tasks.length) ?? gang.parts[0]
     if (!part) return
-    this.nodes = board.sites.map((site) => {
-      const reasons = reasonsOn(board, part.shape, site)
-      const room = board.capacity(part.shape).of[site.index] ?? 0
+    this.nodes = view.nodeCaps.map((nodeCap) => {
+      const reasons = reasonsOn(view, part.shape, nodeCap)
+      const room = view.capacity(part.shape).of[nodeCap.index] ?? 0
       // Where GPUs alone are lacking, work without any is not in the way.
-      const lacksGpus = gang.gpus > 0 && hasOther(site, part.shape, room + 1)
+      const lacksGpus = gang.gpus > 0 && hasOther(nodeCap, part.shape, room + 1)
       // Of a node that could not have it even when empty, nobody is in its way.
-      const isOut = !board.able(part.shape, site) || reasons.some(({ code }) => code === 'node_cordoned')
+      const isOut = !view.able(part.shape, nodeCap) || reasons.some(({ code }) => code === 'node_cordoned')
       // A node that takes some of its tasks, but not all, may be what the others wait for.
       const holders =
         !isOut && (reasons.length || room < part.tasks.length)
-          ? [...site.holders.values(), ...(this.#goes.get(site) ?? [])]
+          ? [...nodeCap.occupants.values(), ...(this.#goes.get(nodeCap) ?? [])]
               .filter((task) => !lacksGpus || task.gpus.length)
               .toSorted((a, b) => b.gpus.length - a.gpus.length)
           : []
       if (!reasons.length)
-        reasons.push(...kept.reasonsOn(gang.workload, part.shape, site, this.#surroundings.now))
+        reasons.push(...held.reasonsOn(gang.workload, part.shape, nodeCap, this.#surroundings.now))
       return {
-        node: site.row.id,
-        name: site.row.name,
+        node: nodeCap.row.id,
+        name: nodeCap.row.name,
         fits: !reasons.length,
         reasons: reasons.map((reason) => reasonView(reason)),
         holders: holders.slice(0, mostNamed).map((task) => this.#holder(task)),
@@ -223,14 +229,14 @@ class Witness implements Trace {
 
   /** Rules that would stand in its way beside the first. */
   #others(gang: Gang): StoredReason[] {
-    const { board } = this.#index
+    const { view } = this.#index
     const rules: StoredReason[] = []
     if (gang.notBefore > this.#surroundings.now)
-      rules.push(why.notBefore(gang.notBefore).reason(gang.workload))
+      rules.push(verdicts.notBefore(gang.notBefore).reason(gang.workload))
     const quota = new QuotaCheck(this.#state, this.#surroundings.now).over(gang, this.#target.running === 0)
     if (quota) rules.push(quota)
-    const isShort = gang.parts.some(({ shape, tasks }) => board.capacity(shape).total < tasks.length)
-    if (isShort) rules.push(why.noRoom(board, gang).reason(gang.workload))
+    const isShort = gang.parts.some(({ shape, tasks }) => view.capacity(shape).total < tasks.length)
+    if (isShort) rules.push(verdicts.noRoom(view, gang).reason(gang.workload))
     return rules
   }
 

@@ -2,14 +2,14 @@ import { priorityClasses } from '../../contract/index.ts'
 import { Aging, liftAfterMs } from './aging.ts'
 import { before, type Entry, type Lane, type Turn } from './lanes.ts'
 
-/** What was used so far, by weight. Subjects are `team:NAME` and `user:NAME`. */
+/** Past usage divided by weight. Subjects are `team:NAME` and `user:NAME`. */
 export interface Shares {
   readonly of: (subject: string) => number
   /** Has it had more than its part of what all had? Then age lifts nothing: it waits because it was served. */
   readonly overserved: (team: string, user: string) => boolean
 }
 
-/** By how much something raises a subject's. */
+/** The fair-share usage that a placement adds to a user or team. */
 export interface Charge {
   readonly subject: string
   readonly share: number
@@ -23,14 +23,14 @@ type UserTurns = Served & { turns: Turn[] }
 type TeamTurns = Served & { readonly users: Map<string, UserTurns> }
 
 /**
- * Whose turn it is: the higher class; in it who has waited long (`Elders`); then the team that
- * had least by its share; in that the user; then the oldest. After 48 h of waiting a workload counts as one class higher.
+ * Orders pending workloads by priority, then aging, then the fair share of the team, then that of the user, then
+ * submission time. After 48 hours of waiting, a workload moves up one priority level.
  */
 export class FairShareQueue {
   readonly #classes: Map<string, TeamTurns>[] = []
   readonly #shares: Shares
   readonly #now: number
-  readonly #elders: Aging
+  readonly #aging: Aging
   /** What was placed in this pass, by subject. */
   readonly #charged = new Map<string, number>()
 
@@ -43,14 +43,14 @@ export class FairShareQueue {
       if (head) turns.push({ lane, at: 0, head })
     }
     for (const turn of turns) this.#enter(turn)
-    this.#elders = new Aging(turns, now)
+    this.#aging = new Aging(turns, now)
   }
 
   /** The turn stays until it is skipped or ended. */
   next(): Turn | undefined {
     for (let level = priorityClasses.length; level >= 0; level--) {
-      const eldest = this.#elders.first(level)
-      if (eldest) return eldest
+      const oldest = this.#aging.first(level)
+      if (oldest) return oldest
       const teams = this.#classes[level]
       if (!teams?.size) continue
       const user = least(least(teams.values())?.users.values() ?? [])
@@ -61,12 +61,12 @@ export class FairShareQueue {
 
   /** To go first is of no use to it, as when it waits for a quota or for a node that is away: another may. */
   waive(turn: Turn): void {
-    this.#elders.remove(turn)
+    this.#aging.remove(turn)
   }
 
   /** On to the next of the lane, or to the next that is not passed over. */
   skip(turn: Turn, isPassed?: (entry: Entry) => boolean): void {
-    this.#elders.hadTurn(turn)
+    this.#aging.hadTurn(turn)
     const { lane } = turn
     let at = turn.at + 1
     let next = lane.members[at]
@@ -82,7 +82,7 @@ export class FairShareQueue {
 
   /** Nothing more of this lane. */
   end(turn: Turn): void {
-    this.#elders.hadTurn(turn)
+    this.#aging.hadTurn(turn)
     const teams = this.#classes[this.#priorityOf(turn.head, turn.lane)]
     const team = teams?.get(turn.lane.team)
     const user = team?.users.get(turn.lane.user)

@@ -6,7 +6,7 @@ import type { Gang } from './gang.ts'
 import type { Lanes } from './lanes.ts'
 import type { Charge, Shares } from './fair-share-queue.ts'
 
-/** What everybody who waits has had so far, by weight. */
+/** Returns the fair-share usage of the users and teams with pending workloads. */
 export function shareTable(state: State, lanes: Lanes, now: number): Shares {
   const shares = sharesOf(state, now)
   const known = new Map<string, number>()

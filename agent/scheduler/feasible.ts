@@ -25,7 +25,7 @@ import type { NodeCapacity } from './node-capacity.ts'
 import { calm } from './surroundings.ts'
 import { reasonsOn } from './pending-reasons.ts'
 
-/** The state as it would be with this submitted. Throws the problem it would be refused with. */
+/** Returns the state as it would be after a submission. Throws the ProblemError that would reject it. */
 export function withSubmission(
   state: State,
   id: string,
@@ -37,8 +37,8 @@ export function withSubmission(
 }
 
 /**
- * Throws `never_fits` when the nodes, all at their emptiest, could not run it, with the nearest that they could. A node
- * that has not reported yet may turn out to be the one that fits. Nor may it exceed what `owner` may ever hold.
+ * Throws ProblemError `never_fits` if a spec exceeds a quota by itself or would not fit on empty nodes. The hint
+ * suggests the closest request that fits. Nothing is checked until all nodes have reported.
  */
 export function checkFeasible(state: State, spec: WorkloadSpec, owner: string, now: number): void {
   const index = emptyNodes(state)
@@ -75,7 +75,7 @@ function emptyNodes(state: State): ClusterIndex | undefined {
   if (!there.size || there.some((row) => !row.inventory || !row.allocatable)) return undefined
   const nodes = there.map(atItsBest)
   const index = ClusterIndex.of({ ...state, ...nothingRuns, nodes })
-  index.board.refresh(calm(0))
+  index.view.refresh(calm(0))
   known.set(state.nodes, index)
   return index
 }
@@ -97,9 +97,9 @@ function atItsBest(row: NodeRow): NodeRow {
   return { ...row, cordon: null, gpus, allocatable }
 }
 
-const fits = ({ board }: ClusterIndex, gang: Gang): boolean => {
-  const takes = placeGang({ ...calm(0), board }, gang)
-  for (const take of takes?.toReversed() ?? []) board.giveBack(take)
+const fits = ({ view }: ClusterIndex, gang: Gang): boolean => {
+  const takes = placeGang({ ...calm(0), view }, gang)
+  for (const take of takes?.toReversed() ?? []) view.giveBack(take)
   return takes !== undefined
 }
 
@@ -112,10 +112,10 @@ function checkPart(
   ofItsQueue: readonly Constraint[],
 ): void {
   const { shape, tasks } = part
-  const { sites } = index.board
-  if (index.board.capacity(shape).total > 0) return
+  const { nodeCaps } = index.view
+  if (index.view.capacity(shape).total > 0) return
   const role = tasks[0]?.role ?? ''
-  const able = sites.filter(({ row }) => runtimeFor(row, shape) !== undefined)
+  const able = nodeCaps.filter(({ row }) => runtimeFor(row, shape) !== undefined)
   if (!able.length && shape.image === undefined)
     throw new ProblemError('invalid_spec', undefined, {
       errors: [
@@ -125,7 +125,7 @@ function checkPart(
         },
       ],
     })
-  if (!able.length) throw new ProblemError('never_fits', ...whyNoImage(sites, shape, role))
+  if (!able.length) throw new ProblemError('never_fits', ...whyNoImage(nodeCaps, shape, role))
   const unmet = shape.constraints.find((one) => !able.some(({ row }) => meets(row, one)))
   if (unmet?.attribute === 'kerberos' && spec.secrets?.some(({ ticket }) => ticket))
     throw new ProblemError(
@@ -140,8 +140,8 @@ function checkPart(
       `Unschedulable: no node can run a task of role ${role}. No node meets the constraint ${formatConstraint(unmet)}.`,
       { hint: isOfQueue(unmet) ? ofQueue(gang.workload.queue) : ofConstraints },
     )
-  const nearest = nearestSite(index, shape, able)
-  const reasons = nearest ? reasonsOn(index.board, shape, nearest, true) : []
+  const nearest = closestNode(index, shape, able)
+  const reasons = nearest ? reasonsOn(index.view, shape, nearest, true) : []
   const why = `The closest is ${render(message('fit.node', { name: nearest?.row.name ?? '', causes: reasons.map(({ text }) => text) }))}.`
   const lacks = (code: string) => reasons.some((reason) => reason.code === code)
   const hint = lacks('constraint')
@@ -161,8 +161,12 @@ const ofConstraints =
 const ofQueue = (queue: string) =>
   `Queue ${queue} sets this constraint. Choose another queue, or ask an admin to change it. See \`submarine queue list\`.`
 
-function whyNoImage(sites: readonly NodeCapacity[], shape: Shape, role: string): [string, { hint: string }] {
-  const other = sites.find(({ row }) => runtimeFor(row, { image: shape.image }))
+function whyNoImage(
+  nodeCaps: readonly NodeCapacity[],
+  shape: Shape,
+  role: string,
+): [string, { hint: string }] {
+  const other = nodeCaps.find(({ row }) => runtimeFor(row, { image: shape.image }))
   return other
     ? [
         `Unschedulable: no node can run a task of role ${role}. On ${other.row.name}, ${render(whyNoRuntime(other.row, shape))}.`,
@@ -177,35 +181,36 @@ function whyNoImage(sites: readonly NodeCapacity[], shape: Shape, role: string):
 }
 
 /** What a task of the shape could have of a node with nothing on it. */
-function mostOn({ board }: ClusterIndex, shape: Shape, site: NodeCapacity): Resources {
-  const { free, held, blocked } = board.devicesFor(shape, site)
-  return { ...(site.row.allocatable ?? nothing), gpu: free.length + held.length + blocked.length }
+function mostOn({ view }: ClusterIndex, shape: Shape, nodeCap: NodeCapacity): Resources {
+  const { free, held, blocked } = view.devicesFor(shape, nodeCap)
+  return { ...(nodeCap.row.allocatable ?? nothing), gpu: free.length + held.length + blocked.length }
 }
 
 /** The one that meets most of its constraints, then has the largest part of what it asks for. */
-function nearestSite(
+function closestNode(
   index: ClusterIndex,
   shape: Shape,
-  sites: readonly NodeCapacity[],
+  nodeCaps: readonly NodeCapacity[],
 ): NodeCapacity | undefined {
   const asked = { ...shape.resources, gpu: gpusOf(shape) }
-  const lack = (site: NodeCapacity) => {
-    const most = mostOn(index, shape, site)
-    const unmet = shape.constraints.filter((one) => !meets(site.row, one)).length
+  const lack = (nodeCap: NodeCapacity) => {
+    const most = mostOn(index, shape, nodeCap)
+    const unmet = shape.constraints.filter((one) => !meets(nodeCap.row, one)).length
     return lacking(asked, most).reduce((sum, kind) => sum + 1 - most[kind] / asked[kind], 100 * unmet)
   }
-  const gpusOn = (site: NodeCapacity) => (asked.gpu ? site.devices.length : 0)
-  return sites
-    .map((site) => ({ site, lack: lack(site) }))
+  const gpusOn = (nodeCap: NodeCapacity) => (asked.gpu ? nodeCap.devices.length : 0)
+  return nodeCaps
+    .map((nodeCap) => ({ nodeCap, lack: lack(nodeCap) }))
     .toSorted(
-      (a, b) => a.lack - b.lack || gpusOn(b.site) - gpusOn(a.site) || b.site.memory - a.site.memory,
-    )[0]?.site
+      (a, b) =>
+        a.lack - b.lack || gpusOn(b.nodeCap) - gpusOn(a.nodeCap) || b.nodeCap.memory - a.nodeCap.memory,
+    )[0]?.nodeCap
 }
 
-function allOf(index: ClusterIndex, shape: Shape, site: NodeCapacity): string {
-  const most = mostOn(index, shape, site)
+function allOf(index: ClusterIndex, shape: Shape, nodeCap: NodeCapacity): string {
+  const most = mostOn(index, shape, nodeCap)
   const kinds = (['cpu', 'memory', 'disk', 'gpu'] as const).filter((kind) => shape.resources[kind] > 0)
-  return `Request no more per task than ${site.row.name} has: ${listed(kinds.map((kind) => amount(kind, most[kind])))}.`
+  return `Request no more per task than ${nodeCap.row.name} has: ${listed(kinds.map((kind) => amount(kind, most[kind])))}.`
 }
 
 /** Was it written without roles? Then its fields stand at the top. */
@@ -231,11 +236,11 @@ function fewerGpus(index: ClusterIndex, { workload }: Gang, { shape, tasks }: Pa
 }
 
 /** Where no number of them would do: what there is, by model. */
-function gpusThere({ board }: ClusterIndex, { need }: Shape): string {
-  if (need?.share && !board.sites.some(({ devices }) => devices.some(({ gpu }) => gpu?.shared)))
+function gpusThere({ view }: ClusterIndex, { need }: Shape): string {
+  if (need?.share && !view.nodeCaps.some(({ devices }) => devices.some(({ gpu }) => gpu?.shared)))
     return 'No GPU is shared. Request a whole GPU, or ask an admin to start an agent with `--share-gpu`.'
   const models = new Map<string, number>()
-  for (const { row } of board.sites)
+  for (const { row } of view.nodeCaps)
     for (const { uuid, model, memory } of row.inventory?.gpus ?? []) {
       if (!row.gpus.includes(uuid)) continue
       const name = `${model}${memory ? ` (${formatBytes(memory)})` : ''}`
@@ -247,7 +252,7 @@ function gpusThere({ board }: ClusterIndex, { need }: Shape): string {
 
 /** A gang starts together, so all of it must fit at once into all nodes at their emptiest. */
 function tooMany(index: ClusterIndex, gang: Gang): ProblemError {
-  const have = index.board.sites.reduce((sum, { row }) => add(sum, row.allocatable ?? nothing), nothing)
+  const have = index.view.nodeCaps.reduce((sum, { row }) => add(sum, row.allocatable ?? nothing), nothing)
   const asked = gang.tasks.reduce((sum, task) => add(sum, task.resources), nothing)
   const parts = lacking(asked, have).map(
     (kind) => `${amount(kind, asked[kind])} requested, ${amount(kind, have[kind])} allocatable`,

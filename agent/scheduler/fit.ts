@@ -6,7 +6,10 @@ import type { WorkloadRole } from '../state/workloads.ts'
 
 type Image = Pick<WorkloadRole, 'image' | 'image_arch'>
 
-/** Which runtime of a node could run a role: Docker when there is an image to run, processes only when none is asked for. */
+/**
+ * Returns the runtime with which a node can run a role: Docker if there is an image, and plain processes only if no
+ * image is requested.
+ */
 export function runtimeFor(node: NodeRow, role: Image): RuntimeName | undefined {
   const { runtimes = [], default_image } = node.inventory ?? {}
   if (runtimes.includes('docker') && (role.image ?? default_image))
@@ -17,7 +20,7 @@ export function runtimeFor(node: NodeRow, role: Image): RuntimeName | undefined 
 const isForNode = ({ inventory }: NodeRow, { image_arch }: Image): boolean =>
   !image_arch || !inventory || image_arch.includes(inventory.arch)
 
-/** Why a node has no runtime for a role. */
+/** Returns why a node has no runtime for a role. */
 export function whyNoRuntime(node: NodeRow, role: Image): Message {
   const { image, image_arch: supported = [] } = role
   if (!image) return message('fit.no_image')

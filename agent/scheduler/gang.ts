@@ -24,7 +24,7 @@ export interface Part {
 
 const waiting = ({ state }: TaskRow) => state === 'Accepted' || state === 'Queued'
 
-/** The gangs of a workload that wait: none of their tasks is placed, and some are not over. */
+/** Returns the gangs of a workload whose unfinished tasks are all pending. */
 export function waitingGangs(workload: Workload, tasks: readonly TaskRow[], shapes: Shapes): Gang[] {
   const gangs: Gang[] = []
   for (const all of gangsOf(workload, tasks)) {
@@ -56,17 +56,17 @@ export const gpusOf = (shape: Shape): number => shape.gpu || (shape.need?.share 
 export const hasGpus = ({ roles }: Workload): boolean =>
   Object.values(roles).some(({ resources, gpu }) => resources.gpu > 0 || gpu?.share)
 
-/** Equal tasks that may lie anywhere fit as soon as there is room for all of them. */
+/** Returns whether a gang fits as soon as the total capacity suffices: its tasks are equal and need no even spread. */
 export const liesAnywhere = ({ parts, workload }: Gang): boolean => parts.length === 1 && !workload.even
 
-/** A node with fewer GPUs to give takes no task of the gang. */
+/** Returns the fewest GPUs that a node needs for any task of the gang. */
 export const leastGpus = ({ parts }: Gang): number =>
   Math.min(...parts.map(({ shape }) => (shape.need?.share ? 0 : shape.gpu)))
 
 const demand = (a: Shape, b: Shape) =>
   gpusOf(a) - gpusOf(b) || a.memory - b.memory || a.cpu - b.cpu || b.id - a.id
 
-/** When it is over at the latest, had it started now; Infinity when nobody knows. */
+/** Returns the latest end, in ms, of a workload that starts at `now`. It is Infinity without a time limit. */
 export function endOf({ limit_seconds, grace_seconds }: Workload, now: number): number {
   return limit_seconds === null ? Infinity : now + (limit_seconds + grace_seconds) * 1000
 }

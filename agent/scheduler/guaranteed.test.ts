@@ -5,7 +5,7 @@ import { explainSteps } from './explain.ts'
 import { calm } from './surroundings.ts'
 import { begin, leave, pass } from './testing/pass.ts'
 
-/** Two GPUs, guaranteed to one team and borrowed by the other for work of a higher class. */
+/** Two GPUs, guaranteed to one team and borrowed by the other for work of a higher priority. */
 function borrowed(): Replica {
   const replica = cluster([2])
   replica.do({ type: 'quota.put', subject: 'team:vision', change: { guaranteed_gpu: 2 } })

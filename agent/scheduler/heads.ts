@@ -1,6 +1,6 @@
 import type { Command } from '../state/commands.ts'
 import type { State } from '../state/state.ts'
-import { keepFor, type Placed } from './backfill.ts'
+import { holdFor, type Placed } from './backfill.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import type { Gang } from './gang.ts'
 import { lastingBounds } from './holds.ts'
@@ -12,14 +12,14 @@ import type { QuotaCheck } from './limits.ts'
 import type { PlaceContext } from './place.ts'
 import { findVictims, type Preemption } from './preemption.ts'
 import type { Calendar } from './reservations.ts'
-import { type Why, why } from './pending-reasons.ts'
+import { type Verdict, verdicts } from './pending-reasons.ts'
 
 /** So many blocked heads have room kept for them; the first of each pool is always among them. */
 const mostHeads = 3
 /** Heads for which nothing can be kept are passed over, but not without end. */
 const mostTried = 6
 
-/** What the pass has decided so far; heads add to `kept`, `leaving` and `commands`. */
+/** The decisions of the pass so far. `Heads` adds to `held`, `leaving` and `commands`. */
 export interface HeadParts {
   readonly index: ClusterIndex
   readonly state: State
@@ -28,29 +28,35 @@ export interface HeadParts {
   readonly calendar: Calendar
   readonly quotas: QuotaCheck
   readonly placed: readonly Placed[]
-  readonly kept: HeldCapacity
+  readonly held: HeldCapacity
   readonly leaving: Leaving
   readonly commands: Command[]
 }
 
-/** Others leave for it, or room is kept for it (`hold`); neither where it would never find any. */
+/**
+ * The outcome for a blocked gang: others are preempted (`leave`), capacity is held (`hold`), or neither if it never
+ * fits.
+ */
 export interface Headway {
-  readonly leave?: Why
+  readonly leave?: Verdict
   readonly hold?: Hold
 }
 
-/** The first gangs of a pass that find no room: others leave for them, or room is kept from when there will be some (EASY backfill). */
+/**
+ * Handles the first gangs of a pass that do not fit: it preempts for them, or holds future capacity for them (EASY
+ * backfill).
+ */
 export class Heads {
   readonly preempt: Preemption[] = []
   readonly #parts: HeadParts
-  readonly #leavers: VictimIndex
+  readonly #victimIndex: VictimIndex
   /** Of the heads for which room is kept, one each. */
   readonly #pools = new Set<string>()
   #tried = 0
 
   constructor(parts: HeadParts) {
     this.#parts = parts
-    this.#leavers = new VictimIndex(parts.index, parts.now)
+    this.#victimIndex = new VictimIndex(parts.index, parts.now)
   }
 
   mayBe(gang: Gang): boolean {
@@ -58,29 +64,29 @@ export class Heads {
   }
 
   *makeWay(gang: Gang): Generator<void, Headway, void> {
-    const { context, index, state, now, calendar, quotas, placed, kept, leaving, commands } = this.#parts
+    const { context, index, state, now, calendar, quotas, placed, held, leaving, commands } = this.#parts
     const { workload } = gang
-    if (kept.holds.some(({ kind, owner }) => kind === 'nominated' && owner.id === workload.id))
-      return { leave: why.nominated() }
+    if (held.holds.some(({ kind, owner }) => kind === 'nominated' && owner.id === workload.id))
+      return { leave: verdicts.nominated() }
     this.#tried++
     yield* calendar.prepare(workload)
-    const reserved = kept.reserved(workload)
-    const { beyond, bounds, boundNow } = lastingBounds(kept.holds, workload, leaving, reserved)
+    const reserved = held.reserved(workload)
+    const { beyond, bounds, boundNow } = lastingBounds(held.holds, workload, leaving, reserved)
     yield
     const asked = { context, index, state, gang, bounds, boundNow, leaving, now }
-    const victims = yield* findVictims({ ...asked, leavers: this.#leavers, useOf: quotas.useOf })
+    const victims = yield* findVictims({ ...asked, victimIndex: this.#victimIndex, useOf: quotas.useOf })
     if (victims) {
       this.preempt.push(victims.preemption)
       commands.push({ type: 'workload.preempt', ...victims.preemption })
-      kept.add(victims.hold)
+      held.add(victims.hold)
       leaving.add(victims.tasks)
-      return { leave: why.preempts(victims.names) }
+      return { leave: verdicts.preempts(victims.names) }
     }
     yield
-    const hold = yield* keepFor(context, index, gang, { bounds: beyond, calendar, placed }, now)
+    const hold = yield* holdFor(context, index, gang, { bounds: beyond, calendar, placed }, now)
     if (!hold) return {}
     this.#pools.add(poolOf(gang))
-    kept.add(hold)
+    held.add(hold)
     return { hold }
   }
 }

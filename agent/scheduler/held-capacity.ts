@@ -2,26 +2,26 @@ import type { StoredReason } from '../../contract/index.ts'
 import type { Workload } from '../state/workloads.ts'
 import type { CapacityView, Take } from './capacity-view.ts'
 import { endOf, type Gang, hasGpus } from './gang.ts'
-import { applyingTo, beginsOf, boundsFor, charge, type Keepers, within } from './holds.ts'
+import { applyingTo, beginsOf, boundsFor, charge, type Blockers, within } from './holds.ts'
 import type { Hold } from './hold.ts'
 import type { Leaving } from './leaving.ts'
 import type { Bounds } from './place.ts'
 import type { Calendar } from './reservations.ts'
 import type { Shape } from './shape.ts'
 import type { NodeCapacity } from './node-capacity.ts'
-import { keptReasons, type Why, why } from './pending-reasons.ts'
+import { heldReasons, type Verdict, verdicts } from './pending-reasons.ts'
 
-/** Room that one pass keeps: for those who are ahead, for whom others leave, and for reservations. */
+/** The capacity that one pass holds for workloads ahead in the queue, for preemptors, and for reservations. */
 export class HeldCapacity {
   readonly holds: Hold[] = []
-  readonly #board: CapacityView
+  readonly #view: CapacityView
   readonly #calendar: Calendar
   readonly #leaving: Leaving
   readonly #bounds = new Map<string, Bounds>()
   readonly #reserved = new Map<string, Bounds>()
 
-  constructor(board: CapacityView, calendar: Calendar, leaving: Leaving) {
-    this.#board = board
+  constructor(view: CapacityView, calendar: Calendar, leaving: Leaving) {
+    this.#view = view
     this.#calendar = calendar
     this.#leaving = leaving
   }
@@ -58,45 +58,45 @@ export class HeldCapacity {
   placed(workload: Workload, end: number, takes: readonly Take[]): void {
     for (const known of [this.#bounds, this.#reserved])
       for (const [key, bounds] of known)
-        if (takes.some(({ site }) => bounds.has(site.index))) known.delete(key)
+        if (takes.some(({ nodeCap }) => bounds.has(nodeCap.index))) known.delete(key)
     charge(this.holds, workload, end, takes)
   }
 
   /** Why a gang finds no room beside it; `from`: in so many ms begins the last of what is kept. */
-  why({ workload, parts }: Gang, now: number): Why & { readonly from: number } {
+  why({ workload, parts }: Gang, now: number): Verdict & { readonly from: number } {
     const holds = applyingTo(this.holds, workload, endOf(workload, now))
     const all = { holds, reservations: this.#calendar.against(workload) }
-    const rooms = parts.map(({ shape }) => this.#board.capacity(shape).of)
+    const rooms = parts.map(({ shape }) => this.#view.capacity(shape).of)
     // What is kept of nodes that are full anyway is not in its way.
     const inWay = this.#where(all, (index) => rooms.some((of) => of[index]))
     const named = inWay.holds.length || inWay.reservations.length ? inWay : all
-    return { ...why.kept(named, now), from: Math.max(...beginsOf(all)) - now }
+    return { ...verdicts.held(named, now), from: Math.max(...beginsOf(all)) - now }
   }
 
-  /** What keeps a task of the workload off a site that has room for it; nothing where enough is left beside. */
-  reasonsOn(workload: Workload, shape: Shape, site: NodeCapacity, now: number): StoredReason[] {
+  /** What keeps a task of the workload off a node that has room for it; nothing where enough is left beside. */
+  reasonsOn(workload: Workload, shape: Shape, nodeCap: NodeCapacity, now: number): StoredReason[] {
     const end = endOf(workload, now)
-    const bound = this.boundsFor(workload, end).get(site.index)
-    if (!bound || this.#board.capacityWithin(shape, site, bound) > 0) return []
+    const bound = this.boundsFor(workload, end).get(nodeCap.index)
+    if (!bound || this.#view.capacityWithin(shape, nodeCap, bound) > 0) return []
     const all = {
       holds: applyingTo(this.holds, workload, end),
       reservations: this.#calendar.against(workload),
     }
-    return keptReasons(
-      this.#where(all, (index) => index === site.index),
+    return heldReasons(
+      this.#where(all, (index) => index === nodeCap.index),
       now,
     )
   }
 
-  /** Those that keep something of certain sites. */
-  #where({ holds, reservations }: Keepers, isMeant: (site: number) => boolean): Keepers {
+  /** Those that keep something of certain nodes. */
+  #where({ holds, reservations }: Blockers, isMeant: (nodeCap: number) => boolean): Blockers {
     return {
       holds: holds.filter(
-        ({ kept, promised }) =>
-          promised?.keys().some(({ index }) => isMeant(index)) ?? kept.keys().some(isMeant),
+        ({ remaining, promised }) =>
+          promised?.keys().some(({ index }) => isMeant(index)) ?? remaining.keys().some(isMeant),
       ),
       reservations: reservations.filter(({ nodes }) =>
-        nodes.some((node) => isMeant(this.#board.site(node)?.index ?? -1)),
+        nodes.some((node) => isMeant(this.#view.nodeCap(node)?.index ?? -1)),
       ),
     }
   }

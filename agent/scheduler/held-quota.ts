@@ -7,7 +7,7 @@ import type { State, TaskRow } from '../state/state.ts'
 import type { CapacityView } from './capacity-view.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { endOf, type Gang, type Part } from './gang.ts'
-import { type Blocked, type Why, why } from './pending-reasons.ts'
+import { type Blocked, type Verdict, verdicts } from './pending-reasons.ts'
 
 interface Claim extends Blocked {
   readonly ask: Use
@@ -25,8 +25,8 @@ interface Start {
 }
 
 /**
- * What one pass keeps of quotas for those who have waited long, as `KeptRoom` does of nodes: otherwise small work takes
- * each GPU of a quota as it comes free, and what needs several never starts.
+ * The quota that one pass holds for workloads that have waited long. Otherwise small jobs would take each GPU of a
+ * quota as it frees up, and large ones would starve.
  */
 export class HeldQuota {
   /** Those for whom somebody had to wait. */
@@ -46,7 +46,7 @@ export class HeldQuota {
   }
 
   /** Of the narrowest quota that it waits for: who is at their own bound keeps nothing from their team. */
-  keepFor(blocked: Blocked): void {
+  holdFor(blocked: Blocked): void {
     const { workload, tasks, parts } = blocked.gang
     const ask = askOf(this.#state, tasks, false)
     const subjects = [...sharersOf(workload), 'cluster']
@@ -55,12 +55,12 @@ export class HeldQuota {
     const isHopeless =
       subjects.some((one) => this.#isOver(one, ask, nothingUsed)) ||
       overBudget(this.#state, workload, this.#now) !== null ||
-      !parts.every((part) => hasNodes(this.#index.board, part))
+      !parts.every((part) => hasNodes(this.#index.view, part))
     if (!isHopeless) this.#claims.set(subject, { ...blocked, ask, earliest: this.#now })
   }
 
   /** Of all its quotas, for one that has room kept from `earliest` on, ms. */
-  keepFrom(blocked: Blocked, earliest: number): void {
+  holdFrom(blocked: Blocked, earliest: number): void {
     if (!this.#state.quotas.size) return
     const ask = askOf(this.#state, blocked.gang.tasks, false)
     for (const subject of subjectsOf(blocked.gang.workload))
@@ -68,7 +68,7 @@ export class HeldQuota {
   }
 
   /** Why a gang that is within its quotas has to wait all the same. */
-  why({ workload, tasks }: Gang): Why | undefined {
+  why({ workload, tasks }: Gang): Verdict | undefined {
     if (!this.#claims.size) return undefined
     for (const subject of subjectsOf(workload)) {
       const claim = this.#claims.get(subject)
@@ -80,7 +80,7 @@ export class HeldQuota {
       const { at, change } = (claim.start ??= this.#startOf(subject, claim))
       if (endOf(workload, this.#now) <= at || !this.#isOver(subject, ask, plus(use, change))) continue
       this.awaited.add(claim)
-      return why.quotaKept(subject, claim.gang.workload, at - this.#now)
+      return verdicts.quotaHeld(subject, claim.gang.workload, at - this.#now)
     }
     return undefined
   }
@@ -109,12 +109,12 @@ function givenBack(task: TaskRow): Use {
 }
 
 /** Could the nodes that take work have these tasks, if they had nothing else? */
-function hasNodes(board: CapacityView, { shape, tasks }: Part): boolean {
+function hasNodes(view: CapacityView, { shape, tasks }: Part): boolean {
   const kinds = (['gpu', 'cpu', 'memory', 'disk'] as const).filter((kind) => shape.resources[kind] > 0)
   let room = 0
-  return board.sites.some((site) => {
-    const { allocatable } = site.row
-    if (allocatable && !site.closed && board.able(shape, site))
+  return view.nodeCaps.some((nodeCap) => {
+    const { allocatable } = nodeCap.row
+    if (allocatable && !nodeCap.closed && view.able(shape, nodeCap))
       room += Math.floor(Math.min(...kinds.map((kind) => allocatable[kind] / shape.resources[kind])))
     return room >= tasks.length
   })

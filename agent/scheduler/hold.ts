@@ -1,10 +1,10 @@
 import type { Bound, NodeCapacity } from './node-capacity.ts'
 import type { Workload } from '../state/workloads.ts'
 
-/** Where others leave for somebody: what it takes of each site. */
+/** The capacity on each node that preemption frees for a workload. */
 export type Promised = Map<NodeCapacity, Bound>
 
-/** Room that is kept for somebody from some time on. */
+/** Capacity that is held for a workload from some time on. */
 export interface Hold {
   /** It is kept for this one. */
   readonly owner: Workload
@@ -14,8 +14,8 @@ export interface Hold {
   /** Known from time limits; otherwise something before it has none. */
   readonly certain: boolean
   readonly isFor: (workload: Workload) => boolean
-  /** By the site's index: what may be used of it beyond that time. Grows smaller as others take of it. */
-  readonly kept: Map<number, Bound>
+  /** By the node's index: what may be used of it beyond that time. Grows smaller as others take of it. */
+  readonly remaining: Map<number, Bound>
   /** Instead, where others leave for it. */
   readonly promised?: Promised
 }

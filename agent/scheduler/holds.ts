@@ -7,14 +7,14 @@ import { besideNominated } from './nominations.ts'
 import type { Hold } from './hold.ts'
 import type { Bound, NodeCapacity } from './node-capacity.ts'
 
-/** All that keeps room from somebody. */
-export interface Keepers {
+/** The holds and reservations that keep a workload from using free capacity. */
+export interface Blockers {
   readonly holds: readonly Hold[]
   readonly reservations: readonly ReservationRow[]
 }
 
-/** From when each of them needs its room, ms. */
-export const beginsOf = ({ holds, reservations }: Keepers): number[] => [
+/** Returns the time at which each hold and reservation begins, in ms. */
+export const beginsOf = ({ holds, reservations }: Blockers): number[] => [
   ...holds.map(({ at }) => at),
   ...reservations.map(({ starts_at }) => Date.parse(starts_at)),
 ]
@@ -22,39 +22,39 @@ export const beginsOf = ({ holds, reservations }: Keepers): number[] => [
 export const applyingTo = (holds: readonly Hold[], workload: Workload, end: number): Hold[] =>
   holds.filter((hold) => end > hold.at && !hold.isFor(workload))
 
-/** What is left for a workload that ends at `end`, site by site. */
+/** Returns, for each node, what the holds leave for a workload that ends at `end`. */
 export function boundsFor(holds: readonly Hold[], workload: Workload, end: number, leaving: Leaving): Bounds {
   const applying = applyingTo(holds, workload, end)
   const [first, ...others] = applying
   if (!first) return noBounds
-  if (!others.length && !first.promised) return first.kept
+  if (!others.length && !first.promised) return first.remaining
   const bounds = besideNominated(applying, leaving)
-  for (const { kept } of applying) narrow(bounds, kept)
+  for (const { remaining } of applying) narrow(bounds, remaining)
   return bounds
 }
 
-/** The same for one site, as it stands while somebody is tried without others on it. `besides`: what else limits it. */
+/** The same for one node, as it stands while somebody is tried without others on it. `besides`: what else limits it. */
 function boundOn(
-  site: NodeCapacity,
+  nodeCap: NodeCapacity,
   holds: readonly Hold[],
   leaving: Leaving,
   besides: Bounds,
 ): Bound | undefined {
   const promised = holds.flatMap((hold) => {
-    const here = hold.promised?.get(site)
-    return here ? { promised: new Map([[site, here]]) } : []
+    const here = hold.promised?.get(nodeCap)
+    return here ? { promised: new Map([[nodeCap, here]]) } : []
   })
   const bounds = besideNominated(promised, leaving)
-  for (const { kept } of [...holds, { kept: besides }]) {
-    const bound = kept.get(site.index)
-    if (bound) narrow(bounds, new Map([[site.index, bound]]))
+  for (const { remaining } of [...holds, { remaining: besides }]) {
+    const bound = remaining.get(nodeCap.index)
+    if (bound) narrow(bounds, new Map([[nodeCap.index, bound]]))
   }
-  return bounds.get(site.index)
+  return bounds.get(nodeCap.index)
 }
 
 /**
- * What a workload without an end may have beside `holds`: `beyond`, and `bounds` within what is `reserved` too.
- * `boundNow` is the latter for one site, as it stands while others are tried without.
+ * Returns what a workload without an end may use: `beyond` given the holds, and `bounds` given the reservations too.
+ * `boundNow` recomputes the latter for one node while victims are tried.
  */
 export function lastingBounds(
   holds: readonly Hold[],
@@ -64,11 +64,11 @@ export function lastingBounds(
 ) {
   const beyond = boundsFor(holds, workload, Infinity, leaving)
   const applying = applyingTo(holds, workload, Infinity)
-  const boundNow = (site: NodeCapacity) => boundOn(site, applying, leaving, reserved)
+  const boundNow = (nodeCap: NodeCapacity) => boundOn(nodeCap, applying, leaving, reserved)
   return { beyond, bounds: within(beyond, reserved), boundNow }
 }
 
-/** What both allow. */
+/** Returns the intersection of two bounds. */
 export function within(a: Bounds, b: Bounds): Bounds {
   if (!a.size || !b.size) return a.size ? a : b
   const bounds = new Map(a)
@@ -94,7 +94,7 @@ const both = (a: Bound, b: Bound): Bound => ({
       : (a.without.size ? a : b).without,
 })
 
-/** What was placed beyond the time of a hold is no longer to spare for others. */
+/** Subtracts a placement from the spare capacity of the holds that it overlaps in time. */
 export function charge(
   holds: readonly Hold[],
   workload: Workload,
@@ -104,11 +104,11 @@ export function charge(
   for (const hold of holds) {
     // It has come: nobody waits for it any more.
     if (hold.owner.id === workload.id) hold.promised?.clear()
-    // A higher class may take what is kept for somebody: what others may use beside it is less then, too.
+    // A higher priority may take what is kept for somebody: what others may use beside it is less then, too.
     if (end <= hold.at || hold.owner.id === workload.id) continue
     for (const take of takes) {
-      const bound = hold.kept.get(take.site.index)
-      if (bound) hold.kept.set(take.site.index, less(bound, take))
+      const bound = hold.remaining.get(take.nodeCap.index)
+      if (bound) hold.remaining.set(take.nodeCap.index, less(bound, take))
     }
   }
 }

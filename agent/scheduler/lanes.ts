@@ -3,14 +3,14 @@ import { sharersOf } from '../state/rules/billing.ts'
 import type { Workload } from '../state/workloads.ts'
 import type { Gang } from './gang.ts'
 
-/** A workload of which something waits. */
+/** A workload with pending tasks. */
 export interface Entry {
   readonly workload: Workload
   readonly gangs: readonly Gang[]
   /** Tasks that run already, of an array. */
   readonly running: number
   /** What its row says of why it waits. */
-  readonly told: StoredReason | null
+  readonly storedReason: StoredReason | null
   /** ms. */
   readonly createdAt: number
   /** The same, or when some of it last had its turn, ms: an array that gets on does not starve. Infinity: it has now. */
@@ -19,7 +19,7 @@ export interface Entry {
   readonly span: number
 }
 
-/** Entries that fit the same places and are counted against the same quotas, the oldest first: where the first finds no room, the others do not either. */
+/** Entries with the same requests and quotas, oldest first. If the first does not fit, neither do the others. */
 export interface Lane {
   readonly key: string
   readonly pool: Pool
@@ -38,14 +38,17 @@ export interface Lane {
   shortest: number
 }
 
-/** How far a pass has come in a lane. */
+/** The position of a pass in a lane. */
 export interface Turn {
   readonly lane: Lane
   at: number
   head: Entry
 }
 
-/** The code of the reason by which a workload's row remembers, also for the next leader, that something was kept for it. */
+/**
+ * The reason code that marks a workload as next in line. It is stored on the row, so that it survives a change of
+ * leader.
+ */
 export const nextInLine = 'next_in_line'
 
 /** Room or quota is lacking, or what there is of it is kept for others: any start or end may turn one into another. */
@@ -59,20 +62,20 @@ const shortages: ReadonlySet<string | null> = new Set([
 
 export const shortage = 'shortage'
 
-/** A reason's code, but one for all shortages. */
+/** Returns the code of a reason, with all shortages mapped to one code. */
 export function causeOf(reason: Pick<StoredReason, 'code'> | null): string | null {
   const code = reason?.code ?? null
   return shortages.has(code) ? shortage : code
 }
 
-/** Work without GPUs never waits behind work with some. */
+/** Workloads without GPUs never wait behind workloads with GPUs. */
 export type Pool = 'gpu' | 'cpu'
 
 export const priorityOf = ({ priority }: Workload): number => priorityClasses.indexOf(priority)
 export const before = (a: Entry, b: Entry): boolean =>
   a.createdAt < b.createdAt || (a.createdAt === b.createdAt && a.workload.id < b.workload.id)
 
-/** Every waiting entry, in its lane. */
+/** All pending entries, grouped into lanes. */
 export class Lanes {
   readonly byKey = new Map<string, Lane>()
   readonly #laneOf = new Map<string, { lane: Lane; entry: Entry }>()
@@ -98,7 +101,7 @@ export class Lanes {
     const lane = this.#laneFor(entry, first)
     const at = placeOf(lane.members, entry)
     lane.members.splice(at, 0, entry)
-    const cause = causeOf(entry.told)
+    const cause = causeOf(entry.storedReason)
     lane.causes.splice(at, 0, cause)
     if (cause !== shortage) lane.others++
     lane.shortest = Math.min(lane.shortest, entry.span)
@@ -117,11 +120,11 @@ export class Lanes {
     if (!lane.members.length) this.byKey.delete(lane.key)
   }
 
-  #laneFor({ workload, told }: Entry, gang: Gang): Lane {
+  #laneFor({ workload, storedReason }: Entry, gang: Gang): Lane {
     const pool: Pool = gang.gpus > 0 ? 'gpu' : 'cpu'
     const [user = '', team = user] = sharersOf(workload)
     // Only the first of a lane can go first.
-    const alone = told?.code === nextInLine ? workload.id : ''
+    const alone = storedReason?.code === nextInLine ? workload.id : ''
     const key = [pool, workload.priority, team, user, gang.family, alone].join('\n')
     let lane = this.byKey.get(key)
     if (!lane) {

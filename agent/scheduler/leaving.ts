@@ -5,7 +5,7 @@ import { type Workload, workloadOf } from '../state/workloads.ts'
 import { ByOwner } from './by-owner.ts'
 import type { Left, NodeCapacity } from './node-capacity.ts'
 
-/** Who is to leave: those who were asked before, and those whom one pass chooses. */
+/** The tasks that are being evicted, including those that the current pass chose. */
 export class Leaving {
   readonly #state: State
   readonly #chosen = new Set<string>()
@@ -51,18 +51,18 @@ export class Leaving {
     return this.#subjects.of(workload)
   }
 
-  /** Counted once for as long as neither the site's rows change nor who is to leave it. */
-  from(site: NodeCapacity): Left {
-    const chosen = this.#byNode.get(site.row.id)
-    if (site.left?.version !== site.version || site.left.chosen !== chosen)
-      site.left = this.#sum(site, chosen)
-    return site.left
+  /** Counted once for as long as neither the node's rows change nor who is to leave it. */
+  from(nodeCap: NodeCapacity): Left {
+    const chosen = this.#byNode.get(nodeCap.row.id)
+    if (nodeCap.left?.version !== nodeCap.version || nodeCap.left.chosen !== chosen)
+      nodeCap.left = this.#sum(nodeCap, chosen)
+    return nodeCap.left
   }
 
-  #sum({ holders, version }: NodeCapacity, chosen: Left['chosen']): Left {
+  #sum({ occupants, version }: NodeCapacity, chosen: Left['chosen']): Left {
     let [cpu, memory, disk] = [0, 0, 0]
     const gpus = new Map<string, number>()
-    for (const task of holders.values()) {
+    for (const task of occupants.values()) {
       if (!task.evict && !chosen?.includes(task.id)) continue
       cpu += Math.round(task.resources.cpu * 1000)
       memory += task.resources.memory

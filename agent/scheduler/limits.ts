@@ -1,19 +1,19 @@
 import type { StoredReason } from '../../contract/index.ts'
 import { hasBudget, overBudget } from '../state/rules/budget.ts'
 import { usageOf, type Use } from '../state/rules/allocations.ts'
-import { askOf, overLimitsOf, plus, roomOf } from '../state/rules/quota.ts'
+import { askOf, overLimitsOf, plus, remainingQuota } from '../state/rules/quota.ts'
 import { subjectsOf } from '../state/rules/billing.ts'
 import type { State } from '../state/state.ts'
 import { ByOwner } from './by-owner.ts'
 import type { Gang } from './gang.ts'
 
-/** The quotas as `apply` keeps them, over what is held and what was placed in this pass. */
+/** Checks quotas as `apply` does, including the placements of the current pass. */
 export class QuotaCheck {
   readonly #state: State
   readonly #now: number
   readonly #used = new Map<string, Use>()
   /** Asked for every lane of every pass. */
-  readonly #room = new ByOwner((workload) => roomOf(this.#state, workload, this.useOf))
+  readonly #room = new ByOwner((workload) => remainingQuota(this.#state, workload, this.useOf))
   /** Of a month: it takes a walk over all that runs. */
   readonly #budget = new ByOwner((workload) => overBudget(this.#state, workload, this.#now))
   readonly #hasBudgets: boolean

@@ -4,33 +4,33 @@ import { sameMessage } from '../../contract/messages/catalog.ts'
 import type { NodeRow, TaskRow } from '../state/state.ts'
 import type { Surroundings } from './surroundings.ts'
 
-/** A GPU, or a slice of one, that a node may hand out. */
+/** An allocatable GPU or MIG slice. */
 export interface Device {
   readonly uuid: string
   readonly gpu: Gpu | undefined
   /** Equal for devices that no need or constraint can tell apart. */
   readonly kind: number
   /** Tasks that have it. More than one only when it is shared. */
-  holders: number
+  occupants: number
   /** Bytes promised of a shared one. */
   promised: number
   blocked: StoredReason | null
 }
 
-/** What a site has more of when all have left who are to. */
+/** What a node has more of when all have left who are to. */
 export interface Left {
   readonly cpu: number
   readonly memory: number
   readonly disk: number
   /** By device, how many leave it: one that is shared is free only when the last has. */
   readonly gpus: ReadonlyMap<string, number>
-  /** The site's when it was counted. */
+  /** The node's when it was counted. */
   readonly version: number
   /** The tasks chosen in a pass that are counted; undefined where there were none. */
   readonly chosen: readonly string[] | undefined
 }
 
-/** A node as the planner sees it: what is left of it. Thousandths of a core, bytes. */
+/** The free capacity of a node. CPU is in thousandths; memory and disk are in bytes. */
 export interface NodeCapacity {
   readonly index: number
   /** Its row's id, and why its row alone closes it: every pass asks this of all nodes, and reads no row for it. */
@@ -47,7 +47,7 @@ export interface NodeCapacity {
   devices: Device[]
   /** Why it takes nothing at all; null when it does. */
   closed: StoredReason | null
-  readonly holders: Map<string, TaskRow>
+  readonly occupants: Map<string, TaskRow>
   /** Grows with each change of its row or of who holds what; what is tried on it does not count. */
   version: number
   /** Some of its devices are blocked. */
@@ -56,7 +56,7 @@ export interface NodeCapacity {
   left: Left | null
 }
 
-/** What of a site a gang may use, where some of it is kept for others. */
+/** The most that a gang may use of a node on which capacity is held for others. */
 export interface Bound {
   readonly cpu: number
   readonly memory: number
@@ -71,7 +71,7 @@ export function newNodeCapacity(
   row: NodeRow,
   kindOf: (gpu: Gpu | undefined) => number,
 ): NodeCapacity {
-  const site: NodeCapacity = {
+  const nodeCap: NodeCapacity = {
     index,
     row,
     cpu: 0,
@@ -81,66 +81,66 @@ export function newNodeCapacity(
     whole: 0,
     devices: [],
     closed: null,
-    holders: new Map(),
+    occupants: new Map(),
     version: 0,
     blocked: false,
     left: null,
     node: row.id,
     closedByRow: null,
   }
-  setRow(site, row, kindOf)
-  return site
+  setRow(nodeCap, row, kindOf)
+  return nodeCap
 }
 
-export function setRow(site: NodeCapacity, row: NodeRow, kindOf: (gpu: Gpu | undefined) => number): void {
+export function setRow(nodeCap: NodeCapacity, row: NodeRow, kindOf: (gpu: Gpu | undefined) => number): void {
   const { cpu = 0, memory = 0, disk = 0 } = row.allocatable ?? {}
-  site.version++
-  site.closedByRow = closedByRow(row)
-  Object.assign(site, { row, cpu: Math.round(cpu * 1000), memory, disk, gpu: row.gpus.length })
+  nodeCap.version++
+  nodeCap.closedByRow = closedByRow(row)
+  Object.assign(nodeCap, { row, cpu: Math.round(cpu * 1000), memory, disk, gpu: row.gpus.length })
   const known = new Map(row.inventory?.gpus?.map((found) => [found.uuid, found]))
-  const blocked = new Map(site.devices.map((device) => [device.uuid, device.blocked]))
-  site.devices = row.gpus.map((uuid) => ({
+  const blocked = new Map(nodeCap.devices.map((device) => [device.uuid, device.blocked]))
+  nodeCap.devices = row.gpus.map((uuid) => ({
     uuid,
     gpu: known.get(uuid),
     kind: kindOf(known.get(uuid)),
-    holders: 0,
+    occupants: 0,
     promised: 0,
     blocked: blocked.get(uuid) ?? null,
   }))
-  site.whole = site.devices.filter(({ gpu }) => !gpu?.shared).length
-  for (const task of site.holders.values()) occupy(site, task, task.gpus, 1)
+  nodeCap.whole = nodeCap.devices.filter(({ gpu }) => !gpu?.shared).length
+  for (const task of nodeCap.occupants.values()) occupy(nodeCap, task, task.gpus, 1)
 }
 
-/** Take (1) or give back (-1) what a task holds. */
+/** Takes (1) or releases (-1) the resources of a task. */
 export function occupy(
-  site: NodeCapacity,
+  nodeCap: NodeCapacity,
   { resources, gpu: need }: Pick<TaskRow, 'resources' | 'gpu'>,
   uuids: readonly string[],
   sign: 1 | -1,
 ): void {
-  site.cpu -= sign * Math.round(resources.cpu * 1000)
-  site.memory -= sign * resources.memory
-  site.disk -= sign * resources.disk
-  for (const device of site.devices)
+  nodeCap.cpu -= sign * Math.round(resources.cpu * 1000)
+  nodeCap.memory -= sign * resources.memory
+  nodeCap.disk -= sign * resources.disk
+  for (const device of nodeCap.devices)
     if (uuids.includes(device.uuid)) {
-      if (device.holders === (sign === 1 ? 0 : 1)) {
-        site.gpu -= sign
-        if (!device.gpu?.shared) site.whole -= sign
+      if (device.occupants === (sign === 1 ? 0 : 1)) {
+        nodeCap.gpu -= sign
+        if (!device.gpu?.shared) nodeCap.whole -= sign
       }
-      device.holders += sign
+      device.occupants += sign
       device.promised += sign * (need?.share ?? 0)
     }
 }
 
-/** Answers whether anything about it changed. */
-export function refresh(site: NodeCapacity, surroundings: Surroundings): boolean {
-  const closed = closedWhy(site, surroundings)
-  let changed = !sameMessage(closed?.text, site.closed?.text)
-  site.closed = closed
-  const blocked = surroundings.blockedGpus(site.node)
-  if (!blocked.size && !site.blocked) return changed
-  site.blocked = blocked.size > 0
-  for (const device of site.devices) {
+/** Updates which of a node and its devices are unavailable. Returns whether anything changed. */
+export function refresh(nodeCap: NodeCapacity, surroundings: Surroundings): boolean {
+  const closed = closedWhy(nodeCap, surroundings)
+  let changed = !sameMessage(closed?.text, nodeCap.closed?.text)
+  nodeCap.closed = closed
+  const blocked = surroundings.blockedGpus(nodeCap.node)
+  if (!blocked.size && !nodeCap.blocked) return changed
+  nodeCap.blocked = blocked.size > 0
+  for (const device of nodeCap.devices) {
     const why = blocked.get(device.uuid) ?? null
     changed ||= !sameMessage(why?.text, device.blocked?.text)
     device.blocked = why
@@ -166,6 +166,6 @@ function closedByRow(row: NodeRow): StoredReason | null {
   return row.inventory ? null : { code: 'node_unknown', text: message('fit.unreported') }
 }
 
-/** Bytes a shared device still has to promise; none while somebody has it alone. */
-export const shareLeft = ({ gpu, holders, promised }: Device): number =>
-  gpu?.shared && (holders === 0 || promised > 0) ? gpu.memory - promised : 0
+/** Returns the unallocated memory of a shared device, in bytes. It is 0 while a task holds the device exclusively. */
+export const shareLeft = ({ gpu, occupants, promised }: Device): number =>
+  gpu?.shared && (occupants === 0 || promised > 0) ? gpu.memory - promised : 0

@@ -3,7 +3,7 @@ import { cluster, GiB, hour, type Replica } from '../cluster/testing/replica.ts'
 import { begin, leave, pass } from './testing/pass.ts'
 import { because } from '../cluster/testing/reasons.ts'
 
-/** Two of a low class that ran for an hour. */
+/** Two of a low priority that ran for an hour. */
 function running(replica: Replica, needs: { gpu?: number; cpu?: number }): Replica {
   for (const id of ['low-1', 'low-2']) replica.submit(id, { ...needs, owner: 'eve', priority: 'low' })
   expect(pass(replica).placed).toEqual(['low-1', 'low-2'])

@@ -8,7 +8,7 @@ import type { Bound, NodeCapacity } from './node-capacity.ts'
 import type { Hold, Promised } from './hold.ts'
 
 interface Place {
-  readonly site: NodeCapacity | undefined
+  readonly nodeCap: NodeCapacity | undefined
   readonly resources: Resources
   readonly gpus: readonly string[]
 }
@@ -22,10 +22,10 @@ export function nominationHold(
   isFor: Hold['isFor'],
 ): Hold {
   const promised: Promised = new Map()
-  for (const { site, resources, gpus } of places) {
-    if (!site) continue
-    const { cpu, memory, disk, gpu, without } = promised.get(site) ?? nothing
-    promised.set(site, {
+  for (const { nodeCap, resources, gpus } of places) {
+    if (!nodeCap) continue
+    const { cpu, memory, disk, gpu, without } = promised.get(nodeCap) ?? nothing
+    promised.set(nodeCap, {
       cpu: cpu + Math.round(resources.cpu * 1000),
       memory: memory + resources.memory,
       disk: disk + resources.disk,
@@ -33,12 +33,12 @@ export function nominationHold(
       without: new Set([...without, ...gpus]),
     })
   }
-  return { owner, kind: 'nominated', at, certain: true, isFor, kept: new Map(), promised }
+  return { owner, kind: 'nominated', at, certain: true, isFor, remaining: new Map(), promised }
 }
 
 /**
- * What others were made to leave for somebody is kept for it, as `apply` keeps it; and longer where they have not left
- * yet: what a task holds is free only when its output is kept, and nobody else is to leave meanwhile.
+ * Returns holds for the capacity that preemption freed, as `apply` enforces them. A hold outlasts its nomination while
+ * victims are still stopping, so that no further jobs are preempted.
  */
 export function nominationHolds(index: ClusterIndex, state: State, now: number): Hold[] {
   const holds: Hold[] = []
@@ -46,7 +46,7 @@ export function nominationHolds(index: ClusterIndex, state: State, now: number):
     const nominated = state.workloads.get(id)?.nominated
     const workload = workloadOf(state, id)
     if (!nominated || !workload) continue
-    const places = nominated.places.map((place) => ({ ...place, site: index.board.site(place.node) }))
+    const places = nominated.places.map((place) => ({ ...place, nodeCap: index.view.nodeCap(place.node) }))
     if (Date.parse(nominated.until) <= now && !places.some(isBeingLeft)) continue
     holds.push(nominationHold(workload, places, now, (other) => mayTake(other, workload, nominated)))
   }
@@ -54,23 +54,23 @@ export function nominationHolds(index: ClusterIndex, state: State, now: number):
 }
 
 /** Nothing is awaited of a node that does not answer. */
-function isBeingLeft({ site, gpus }: Place): boolean {
-  if (!site || site.closed) return false
-  return [...site.holders.values()].some(
+function isBeingLeft({ nodeCap, gpus }: Place): boolean {
+  if (!nodeCap || nodeCap.closed) return false
+  return [...nodeCap.occupants.values()].some(
     (task) => task.evict && (!gpus.length || task.gpus.some((uuid) => gpus.includes(uuid))),
   )
 }
 
-/** What a site has beside all who are to come, when those who were asked to leave have left. */
+/** Returns the capacity of each node once the evicted tasks have left and the nominees have arrived. */
 export function besideNominated(
   holds: readonly Pick<Hold, 'promised'>[],
   leaving: Leaving,
 ): Map<number, Bound> {
   const bounds = new Map<number, Bound>()
   for (const { promised = [] } of holds)
-    for (const [site, { cpu, memory, disk, gpu, without }] of promised) {
-      const left = bounds.get(site.index) ?? afterLeaving(site, leaving)
-      bounds.set(site.index, {
+    for (const [nodeCap, { cpu, memory, disk, gpu, without }] of promised) {
+      const left = bounds.get(nodeCap.index) ?? afterLeaving(nodeCap, leaving)
+      bounds.set(nodeCap.index, {
         cpu: left.cpu - cpu,
         memory: left.memory - memory,
         disk: left.disk - disk,
@@ -81,14 +81,14 @@ export function besideNominated(
   return bounds
 }
 
-function afterLeaving(site: NodeCapacity, leaving: Leaving): Bound {
-  const { cpu, memory, disk, gpus } = leaving.from(site)
-  let { gpu } = site
-  if (gpus.size) for (const { uuid, holders } of site.devices) if (gpus.get(uuid) === holders) gpu++
+function afterLeaving(nodeCap: NodeCapacity, leaving: Leaving): Bound {
+  const { cpu, memory, disk, gpus } = leaving.from(nodeCap)
+  let { gpu } = nodeCap
+  if (gpus.size) for (const { uuid, occupants } of nodeCap.devices) if (gpus.get(uuid) === occupants) gpu++
   return {
-    cpu: site.cpu + cpu,
-    memory: site.memory + memory,
-    disk: site.disk + disk,
+    cpu: nodeCap.cpu + cpu,
+    memory: nodeCap.memory + memory,
+    disk: nodeCap.disk + disk,
     gpu,
     without: nothing.without,
   }

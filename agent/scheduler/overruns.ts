@@ -14,22 +14,22 @@ interface Other {
 }
 
 /**
- * A reservation has begun, and on its devices runs work of others of which nobody knows when it ends: it waits for
- * another place. What has a time limit runs on to it.
+ * Returns evictions for other users' tasks that have no time limit and occupy a reservation that has begun. Tasks with
+ * a time limit continue.
  */
-export function overruns({ board }: ClusterIndex, state: State, now: number): Eviction[] {
+export function overruns({ view }: ClusterIndex, state: State, now: number): Eviction[] {
   const begun = [...state.reservations.values()].filter(
     (row) => Date.parse(row.starts_at) <= now && now < Date.parse(row.ends_at),
   )
   const due = new Map<string, { row: ReservationRow; tasks: Set<string> }>()
   for (const node of new Set(begun.flatMap(({ nodes }) => nodes)).values()) {
-    const site = board.site(node)
+    const nodeCap = view.nodeCap(node)
     const rows = begun.filter(({ nodes }) => nodes.includes(node))
     const [row] = rows
-    if (!site || !row) continue
-    const others = othersOf(state, rows, [...site.holders.values()])
+    if (!nodeCap || !row) continue
+    const others = othersOf(state, rows, [...nodeCap.occupants.values()])
     const whole = rows.find(({ gpus }) => gpus === null)
-    const leaving = whole ? others.filter(isEndless) : tooMany(rows, others, site.row.gpus.length, now)
+    const leaving = whole ? others.filter(isEndless) : tooMany(rows, others, nodeCap.row.gpus.length, now)
     for (const { task } of leaving) {
       const known = due.get(task.workload) ?? { row: whole ?? row, tasks: new Set<string>() }
       due.set(task.workload, known)
@@ -39,8 +39,8 @@ export function overruns({ board }: ClusterIndex, state: State, now: number): Ev
   return [...due].map(([id, { row, tasks }]) => eviction(id, [...tasks].toSorted(), row))
 }
 
-const othersOf = (state: State, rows: readonly ReservationRow[], holders: readonly TaskRow[]): Other[] =>
-  holders.flatMap((task) => {
+const othersOf = (state: State, rows: readonly ReservationRow[], occupants: readonly TaskRow[]): Other[] =>
+  occupants.flatMap((task) => {
     const workload = workloadOf(state, task.workload)
     const isTheirs = !workload || rows.some((row) => isHolder(row, workload))
     return isTheirs || task.evict ? [] : [{ task, workload }]

@@ -19,20 +19,20 @@ import { type Eviction, overruns } from './overruns.ts'
 import { Calendar } from './reservations.ts'
 import { chargesFor, shareTable } from './fair-share.ts'
 import type { Surroundings } from './surroundings.ts'
-import { type Tell, ReasonUpdates } from './reason-updates.ts'
+import { type UpdateScope, ReasonUpdates } from './reason-updates.ts'
 import { type Shares, FairShareQueue } from './fair-share-queue.ts'
-import { type Blocked, lacksRoom, type Why, why } from './pending-reasons.ts'
+import { type Blocked, lacksRoom, type Verdict, verdicts } from './pending-reasons.ts'
 import type { StoredReason } from '../../contract/index.ts'
 import type { Hold } from './hold.ts'
 import type { Preemption } from './preemption.ts'
 
-/** Told of everything that was looked at, in order. */
+/** Observes every gang that a pass examines, in order. */
 export interface Trace {
   /** `verdict` is null when the gang was placed. */
-  visited(entry: Entry, gang: Gang, verdict: Why | null, takes: readonly Take[], kept: HeldCapacity): void
+  visited(entry: Entry, gang: Gang, verdict: Verdict | null, takes: readonly Take[], held: HeldCapacity): void
 }
 
-/** What the planner found; each part is proposed to the log and checked there again. */
+/** The planner's decisions. Each is proposed to the log and checked again there. */
 export interface Plan {
   /** All that is to be done, in the order in which it was found: each step counts on those before it. */
   readonly commands: readonly Command[]
@@ -47,17 +47,17 @@ export interface Plan {
 
 export interface PassOptions {
   readonly trace?: Trace
-  readonly tell?: Tell
+  readonly updateReasons?: UpdateScope
 }
 
 /** Turns between two steps: most of them find nothing new, in some microseconds. The first count what all nodes take. */
 const turnsAtOnce = 4
 const firstTurns = 24
 
-/** One pass over everything that waits. Everything tried on the index is given back by `undo`. */
+/** One scheduling pass over all pending workloads. `undo` reverts its tentative placements on the index. */
 export class Pass {
   readonly #index: ClusterIndex
-  readonly #board: CapacityView
+  readonly #view: CapacityView
   readonly #state: State
   readonly #surroundings: Surroundings
   readonly #context: PlaceContext
@@ -66,35 +66,35 @@ export class Pass {
   readonly #placed: Placed[] = []
   readonly #commands: Command[] = []
   readonly #place = new Map<string, Placement[]>()
-  readonly #kept: HeldCapacity
-  readonly #keptQuota: HeldQuota
+  readonly #held: HeldCapacity
+  readonly #heldQuota: HeldQuota
   readonly #calendar: Calendar
   readonly #quotas: QuotaCheck
-  readonly #telling: ReasonUpdates
-  readonly #noRoom = new Map<string, Why>()
+  readonly #reasonUpdates: ReasonUpdates
+  readonly #noRoom = new Map<string, Verdict>()
   readonly #leaving: Leaving
   readonly #heads: Heads
   /** Where a family found no room beside what is kept from so many ms on; whoever runs longer finds none either. */
-  readonly #keptOut = new Map<string, { from: number; why: Why }>()
+  readonly #heldOut = new Map<string, { from: number; why: Verdict }>()
 
   constructor(
     index: ClusterIndex,
     state: State,
     surroundings: Surroundings,
-    { trace, tell = 'all' }: PassOptions,
+    { trace, updateReasons = 'all' }: PassOptions,
   ) {
     this.#index = index
-    this.#board = index.board
+    this.#view = index.view
     this.#state = state
     this.#surroundings = surroundings
-    this.#context = { ...surroundings, board: index.board }
+    this.#context = { ...surroundings, view: index.view }
     this.#quotas = new QuotaCheck(state, surroundings.now)
-    this.#calendar = new Calendar(state, index.board, index.calendar, surroundings.now)
+    this.#calendar = new Calendar(state, index.view, index.calendar, surroundings.now)
     this.#leaving = new Leaving(state)
-    this.#kept = new HeldCapacity(index.board, this.#calendar, this.#leaving)
-    this.#keptQuota = new HeldQuota(index, state, this.#quotas.useOf, surroundings.now)
+    this.#held = new HeldCapacity(index.view, this.#calendar, this.#leaving)
+    this.#heldQuota = new HeldQuota(index, state, this.#quotas.useOf, surroundings.now)
     this.#trace = trace
-    this.#telling = new ReasonUpdates(tell, surroundings.now, index.lanes.size)
+    this.#reasonUpdates = new ReasonUpdates(updateReasons, surroundings.now, index.lanes.size)
     this.#heads = new Heads({
       index,
       state,
@@ -103,16 +103,16 @@ export class Pass {
       calendar: this.#calendar,
       quotas: this.#quotas,
       placed: this.#placed,
-      kept: this.#kept,
+      held: this.#held,
       leaving: this.#leaving,
       commands: this.#commands,
     })
   }
 
   *run(): Generator<void, Plan, void> {
-    this.#board.refresh(this.#surroundings)
+    this.#view.refresh(this.#surroundings)
     yield
-    for (const hold of nominationHolds(this.#index, this.#state, this.#surroundings.now)) this.#kept.add(hold)
+    for (const hold of nominationHolds(this.#index, this.#state, this.#surroundings.now)) this.#held.add(hold)
     yield
     const evict = overruns(this.#index, this.#state, this.#surroundings.now)
     for (const eviction of evict) {
@@ -123,25 +123,25 @@ export class Pass {
     const shares = shareTable(this.#state, this.#index.lanes, this.#surroundings.now)
     yield* this.#runPool('gpu', shares)
     yield* this.#runPool('cpu', shares)
-    for (const awaited of this.#keptQuota.awaited) this.#commands.push(...this.#telling.lineUp(awaited))
+    for (const awaited of this.#heldQuota.awaited) this.#commands.push(...this.#reasonUpdates.lineUp(awaited))
     const place = [...this.#place].map(([workload, placements]) => ({ workload, placements }))
-    const [commands, { preempt }, { holds }] = [this.#commands, this.#heads, this.#kept]
-    return { commands, place, wait: this.#telling.wait, preempt, evict, holds }
+    const [commands, { preempt }, { holds }] = [this.#commands, this.#heads, this.#held]
+    return { commands, place, wait: this.#reasonUpdates.wait, preempt, evict, holds }
   }
 
   /** A quota that it would break, or one that is kept for another; `first`: nothing of its workload runs yet. */
-  quotaAgainst(gang: Gang, first: boolean): Why | undefined {
+  quotaAgainst(gang: Gang, first: boolean): Verdict | undefined {
     const over = this.#quotas.over(gang, first)
-    return over ? why.quota(over) : this.#keptQuota.why(gang)
+    return over ? verdicts.quota(over) : this.#heldQuota.why(gang)
   }
 
   undo(): void {
-    for (const take of this.#takes.splice(0).reverse()) this.#board.giveBack(take)
+    for (const take of this.#takes.splice(0).reverse()) this.#view.giveBack(take)
   }
 
   *#runPool(pool: Pool, shares: Shares): Generator<void, void, void> {
-    this.#keptOut.clear()
-    const held = this.#kept.holds.length
+    this.#heldOut.clear()
+    const holdsBefore = this.#held.holds.length
     const turns = new FairShareQueue(this.#index.lanes.of(pool), shares, this.#surroundings.now)
     yield
     let served = 0
@@ -156,7 +156,7 @@ export class Pass {
       if (++served < firstTurns || served % turnsAtOnce === 0 || this.#made > before) yield
     }
     // Room kept for work with GPUs does not make work without any wait.
-    if (pool === 'gpu') this.#kept.openToOthers(held)
+    if (pool === 'gpu') this.#held.openToOthers(holdsBefore)
   }
 
   /**
@@ -167,23 +167,24 @@ export class Pass {
     const hopeless = new Map<string, boolean>()
     turns.endAll(({ lane, head }) => {
       const gang = head.gangs[0]
-      if (!gang || !this.#telling.isQuiet(lane) || waitedLong(head, this.#surroundings.now)) return false
+      if (!gang || !this.#reasonUpdates.isQuiet(lane) || waitedLong(head, this.#surroundings.now))
+        return false
       let known = hopeless.get(lane.family)
       if (known === undefined)
-        hopeless.set(lane.family, (known = !hasRoom(this.#board, gang) && !this.#heads.mayBe(gang)))
+        hopeless.set(lane.family, (known = !hasRoom(this.#view, gang) && !this.#heads.mayBe(gang)))
       return known && !this.#quotas.spent(gang)
     })
   }
 
   /** Grows with each turn that was more than a look. */
   get #made(): number {
-    return this.#takes.length + this.#telling.sentences
+    return this.#takes.length + this.#reasonUpdates.sentences
   }
 
   /** What is counted of all nodes before the first can be tried, step by step: a new leader has counted nothing yet. */
   *#prepare({ gangs: [gang] }: Entry): Generator<void, void, void> {
     if (!gang) return
-    for (const { shape } of gang.parts) this.#board.capacity(shape)
+    for (const { shape } of gang.parts) this.#view.capacity(shape)
     yield
     yield* this.#calendar.prepare(gang.workload)
   }
@@ -195,14 +196,14 @@ export class Pass {
     const most = array_limit === null ? Infinity : array_limit - head.running
     let placed = 0
     // A workload is told one thing: of two, each pass would write the other, and wake the next.
-    let rest: [Gang, Why] | undefined
+    let rest: [Gang, Verdict] | undefined
     for (const gang of head.gangs) {
       if (placed >= most) {
-        rest = [gang, why.arrayLimit(head.workload)]
+        rest = [gang, verdicts.arrayLimit(head.workload)]
         break
       }
       if (gang.notBefore > this.#surroundings.now) {
-        rest ??= [gang, why.notBefore(gang.notBefore)]
+        rest ??= [gang, verdicts.notBefore(gang.notBefore)]
         continue
       }
       const verdict = this.#try(gang, head.running + placed === 0)
@@ -220,18 +221,18 @@ export class Pass {
     return undefined
   }
 
-  #refuse(turns: FairShareQueue, turn: Turn, gang: Gang, verdict: Why): void {
+  #refuse(turns: FairShareQueue, turn: Turn, gang: Gang, verdict: Verdict): void {
     this.#block(turn.head, gang, verdict)
     if (verdict.forAll && !lacksRoom(verdict)) turns.waive(turn)
     if (verdict.code === 'over_quota' && this.#starves(turn.head))
-      this.#keptQuota.keepFor({ entry: turn.head, gang, verdict })
+      this.#heldQuota.holdFor({ entry: turn.head, gang, verdict })
     if (verdict.forAll) this.#blockLane(turns, turn, verdict)
     else if (verdict.from === undefined) turns.skip(turn)
     else this.#passOver(turns, turn, verdict, verdict.from)
   }
 
   /** Where the first finds no room beside what is kept for others, those of its lane that run as long find none either. */
-  #passOver(turns: FairShareQueue, turn: Turn, verdict: Why, from: number): void {
+  #passOver(turns: FairShareQueue, turn: Turn, verdict: Verdict, from: number): void {
     const { lane } = turn
     if (isPast(lane.shortest, from) && this.#nextToBlock(lane, turn.at + 1, verdict) >= lane.members.length)
       return turns.end(turn)
@@ -244,7 +245,7 @@ export class Pass {
   }
 
   /** Where the first finds no room, nor do the others of its lane. */
-  #blockLane(turns: FairShareQueue, turn: Turn, verdict: Why): void {
+  #blockLane(turns: FairShareQueue, turn: Turn, verdict: Verdict): void {
     turns.end(turn)
     const { lane } = turn
     for (let at = turn.at; (at = this.#nextToBlock(lane, at + 1, verdict)) < lane.members.length;) {
@@ -254,44 +255,44 @@ export class Pass {
     }
   }
 
-  #nextToBlock(lane: Lane, from: number, verdict: Why): number {
-    return this.#trace ? from : this.#telling.nextToTell(lane, from, verdict)
+  #nextToBlock(lane: Lane, from: number, verdict: Verdict): number {
+    return this.#trace ? from : this.#reasonUpdates.nextToUpdate(lane, from, verdict)
   }
 
-  #block(entry: Entry, gang: Gang, verdict: Why): void {
-    this.#trace?.visited(entry, gang, verdict, [], this.#kept)
-    this.#telling.tell(entry, verdict)
+  #block(entry: Entry, gang: Gang, verdict: Verdict): void {
+    this.#trace?.visited(entry, gang, verdict, [], this.#held)
+    this.#reasonUpdates.update(entry, verdict)
   }
 
   /** Placed: null. Otherwise the first rule in its way. */
-  #try(gang: Gang, first: boolean): Why | null {
+  #try(gang: Gang, first: boolean): Verdict | null {
     const { workload } = gang
     const { now } = this.#surroundings
     const quota = this.quotaAgainst(gang, first)
     if (quota) return quota
-    if (!hasRoom(this.#board, gang)) return this.#noRoomFor(gang)
+    if (!hasRoom(this.#view, gang)) return this.#noRoomFor(gang)
     const end = endOf(workload, now)
-    const out = this.#keptOut.size ? this.#keptOut.get(this.#kept.signature(gang)) : undefined
+    const out = this.#heldOut.size ? this.#heldOut.get(this.#held.signature(gang)) : undefined
     if (out && isPast(end - now, out.from)) return out.why
-    const takes = placeGang(this.#context, gang, this.#kept.boundsFor(workload, end))
+    const takes = placeGang(this.#context, gang, this.#held.boundsFor(workload, end))
     if (takes) return this.#take(gang, takes, end, first)
     // What is kept for others lies behind them in the queue; what is reserved does not: it is waited for like any end.
-    const behind = this.#fits(gang, this.#kept.reserved(workload))
+    const behind = this.#fits(gang, this.#held.reserved(workload))
     if (!behind && !this.#fits(gang, noBounds)) return this.#noRoomFor(gang)
-    const kept = this.#kept.why(gang, now)
+    const held = this.#held.why(gang, now)
     // Whoever runs into all of it finds no more room.
-    this.#keptOut.set(this.#kept.signature(gang), { from: kept.from, why: kept })
-    return behind ? kept : { ...kept, first: true }
+    this.#heldOut.set(this.#held.signature(gang), { from: held.from, why: held })
+    return behind ? held : { ...held, first: true }
   }
 
   /** Would it fit if only so much were kept for others? */
   #fits(gang: Gang, bounds: Bounds): boolean {
-    if (!hasRoom(this.#board, gang, bounds)) return false
+    if (!hasRoom(this.#view, gang, bounds)) return false
     if (liesAnywhere(gang)) return true
-    const mark = this.#board.mark()
+    const mark = this.#view.mark()
     const found = placeGang(this.#context, gang, bounds)
-    for (const take of found?.toReversed() ?? []) this.#board.giveBack(take)
-    this.#board.rewind(mark)
+    for (const take of found?.toReversed() ?? []) this.#view.giveBack(take)
+    this.#view.rewind(mark)
     return found !== undefined
   }
 
@@ -299,9 +300,9 @@ export class Pass {
     const { workload } = gang
     this.#takes.push(...takes)
     this.#placed.push({ takes, end })
-    this.#kept.placed(workload, end, takes)
+    this.#held.placed(workload, end, takes)
     // What was promised to it is kept from nobody any more.
-    if (this.#index.nominated.has(workload.id)) this.#keptOut.clear()
+    if (this.#index.nominated.has(workload.id)) this.#heldOut.clear()
     this.#quotas.charge(gang, first)
     let placements = this.#place.get(workload.id)
     if (!placements) {
@@ -310,18 +311,18 @@ export class Pass {
     }
     placements.push(...placementsOf(gang, takes))
     const entry = this.#index.lanes.entry(workload.id)
-    if (entry) this.#trace?.visited(entry, gang, null, takes, this.#kept)
+    if (entry) this.#trace?.visited(entry, gang, null, takes, this.#held)
     return null
   }
 
   /** What it is told. One that has waited long and has room kept is next in line from now on. */
-  *#head(turns: FairShareQueue, turn: Turn, blocked: Blocked): Generator<void, Why, void> {
+  *#head(turns: FairShareQueue, turn: Turn, blocked: Blocked): Generator<void, Verdict, void> {
     const { leave, hold } = yield* this.#heads.makeWay(blocked.gang)
     if (leave) return leave
     if (!hold) turns.waive(turn)
     else if (this.#starves(blocked.entry)) {
-      this.#keptQuota.keepFrom(blocked, hold.at)
-      this.#commands.push(...this.#telling.lineUp(blocked))
+      this.#heldQuota.holdFrom(blocked, hold.at)
+      this.#commands.push(...this.#reasonUpdates.lineUp(blocked))
     }
     return blocked.verdict
   }
@@ -331,9 +332,9 @@ export class Pass {
   }
 
   /** The same for all of a family. */
-  #noRoomFor(gang: Gang): Why {
+  #noRoomFor(gang: Gang): Verdict {
     let known = this.#noRoom.get(gang.family)
-    if (!known) this.#noRoom.set(gang.family, (known = why.noRoom(this.#board, gang)))
+    if (!known) this.#noRoom.set(gang.family, (known = verdicts.noRoom(this.#view, gang)))
     return known
   }
 }

@@ -7,14 +7,14 @@ import type { Workload } from '../state/workloads.ts'
 import type { CapacityView } from './capacity-view.ts'
 import { runtimeFor, whyNoRuntime } from './fit.ts'
 import { type Gang, gpusOf } from './gang.ts'
-import { beginsOf, type Keepers } from './holds.ts'
+import { beginsOf, type Blockers } from './holds.ts'
 import type { Hold } from './hold.ts'
 import { type Entry, nextInLine } from './lanes.ts'
 import type { Shape } from './shape.ts'
 import type { NodeCapacity } from './node-capacity.ts'
 
-/** The rule that keeps a gang waiting. */
-export interface Why {
+/** The rule that keeps a gang pending. */
+export interface Verdict {
   readonly code: string
   /** It keeps every workload of the same needs and owner waiting. */
   readonly forAll: boolean
@@ -26,26 +26,26 @@ export interface Why {
   readonly reason: (reader: Workload) => StoredReason
 }
 
-/** A gang that cannot start, of which workload, and why. */
+/** A gang that cannot start, with its workload and verdict. */
 export interface Blocked {
   readonly entry: Entry
   readonly gang: Gang
-  readonly verdict: Why
+  readonly verdict: Verdict
 }
 
-/** There is none, or what there is is kept for others. */
-export const lacksRoom = ({ first, from }: Why): boolean => first || from !== undefined
+/** Returns whether capacity is insufficient or is held for others. */
+export const lacksRoom = ({ first, from }: Verdict): boolean => first || from !== undefined
 
 /** Of more nodes than this only the number is told. */
 const mostNodes = 6
 
-function lazily(code: string, forAll: boolean, text: () => Message): Why {
+function lazily(code: string, forAll: boolean, text: () => Message): Verdict {
   let made: StoredReason | undefined
   return { code, forAll, first: false, reason: () => (made ??= { code, text: text() }) }
 }
 
 /** One verdict serves many workloads. Its sentence depends only on whether the reader has a time limit. */
-function byReader(code: string, text: (reader: Workload) => Message): Why {
+function byReader(code: string, text: (reader: Workload) => Message): Verdict {
   let made: Map<boolean, StoredReason> | undefined
   const reason = (reader: Workload) => {
     const kind = reader.limit_seconds === null
@@ -56,19 +56,19 @@ function byReader(code: string, text: (reader: Workload) => Message): Why {
   return { code, forAll: false, first: false, reason }
 }
 
-export const why = {
-  noRoom(board: CapacityView, gang: Gang): Why {
-    return { ...lazily('no_room', true, () => noRoomText(board, gang)), first: true }
+export const verdicts = {
+  noRoom(view: CapacityView, gang: Gang): Verdict {
+    return { ...lazily('no_room', true, () => noRoomText(view, gang)), first: true }
   },
-  nextInLine: (cause: Why): Why =>
+  nextInLine: (cause: Verdict): Verdict =>
     byReader(nextInLine, (reader) => message('pending.next_in_line', { cause: cause.reason(reader).text })),
-  quota: (reason: StoredReason): Why => ({
+  quota: (reason: StoredReason): Verdict => ({
     code: reason.code,
     forAll: true,
     first: false,
     reason: () => reason,
   }),
-  quotaKept: (subject: string, owner: Workload, from: number): Why => ({
+  quotaHeld: (subject: string, owner: Workload, from: number): Verdict => ({
     ...byReader('quota_kept', (reader) =>
       message('pending.quota_held', {
         subject,
@@ -78,35 +78,35 @@ export const why = {
     ),
     from,
   }),
-  notBefore: (time: number): Why =>
+  notBefore: (time: number): Verdict =>
     lazily('not_before', false, () => message('pending.not_before', { at: time })),
-  arrayLimit: ({ array_limit }: Workload): Why =>
+  arrayLimit: ({ array_limit }: Workload): Verdict =>
     lazily('array_limit', false, () => message('pending.array_limit', { limit: array_limit ?? 0 })),
-  nominated: (): Why => lazily('preempting', false, () => message('pending.nominated')),
-  preempts: (names: readonly (string | Message)[]): Why =>
+  nominated: (): Verdict => lazily('preempting', false, () => message('pending.nominated')),
+  preempts: (names: readonly (string | Message)[]): Verdict =>
     lazily('preempting', false, () => message('pending.preempts', { names })),
-  kept: (keepers: Keepers, now: number): Why =>
-    byReader(keepers.holds.length ? 'behind' : 'reserved', (reader) => keptText(keepers, reader, now)),
+  held: (blockers: Blockers, now: number): Verdict =>
+    byReader(blockers.holds.length ? 'behind' : 'reserved', (reader) => heldText(blockers, reader, now)),
 }
 
-function keptText(keepers: Keepers, reader: Workload, now: number): Message {
-  const reservations = keepers.reservations.map(({ name }) => message('held.reservation', { name }))
-  const hint = reader.limit_seconds === null && beginsOf(keepers).some((at) => at > now)
-  return message('pending.held', { targets: [...keepers.holds.map(keptFor), ...reservations], hint })
+function heldText(blockers: Blockers, reader: Workload, now: number): Message {
+  const reservations = blockers.reservations.map(({ name }) => message('held.reservation', { name }))
+  const hint = reader.limit_seconds === null && beginsOf(blockers).some((at) => at > now)
+  return message('pending.held', { targets: [...blockers.holds.map(heldFor), ...reservations], hint })
 }
 
-function keptFor({ kind, owner, at, certain }: Hold): Message {
+function heldFor({ kind, owner, at, certain }: Hold): Message {
   const name = publicName(owner)
   return kind === 'nominated'
     ? message('held.nominated', { name })
     : message('held.ahead', { name, at: certain ? Math.floor(at / 1000) * 1000 : null })
 }
 
-/** The same of one node, a sentence each. */
-export const keptReasons = ({ holds, reservations }: Keepers, now: number): StoredReason[] => [
+/** Returns a reason for each hold and reservation on one node. */
+export const heldReasons = ({ holds, reservations }: Blockers, now: number): StoredReason[] => [
   ...holds.map((hold) => ({
     code: 'behind',
-    text: message('pending.held', { targets: [keptFor(hold)], hint: false }),
+    text: message('pending.held', { targets: [heldFor(hold)], hint: false }),
   })),
   ...reservations.map(({ name, starts_at, ends_at }) => {
     const begun = Date.parse(starts_at) <= now
@@ -117,22 +117,22 @@ export const keptReasons = ({ holds, reservations }: Keepers, now: number): Stor
   }),
 ]
 
-function noRoomText(board: CapacityView, gang: Gang): Message {
-  if (!board.sites.length) return message('pending.no_nodes')
+function noRoomText(view: CapacityView, gang: Gang): Message {
+  if (!view.nodeCaps.length) return message('pending.no_nodes')
   const part =
-    gang.parts.find(({ shape, tasks }) => board.capacity(shape).total < tasks.length) ?? gang.parts[0]
+    gang.parts.find(({ shape, tasks }) => view.capacity(shape).total < tasks.length) ?? gang.parts[0]
   if (!part) return message('pending.no_room', { nodes: [], more: 0 })
-  const { total, of } = board.capacity(part.shape)
-  const lacking = board.sites.filter((site) => of[site.index] === 0)
-  const nodes = likeliest(board, part.shape, lacking).map((site) =>
+  const { total, of } = view.capacity(part.shape)
+  const lacking = view.nodeCaps.filter((nodeCap) => of[nodeCap.index] === 0)
+  const nodes = likeliest(view, part.shape, lacking).map((nodeCap) =>
     message('fit.node', {
-      name: site.row.name,
-      causes: reasonsOn(board, part.shape, site).map(({ text }) => text),
+      name: nodeCap.row.name,
+      causes: reasonsOn(view, part.shape, nodeCap).map(({ text }) => text),
     }),
   )
   const more = lacking.length - nodes.length
   // It was taken at submit, so a node was renamed, removed or lost a device since: waiting alone does not help.
-  if (board.sites.every((site) => site.row.inventory && !board.canEver(part.shape, site)))
+  if (view.nodeCaps.every((nodeCap) => nodeCap.row.inventory && !view.canEver(part.shape, nodeCap)))
     return message('pending.unschedulable', { nodes, more })
   if (gang.tasks.length === 1) return message('pending.no_room', { nodes, more })
   const role = gang.parts.length > 1 ? part.tasks[0]?.role : undefined
@@ -141,11 +141,11 @@ function noRoomText(board: CapacityView, gang: Gang): Message {
 }
 
 /** As many as are told; first those that could have it when others have left. */
-function likeliest(board: CapacityView, shape: Shape, sites: readonly NodeCapacity[]): NodeCapacity[] {
+function likeliest(view: CapacityView, shape: Shape, nodeCaps: readonly NodeCapacity[]): NodeCapacity[] {
   const [could, others]: [NodeCapacity[], NodeCapacity[]] = [[], []]
-  for (const site of sites) {
+  for (const nodeCap of nodeCaps) {
     if (could.length === mostNodes) break
-    ;(board.canEver(shape, site) ? could : others).push(site)
+    ;(view.canEver(shape, nodeCap) ? could : others).push(nodeCap)
   }
   return [...could, ...others].slice(0, mostNodes)
 }
@@ -155,20 +155,23 @@ const unmetWords = (constraint: Constraint): Message =>
     ? message('fit.no_kinit')
     : message('fit.constraint', { constraint: formatConstraint(constraint) })
 
-/** Every rule that keeps a task of the shape off a site, first things first; none when it fits. */
+/**
+ * Returns every rule that keeps a task of the shape off a node, most important first. With `total`, shortages are
+ * worded against the allocatable amount.
+ */
 export function reasonsOn(
-  board: CapacityView,
+  view: CapacityView,
   shape: Shape,
-  site: NodeCapacity,
+  nodeCap: NodeCapacity,
   total = false,
 ): StoredReason[] {
-  if (site.closed) return [site.closed]
-  const { row } = site
+  if (nodeCap.closed) return [nodeCap.closed]
+  const { row } = nodeCap
   if (!runtimeFor(row, shape)) return [{ code: 'no_runtime', text: whyNoRuntime(row, shape) }]
   const unmet = shape.constraints.filter((constraint) => !meets(row, constraint))
   if (unmet.length) return unmet.map((one) => ({ code: 'constraint', text: unmetWords(one) }))
   const reasons: StoredReason[] = []
-  const free = { cpu: site.cpu / 1000, memory: site.memory, disk: site.disk }
+  const free = { cpu: nodeCap.cpu / 1000, memory: nodeCap.memory, disk: nodeCap.disk }
   for (const kind of ['cpu', 'memory', 'disk'] as const)
     if (shape.resources[kind] > free[kind])
       reasons.push({
@@ -180,38 +183,38 @@ export function reasonsOn(
           total,
         }),
       })
-  const gpu = gpuReason(board, shape, site, total)
+  const gpu = gpuReason(view, shape, nodeCap, total)
   return gpu ? [...reasons, gpu] : reasons
 }
 
 function gpuReason(
-  board: CapacityView,
+  view: CapacityView,
   shape: Shape,
-  site: NodeCapacity,
+  nodeCap: NodeCapacity,
   total: boolean,
 ): StoredReason | undefined {
   const requested = gpusOf(shape)
   if (requested === 0) return undefined
   const { need, constraints } = shape
-  const { free, held, blocked } = board.devicesFor(shape, site)
-  if (free.length >= requested && (need?.share !== undefined || site.gpu >= requested)) return undefined
+  const { free, held, blocked } = view.devicesFor(shape, nodeCap)
+  if (free.length >= requested && (need?.share !== undefined || nodeCap.gpu >= requested)) return undefined
   const shortage = (left: number, isTotal: boolean, notes: readonly Message[]) => ({
     code: 'no_gpu',
     text: message('fit.gpus', { ...need, requested, left, total: isTotal, notes }),
   })
   const there = free.length + held.length + blocked.length
-  const usable = site.row.inventory?.gpus?.filter((gpu) => usableGpu(gpu, need, constraints)) ?? []
+  const usable = nodeCap.row.inventory?.gpus?.filter((gpu) => usableGpu(gpu, need, constraints)) ?? []
   const faults = note(
     'fit.faulty',
     usable.flatMap(({ fault }) => fault ?? []),
   )
-  if (there < requested && (there === 0 || there < site.devices.length || faults.length))
+  if (there < requested && (there === 0 || there < nodeCap.devices.length || faults.length))
     return shortage(there, true, faults)
   const unavailable = note(
     'fit.blocked',
     blocked.flatMap((device) => device.blocked ?? []),
   )
-  const left = need?.share === undefined ? Math.min(free.length, Math.max(0, site.gpu)) : free.length
+  const left = need?.share === undefined ? Math.min(free.length, Math.max(0, nodeCap.gpu)) : free.length
   return shortage(left, total, [...unavailable, ...faults])
 }
 

@@ -6,23 +6,23 @@ import type { Shape } from './shape.ts'
 import type { Bound, NodeCapacity } from './node-capacity.ts'
 import type { Surroundings } from './surroundings.ts'
 
-/** What of each site a gang may use where some of it is kept for others, by the site's index. */
+/** The bound of each node on which capacity is held, by the node's index. */
 export type Bounds = ReadonlyMap<number, Bound>
 export const noBounds: Bounds = new Map()
 
 export interface PlaceContext extends Pick<Surroundings, 'images' | 'upload'> {
-  readonly board: CapacityView
+  readonly view: CapacityView
 }
 
 /** So many ways of spreading its parts over the nodes are tried before a gang counts as one without room. */
 const mostTries = 200
 
 /**
- * Every task of the gang put on the board, in the order of `gang.tasks`, or nothing: undefined. The most demanding
- * part goes first; when a later one finds no room, the earlier ones are put elsewhere, up to a bound.
+ * Tentatively places all tasks of a gang, in the order of `gang.tasks`, or returns undefined. The most demanding part
+ * goes first, with bounded backtracking.
  */
 export function placeGang(context: PlaceContext, gang: Gang, bounds: Bounds = noBounds): Take[] | undefined {
-  if (!hasRoom(context.board, gang, bounds)) return undefined
+  if (!hasRoom(context.view, gang, bounds)) return undefined
   const wishes = { ...context, gang, failed: failedOn(gang), data: dataOf(gang, context.upload) }
   if (gang.tasks.length === 1) return placeOne(wishes, bounds)
   const search: Search = { ...wishes, bounds: new Map(bounds), tries: mostTries, taken: new Map() }
@@ -34,17 +34,17 @@ export function placeGang(context: PlaceContext, gang: Gang, bounds: Bounds = no
   })
 }
 
-/** A quick no: not even each part alone finds room. */
-export function hasRoom(board: CapacityView, gang: Gang, bounds: Bounds = noBounds): boolean {
+/** A quick necessary check: returns whether each part of the gang fits by itself. */
+export function hasRoom(view: CapacityView, gang: Gang, bounds: Bounds = noBounds): boolean {
   for (const { shape, tasks } of gang.parts) {
-    const { of, total } = board.capacity(shape)
+    const { of, total } = view.capacity(shape)
     if (total < tasks.length) return false
     if (!bounds.size) continue
     let left = total
     bounds.forEach((bound, index) => {
       // Most of what is kept is full anyway.
-      const site = of[index] ? board.sites[index] : undefined
-      if (site) left -= (of[index] ?? 0) - board.capacityWithin(shape, site, bound)
+      const nodeCap = of[index] ? view.nodeCaps[index] : undefined
+      if (nodeCap) left -= (of[index] ?? 0) - view.capacityWithin(shape, nodeCap, bound)
     })
     if (left < tasks.length) return false
   }
@@ -65,23 +65,23 @@ interface Search extends Wishes {
 
 /** The same as the search would find for a single task, at a fraction of the cost: most gangs are no more than that. */
 function placeOne(wishes: Wishes, bounds: Bounds): Take[] | undefined {
-  const { board, gang, failed } = wishes
+  const { view, gang, failed } = wishes
   const shape = gang.parts[0]?.shape
   if (!shape) return []
   const wide = gang.workload.placement === 'spread'
-  let best: { site: NodeCapacity; value: number; failed: boolean } | undefined
-  eachRoom(wishes, shape, bounds, (site, count, score) => {
+  let best: { nodeCap: NodeCapacity; value: number; failed: boolean } | undefined
+  eachRoom(wishes, shape, bounds, (nodeCap, count, score) => {
     const value = wide ? count : score
-    const avoid = failed.size > 0 && failed.has(site.row.id)
+    const avoid = failed.size > 0 && failed.has(nodeCap.row.id)
     if (!best || (avoid === best.failed ? value > best.value : best.failed))
-      best = { site, value, failed: avoid }
+      best = { nodeCap, value, failed: avoid }
   })
-  const take = best && board.take(shape, best.site, bounds.get(best.site.index))
+  const take = best && view.take(shape, best.nodeCap, bounds.get(best.nodeCap.index))
   return take && [take]
 }
 
-/** How many tasks of a part on which site; the first has the lowest ranks. */
-type Spread = readonly { readonly site: NodeCapacity; readonly count: number }[]
+/** How many tasks of a part on which node; the first has the lowest ranks. */
+type Spread = readonly { readonly nodeCap: NodeCapacity; readonly count: number }[]
 
 function placePart(search: Search, at: number): boolean {
   const part = search.gang.parts[at]
@@ -96,18 +96,18 @@ function placePart(search: Search, at: number): boolean {
 }
 
 function commit(search: Search, { shape, tasks }: Part, spread: Spread): (() => void) | undefined {
-  const { board, bounds, taken } = search
-  const before = new Map(spread.map(({ site }) => [site.index, bounds.get(site.index)]))
+  const { view, bounds, taken } = search
+  const before = new Map(spread.map(({ nodeCap }) => [nodeCap.index, bounds.get(nodeCap.index)]))
   const takes: Take[] = []
   const undo = () => {
-    for (const take of takes.toReversed()) board.giveBack(take)
+    for (const take of takes.toReversed()) view.giveBack(take)
     for (const [index, bound] of before) if (bound) bounds.set(index, bound)
   }
   let next = 0
-  for (const { site, count } of spread)
+  for (const { nodeCap, count } of spread)
     for (let each = 0; each < count; each++) {
-      const bound = bounds.get(site.index)
-      const take = board.take(shape, site, bound)
+      const bound = bounds.get(nodeCap.index)
+      const take = view.take(shape, nodeCap, bound)
       const task = tasks[next++]
       if (!take || !task) {
         if (take) takes.push(take)
@@ -116,7 +116,7 @@ function commit(search: Search, { shape, tasks }: Part, spread: Spread): (() => 
       }
       takes.push(take)
       taken.set(task.id, take)
-      if (bound) bounds.set(site.index, less(bound, take))
+      if (bound) bounds.set(nodeCap.index, less(bound, take))
     }
   return undo
 }
@@ -129,7 +129,7 @@ export const less = (bound: Bound, { shape, opened }: Take): Bound => ({
   without: bound.without,
 })
 
-/** Ways to spread a part, the best first; each further one leaves out a site that an earlier one used. */
+/** Ways to spread a part, the best first; each further one leaves out a node that an earlier one used. */
 function* spreads(search: Search, part: Part): Generator<Spread> {
   const rooms = roomsFor(search, part.shape)
   const best = spreadOver(search, part, rooms)
@@ -137,57 +137,57 @@ function* spreads(search: Search, part: Part): Generator<Spread> {
   yield best
   // A part that stands alone is placed exactly by the first.
   if (search.gang.parts.length === 1) return
-  for (const { site } of best) {
+  for (const { nodeCap } of best) {
     const other = spreadOver(
       search,
       part,
-      rooms.filter((room) => room.site !== site),
+      rooms.filter((room) => room.nodeCap !== nodeCap),
     )
     if (other) yield other
   }
   for (const room of rooms) {
-    if (room.count >= part.tasks.length) yield [{ site: room.site, count: part.tasks.length }]
+    if (room.count >= part.tasks.length) yield [{ nodeCap: room.nodeCap, count: part.tasks.length }]
   }
 }
 
 interface Room {
-  readonly site: NodeCapacity
+  readonly nodeCap: NodeCapacity
   readonly count: number
   readonly score: number
 }
 
 function roomsFor(search: Search, shape: Shape): Room[] {
   const rooms: Room[] = []
-  eachRoom(search, shape, search.bounds, (site, count, score) => rooms.push({ site, count, score }))
+  eachRoom(search, shape, search.bounds, (nodeCap, count, score) => rooms.push({ nodeCap, count, score }))
   return rooms
 }
 
-/** Every site that takes a task of the shape: how many, and how well it suits. */
+/** Every node that takes a task of the shape: how many, and how well it suits. */
 function eachRoom(
   wishes: Wishes,
   shape: Shape,
   bounds: Bounds,
-  found: (site: NodeCapacity, count: number, score: number) => void,
+  found: (nodeCap: NodeCapacity, count: number, score: number) => void,
 ): void {
-  const { board, data } = wishes
-  const { of, suits } = board.capacity(shape)
+  const { view, data } = wishes
+  const { of, suits } = view.capacity(shape)
   const isNear = shape.imageName !== undefined || data.size > 0
   for (let index = 0; index < of.length; index++) {
     const known = of[index] ?? 0
-    const site = known > 0 ? board.sites[index] : undefined
-    if (!site) continue
+    const nodeCap = known > 0 ? view.nodeCaps[index] : undefined
+    if (!nodeCap) continue
     const bound = bounds.size ? bounds.get(index) : undefined
-    const count = bound ? board.capacityWithin(shape, site, bound) : known
+    const count = bound ? view.capacityWithin(shape, nodeCap, bound) : known
     if (count === 0) continue
-    const score = (suits[index] ??= suitability(shape, site))
-    found(site, count, isNear ? score + nearness(wishes, shape, site) : score)
+    const score = (suits[index] ??= suitability(shape, nodeCap))
+    found(nodeCap, count, isNear ? score + nearness(wishes, shape, nodeCap) : score)
   }
 }
 
 /** Where it failed before it goes only when the others have not room enough. */
 function spreadOver(search: Search, part: Part, rooms: readonly Room[]): Spread | undefined {
   const { gang, failed } = search
-  const others = failed.size ? rooms.filter(({ site }) => !failed.has(site.row.id)) : rooms
+  const others = failed.size ? rooms.filter(({ nodeCap }) => !failed.has(nodeCap.row.id)) : rooms
   return spreadAmong(gang, part, others) ?? (others === rooms ? undefined : spreadAmong(gang, part, rooms))
 }
 
@@ -196,7 +196,8 @@ function spreadAmong(gang: Gang, part: Part, rooms: readonly Room[]): Spread | u
   const count = part.tasks.length
   if (total < count) return undefined
   const { placement, even } = gang.workload
-  if (count === 1) return [{ site: (placement === 'spread' ? emptiest(rooms) : bestOf(rooms)).site, count }]
+  if (count === 1)
+    return [{ nodeCap: (placement === 'spread' ? emptiest(rooms) : bestOf(rooms)).nodeCap, count }]
   if (even) return evenly(rooms, count, placement === 'spread')
   return placement === 'spread' ? widely(rooms, count) : tightly(rooms, count)
 }
@@ -204,9 +205,9 @@ function spreadAmong(gang: Gang, part: Part, rooms: readonly Room[]): Spread | u
 /** Fewest nodes; the last one as tight a fit as there is. */
 function tightly(rooms: readonly Room[], count: number): Spread | undefined {
   const whole = rooms.filter((room) => room.count >= count)
-  if (whole.length) return [{ site: bestOf(whole).site, count }]
+  if (whole.length) return [{ nodeCap: bestOf(whole).nodeCap, count }]
   const byRoom = rooms.toSorted((a, b) => b.count - a.count || b.score - a.score)
-  const spread: { site: NodeCapacity; count: number }[] = []
+  const spread: { nodeCap: NodeCapacity; count: number }[] = []
   let left = count
   let at = 0
   for (; at < byRoom.length && left > 0; at++) {
@@ -215,7 +216,7 @@ function tightly(rooms: readonly Room[], count: number): Spread | undefined {
     const room = last.length ? tightest(last, left) : rest[0]
     if (!room) return undefined
     const part = Math.min(room.count, left)
-    spread.push({ site: room.site, count: part })
+    spread.push({ nodeCap: room.nodeCap, count: part })
     left -= part
   }
   return left > 0 ? undefined : inOrder(spread)
@@ -234,7 +235,7 @@ function evenly(rooms: readonly Room[], count: number, wide: boolean): Spread | 
     const able = rooms.filter((room) => room.count >= each)
     if (able.length < nodes) continue
     const chosen = able.toSorted((a, b) => (wide ? b.count - a.count : 0) || b.score - a.score)
-    return inOrder(chosen.slice(0, nodes).map(({ site }) => ({ site, count: each })))
+    return inOrder(chosen.slice(0, nodes).map(({ nodeCap }) => ({ nodeCap, count: each })))
   }
   return undefined
 }
@@ -242,7 +243,7 @@ function evenly(rooms: readonly Room[], count: number, wide: boolean): Spread | 
 /** One after the other on the node that has fewest of them, then most room. */
 function widely(rooms: readonly Room[], count: number): Spread {
   const order = rooms.toSorted((a, b) => b.count - a.count || b.score - a.score)
-  const spread = order.map(({ site }) => ({ site, count: 0 }))
+  const spread = order.map(({ nodeCap }) => ({ nodeCap, count: 0 }))
   for (let left = count; left > 0;)
     for (const [at, place] of spread.entries()) {
       if (left === 0) break
@@ -253,8 +254,8 @@ function widely(rooms: readonly Room[], count: number): Spread {
   return inOrder(spread.filter((place) => place.count > 0))
 }
 
-const inOrder = (spread: { site: NodeCapacity; count: number }[]): Spread =>
-  spread.toSorted((a, b) => b.count - a.count || a.site.index - b.site.index)
+const inOrder = (spread: { nodeCap: NodeCapacity; count: number }[]): Spread =>
+  spread.toSorted((a, b) => b.count - a.count || a.nodeCap.index - b.nodeCap.index)
 
 function bestOf(rooms: readonly Room[]): Room {
   return rooms.reduce((best, room) => (room.score > best.score ? room : best))
@@ -274,14 +275,14 @@ function nearness({ images, data }: Wishes, shape: Shape, { row }: NodeCapacity)
  * Higher is better: what the spec wishes for, then what leaves the node's free GPUs most useful for others, then the
  * tighter fit. A task without GPU stays off hosts that have some, where it can.
  */
-function suitability(shape: Shape, site: NodeCapacity): number {
+function suitability(shape: Shape, nodeCap: NodeCapacity): number {
   let value = 0
-  for (const affinity of shape.affinities) if (meets(site.row, affinity)) value += affinity.weight * 1000
-  const free = site.whole
+  for (const affinity of shape.affinities) if (meets(nodeCap.row, affinity)) value += affinity.weight * 1000
+  const free = nodeCap.whole
   const gpus = gpusOf(shape)
-  if (gpus === 0) return value - (site.devices.length ? 500 + 10 * free : 0) - leftOver(shape, site)
+  if (gpus === 0) return value - (nodeCap.devices.length ? 500 + 10 * free : 0) - leftOver(shape, nodeCap)
   if (shape.need?.share) return value - free
-  return value - 20 * (broken(free - gpus) - broken(free)) - 4 * (free - gpus) - leftOver(shape, site)
+  return value - 20 * (broken(free - gpus) - broken(free)) - 4 * (free - gpus) - leftOver(shape, nodeCap)
 }
 
 /** 0 when the task takes all that is left of the node's cores and memory, 1 when next to nothing. */

@@ -3,12 +3,12 @@ import type { Take } from './capacity-view.ts'
 import { runtimeFor } from './fit.ts'
 import type { Gang } from './gang.ts'
 
-/** What was taken for a gang on the board, in the order of its tasks, as the log has it. */
+/** Converts the takes of a gang, in the order of its tasks, to the placements of a command. */
 export function placementsOf(gang: Gang, takes: readonly Take[]): Placement[] {
   return gang.tasks.map((task, at) => {
     const take = takes[at]
     if (!take) throw new Error(`no place for ${task.id}`)
-    const { row } = take.site
+    const { row } = take.nodeCap
     const runtime = runtimeFor(row, take.shape) ?? 'docker'
     return { task: task.id, attempt: task.attempt + 1, node: row.id, runtime, gpus: take.gpus }
   })

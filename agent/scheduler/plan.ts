@@ -5,14 +5,14 @@ import type { Surroundings } from './surroundings.ts'
 
 export type { Surroundings } from './surroundings.ts'
 
-/** Where what waits goes. Pure: the same state and surroundings give the same plan. */
+/** Plans the pending workloads. The same state and surroundings always give the same plan. */
 export function plan(state: State, surroundings: Surroundings): Plan {
   return finish(planSteps(ClusterIndex.of(state), state, surroundings))
 }
 
 /**
- * The same in steps of well under a millisecond, on an index that follows the state and is left as it was found. It
- * must not change before the last step.
+ * Like `plan`, in steps of well under a millisecond. The index must not change before the last step, and is left as it
+ * was.
  */
 export function* planSteps(
   index: ClusterIndex,

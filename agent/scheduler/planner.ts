@@ -118,10 +118,10 @@ export class Planner {
   async #planOnce(): Promise<void> {
     const { index, state } = await this.#upToDate()
     const surroundings = this.#surroundings()
-    const tell = surroundings.now >= this.#nextTexts ? 'all' : 'cause'
-    if (tell === 'all') this.#nextTexts = surroundings.now + textsMs
+    const updateReasons = surroundings.now >= this.#nextTexts ? 'all' : 'cause'
+    if (updateReasons === 'all') this.#nextTexts = surroundings.now + textsMs
     const begun = performance.now()
-    const found = await inSlices(planSteps(index, state, surroundings, { tell }))
+    const found = await inSlices(planSteps(index, state, surroundings, { updateReasons }))
     this.#meter?.pass((performance.now() - begun) / 1000)
     if (!this.#stopped) await this.#propose(found, state)
   }
@@ -156,9 +156,9 @@ export class Planner {
     const isNew = ({ workload, reason }: { workload: string; reason: StoredReason }) =>
       state.workloads.get(workload)?.reason?.code !== reason.code
     const { fresh = [], known = [] } = Object.groupBy(wait, (one) => (isNew(one) ? 'fresh' : 'known'))
-    const told = [...fresh.slice(0, mostFresh), ...known.slice(0, mostTexts)]
+    const updates = [...fresh.slice(0, mostFresh), ...known.slice(0, mostTexts)]
     await this.#inTurn(
-      told.map(({ workload: id, reason }) => ({ type: 'workload.wait' as const, id, reason })),
+      updates.map(({ workload: id, reason }) => ({ type: 'workload.wait' as const, id, reason })),
     )
   }
 

@@ -9,7 +9,7 @@ function run(replica: Replica): void {
   replica.now += hour
 }
 
-/** Hosts' GPUs full of an array of a low class. */
+/** Hosts' GPUs full of an array of a low priority. */
 function sweep(gpus: number): Replica {
   const replica = cluster([gpus])
   const indices = Array.from({ length: gpus }, (_, at) => at)
@@ -19,7 +19,7 @@ function sweep(gpus: number): Replica {
   return replica
 }
 
-/** Does the array make room for somebody of a high class? */
+/** Does the array make room for somebody of a high priority? */
 function makesRoom(replica: Replica, id: string): boolean {
   replica.submit(id, { gpu: 1, priority: 'high', owner: 'bob' })
   const { left } = pass(replica)

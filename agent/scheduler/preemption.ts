@@ -29,18 +29,18 @@ export interface Victims {
   readonly names: readonly (string | Message)[]
 }
 
-export interface Wanting {
+export interface PreemptionRequest {
   readonly context: PlaceContext
   readonly index: ClusterIndex
   readonly state: State
   readonly gang: Gang
   readonly bounds: Bounds
-  /** What is kept of a site for others, as the site stands: where somebody leaves, more is left. */
-  readonly boundNow: (site: NodeCapacity) => Bound | undefined
+  /** What is kept of a node for others, as the node stands: where somebody leaves, more is left. */
+  readonly boundNow: (nodeCap: NodeCapacity) => Bound | undefined
   readonly now: number
   /** Who is to leave already. */
   readonly leaving: Leaving
-  readonly leavers: VictimIndex
+  readonly victimIndex: VictimIndex
   /** What everybody holds, with what was placed in this pass. */
   readonly useOf: (subject: string) => Use
 }
@@ -49,32 +49,31 @@ export interface Wanting {
 const mostTried = 400
 
 /**
- * Whole gangs of a lower class, or of those who borrowed what this one is guaranteed, that make room together with what
- * is free, at the least loss: classes from below, in each the least work lost; whoever proves unnecessary stays, the
- * most costly first.
+ * Chooses gangs to preempt: those of lower priority, or those that borrowed guaranteed GPUs. It takes the lowest
+ * priority and the least lost work first, then spares unnecessary victims, the most costly first.
  */
-export function* findVictims(asked: Wanting): Generator<void, Victims | undefined, void> {
+export function* findVictims(asked: PreemptionRequest): Generator<void, Victims | undefined, void> {
   const bounds = new Map(asked.bounds)
-  const wanting = { ...asked, bounds }
-  const candidates = yield* candidatesFor(wanting)
+  const request = { ...asked, bounds }
+  const candidates = yield* candidatesFor(request)
   yield
-  const { board } = wanting.index
-  const useful = usefulSites(wanting, candidates)
+  const { view } = request.index
+  const useful = usefulNodes(request, candidates)
   yield
   if (!useful.size) return undefined
-  const mark = board.mark()
+  const mark = view.mark()
   const gone = new Set<Candidate>()
-  const loans = new Loans(wanting)
-  const room = new CapacityWatch(board, wanting.gang, bounds)
+  const loans = new Loans(request)
+  const room = new CapacityWatch(view, request.gang, bounds)
   const pretend = (candidate: Candidate, ended: 1 | -1) => {
     loans.lose(candidate, ended)
     for (const task of candidate.tasks) {
-      board.pretend(task, ended)
-      const site = board.site(task.node ?? '')
-      if (!site) continue
-      const bound = bounds.has(site.index) ? wanting.boundNow(site) : undefined
-      if (bound) bounds.set(site.index, bound)
-      room.changed(site)
+      view.pretend(task, ended)
+      const nodeCap = view.nodeCap(task.node ?? '')
+      if (!nodeCap) continue
+      const bound = bounds.has(nodeCap.index) ? request.boundNow(nodeCap) : undefined
+      if (bound) bounds.set(nodeCap.index, bound)
+      room.changed(nodeCap)
     }
   }
   const leave = (candidate: Candidate) => {
@@ -94,40 +93,40 @@ export function* findVictims(asked: Wanting): Generator<void, Victims | undefine
       continue
     }
     leave(candidate)
-    found = fits(wanting, room)
+    found = fits(request, room)
     if (found) break
     yield
   }
   for (const candidate of found ? [...gone].reverse() : []) {
     stay(candidate)
-    if (!fits(wanting, room)) leave(candidate)
+    if (!fits(request, room)) leave(candidate)
     yield
   }
-  const place = found ? placeFor(wanting) : undefined
+  const place = found ? placeFor(request) : undefined
   for (const candidate of [...gone].reverse()) pretend(candidate, -1)
-  board.rewind(mark)
-  return place && describe(wanting, place, [...gone])
+  view.rewind(mark)
+  return place && describe(request, place, [...gone])
 }
 
-const fits = (wanting: Wanting, room: CapacityWatch): boolean =>
-  room.hasRoom() && (liesAnywhere(wanting.gang) || placeFor(wanting) !== undefined)
+const fits = (request: PreemptionRequest, room: CapacityWatch): boolean =>
+  room.hasRoom() && (liesAnywhere(request.gang) || placeFor(request) !== undefined)
 
 /** Where the gang would be with those gone who are. */
-function placeFor({ context, gang, bounds }: Wanting): Take[] | undefined {
+function placeFor({ context, gang, bounds }: PreemptionRequest): Take[] | undefined {
   const takes = placeGang(context, gang, bounds)
-  for (const take of takes?.toReversed() ?? []) context.board.giveBack(take)
+  for (const take of takes?.toReversed() ?? []) context.view.giveBack(take)
   return takes
 }
 
-function* candidatesFor(wanting: Wanting): Generator<void, Candidate[], void> {
-  const { index, state, gang, leaving, leavers, useOf } = wanting
+function* candidatesFor(request: PreemptionRequest): Generator<void, Candidate[], void> {
+  const { index, state, gang, leaving, victimIndex, useOf } = request
   const { workload } = gang
   const level = priorityOf(workload)
   const gpus = askOf(state, gang.tasks, false).gpu
   const reclaims = state.quotas.size > 0 && gpus > 0 && isGuaranteed(state, workload, gpus, useOf)
   if (level === 0 && !reclaims) return []
   const found: Candidate[] = []
-  for (const candidate of yield* leavers.below(level, reclaims)) {
+  for (const candidate of yield* victimIndex.below(level, reclaims)) {
     if (candidate.lender && isSameTeam(workload, candidate.workload)) continue
     if (candidate.tasks.some(({ id }) => leaving.has(id)) || !helps(index, gang, candidate.tasks)) continue
     if (found.push(candidate) >= mostTried) break
@@ -136,40 +135,43 @@ function* candidatesFor(wanting: Wanting): Generator<void, Candidate[], void> {
 }
 
 /** Nodes that would have GPUs enough for one task of the gang if all candidates left; no other is worth trying. */
-function usefulSites({ index, gang }: Wanting, candidates: readonly Candidate[]): ReadonlySet<string> {
+function usefulNodes(
+  { index, gang }: PreemptionRequest,
+  candidates: readonly Candidate[],
+): ReadonlySet<string> {
   const least = leastGpus(gang)
   const gpus = new Map<string, number>()
   const useful = new Set<string>()
   for (const { tasks } of candidates)
     for (const { node, gpus: held } of tasks) {
-      const site = index.board.site(node ?? '')
-      if (!site) continue
-      const most = (gpus.get(site.row.id) ?? site.gpu) + held.length
-      gpus.set(site.row.id, most)
-      if (most >= least) useful.add(site.row.id)
+      const nodeCap = index.view.nodeCap(node ?? '')
+      if (!nodeCap) continue
+      const most = (gpus.get(nodeCap.row.id) ?? nodeCap.gpu) + held.length
+      gpus.set(nodeCap.row.id, most)
+      if (most >= least) useful.add(nodeCap.row.id)
     }
   return useful
 }
 
 /** GPUs that everybody loses by those who leave: with all of them gone, each still has what it is guaranteed. */
 class Loans {
-  readonly #wanting: Wanting
+  readonly #request: PreemptionRequest
   readonly #lost: Map<string, number>
 
-  constructor(wanting: Wanting) {
-    this.#wanting = wanting
-    this.#lost = new Map(wanting.state.quotas.size ? wanting.leaving.lost : [])
+  constructor(request: PreemptionRequest) {
+    this.#request = request
+    this.#lost = new Map(request.state.quotas.size ? request.leaving.lost : [])
   }
 
   lose({ workload, tasks }: Pick<Candidate, 'workload' | 'tasks'>, sign: 1 | -1): void {
     const gpus = sign * tasks.reduce((sum, task) => sum + gpusOf(task), 0)
-    for (const subject of gpus ? this.#wanting.leaving.subjectsOf(workload) : [])
+    for (const subject of gpus ? this.#request.leaving.subjectsOf(workload) : [])
       this.#lost.set(subject, (this.#lost.get(subject) ?? 0) + gpus)
   }
 
-  /** Within the own team the class decides alone. */
+  /** Within the own team the priority decides alone. */
   mayLose(candidate: Candidate): boolean {
-    const { state, useOf, gang } = this.#wanting
+    const { state, useOf, gang } = this.#request
     if (!state.quotas.size) return true
     const losesGpus = candidate.tasks.some(({ resources }) => resources.gpu > 0)
     if (!candidate.lender && (!losesGpus || isSameTeam(candidate.workload, gang.workload))) return true
@@ -181,14 +183,18 @@ class Loans {
 }
 
 /** Does it leave a node on which some of the gang could run? */
-function helps({ board }: ClusterIndex, gang: Gang, tasks: readonly TaskRow[]): boolean {
+function helps({ view }: ClusterIndex, gang: Gang, tasks: readonly TaskRow[]): boolean {
   return tasks.some((task) => {
-    const site = board.site(task.node ?? '')
-    return site && !site.closed && gang.parts.some(({ shape }) => board.canEver(shape, site))
+    const nodeCap = view.nodeCap(task.node ?? '')
+    return nodeCap && !nodeCap.closed && gang.parts.some(({ shape }) => view.canEver(shape, nodeCap))
   })
 }
 
-function describe({ gang, now }: Wanting, takes: readonly Take[], gone: readonly Candidate[]): Victims {
+function describe(
+  { gang, now }: PreemptionRequest,
+  takes: readonly Take[],
+  gone: readonly Candidate[],
+): Victims {
   const { id, priority } = gang.workload
   const name = publicName(gang.workload)
   const victims = [...Map.groupBy(gone, ({ workload }) => workload)].map(([workload, parts]) =>
@@ -198,10 +204,10 @@ function describe({ gang, now }: Wanting, takes: readonly Take[], gone: readonly
   )
   const nominate = gang.tasks.map((task, at) => ({
     task: task.id,
-    node: takes[at]?.site.row.id ?? '',
+    node: takes[at]?.nodeCap.row.id ?? '',
     gpus: takes[at]?.gpus ?? [],
   }))
-  const places = takes.map(({ site, shape, gpus }) => ({ site, resources: shape.resources, gpus }))
+  const places = takes.map(({ nodeCap, shape, gpus }) => ({ nodeCap, resources: shape.resources, gpus }))
   const reason = gone.some(({ lender }) => lender)
     ? { code: 'reclaimed', text: message('evict.reclaimed', { name }) }
     : { code: 'preempted', text: message('evict.preempted', { name, priority }) }

@@ -10,7 +10,7 @@ import type { Hold } from './hold.ts'
 import { VictimIndex } from './victims.ts'
 import type { Leaving } from './leaving.ts'
 import { QuotaCheck } from './limits.ts'
-import { findVictims, type Victims, type Wanting } from './preemption.ts'
+import { findVictims, type Victims, type PreemptionRequest } from './preemption.ts'
 import type { Calendar } from './reservations.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -22,7 +22,7 @@ interface Asked {
   readonly calendar: Calendar
 }
 
-/** Why work that could make room for the gang does not: it runs for too short a time yet, or a guarantee shields it. */
+/** Explains why possible victims are not preempted: they started too recently, or a guarantee protects them. */
 export function protectedWorkloadHints(
   index: ClusterIndex,
   surroundings: Surroundings,
@@ -52,11 +52,13 @@ function laterVictims(
   index: ClusterIndex,
   surroundings: Surroundings,
   { state, gang, holds, leaving, calendar }: Asked,
-  useOf: Wanting['useOf'],
+  useOf: PreemptionRequest['useOf'],
 ): Victims | undefined {
   const { now } = surroundings
   const { bounds, boundNow } = lastingBounds(holds, gang.workload, leaving, calendar.boundsFor(gang.workload))
-  const leavers = new VictimIndex(index, now + preemptionBounds.youngestMs + 1)
-  const context = { ...surroundings, board: index.board }
-  return finish(findVictims({ context, index, state, gang, leaving, now, bounds, boundNow, leavers, useOf }))
+  const victimIndex = new VictimIndex(index, now + preemptionBounds.youngestMs + 1)
+  const context = { ...surroundings, view: index.view }
+  return finish(
+    findVictims({ context, index, state, gang, leaving, now, bounds, boundNow, victimIndex, useOf }),
+  )
 }

@@ -4,7 +4,7 @@ import { cluster, hour, type Replica } from '../cluster/testing/replica.ts'
 import { ClusterIndex, finish } from './cluster-index.ts'
 import { plan, planSteps } from './plan.ts'
 import { calm } from './surroundings.ts'
-import type { Tell } from './reason-updates.ts'
+import type { UpdateScope } from './reason-updates.ts'
 import { begin, pass, passAndTell } from './testing/pass.ts'
 
 it('an array of which one task pauses and another lacks room is told once, not by every pass', () => {
@@ -49,8 +49,8 @@ function keptFrom(small: number): Replica {
   return replica
 }
 
-function told({ state, now }: Replica, tell: Tell): string[] {
-  const { wait } = finish(planSteps(finish(ClusterIndex.build(state)), state, calm(now), { tell }))
+function told({ state, now }: Replica, updateReasons: UpdateScope): string[] {
+  const { wait } = finish(planSteps(finish(ClusterIndex.build(state)), state, calm(now), { updateReasons }))
   return wait.filter(({ workload }) => workload !== 'large').map(({ reason }) => reason.code)
 }
 
@@ -98,7 +98,7 @@ it('in a long queue of which most find no room, the one that does still fills a 
   const replica = full()
   replica.end('a', 1000)
   const { state, now } = replica
-  const { place } = finish(planSteps(ClusterIndex.of(state), state, calm(now), { tell: 'cause' }))
+  const { place } = finish(planSteps(ClusterIndex.of(state), state, calm(now), { updateReasons: 'cause' }))
   expect(place.map(({ workload }) => workload)).toEqual(['brief'])
 })
 

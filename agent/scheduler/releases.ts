@@ -3,7 +3,7 @@ import type { Workload } from '../state/workloads.ts'
 import { unlimitedMs } from '../state/rules/reserved.ts'
 import { endOf } from './gang.ts'
 
-/** When a running task gives back what it holds, at the latest. */
+/** The latest time at which a running task releases its resources. */
 export interface Release {
   readonly task: TaskRow
   readonly workload: Workload
@@ -14,7 +14,7 @@ export interface Release {
 /** What should be over already is about to be. */
 const overdueMs = 60_000
 
-/** Every running task in the order in which they end. */
+/** All running tasks, ordered by their latest end. */
 export class Releases {
   readonly #sorted: Release[] = []
   /** Placed and not begun: their time counts from now. */

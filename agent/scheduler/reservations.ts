@@ -12,23 +12,23 @@ interface Span {
   readonly to: number
 }
 
-/** What the rule keeps of a site, and how often its devices were held when it was asked: shared ones by several. */
-interface Kept {
+/** What the rule keeps of a node, and how often its devices were held when it was asked: shared ones by several. */
+interface ReservedCapacity {
   readonly reserved: Reserved
   readonly held: number
 }
 
-type KeptBySite = Map<NodeCapacity, Kept & { readonly version: number }>
+type ReservedByNode = Map<NodeCapacity, ReservedCapacity & { readonly version: number }>
 
 /** Nodes of which the rule is asked between two steps. */
 const askedAtOnce = 16
 
-/** What the rule answered, for as long as nothing that it is asked of changes. */
+/** Caches the results of `reservedFor` across passes, while its inputs are unchanged. */
 export class CalendarMemory {
   reservations: State['reservations'] | undefined
   /** No reservation begins or ends before. */
   until = 0
-  readonly kept = new Map<string, KeptBySite>()
+  readonly cached = new Map<string, ReservedByNode>()
   /** A short word for each set of reservations that somebody is not a holder of. */
   readonly #words = new Map<string, string>()
   /** None is given twice: a pass that is under way may still know an old one. */
@@ -42,7 +42,7 @@ export class CalendarMemory {
   }
 
   forget(): void {
-    this.kept.clear()
+    this.cached.clear()
     this.#words.clear()
   }
 }
@@ -50,10 +50,13 @@ export class CalendarMemory {
 const noDevices: Bound['without'] = new Set()
 const nothing: Bound = { cpu: 0, memory: 0, disk: 0, gpu: 0, without: noDevices }
 
-/** What is reserved for others, for one pass: the rule of `apply`, asked once for workloads it treats alike. */
+/**
+ * The reservations as one pass sees them. It evaluates the rule of `apply` once for all workloads that the rule treats
+ * alike.
+ */
 export class Calendar {
   readonly #state: State
-  readonly #board: CapacityView
+  readonly #view: CapacityView
   readonly #now: number
   readonly #spans: readonly Span[]
   readonly #memory: CalendarMemory
@@ -62,9 +65,9 @@ export class Calendar {
     return { spans, signature: this.#memory.wordFor(spans) }
   })
 
-  constructor(state: State, board: CapacityView, memory: CalendarMemory, now: number) {
+  constructor(state: State, view: CapacityView, memory: CalendarMemory, now: number) {
     this.#state = state
-    this.#board = board
+    this.#view = view
     this.#now = now
     this.#spans = [...state.reservations.values()]
       .map((row) => ({ row, from: Date.parse(row.starts_at), to: Date.parse(row.ends_at) }))
@@ -88,12 +91,12 @@ export class Calendar {
 
   /** Asks the rule of some nodes at a time what `boundsFor` will need: a new leader knows of none yet. */
   *prepare(workload: Workload): Generator<void, void, void> {
-    if (this.#memory.kept.has(this.key(workload))) return
+    if (this.#memory.cached.has(this.key(workload))) return
     const known = this.#knownTo(workload)
     let asked = 0
     for (const node of nodesOf(this.against(workload))) {
-      const site = this.#board.site(node)
-      if (site) this.#keptOn(site, workload, known)
+      const nodeCap = this.#view.nodeCap(node)
+      if (nodeCap) this.#reservedOn(nodeCap, workload, known)
       if (++asked % askedAtOnce === 0) yield
     }
   }
@@ -106,8 +109,8 @@ export class Calendar {
     const known = this.#knownTo(workload)
     for (const { nodes } of against)
       for (const node of nodes) {
-        const site = this.#board.site(node)
-        if (site) bounds.set(site.index, beside(site, this.#keptOn(site, workload, known)))
+        const nodeCap = this.#view.nodeCap(node)
+        if (nodeCap) bounds.set(nodeCap.index, beside(nodeCap, this.#reservedOn(nodeCap, workload, known)))
       }
     return bounds
   }
@@ -141,8 +144,8 @@ export class Calendar {
     const bounds = new Map<number, Bound>()
     for (const { nodes } of this.against(workload, at))
       for (const node of nodes) {
-        const site = this.#board.site(node)
-        if (site) bounds.set(site.index, nothing)
+        const nodeCap = this.#view.nodeCap(node)
+        if (nodeCap) bounds.set(nodeCap.index, nothing)
       }
     return bounds
   }
@@ -151,43 +154,48 @@ export class Calendar {
   boundsAt(workload: Workload, at: number, ended: ReadonlySet<string>): Bounds {
     const bounds = new Map<number, Bound>()
     for (const node of nodesOf(this.against(workload, at))) {
-      const site = this.#board.site(node)
-      if (!site) continue
-      const staying = [...site.holders.values()].filter(({ id }) => !ended.has(id))
-      bounds.set(site.index, beside(site, this.#ask(workload, site, at, staying)))
+      const nodeCap = this.#view.nodeCap(node)
+      if (!nodeCap) continue
+      const staying = [...nodeCap.occupants.values()].filter(({ id }) => !ended.has(id))
+      bounds.set(nodeCap.index, beside(nodeCap, this.#ask(workload, nodeCap, at, staying)))
     }
     return bounds
   }
 
-  #knownTo(workload: Workload): KeptBySite {
+  #knownTo(workload: Workload): ReservedByNode {
     const key = this.key(workload)
-    let known = this.#memory.kept.get(key)
-    if (!known) this.#memory.kept.set(key, (known = new Map() as KeptBySite))
+    let known = this.#memory.cached.get(key)
+    if (!known) this.#memory.cached.set(key, (known = new Map() as ReservedByNode))
     return known
   }
 
-  #keptOn(site: NodeCapacity, workload: Workload, known: KeptBySite): Kept {
-    const before = known.get(site)
-    if (before?.version === site.version) return before
-    const asked = this.#ask(workload, site, this.#now, [...site.holders.values()])
-    const kept = { ...asked, version: site.version }
-    known.set(site, kept)
-    return kept
+  #reservedOn(nodeCap: NodeCapacity, workload: Workload, known: ReservedByNode): ReservedCapacity {
+    const before = known.get(nodeCap)
+    if (before?.version === nodeCap.version) return before
+    const asked = this.#ask(workload, nodeCap, this.#now, [...nodeCap.occupants.values()])
+    const cached = { ...asked, version: nodeCap.version }
+    known.set(nodeCap, cached)
+    return cached
   }
 
-  #ask(workload: Workload, site: NodeCapacity, at: number, holders: readonly TaskRow[]): Kept {
-    const held = holders.reduce((sum, task) => sum + task.gpus.length, 0)
-    return { reserved: reservedFor(this.#state, workload, site.row, at, holders), held }
+  #ask(
+    workload: Workload,
+    nodeCap: NodeCapacity,
+    at: number,
+    occupants: readonly TaskRow[],
+  ): ReservedCapacity {
+    const held = occupants.reduce((sum, task) => sum + task.gpus.length, 0)
+    return { reserved: reservedFor(this.#state, workload, nodeCap.row, at, occupants), held }
   }
 }
 
 const nodesOf = (rows: readonly ReservationRow[]): Set<string> => new Set(rows.flatMap(({ nodes }) => nodes))
 
 /** What was placed in this pass counts too: the rule knows only of what runs. */
-function beside(site: NodeCapacity, { reserved: { whole, gpus }, held }: Kept): Bound {
+function beside(nodeCap: NodeCapacity, { reserved: { whole, gpus }, held }: ReservedCapacity): Bound {
   if (whole) return nothing
   // A share of a device that somebody had counts as well: it may be a holder's, who is then left with less.
-  const placed = site.devices.reduce((sum, device) => sum + device.holders, -held)
+  const placed = nodeCap.devices.reduce((sum, device) => sum + device.occupants, -held)
   // Only devices are reserved of a node that is not as a whole.
   return { cpu: Infinity, memory: Infinity, disk: Infinity, gpu: gpus - placed, without: noDevices }
 }

@@ -9,7 +9,7 @@ import {
 import type { TaskRow } from '../state/state.ts'
 import type { Workload } from '../state/workloads.ts'
 
-/** What one task needs of a node. Tasks of one shape fit the same places, so what is learnt of one holds for all. */
+/** The requirements of one task. Tasks of the same shape fit the same nodes, so results are cached per shape. */
 export interface Shape {
   readonly id: number
   /** Thousandths of a core. */
@@ -28,7 +28,7 @@ export interface Shape {
   readonly affinities: readonly Affinity[]
 }
 
-/** Hands out one shape for equal needs. */
+/** Interns shapes, so that equal requirements have the same object. */
 export class Shapes {
   readonly #byKey = new Map<string, Shape>()
   /** Tasks of one role are asked for one after the other. */

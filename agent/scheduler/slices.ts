@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 
-/** After so long a slice of planning lets go of the agent's loop, ms: heartbeats and requests wait meanwhile. */
+/** Planning yields to the event loop after this many ms, so that heartbeats and requests are not delayed. */
 export const sliceMs = 2
 
 /**

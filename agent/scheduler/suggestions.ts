@@ -17,17 +17,17 @@ import type { Plan } from './pass.ts'
 import { Calendar } from './reservations.ts'
 import { protectedWorkloadHints } from './protected.ts'
 import type { Surroundings } from './surroundings.ts'
-import type { Why } from './pending-reasons.ts'
+import type { Verdict } from './pending-reasons.ts'
 
 interface Asked {
   readonly state: State
   readonly entry: Entry
   readonly plan: Plan
   readonly rules: readonly StoredReason[]
-  readonly quotaAgainst: (gang: Gang) => Why | undefined
+  readonly quotaAgainst: (gang: Gang) => Verdict | undefined
 }
 
-/** What would let it start sooner, each tried out on what is free now. */
+/** Returns changes that would let a workload start sooner. Each is tried against the current free capacity. */
 export function suggestionsFor(
   index: ClusterIndex,
   surroundings: Surroundings,
@@ -38,7 +38,7 @@ export function suggestionsFor(
   const leaving = new Leaving(state)
   for (const { tasks } of plan.evict) leaving.add(tasks)
   const { now } = surroundings
-  const calendar = new Calendar(state, index.board, index.calendar, now)
+  const calendar = new Calendar(state, index.view, index.calendar, now)
   const boundsOf = ({ workload }: Gang) =>
     within(boundsFor(plan.holds, workload, endOf(workload, now), leaving), calendar.boundsFor(workload))
   // In the pause before another try, or with as many of an array running as may, no other shape starts either.
@@ -46,11 +46,11 @@ export function suggestionsFor(
   const fits = (other: Gang) =>
     !isPaused && !quotaAgainst(other) && fitsNow(index, surroundings, other, boundsOf(other))
   const holds = plan.holds.filter(({ owner }) => owner.id !== gang.workload.id)
-  const keptIn = beginsOf({ holds, reservations: calendar.against(gang.workload) }).map((at) => at - now)
+  const heldIn = beginsOf({ holds, reservations: calendar.against(gang.workload) }).map((at) => at - now)
   const spared = { state, gang, holds: plan.holds, leaving, calendar }
   return [
     ...inTeam(index, state, gang, fits),
-    ...shorter(index, gang, [...keptIn, quotaAgainst(gang)?.from ?? Infinity], fits),
+    ...shorter(index, gang, [...heldIn, quotaAgainst(gang)?.from ?? Infinity], fits),
     ...fewerGpus(index, gang, fits),
     ...fewerTasks(index, gang, fits),
     ...without(index, gang, fits),
@@ -73,25 +73,27 @@ const quotaHelp: Readonly<Record<string, Message>> = {
   budget_used: message('help.budget'),
 }
 
-/** Of images that no node has and nobody imported: what runs in them begins with a pull, if a registry answers. */
+/**
+ * Returns a note for each image of a workload that is neither imported nor on any node, and so must be pulled first.
+ */
 export function imagesToPull(
-  { board }: ClusterIndex,
+  { view }: ClusterIndex,
   state: State,
   { images }: Surroundings,
   { gangs }: Entry,
 ): Message[] {
   const named = new Set(gangs.flatMap(({ parts }) => parts.flatMap(({ shape }) => shape.image ?? [])))
   const isThere = (image: string) =>
-    imageFor(state, image) || board.sites.some(({ row }) => images(row.id).has(normalImage(image)))
+    imageFor(state, image) || view.nodeCaps.some(({ row }) => images(row.id).has(normalImage(image)))
   return [...named].filter((image) => !isThere(image)).map((image) => message('help.pull', { image }))
 }
 
-function fitsNow({ board }: ClusterIndex, surroundings: Surroundings, gang: Gang, bounds: Bounds): boolean {
-  if (!hasRoom(board, gang, bounds)) return false
-  const mark = board.mark()
-  const takes = placeGang({ ...surroundings, board }, gang, bounds)
-  for (const take of takes?.toReversed() ?? []) board.giveBack(take)
-  board.rewind(mark)
+function fitsNow({ view }: ClusterIndex, surroundings: Surroundings, gang: Gang, bounds: Bounds): boolean {
+  if (!hasRoom(view, gang, bounds)) return false
+  const mark = view.mark()
+  const takes = placeGang({ ...surroundings, view }, gang, bounds)
+  for (const take of takes?.toReversed() ?? []) view.giveBack(take)
+  view.rewind(mark)
   return takes !== undefined
 }
 
@@ -107,14 +109,14 @@ function inTeam(index: ClusterIndex, state: State, gang: Gang, fits: (gang: Gang
     .map((team) => message('help.team', { team }))
 }
 
-/** The longest time limit with which it starts now. `keptIn`: in so many ms something that is kept for others is needed. */
+/** The longest time limit with which it starts now. `heldIn`: in so many ms something that is kept for others is needed. */
 function shorter(
   index: ClusterIndex,
   { workload, tasks }: Gang,
-  keptIn: readonly number[],
+  heldIn: readonly number[],
   fits: (gang: Gang) => boolean,
 ): Message[] {
-  const seconds = keptIn
+  const seconds = heldIn
     .map((ms) => Math.floor(ms / 1000) - workload.grace_seconds)
     .filter((limit) => limit >= 60 && limit < (workload.limit_seconds ?? Infinity))
     .toSorted((a, b) => b - a)
@@ -143,7 +145,7 @@ function fewerGpus(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolea
 
 function fewerTasks(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): Message[] {
   if (gang.tasks.length < 2 || gang.parts.length > 1) return []
-  const room = Math.min(gang.tasks.length - 1, index.board.capacity(gang.parts[0]?.shape ?? raise()).total)
+  const room = Math.min(gang.tasks.length - 1, index.view.capacity(gang.parts[0]?.shape ?? raise()).total)
   if (room < 1) return []
   const less = gangOf(gang.workload, gang.tasks.slice(0, room), index.shapes)
   return fits(less) ? [message('help.fewer_tasks', { tasks: room, now: gang.tasks.length })] : []
@@ -167,10 +169,12 @@ function without(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean)
 }
 
 /** Nodes that could take it, were they not kept from work. */
-function ofNodes({ board }: ClusterIndex, gang: Gang): Message[] {
-  const able = board.sites.filter((site) => gang.parts.some(({ shape }) => board.able(shape, site)))
+function ofNodes({ view }: ClusterIndex, gang: Gang): Message[] {
+  const able = view.nodeCaps.filter((nodeCap) => gang.parts.some(({ shape }) => view.able(shape, nodeCap)))
   const cordoned = able
-    .filter((site) => site.row.cordon && gang.parts.some(({ shape }) => board.roomIfOpen(shape, site) > 0))
+    .filter(
+      (nodeCap) => nodeCap.row.cordon && gang.parts.some(({ shape }) => view.roomIfOpen(shape, nodeCap) > 0),
+    )
     .map(({ row }) => row.name)
   const silent = able.filter(({ closed }) => closed?.code === 'node_silent').map(({ row }) => row.name)
   const foreign = gang.gpus

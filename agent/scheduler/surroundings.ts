@@ -4,7 +4,7 @@ import { imagesOn } from '../state/images.ts'
 import type { BlobRow } from '../state/state.ts'
 import { blockedGpus } from './blocked.ts'
 
-/** What the planner knows beside the replicated state. */
+/** The planner's inputs that are not part of the replicated state. */
 export interface Surroundings {
   /** The leader's wall clock, ms. */
   readonly now: number
@@ -21,7 +21,7 @@ export interface Surroundings {
 const nothingBlocked: ReadonlyMap<string, StoredReason> = new Map()
 const noImages: ReadonlySet<string> = new Set()
 
-/** Every node answers and nothing is in the way. */
+/** Returns surroundings in which all nodes are ready and nothing is blocked. */
 export const calm = (now: number): Surroundings => ({
   now,
   liveness: () => 'ready',
@@ -31,7 +31,7 @@ export const calm = (now: number): Surroundings => ({
   upload: () => undefined,
 })
 
-/** What this agent hears of the nodes: on the leader at first hand, elsewhere by the leader's table. */
+/** Returns the surroundings as this agent sees them. Followers use the leader's liveness table. */
 export function surroundingsOf(cluster: Cluster, now: () => number): Surroundings {
   const live = cluster.peers.liveness()
   const state = cluster.state()

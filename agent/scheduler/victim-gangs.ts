@@ -4,7 +4,7 @@ import type { TaskRow } from '../state/state.ts'
 import { gangsOf, type Workload } from '../state/workloads.ts'
 import { priorityOf } from './lanes.ts'
 
-/** A gang that could be made to leave. */
+/** A gang that could be preempted. */
 export interface VictimGang {
   readonly workload: Workload
   readonly level: number
@@ -18,7 +18,7 @@ export interface VictimGang {
   readonly preempted: readonly string[]
 }
 
-/** The gangs of what runs, but not of what is stopped already. */
+/** Returns the running gangs of a workload, unless it is already stopping. */
 export const victimGangsOf = (
   workload: Workload,
   tasks: readonly TaskRow[],
@@ -28,11 +28,11 @@ export const victimGangsOf = (
     ? []
     : gangsOf(workload, tasks)
         .filter((gang) => gang.length)
-        .map((gang) => leaver(workload, gang, preempted))
+        .map((gang) => victimGang(workload, gang, preempted))
 
 type Preempted = readonly string[]
 
-function leaver(workload: Workload, tasks: readonly TaskRow[], preempted: Preempted): VictimGang {
+function victimGang(workload: Workload, tasks: readonly TaskRow[], preempted: Preempted): VictimGang {
   let [youngest, billed, billedSince] = [0, 0, 0]
   for (const task of tasks) {
     const since = task.started_at === null || task.evict ? Infinity : Date.parse(task.started_at)

@@ -5,7 +5,7 @@ import type { VictimGang } from './victim-gangs.ts'
 export interface Candidate extends Pick<VictimGang, 'workload' | 'level' | 'tasks'> {
   /** Billed GPU-seconds that would be lost. */
   readonly loss: number
-  /** Not of a lower class: it may only have to give back what its owner or team borrowed. */
+  /** Not of a lower priority: it may only have to give back what its owner or team borrowed. */
   readonly lender: boolean
 }
 
@@ -16,7 +16,7 @@ const countedSince = (now: number) => new Date(now - preemptionBounds.withinMs).
 const wasOften = ({ preempted }: VictimGang, since: string): boolean =>
   preempted.length > 0 && preempted.filter((at) => at > since).length >= preemptionBounds.most
 
-/** Who could leave for whom, for one pass: those who lose least first, classes from below. */
+/** The preemption candidates of one pass, ordered by priority and then by the work that they would lose. */
 export class VictimIndex {
   readonly #index: ClusterIndex
   readonly #now: number
@@ -29,7 +29,7 @@ export class VictimIndex {
     this.#since = countedSince(now)
   }
 
-  /** Of classes below `level`; with `reclaims` all others too, who may have borrowed. */
+  /** Of priorities below `level`; with `reclaims` all others too, who may have borrowed. */
   *below(level: number, reclaims: boolean): Generator<void, readonly Candidate[], void> {
     const key = `${level} ${reclaims}`
     const before = this.#known.get(key)
@@ -47,8 +47,8 @@ export class VictimIndex {
   /** Answers whether there are more. Apart from the generator, whose loops leave much garbage. */
   #lookAtSome(all: MapIterator<Live>, level: number, reclaims: boolean, found: Candidate[]): boolean {
     let looked = 0
-    for (const { leavers } of all) {
-      for (const one of leavers) {
+    for (const { victimGangs } of all) {
+      for (const one of victimGangs) {
         if (this.#now - one.youngest <= preemptionBounds.youngestMs) continue
         const { workload, level: own, tasks } = one
         const lender = own >= level || !workload.preemptible

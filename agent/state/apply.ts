@@ -38,7 +38,7 @@ import { Transaction } from './transaction.ts'
 type Rule<C extends Command> = (tx: Transaction, command: C) => unknown
 type Rules = { [T in Command['type']]: Rule<Extract<Command, { type: T }>> }
 
-/** Every invariant of the cluster is checked in these and nowhere else; a refusal is a thrown ProblemError. */
+/** These rules check every invariant of the cluster. A rule rejects a command by throwing a ProblemError. */
 const rules: Rules = {
   'cluster.create': members.createCluster,
   'joinToken.create': members.createJoinToken,
@@ -130,10 +130,15 @@ const rules: Rules = {
   'upgrade.finish': upgrade.finish,
 }
 
-/** A member that does not know a command must stop: skipping it would make its state differ from the others'. */
+/**
+ * Thrown for a command that this version does not know. The member must stop, because skipping it would make its state
+ * diverge.
+ */
 export class UnknownCommand extends Error {}
 
-/** Apply one entry: the new state and what changed, or the old state and why it was refused. Deterministic. */
+/**
+ * Applies one log entry, deterministically. Returns the new state and its changes, or the old state and the problem.
+ */
 export function apply(state: State, index: number, entry: Entry): Audited {
   const rule = Object.hasOwn(rules, entry.command.type)
     ? (rules[entry.command.type] as Rule<Command>)
@@ -158,7 +163,7 @@ export function apply(state: State, index: number, entry: Entry): Audited {
   }
 }
 
-/** The state as it would be after a command, at a time (ms). Throws the problem that it would be refused with. */
+/** Returns the state as it would be after a command at `now` (ms). Throws the ProblemError that would reject it. */
 export function tried(state: State, command: Command, now: number): State {
   const applied = apply(state, 1, {
     v: 1,

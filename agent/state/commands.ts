@@ -29,8 +29,8 @@ import type { UpgradeCommand } from './commands/upgrade.ts'
 import type { Archived, EventRow, StoredOutput, TableName } from './state.ts'
 
 /**
- * Every change to the replicated state. Time, ids and digests travel inside the command, so every member applies it
- * to the same end. A member that meets a version or type it does not know stops instead of skipping it.
+ * Every change to the replicated state. Times, IDs and digests are part of the command, so all members reach the same
+ * result. A member stops when it meets an unknown version or type.
  */
 export type Command =
   | {
@@ -55,15 +55,15 @@ export type Command =
       allocatable: Resources
       gpus: readonly string[]
     }
-  /** Its copy of the state was compared with the others': what is wrong with it, or that nothing is any more. */
+  /** Records the result of comparing the node's state replica with the others. */
   | { type: 'node.replica'; node: string; differs: boolean; text: Message }
-  /** `force`: although it runs tasks, or holds the only copy of something. */
+  /** `force` removes the node even if it runs tasks or holds the only copy of some data. */
   | { type: 'node.remove'; node: string; force: boolean }
-  /** The leader tells that a node fell silent, so many ms ago, or is heard again. */
+  /** The leader reports that a node has been unreachable for `silent_ms`, or is reachable again. */
   | { type: 'node.liveness'; node: string; unreachable: boolean; silent_ms: number }
-  /** So many hosts vote at most. */
+  /** Sets the maximum number of voters. */
   | { type: 'cluster.voters'; most: number }
-  /** A new leader tells that it is one. */
+  /** A new leader announces itself. */
   | { type: 'cluster.lead'; node: string }
   | {
       type: 'workload.create'
@@ -76,17 +76,17 @@ export type Command =
     }
   /** `if_version` is the version that the workload is shown with. */
   | { type: 'workload.edit'; id: string; patch: ExperimentPatch; if_version?: number }
-  /** So long in all. */
+  /** Sets the new total time limit, in seconds. */
   | { type: 'workload.extend'; id: string; timeout_seconds: number }
   | { type: 'workload.stop'; id: string; force?: boolean }
   | { type: 'workload.delete'; id: string; if_version?: number }
-  /** They ended long ago, and go where they need no memory. */
+  /** Moves finished workloads from memory to the archive. */
   | { type: 'workloads.archive'; ids: readonly string[] }
-  /** A day is over: what happened too many days ago is not kept any more. */
+  /** Starts a new day of event retention, so that the oldest day expires. */
   | { type: 'events.day' }
-  /** Somebody wants to do something with an archived one. `read_at`: the newest entry that was applied before it was read. */
+  /** Restores an archived workload. `read_at` is the last entry that was applied before the archive was read. */
   | { type: 'workload.recall'; record: Archived; read_at: number }
-  /** The planner looked at it and could not place it: why. */
+  /** Records the pending reason of a workload that the planner could not place. */
   | { type: 'workload.wait'; id: string; reason: StoredReason }
   | { type: 'workload.place'; id: string; placements: readonly Placement[] }
   | TaskReport
@@ -108,7 +108,7 @@ export type Command =
   | UpgradeCommand
   /** `by`: who uploaded it. */
   | { type: 'blob.create'; sha256: string; bytes: number; holders: readonly string[]; by?: string }
-  /** Those that nobody refers to and nobody used since. */
+  /** Deletes the uploads that are unreferenced and were not used since `unused_since`. */
   | { type: 'blobs.forget'; sha256s: readonly string[]; unused_since: string }
   /** A further node now holds a finished attempt's log, metrics or artifacts. */
   | {
@@ -128,7 +128,7 @@ export interface Placement {
   readonly gpus: readonly string[]
 }
 
-/** What a node observed of an attempt. Repeats and late reports change nothing. */
+/** A node's observation of an attempt. Duplicate and late reports have no effect. */
 export interface TaskReport {
   readonly type: 'task.report'
   readonly task: string
@@ -149,25 +149,25 @@ export interface TaskReport {
   readonly metrics?: StoredOutput | null
 }
 
-/** What stands in the log: the command, who asked, and when by the proposer's clock (for people, never for decisions). */
+/** A log entry: the command, its actor, and the time on the proposer's clock. */
 export interface Entry {
   readonly v: 1
   readonly at: string
   readonly actor: Actor
   readonly command: Command
-  /** Of what the audit log keeps. */
+  /** Set for commands that are recorded in the audit log. */
   readonly origin?: Origin
 }
 
 export type Outcome = { readonly value: unknown } | { readonly problem: ProblemError }
 
-/** What a command answers where it was proposed. */
+/** The values that commands return to their proposers. */
 export interface Results {
   'node.join': { member: number; node: string }
   /** `made` is an earlier workload's id when the idempotency key was seen before. */
   'workload.create': { id: string; made: boolean }
   'user.sync': { name: string }
-  /** Of each report why it was refused; null where it was not. */
+  /** The problem code of each rejected report, or null if it was accepted. */
   'task.reports': readonly (ProblemCode | null)[]
 }
 export type ResultOf<C extends Command> = C['type'] extends keyof Results ? Results[C['type']] : null

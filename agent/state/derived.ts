@@ -1,4 +1,4 @@
-/** What is worked out from an immutable table, kept as long as that table is. */
+/** A cache of a value that is computed from an immutable table. It lives as long as the table. */
 export interface Derived<K extends object, V> {
   get(table: K): V | undefined
   set(table: K, value: V): void

@@ -11,7 +11,7 @@ import type { BlobReference, EngineImage, ImageRow, State } from './state.ts'
 
 type Images = Pick<State, 'images'>
 
-/** Engines keep what agents brought there for four weeks, the cluster what was imported for ever. */
+/** By default, nodes retain unused images for four weeks, and the cluster retains imported images forever. */
 export const defaultPolicy: ImagePolicy = {
   engine_unused_seconds: 28 * 86_400,
   cluster_unused_seconds: null,
@@ -24,7 +24,7 @@ export function policyOf(state: Pick<State, 'imagePolicy'>): ImagePolicy {
   return { engine_unused_seconds, cluster_unused_seconds }
 }
 
-/** The imported image that a name, `NAME@sha256:…` or a digest means. */
+/** Returns the imported image that a name, `NAME@sha256:…` or a digest refers to. */
 export function imageFor({ images }: Images, name: string): ImageRow | undefined {
   if (name.startsWith('sha256:')) return images.get(name) ?? images.find((row) => idsOf(row).includes(name))
   const parsed = parseImage(name)
@@ -60,18 +60,21 @@ export function imageToRun(state: Images, reference: string): ImageRow | undefin
 
 const processors: Readonly<Record<string, Architecture>> = { amd64: 'x64', arm64: 'arm64' }
 
-/** The processors of nodes that it is for; nothing where its manifests do not tell. */
+/** Returns the node architectures that an image supports, or nothing if its manifests do not say. */
 export function archOf({ manifests }: Pick<ImageRow, 'manifests'>): { image_arch?: Architecture[] } {
   const known = new Set(manifests.flatMap(({ architecture }) => processors[architecture] ?? []))
   return known.size ? { image_arch: [...known] } : {}
 }
 
-/** What engines may call it: by its configuration, or with the containerd store by its manifest or index. */
+/**
+ * Returns the IDs that engines may use for an image: its configuration digests or, with the containerd store, its
+ * manifest or index digest.
+ */
 export function idsOf({ digest, manifests }: Pick<ImageRow, 'digest' | 'manifests'>): string[] {
   return [digest, ...manifests.flatMap((one) => [one.config.digest, one.digest])]
 }
 
-/** Every blob of it, each once. Of an index or manifest itself the size is not needed. */
+/** Returns the distinct blobs of an image. The size of the top-level index or manifest is given as 0. */
 export function blobsOf({
   digest,
   media_type,
@@ -84,22 +87,22 @@ export function blobsOf({
   return [...new Map(all.map((one) => [one.digest, one])).values()]
 }
 
-/** Of its layers and configurations, as they are kept. */
+/** Returns the stored size of an image, in bytes. */
 export function bytesOf(row: ImageRow): number {
   return blobsOf(row).reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-/** A blob's name in the store. */
+/** Returns the name of a blob in the store. */
 export const hexOf = (digest: string): string => digest.slice('sha256:'.length)
 
-/** The holders whose copies exist: a node that was removed took its copies along. */
+/** Returns the nodes that have a replica of the image and are still in the cluster. */
 export function keepersOf({ nodes }: Pick<State, 'nodes'>, { holders }: ImageRow): string[] {
   return holders.filter((node) => nodes.has(node))
 }
 
 /**
- * Names and digests under which a node's engine has images, for placing a task where its image is. Both the spelling
- * of people and what an imported image is called now are in it: a name that moved on is not there any more.
+ * Returns the names and digests of the images on a node, for placing tasks near their image. A name that now refers to
+ * another imported image is left out.
  */
 export function imagesOn(state: Pick<State, 'images' | 'engineImages'>, node: string): ReadonlySet<string> {
   const row = state.engineImages.get(node)
@@ -123,12 +126,12 @@ export function imagesOn(state: Pick<State, 'images' | 'engineImages'>, node: st
 const nothing: ReadonlySet<string> = new Set()
 const known = new WeakMap<object, { images: State['images']; names: ReadonlySet<string> }>()
 
-/** Does the node's engine have what the name means now? */
+/** Returns whether a node has the image that the name currently refers to. */
 export function hasImage(state: Pick<State, 'images' | 'engineImages'>, node: string, name: string): boolean {
   return imagesOn(state, node).has(name.startsWith('sha256:') ? name : normalImage(name))
 }
 
-/** Does somebody's own image have the name on a host? No registry can say what that means there. */
+/** Returns whether a node has an image of this name that was built or loaded locally, and so has no registry digest. */
 export function isMadeOnHost({ engineImages }: Pick<State, 'engineImages'>, name: string): boolean {
   const normal = normalImage(name)
   return engineImages.some(({ images }) =>
@@ -138,7 +141,9 @@ export function isMadeOnHost({ engineImages }: Pick<State, 'engineImages'>, name
 
 type Wanting = Pick<State, 'workloads' | 'nodes' | 'imageJobs'>
 
-/** Normal names, and digests where these were pinned, of the images that something waits for or runs from, or that a node starts tasks from by default. */
+/**
+ * Returns the normalized names, or pinned digests, of the images that active workloads, pulls or node defaults need.
+ */
 export function wantedNames({ workloads, nodes, imageJobs }: Wanting): Set<string> {
   const wanted = new Set<string>()
   for (const { state, spec } of workloads.values())
@@ -154,7 +159,7 @@ export function wantedNames({ workloads, nodes, imageJobs }: Wanting): Set<strin
   return wanted
 }
 
-/** Is it wanted by any of its names, by digest, or by what runs from it? */
+/** Returns whether an image is needed under any name or digest, or is used by a running task. */
 export function isWanted(state: State, row: ImageRow, wanted = wantedNames(state)): boolean {
   const ids = idsOf(row)
   if (row.names.some((name) => wanted.has(name))) return true
@@ -171,8 +176,8 @@ export interface Garbage {
 }
 
 /**
- * What nobody used for so long: never what runs or is waited for, never what somebody else brought, and never the
- * only copy there is.
+ * Returns the images that have been unused for longer than the policy allows. Images that are needed, that the agent
+ * did not pull, or that are the only copy are retained.
  */
 export function garbage(state: State, policy: ImagePolicy, now: number): Garbage {
   const wanted = wantedNames(state)

@@ -55,7 +55,7 @@ export interface Changes {
   readonly archived: ReadonlyMap<string, ArchiveChange>
 }
 
-/** A workload goes into the archive, or out of it. */
+/** A workload that moves into the archive, or out of it. */
 export interface ArchiveChange {
   readonly record: Archived
   readonly kept: boolean

@@ -4,8 +4,8 @@ import type { State } from './state.ts'
 const unknownUid = 1_000_000_000
 
 /**
- * User and group id of a person's containers. Somebody without one (their work was submitted before there were any, or
- * they are gone) has one of their name, far above all that are given.
+ * Returns the UID and GID for a user's containers. For a user without one, such as a deleted user, it is derived from
+ * the name, far above all assigned UIDs.
  */
 export function uidOf({ users }: Pick<State, 'users'>, name: string): number {
   const uid = users.get(name)?.uid
@@ -15,12 +15,12 @@ export function uidOf({ users }: Pick<State, 'users'>, name: string): number {
   return unknownUid + (hash % unknownUid)
 }
 
-/** Teams of a person. */
+/** Returns the names of a user's teams. */
 export function teamsOf({ teams }: Pick<State, 'teams'>, name: string): string[] {
   return [...teams.values()].filter(({ members }) => Object.hasOwn(members, name)).map((team) => team.name)
 }
 
-/** A person as they are by now, for what is done in their name; undefined: they are gone, or locked out. */
+/** Returns a user as an actor with their current role and teams, or undefined if they are deleted or disabled. */
 export function userActorOf(state: Pick<State, 'users' | 'teams'>, name: string): UserActor | undefined {
   const user = state.users.get(name)
   if (!user || user.disabled) return undefined

@@ -4,7 +4,7 @@ import type { WorkloadRow } from './state.ts'
 const unshared: Sharing = { visibility: 'private', shares: [] }
 const ofTeam: Sharing = { visibility: 'team', shares: [] }
 
-/** Who besides the owner sees it: as was chosen, or else what goes without saying. */
+/** Returns the sharing of a workload. By default, it is visible to its team, or private if it has none. */
 export function sharingOf({ sharing, spec }: Pick<WorkloadRow, 'sharing' | 'spec'>): Sharing {
   return sharing ?? (spec.team === undefined ? unshared : ofTeam)
 }

@@ -16,7 +16,7 @@ import { derived } from './derived.ts'
 import { sharingOf } from './visibility.ts'
 import type { WorkloadRow, QueueRow, State, TaskRow } from './state.ts'
 
-/** What one task of a role takes and runs. */
+/** The image and resources of each task of a role. */
 export interface WorkloadRole {
   readonly image?: string | undefined
   readonly image_digest?: string | undefined
@@ -25,7 +25,7 @@ export interface WorkloadRole {
   readonly gpu?: GpuNeed | undefined
 }
 
-/** Whatever is scheduled, with every default filled in: all that planner and rules know of it. */
+/** A workload with all defaults filled in. The planner and the rules use only this view. */
 export interface Workload {
   readonly id: string
   readonly kind: WorkloadKind
@@ -61,7 +61,7 @@ export interface Workload {
   readonly tasks: readonly string[]
 }
 
-/** What is submitted without naming a queue. It is there without anybody making it. */
+/** The queue of workloads that name none. It always exists. */
 export const defaultQueue = 'default'
 const noQueue: Omit<QueueRow, 'name' | 'resource_version'> = {
   priority: 'normal',
@@ -72,7 +72,7 @@ const noQueue: Omit<QueueRow, 'name' | 'resource_version'> = {
   open: true,
 }
 
-/** A queue by name; one that was deleted since is as the default one was made. */
+/** Returns a queue by name. A queue without a row has the default settings. */
 export function queueOf(state: Pick<State, 'queues'>, name: string): Omit<QueueRow, 'resource_version'> {
   return state.queues.get(name) ?? { name, ...noQueue }
 }
@@ -96,7 +96,7 @@ function fromRow(state: State, row: WorkloadRow): Workload {
   return made
 }
 
-/** So long may each of its tasks run; null: as long as it needs. */
+/** Returns the time limit of each task in seconds, or null if there is none. */
 export const limitOf = (state: State, row: WorkloadRow): number | null => fromRow(state, row).limit_seconds
 
 const noRetries: Retries = { limit: 0, backoff_seconds: 0, max_backoff_seconds: 0 }
@@ -142,7 +142,7 @@ const forTickets: Constraint = { attribute: 'kerberos', operator: 'exists', valu
 const impliedBy = ({ secrets }: WorkloadRow['spec']): Constraint[] =>
   secrets?.some(({ ticket }) => ticket) ? [forTickets] : []
 
-/** Tasks that start together or not at all: the whole workload, or each task of an array for itself. */
+/** Groups tasks into gangs, which start together or not at all. Each task of an array is its own gang. */
 export function gangsOf(workload: Workload, tasks: readonly TaskRow[]): TaskRow[][] {
   return workload.array_limit === null ? [[...tasks]] : tasks.map((task) => [task])
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { keepFor, keptOf } from '../../agent/scheduler/backfill.ts'
+import { holdFor, remainingOf } from '../../agent/scheduler/backfill.ts'
 import { type ClusterIndex, finish } from '../../agent/scheduler/cluster-index.ts'
 import type { Gang } from '../../agent/scheduler/gang.ts'
 import { noBounds, placeGang } from '../../agent/scheduler/place.ts'
@@ -27,41 +27,41 @@ function crowded(seed: number): Lab {
   return lab
 }
 
-/** Everything ends on the board in its turn, wherever it runs, and the gang is tried each time. */
-function tryEach({ board, releases }: ClusterIndex, gang: Gang, now: number) {
-  const context = { ...calm(now), board }
+/** Everything ends on the view in its turn, wherever it runs, and the gang is tried each time. */
+function tryEach({ view, releases }: ClusterIndex, gang: Gang, now: number) {
+  const context = { ...calm(now), view }
   const all = [...releases.from(now)]
   const ended: typeof all = []
-  let found: { at: number; kept: ReturnType<typeof keptOf> } | undefined
+  let found: { at: number; remaining: ReturnType<typeof remainingOf> } | undefined
   for (const [next, one] of all.entries()) {
-    board.pretend(one.task, 1)
+    view.pretend(one.task, 1)
     ended.push(one)
     if (all[next + 1]?.at === one.at) continue
     const takes = placeGang(context, gang, noBounds)
-    if (takes) found = { at: one.at, kept: keptOf(takes) }
-    for (const take of takes?.toReversed() ?? []) board.giveBack(take)
+    if (takes) found = { at: one.at, remaining: remainingOf(takes) }
+    for (const take of takes?.toReversed() ?? []) view.giveBack(take)
     if (found) break
   }
-  for (const { task } of ended.toReversed()) board.pretend(task, -1)
+  for (const { task } of ended.toReversed()) view.pretend(task, -1)
   return found
 }
 
 it('room is kept from when the gang would first find some, and where', () => {
-  let kept = 0
+  let remaining = 0
   for (let seed = 1; seed <= 4; seed++) {
     const { index, state, now } = crowded(seed)
     const nothing = {
       bounds: noBounds,
-      calendar: new Calendar(state, index.board, index.calendar, now),
+      calendar: new Calendar(state, index.view, index.calendar, now),
       placed: [],
     }
     for (const { members } of index.lanes.byKey.values()) {
       const gang = members[0]?.gangs[0]
       if (!gang) continue
-      const hold = finish(keepFor({ ...calm(now), board: index.board }, index, gang, nothing, now))
-      expect(hold && { at: hold.at, kept: hold.kept }).toEqual(tryEach(index, gang, now))
-      if (hold) kept++
+      const hold = finish(holdFor({ ...calm(now), view: index.view }, index, gang, nothing, now))
+      expect(hold && { at: hold.at, remaining: hold.remaining }).toEqual(tryEach(index, gang, now))
+      if (hold) remaining++
     }
   }
-  expect(kept).toBeGreaterThan(20)
+  expect(remaining).toBeGreaterThan(20)
 })

@@ -71,7 +71,7 @@ export class Meter {
     if (seconds <= 0) return
     let free = 0
     let unusable = 0
-    for (const site of index.board.sites) {
+    for (const site of index.view.nodeCaps) {
       free += site.gpu
       for (const [size, weight] of [
         [1, 0.7],

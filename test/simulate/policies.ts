@@ -12,7 +12,7 @@ export type Policy = (lab: Lab) => Command[]
 
 /** The production planner, on the index that follows the state. */
 export const planner: Policy = (lab) => [
-  ...finish(planSteps(lab.index, lab.state, calm(lab.now), { tell: 'nothing' })).commands,
+  ...finish(planSteps(lab.index, lab.state, calm(lab.now), { updateReasons: 'nothing' })).commands,
 ]
 
 /** One queue in the order of arrival; who finds no room keeps everybody behind waiting. */
@@ -21,8 +21,8 @@ export const fifo: Policy = (lab) => inOrderOfArrival(lab, true)
 export const firstFit: Policy = (lab) => inOrderOfArrival(lab, false)
 
 function inOrderOfArrival(lab: Lab, strict: boolean): Command[] {
-  const { board, lanes } = lab.index
-  board.refresh(calm(lab.now))
+  const { view, lanes } = lab.index
+  view.refresh(calm(lab.now))
   const waiting = [...lanes.byKey.values()]
     .flatMap(({ members }) => members)
     .toSorted((a, b) =>
@@ -34,26 +34,26 @@ function inOrderOfArrival(lab: Lab, strict: boolean): Command[] {
   for (const { workload, gangs } of waiting) {
     const gang = gangs[0]
     if (!gang) continue
-    const takes = failed.has(gang.family) ? undefined : firstSites(lab, gang)
+    const takes = failed.has(gang.family) ? undefined : firstNodes(lab, gang)
     if (takes) {
       taken.push(...takes)
       commands.push({ type: 'workload.place', id: workload.id, placements: placementsOf(gang, takes) })
     } else if (strict) break
     else failed.add(gang.family)
   }
-  for (const take of taken.reverse()) board.giveBack(take)
+  for (const take of taken.reverse()) view.giveBack(take)
   return commands
 }
 
-function firstSites({ index: { board } }: Lab, gang: Gang): Take[] | undefined {
+function firstNodes({ index: { view } }: Lab, gang: Gang): Take[] | undefined {
   const byTask = new Map<string, Take>()
   for (const { shape, tasks } of gang.parts)
     for (const task of tasks) {
-      const { of } = board.capacity(shape)
-      const site = board.sites.find(({ index }) => (of[index] ?? 0) > 0)
-      const take = site && board.take(shape, site)
+      const { of } = view.capacity(shape)
+      const nodeCap = view.nodeCaps.find(({ index }) => (of[index] ?? 0) > 0)
+      const take = nodeCap && view.take(shape, nodeCap)
       if (!take) {
-        for (const before of [...byTask.values()].reverse()) board.giveBack(before)
+        for (const before of [...byTask.values()].reverse()) view.giveBack(before)
         return undefined
       }
       byTask.set(task.id, take)

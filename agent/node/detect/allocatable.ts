@@ -1,7 +1,7 @@
 import type { Inventory, Resources } from '../../../contract/index.ts'
 import { isGpu } from './gpu-watch.ts'
 
-/** What an admin gave an agent of its host, for agents that share one. */
+/** The part of a host that an admin assigned to an agent, when several agents share the host. */
 export interface Share {
   readonly cpu?: number
   readonly memory?: number
@@ -18,8 +18,8 @@ const reservedMemory = 2 * 1024 ** 3
 const reservedCpu = 0.5
 
 /**
- * What tasks may take of the host: what was detected minus a reserve for the host and its agent, or the explicit
- * share; never more than there is.
+ * Returns the resources that tasks may use: the detected ones minus a reserve, or the explicit share. It never exceeds
+ * what was detected.
  */
 export function allocatable(inventory: Inventory, share: Share = {}): Allocatable {
   const gpus = inventory.gpus

@@ -4,7 +4,7 @@ import { type Found, type GpuReading, type RawProcess } from './reading.ts'
 
 type Json = Record<string, unknown>
 
-/** The outputs of amd-smi's verbs, each with `--json`; topology and process are worth having, the rest is needed. */
+/** The `--json` outputs of amd-smi's commands. Those of `topology` and `process` are optional. */
 export interface AmdOutputs {
   readonly list: string
   readonly static: string
@@ -13,7 +13,7 @@ export interface AmdOutputs {
   readonly process?: string | undefined
 }
 
-/** Devices as amd-smi tells of them. Throws when an output is something else. */
+/** Parses the devices from the outputs of amd-smi. Throws on unexpected output. */
 export function parseAmd(outputs: AmdOutputs): Found {
   const [statics, metrics] = [byGpu(outputs.static), byGpu(outputs.metric)]
   const processes = byGpu(outputs.process ?? '[]')

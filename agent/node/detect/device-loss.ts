@@ -7,7 +7,7 @@ import { nameOf } from '../../state/rules/devices.ts'
 
 type Evict = Extract<Command, { type: 'workload.evict' }>
 
-/** Devices under which a task cannot go on: sick ones, and those that were there and are not any more. */
+/** Returns the devices on which tasks cannot continue: those with a fatal fault, and those that disappeared. */
 export function brokenDevices(
   now: readonly Gpu[],
   before: readonly Gpu[],
@@ -21,7 +21,7 @@ export function brokenDevices(
   ]
 }
 
-/** What a node asks for when devices fail under its tasks: each of them leaves, and its retries decide the rest. */
+/** Returns evictions for the tasks on broken devices. Their retry policies decide what happens next. */
 export function evictionsFor(state: Pick<State, 'tasks'>, node: string, broken: readonly Gpu[]): Evict[] {
   if (!broken.length) return []
   const byUuid = new Map(broken.map((gpu) => [gpu.uuid, gpu]))

@@ -45,8 +45,8 @@ interface Told {
 }
 
 /**
- * Knows the host's GPUs. A device that was there and is not any more stays known as lost until the agent starts anew,
- * so that people see what is missing; while a driver does not answer, its devices are kept but not handed out.
+ * Tracks the host's GPUs. A device that disappears is listed as lost until the agent restarts. While a driver is not
+ * responding, its devices stay listed but are not allocatable.
  */
 export class GpuWatch {
   readonly #options: GpuWatchOptions
@@ -149,7 +149,9 @@ export class GpuWatch {
   }
 }
 
-/** A GPU is given by its UUID, the beginning of it as nvidia-smi allows, or its index; a slice by its UUID alone. */
+/**
+ * Returns whether `given` names the GPU, by UUID, UUID prefix or index. A slice also matches the UUID of its parent.
+ */
 export function isGpu(given: string, gpu: Gpu): boolean {
   if (given === gpu.uuid || (given.length >= 8 && gpu.uuid.startsWith(given))) return true
   return given === String(gpu.index) || given === gpu.mig?.parent

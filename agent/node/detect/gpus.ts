@@ -20,10 +20,13 @@ export interface Tools {
   readonly driver?: string
 }
 
-/** What the host's GPUs are, by vendor; undefined: it has no driver of that vendor. */
+/** Reads the GPUs of one vendor. Resolves to undefined if the vendor's driver is not installed. */
 export type Vendor = () => Promise<Found | undefined>
 
-/** How devices are connected does not change while they stay the same; asking for it takes seconds on large hosts. */
+/**
+ * Reads NVIDIA GPUs. The topology is cached while the devices stay the same, because querying it takes seconds on
+ * large hosts.
+ */
 export function nvidia(tools: Tools = {}): Vendor {
   let known: { of: string; topology: Topology } | undefined
   return async () => {
@@ -108,7 +111,7 @@ async function placed(
   )
 }
 
-/** By amd-smi; on hosts that do not have it yet by its predecessor. */
+/** Reads AMD GPUs with amd-smi, or with rocm-smi on older hosts. */
 export function amd({ amdSmi = 'amd-smi', rocmSmi = 'rocm-smi', timeoutMs, sysfs }: Tools = {}): Vendor {
   return async () => {
     const found = (await readAmd(amdSmi, timeoutMs)) ?? (await readRocm(rocmSmi, timeoutMs, sysfs))

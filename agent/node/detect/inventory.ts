@@ -31,7 +31,10 @@ function once<T>(ask: () => Promise<T>): () => Promise<T> {
 
 export type DockerFacts = NonNullable<Inventory['docker']>
 
-/** What this host is and has. What cannot be found out now (no engine answers, no driver) is left out, not an error. */
+/**
+ * Detects the host's hardware and software. Anything that cannot be detected now, such as a stopped engine, is left
+ * out.
+ */
 export async function detectInventory(options: DetectOptions): Promise<Inventory> {
   const [{ distro, release }, cpu, gpus, docker, kerberos] = await Promise.all([
     system(),

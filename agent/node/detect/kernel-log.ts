@@ -17,8 +17,8 @@ const wasReset = new RegExp(
 )
 
 /**
- * What the kernel wrote of the NVIDIA driver since it was loaded. The driver reports a failure there as "Xid"; older
- * versions of nvidia-smi do not tell of it.
+ * Reads the Xid errors that the NVIDIA driver has written to the kernel log since it was loaded. Older versions of
+ * nvidia-smi do not report them.
  */
 export class KernelLog {
   readonly #path: string

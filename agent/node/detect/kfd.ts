@@ -3,8 +3,8 @@ import path from 'node:path'
 import { busKey, type RawProcess } from './reading.ts'
 
 /**
- * What computes on AMD's GPUs, by bus key, as the kernel's compute driver tells of it: `proc/PID/vram_GPU` is how much
- * memory a process holds there, and `topology/nodes` says which GPU that is.
+ * Returns the compute processes on AMD GPUs, by bus key. In the kernel's KFD driver, `proc/PID/vram_GPU` is the memory
+ * of a process, and `topology/nodes` identifies the GPU.
  */
 export async function kfdProcesses(sysfs = '/sys'): Promise<ReadonlyMap<string, readonly RawProcess[]>> {
   const kfd = path.join(sysfs, 'class/kfd/kfd')

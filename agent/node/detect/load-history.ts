@@ -12,7 +12,7 @@ const spans: Readonly<Record<LoadSpan, { readonly from: keyof typeof kept; reado
   '7d': { from: 'long', seconds: kept.long.for },
 }
 
-/** How busy this host was, since its agent started: in memory alone, and told when somebody asks. */
+/** The host's load since the agent started. It is stored only in memory. */
 export class LoadHistory {
   readonly #means = { minutes: new Means(kept.minutes), long: new Means(kept.long) }
 

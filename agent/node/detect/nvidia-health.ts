@@ -3,7 +3,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { child, type Element, number, text } from './nvidia-xml.ts'
 
-/** What keeps a device from being handed out, as `nvidia-smi -q -x` tells of it; the gravest first. */
+/** Returns the most serious fault of a device in the output of `nvidia-smi -q -x`. */
 export function faultOf(gpu: Element): StoredReason | undefined {
   return needsReset(gpu) ?? brokenMemory(gpu) ?? memoryErrors(gpu) ?? waitsForRepair(gpu)
 }
@@ -55,5 +55,5 @@ const fault = (code: string, words: Message): StoredReason => ({ code, text: wor
 /** Under these what runs goes on: the device still works, or nobody can tell that it does not. */
 const survivable = new Set(['gpu_repair_pending', 'gpu_memory_broken', 'driver_silent'])
 
-/** Whether a task cannot go on with a device of this fault. */
+/** Returns whether a fault is fatal for the tasks on the device. */
 export const endsTasks = ({ code }: StoredReason): boolean => !survivable.has(code)

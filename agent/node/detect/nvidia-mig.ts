@@ -8,7 +8,7 @@ interface Slice {
   readonly uuid: string
 }
 
-/** The device, and when it is cut into slices, each of them as a device of its own. */
+/** Returns the device and, in MIG mode, each of its slices as a separate device. */
 export function cutIntoSlices(gpu: Element, whole: GpuReading, listing: string): GpuReading[] {
   if (text(child(gpu, 'mig_mode')?.['current_mig']) !== 'Enabled') return [whole]
   const named = slicesIn(listing).filter(({ parent }) => parent === whole.gpu.uuid)
@@ -59,7 +59,7 @@ export function slicesIn(listing: string): Slice[] {
   return slices
 }
 
-/** UUIDs of the devices in the output of `nvidia-smi -L`: of a GPU with slices those of the slices. */
+/** Returns the device UUIDs in the output of `nvidia-smi -L`. For a GPU in MIG mode, they are those of its slices. */
 export function listedUuids(listing: string): string[] {
   const slices = slicesIn(listing)
   const cut = new Set(slices.map(({ parent }) => parent))

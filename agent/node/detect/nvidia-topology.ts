@@ -7,8 +7,8 @@ export interface Topology {
 }
 
 /**
- * Of the output of `nvidia-smi topo -m`. Newer ones separate columns by tabs, which may stand two in a row, and
- * underline the heading; older and copied ones only align them.
+ * Parses the output of `nvidia-smi topo -m`. Newer versions separate columns with one or two tabs and underline the
+ * heading; older ones align them with spaces.
  */
 export function parseTopology(output: string): Topology {
   const lines = output.replaceAll(/\x1b\[[0-9;]*m/g, '').split('\n')

@@ -3,7 +3,7 @@ import type { RawProcess } from './reading.ts'
 
 export type Element = Record<string, unknown>
 
-/** The root of `nvidia-smi -q -x`, whichever driver wrote it. Throws when it is no such output. */
+/** Returns the root element of the output of `nvidia-smi -q -x`. Throws on any other output. */
 export function parseLog(xml: string): Element {
   const lists = new Set(['gpu', 'mig_device', 'process_info'])
   // Numbers stay texts: "5.10" is a version, and most values carry a unit.
@@ -23,7 +23,7 @@ export function child(element: Element | undefined, name: string): Element | und
   return typeof found === 'object' && found !== null ? (found as Element) : undefined
 }
 
-/** Children of a name; a driver writes the word `None` or nothing at all where there are none. */
+/** Returns the child elements with a name. If there are none, a driver writes `None` or nothing. */
 export function children(element: Element | undefined, name: string): Element[] {
   const found = element?.[name]
   return Array.isArray(found) ? found.filter((one): one is Element => typeof one === 'object') : []
@@ -32,26 +32,26 @@ export function children(element: Element | undefined, name: string): Element[] 
 const nothing =
   /^(|N\/A|\[?N\/A\]?|\[?Not Supported\]?|\[?Unknown Error\]?|\[?GPU is lost\]?|\[?GPU requires reset\]?|Requested functionality has been deprecated)$/i
 
-/** undefined for what the device does not have or the driver does not tell. */
+/** Returns a text value, or undefined if the device or driver does not provide it. */
 export function text(value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined
   const trimmed = value.trim()
   return nothing.test(trimmed) ? undefined : trimmed
 }
 
-/** `42 %`, `25.39 W`, `31 C`. */
+/** Parses a value such as `42 %`, `25.39 W` or `31 C`. */
 export function number(value: unknown): number | null {
   const match = /^(\d+(?:\.\d+)?)\b/.exec(text(value) ?? '')
   return match ? Number(match[1]) : null
 }
 
-/** `81559 MiB`. */
+/** Parses a size such as `81559 MiB` into bytes. */
 export function bytes(value: unknown): number | null {
   const mebibytes = number(value)
   return mebibytes === null ? null : Math.round(mebibytes * 1024 ** 2)
 }
 
-/** Those of a whole device; a slice's carry its instance. */
+/** Returns the processes on a device, or on one of its MIG instances. */
 export function processesOf(gpu: Element, instance?: string): RawProcess[] {
   const all = children(child(gpu, 'processes'), 'process_info')
   return all.flatMap((process): RawProcess[] => {

@@ -5,8 +5,8 @@ import { bytes, child, children, type Element, number, parseLog, processesOf, te
 import { busKey, type Found, type GpuReading } from './reading.ts'
 
 /**
- * Of the output of `nvidia-smi -q -x`, whichever driver wrote it; `listing` is that of `nvidia-smi -L`, which alone
- * names the slices. Throws when it is no such output.
+ * Parses the output of `nvidia-smi -q -x`. `listing` is the output of `nvidia-smi -L`, which has the UUIDs of MIG
+ * slices. Throws on any other output.
  */
 export function parseNvidia(xml: string, listing = ''): Found {
   const log = parseLog(xml)
@@ -20,7 +20,7 @@ export function parseNvidia(xml: string, listing = ''): Found {
   return { readings, lost }
 }
 
-/** Whether the devices' slices have to be asked for: the log does not name them. */
+/** Returns whether any device has MIG slices, whose UUIDs need a separate query. */
 export function hasSlices(xml: string): boolean {
   return xml.includes('<mig_device>')
 }

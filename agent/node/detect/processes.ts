@@ -4,7 +4,7 @@ import type { GpuProcess } from '../../../contract/index.ts'
 import { identify } from '../process/proc.ts'
 import type { RawProcess } from './reading.ts'
 
-/** What of this cluster runs on the host, as far as processes are told by it. */
+/** The containers and processes of this cluster's tasks on the host. */
 export interface Ours {
   /** Container id → task. */
   readonly containers: ReadonlyMap<string, string>
@@ -21,7 +21,7 @@ export interface OwnersOptions {
   readonly passwd?: string
 }
 
-/** Less is a context that somebody opened and forgot, or a screen's. */
+/** A process with less GPU memory than this is assumed to be an idle context or a display server. */
 export const defaultThreshold = 300 * 1024 ** 2
 
 interface Owner {
@@ -29,7 +29,7 @@ interface Owner {
   readonly task: string | null
 }
 
-/** Tells whose the processes on the GPUs are. */
+/** Finds the user and the task of each GPU process. */
 export class ProcessOwners {
   readonly #options: OwnersOptions
   /** By pid and start, so that a pid that is used again is looked at again. */
@@ -104,7 +104,7 @@ async function userOf(proc: string, passwd: string, pid: number): Promise<string
   return name ?? `uid ${uid}`
 }
 
-/** By the container in its cgroup's path, or by a task's first process among its session, group and ancestors. */
+/** Returns the task of a process, from the container in its cgroup path, or from its session, group and ancestors. */
 export async function taskOf(proc: string, pid: number, ours: Ours): Promise<string | null> {
   const cgroup = await readFile(path.join(proc, String(pid), 'cgroup'), 'utf8').catch(() => '')
   for (const [id] of cgroup.matchAll(/[0-9a-f]{64}/g)) {

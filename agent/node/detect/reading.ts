@@ -2,7 +2,7 @@ import type { Gpu, GpuProcess, Usage } from '../../../contract/index.ts'
 
 export type GpuUsage = Usage['gpus'][number]
 
-/** A device as its vendor's program tells of it: what it is, how it does just now, and what runs on it. */
+/** One reading of a device: its description, its usage and its processes. */
 export interface GpuReading {
   readonly gpu: Gpu
   readonly usage: GpuUsage
@@ -12,10 +12,10 @@ export interface GpuReading {
   readonly minor?: number
 }
 
-/** A process on a device, before it is known whose it is. */
+/** A process on a device, before its owner is known. */
 export type RawProcess = Pick<GpuProcess, 'pid' | 'name' | 'memory' | 'kind'>
 
-/** What one vendor's program told. */
+/** The readings from one vendor's tool. */
 export interface Found {
   readonly readings: readonly GpuReading[]
   /** Bus ids of devices that the driver cannot reach any more, and what it says of them. */

@@ -23,7 +23,7 @@ export interface ReporterOptions {
 
 const retryMs = 2_000
 
-/** Keeps the cluster's picture of this node true: reports when what it has differs from what the cluster holds. */
+/** Reports the node's inventory whenever it differs from the one in the replicated state. */
 export class NodeReporter {
   readonly #options: ReporterOptions
   #timer: NodeJS.Timeout | undefined

@@ -4,8 +4,8 @@ import { busKey, type Found, type GpuReading, type RawProcess } from './reading.
 type Card = Readonly<Record<string, string>>
 
 /**
- * Of the output of `rocm-smi --showallinfo --json`, for hosts older than amd-smi. It does not say which process is on
- * which GPU: `processes` are given by bus key. Names of fields changed their spelling between versions 4 and 6.
+ * Parses the output of `rocm-smi --showallinfo --json`, for hosts without amd-smi. That output does not map processes
+ * to GPUs, so `processes` has them by bus key. The spelling of fields differs between versions 4 and 6.
  */
 export function parseRocm(
   output: string,

@@ -3,7 +3,7 @@ import { access, constants } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
 
-/** Asks a vendor's program; its output, or undefined when the host has no such program. Throws when it fails or hangs. */
+/** Runs a program and returns its output, or undefined if it is not installed. Throws if it fails or times out. */
 export async function ask(
   program: string,
   words: readonly string[],

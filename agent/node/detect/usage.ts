@@ -15,8 +15,7 @@ export interface UsageOptions {
 }
 
 /**
- * Live figures of this host. The vendors' programs take from a tenth of a second to minutes, so the GPUs' figures are
- * those of a reading in the background, at most one at a time.
+ * Reads the host's live usage. GPU usage comes from a background reading, because the vendors' tools can take minutes.
  */
 export class UsageReader {
   readonly #options: UsageOptions
@@ -78,7 +77,7 @@ export class UsageReader {
  */
 const read = (file: string) => readFileSync(file, 'utf8')
 
-/** Of all cores together since boot, in the kernel's ticks. */
+/** The time of all CPUs since boot, in kernel ticks. */
 export interface CpuTimes {
   readonly idle: number
   readonly total: number
@@ -86,7 +85,7 @@ export interface CpuTimes {
 
 const readCpu = () => parseCpu(read('/proc/stat'))
 
-/** The first line is the sum of all cores: user, nice, system, idle, waiting for disks, interrupts … */
+/** Parses the first line of /proc/stat, which sums all CPUs. */
 export function parseCpu(text: string): CpuTimes {
   const ticks = /^cpu +([\d ]+)/.exec(text)?.[1]?.split(' ').map(Number) ?? []
   // What guests took is counted as user time already.
@@ -95,7 +94,7 @@ export function parseCpu(text: string): CpuTimes {
   return { idle: (ticks[3] ?? 0) + (ticks[4] ?? 0), total }
 }
 
-/** Busy share of all cores between two looks, 0–100. */
+/** Returns the CPU utilization between two samples, from 0 to 100. */
 export function cpuPercent(before: CpuTimes, after: CpuTimes): number {
   const passed = after.total - before.total
   if (passed <= 0) return 0
@@ -103,7 +102,7 @@ export function cpuPercent(before: CpuTimes, after: CpuTimes): number {
   return Math.round(Math.min(Math.max(busy, 0), 1) * 1000) / 10
 }
 
-/** `available` is what programs could still take: free memory and what caches would give back. */
+/** Parses /proc/meminfo into bytes. `available` includes reclaimable caches. */
 export function parseMeminfo(text: string): { total: number; available: number } {
   const bytes = (line: RegExp) => Number(line.exec(text)?.[1] ?? NaN) * 1024
   const total = bytes(/^MemTotal:\s+(\d+) kB/m)

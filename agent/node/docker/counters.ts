@@ -3,7 +3,7 @@ import type { TaskCounters } from '../runtime.ts'
 
 type Stats = Partial<Pick<ContainerStats, 'cpu_stats' | 'memory_stats' | 'networks' | 'blkio_stats'>>
 
-/** What an engine counts of a container, whichever version of control groups its host has; undefined when it has ended. */
+/** Returns the resource counters of a container, with cgroup v1 or v2. Returns undefined if it has exited. */
 export function countersOf({
   cpu_stats,
   memory_stats,

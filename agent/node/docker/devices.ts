@@ -15,7 +15,7 @@ export interface HostDevices {
   readonly minors: ReadonlyMap<string, number>
 }
 
-/** Groups that own the device files of AMD's GPUs: a container's user has to be in them to open those. */
+/** Returns the groups that own the device files of AMD GPUs. The container's user needs them to open the devices. */
 export async function deviceGroups(gpus: readonly Gpu[]): Promise<string[]> {
   const nodes = ['/dev/kfd', ...gpus.flatMap(({ device }) => device ?? [])]
   const owners = await Promise.all(nodes.map((node) => stat(node).catch(() => undefined)))
@@ -23,8 +23,8 @@ export async function deviceGroups(gpus: readonly Gpu[]): Promise<string[]> {
 }
 
 /**
- * What is wrong with the devices that a running container sees; undefined when they are exactly those it should see,
- * or when nobody can tell. Asked inside where its image has nvidia-smi, else looked at from outside.
+ * Returns a reason if a running container does not see exactly its allocated GPUs. It uses nvidia-smi inside the
+ * container if possible, and otherwise inspects it from outside. Returns undefined if it cannot tell.
  */
 export async function mismatch(
   docker: Docker,

@@ -9,7 +9,7 @@ export interface EngineVersion {
   readonly api: string
 }
 
-/** What an engine says of itself and its host. */
+/** The information that an engine reports about itself and its host. */
 export interface EngineFacts {
   readonly Driver: string
   readonly CgroupVersion?: string
@@ -102,7 +102,7 @@ async function factsOf(docker: Docker): Promise<EngineFacts> {
   return { ...info, bridged: bridge !== undefined }
 }
 
-/** The newest version both know; engines of some age only speak older ones, very new ones only newer. */
+/** Returns the newest API version that both the agent and the engine support. */
 export function negotiated(engineNewest: string, engineOldest: string | undefined): string {
   const ours = compareVersions(engineNewest, newest) < 0 ? engineNewest : newest
   return engineOldest && compareVersions(ours, engineOldest) < 0 ? engineOldest : ours
@@ -113,20 +113,20 @@ function compareVersions(a: string, b: string): number {
   return (left?.[0] ?? 0) - (right?.[0] ?? 0) || (left?.[1] ?? 0) - (right?.[1] ?? 0)
 }
 
-/** HTTP status of the engine's answer, undefined when there was none (it is down, or restarting). */
+/** Returns the HTTP status of an engine error, or undefined if the engine did not respond. */
 export function statusOf(error: unknown): number | undefined {
   const status = (error as { statusCode?: unknown }).statusCode
   return typeof status === 'number' ? status : undefined
 }
 
-/** The engine's own words of an error. */
+/** Returns the engine's own message for an error. */
 export function messageOf(error: unknown): string {
   const said = (error as { json?: { message?: unknown } }).json?.message
   if (typeof said === 'string') return said
   return error instanceof Error ? error.message : String(error)
 }
 
-/** For `.catch`: what is not there (any more) is undefined. */
+/** A `.catch` handler that turns "not found" into undefined. */
 export function gone(error: unknown): undefined {
   if (statusOf(error) === 404) return undefined
   throw error

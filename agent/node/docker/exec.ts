@@ -24,7 +24,7 @@ for p in $(all "$1"); do kill -HUP "$p"; done 2>/dev/null
 for i in 1 2 3 4 5 6 7 8 9 10; do [ -z "$(all "$1")" ] && exit; sleep 0.2; done
 for p in $(all "$1"); do kill -KILL "$p"; done 2>/dev/null`
 
-/** The user, the limits and the environment of the container are those of its own command. */
+/** Runs a command in a container, with the same user, limits and environment as its main command. */
 export async function execIn(container: Docker.Container, asked: ExecRequest): Promise<Execution> {
   const { id, command, window, term } = asked
   const Tty = window !== null

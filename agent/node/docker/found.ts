@@ -9,7 +9,7 @@ import { type AskedEngine, wasStopped } from './stopped.ts'
 /** The longest the engine is believed without being asked again, ms. */
 const recheck = 3000
 
-/** undefined: not one of ours, or half removed. */
+/** Returns the attempt that a container runs, or undefined if it is not ours or is being removed. */
 export function foundOf(info: Docker.ContainerInspectInfo): Found | undefined {
   const { [labels.task]: task, [labels.attempt]: attempt } = info.Config.Labels
   const { State: state } = info
@@ -27,7 +27,10 @@ export function foundOf(info: Docker.ContainerInspectInfo): Found | undefined {
   }
 }
 
-/** undefined while the container runs. `away`: the engine did not answer for a while. Throws when it does not now. */
+/**
+ * Returns how a container exited, or undefined while it runs. `away` means that the engine was unreachable for a
+ * while. Throws if it is unreachable now.
+ */
 export async function exitOf(
   engine: AskedEngine,
   container: string,
@@ -46,7 +49,7 @@ const stopped = {
   text: message('lost.engine_stopped', {}),
 }
 
-/** Returns when the container may have ended; the engine is asked again by then. */
+/** Resolves when the container may have exited. The caller must check again. */
 export async function ended(engine: DockerEngine, container: string, signal: AbortSignal): Promise<void> {
   const docker = await engine.client()
   const over = new AbortController()

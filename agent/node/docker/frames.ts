@@ -11,7 +11,7 @@ const headerBytes = 8
 /** The engine writes messages of at most 16 KiB; far more than that is not a log stream. */
 const maxPayload = 16 * 1024 * 1024
 
-/** Cuts the engine's multiplexed stream into its messages. */
+/** Splits the engine's multiplexed stream into frames. */
 export class FrameParser {
   #parts: Buffer[] = []
   #length = 0
@@ -40,8 +40,8 @@ export class FrameParser {
 }
 
 /**
- * Makes log records of messages with timestamps. The engine cuts lines into messages of 16 KiB that bear one time and,
- * but for the last, no line end: they are put together again. The same messages always make the same records.
+ * Converts timestamped frames to log records, deterministically. The engine splits long lines into frames of 16 KiB
+ * with the same time, which are joined again.
  */
 export class RecordMaker {
   readonly #open = { o: newLine(), e: newLine() }

@@ -5,8 +5,8 @@ import { absent } from '../files.ts'
 import { StartFailure } from '../runtime.ts'
 
 /**
- * What was granted is what it is called, on this host: a link in the place of a folder would show the container whatever
- * it points to, and a disk called a device would give it the host. Throws StartFailure.
+ * Throws StartFailure unless the granted paths are real directories and character devices. A symlink or a block device
+ * would expose more of the host than the policy allows.
  */
 export async function checkGrants(asks: ContainerAsks): Promise<void> {
   for (const { path } of asks.mounts ?? [])

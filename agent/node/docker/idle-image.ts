@@ -4,7 +4,7 @@ import type Docker from 'dockerode'
 import { Header } from 'tar'
 import { gone } from './engine.ts'
 
-/** Where an engine lists its images; made by every agent for itself, and of no interest to people. */
+/** The tag of the idle image, which each agent builds for itself. */
 export const idleImage = 'submarine-idle:1'
 export const idleProgram = '/idle'
 
@@ -17,8 +17,8 @@ const loops: Partial<Record<NodeJS.Architecture, { readonly machine: number; rea
 }
 
 /**
- * The smallest program there is that does nothing, for an image without any other file: 129 bytes on x86-64, so that
- * no host needs a registry or a compiler for it. undefined on processors that it is not known for.
+ * Returns a minimal program that does nothing (129 bytes on x86-64), so that the idle image needs no registry or
+ * compiler. Returns undefined for other architectures than the supported ones.
  */
 export function idleBinary(architecture: NodeJS.Architecture = process.arch): Buffer | undefined {
   const loop = loops[architecture]

@@ -27,7 +27,7 @@ export interface ImagesOptions {
   readonly idleMs?: number
 }
 
-/** Bytes so far, and of all layers as far as they are known. */
+/** The bytes pulled so far, and the total of the layers that are known. */
 export interface PullProgress {
   readonly bytes: number
   readonly total: number | null
@@ -57,7 +57,7 @@ interface Source {
   readonly total?: number
 }
 
-/** Has images ready on this host's engine. What is on its way is waited for by all who need it. */
+/** Ensures that images are on this host's engine. Concurrent requests for an image share one pull. */
 export class EngineImages {
   readonly #options: ImagesOptions
   readonly #running = new Map<string, Running>()

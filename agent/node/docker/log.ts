@@ -8,7 +8,9 @@ import { type DockerEngine, statusOf } from './engine.ts'
 import { exitOf } from './found.ts'
 import { FrameParser, RecordMaker } from './frames.ts'
 
-/** What a container prints, to its end, from where an earlier reading stopped; through restarts of the engine. */
+/**
+ * Yields a container's output until it ends, from where an earlier read stopped. It survives restarts of the engine.
+ */
 export async function* logOf(
   engine: DockerEngine,
   container: string,

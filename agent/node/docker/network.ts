@@ -5,8 +5,8 @@ import { labels } from './spec.ts'
 import type { Owner } from './owner.ts'
 
 /**
- * One network for all on the node, in which nobody reaches anybody; and one for each person whose gangs are here: what
- * works together on one thing has to talk. An engine has addresses for some thirty networks, so not one for each task.
+ * Returns the name of a network. Single tasks share one on which containers cannot reach each other. Each user's gangs
+ * have their own. An engine has addresses for only about thirty networks, so there cannot be one per task.
  */
 export function networkName({ cluster, node }: Owner, person: string | undefined): string {
   const whose = [cluster, node, ...(person === undefined ? [] : [person])].join('/')
@@ -14,8 +14,8 @@ export function networkName({ cluster, node }: Owner, person: string | undefined
 }
 
 /**
- * The networks of this agent's tasks. What was found or made is kept, since an engine that is in a Swarm without a leader
- * takes twenty seconds to list its networks, and makes a second one of a name that is asked for twice at once.
+ * The networks of this agent's tasks. They are cached, because an engine in a leaderless Swarm takes twenty seconds to
+ * list them, and concurrent requests can create duplicates.
  */
 export class Networks {
   readonly #owner: Owner
@@ -43,7 +43,7 @@ export class Networks {
   }
 }
 
-/** Is that why the engine did not start a container: the network is gone, or there are two of its name? */
+/** Returns whether a container failed to start because its network is missing or duplicated. */
 export const isAboutNetwork = (error: unknown): boolean =>
   [400, 404].includes(statusOf(error) ?? 0) &&
   /network sdc-\w+ (not found|is ambiguous)/.test(messageOf(error))
@@ -84,7 +84,7 @@ async function find(docker: Docker, name: string): Promise<string | undefined> {
   return all[0]?.Name
 }
 
-/** Networks of ours in which there is no container. */
+/** Removes this agent's networks that have no containers. */
 export async function removeUnused(docker: Docker, owner: Owner): Promise<void> {
   const label = [`${labels.cluster}=${owner.cluster}`, `${labels.node}=${owner.node}`]
   for (const { Id } of await docker.listNetworks({ filters: { label } })) await removeIfUnused(docker, Id)

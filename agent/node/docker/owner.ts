@@ -1,4 +1,4 @@
-/** Whose containers these are: several agents, even of several clusters, may share one engine. */
+/** The agent that owns a container. Several agents, even of different clusters, may share one engine. */
 export interface Owner {
   readonly cluster: string
   readonly node: string

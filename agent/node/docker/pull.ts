@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream'
 import type Docker from 'dockerode'
 import { z } from 'zod'
 
-/** What the engine said in the middle of a pull; it had answered 200 by then. */
+/** An error that the engine reported during a pull, after responding with HTTP 200. */
 export class PullError extends Error {}
 
 export interface PullOptions {
@@ -15,7 +15,7 @@ export interface PullOptions {
   readonly idleMs?: number
 }
 
-/** Have the engine pull it; resolves when it is there. Rejects with the engine's own words, or when nothing moves. */
+/** Pulls an image. Rejects with the engine's message, or if the pull makes no progress. */
 export async function pull(docker: Docker, image: string, options: PullOptions = {}): Promise<void> {
   const { credentials, signal, idleMs = 120_000 } = options
   const stalled = new AbortController()
@@ -66,7 +66,7 @@ async function* linesOf(stream: Readable): AsyncGenerator<Line> {
   if (rest.trim()) yield Line.parse(JSON.parse(rest))
 }
 
-/** Adds up the layers that an engine tells of. */
+/** Sums the progress of the layers of a pull. */
 export class Meter {
   readonly #layers = new Map<string, { bytes: number; total: number }>()
   readonly #known: number | null

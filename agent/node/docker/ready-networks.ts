@@ -23,16 +23,15 @@ export interface Holder {
   freeSince: number
 }
 
-/** What the engine's list tells of a container. */
+/** The fields of a container in the engine's list. */
 export type Listed = Pick<
   Docker.ContainerInfo,
   'Id' | 'ImageID' | 'Created' | 'State' | 'Labels' | 'HostConfig'
 >
 
 /**
- * A network of its own (interface, address, firewall rules, name server) costs an engine more time and CPU than all the
- * rest of a container's start. So one is always ready, held by a container that does nothing: a task's container joins
- * it, and when that has ended the next may. Never two at a time, and nobody who could leave anything behind in it.
+ * Keeps a network namespace ready, held by an idle container, because creating one is the slowest part of starting a
+ * container. One task at a time joins it, and only tasks that cannot leave anything behind in it.
  */
 export class ReadyNetworks {
   readonly #owner: Owner
@@ -139,14 +138,14 @@ export class ReadyNetworks {
   }
 }
 
-/** As a container's network mode says it. */
+/** Returns the network mode that joins the namespace of a holder container. */
 export const joining = (holder: string): string => `container:${holder}`
 
 /** Containers inherit their image's labels, so a task can carry the holder's label. It cannot remove the task label. */
 export const isHolder = ({ Labels }: Pick<Listed, 'Labels'>): boolean =>
   holderLabel in Labels && !(labels.task in Labels)
 
-/** Is that why the engine did not start this container: whom it was to join is not there, or does not run? */
+/** Returns whether a container failed to start because its holder is missing or not running. */
 export const isAboutHolder = (error: unknown, container: string): boolean =>
   [404, 409].includes(statusOf(error) ?? 0) &&
   /non running container|No such container/i.test(messageOf(error)) &&

@@ -50,7 +50,7 @@ export interface DockerOptions {
   readonly devices?: () => HostDevices
 }
 
-/** Attempts as containers of a Docker Engine. What it knows of them is all on the engine, found again by labels. */
+/** Runs attempts as Docker containers. All its state is in the engine, where it is found by labels. */
 export class DockerRuntime implements Runtime {
   readonly name = 'docker'
   readonly #options: DockerOptions

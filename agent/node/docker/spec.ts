@@ -7,7 +7,7 @@ import { ticketEnvironment } from '../task/ticket.ts'
 import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
 import type { Owner } from './owner.ts'
 
-/** What the engine's host can do, as far as containers depend on it. */
+/** The capabilities of the engine's host that affect containers. */
 export interface Host {
   readonly cpus: number
   readonly cpuQuota: boolean
@@ -31,7 +31,7 @@ export interface Host {
 /** The name under which a container finds its agent (docs/decisions/0003). */
 export const taskHost = 'host.docker.internal'
 
-/** Names that the container's own list of hosts has more. */
+/** Returns the extra entries for the container's /etc/hosts. */
 export const hostNames = (network: Host['network']): string[] => [
   `${taskHost}:${network === 'bridge' ? 'host-gateway' : '127.0.0.1'}`,
 ]
@@ -88,7 +88,7 @@ export function containerName(task: string, attempt: number): string {
   return `sdc-${task.replaceAll(/[^a-zA-Z0-9_.-]/g, '_')}-${attempt}`
 }
 
-/** Everything the engine is told of an attempt. */
+/** Returns the options with which the container of an attempt is created. */
 export function containerSpec(
   launch: Launch,
   image: string,

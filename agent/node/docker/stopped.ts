@@ -16,8 +16,9 @@ const { SIGHUP, SIGUSR1, SIGUSR2, SIGCONT, SIGSTOP, SIGTSTP, SIGWINCH } = os.con
 const passing: readonly number[] = [SIGHUP, SIGUSR1, SIGUSR2, SIGCONT, SIGSTOP, SIGTSTP, SIGWINCH]
 
 /**
- * Did an ended container end because it was told to? Its exit code does not say: what saves its work on SIGTERM ends
- * with 0. `away`: the engine did not answer for a while before. Throws when it does not now.
+ * Returns whether an exited container was stopped from outside. The exit code does not show this, because a program
+ * may exit with 0 on SIGTERM. `away` means that the engine was unreachable for a while. Throws if it is unreachable
+ * now.
  */
 export async function wasStopped(
   engine: AskedEngine,

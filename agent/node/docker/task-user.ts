@@ -17,8 +17,8 @@ export const homeOf = (person: Person): string => `/home/${accountOf(person)}`
 const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 
 /**
- * What programs are told of their user; the workload's own words go before. Images name folders of their own user for
- * caches and settings, which this one cannot write to; and `pip install` leaves programs below the home.
+ * Returns the variables that describe the task's user; the workload's own variables override them. They redirect
+ * caches and settings to a writable home, and add the directory where `pip install` puts programs.
  */
 export function personEnvironment(person: Person, path = usualPath): Record<string, string> {
   const home = homeOf(person)
@@ -35,7 +35,7 @@ export function personEnvironment(person: Person, path = usualPath): Record<stri
   }
 }
 
-/** The container's own list of users, with this one in it once. */
+/** Returns the container's /etc/passwd with exactly one entry for the user. */
 export function withPerson(passwd: string, person: Person): string {
   const shown = person.name.replaceAll(/[^\w.@ -]/g, '_')
   const line = `${accountOf(person)}:x:${person.uid}:${person.uid}:${shown}:${homeOf(person)}:/bin/sh`
@@ -51,14 +51,14 @@ function withLine(file: string, id: number, line: string): string {
   return [...others, line, ''].join('\n')
 }
 
-/** Users and groups that an image knows itself, and where it has its programs. */
+/** The users, groups and PATH of an image. */
 export interface ImageNames {
   readonly passwd: string
   readonly group: string
   readonly path?: string
 }
 
-/** What is shown to the container of its person: parts of the attempt's own folder. */
+/** Returns the paths in the attempt's directory that are mounted for its user. */
 export const personFiles = (ownFolder: string) => ({
   home: path.join(ownFolder, 'home'),
   passwd: path.join(ownFolder, 'passwd'),
@@ -66,8 +66,8 @@ export const personFiles = (ownFolder: string) => ({
 })
 
 /**
- * A home that the person can write to, and lists of users and groups in which they are: programs ask who they are.
- * Shown to the container, not written into it, which would take the engine far longer.
+ * Creates a writable home, and passwd and group files that include the user. They are mounted, because copying them
+ * into the container is much slower.
  */
 export async function makePerson(ownFolder: string, person: Person, names: ImageNames): Promise<void> {
   const { home, passwd, group } = personFiles(ownFolder)
@@ -83,7 +83,7 @@ export async function makePerson(ownFolder: string, person: Person, names: Image
   }
 }
 
-/** Reads an image's names from a container that is made for it and never started; once for each image. */
+/** Reads the users and groups of each image once, from a container that is never started. */
 export class NamesOfImages {
   readonly #known = new Map<string, Promise<ImageNames>>()
 

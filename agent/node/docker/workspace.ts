@@ -1,10 +1,7 @@
 import { chmod, lchown, opendir } from 'node:fs/promises'
 import path from 'node:path'
 
-/**
- * The folder and all that is in it become the person's, and nobody else's. Links are changed themselves, never what they
- * point to.
- */
+/** Makes a directory and its contents private to a UID. Symlinks are not followed. */
 export async function giveTo(folder: string, uid: number): Promise<void> {
   await giveBelow(folder, uid)
   await lchown(folder, uid, uid)

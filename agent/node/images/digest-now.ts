@@ -12,7 +12,10 @@ export interface DigestNowOptions {
   readonly restMs?: number
 }
 
-/** Tells the digest that a tag has now in its registry; undefined: nobody says, or the name has one. */
+/**
+ * Returns a function that resolves a tag to its current digest in the registry. That gives undefined if the registry
+ * does not respond, or the name already has a digest.
+ */
 export function digestNow({ engine, upstream, patienceMs = 3000, restMs = 300_000 }: DigestNowOptions) {
   /** Registries that did not answer, until when they are left alone. */
   const silent = new Map<string | undefined, number>()

@@ -6,7 +6,7 @@ import type { Incoming } from '../../store/incoming.ts'
 import type { Blobs } from '../../store/store.ts'
 import type { ImageSource } from './registry.ts'
 
-/** The imported images, whose blobs are here or on their holders. */
+/** Serves the imported images, from local blobs or from the nodes that have replicas. */
 export function clusterImageSource(
   state: () => State,
   blobs: Pick<Blobs, 'open'>,

@@ -19,7 +19,7 @@ export interface ImageJobsOptions {
   readonly now?: () => number
 }
 
-/** Does with images what this node was asked to by the log, and frees what nobody uses any more. */
+/** Runs the node's image pull and removal jobs, and removes unused images. */
 export class ImageJobs {
   readonly #options: ImageJobsOptions
   readonly #stopped = new AbortController()

@@ -26,7 +26,7 @@ export interface OpenImagesOptions {
   readonly log: Logger
 }
 
-/** All that has to do with this host's images, wired. */
+/** Creates and connects the components that manage the node's images. */
 export async function openImages({
   engine,
   cluster,

@@ -5,7 +5,7 @@ import { readJson, writeJson } from '../files.ts'
 
 const Kept = z.record(z.string(), z.enum(['cluster', 'registry']))
 
-/** Which of the engine's images this agent brought there: it may remove those, and no others. */
+/** Records which images this agent pulled. It may remove only those. */
 export class PulledImages {
   readonly #file: string
   #known: Record<string, 'cluster' | 'registry'>

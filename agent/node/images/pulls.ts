@@ -1,13 +1,13 @@
 import type { Usage } from '../../../contract/index.ts'
 
-/** One image on its way into the engine. */
+/** An image pull in progress. */
 export interface Pull {
   /** Bytes so far, and of all layers known so far. */
   report(bytes: number, total: number | null): void
   end(): void
 }
 
-/** What the engine is getting just now: live figures that travel with the heartbeat, never through the log. */
+/** The progress of the current pulls. It is sent with heartbeats, not through the log. */
 export class Pulls {
   readonly #running = new Map<string, { bytes: number; total: number | null }>()
 

@@ -7,7 +7,7 @@ import type { Readable } from 'node:stream'
 import type { Logger } from 'pino'
 import { ProblemError } from '../../../contract/index.ts'
 
-/** What is served under one first part of a repository's name. */
+/** Serves the repositories under one name prefix. */
 export interface ImageSource {
   manifest(repository: string, reference: string): Promise<Manifest>
   /** `bytes`: of the whole blob, whatever range is read. */
@@ -33,9 +33,8 @@ const problemOf: Partial<Record<string, [number, string]>> = {
 }
 
 /**
- * A read-only registry (OCI distribution 1.1) for the engine of this host: on loopback alone, which engines trust
- * without TLS, and behind a password of its own that only this process knows, since other people's programs reach
- * loopback too.
+ * A read-only registry (OCI distribution 1.1) for this host's engine. It listens on loopback, which engines trust
+ * without TLS, and has a private password, because other users' programs can reach loopback too.
  */
 export class LoopbackRegistry {
   readonly #server: Server

@@ -26,7 +26,7 @@ interface Kind {
   readonly architecture: string
 }
 
-/** Tells the cluster which images this host's engine has, whenever that changes. */
+/** Reports the images on this host's engine to the cluster whenever they change. */
 export class ImageReporter {
   readonly #options: ImageReporterOptions
   readonly #kinds = new Map<string, Kind>()

@@ -6,8 +6,8 @@ import type { ImageSource } from './registry.ts'
 const worthSharing = 1024 ** 2
 
 /**
- * Layers of private registries: of the nodes that need one, one asks the registry and the others copy it from that one.
- * Each still asks the registry for the manifest, so that nobody gets what is refused there.
+ * Lets one node download each layer from a private registry, and the others copy it from that node. Each node still
+ * fetches the manifest itself, so the registry's access control applies.
  */
 export function sharedUpstream(
   upstream: ImageSource,

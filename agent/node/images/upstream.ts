@@ -36,8 +36,8 @@ interface Session {
 }
 
 /**
- * Private registries, asked by the agent in the engine's place: their credentials and certificate authorities never
- * enter the engine or its configuration, and one that is not known to the engine needs no restart of it.
+ * Fetches from private registries on behalf of the engine. Credentials and CAs never enter the engine's configuration,
+ * so adding a registry needs no restart.
  */
 export class Upstream implements ImageSource {
   readonly #options: UpstreamOptions

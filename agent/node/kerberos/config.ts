@@ -1,8 +1,8 @@
 import type { KerberosSettings } from '../../../contract/index.ts'
 
 /**
- * What libraries are told of the realms: by us alone, as the words of a krb5.conf of somebody else may load code. Only
- * the servers named are asked, and a clock that is wrong is an error rather than guessed at.
+ * Returns the krb5.conf for a task. We generate it, because a user's file could load code. Only the configured servers
+ * are used, and clock skew is an error.
  */
 export function kerberosConfig({ realms }: KerberosSettings, realm: string): string {
   const sections = realms.map(

@@ -3,7 +3,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { StartFailure } from '../runtime.ts'
 
-/** No ticket, and why. `passing`: the same may do later. */
+/** A failure to get a Kerberos ticket. `passing` means that a retry may succeed. */
 export class NoTicket extends StartFailure {
   readonly passing: boolean
   constructor(code: string, text: Message, passing = false) {
@@ -61,7 +61,7 @@ const known: readonly Known[] = [
   },
 ]
 
-/** Why there is no ticket, by what the program said. */
+/** Returns the failure that corresponds to the error output of kinit. */
 export function noTicket(said: string, principal: string): NoTicket {
   const found = known.find(({ says }) => says.test(said))
   if (found)

@@ -31,7 +31,7 @@ export interface Ticket {
   readonly expiresAt: number
 }
 
-/** A ticket for the key in a keytab, which is gone from the folder when this returns. Throws NoTicket. */
+/** Gets a ticket with a keytab, which is deleted before this returns. Throws NoTicket. */
 export async function getTicket(options: TicketOptions): Promise<Ticket> {
   const { principal, keytab, config, folder, uid, programs = ofTheHost } = options
   const owner = process.getuid?.() === 0 ? { uid, gid: uid } : undefined
@@ -95,7 +95,10 @@ async function output(program: string, words: readonly string[], running: Runnin
 const line =
   /^(?<from>\d\d\/\d\d\/\d\d \d\d:\d\d:\d\d) {2}(?<to>\d\d\/\d\d\/\d\d \d\d:\d\d:\d\d) {2}krbtgt\//m
 
-/** When the ticket for tickets ends, by klist in the C locale and UTC: `11/24/26 10:42:00  11/24/26 20:42:00  krbtgt/…`. */
+/**
+ * Returns when the ticket-granting ticket expires, from the output of klist in the C locale and UTC: `11/24/26
+ * 10:42:00  11/24/26 20:42:00  krbtgt/…`.
+ */
 export function expiryIn(listed: string, principal: string): number {
   const to = line.exec(listed)?.groups?.['to']
   const [month, day, year, time] = to?.split(/[/ ]/) ?? []

@@ -4,10 +4,12 @@ import path from 'node:path'
 import type { RuntimeName } from '../../../contract/index.ts'
 import { bootId } from '../process/proc.ts'
 
-/** Milliseconds since the host booted; goes on while it sleeps, and no clock that people set moves it. */
+/**
+ * Returns the milliseconds since boot. This clock includes suspend, and is not affected by changes to the wall clock.
+ */
 export const sinceBoot = (): number => Math.round(os.uptime() * 1000)
 
-/** An attempt that ends itself when its node was not heard for so long. */
+/** An attempt that must be stopped when its node has had no contact with the leader for `seconds`. */
 export interface Lease {
   readonly task: string
   readonly attempt: number
@@ -16,7 +18,7 @@ export interface Lease {
   readonly graceSeconds: number
 }
 
-/** What the agent knows of its leases, for whoever has to keep them when it is dead. Times are since boot, ms. */
+/** The leases that the watchdog enforces if the agent dies. Times are in ms since boot. */
 export interface Deadlines {
   readonly v: 1
   /** Times of another boot say nothing. */
@@ -30,7 +32,7 @@ export interface Deadlines {
 export const leaseFolder = (dataDir: string): string => path.join(dataDir, 'lease')
 const fileIn = (dataDir: string) => path.join(leaseFolder(dataDir), 'deadlines.json')
 
-/** undefined: none were written, or in an earlier boot, of which nothing runs any more. */
+/** Reads the deadlines. Returns undefined if there are none from the current boot. */
 export function readDeadlines(dataDir: string): Deadlines | undefined {
   try {
     const read = JSON.parse(readFileSync(fileIn(dataDir), 'utf8')) as Deadlines
@@ -40,7 +42,7 @@ export function readDeadlines(dataDir: string): Deadlines | undefined {
   }
 }
 
-/** Whole or not at all. Not flushed to the disk: a crash of the host ends what it is about. */
+/** Writes the deadlines atomically. They are not flushed, because a crash of the host ends the attempts too. */
 export function writeDeadlines(dataDir: string, deadlines: Omit<Deadlines, 'v' | 'boot'>): void {
   mkdirSync(leaseFolder(dataDir), { recursive: true, mode: 0o700 })
   const draft = `${fileIn(dataDir)}.draft`
@@ -50,6 +52,6 @@ export function writeDeadlines(dataDir: string, deadlines: Omit<Deadlines, 'v' |
   renameSync(draft, fileIn(dataDir))
 }
 
-/** Is the lease over, for a node that was last heard then? */
+/** Returns whether a lease has expired at `now`, if the last acknowledged heartbeat was at `heard`. */
 export const isOver = (lease: Pick<Lease, 'seconds'>, heard: number, now: number): boolean =>
   now - heard >= lease.seconds * 1000

@@ -25,9 +25,9 @@ export interface LeaseGuardOptions {
 const lookEveryMs = 1_000
 
 /**
- * Ends the `lease` attempts of this node when no leader in office took a heartbeat for as long as their lease, though
- * there may have been one: by then plus their grace the leader may start them elsewhere. What the state says here is old when that happens, and right:
- * whatever ran here still does.
+ * Stops the node's attempts with the `lease` policy when no leader has acknowledged a heartbeat for the length of
+ * their lease. After that and the grace period, the leader may start them elsewhere. The local state is stale by then,
+ * but still lists what runs here.
  */
 export class LeaseGuard implements Leases {
   readonly #options: Required<LeaseGuardOptions>

@@ -7,7 +7,7 @@ import { leaseFolder } from './deadlines.ts'
 
 export const watchdogFile = (dataDir: string): string => path.join(leaseFolder(dataDir), 'watchdog.json')
 
-/** The watchdog of this folder, running or not; undefined when there never was one. */
+/** Returns the last watchdog of a data directory, running or not, or undefined if there never was one. */
 export function watchdogOf(dataDir: string): ProcessId | undefined {
   try {
     return JSON.parse(readFileSync(watchdogFile(dataDir), 'utf8')) as ProcessId
@@ -16,7 +16,7 @@ export function watchdogOf(dataDir: string): ProcessId | undefined {
   }
 }
 
-/** Start a watchdog unless one runs: a process of its own session, so that nothing that ends the agent ends it. */
+/** Starts the watchdog unless it is running. It has its own session, so it survives the agent. */
 export function ensureWatchdog(dataDir: string): void {
   const known = watchdogOf(dataDir)
   if (known && isAlive(known)) return

@@ -82,7 +82,7 @@ export class LogCursor {
   }
 }
 
-/** Drops the records a resumed log tells again: feed it every record from `since` on. */
+/** Returns a filter that drops the records that a resumed log repeats. Call it for every record from `since` on. */
 export function skipKept(resume: LogResume | null): (time: string) => boolean {
   const since = resume?.since ? nanoseconds(resume.since) : null
   const until = resume ? nanoseconds(resume.until) : 0n

@@ -1,7 +1,7 @@
-/** Longer lines are kept in pieces of at most this many bytes. */
+/** Longer lines are split into pieces of at most this many bytes. */
 export const maxLineBytes = 64 * 1024
 
-/** Cuts bytes into lines without their ends; a line that grows too long comes in pieces, never inside a character. */
+/** Splits bytes into lines, without line endings. Long lines are split, but never inside a character. */
 export class LineSplitter {
   readonly #max: number
   #rest: Buffer = Buffer.alloc(0)

@@ -4,7 +4,7 @@ import type { TaskCounters } from '../runtime.ts'
 /** Clock ticks a second and bytes of a page, as on every Linux that Node runs on with x64 or arm64's usual kernels. */
 const [ticks, page] = [100, 4096]
 
-/** What the processes of a group use, and what those used that they waited for. */
+/** Returns the resource usage of a process group, including its reaped children. */
 export async function groupCounters(group: number): Promise<TaskCounters | undefined> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
   const all = await Promise.all(pids.map((pid) => readProcess(pid, group)))

@@ -7,7 +7,7 @@ export interface ProcessId {
   readonly start: string
 }
 
-/** undefined when there is no such process, or only its zombie. */
+/** Returns the identity of a process, or undefined if it does not exist or is a zombie. */
 export function identify(pid: number): ProcessId | undefined {
   try {
     return parseStat(readFileSync(`/proc/${pid}/stat`, 'latin1'))
@@ -16,7 +16,10 @@ export function identify(pid: number): ProcessId | undefined {
   }
 }
 
-/** The command's name, in parentheses, may itself hold spaces and parentheses: count from its last one. */
+/**
+ * Parses /proc/PID/stat. The command name may contain spaces and parentheses, so fields are counted from the last
+ * parenthesis.
+ */
 export function parseStat(stat: string): ProcessId | undefined {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const [state, start] = [fields[0], fields[19]]
@@ -30,12 +33,12 @@ export function isAlive(id: ProcessId): boolean {
 
 let thisBoot: string | undefined
 
-/** Changes with every boot of the host, so never while a process lives. */
+/** Returns the kernel's boot ID. */
 export function bootId(): string {
   return (thisBoot ??= readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim())
 }
 
-/** Signal a whole process group; false when nothing is left of it. */
+/** Signals a process group. Returns false if it no longer exists. */
 export function signalGroup(leader: number, signal: NodeJS.Signals): boolean {
   try {
     process.kill(-leader, signal)

@@ -10,7 +10,7 @@ import type { Finished } from './finish.ts'
 import { outcomeOf } from './outcome.ts'
 import type { AttemptRecord, AttemptRecords } from './records.ts'
 
-/** What a runner takes over: a new placement, or what an earlier agent of this node left. */
+/** The input of a runner: a new placement, or an attempt that an earlier agent process left. */
 export interface Taken {
   readonly task: TaskRow
   readonly workload: WorkloadRow
@@ -23,7 +23,7 @@ export interface Taken {
 /** A clock that was not set is off by less. */
 const clockDriftMs = 60_000
 
-/** One attempt on this node: what the cluster wants, what the host has of it, and the notes kept in between. */
+/** One attempt on this node: its desired state, its state in the runtime, and the agent's record of it. */
 export class Attempt {
   readonly task: TaskRow
   readonly workload: WorkloadRow
@@ -140,7 +140,7 @@ export class Attempt {
   }
 }
 
-/** The end of an attempt that never ran. */
+/** Returns the exit of an attempt that never ran. */
 export function notRun(failure: Exit['failure']): Exit {
   return { exitCode: null, oomKilled: false, failure, finishedAt: new Date().toISOString() }
 }

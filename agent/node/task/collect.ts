@@ -30,8 +30,8 @@ const parallel = 8
 const slowestBytesPerSecond = 2 * 1024 ** 2
 
 /**
- * Put every regular file below the folder into the blob store, then a manifest that names them, each on a second node
- * too where one can be had. Memory does not grow with the number or size of the files.
+ * Stores every regular file under a directory in the blob store, then their manifest, each replicated to a second node
+ * if possible. Memory use does not grow with the number or size of the files.
  */
 export async function collect(folder: string, options: CollectOptions): Promise<Collected> {
   const { blobs, draft, signal } = options

@@ -9,7 +9,7 @@ import type { AttemptFolders } from './folders.ts'
 import type { AttemptRecords } from './records.ts'
 import type { Reports } from './reports.ts'
 
-/** What a task uses now. */
+/** The current resource usage of a task. */
 export interface TaskUse {
   /** Cores that were busy for it since the look before. */
   readonly cpu: number
@@ -24,7 +24,7 @@ export interface GpuUse {
   readonly memory_used: number | null
 }
 
-/** What the runner of an attempt works with. */
+/** The dependencies of a task runner. */
 export interface RunnerContext {
   readonly cluster: Pick<Cluster, 'state'>
   readonly blobs: Blobs
@@ -62,7 +62,7 @@ export interface Leases {
   forget(task: string, attempt: number): void
 }
 
-/** All in ms. */
+/** The intervals and timeouts of a task runner, in ms. */
 export interface RunnerTiming {
   /** Between SIGTERM and SIGKILL. */
   readonly grace: number

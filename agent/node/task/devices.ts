@@ -5,8 +5,8 @@ import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 
 /**
- * Ends a task that sees other GPUs than its own: a wrongly configured engine shows all of them, and one whose systemd
- * was reloaded takes them away. Those without GPUs are looked at once, others as long as they run.
+ * Stops a task that does not see exactly its own GPUs. A misconfigured engine exposes all GPUs, and a systemd reload
+ * can revoke them. Tasks without GPUs are checked once, others while they run.
  */
 export async function endOnWrongDevices(
   attempt: Attempt,

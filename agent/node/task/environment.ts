@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { WorkloadRow, TaskRow } from '../../state/state.ts'
 
-/** With which a task's attempt calls the API, and nothing else may. */
+/** Returns a new API token for an attempt. */
 export function newToken(): string {
   return `task-${randomBytes(32).toString('base64url')}`
 }
@@ -10,7 +10,7 @@ export function tokenDigest(token: string): string {
   return createHash('sha256').update(token).digest('hex')
 }
 
-/** What every task finds in its environment, besides what its workload gives it. */
+/** Returns the environment variables that every task gets in addition to those of its spec. */
 export function taskEnvironment(
   task: TaskRow,
   workload: WorkloadRow,

@@ -41,7 +41,7 @@ export interface Finished {
   readonly rescued: { readonly folder: string; readonly why: string } | null
 }
 
-/** Keep what an ended attempt left: its files, its log and its metrics, on two nodes where there are two. */
+/** Saves the files, log and metrics of an ended attempt, on two nodes if possible. */
 export async function finish(
   task: string,
   attempt: number,

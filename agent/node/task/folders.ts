@@ -22,7 +22,7 @@ export interface AttemptFolder {
 /** A file system in memory of every Linux. */
 const memory = '/dev/shm'
 
-/** The folders of attempts below the data folder: `tasks/TASK/ATTEMPT/{code,output}`. */
+/** The directories of attempts in the data directory: `tasks/TASK/ATTEMPT/{code,output}`. */
 export class AttemptFolders {
   /** The directory that holds all attempts. It may be a file system of its own. */
   readonly root: string

@@ -1,17 +1,17 @@
 import { isUse } from '../../../contract/index.ts'
 import type { MetricRecord, StreamKey, Streams } from '../../store/store.ts'
 
-/** Told of each task in every list: few and short. */
+/** The maximum number of results per task. It is small, because every list includes them. */
 export const mostResults = 12
 const longest = 100
 /** What the host measures is written between them: an epoch may take hours. */
 const tail = 20_000
 
-/** Logged by the command, and a number that can be told. */
+/** Returns whether a metric was logged by the command and is a number that can be shown as a result. */
 export const isResult = (key: string, value: MetricRecord['v']): boolean =>
   typeof value === 'number' && !isUse(key) && key.length <= longest
 
-/** The last value of each metric that its command logged, read from the end alone. */
+/** Returns the last value of each metric that the command logged. Only the end of the stream is read. */
 export async function lastMetrics(
   key: StreamKey,
   streams: Pick<Streams, 'read'>,

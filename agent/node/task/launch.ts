@@ -23,12 +23,12 @@ import { secretsOf } from './secrets.ts'
 import { pullProgressReporter } from './pull-progress.ts'
 import { restoreOutput } from './restore.ts'
 
-/** The cluster has no use for this attempt any more. */
+/** Thrown when the cluster no longer wants an attempt. */
 export class Unwanted extends Error {}
 
 /**
- * The started attempt: the one that is there, or a new one. Throws StartFailure when it can never be started,
- * Unwanted when it must not be; `stop` calls off what is not started yet.
+ * Returns the running attempt, starting it if needed. Throws StartFailure if it can never start, and Unwanted if it
+ * must not. `stop` cancels a start in progress.
  */
 export async function launched(
   attempt: Attempt,

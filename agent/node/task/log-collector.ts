@@ -20,7 +20,9 @@ const batchMs = 50
 /** Enough of the kept log's end to find the place where it goes on. */
 const tailRecords = 20_000
 
-/** Moves an attempt's log from its runtime into the cluster's keeping, each record once, however often it is cut off. */
+/**
+ * Copies an attempt's log from its runtime to the cluster's store. Each record is stored once, despite interruptions.
+ */
 export class LogCollector {
   readonly #options: LogCollectorOptions
 
@@ -82,7 +84,7 @@ export class LogCollector {
   }
 }
 
-/** Groups what comes quickly, and never holds anything back for longer than `ms`. */
+/** Groups items into batches of at most `most`, delaying none for longer than `ms`. */
 export async function* batches<T>(source: AsyncIterable<T>, most: number, ms: number): AsyncGenerator<T[]> {
   const iterator = source[Symbol.asyncIterator]()
   let next: Promise<IteratorResult<T>> | undefined

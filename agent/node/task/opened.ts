@@ -5,7 +5,7 @@ import { StartFailure } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 
-/** A secret of the attempt. Throws StartFailure when it may not have it; anything else when it cannot be had just now. */
+/** Returns a decrypted secret for an attempt. Throws StartFailure if access is denied; other errors are temporary. */
 export async function openedSecret(
   { task, workload }: Pick<Attempt, 'task' | 'workload'>,
   { secretFor }: Pick<RunnerContext, 'secretFor'>,

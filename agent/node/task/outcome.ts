@@ -11,7 +11,7 @@ export interface Outcome {
   readonly reason?: StoredReason
 }
 
-/** How an attempt ended, in words for people. */
+/** Returns the final state of an attempt and its reason. */
 export function outcomeOf(
   exit: Exit,
   stopped: StopCause | null,

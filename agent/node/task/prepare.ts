@@ -16,7 +16,7 @@ export interface CodeSource {
   readonly retryMs?: number
 }
 
-/** Bring the workload's code into the folder. Throws StartFailure when it cannot be had. */
+/** Downloads and unpacks the workload's code. Throws StartFailure if that is not possible. */
 export async function fetchCode(
   workload: WorkloadRow,
   folder: string,

@@ -5,7 +5,7 @@ import type { Launch } from '../runtime.ts'
 /** So many times at most the log hears of one image on its way: live figures travel with the heartbeat. */
 const steps = 10
 
-/** Tells why a task does not run yet while its image comes: when it begins, and each tenth of the way. */
+/** Returns a callback that reports the progress of a pull as a reason: at the start, and every 10%. */
 export function pullProgressReporter(tell: (reason: StoredReason) => void): NonNullable<Launch['onPull']> {
   let told = -1
   return (image, { bytes, total }) => {

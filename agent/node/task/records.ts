@@ -11,8 +11,8 @@ import type { Exit, Found } from '../runtime.ts'
 import { newToken } from './environment.ts'
 
 /**
- * This agent's notes of an attempt: written before what they announce is done, so that an agent that is killed at any
- * point goes on from there.
+ * The agent's record of an attempt. It is written before each step, so an agent that is killed at any point can
+ * resume.
  */
 export interface AttemptRecord {
   readonly v: 1
@@ -49,12 +49,12 @@ export interface AttemptRecord {
 }
 
 /**
- * requested: somebody stops it for good; peer_failed: it belongs together with one that failed; evicted: it leaves this
- * node; lease: nobody was heard for too long.
+ * Why an attempt was stopped: on request, because a task of its gang failed, at its time limit, by eviction, or
+ * because its lease expired.
  */
 export type StopCause = 'requested' | 'peer_failed' | 'timeout' | 'evicted' | 'lease'
 
-/** Of which boot of this host an attempt is. */
+/** Returns the boot ID of the host at the time when an attempt started. */
 export const bootOf = (task: TaskRow, record?: AttemptRecord) => record?.bootId ?? task.boot_id ?? bootId()
 
 export function newRecord(task: TaskRow, runtime: RuntimeName, found: Found | undefined): AttemptRecord {
@@ -78,7 +78,7 @@ export function newRecord(task: TaskRow, runtime: RuntimeName, found: Found | un
   }
 }
 
-/** The notes, a small file each in one folder. */
+/** Stores the records of attempts, one small file each. */
 export class AttemptRecords {
   readonly #folder: string
 

@@ -24,7 +24,7 @@ const passing = new Set([
 export const isRefusal = (error: unknown): error is ProblemError =>
   error instanceof ProblemError && !passing.has(error.code)
 
-/** Puts reports into the log: the first at once, those that come soon after it in one entry. */
+/** Proposes task reports: the first immediately, and those that follow soon after in one entry. */
 export class ReportBatcher {
   readonly #cluster: Pick<Cluster, 'self' | 'propose'>
   readonly #waiting: Waiting[] = []

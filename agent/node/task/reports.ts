@@ -6,10 +6,13 @@ import type { TaskReport } from '../../state/commands.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { isRefusal, ReportBatcher } from './report-batcher.ts'
 
-/** The cluster took the report, or has no use for it: a newer attempt, a final state, a deleted workload. */
+/**
+ * The result of a report. It is refused if there is a newer attempt, the task has finished, or the workload was
+ * deleted.
+ */
 export type Reported = 'applied' | 'refused'
 
-/** Tells the cluster what became of attempts, however long it takes to be heard. */
+/** Sends task reports to the cluster, retrying until they are applied or refused. */
 export class Reports {
   readonly #cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'onStatus'>
   readonly #together: ReportBatcher

@@ -15,7 +15,10 @@ import { type CodeSource, isDiskLow, noRoom } from './prepare.ts'
 
 const Line = z.object({ path: ArtifactPath, sha256: Sha256 })
 
-/** A next attempt finds in /output what the last one that ran left there: its checkpoints. Throws StartFailure when it cannot be had. */
+/**
+ * Restores the previous attempt's files, such as checkpoints, to /output. Throws StartFailure if they cannot be
+ * fetched.
+ */
 export async function restoreOutput(
   task: TaskRow,
   folder: string,

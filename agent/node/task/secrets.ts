@@ -12,8 +12,8 @@ import { giveTicket } from './ticket.ts'
 const tmpfs = 0x01021994
 
 /**
- * The secrets of an attempt, opened: files and a ticket in a folder in memory, and variables. Throws StartFailure when it may not have
- * them; anything else when they cannot be had just now.
+ * Prepares the secrets of an attempt: files and a Kerberos ticket on tmpfs, and environment variables. Throws
+ * StartFailure if access is denied; other errors are temporary.
  */
 export async function secretsOf(attempt: Attempt, context: RunnerContext): Promise<Launch['secrets']> {
   const { task, workload } = attempt

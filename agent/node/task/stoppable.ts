@@ -44,9 +44,9 @@ const ofShells = new Set([
 ])
 
 /**
- * The command so that it gets its grace. A shell that runs a script dies of SIGTERM at once, and the task with it, while
- * its program still writes a checkpoint, or never heard of it. So the shell makes way for a single program, which then
- * is asked alone, as data loaders want it; with more to do, it waits for what runs and begins nothing after.
+ * Rewrites a command so that it gets its grace period. A shell dies immediately on SIGTERM, which would end the task
+ * while its program writes a checkpoint. A single program therefore replaces the shell and is the only one signalled,
+ * as data loaders need. For a longer script, the shell waits for the running command and starts nothing else.
  */
 export function stoppable(command: readonly string[]): Stoppable {
   const [program = '', option, script, ...words] = command

@@ -7,18 +7,18 @@ import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import type { StopCause } from './records.ts'
 
-/** Why an attempt is to end, and how long it has from SIGTERM to SIGKILL; the reason of the signal that asks for it. */
+/** Why an attempt must stop, and its grace period between SIGTERM and SIGKILL. It is the reason of the abort signal. */
 export interface StopOrder {
   readonly cause: StopCause
   readonly graceSeconds: number
 }
 
-/** What the workload says of its own grace. */
+/** Returns the grace period of a workload, or the default. */
 export function graceOf({ spec }: Pick<WorkloadRow, 'spec'>, timing: { readonly grace: number }): number {
   return spec.grace_seconds ?? timing.grace / 1000
 }
 
-/** Stops a running attempt when somebody asks or when its time is up, and notes why before it does. */
+/** Stops a running attempt on request or at its time limit. The cause is recorded first. */
 export async function stopWhenDue(
   attempt: Attempt,
   found: Found,
@@ -46,7 +46,7 @@ export async function stopWhenDue(
   }
 }
 
-/** When something began, in ms since this boot, as far as the clock of now tells. */
+/** Converts a start time to ms since boot, using the current wall clock. */
 export const beganAt = (startedAt: string | null): number =>
   sinceBoot() - Math.max(0, Date.now() - Date.parse(startedAt ?? new Date().toISOString()))
 

@@ -18,13 +18,13 @@ import { openedSecret } from './opened.ts'
 
 type Context = Pick<RunnerContext, 'cluster' | 'folders' | 'secretFor' | 'log' | 'reports' | 'timing'>
 
-/** How programs find the ticket, where they see the folder. */
+/** Returns the variables with which programs find the ticket. `folder` is the path as the task sees it. */
 export const ticketEnvironment = (folder: string): Record<string, string> => ({
   KRB5CCNAME: `FILE:${folder}/${ticketFiles.cache}`,
   KRB5_CONFIG: `${folder}/${ticketFiles.config}`,
 })
 
-/** A first ticket and the configuration for it, for the folder of the attempt's secrets. Throws StartFailure. */
+/** Puts the first ticket and its configuration into the attempt's secrets directory. Throws StartFailure. */
 export async function giveTicket(attempt: Attempt, context: Context, name: string): Promise<void> {
   const { secrets: folder } = folderOf(attempt, context)
   const config = path.join(folder, ticketFiles.config)
@@ -39,9 +39,8 @@ export async function giveTicket(attempt: Attempt, context: Context, name: strin
 }
 
 /**
- * New tickets while it runs, each when half of the time of the one before is over. The keytab is asked for each time:
- * who may not use it any more gets no further ticket, and no keytab lies on the node meanwhile. What fails is told and
- * tried again.
+ * Renews the ticket at half of its lifetime while the attempt runs. The keytab is fetched each time, so revoked access
+ * takes effect and no keytab stays on the node. Failures are reported and retried.
  */
 export async function renewTickets(attempt: Attempt, context: Context, signal: AbortSignal): Promise<void> {
   const use = attempt.workload.spec.secrets?.find(({ ticket }) => ticket)

@@ -14,13 +14,13 @@ export interface UnpackLimits {
 
 export const defaultUnpackLimits: UnpackLimits = { files: 200_000, bytes: 64 * 1024 ** 3 }
 
-/** The archive itself is at fault: unpacking it again cannot help. */
+/** Thrown for an invalid archive. A retry cannot help. */
 export class BadArchive extends Error {}
 
 /**
- * Unpack a tar file (gzip or plain) into a new folder, or leave nothing. An archive that tries to reach outside, or
- * holds what no code folder has, is refused whole; one that would fill the disk ends as `disk_low` while there is still
- * room for others. Answers the digest of what was read.
+ * Unpacks a tar or tar.gz file into a new directory, or leaves nothing. An archive with entries that escape the
+ * directory, or with special files, is rejected. One that would fill the disk fails with `disk_low`. Returns the
+ * digest of the archive.
  */
 export async function unpack(
   source: Readable,
@@ -111,7 +111,7 @@ export interface ArchiveEntry {
 
 const fileTypes = new Set(['File', 'OldFile', 'ContiguousFile'])
 
-/** Looks at an archive's entries one by one, in order, and says what is wrong with one. */
+/** Validates the entries of an archive, in order. */
 export class EntryChecker {
   readonly #limits: UnpackLimits
   readonly #links = new Set<string>()

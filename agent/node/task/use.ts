@@ -12,10 +12,7 @@ interface Look extends TaskCounters {
 
 type Context = Pick<RunnerContext, 'runtime' | 'streams' | 'uses' | 'gpuUse' | 'log'>
 
-/**
- * Looks at what a running attempt uses and keeps it with its metrics: what can be seen after its end tells whoever
- * asked for too much. It is not the task's business if that fails.
- */
+/** Samples the resource usage of a running attempt and saves it with its metrics. Failures do not affect the task. */
 export async function keepUse(
   { task, record }: Attempt,
   found: Found,
@@ -55,7 +52,10 @@ export async function keepUse(
   }
 }
 
-/** Every two seconds at first, every ten for an hour, then so that a run of weeks has some thousand points. */
+/**
+ * Returns the sampling interval: two seconds at first, ten for an hour, then longer, so that a run of weeks has a few
+ * thousand points.
+ */
 export const pauseAfter = (seconds: number): number =>
   seconds < 3600 ? Math.min(Math.max(seconds / 10, 2), 10) : Math.min(seconds / 360, 120)
 

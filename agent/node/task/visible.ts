@@ -1,6 +1,6 @@
 import { isDeviceVariable } from '../../../contract/index.ts'
 
-/** What a workload's environment says of devices: it does not count, and that is noted in the task's log. */
+/** Returns the GPU selection variables in a workload's environment. They are ignored, with a note in the task's log. */
 export function deviceVariables(env: Readonly<Record<string, string>>): string[] {
   return Object.keys(env).filter(isDeviceVariable)
 }
@@ -11,10 +11,7 @@ export function withoutDeviceVariables(env: Readonly<Record<string, string>>): R
 
 export type Vendor = 'nvidia' | 'amd'
 
-/**
- * What a task sees of the host's GPUs: exactly its own, and none when it has none. Each vendor's programs look at
- * their own variable, and the other vendor's are told that there is nothing.
- */
+/** Returns the variables that expose exactly the task's own GPUs, and none of the other vendor. */
 export function visibleDevices(gpus: readonly string[], vendor: Vendor): Record<string, string> {
   const [nvidia, amd] = vendor === 'nvidia' ? [gpus.join(','), ''] : ['', gpus.join(',')]
   return {

@@ -46,7 +46,7 @@ const tables = new Map<string, TableName>([
   ...workloadKinds.map((kind) => [kind, 'workloads'] as const),
 ])
 
-/** Its row, if it has one. Objects of which there is one alone have the key `self`. */
+/** Returns the row of an audited object, if it has one. Singleton objects have the key `self`. */
 export function rowOf(
   state: State,
   { kind, id }: AuditRecord['object'],

@@ -10,12 +10,12 @@ type Result = ReturnType<Transaction['end']> & { readonly outcome: Outcome }
 export type Audited = Result & { readonly audit: readonly StoredAuditRecord[] }
 type Content = Omit<StoredAuditRecord, 'seq' | 'previous' | 'sha256'>
 
-/** The key of the only row of `auditHead`: the newest record's number and digest. */
+/** The key of the only row of `auditHead`, which holds the sequence number and digest of the newest record. */
 export const theHead = 'self'
 
 /**
- * The result of an entry with its audit records, and the head of their chain in the state: whoever alters, drops or
- * adds a record on one replica differs from the others, and from the digest that every later record was made with.
+ * Adds the audit records of an entry to its result, and stores the head of their hash chain in the state. A replica on
+ * which a record was changed, removed or added then differs from the others.
  */
 export function audited(before: State, index: number, entry: Entry, result: Result): Audited {
   const contents = contentsOf(before, index, entry, result)

@@ -1,9 +1,9 @@
 import type { StoredReason } from '../../../contract/index.ts'
 import type { Eviction } from '../state.ts'
 
-/** What ends attempts before their time. */
+/** Commands that end attempts early. */
 export type AttemptCommand =
-  /** A waiting workload of a higher class takes the place of others; `nominate`: where it will go then. */
+  /** A pending workload preempts others. `nominate` says where it will be placed afterwards. */
   | {
       type: 'workload.preempt'
       id: string
@@ -11,22 +11,19 @@ export type AttemptCommand =
       reason: StoredReason
       nominate?: readonly { readonly task: string; readonly node: string; readonly gpus: readonly string[] }[]
     }
-  /** Tasks leave their nodes, each with the whole of its gang. */
+  /** Evicts tasks, each with its whole gang. */
   | {
       type: 'workload.evict'
       id: string
       tasks: readonly string[]
       eviction: Omit<Eviction, 'at' | 'grace_seconds'> & { readonly grace_seconds?: number }
     }
-  /**
-   * Nothing more is expected from an attempt's node. `unstarted`: only if the cluster never heard that it begins, for
-   * then it cannot have.
-   */
+  /** Marks an attempt as lost. With `unstarted`, this applies only if the node never announced the start. */
   | { type: 'task.lost'; task: string; attempt: number; reason: StoredReason; unstarted?: boolean }
-  /** What a running task holds, its GPUs if it has any, does nothing for so long now; 0: it works again. */
+  /** Reports how long a task, or its GPUs if it has any, has been idle. 0 means that it is busy again. */
   | { type: 'task.idle'; task: string; attempt: number; idle_seconds: number }
 
-/** Whole, or only those tasks of an array. */
+/** A workload to preempt. For an array, `tasks` selects some of its tasks. */
 export interface Victim {
   readonly workload: string
   readonly tasks?: readonly string[]

@@ -1,6 +1,6 @@
 import type { StoredAuditRecord } from '../../../contract/index.ts'
 
-/** What is to stand in the audit log although it changed nothing: refused calls, and what was done beside the log. */
+/** An audit record for something that changed no state, such as a denied request or a shell. */
 export type AuditNote = Omit<
   StoredAuditRecord,
   'seq' | 'index' | 'before' | 'after' | 'previous' | 'sha256'

@@ -4,7 +4,7 @@ import type { Rewrap } from '../../pki/crypto/envelope.ts'
 /** A new wrapping for a sealed text. `from` is the digest of the text that it replaces. */
 export type Rewrapped = SealedPlace & Rewrap & { readonly from: string }
 
-/** Who vouches for the members of the cluster. Fingerprints are SHA-256, lower-case hex. */
+/** Commands for the certificate authority (CA) and the cluster key. Fingerprints are SHA-256 in lower-case hex. */
 export type AuthorityCommand =
   /** `ca` takes the place of the authority `from`, which vouches for it by `link`; both count until all nodes have certificates of it. */
   | { type: 'authority.rotate'; from: string; ca: string; sealed_ca_key: string; link: string }

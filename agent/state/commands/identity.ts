@@ -1,6 +1,6 @@
 import type { ProviderSettings } from '../../../contract/index.ts'
 
-/** Directories and identity providers, and those who come by them. */
+/** Commands for identity providers and the users who log in through them. */
 export type IdentityCommand =
   | {
       type: 'identityProvider.put'
@@ -11,7 +11,7 @@ export type IdentityCommand =
       if_version?: number
     }
   | { type: 'identityProvider.delete'; name: string }
-  /** A provider has just vouched for somebody: what they are here follows. */
+  /** Updates a user from what the provider reported at login. */
   | {
       type: 'user.sync'
       provider: string

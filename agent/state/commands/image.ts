@@ -1,7 +1,7 @@
 import type { ImagePolicy, StoredReason } from '../../../contract/index.ts'
 import type { EngineImage, ImageManifest } from '../state.ts'
 
-/** What changes images, where they are, and whom they are pulled from. */
+/** Commands for images, their replicas, and registries. */
 export type ImageCommand =
   /** Its blobs are durable on `holders`. A name becomes this one's, from no other image than those in `replaces`. */
   | {
@@ -23,7 +23,7 @@ export type ImageCommand =
   | { type: 'image.remove'; digest: string; name?: string }
   /** These nodes shall bring the image into their engines, or remove it from them. */
   | { type: 'image.job'; kind: 'pull' | 'remove'; image: string; nodes: readonly string[] }
-  /** A node did it, or failed for a reason that trying again does not mend. */
+  /** A node finished an image job, or failed for a reason that a retry cannot fix. */
   | { type: 'image.done'; kind: 'pull' | 'remove'; node: string; image: string; reason?: StoredReason }
   | { type: 'image.policy'; policy: ImagePolicy }
   /** All that the node's engine has. */

@@ -1,4 +1,4 @@
 import type { KerberosSettings } from '../../../contract/index.ts'
 
-/** Kerberos realms of which tasks may have tickets. */
+/** Sets the Kerberos realms for which tasks can get tickets. */
 export type KerberosCommand = { type: 'kerberos.set'; settings: KerberosSettings }

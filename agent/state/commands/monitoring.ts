@@ -1,4 +1,4 @@
-/** Tokens that may read the agents' metrics and nothing else. */
+/** Commands for tokens that can only read the agents' metrics. */
 export type MonitoringCommand =
   | { type: 'monitorToken.create'; sha256: string; user: string; expires_at: string }
   /** All of them. */

@@ -1,4 +1,4 @@
-/** What an admin does with a host. */
+/** An admin's operations on a node. */
 export type NodeCommand =
   | { type: 'node.cordon'; node: string; reason: string }
   /** Cordoned too; `power_off`: its vote and leadership go to others. */
@@ -22,5 +22,5 @@ export type NodeCommand =
   /** null takes a label away. */
   | { type: 'node.label'; node: string; labels: Readonly<Record<string, string | null>> }
   | { type: 'node.rename'; node: string; name: string }
-  /** A person vouches that a silent host does not run: what is on hold there is released. */
+  /** Marks an unreachable node as down and releases its tasks. */
   | { type: 'node.confirm_down'; node: string }

@@ -1,4 +1,4 @@
 import type { ContainerPolicy } from '../../../contract/index.ts'
 
-/** What containers may have of their host. */
+/** Sets the container policy, which controls host access by containers. */
 export type PolicyCommand = { type: 'policy.set'; policy: ContainerPolicy }

@@ -1,7 +1,7 @@
 import type { Quota, Queue, Reservation } from '../../../contract/index.ts'
 import type { PricesRow } from '../state.ts'
 
-/** Who is served when, and of how much: queues, quotas, reservations, prices. */
+/** Commands for queues, quotas, reservations and prices. */
 export type QueueCommand =
   /** Made if there is none; what is left out stays as it is. */
   | { type: 'queue.put'; name: string; change: QueueChange; if_version?: number }

@@ -1,6 +1,6 @@
 import type { Message } from '../../../contract/messages/catalog.ts'
 
-/** How the agents come to another version, one after the other. */
+/** Commands of a rolling upgrade. */
 export type UpgradeCommand =
   /** Its files are durable on `holders`. */
   | {

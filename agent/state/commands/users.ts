@@ -1,6 +1,6 @@
 import type { UserRole, Sharing, TeamRole } from '../../../contract/index.ts'
 
-/** People, their teams, what they sign in with, and what they share. */
+/** Commands for users, teams, tokens and sharing. */
 export type UserCommand =
   | {
       type: 'user.create'

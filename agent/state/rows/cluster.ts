@@ -18,7 +18,7 @@ export interface ClusterRow extends Versioned {
   readonly key?: string
   /** Member ids are handed out in order and never used again. */
   readonly next_member: number
-  /** So many hosts vote at most; absent: 5. */
+  /** The maximum number of voters. The default is 5. */
   readonly most_voters?: number
   /** Node id of the last leader that lasted: only a change is worth an event. */
   readonly leader?: string
@@ -26,7 +26,7 @@ export interface ClusterRow extends Versioned {
   readonly default_environment?: string | null
 }
 
-/** A one-use invitation for one host. The key is the SHA-256 of its secret. */
+/** A single-use join token. The key is the SHA-256 of its secret. */
 export interface JoinTokenRow extends Versioned {
   readonly expires_at: string
 }
@@ -45,14 +45,14 @@ export interface NodeRow extends Versioned {
   readonly gpus: readonly string[]
   /** Reported here too, but another node's: never handed out. */
   readonly refused_gpus?: readonly string[]
-  /** As the leader judged; absent or null while it answers. For people, never for decisions. */
+  /** When the leader last heard from the node, if it is unreachable. This is for display only. */
   readonly unreachable_since?: string | null
-  /** What is wrong with its copy of the state; absent or null when nothing is known to be. */
+  /** Why the node's state replica is not trusted, if it is not. */
   readonly state_differs?: Message | null
   readonly labels?: Readonly<Record<string, string>>
   /** The key of its certificates, which never changes, and the authority of the one it has: SHA-256, hex. */
   readonly certificate?: { readonly key: string; readonly ca: string }
-  /** Takes nothing new; absent or null: it does. */
+  /** Set while the node is cordoned. */
   readonly cordon?: Cordon | null
   /** Kernel's boot id: another one means that nothing of before still runs. */
   readonly boot_id?: string | null
@@ -62,7 +62,7 @@ export interface Cordon {
   readonly by: string
   readonly at: string
   readonly reason: string
-  /** It is emptied too: what is not done by then is stopped. */
+  /** Set while the node is drained. Tasks that still run at the deadline are stopped. */
   readonly drain: {
     readonly deadline: string
     /** null: each task's own. */
@@ -74,7 +74,7 @@ export interface Cordon {
   } | null
 }
 
-/** A version to upgrade to, whose files the store keeps. The key is its version. */
+/** An imported release, whose files are in the blob store. The key is its version. */
 export interface ReleaseRow extends Versioned {
   /** Byte for byte what the signature is over. */
   readonly manifest: string

@@ -9,7 +9,7 @@ export interface BlobReference {
   readonly bytes: number
 }
 
-/** The image for one kind of machine. */
+/** The image for one platform. */
 export interface ImageManifest extends BlobReference {
   readonly os: string
   readonly architecture: string
@@ -19,7 +19,7 @@ export interface ImageManifest extends BlobReference {
   readonly layers: readonly BlobReference[]
 }
 
-/** An imported image, whose blobs the store keeps. The key is its digest. */
+/** An imported image, whose blobs are in the blob store. The key is its digest. */
 export interface ImageRow extends Versioned {
   /** Of its manifest, or of the index over the manifests of several kinds of machine. */
   readonly digest: string
@@ -52,12 +52,12 @@ export interface EngineImage {
   readonly since: string
 }
 
-/** All that a node's engine has, as far as it could last be asked. The key is the node's id. */
+/** The images that a node's engine last reported. The key is the node's ID. */
 export interface EngineImagesRow extends Versioned {
   readonly images: readonly EngineImage[]
 }
 
-/** What a node was asked to do with an image. The key is `NODE/IMAGE`; gone when it is done. */
+/** A request to a node to pull or remove an image. The key is `NODE/IMAGE`. The row is deleted on success. */
 export interface ImageJobRow extends Versioned {
   readonly node: string
   readonly kind: 'pull' | 'remove'
@@ -71,7 +71,7 @@ export interface ImageJobRow extends Versioned {
 /** How long unused images are kept. The only row's key is `self`. */
 export interface ImagePolicyRow extends Versioned, ImagePolicy {}
 
-/** A registry that is not pulled from as anybody may. The key is its host. */
+/** A registry that needs credentials or a custom CA. The key is its host. */
 export interface RegistryRow extends Versioned {
   readonly host: string
   readonly user: string | null

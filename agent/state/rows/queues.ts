@@ -36,7 +36,7 @@ export interface ShareRow extends Versioned {
   readonly at: string
 }
 
-/** What was used on one day (UTC) by one person's workloads of one name. The key is `DAY/OWNER/TEAM/NAME`. */
+/** The usage on one day (UTC) by one user's workloads of one name. The key is `DAY/OWNER/TEAM/NAME`. */
 export interface LedgerRow extends Versioned {
   readonly day: string
   readonly owner: string
@@ -53,7 +53,7 @@ export interface LedgerRow extends Versioned {
   readonly money: number
 }
 
-/** What things cost an hour. The only row's key is `self`. */
+/** The hourly prices. The only row's key is `self`. */
 export interface PricesRow extends Versioned {
   readonly currency: string
   readonly gpu: number

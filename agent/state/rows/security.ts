@@ -1,10 +1,10 @@
 import type { ContainerPolicy, KerberosSettings } from '../../../contract/index.ts'
 import type { Versioned } from './versioned.ts'
 
-/** What containers may have of their host. The only row's key is `self`. */
+/** The container policy. The only row's key is `self`. */
 export interface PolicyRow extends Versioned, ContainerPolicy {}
 
-/** Kerberos realms of which tasks may have tickets. The only row's key is `self`. */
+/** The Kerberos realms for which tasks can get tickets. The only row's key is `self`. */
 export interface KerberosRow extends Versioned, KerberosSettings {}
 
 /** The newest record of the audit log. The only row's key is `self`. */

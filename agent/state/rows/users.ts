@@ -34,14 +34,17 @@ export interface TeamRow extends Versioned {
   readonly synced?: readonly string[]
 }
 
-/** A name that somebody had: what is left under it must never come to belong to somebody new. The key is `user:NAME` or `team:NAME`. */
+/**
+ * The name of a deleted user or team. It is never reused, because jobs and files still belong to it. The key is
+ * `user:NAME` or `team:NAME`.
+ */
 export interface FormerNameRow extends Versioned {
   /** Of a user: files of that id may be left. */
   readonly uid?: number
   readonly at: string
 }
 
-/** A sign-in or API token; only its SHA-256 is known. The key is that digest. */
+/** A login token or API token. Only its SHA-256 is stored, as the key. */
 export interface TokenRow extends Versioned {
   /** What people call it by; absent on tokens of before: the first 12 digits of its digest. */
   readonly id?: string
@@ -60,7 +63,7 @@ export interface TokenRow extends Versioned {
   readonly only?: 'monitoring'
 }
 
-/** A directory, or an OpenID Connect provider, that people sign in by. The key is its name. */
+/** An LDAP directory or OpenID Connect provider through which users log in. The key is its name. */
 export interface IdentityProviderRow extends Versioned {
   readonly name: string
   readonly settings: ProviderSettings

@@ -1,4 +1,4 @@
-/** What every row carries: the raft index of its last change, its version for ETags and watches. */
+/** Every row has the Raft index of its last change, which is its version for ETags and watches. */
 export interface Versioned {
   readonly resource_version: number
 }

@@ -34,7 +34,7 @@ export interface WorkloadRow extends Versioned {
   readonly usual_limit_seconds?: number
   /** Ids of its tasks, in rank order. */
   readonly tasks: readonly string[]
-  /** What others were asked to leave for it: nobody of its class or below may take that from it. */
+  /** The capacity that was freed for it by preemption. Workloads of the same or lower priority may not take it. */
   readonly nominated?: Nomination | null
   /** Absent: seen by its team, if it has one. */
   readonly sharing?: Sharing
@@ -55,7 +55,7 @@ export interface Nomination {
   }[]
 }
 
-/** What was kept of an attempt, and on which nodes. */
+/** The saved log, metrics or artifacts of an attempt, and the nodes that have a replica. */
 export interface StoredOutput {
   readonly files: number
   readonly bytes: number
@@ -96,11 +96,11 @@ export interface TaskRow extends Versioned {
   readonly array_index?: number
   /** The boot of its node in which the attempt began. */
   readonly boot_id?: string | null
-  /** Asked to leave its node; what becomes of it then. Gone with the attempt. */
+  /** Set while the attempt is being evicted. */
   readonly evict?: Eviction | null
-  /** In this attempt it did nothing for so long, up to when it worked again … */
+  /** The idle time of this attempt in seconds, not counting the current idle period. */
   readonly idle_seconds?: number
-  /** … and does nothing again since then; null: it works, or has not rested for long. */
+  /** The start of the current idle period, or null if the task is busy. */
   readonly idle_since?: string | null
   /** Failures that were tried again so far. */
   readonly retried?: number
@@ -139,13 +139,13 @@ export interface PastAttempt {
   readonly metrics?: StoredOutput | null
 }
 
-/** A workload that ended long ago, whole. It is in no live table any more, only in LevelDB. */
+/** A finished workload with its tasks. It is stored only in LevelDB, not in the in-memory tables. */
 export interface Archived {
   readonly workload: WorkloadRow
   readonly tasks: readonly TaskRow[]
 }
 
-/** What has to be known of the archive without reading it. The only row's key is `self`. */
+/** A summary of the archive, so that rules need not read it. The only row's key is `self`. */
 export interface ArchiveRow extends Versioned {
   readonly workloads: number
   /** Entry by which one was last brought back: what was read of the archive before may be out of date. */
@@ -156,7 +156,7 @@ export interface ArchiveRow extends Versioned {
   readonly images: Readonly<Record<string, string>>
 }
 
-/** By which events grow old. The only row's key is `self`. */
+/** The days of event retention. The only row's key is `self`. */
 export interface EventDaysRow extends Versioned {
   /** The newest one, by the clock of who led. */
   readonly began_at: string
@@ -164,7 +164,7 @@ export interface EventDaysRow extends Versioned {
   readonly entries: readonly number[]
 }
 
-/** An uploaded file (a code folder) in the blob store. The key is its SHA-256. */
+/** An upload, such as an archive of code, in the blob store. The key is its SHA-256. */
 export interface BlobRow extends Versioned {
   readonly bytes: number
   readonly holders: readonly string[]
@@ -175,7 +175,7 @@ export interface BlobRow extends Versioned {
   readonly uploaders?: readonly string[]
 }
 
-/** The answer a repeated POST gets. The key is `user:idempotency-key`. */
+/** The result that a repeated POST returns. The key is `user:idempotency-key`. */
 export interface IdempotencyRow extends Versioned {
   readonly request_sha256: string
   /** Id of the object the first request made. */

@@ -10,14 +10,17 @@ const dayMs = 24 * 3600_000
 const GiB = 1024 ** 3
 /** So many days are kept, once there are many rows. */
 const keepDays = 400
-/** A lab that names each of its runs would fill every agent's memory: beyond so many the oldest tell no names. */
+/**
+ * Beyond this many ledger rows, the oldest lose their workload names. This bounds memory when every run has its own
+ * name.
+ */
 export const manyRows = 20_000
 /** Rows that lose their names at once: applying it holds nothing up. */
 const atOnce = 500
 
 /**
- * Every end of an attempt comes by here once, with its row as it was when it ended: what it used goes to the days it
- * ran on (UTC, so that a month's end parts it too), and to the shares of its owner and team.
+ * Records the usage of an ended attempt in the ledger, by UTC day, and in the fair shares of its owner and team. It is
+ * called once for each attempt.
  */
 export function accountFor(tx: Transaction, task: TaskRow): void {
   const workload = workloadOf(tx.state, task.workload)
@@ -25,7 +28,7 @@ export function accountFor(tx: Transaction, task: TaskRow): void {
   const parts = usedBy(tx.state, workload, task, Date.parse(tx.at))
   const seconds = parts.reduce((sum, part) => sum + part.seconds, 0)
   chargeShares(tx, sharersOf(workload), billOf(task) * seconds)
-  for (const { day, amounts } of parts) enter(tx, workload, day, amounts)
+  for (const { day, amounts } of parts) record(tx, workload, day, amounts)
 }
 
 type Amounts = Omit<LedgerRow, 'day' | 'owner' | 'team' | 'name' | 'resource_version'>
@@ -36,7 +39,7 @@ interface DayPart {
   readonly amounts: Amounts
 }
 
-/** What an attempt used on each day it ran on, up to its end or, while it runs, up to `now` (ms). */
+/** Returns the usage of an attempt on each day, until its end or, if it is running, until `now` (ms). */
 export function usedBy(state: State, workload: Workload, task: TaskRow, now: number): DayPart[] {
   const days = daysOf(workload, task, now)
   const ran = days.reduce((sum, { seconds }) => sum + seconds, 0)
@@ -81,19 +84,19 @@ function daysOf(workload: Workload, task: TaskRow, now: number): { day: string; 
   return days
 }
 
-function enter(tx: Transaction, { owner, team, name }: Workload, day: string, amounts: Amounts): void {
-  if (!tx.get('ledger', keyOf({ day, owner, team, name }))) makeRoom(tx)
+function record(tx: Transaction, { owner, team, name }: Workload, day: string, amounts: Amounts): void {
+  if (!tx.get('ledger', keyOf({ day, owner, team, name }))) pruneLedger(tx)
   add(tx, { day, owner, team, name }, amounts)
 }
 
-type Whose = Pick<LedgerRow, 'day' | 'owner' | 'team' | 'name'>
-const keyOf = ({ day, owner, team, name }: Whose) => `${day}/${owner}/${team ?? ''}/${name}`
+type LedgerKey = Pick<LedgerRow, 'day' | 'owner' | 'team' | 'name'>
+const keyOf = ({ day, owner, team, name }: LedgerKey) => `${day}/${owner}/${team ?? ''}/${name}`
 
-function add(tx: Transaction, whose: Whose, amounts: Amounts): void {
-  const { day, owner, team, name } = whose
-  const before = tx.get('ledger', keyOf(whose))
+function add(tx: Transaction, ledgerKey: LedgerKey, amounts: Amounts): void {
+  const { day, owner, team, name } = ledgerKey
+  const before = tx.get('ledger', keyOf(ledgerKey))
   const sum = (kind: keyof Amounts) => Math.round(((before?.[kind] ?? 0) + amounts[kind]) * 1e6) / 1e6
-  tx.put('ledger', keyOf(whose), {
+  tx.put('ledger', keyOf(ledgerKey), {
     day,
     owner,
     team,
@@ -108,7 +111,7 @@ function add(tx: Transaction, whose: Whose, amounts: Amounts): void {
   })
 }
 
-function makeRoom(tx: Transaction): void {
+function pruneLedger(tx: Transaction): void {
   const { ledger } = tx.state
   // Looking through all of them for each new row would cost more than they do.
   if (ledger.size < manyRows || ledger.size % 100 !== 0) return

@@ -7,7 +7,7 @@ import { defaultQueue, queueOf, type Workload } from '../workloads.ts'
 import { overQuota } from './quota.ts'
 import { reservedFor } from './reserved.ts'
 
-/** Refuses what its queue does not take. */
+/** Throws ProblemError `invalid_spec` if the queue does not exist or does not accept the spec. */
 export function checkQueue(state: Pick<State, 'queues'>, spec: WorkloadSpec): void {
   const name = spec.queue ?? defaultQueue
   if (name !== defaultQueue && !state.queues.has(name))
@@ -31,21 +31,27 @@ export function checkQueue(state: Pick<State, 'queues'>, spec: WorkloadSpec): vo
 const refusal = (pointer: string, message: string) =>
   new ProblemError('invalid_spec', undefined, { errors: [{ pointer, message }] })
 
-/** Before anything is placed: no quota may be passed by it. */
+/** Throws ProblemError `conflict` if placing the tasks would exceed a quota. */
 export function checkQuota(tx: Transaction, workload: Workload, tasks: readonly TaskRow[]): void {
   const over = overQuota(tx.state, workload, tasks, Date.parse(tx.at))
   if (over) throw new ProblemError('conflict', render(over.text))
 }
 
-/** What is reserved for others on the nodes of a placement; each task that is placed there uses some of the rest. */
+/**
+ * Returns a check for each task of a placement. It throws ProblemError `conflict` if the task needs capacity that is
+ * reserved for others.
+ */
 export function reservedOn(tx: Transaction, workload: Workload) {
   const left = new Map<string, { held: Set<string>; gpus: number }>()
-  return (node: NodeRow, holders: readonly TaskRow[], gpus: readonly string[]): void => {
+  return (node: NodeRow, occupants: readonly TaskRow[], gpus: readonly string[]): void => {
     let here = left.get(node.id)
     if (!here) {
-      const reserved = reservedFor(tx.state, workload, node, Date.parse(tx.at), holders)
+      const reserved = reservedFor(tx.state, workload, node, Date.parse(tx.at), occupants)
       if (reserved.whole) throw new ProblemError('conflict', render(reserved.whole.text))
-      left.set(node.id, (here = { held: new Set(holders.flatMap((task) => task.gpus)), gpus: reserved.gpus }))
+      left.set(
+        node.id,
+        (here = { held: new Set(occupants.flatMap((task) => task.gpus)), gpus: reserved.gpus }),
+      )
     }
     const more = gpus.filter((uuid) => !here.held.has(uuid))
     here.gpus -= more.length

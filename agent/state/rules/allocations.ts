@@ -4,7 +4,10 @@ import { derived } from '../derived.ts'
 import type { State, TaskRow } from '../state.ts'
 import { billOf, gpusOf, subjectsOf } from './billing.ts'
 
-/** What somebody's tasks hold at once. gpu: in whole ones, shares and slices by their part; cpu in thousandths of a core, so that sums are exact; `running`: workloads. */
+/**
+ * The resources that a user's or team's tasks hold. `gpu` is in whole GPUs, with shares and slices as fractions. `cpu`
+ * is in thousandths, so that sums are exact. `running` counts workloads.
+ */
 export interface Use {
   readonly gpu: number
   readonly cpu: number
@@ -13,7 +16,10 @@ export interface Use {
   readonly running: number
 }
 
-/** And what they are billed: Σ over those that began of hundredths of a GPU a second, and of that times the begin. */
+/**
+ * Adds billing to `Use`. `billed` sums the rates of the started tasks, in hundredths of a GPU, and `billedSince` sums
+ * each rate times its start time.
+ */
 export interface Held extends Use {
   readonly billed: number
   readonly billedSince: number
@@ -22,12 +28,15 @@ export interface Held extends Use {
 export const nothingUsed: Use = { gpu: 0, cpu: 0, memory: 0, disk: 0, running: 0 }
 const nothingHeld: Held = { ...nothingUsed, billed: 0, billedSince: 0 }
 
-/** Begins are counted from here: whole hundredths times whole seconds add up exactly, in whatever order tasks come. */
+/**
+ * Start times are counted from this Unix time. The products are then small integers, whose sum does not depend on
+ * their order.
+ */
 export const billedFrom = 1_700_000_000
 
 /**
- * What is held, by whom and where: another look at `state.tasks`, kept beside it row by row, since rules and planner ask
- * for it at every placement. Immutable as the state is, so that each state has its own.
+ * An immutable index of `state.tasks` by node, subject and workload. It is updated row by row, because every placement
+ * needs it.
  */
 export interface Allocations {
   readonly byNode: ImmutableMap<string, ImmutableMap<string, TaskRow>>
@@ -40,7 +49,7 @@ export interface Allocations {
 
 type Tables = Pick<State, 'tasks' | 'workloads'>
 
-const nobody: Allocations = {
+const noAllocations: Allocations = {
   byNode: ImmutableMap(),
   bySubject: ImmutableMap(),
   byWorkload: ImmutableMap(),
@@ -52,13 +61,13 @@ const known = derived<State['tasks'], Allocations>()
 export function allocationsOf(state: Tables): Allocations {
   let made = known.get(state.tasks)
   if (made) return made
-  made = nobody
+  made = noAllocations
   for (const task of state.tasks.values()) made = withRow(made, state, undefined, task)
   known.set(state.tasks, made)
   return made
 }
 
-/** After one row of `before.tasks` became that of `after`: nobody walks over all of them again. */
+/** Carries the index over to a state in which only the task `id` changed. */
 export function updateAllocations(before: Tables, after: Tables, id: string): void {
   const made = known.get(before.tasks)
   if (made) known.set(after.tasks, withRow(made, after, before.tasks.get(id), after.tasks.get(id)))
@@ -67,7 +76,7 @@ export function updateAllocations(before: Tables, after: Tables, id: string): vo
 export const usageOf = (state: Tables, subject: string): Use =>
   allocationsOf(state).bySubject.get(subject) ?? nothingUsed
 
-/** Like `usageOf`, with what it is billed. */
+/** Like `usageOf`, with billing. */
 export const heldBy = (state: Tables, subject: string): Held =>
   allocationsOf(state).bySubject.get(subject) ?? nothingHeld
 
@@ -77,16 +86,16 @@ export const occupantsOf = (state: Tables, node: string): TaskRow[] => [
 ]
 
 function withRow(
-  holdings: Allocations,
+  allocations: Allocations,
   state: Tables,
   before: TaskRow | undefined,
   after: TaskRow | undefined,
 ): Allocations {
   const held = before && holdsResources(before.state) ? before : undefined
   const holds = after && holdsResources(after.state) ? after : undefined
-  if (held && holds && isSameHold(held, holds)) return going(holdings, holds)
-  const left = held ? without(holdings, held) : holdings
-  return holds ? having(left, state, holds) : left
+  if (held && holds && isSameHold(held, holds)) return withUpdated(allocations, holds)
+  const left = held ? without(allocations, held) : allocations
+  return holds ? withAdded(left, state, holds) : left
 }
 
 /** Nothing that is counted differs: most reports of a node only tell how far a task is. */
@@ -96,18 +105,18 @@ const isSameHold = (a: TaskRow, b: TaskRow) =>
   a.resources === b.resources &&
   a.started_at === b.started_at
 
-function going(holdings: Allocations, task: TaskRow): Allocations {
-  const { byNode, leaving } = holdings
+function withUpdated(allocations: Allocations, task: TaskRow): Allocations {
+  const { byNode, leaving } = allocations
   return {
-    ...holdings,
+    ...allocations,
     byNode:
       task.node === null ? byNode : byNode.update(task.node, ImmutableMap(), (on) => on.set(task.id, task)),
     leaving: task.evict ? leaving.set(task.id, task) : leaving.delete(task.id),
   }
 }
 
-function having(holdings: Allocations, state: Tables, task: TaskRow): Allocations {
-  const { byNode, byWorkload, leaving } = holdings
+function withAdded(allocations: Allocations, state: Tables, task: TaskRow): Allocations {
+  const { byNode, byWorkload, leaving } = allocations
   const owner = byWorkload.get(task.workload)
   const row = state.workloads.get(task.workload)
   // What nobody owns is nobody's: its workload is gone already.
@@ -116,20 +125,20 @@ function having(holdings: Allocations, state: Tables, task: TaskRow): Allocation
   return {
     byNode:
       task.node === null ? byNode : byNode.update(task.node, ImmutableMap(), (on) => on.set(task.id, task)),
-    bySubject: counted(holdings.bySubject, subjects, task, 1, owner ? 0 : 1),
+    bySubject: counted(allocations.bySubject, subjects, task, 1, owner ? 0 : 1),
     byWorkload: byWorkload.set(task.workload, { tasks: (owner?.tasks ?? 0) + 1, subjects }),
     leaving: task.evict ? leaving.set(task.id, task) : leaving,
   }
 }
 
-function without(holdings: Allocations, task: TaskRow): Allocations {
-  const { byNode, byWorkload, leaving } = holdings
+function without(allocations: Allocations, task: TaskRow): Allocations {
+  const { byNode, byWorkload, leaving } = allocations
   const { tasks, subjects } = byWorkload.get(task.workload) ?? { tasks: 1, subjects: [] }
   const on = task.node === null ? undefined : byNode.get(task.node)?.delete(task.id)
   return {
     byNode:
       task.node === null || !on ? byNode : on.size ? byNode.set(task.node, on) : byNode.delete(task.node),
-    bySubject: counted(holdings.bySubject, subjects, task, -1, tasks === 1 ? -1 : 0),
+    bySubject: counted(allocations.bySubject, subjects, task, -1, tasks === 1 ? -1 : 0),
     byWorkload:
       tasks === 1
         ? byWorkload.delete(task.workload)
@@ -165,7 +174,7 @@ function counted(
 
 const nominees = derived<State['workloads'], ImmutableSet<string>>()
 
-/** Workloads for which others were made to leave, in no order. */
+/** Returns the IDs of the workloads that have a nomination, in no order. */
 export function nominatedIn({ workloads }: Pick<State, 'workloads'>): ImmutableSet<string> {
   const made = nominees.get(workloads)
   if (made) return made
@@ -175,7 +184,7 @@ export function nominatedIn({ workloads }: Pick<State, 'workloads'>): ImmutableS
   return all
 }
 
-/** After one row of `before` became that of `after`. */
+/** Carries the set of nominated workloads over to a table in which only the row `id` changed. */
 export function updateNominations(before: State['workloads'], after: State['workloads'], id: string): void {
   const made = nominees.get(before)
   if (made) nominees.set(after, after.get(id)?.nominated ? made.add(id) : made.delete(id))

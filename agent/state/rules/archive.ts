@@ -13,7 +13,7 @@ const empty = { workloads: 0, recalled_at: 0, holders: {}, images: {} }
 export const archiveOf = (state: Pick<State, 'archive'>): Omit<ArchiveRow, 'resource_version'> =>
   state.archive.get(theArchive) ?? empty
 
-/** Those that are over leave the live tables as they are. Who was deleted meanwhile is left out. */
+/** Moves finished workloads to the archive. Workloads that were deleted in the meantime are skipped. */
 export function archive(tx: Transaction, { ids }: Of<'workloads.archive'>): void {
   const records: Archived[] = []
   for (const id of ids) {
@@ -29,7 +29,10 @@ export function archive(tx: Transaction, { ids }: Of<'workloads.archive'>): void
   if (records.length) count(tx, records, 1)
 }
 
-/** Back among the living, as if it had never left. */
+/**
+ * Moves a workload from the archive back to the in-memory tables. Throws ProblemError `busy` if the record may be
+ * stale.
+ */
 export function recall(tx: Transaction, { record, read_at }: Of<'workload.recall'>): void {
   const { workload, tasks } = record
   if (tx.get('workloads', workload.id)) return
@@ -60,7 +63,7 @@ function count(tx: Transaction, records: readonly Archived[], sign: 1 | -1): voi
   })
 }
 
-/** For each thing that is kept of it the nodes that keep it. */
+/** Returns, for each stored output of a workload, the comma-separated IDs of the nodes that have a replica. */
 export function holdersIn({ tasks }: Archived): string[] {
   return tasks
     .flatMap((task) => [task, ...(task.past ?? [])])

@@ -13,7 +13,7 @@ export interface End {
   readonly reason: StoredReason | null
 }
 
-/** An attempt ended, and with it the task. */
+/** Ends an attempt and its task. */
 export function finish(tx: Transaction, task: TaskRow, { state, reason }: End): void {
   const ended = {
     ...task,
@@ -29,10 +29,7 @@ export function finish(tx: Transaction, task: TaskRow, { state, reason }: End): 
   failGang(tx, task.workload)
 }
 
-/**
- * An attempt ended, and its task waits for the next: nothing of the node it was on stays with it. `failure`: why, where
- * it failed by itself.
- */
+/** Ends an attempt and queues its task again. `failure` is set if the attempt failed by itself. */
 export function requeue(tx: Transaction, task: TaskRow, reason: StoredReason, failure?: StoredReason): void {
   const ended = { ...task, reason: failure ?? reason, finished_at: task.finished_at ?? tx.at }
   const past = { ...pastOf(ended), ...(failure ? { failed: true as const } : {}) }
@@ -59,14 +56,14 @@ export function requeue(tx: Transaction, task: TaskRow, reason: StoredReason, fa
   failGang(tx, task.workload)
 }
 
-/**
- * In whose output the next attempt goes on: the newest that ran and whose files were kept. One that never began may
- * have left a part of what it was given, one that was lost nothing at all.
- */
+/** Returns the attempt whose output the next one starts with: the newest that started and whose files were saved. */
 export const continuedFrom = (past: readonly PastAttempt[] = []): PastAttempt | undefined =>
   past.findLast(({ started_at, artifacts }) => started_at !== null && artifacts)
 
-/** The attempt whose files are the task's: its own, or until that has left any, the one that it goes on from. */
+/**
+ * Returns the attempt whose files are shown for a task: the current one if it has any, otherwise the one that it
+ * continues.
+ */
 export const withFiles = (task: TaskRow): Pick<PastAttempt, 'attempt' | 'artifacts'> =>
   task.artifacts ? task : (continuedFrom(task.past) ?? task)
 

@@ -5,19 +5,19 @@ import type { Workload } from '../workloads.ts'
 const cpuPerGpu = 16
 const memoryPerGpu = 128 * 1024 ** 3
 
-/** What a task holds, in whole GPUs. */
+/** Returns how many GPUs a task holds. Shares and slices count as fractions. */
 export const gpusOf = ({ resources, whole_gpus }: Pick<TaskRow, 'resources' | 'whole_gpus'>): number =>
   whole_gpus ?? resources.gpu
 
-/** GPU-seconds that a task is billed a second. */
+/** Returns the GPU-seconds that a task is billed per second. */
 export const billOf = (task: Pick<TaskRow, 'resources' | 'whole_gpus'>): number =>
   Math.max(gpusOf(task), task.resources.cpu / cpuPerGpu, task.resources.memory / memoryPerGpu)
 
-/** Whom a workload's use counts to, beside the cluster. */
+/** Returns the user and team whose fair share a workload counts towards. */
 export const sharersOf = ({ owner, team }: Pick<Workload, 'owner' | 'team'>): string[] =>
   team === null ? [`user:${owner}`] : [`user:${owner}`, `team:${team}`]
 
-/** Whose quotas bind a workload. */
+/** Returns the subjects whose quotas apply to a workload. */
 export const subjectsOf = (workload: Pick<Workload, 'owner' | 'team'>): string[] => [
   ...sharersOf(workload).toReversed(),
   'cluster',

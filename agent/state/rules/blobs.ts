@@ -5,7 +5,7 @@ import type { BlobRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { manifestOf } from './upgrade.ts'
 
-/** Register an upload, or more holders of one that is known. */
+/** Registers an upload, or adds replicas to a known one. */
 export function create(
   tx: Transaction,
   { sha256, bytes, holders, by }: Extract<Command, { type: 'blob.create' }>,
@@ -24,7 +24,7 @@ export function create(
 
 const usedAt = ({ used_at, created_at }: BlobRow): string => used_at ?? created_at
 
-/** Whoever submits with an upload keeps it: it may have been forgotten a moment ago. */
+/** Marks an upload as used. Throws ProblemError `invalid_spec` if it does not exist. */
 export function use(tx: Transaction, sha256: string): void {
   const row = tx.get('blobs', sha256)
   if (!row)
@@ -35,7 +35,10 @@ export function use(tx: Transaction, sha256: string): void {
   tx.put('blobs', sha256, { ...row, used_at: tx.at })
 }
 
-/** Uploads that no live row refers to and nobody used since then. The archive is not looked at. */
+/**
+ * Returns the uploads that no in-memory row refers to and that were not used since `since`. The archive is not
+ * checked.
+ */
 export function unusedUploads(state: State, since: string): string[] {
   const old = [...state.blobs].filter(([, row]) => usedAt(row) < since)
   if (!old.length) return []
@@ -47,7 +50,7 @@ export function unusedUploads(state: State, since: string): string[] {
     .filter((sha256) => !named.has(sha256) && !isReferenced(state, `blob:${sha256}`))
 }
 
-/** Each agent frees the bytes by itself once no row tells of them. */
+/** Deletes the rows of unused uploads. Each agent then frees the bytes by itself. */
 export function forget(
   tx: Transaction,
   { sha256s, unused_since }: Extract<Command, { type: 'blobs.forget' }>,

@@ -30,7 +30,7 @@ function ledgerByMonth({ ledger }: Pick<State, 'ledger'>): Map<string, MonthUse>
   return made
 }
 
-/** What somebody used in the calendar month of `now` (UTC), with what runs now up to `now`. */
+/** Returns the usage of a subject in the calendar month (UTC) of `now`, including running tasks. */
 export function monthUseOf(state: State, subject: string, now: number): MonthUse {
   const past = ledgerByMonth(state).get(`${monthOf(now)} ${subject}`) ?? noUse
   const running = runningThisMonth(state, subject, now)
@@ -79,7 +79,7 @@ function begunBy(state: State, subject: string): TaskRow[] {
 export const hasBudget = ({ gpu_hours_month, money_month }: QuotaRow['limits']): boolean =>
   gpu_hours_month !== null || money_month !== null
 
-/** Nothing new begins once the month's GPU-hours or money are used up; what runs then goes on. */
+/** Returns a reason if a monthly budget of the workload is exhausted. Running tasks are not affected. */
 export function overBudget(
   state: State,
   workload: Pick<Workload, 'owner' | 'team'>,

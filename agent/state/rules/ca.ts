@@ -11,7 +11,7 @@ type Of<T extends AuthorityCommand['type']> = Extract<AuthorityCommand, { type: 
 /** Whoever slept through more replacements than this trusts nothing that is shown, and signs in or joins anew. */
 const mostLinks = 4
 
-/** Names of the nodes that have no certificate of the present authority, as far as they told. */
+/** Returns the names of the nodes that have not reported a certificate from the current CA. */
 export function withoutCertificate({ cluster, nodes }: Pick<State, 'cluster' | 'nodes'>): string[] {
   const row = cluster.get(theCluster)
   if (!row) return []
@@ -20,7 +20,7 @@ export function withoutCertificate({ cluster, nodes }: Pick<State, 'cluster' | '
   return late.map(({ name }) => name)
 }
 
-/** Both count from here on, so that nobody is cut off while certificates are renewed. */
+/** Installs a new CA. Both CAs are trusted while the certificates are renewed, so that no node is cut off. */
 export function rotate(tx: Transaction, { from, ca, sealed_ca_key, link }: Of<'authority.rotate'>): void {
   const row = tx.getOrThrow('cluster', theCluster, 'cluster')
   if (row.former_ca !== undefined) throw underWay(tx)
@@ -58,7 +58,7 @@ export function certificate(tx: Transaction, { node, key, ca }: Of<'node.certifi
   retireIfDone(tx)
 }
 
-/** The former authority goes with the last certificate of it. */
+/** Retires the old CA once all nodes have certificates from the new one. */
 export function retireIfDone(tx: Transaction): void {
   const row = tx.get('cluster', theCluster)
   if (row?.former_ca !== undefined && withoutCertificate(tx.state).length === 0) retire(tx, row, [])

@@ -9,7 +9,9 @@ export function add(a: Resources, b: Resources): Resources {
   return { cpu, memory: a.memory + b.memory, gpu: a.gpu + b.gpu, disk: a.disk + b.disk }
 }
 
-/** Which resources of `asked` do not fit into `free`; empty when all do. Free may be less than nothing: who asks for none needs none. */
+/**
+ * Returns the resources of `asked` that do not fit into `free`. `free` may be negative; a request of zero always fits.
+ */
 export function lacking(asked: Resources, free: Resources): (keyof Resources)[] {
   return (['cpu', 'memory', 'gpu', 'disk'] as const).filter((kind) => asked[kind] > Math.max(0, free[kind]))
 }
@@ -19,7 +21,7 @@ export function subtract(a: Resources, b: Resources): Resources {
   return { cpu, memory: a.memory - b.memory, gpu: a.gpu - b.gpu, disk: a.disk - b.disk }
 }
 
-/** What a node has left: capacity and devices. */
+/** The free resources and devices of a node. */
 export interface Free {
   /** `gpu`: how many devices nobody holds. */
   readonly resources: Resources
@@ -29,22 +31,22 @@ export interface Free {
   readonly shares: ReadonlyMap<string, number>
 }
 
-/** What decides on which devices a task may run. */
+/** The fields of a task that decide which devices it may use. */
 export type Asking = Pick<TaskRow, 'resources' | 'gpu'>
 
-export function freeOf(node: NodeRow, holders: readonly TaskRow[]): Free {
-  const held = new Set(holders.flatMap((task) => task.gpus))
+export function freeOf(node: NodeRow, occupants: readonly TaskRow[]): Free {
+  const held = new Set(occupants.flatMap((task) => task.gpus))
   const gpus = node.gpus.filter((uuid) => !held.has(uuid))
-  const used = holders.reduce((sum, task) => add(sum, task.resources), nothing)
+  const used = occupants.reduce((sum, task) => add(sum, task.resources), nothing)
   const { cpu, memory, disk } = subtract(node.allocatable ?? nothing, used)
-  return { resources: { cpu, memory, disk, gpu: gpus.length }, gpus, shares: sharesOf(node, holders) }
+  return { resources: { cpu, memory, disk, gpu: gpus.length }, gpus, shares: sharesOf(node, occupants) }
 }
 
-function sharesOf(node: NodeRow, holders: readonly TaskRow[]): Map<string, number> {
+function sharesOf(node: NodeRow, occupants: readonly TaskRow[]): Map<string, number> {
   const left = new Map<string, number>()
   const mayShare = (gpu: Gpu) => gpu.shared === true && node.gpus.includes(gpu.uuid)
   for (const { uuid, memory } of node.inventory?.gpus.filter(mayShare) ?? []) left.set(uuid, memory)
-  for (const { gpus, gpu } of holders)
+  for (const { gpus, gpu } of occupants)
     for (const uuid of gpus) {
       const before = left.get(uuid)
       if (before === undefined) continue
@@ -54,12 +56,12 @@ function sharesOf(node: NodeRow, holders: readonly TaskRow[]): Map<string, numbe
   return left
 }
 
-/** What a task takes beside devices of its own: a share of a GPU takes none. */
+/** Returns the resources that a task holds exclusively. A GPU share counts as no GPU. */
 export function asked({ resources, gpu }: Asking): Resources {
   return gpu?.share === undefined ? resources : { ...resources, gpu: 0 }
 }
 
-/** UUIDs of the devices of a node that a task could have now, of which it takes `resources.gpu`; in the node's order. */
+/** Returns the UUIDs of the devices that a task could use now, in the node's order. */
 export function devicesFor(node: NodeRow, { gpu: need = {} }: Asking, free: Free): string[] {
   const { share } = need
   const open = share === undefined ? free.gpus : [...free.shares.keys()]
@@ -70,7 +72,7 @@ export function devicesFor(node: NodeRow, { gpu: need = {} }: Asking, free: Free
   })
 }
 
-/** Whether a device, free or not, is of the kind asked for. A slice is only for those who ask for slices. */
+/** Returns whether a device is of the requested kind, free or not. A MIG slice matches only requests for slices. */
 export function isKind(gpu: Gpu | undefined, need: GpuNeed): boolean {
   if (!gpu) return Object.values(need).every((asked) => asked === undefined)
   if (gpu.mig?.profile !== need.mig) return false
@@ -79,7 +81,7 @@ export function isKind(gpu: Gpu | undefined, need: GpuNeed): boolean {
   return need.model === undefined || gpu.model.toLowerCase().includes(need.model.toLowerCase())
 }
 
-/** What is left of a node when a task takes these devices of it. */
+/** Returns what is free on a node after a task takes the given devices. */
 export function without(free: Free, task: Asking, gpus: readonly string[]): Free {
   const { cpu, memory, disk } = subtract(free.resources, task.resources)
   const left = free.gpus.filter((uuid) => !gpus.includes(uuid))

@@ -11,7 +11,7 @@ type Rotate = Extract<AuthorityCommand, { type: 'clusterKey.rotate' }>
 const changed = (what: string) =>
   new ProblemError('conflict', `${what} during the request.`, { hint: 'Try again.' })
 
-/** All or nothing: afterwards the old cluster key opens nothing that the state holds. */
+/** Re-encrypts all values with the new cluster key, or none. Afterwards the old key decrypts nothing in the state. */
 export function rotate(tx: Transaction, { key, from, texts }: Rotate): void {
   const row = tx.getOrThrow('cluster', theCluster, 'cluster')
   if (row.key !== from) throw changed('Another cluster key came into use')
@@ -27,7 +27,10 @@ export function rotate(tx: Transaction, { key, from, texts }: Rotate): void {
   )
 }
 
-/** What was sealed just before a rotation, and arrives after it, would never be opened again. */
+/**
+ * Throws ProblemError `conflict` if a value was encrypted with a key that has since been rotated. It could never be
+ * decrypted.
+ */
 export function checkKey(tx: Transaction, sealed: string | null | undefined): void {
   const key = tx.get('cluster', theCluster)?.key
   if (key !== undefined && typeof sealed === 'string' && envelopeKey(sealed) !== key)

@@ -2,7 +2,10 @@ import { type Constraint, type Gpu, type GpuNeed, parseBytes } from '../../../co
 import type { NodeRow } from '../state.ts'
 import { isKind } from './capacity.ts'
 
-/** Does the node meet it? One on GPUs asks for at least one such GPU; `usableGpu` then picks those. */
+/**
+ * Returns whether a node meets a constraint. A GPU constraint needs at least one matching GPU, which `usableGpu` then
+ * selects.
+ */
 export function meets(node: NodeRow, constraint: Constraint): boolean {
   if (!constraint.attribute.startsWith('gpu.'))
     return holds(constraint, attributeOf(node, constraint.attribute))
@@ -12,7 +15,7 @@ export function meets(node: NodeRow, constraint: Constraint): boolean {
   return gpus.some((gpu) => holds(constraint, gpuAttribute(gpu, constraint.attribute)))
 }
 
-/** May a task with these needs have this device, by what it is? The one answer of planner and `apply`. */
+/** Returns whether a device meets a task's request and constraints. The planner and `apply` both use it. */
 export function usableGpu(
   gpu: Gpu | undefined,
   need: GpuNeed | undefined,

@@ -4,7 +4,7 @@ import { render } from '../../../contract/messages/cluster.ts'
 import { taskRow } from '../../node/testing/rows.ts'
 import type { NodeRow } from '../state.ts'
 import { emptyState, Transaction } from '../transaction.ts'
-import { deviceFaults, ownedOf, tellOfDevices } from './devices.ts'
+import { deviceFaults, ownedOf, recordDeviceEvents } from './devices.ts'
 import { because } from '../../cluster/testing/reasons.ts'
 
 const gpu = (uuid: string, fault?: string): Gpu => ({
@@ -66,7 +66,7 @@ test('what is wrong with devices is said in words, and no more once their owner 
 test('each change of a device is told once', () => {
   const tell = (before: NodeRow, now: Inventory, refused: { uuid: string; owner: string }[] = []) => {
     const tx = new Transaction(emptyState, 1, '2026-01-01T00:00:00.000Z', 'node-2')
-    tellOfDevices(tx, before, now, refused)
+    recordDeviceEvents(tx, before, now, refused)
     return tx.end().events.map(({ code }) => code)
   }
   const well = row(2, { inventory: inventory(gpu('b')) })

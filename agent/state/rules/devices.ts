@@ -16,14 +16,17 @@ export interface Refused {
 
 type Tables = Pick<State, 'nodes' | 'tasks' | 'workloads'>
 
-/** One owner for each device: a UUID that another node reported first stays that node's, until its tasks left it. */
+/**
+ * Splits the devices that a node reports into owned and refused ones. A device belongs to the node that reported it
+ * first, until that node's tasks have left it.
+ */
 export function ownedOf(
   { state }: { readonly state: Tables },
   node: string,
   gpus: readonly string[],
 ): { owned: string[]; refused: Refused[] } {
   const refused = gpus.flatMap((uuid) => {
-    const owner = holdersIn(state.nodes)
+    const owner = ownersIn(state.nodes)
       .get(uuid)
       ?.find(({ id }) => id !== node)
     return owner ? [{ uuid, owner: owner.name }] : (heldElsewhere(state, node, uuid) ?? [])
@@ -40,21 +43,21 @@ function heldElsewhere(state: Tables, node: string, uuid: string): Refused | und
   return undefined
 }
 
-const holders = new WeakMap<State['nodes'], Map<string, NodeRow[]>>()
+const owners = new WeakMap<State['nodes'], Map<string, NodeRow[]>>()
 
 /** Who has which device; asked for each node of one state when they are listed. */
-function holdersIn(nodes: State['nodes']): Map<string, NodeRow[]> {
-  const known = holders.get(nodes)
+function ownersIn(nodes: State['nodes']): Map<string, NodeRow[]> {
+  const known = owners.get(nodes)
   if (known) return known
   const made = new Map<string, NodeRow[]>()
   for (const row of nodes.values())
     for (const uuid of row.gpus) made.set(uuid, [...(made.get(uuid) ?? []), row])
-  holders.set(nodes, made)
+  owners.set(nodes, made)
   return made
 }
 
-/** An event for each device that is newly refused, sick, gone or well again. */
-export function tellOfDevices(
+/** Records an event for each device that became refused, faulty or healthy. */
+export function recordDeviceEvents(
   tx: Transaction,
   before: NodeRow,
   inventory: Inventory,
@@ -84,7 +87,7 @@ export function tellOfDevices(
 export const nameOf = ({ uuid, index, model }: Pick<Gpu, 'uuid' | 'index' | 'model'>): string =>
   `GPU ${index} (${model}, ${uuid})`
 
-/** What is wrong with a node's devices, for people. */
+/** Returns a sentence for each faulty or refused device of a node. */
 export function deviceFaults(state: Tables, row: NodeRow): Message[] {
   const sick = (row.inventory?.gpus ?? []).flatMap((gpu) =>
     gpu.fault && !gpu.mig ? [message('gpu.fault', { gpu: nameOf(gpu), cause: gpu.fault.text })] : [],

@@ -2,7 +2,7 @@ import { holdsResources } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Transaction } from '../transaction.ts'
 
-/** Said when the last task has left a node that is emptied. */
+/** Records an event if the last task has left a node that is being drained. */
 export function noticeDrained(tx: Transaction, id: string): void {
   const node = tx.get('nodes', id)
   const drain = node?.cordon?.drain

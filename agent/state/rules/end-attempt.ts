@@ -8,9 +8,9 @@ import { evictPeers } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 
 /** A next attempt would end the same way: what filled the disk comes back into its /output. */
-const hopeless = new Set(['timeout', 'code_invalid', 'idle', 'disk_exceeded'])
+const notRetried = new Set(['timeout', 'code_invalid', 'idle', 'disk_exceeded'])
 
-/** What becomes of a task whose attempt ended so: it is over, or it waits for the next attempt with its gang. */
+/** Handles the end of an attempt: the task finishes, or is queued again with its gang. */
 export function endAttempt(tx: Transaction, task: TaskRow, end: End): void {
   const workload = workloadFor(tx, task)
   if (workload.stop_requested) return finish(tx, task, end)
@@ -30,11 +30,11 @@ export function endAttempt(tx: Transaction, task: TaskRow, end: End): void {
 
 const unexplained: StoredReason = { code: 'failed', text: message('end.unknown') }
 
-/** One failure of a gang is one failure: its other tasks are stopped and wait for the same next attempt. */
+/** Retries a failed task with its gang, or fails it if no retries are left. A gang's failure counts once. */
 export function retryOrFail(tx: Transaction, task: TaskRow, workload: Workload, reason: StoredReason): void {
   const { limit } = workload.retries
   const { retried, not_before, pause } = nextTry(tx, task, workload)
-  if (retried > limit || hopeless.has(reason.code)) return finish(tx, task, { state: 'Failed', reason })
+  if (retried > limit || notRetried.has(reason.code)) return finish(tx, task, { state: 'Failed', reason })
   const text = message('end.retry', {
     cause: reason.text,
     seconds: pause,
@@ -75,10 +75,7 @@ function pauseAfter({ retries: { backoff_seconds, max_backoff_seconds } }: Workl
   return Math.min(doubled, Math.max(backoff_seconds, max_backoff_seconds))
 }
 
-/**
- * The pause was counted by the clock of the host that told of the failure. By the leader's, which says when it is over,
- * it is never longer than the next one would be.
- */
+/** Limits a retry delay, which was computed on the reporting node's clock, to its maximum on the leader's clock. */
 export function boundedPause(
   tx: Transaction,
   workload: Workload,
@@ -89,7 +86,7 @@ export function boundedPause(
   return task.not_before > latest ? { not_before: latest } : {}
 }
 
-/** The rest of its gang leaves too, and waits as long. */
+/** Queues a task again, and evicts the rest of its gang with the same retry delay. */
 export function requeueGang(
   tx: Transaction,
   task: TaskRow,

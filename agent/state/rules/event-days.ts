@@ -8,15 +8,14 @@ const dayMs = 24 * 3600_000
 
 type Days = Pick<State, 'eventDays'>
 
-/** Is the day over? A clock that was set back says so too, or it would have no end. */
+/** Returns whether the current retention day is over. A clock that was set back also ends it. */
 export function isNextDay({ eventDays }: Days, now: number): boolean {
   const last = eventDays.get(theDays)
   return !last || Math.abs(now - Date.parse(last.began_at)) >= dayMs
 }
 
 /**
- * Days are counted, not read off a clock: one that is set years ahead ends a single day, and a cluster that was off for
- * a summer still knows what happened before.
+ * Starts a new retention day. Days are counted, so a clock that jumps ahead or a long shutdown expires only one day.
  */
 export function nextDay(tx: Transaction): void {
   if (!isNextDay(tx.state, Date.parse(tx.at))) return
@@ -24,7 +23,7 @@ export function nextDay(tx: Transaction): void {
   tx.put('eventDays', theDays, { began_at: tx.at, entries: entries.slice(-1 - eventsKeptDays) })
 }
 
-/** The entry from which on events are kept. */
+/** Returns the index of the oldest log entry whose events are retained. */
 export function oldestKept({ eventDays }: Days): number {
   const entries = eventDays.get(theDays)?.entries ?? []
   return entries.length > eventsKeptDays ? (entries[0] ?? 0) : 0

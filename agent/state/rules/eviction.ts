@@ -11,12 +11,15 @@ type Of<T extends Command['type']> = Extract<Command, { type: T }>
 /** What ends a task outranks what lets it wait again: a second eviction never takes a first one back. */
 const weight: Record<Eviction['then'], number> = { queue: 0, stop: 1, fail: 2 }
 
-/** A gang leaves its nodes as a whole; each node sees it in its replica and stops its task, with the grace given. */
+/**
+ * Evicts a task with its whole gang. Each node sees this in its replica, and stops its task with the given grace
+ * period.
+ */
 export function evictGang(tx: Transaction, task: TaskRow, eviction: Omit<Eviction, 'at'>): void {
   for (const one of [task, ...peersOf(tx, task)]) evict(tx, one.id, { ...eviction, at: tx.at })
 }
 
-/** The rest of a gang follows one that ended. */
+/** Evicts the rest of the gang of a task that has ended. */
 export function evictPeers(tx: Transaction, task: TaskRow, eviction: Omit<Eviction, 'at'>): void {
   for (const peer of peersOf(tx, task)) evict(tx, peer.id, { ...eviction, at: tx.at })
 }

@@ -8,7 +8,7 @@ import { occupantsOf } from './allocations.ts'
 import { reservedFor } from './reserved.ts'
 import { tasksOf, workloadEvent } from './status.ts'
 
-/** A later end for what runs or waits. It names the whole time, so that a repeat gives no more. */
+/** Extends the time limit of an active workload. The command has the new total, so repeating it changes nothing. */
 export function extend(
   tx: Transaction,
   { id, timeout_seconds }: Extract<Command, { type: 'workload.extend' }>,

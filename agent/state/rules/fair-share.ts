@@ -3,7 +3,7 @@ import type { Transaction } from '../transaction.ts'
 import { billedFrom, heldBy } from './allocations.ts'
 
 const halfLifeSeconds = 7 * 24 * 3600
-/** The quota of a subject: its own, or that of all users or teams without one. */
+/** Returns the quota of a subject: its own, or else the default for users or teams. */
 export function quotaOf({ quotas }: Pick<State, 'quotas'>, subject: string): QuotaRow | undefined {
   const own = quotas.get(subject)
   if (own || subject === 'cluster') return own
@@ -15,8 +15,8 @@ export const weightOf = (state: Pick<State, 'quotas'>, subject: string): number 
 
 const ln2 = 0.693147180559945
 /**
- * What is left of an amount after so many seconds, halved every seven days. Made of sums and products alone: every
- * member must come to the same bits, whatever its processor or its version of `pow`.
+ * Returns an amount after `seconds` of decay, with a half-life of seven days. It uses only sums and products, because
+ * `pow` may give different bits on different members.
  */
 export function decayed(amount: number, seconds: number): number {
   if (seconds <= 0) return amount
@@ -33,7 +33,7 @@ export function decayed(amount: number, seconds: number): number {
   return left
 }
 
-/** An attempt ended: what it is billed counts against its owner and team from now on. */
+/** Adds the billed usage of an ended attempt to the fair shares of the subjects. */
 export function chargeShares(tx: Transaction, subjects: readonly string[], gpuSeconds: number): void {
   if (gpuSeconds <= 0) return
   for (const subject of subjects) {
@@ -47,7 +47,10 @@ export function chargeShares(tx: Transaction, subjects: readonly string[], gpuSe
   }
 }
 
-/** Decayed GPU-seconds divided by weight, those of running tasks included; who has least comes first. */
+/**
+ * Returns a function that gives a subject's decayed GPU-seconds, including running tasks, divided by its weight. The
+ * lowest goes first.
+ */
 export function sharesOf(
   state: Pick<State, 'tasks' | 'workloads' | 'shares' | 'quotas'>,
   now: number,

@@ -3,7 +3,7 @@ import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { gangsOf, type Workload, workloadOf } from '../workloads.ts'
 
-/** Neither placed nor over. */
+/** Returns whether a task is pending: neither placed nor finished. */
 export const waits = (task: Pick<TaskRow, 'state'>): boolean =>
   !isFinal(task.state) && !holdsResources(task.state)
 
@@ -18,7 +18,7 @@ export function tasksFor(tx: Transaction, workload: Workload): TaskRow[] {
   return workload.tasks.map((id) => tx.getOrThrow('tasks', id, 'task'))
 }
 
-/** The other tasks that start and end with this one: none for a task of an array. */
+/** Returns the other tasks of a task's gang. A task of an array has none. */
 export function peersOf(tx: Transaction, task: TaskRow): TaskRow[] {
   const workload = workloadFor(tx, task)
   // Placement takes gangs apart in one way only, so does this.

@@ -7,7 +7,7 @@ import { gpusOf, subjectsOf } from './billing.ts'
 
 const guaranteedOf = (quota: QuotaRow | undefined) => quota?.guaranteed_gpu ?? 0
 
-/** Would its owner or team, with these GPUs more, still be within what it is guaranteed? */
+/** Returns whether the workload's user or team would stay within its guarantee with `gpus` more. */
 export function isGuaranteed(
   state: Pick<State, 'quotas'>,
   workload: Pick<Workload, 'owner' | 'team'>,
@@ -20,7 +20,7 @@ export function isGuaranteed(
   })
 }
 
-/** Do its owner and team keep all they are guaranteed when what `lost` tells is gone? */
+/** Returns whether the workload's user and team still have their guarantees after losing the GPUs in `lost`. */
 export function isBorrowed(
   state: Pick<State, 'quotas'>,
   workload: Pick<Workload, 'owner' | 'team'>,
@@ -33,13 +33,16 @@ export function isBorrowed(
   })
 }
 
-/** Of the same team, or owner where `a` has no team: there nobody borrows from the other. */
+/**
+ * Returns whether two workloads have the same team or, if `a` has no team, the same owner. They never borrow from each
+ * other.
+ */
 export const isSameTeam = (
   a: Pick<Workload, 'owner' | 'team'>,
   b: Pick<Workload, 'owner' | 'team'>,
 ): boolean => (a.team === null ? a.owner === b.owner : a.team === b.team)
 
-/** Are the GPUs that these waiting tasks ask for guaranteed to their owner or team? */
+/** Returns whether the GPUs that these pending tasks request are guaranteed to their user or team. */
 export function isWithinGuarantee(state: State, workload: Workload, waiting: readonly TaskRow[]): boolean {
   if (!state.quotas.size) return false
   const asked = askOf(state, waiting, false).gpu
@@ -47,8 +50,8 @@ export function isWithinGuarantee(state: State, workload: Workload, waiting: rea
 }
 
 /**
- * May these waiting tasks have back what the victim borrowed? Only up to what their owner or team is guaranteed, and
- * never from the same owner or team. `leaving`: the victim's tasks, and all others that are to leave with them.
+ * Returns whether pending tasks may preempt a victim to reclaim guaranteed GPUs that it borrowed. `leaving` has the
+ * tasks of all victims so far.
  */
 export function mayReclaim(
   state: State,
@@ -61,7 +64,10 @@ export function mayReclaim(
   return isToSpare(state, victim, leaving)
 }
 
-/** A higher class takes no GPUs that another team is guaranteed; within a team the class decides alone. */
+/**
+ * Returns whether a higher priority may take the victim's GPUs. It may not take GPUs that are guaranteed to another
+ * team.
+ */
 export function mayTakeFrom(
   state: State,
   workload: Workload,

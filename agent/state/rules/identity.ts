@@ -18,7 +18,7 @@ export function put(
   checkKey(tx, sealed)
   const before = tx.get('identityProviders', name)
   checkVersion(`the identity provider ${name}`, before?.resource_version ?? 0, if_version)
-  if (before) checkSamePeople(tx, before, settings)
+  if (before) checkSameUsers(tx, before, settings)
   tx.put('identityProviders', name, {
     name,
     settings,
@@ -35,11 +35,7 @@ export function put(
 }
 
 /** The ids by which people are known mean somebody else at another provider. */
-function checkSamePeople(
-  tx: Transaction,
-  { name, settings: was }: IdentityProviderRow,
-  is: ProviderSettings,
-) {
+function checkSameUsers(tx: Transaction, { name, settings: was }: IdentityProviderRow, is: ProviderSettings) {
   const same = was.kind === 'oidc' && is.kind === 'oidc' ? was.issuer === is.issuer : was.kind === is.kind
   if (same || !tx.state.users.some((user) => user.source === name)) return
   throw new ProblemError(
@@ -62,7 +58,7 @@ export function remove(tx: Transaction, { name }: Of<'identityProvider.delete'>)
   )
 }
 
-/** Makes the person if there is none, and brings role and teams up to what their groups say. Answers their name. */
+/** Creates the user if needed, and updates their role and teams from their groups. Returns their name. */
 export function sync(tx: Transaction, command: Sync): { name: string } {
   const provider = tx.getOrThrow('identityProviders', command.provider, 'identity provider')
   const { settings } = provider
@@ -76,7 +72,7 @@ export function sync(tx: Transaction, command: Sync): { name: string } {
         hint: 'Ask an admin which group you need to be in.',
       },
     )
-  const known = whoIs(tx, command)
+  const known = findUser(tx, command)
   if (known?.disabled)
     throw new ProblemError('forbidden', `User ${known.name} is disabled.`, {
       hint: 'Ask an admin of the cluster.',
@@ -93,7 +89,7 @@ export function sync(tx: Transaction, command: Sync): { name: string } {
  * By the provider's own id, so that whoever is renamed there stays who they are here. A name alone is enough only for an
  * account that an admin made for this provider and that nobody has used: never for one of somebody else.
  */
-function whoIs({ state }: Transaction, { provider, external_id, name }: Sync): UserRow | undefined {
+function findUser({ state }: Transaction, { provider, external_id, name }: Sync): UserRow | undefined {
   const known = state.users.find((user) => user.source === provider && user.external_id === external_id)
   if (known) return known
   const low = name.toLowerCase()
@@ -167,8 +163,8 @@ function join(tx: Transaction, team: TeamRow, user: string, isIn: boolean): void
 }
 
 /**
- * Is somebody in one of these groups? A group is named as its provider names it, or after the provider's name and a
- * colon. Directories do not tell capitals apart.
+ * Returns a function that tests whether the user is in any of some groups. A group may be prefixed with `PROVIDER:`.
+ * LDAP groups are not case-sensitive.
  */
 export function membership({ name, settings }: IdentityProviderRow, groups: readonly string[]) {
   const fold = (group: string) => (settings.kind === 'ldap' ? group.toLowerCase() : group)

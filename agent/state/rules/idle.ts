@@ -7,7 +7,7 @@ import { evictGang } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 import { failGang } from './status.ts'
 
-/** What a task holds does nothing, or works again: people are told, and its gang is stopped where its spec says so. */
+/** Records that a task is idle or busy again, and stops its gang if the spec has an idle limit. */
 export function idle(
   tx: Transaction,
   { task: id, attempt, idle_seconds }: Extract<Command, { type: 'task.idle' }>,
@@ -36,8 +36,8 @@ export function idle(
 }
 
 /**
- * Those of a gang by which it is judged: as long as one of them works it is not idle. Who starts the others, or waits
- * for them, without a GPU of its own, says nothing of the GPUs.
+ * Returns the tasks that decide whether a gang is idle. If some tasks have GPUs, those without, such as a launcher,
+ * are ignored.
  */
 export function decidersOf(gang: readonly TaskRow[]): TaskRow[] {
   const left = gang.filter(({ state }) => !isFinal(state))
@@ -45,7 +45,7 @@ export function decidersOf(gang: readonly TaskRow[]): TaskRow[] {
   return withGpus.length ? withGpus : left
 }
 
-/** For how long, in seconds, an attempt had done nothing by then. */
+/** Returns the total idle time of an attempt until `then`, in seconds. */
 export function idledUntil({ idle_seconds = 0, idle_since }: TaskRow, then: string | number): number {
   const now = idle_since ? (new Date(then).getTime() - Date.parse(idle_since)) / 1000 : 0
   return idle_seconds + Math.max(0, now)

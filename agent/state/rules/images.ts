@@ -10,7 +10,7 @@ type Of<T extends ImageCommand['type']> = Extract<ImageCommand, { type: T }>
 
 const shown = (row: Pick<ImageRow, 'digest' | 'names'>) => row.names[0] ?? row.digest.slice(0, 19)
 
-/** The same image again adds its names and holders. */
+/** Registers an imported image. Importing it again adds names and replicas. */
 export function importImage(tx: Transaction, command: Of<'image.import'>): void {
   const { digest, media_type, manifests, created_at, replaces } = command
   const names = [...new Set(command.names.map(normalImage))]
@@ -102,7 +102,7 @@ export function remove(tx: Transaction, { digest, name }: Of<'image.remove'>): v
   )
 }
 
-/** A task started from it. */
+/** Records that a task started from the image. */
 export function noteUse(tx: Transaction, id: string): void {
   const row = tx.state.images.get(id) ?? tx.state.images.find((one) => idsOf(one).includes(id))
   if (row) tx.put('images', row.digest, { ...row, last_used_at: tx.at })
@@ -187,7 +187,7 @@ export function report(tx: Transaction, { node, images }: Of<'node.images'>): vo
   tx.put('engineImages', node, { images })
 }
 
-/** A node that left: nobody asks it for anything any more. */
+/** Deletes the image list and the image jobs of a removed node. */
 export function forgetNode(tx: Transaction, node: string): void {
   tx.delete('engineImages', node)
   for (const [key, job] of tx.state.imageJobs) if (job.node === node) tx.delete('imageJobs', key)

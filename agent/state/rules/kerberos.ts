@@ -6,7 +6,7 @@ import type { Transaction } from '../transaction.ts'
 
 const key = 'self'
 
-/** None, unless an admin named some. */
+/** Returns the Kerberos settings. By default there are no realms. */
 export const kerberosOf = (state: Pick<State, 'kerberos'>): KerberosSettings => ({
   realms: state.kerberos.get(key)?.realms ?? [],
 })

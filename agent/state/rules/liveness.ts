@@ -5,7 +5,7 @@ import type { Transaction } from '../transaction.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
-/** A node fell silent, or is heard again. The leader judges by its own clock; here stands what people read. */
+/** Records that the leader found a node unreachable, or reachable again. This is for display only. */
 export function liveness(tx: Transaction, { node, unreachable, silent_ms }: Of<'node.liveness'>): void {
   const row = tx.getOrThrow('nodes', node, 'node')
   const since = row.unreachable_since ?? null
@@ -31,7 +31,7 @@ export function limitVoters(tx: Transaction, { most }: Of<'cluster.voters'>): vo
   )
 }
 
-/** Who leads, told when it is another than before. */
+/** Records the leader, with an event if it changed. */
 export function lead(tx: Transaction, { node }: Of<'cluster.lead'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   if (cluster.leader === node) return

@@ -25,16 +25,16 @@ export function taskLost(tx: Transaction, command: Of<'task.lost'>): void {
   lose(tx, task, command.reason)
 }
 
-/** A node says so through the log before it starts anything, so what it did not announce it never started. */
+/** Returns whether a task may have started. A node announces each start through the log first. */
 export const hasBegun = (task: TaskRow): boolean => task.state !== 'Starting' || task.token_sha256 !== null
 
-/** Why a reported end is no failure of the program; undefined where it is its own end. */
+/** Returns a reason if the reported end was caused by the node and not by the program. */
 export function lossOf(tx: Transaction, { node, reason }: TaskReport): StoredReason | undefined {
   const code = hostEnds.find((one) => one === reason?.code)
   return code && { code, text: message(`lost.${code}`, { node: tx.get('nodes', node)?.name ?? node }) }
 }
 
-/** An attempt ends by no fault of its own, most often without its node's word: its own reports come too late from here on. */
+/** Ends an attempt that was lost through no fault of its own. Later reports about it are rejected as stale. */
 export function lose(tx: Transaction, task: TaskRow, reason: StoredReason): void {
   const workload = workloadFor(tx, task)
   tx.event(
@@ -55,7 +55,7 @@ export function lose(tx: Transaction, task: TaskRow, reason: StoredReason): void
   finish(tx, task, { state: 'Failed', reason: { ...reason, text } })
 }
 
-/** Everything placed on a node is lost. */
+/** Marks all attempts on a node as lost, and returns their number. */
 export function loseAllOn(tx: Transaction, node: string, reason: StoredReason): number {
   let count = 0
   for (const task of heldOn(tx, node)) {

@@ -4,10 +4,7 @@ import type { Transaction } from '../transaction.ts'
 type Kind = 'user' | 'team'
 const tables = { user: 'users', team: 'teams' } as const
 
-/**
- * Nobody may be taken for somebody else: not by another case of the same letters, and not under the name of somebody
- * who was here before, whose work is left.
- */
+/** Throws ProblemError `already_exists` if a name, ignoring case, is in use or belonged to a deleted user or team. */
 export function checkNew(tx: Transaction, kind: Kind, name: string): void {
   const low = name.toLowerCase()
   const same = tx.state[tables[kind]].findKey((_, key) => key.toLowerCase() === low)
@@ -22,7 +19,7 @@ export function checkNew(tx: Transaction, kind: Kind, name: string): void {
     })
 }
 
-/** Keeps a name from being given again. */
+/** Prevents a name from being used again. */
 export function retire(tx: Transaction, kind: Kind, name: string, uid?: number): void {
   tx.put('formerNames', `${kind}:${name}`, { at: tx.at, ...(uid === undefined ? {} : { uid }) })
 }

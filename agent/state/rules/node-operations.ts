@@ -10,7 +10,7 @@ type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
 const subject = ({ id }: NodeRow) => ({ kind: 'node', id }) as const
 
-/** A drain is a cordon already, and goes on: only `uncordon` calls it off. */
+/** Cordons a node. A drain in progress continues, because only `uncordon` cancels it. */
 export function cordon(tx: Transaction, { node: id, reason }: Of<'node.cordon'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   if (node.cordon?.drain || node.cordon?.reason === reason) return
@@ -113,7 +113,7 @@ export function confirmDown(tx: Transaction, { node: id }: Of<'node.confirm_down
   loseAllOn(tx, id, { code: 'node_down', text })
 }
 
-/** Another boot: a restart that was announced is over. */
+/** Returns the node's row after a reboot. An announced reboot uncordons the node. */
 export function rebooted(tx: Transaction, node: NodeRow, boot: string): NodeRow {
   tx.event('node.rebooted', subject(node), message('node.rebooted', { name: node.name }))
   if (!node.cordon?.drain?.reboot) return { ...node, boot_id: boot }

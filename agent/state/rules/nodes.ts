@@ -2,7 +2,7 @@ import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Command, Results } from '../commands.ts'
 import { type NodeRow, theCluster } from '../state.ts'
-import { ownedOf, tellOfDevices } from './devices.ts'
+import { ownedOf, recordDeviceEvents } from './devices.ts'
 import type { Transaction } from '../transaction.ts'
 import { addUser } from './users.ts'
 import { rebooted } from './node-operations.ts'
@@ -106,5 +106,5 @@ export function reportNode(
       message('node.ready', { name: row.name, cpu, memory, gpu: owned.length }),
     )
   }
-  tellOfDevices(tx, row, inventory, refused)
+  recordDeviceEvents(tx, row, inventory, refused)
 }

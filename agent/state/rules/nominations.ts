@@ -8,11 +8,14 @@ import { isSameTeam } from './guarantees.ts'
 
 export const priorityOf = (priority: PriorityClass): number => priorityClasses.indexOf(priority)
 
-type Kept = Pick<Free, 'resources' | 'gpus'>
-/** What others were made to leave, node by node: for those it was not freed for, it is not there. */
-export type Nominated = ReadonlyMap<string, Kept>
+type NominatedCapacity = Pick<Free, 'resources' | 'gpus'>
+/** The capacity on each node that preemption freed for other workloads. */
+export type Nominated = ReadonlyMap<string, NominatedCapacity>
 
-/** May it take what others were made to leave for `nominee`? A higher class may, unless it was to give that back. */
+/**
+ * Returns whether a workload may take capacity that was freed for `nominee`. A higher priority may, unless the
+ * capacity is guaranteed to another team.
+ */
 export function mayTake(
   workload: Workload,
   nominee: Workload,
@@ -23,9 +26,9 @@ export function mayTake(
   return !guaranteed || isSameTeam(nominee, workload)
 }
 
-/** What is kept from this workload at this time, for others. */
+/** Returns the nominated capacity that a workload may not use at the given time. */
 export function nominatedAgainst(state: State, workload: Workload, at: string): Nominated {
-  const kept = new Map<string, Kept>()
+  const kept = new Map<string, NominatedCapacity>()
   for (const id of [...nominatedIn(state)].toSorted()) {
     const nominated = state.workloads.get(id)?.nominated
     const nominee = workloadOf(state, id)
@@ -39,13 +42,18 @@ export function nominatedAgainst(state: State, workload: Workload, at: string): 
 }
 
 /**
- * What a node has free for somebody the nominations are kept from: what is free now, and not more than what would be
- * when those who were asked to leave have left and the others have come.
+ * Returns a node's free capacity, limited to what remains once the evicted tasks have left and the nominees have
+ * arrived.
  */
-export function besideNominated(node: NodeRow, holders: readonly TaskRow[], free: Free, kept: Kept): Free {
+export function besideNominated(
+  node: NodeRow,
+  occupants: readonly TaskRow[],
+  free: Free,
+  kept: NominatedCapacity,
+): Free {
   const staying = freeOf(
     node,
-    holders.filter((task) => !task.evict),
+    occupants.filter((task) => !task.evict),
   ).resources
   const least = (kind: keyof Free['resources']) =>
     Math.min(free.resources[kind], Math.round((staying[kind] - kept.resources[kind]) * 1000) / 1000)
@@ -56,11 +64,11 @@ export function besideNominated(node: NodeRow, holders: readonly TaskRow[], free
   }
 }
 
-/** For a placement: what a node has left for the workload. */
+/** Returns a function that limits a node's free capacity to what the workload may use despite nominations. */
 export function leftBesideNominations(tx: Transaction, workload: Workload) {
   const kept = nominatedAgainst(tx.state, workload, tx.at)
-  return (node: NodeRow, holders: readonly TaskRow[], free: Free): Free => {
+  return (node: NodeRow, occupants: readonly TaskRow[], free: Free): Free => {
     const here = kept.get(node.id)
-    return here ? besideNominated(node, holders, free, here) : free
+    return here ? besideNominated(node, occupants, free, here) : free
   }
 }

@@ -13,7 +13,7 @@ import { checkQuota, reservedOn } from './admission.ts'
 import { wholeGpus } from './prices.ts'
 import { failGang } from './status.ts'
 
-/** Place whole gangs or nothing: each of their waiting tasks, on a node that has room for it. */
+/** Places whole gangs, or nothing. Throws ProblemError if any task does not fit or breaks a rule. */
 export function place(
   tx: Transaction,
   { id, placements }: Extract<Command, { type: 'workload.place' }>,
@@ -31,14 +31,14 @@ export function place(
   const reserved = reservedOn(tx, workload)
   // As they are before any of it: the tasks of one placement are counted beside them.
   const { state } = tx
-  const holders = (node: string) => occupantsOf(state, node)
-  const free = freeFor(tx, workload, holders)
+  const occupants = (node: string) => occupantsOf(state, node)
+  const free = freeFor(tx, workload, occupants)
   for (const task of tasks) {
     const placement = placed.get(task.id)
     if (!placement) continue
     const node = checkNode(tx, placement)
     checkConstraints(workload, task, node, placement.gpus)
-    reserved(node, holders(node.id), placement.gpus)
+    reserved(node, occupants(node.id), placement.gpus)
     free.set(node, take(task, node, placement, free.get(node)))
     start(tx, task, placement, node.name)
   }
@@ -112,14 +112,14 @@ function checkConstraints(
 }
 
 /** What each node has left for this workload, looked up when it is first asked for. */
-function freeFor(tx: Transaction, workload: Workload, holders: (node: string) => readonly TaskRow[]) {
+function freeFor(tx: Transaction, workload: Workload, occupants: (node: string) => readonly TaskRow[]) {
   const beside = leftBesideNominations(tx, workload)
   const known = new Map<string, Free>()
   return {
     get: (node: NodeRow): Free => {
       const before = known.get(node.id)
       if (before) return before
-      const on = holders(node.id)
+      const on = occupants(node.id)
       return beside(node, on, freeOf(node, on))
     },
     set: (node: NodeRow, free: Free) => known.set(node.id, free),

@@ -13,7 +13,7 @@ import type { Transaction } from '../transaction.ts'
 
 const key = 'self'
 
-/** What containers may have of their host; nothing, unless an admin said otherwise. */
+/** Returns the container policy. By default, containers have no host access. */
 export function policyOf(state: Pick<State, 'policy'>): ContainerPolicy {
   const row = state.policy.get(key)
   if (!row) return defaultContainerPolicy
@@ -40,7 +40,7 @@ export function set(tx: Transaction, { policy }: PolicyCommand): void {
 
 type Readable = Pick<State, 'policy' | 'teams'>
 
-/** Refuses what asks for more of the host than the policy allows its owner. */
+/** Throws ProblemError `invalid_spec` if a spec requests host access that the policy does not allow its owner. */
 export function checkContainer(state: Readable, spec: WorkloadSpec, owner: string): void {
   const errors = policyFaults(spec, policyOf(state), { name: owner, teams: teamsOf(state, owner) })
   if (errors[0])

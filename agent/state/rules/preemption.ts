@@ -11,7 +11,10 @@ import { priorityOf } from './nominations.ts'
 import { isWithinGuarantee, mayReclaim, mayTakeFrom } from './guarantees.ts'
 import { failGang, workloadEvent } from './status.ts'
 
-/** Nothing is taken from what began only now, nor from the same workload again and again. */
+/**
+ * Limits on preemption: a task must have run for `youngestMs`, and is preempted at most `most` times within
+ * `withinMs`.
+ */
 export const preemptionBounds = {
   youngestMs: 10 * 60_000,
   most: 2,
@@ -40,7 +43,7 @@ export function preempt(
     checkReason(tx, preemptor, waiting, checked.workload, leaving)
     return checked
   })
-  for (const { workload, tasks } of chosen) yieldPlace(tx, workload, tasks, reason)
+  for (const { workload, tasks } of chosen) preemptVictim(tx, workload, tasks, reason)
   const graceMs = Math.max(...chosen.map(({ workload }) => workload.grace_seconds)) * 1000
   const until = new Date(Date.parse(tx.at) + graceMs + preemptionBounds.nominatedMs).toISOString()
   const row = tx.getOrThrow('workloads', id, 'workload')
@@ -83,7 +86,7 @@ function checkVictim(
   return { workload, tasks }
 }
 
-/** When a gang made room for others. `preempted`: when any of its workload did, which of an array says little. */
+/** Returns the times at which a gang was preempted. For an array, they come from the task's own attempts. */
 export const preemptionsOf = (
   { array_limit }: Workload,
   preempted: readonly string[] = [],
@@ -114,7 +117,7 @@ function checkReason(
 const refusal = (workload: Workload, why: string) =>
   new ProblemError('conflict', `${workload.name} cannot be preempted: ${why}.`)
 
-function yieldPlace(
+function preemptVictim(
   tx: Transaction,
   workload: Workload,
   tasks: readonly TaskRow[],

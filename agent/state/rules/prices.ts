@@ -18,14 +18,14 @@ export const free: Omit<PricesRow, 'resource_version'> = {
 type Holding = Pick<TaskRow, 'resources' | 'gpus' | 'gpu' | 'node'>
 
 /**
- * How much of whole GPUs a task holds, for quotas, fair shares, GPU-hours and money alike: a share or a slice counts by
- * its memory. Devices that their node does not show any more count whole.
+ * Returns how many GPUs a task holds, for quotas, fair share and billing. A share or slice counts by its memory. A
+ * device that the node no longer reports counts as one.
  */
 export function wholeGpus(state: Pick<State, 'nodes'>, task: Holding): number {
   return devicesOf(state, task).reduce((sum, { part }) => sum + part, 0)
 }
 
-/** The same for a task that waits: at most so much, on whichever device it will be. */
+/** Returns an upper bound of `wholeGpus` for a pending task. */
 export function wholeGpusAsked(
   { nodes }: Pick<State, 'nodes'>,
   { resources, gpu: need }: Pick<TaskRow, 'resources' | 'gpu'>,
@@ -50,7 +50,7 @@ function largestPart(nodes: State['nodes'], need: GpuNeed): number {
   return largest || 1
 }
 
-/** What a task costs a second, in the cluster's currency. */
+/** Returns the cost of a task per second, in the cluster's currency. */
 export function moneyPerSecond(state: Pick<State, 'nodes' | 'prices'>, task: Holding): number {
   const prices = state.prices.get(thePrices)
   if (!prices) return 0

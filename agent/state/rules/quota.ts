@@ -21,7 +21,7 @@ export function plus(a: Use, b: Use): Use {
   }
 }
 
-/** What these tasks would hold; `first`: none of their workload does yet. */
+/** Returns the usage that these tasks would add. `first` means that no task of their workload holds resources yet. */
 export function askOf(
   state: Pick<State, 'nodes'>,
   tasks: readonly Pick<TaskRow, 'resources' | 'gpu'>[],
@@ -37,7 +37,7 @@ export function askOf(
   )
 }
 
-/** Which quota these waiting tasks of a workload would break, in words; null when none. `now` in ms. */
+/** Returns the reason why these pending tasks would exceed a quota or budget at `now` (ms), or null. */
 export function overQuota(
   state: State,
   workload: Workload,
@@ -51,7 +51,7 @@ export function overQuota(
   return overLimits(state, workload, ask, useOf) ?? overBudget(state, workload, now)
 }
 
-/** The same rule for whoever keeps count of what is held, as the planner does within a pass. */
+/** Checks the quota limits against the caller's own count of usage, as the planner does within a pass. */
 export function overLimits(
   state: Pick<State, 'quotas'>,
   workload: Pick<Workload, 'owner' | 'team'>,
@@ -65,7 +65,7 @@ export function overLimits(
   return null
 }
 
-/** The same for one subject. */
+/** Like `overLimits`, for one subject. */
 export function overLimitsOf(
   state: Pick<State, 'quotas'>,
   subject: string,
@@ -84,8 +84,8 @@ function limitOf(limits: QuotaRow['limits'], kind: Kind): number {
   return limit === null ? Infinity : kind === 'cpu' ? Math.round(limit * 1000) : limit
 }
 
-/** Whatever asks for no more than this of each kind breaks none of the limits that bind the workload. */
-export function roomOf(
+/** Returns the largest request that stays within all quotas of the workload. */
+export function remainingQuota(
   state: Pick<State, 'quotas'>,
   workload: Pick<Workload, 'owner' | 'team'>,
   useOf: (subject: string) => Use,

@@ -10,7 +10,7 @@ import { forgetNode } from './images.ts'
 import { loseAllOn } from './loss.ts'
 import { reservationsOf } from './reserved.ts'
 
-/** An admin takes a node out for good. Its member follows: the leader makes raft's membership as the nodes are. */
+/** Removes a node permanently. The leader then removes its member from the Raft group. */
 export function removeNode(
   tx: Transaction,
   { node: id, force }: Extract<Command, { type: 'node.remove' }>,

@@ -3,7 +3,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { NodeRow, ReservationRow, State, TaskRow } from '../state.ts'
 import { type Workload, workloadOf } from '../workloads.ts'
 
-/** What has no time limit is taken to run for so long, ms. */
+/** A workload without a time limit is assumed to run this long, in ms. */
 export const unlimitedMs = 24 * 3600_000
 
 type Span = Pick<ReservationRow, 'starts_at' | 'ends_at'>
@@ -17,12 +17,12 @@ export function isHolder(
   return holders.includes(`user:${owner}`) || (team !== null && holders.includes(`team:${team}`))
 }
 
-/** When it will be over at the latest, ms; `now` is when it starts, or would. */
+/** Returns the latest end, in ms, of a workload that starts at `from`. */
 export function endOf({ limit_seconds, grace_seconds }: Workload, from: number): number {
   return limit_seconds === null ? from + unlimitedMs : from + (limit_seconds + grace_seconds) * 1000
 }
 
-/** How much of a node a workload may take at this time beside what is reserved for others. */
+/** How much of a node a workload may use despite the reservations of others. */
 export interface Reserved {
   /** Why it may have nothing of it. */
   readonly whole: StoredReason | null
@@ -31,22 +31,22 @@ export interface Reserved {
   readonly reason: StoredReason | null
 }
 
-/** In one order on every replica: their map has another one after a restart, and what a rule says enters the audit log. */
+/** Returns the reservations sorted by ID. The order of the map differs between replicas, and results must not. */
 export const reservationsOf = ({ reservations }: Pick<State, 'reservations'>): ReservationRow[] =>
   [...reservations.values()].toSorted((a, b) => (a.id < b.id ? -1 : 1))
 
 const unreserved: Reserved = { whole: null, gpus: Infinity, reason: null }
 
 /**
- * What is reserved on a node for others than this workload, from `now` (ms) until its time limit. `holders`: the
- * tasks that hold resources of the node.
+ * Returns what a workload may use of a node from `now` (ms) until its time limit, given the reservations of others and
+ * the node's occupants.
  */
 export function reservedFor(
   state: State,
   workload: Workload,
   node: NodeRow,
   now: number,
-  holders: readonly TaskRow[],
+  occupants: readonly TaskRow[],
 ): Reserved {
   if (!state.reservations.size) return unreserved
   const until = endOf(workload, now)
@@ -67,14 +67,14 @@ export function reservedFor(
       rows.filter((row) => isAt(row, at)),
       now,
       at,
-      holders,
+      occupants,
       mine,
     ),
   )
   return { whole: null, gpus: Math.min(...room), reason: reasonOf(first, node, now) }
 }
 
-/** Will its time limit have ended it? */
+/** Returns whether a task's time limit ends it by `at` (ms). */
 export function endsBy(workload: Workload, { started_at }: TaskRow, at: number): boolean {
   return (
     workload.limit_seconds !== null && started_at !== null && endOf(workload, Date.parse(started_at)) <= at
@@ -91,12 +91,12 @@ function roomAt(
   rows: readonly ReservationRow[],
   now: number,
   at: number,
-  holders: readonly TaskRow[],
+  occupants: readonly TaskRow[],
   mine: (row: ReservationRow) => boolean,
 ): number {
   const inside = new Map<ReservationRow, Set<string>>(rows.map((row) => [row, new Set()]))
   const outside = new Set<string>()
-  for (const task of holders) {
+  for (const task of occupants) {
     const workload = workloadOf(state, task.workload)
     if (!workload || (at > now && endsBy(workload, task, at))) continue
     const row = rows.find((each) => isHolder(each, workload))

@@ -22,7 +22,7 @@ export function shareWorkload(tx: Transaction, { id, sharing, if_version }: Of<'
   )
 }
 
-/** Refuses shares with nobody. For every kind of object that is shared. */
+/** Throws ProblemError `invalid_request` for a share with an unknown or repeated user or team. */
 export function checkSharing(
   tx: Transaction,
   { visibility, shares }: Sharing,

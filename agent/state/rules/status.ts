@@ -12,7 +12,10 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { WorkloadRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 
-/** The workload follows its tasks; when one of a gang fails, the rest is stopped. Tasks of an array are on their own. */
+/**
+ * Stops the rest of a gang if one of its tasks has failed, and updates the workload's status. Tasks of an array are
+ * independent.
+ */
 export function failGang(tx: Transaction, id: string): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
   const tasks = tasksOf(tx, workload)
@@ -26,7 +29,7 @@ export function failGang(tx: Transaction, id: string): void {
   updateStatus(tx, id)
 }
 
-/** Bring the workload's row to what its tasks are now. */
+/** Derives the state, reason and times of a workload from its tasks. */
 export function updateStatus(tx: Transaction, id: string): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
   const tasks = tasksOf(tx, workload)
@@ -106,7 +109,7 @@ export function taskEvent(
   tx.event(`task.${lowerCase(state)}`, { kind: 'task', id: task.id }, text, reason)
 }
 
-/** Tasks not placed yet end here; the nodes see `stop_requested` and end the others. */
+/** Stops the pending tasks of a workload. The nodes see `stop_requested` and stop the others. */
 export function requestStop(tx: Transaction, workload: WorkloadRow, reason: StoredReason): void {
   tx.put('workloads', workload.id, { ...workload, stop_requested: true })
   for (const task of tasksOf(tx, workload)) {
@@ -117,7 +120,7 @@ export function requestStop(tx: Transaction, workload: WorkloadRow, reason: Stor
   failGang(tx, workload.id)
 }
 
-/** The version a workload is shown with: it shows its tasks, so it is as new as the newest of them. */
+/** Returns the version of a workload as the API shows it: the newest of its own and those of its tasks. */
 export function workloadVersion(row: WorkloadRow, tasks: readonly TaskRow[]): number {
   return tasks.reduce((newest, task) => Math.max(newest, task.resource_version), row.resource_version)
 }

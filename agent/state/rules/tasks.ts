@@ -14,7 +14,7 @@ import { noteUse } from './images.ts'
 import { lose, lossOf } from './loss.ts'
 import { failGang, taskEvent } from './status.ts'
 
-/** A node tells what it sees of an attempt. Only forward: repeats and late reports change nothing. */
+/** Applies a node's report about an attempt. States only move forward, so duplicate and late reports have no effect. */
 export function report(tx: Transaction, command: TaskReport): void {
   const task = tx.getOrThrow('tasks', command.task, 'task')
   if (command.attempt < task.attempt)
@@ -59,7 +59,7 @@ function troubled(tx: Transaction, { id }: TaskRow, reason: StoredReason): void 
   )
 }
 
-/** Each for itself: one that comes too late does not keep the others from being taken. */
+/** Applies each report separately, so that a stale one does not block the others. */
 export function reports(
   tx: Transaction,
   { reports: all }: Extract<Command, { type: 'task.reports' }>,
@@ -101,7 +101,7 @@ function merge(task: TaskRow, command: TaskReport): TaskRow {
   }
 }
 
-/** A further node holds what a finished attempt left. */
+/** Records more replicas of the output of a finished attempt. */
 export function copied(
   tx: Transaction,
   { task: id, attempt, kind, holders }: Extract<Command, { type: 'task.copied' }>,

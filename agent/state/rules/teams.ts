@@ -34,7 +34,7 @@ export function put(tx: Transaction, { name, change, if_version }: Of<'team.put'
   )
 }
 
-/** Nothing may run that is charged to a team which is no more. */
+/** Deletes a team. Throws ProblemError `conflict` if it has active workloads. */
 export function remove(tx: Transaction, { name }: Of<'team.delete'>): void {
   tx.getOrThrow('teams', name, 'team')
   const open = [...tx.state.workloads.values()].filter(
@@ -80,7 +80,7 @@ function left(tx: Transaction, row: TeamRow, members: TeamRow['members'], user: 
   tx.event('team.member_removed', subject(row.name), message('team.member_removed', { user, team: row.name }))
 }
 
-/** Out of all of them. */
+/** Removes a user from all teams. */
 export function leaveTeams(tx: Transaction, user: string): void {
   for (const row of tx.state.teams.values()) {
     if (!Object.hasOwn(row.members, user)) continue
@@ -90,8 +90,8 @@ export function leaveTeams(tx: Transaction, user: string): void {
 }
 
 /**
- * Work that is charged to a team is submitted by its members alone. Checked where the log decides, too: the submit may
- * have been on its way while its owner left the team.
+ * Throws ProblemError `forbidden` unless the owner may submit for the team. The API checks this too, but the owner may
+ * have left the team since.
  */
 export function checkOwnTeam(tx: Transaction, owner: string, team: string | undefined): void {
   const user = tx.get('users', owner)

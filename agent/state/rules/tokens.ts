@@ -9,10 +9,10 @@ type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
 type Entry = readonly [sha256: string, token: TokenRow]
 
 /** The state is kept in memory: a script that signs in again and again must not fill it. */
-const mostSignIns = 200
+const maxLogins = 200
 const mostApiTokens = 200
 
-/** What people call a token by. */
+/** Returns the ID under which a token is shown. */
 export const tokenId = (sha256: string, { id }: Pick<TokenRow, 'id'>): string => id ?? sha256.slice(0, 12)
 
 export function create(tx: Transaction, command: Of<'token.create'>): void {
@@ -25,7 +25,7 @@ export function create(tx: Transaction, command: Of<'token.create'>): void {
   )
   if (kindOf(token) === 'api') return createApi(tx, sha256, token, same)
   const oldest = same.toSorted(([, a], [, b]) => a.resource_version - b.resource_version)
-  for (const [key] of oldest.slice(0, Math.max(0, same.length + 1 - mostSignIns))) tx.delete('tokens', key)
+  for (const [key] of oldest.slice(0, Math.max(0, same.length + 1 - maxLogins))) tx.delete('tokens', key)
   tx.put('tokens', sha256, { ...token, created_at: tx.at })
   ensureUid(tx, user.name)
   tx.put('users', user.name, { ...tx.getOrThrow('users', user.name, 'user'), last_login: tx.at })
@@ -72,7 +72,7 @@ export function remove(tx: Transaction, { sha256 }: Of<'token.delete'>): void {
   tx.event('token.revoked', { kind: 'token', id: tokenId(sha256, token) }, text)
 }
 
-/** Agents tell now and then; a token that is gone meanwhile stays so. */
+/** Records when tokens were last used. Tokens that were deleted in the meantime are skipped. */
 export function used(tx: Transaction, { used: all }: Of<'tokens.used'>): void {
   for (const { sha256, at } of all) {
     const token = tx.get('tokens', sha256)
@@ -80,7 +80,7 @@ export function used(tx: Transaction, { used: all }: Of<'tokens.used'>): void {
   }
 }
 
-/** Those of a person that `which` picks; all of them by default. */
+/** Revokes the tokens of a user that match `which`, or all of them. */
 export function endTokens(
   tx: Transaction,
   user: string,

@@ -5,19 +5,21 @@ import type { Transaction } from '../transaction.ts'
 /** User ids from here on are far above those that hosts give to their own people. */
 const firstUid = 20_000
 
-/** Gives somebody of an earlier version a user id, which the containers of their work need. */
+/** Gives a UID to a user who has none yet. */
 export function ensureUid(tx: Transaction, name: string): void {
   const row = tx.get('users', name)
   if (row && row.uid === undefined) tx.put('users', name, { ...row, uid: nextUid(tx.state) })
 }
 
-/** The next that nobody has or had. */
+/** Returns a UID above those of all current and deleted users. */
 export function nextUid({ users, formerNames }: State): number {
   const taken = [...users.values(), ...formerNames.values()].map(({ uid = 0 }) => uid)
   return Math.max(firstUid - 1, ...taken) + 1
 }
 
-/** No two people have the same, and nobody that of somebody who was here before: their files may be left. */
+/**
+ * Throws ProblemError `already_exists` if the UID belongs to another user, or to a deleted one whose files may remain.
+ */
 export function checkUid({ users, formerNames }: State, uid: number, name: string): void {
   const other = users.find((row) => row.uid === uid && row.name !== name)
   const former = formerNames.findKey((row) => row.uid === uid)

@@ -10,17 +10,17 @@ const key = 'self'
 const cluster = { kind: 'cluster', id: key } as const
 
 export const upgradeOf = (state: Pick<State, 'upgrade'>): UpgradeRow | undefined => state.upgrade.get(key)
-/** The form of the state that is written: what is newer is proposed by nobody. */
+/** Returns the current format level of the state. Commands of a higher level must not be proposed. */
 export const levelOf = (state: Pick<State, 'upgrade'>): number => upgradeOf(state)?.level ?? 1
 export const manifestOf = ({ manifest }: Pick<ReleaseRow, 'manifest'>): ReleaseManifest =>
   ReleaseManifest.parse(JSON.parse(manifest))
 
-/** What a node is to run; undefined when the upgrade does not concern it. */
+/** Returns the version that a node should run, or undefined if the upgrade does not affect it. */
 export function wantedOf({ direction, version, from }: UpgradeRow, node: string): string | undefined {
   return direction === 'forward' ? version : from[node]
 }
 
-/** Nodes whose turn is still to come, in the order they joined. */
+/** Returns the nodes that still have to switch versions, in the order in which they joined. */
 export function waitingOf(state: Pick<State, 'nodes'>, row: UpgradeRow): NodeRow[] {
   return [...state.nodes.values()]
     .filter(({ id }) => !row.done.includes(id) && wantedOf(row, id) !== undefined)
@@ -165,7 +165,7 @@ export function resume(tx: Transaction): void {
   tx.event('upgrade.resumed', cluster, message('upgrade.resumed', { who: tx.who, version: row.version }))
 }
 
-/** Why no agent may go back; undefined when they may. */
+/** Returns why a rollback is impossible, or undefined if it is possible. */
 export function noWayBack(row: UpgradeRow | undefined): Message | undefined {
   if (!row) return message('rollback.no_upgrade')
   if (row.direction === 'back' && row.state !== 'failed') return message('rollback.done')

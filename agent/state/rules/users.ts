@@ -22,7 +22,7 @@ export function create(tx: Transaction, { type: _, ...user }: Of<'user.create'>)
   )
 }
 
-/** Whoever makes people, makes them here. The caller tells of it. */
+/** Adds a user after checking the name and UID. The caller records the event. */
 export function addUser(tx: Transaction, { uid, ...user }: NewUser): UserRow {
   checkNew(tx, 'user', user.name)
   if (uid !== undefined) checkUid(tx.state, uid, user.name)
@@ -36,20 +36,20 @@ export function edit(tx: Transaction, { name, change, if_version }: Of<'user.edi
   checkVersion(`the user ${name}`, before.resource_version, if_version)
   if (change.uid !== undefined) checkUid(tx.state, change.uid, name)
   const next: UserRow = { ...before, ...change }
-  if (isMainstay(before) && !isMainstay(next)) checkAnother(tx.state, name)
+  if (isLocalAdmin(before) && !isLocalAdmin(next)) checkOtherAdmin(tx.state, name)
   const differs = (Object.keys(change) as (keyof UserChange)[]).filter((key) => before[key] !== next[key])
-  const told = differs.filter((key) => key !== 'disabled' || before.disabled === true || next.disabled)
-  if (!told.length) return
+  const changed = differs.filter((key) => key !== 'disabled' || before.disabled === true || next.disabled)
+  if (!changed.length) return
   tx.put('users', name, next)
-  if (told.includes('disabled')) tellDisabled(tx, next)
-  const fields = told
+  if (changed.includes('disabled')) recordDisabled(tx, next)
+  const fields = changed
     .filter((key) => key !== 'disabled')
     .map((key) => (key === 'role' || key === 'uid' ? [key, next[key] ?? null] : [key]))
   if (fields.length)
     tx.event('user.changed', subject(name), message('resource.edited', { who: tx.who, name, fields }))
 }
 
-function tellDisabled(tx: Transaction, { name, disabled }: UserRow): void {
+function recordDisabled(tx: Transaction, { name, disabled }: UserRow): void {
   if (!disabled)
     return tx.event('user.enabled', subject(name), message('user.enabled', { who: tx.who, name }))
   endTokens(tx, name)
@@ -77,10 +77,10 @@ export function rehash(tx: Transaction, { name, before, password_hash }: Of<'use
   if (row?.password_hash === before) tx.put('users', name, { ...row, password_hash })
 }
 
-/** What they made stays under their name, which nobody else is ever given. */
+/** Deletes a user. Their workloads remain under their name, which is never reused. */
 export function remove(tx: Transaction, { name }: Of<'user.delete'>): void {
   const row = tx.getOrThrow('users', name, 'user')
-  if (isMainstay(row)) checkAnother(tx.state, name)
+  if (isLocalAdmin(row)) checkOtherAdmin(tx.state, name)
   endTokens(tx, name)
   leaveTeams(tx, name)
   removeOwnedBy(tx, name)
@@ -94,11 +94,11 @@ export function remove(tx: Transaction, { name }: Of<'user.delete'>): void {
 }
 
 /** An admin who can sign in whatever becomes of identity providers. */
-const isMainstay = ({ role, disabled, source }: UserRow): boolean =>
+const isLocalAdmin = ({ role, disabled, source }: UserRow): boolean =>
   role === 'admin' && !disabled && source === undefined
 
-function checkAnother({ users }: State, name: string): void {
-  if (users.some((other) => other.name !== name && isMainstay(other))) return
+function checkOtherAdmin({ users }: State, name: string): void {
+  if (users.some((other) => other.name !== name && isLocalAdmin(other))) return
   throw new ProblemError('conflict', `${name} is the last admin who can log in with a local password.`, {
     hint: 'Make another user an admin first: `submarine user edit NAME --role admin`.',
   })

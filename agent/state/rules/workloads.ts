@@ -181,13 +181,13 @@ export function remove(tx: Transaction, { id, if_version }: Of<'workload.delete'
   }
 }
 
-/** Why what waits of it waits: all of a gang, or the tasks of an array that have no place yet. */
+/** Records the pending reason on the pending tasks of a workload. */
 export function queue(tx: Transaction, { id, reason }: Of<'workload.wait'>): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
   const waiting = tasksOf(tx, workload).filter(waits)
-  const told = waiting.every((task) => task.state === 'Queued' && sameReason(task.reason, reason))
+  const unchanged = waiting.every((task) => task.state === 'Queued' && sameReason(task.reason, reason))
   const first = waiting[0]
-  if (!first || told) return
+  if (!first || unchanged) return
   for (const task of waiting) {
     const bounded = boundedPause(tx, workloadFor(tx, task), task)
     tx.put('tasks', task.id, { ...task, ...bounded, state: 'Queued', reason })

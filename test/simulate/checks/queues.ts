@@ -37,7 +37,7 @@ function run(seed: number): number {
   const simulation = new Simulation({
     ...crowdOf(seed, { jobs: 24, classes: ['normal'] }),
     policy: (lab) => {
-      const found = finish(planSteps(lab.index, lab.state, calm(lab.now), { tell: 'nothing' }))
+      const found = finish(planSteps(lab.index, lab.state, calm(lab.now), { updateReasons: 'nothing' }))
       first = found.holds[0]
       for (const { workload } of found.place) started.set(workload, lab.now)
       return found.place.map(({ workload: id, placements }) => ({ type: 'workload.place', id, placements }))
