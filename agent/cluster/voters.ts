@@ -36,7 +36,7 @@ export function nextStep(
   if (conf.votersOutgoing.length || !nodes.length) return undefined
   const known = [...conf.voters, ...conf.learners]
   const newcomer = nodes.find(({ member }) => !known.includes(member))
-  if (newcomer) return { change: { changes: [{ type: 'learner', id: stranger.member }] } }
+  if (newcomer) return { change: { changes: [{ type: 'learner', id: newcomer.member }] } }
   const voters = nodes.filter(({ member }) => conf.voters.includes(member))
   const spare = nodes.filter(
     ({ member, ready, leaving }) => ready && !leaving && conf.learners.includes(member),
