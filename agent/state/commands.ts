@@ -1,9 +1,9 @@
+import type { ProblemError } from '../../contract/index.ts'
 import {
   type Actor,
   type ExperimentPatch,
   type Inventory,
   type ProblemCode,
-  ProblemError,
   type StoredReason,
   type Resources,
   type RunState,

@@ -1,6 +1,6 @@
 import type { Child } from '../child.ts'
-import { EtcdProcesses } from '../etcd/cluster.ts'
-import { MemberProcesses } from './members.ts'
+import type { EtcdProcesses } from '../etcd/cluster.ts'
+import type { MemberProcesses } from './members.ts'
 
 /** A part has three members of each side to itself, on the same file system, both with fsync. */
 export interface Sides {
