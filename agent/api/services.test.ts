@@ -6,6 +6,7 @@ import { sha256Of } from '../pki/crypto/seal.ts'
 import { createServices, type Services } from './index.ts'
 import { admin, GiB, World } from './testing/world.ts'
 import { because } from '../cluster/testing/reasons.ts'
+import { eventView } from './views.ts'
 
 let world: World
 let services: Services
@@ -70,7 +71,7 @@ describe('the cluster', () => {
     const { warnings } = await services.cluster.get(admin, strong)
     expect(warnings).toEqual([
       expect.stringMatching(/^host-3 is unreachable\. If another voter fails/),
-      expect.stringMatching(/^The disk of host-2 is nearly full/),
+      expect.stringMatching(/^host-2 is low on disk space/),
     ])
     world.log.setLeader(null)
     const stale = await services.cluster.get(admin, { consistency: 'local' })
@@ -204,7 +205,7 @@ describe('events', () => {
       world.log.events.filter((event) => event.subject.id.startsWith('exp-1')).map((event) => event.code),
     )
     const { items } = await services.events.list(admin, { ...strong, page_size: 3 })
-    expect(items).toEqual(world.log.events.slice(-3).reverse())
+    expect(items).toEqual(world.log.events.slice(-3).reverse().map(eventView))
     const found = await services.events.list(admin, { ...page, search: 'EXP-1 running' })
     expect(found.items.map(({ code }) => code)).toEqual(['experiment.running', 'task.running'])
     const foreign = services.events.list(admin, { ...strong, page_size: 3, page_token: 'e30' })

@@ -146,7 +146,7 @@ test('metrics that were logged are sealed with the end', async () => {
 })
 
 test.each([
-  [{ exitCode: 3 }, 'exit_code', /exit code 3/],
+  [{ exitCode: 3 }, 'exit_code', /Exited with code 3/],
   [{ exitCode: 137 }, 'exit_code', /killed by SIGKILL/],
   [{ exitCode: 127 }, 'exit_code', /not found/],
   [{ exitCode: 137, oomKilled: true }, 'oom_killed', /Out of memory .* limit of 1 GiB/],
@@ -205,7 +205,7 @@ test('code that fills the disk while it is unpacked fails the task, and says so'
   })
   await agent()
   await isOver()
-  expect(cluster.task()?.reason).toMatchObject({
+  expect(reasonView(cluster.task()?.reason)).toMatchObject({
     code: 'disk_low',
     message: expect.stringContaining(
       'Insufficient disk space on the node for the uploaded code: Only 10 MiB are free.',

@@ -40,7 +40,7 @@ describe('room that is kept', () => {
   it('stays kept for what has waited half a day, until it starts', () => {
     const replica = overtaken(13 * hour)
     expect(passAndTell(replica)).toEqual([])
-    expect(reasonOf(replica, 'large')).toEqual({
+    expect(reasonOf(replica, 'large')).toMatchObject({
       code: 'next_in_line',
       message: 'Next in line after a long wait. Insufficient capacity (host-1: 2 GPUs requested, 1 free).',
     })
@@ -152,7 +152,10 @@ describe('a quota', () => {
     expect(finish(explainSteps(state, calm(now), 'small'))).toMatchObject({
       reason: { code: 'quota_kept' },
       expected_start: null,
-      help: [expect.stringMatching(/^a time limit of at most/), expect.stringMatching(/raise the quota/)],
+      help: [
+        expect.stringMatching(/^With a time limit of at most/),
+        expect.stringMatching(/raise the quota/),
+      ],
     })
   })
 

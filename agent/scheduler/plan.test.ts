@@ -107,7 +107,7 @@ describe('plan', () => {
     const two = experiment('gang', [{ cpu: 2 }, { cpu: 2 }, { cpu: 2 }])
     const result = plan(state([node(1, 2), node(2, 2)], [two, experiment('small', [{ cpu: 1 }])]), ready)
     expect(where(result)).toEqual({ 'small-worker-0': 'node-1' })
-    expect(result.wait).toEqual([
+    expect(result.wait.map((one) => ({ ...one, reason: reasonView(one.reason) }))).toEqual([
       {
         workload: 'gang',
         reason: expect.objectContaining({

@@ -77,7 +77,9 @@ describe('the built-in cluster', () => {
     if ('errors' in parsed) throw new Error('a bad spec')
     const { spec } = parsed
     for (const role of Object.values(spec.roles)) role.image_arch = ['arm64']
-    expect(() => submitter.validate(spec, 'ana')).toThrow('host-1 is x64, and jetson is for arm64')
+    expect(() => submitter.validate(spec, 'ana')).toThrow(
+      'On host-1, the node is x64, but jetson is built for arm64',
+    )
     world.report('node-2', { arch: 'arm64' })
     expect(() => submitter.validate(spec, 'ana')).not.toThrow()
   })
@@ -108,7 +110,7 @@ describe('the built-in cluster', () => {
   it('asks for an image where no node has one of its own', () => {
     for (const node of ['node-1', 'node-2', 'node-3']) world.report(node, { default_image: null })
     expect(validate({})?.errors).toEqual([
-      { pointer: '/environment', message: expect.stringContaining('{image: …}') },
+      { pointer: '/environment', message: expect.stringContaining('no image specified') },
     ])
     expect(validate({ roles: { ps: {} } })?.errors?.[0]?.pointer).toBe('/roles/ps/environment')
     expect(validate({ environment: { image: 'python:3.12' } })).toBeUndefined()
@@ -119,7 +121,7 @@ describe('the built-in cluster', () => {
   it('refuses an image where nothing runs images', () => {
     for (const node of ['node-1', 'node-2', 'node-3']) world.report(node, { runtimes: ['process'] })
     expect(validate({ environment: { image: 'python:3.12' } })?.message).toMatch(
-      /^no node has a Docker Engine/,
+      /^Unschedulable: no node has a Docker Engine/,
     )
     expect(validate({})).toBeUndefined()
   })

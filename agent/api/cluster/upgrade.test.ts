@@ -95,7 +95,7 @@ describe('a release', () => {
       'has no public key',
     )
     await give()
-    await expect(give({ state_level: 2 })).rejects.toThrow('another release 2.0.0')
+    await expect(give({ state_level: 2 })).rejects.toThrow('different release 2.0.0')
   })
 })
 
@@ -195,7 +195,11 @@ describe('an upgrade', () => {
       { agent_version: '1.0.0', arch: 'arm64' },
       'host-3 is an arm64 machine',
     ],
-    ['an agent that is too old', { agent_version: '0.4.0' }, 'host-3 runs 0.4.0: 2.0.0 follows 0.5.0'],
+    [
+      'an agent that is too old',
+      { agent_version: '0.4.0' },
+      'host-3 runs 0.4.0, but upgrading to 2.0.0 requires 0.5.0',
+    ],
     ['a newer agent', { agent_version: '10.0.0' }, 'host-3 runs 10.0.0, which is newer'],
   ])('is refused as a whole because of %s', async (_, report, why) => {
     await give({ upgrades_from: '0.5.0' })

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream'
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { ExperimentSpec, Image } from '../../../contract/index.ts'
+import { reasonView } from '../../../contract/messages/cluster.ts'
 import { createExperiments } from '../workloads/experiments.ts'
 import { createImages, type ImageService } from './images.ts'
 import { layerOf, layoutArchive, savedArchive, tarOf } from '../testing/image-archives.ts'
@@ -239,7 +240,11 @@ describe('what nodes have', () => {
       { kind: 'node', node: 'node-3' },
     )
     const [image] = await list()
-    expect(image?.nodes.map(({ job }) => job)).toEqual([null, { kind: 'pull', reason }, null])
+    expect(image?.nodes.map(({ job }) => job)).toEqual([
+      null,
+      { kind: 'pull', reason: reasonView(reason) },
+      null,
+    ])
     expect(world.log.events.map(({ code }) => code)).toEqual(
       expect.arrayContaining(['image.pull_asked', 'image.pull_failed', 'image.pulled']),
     )
@@ -358,8 +363,8 @@ describe('what nodes have', () => {
     expect(dry.engines).toEqual([{ node: 'host-2', image: 'kept:1', bytes: 100 }])
     expect(dry.cluster.map(({ image }) => image)).toEqual(['copied:1'])
     expect(dry.kept).toEqual([
-      { image: 'orphan:1', why: 'host-3: it is the only copy' },
-      { image: 'kept:1', why: 'it is the only copy' },
+      { image: 'orphan:1', why: 'host-3: the only copy' },
+      { image: 'kept:1', why: 'the only copy' },
     ])
     expect(world.cluster.state().imageJobs.size).toBe(0)
     await images.collect(admin, { unused_seconds: 0, dry_run: false })

@@ -39,7 +39,7 @@ it('work that went first because it would be gone gets no time that is kept for 
   await expect(extend(bob, 3600)).rejects.toMatchObject({
     code: 'conflict',
     message: expect.stringMatching(
-      /^Cannot extend filler: work of ana is waiting .* start by 2026-03-01 09:00/,
+      /^Cannot extend filler: a job of ana is waiting .* start by 2026-03-01 09:00/,
     ) as string,
   })
   expect(await extend(bob, 900)).toBe(2700)

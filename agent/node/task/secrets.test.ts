@@ -43,7 +43,7 @@ it('what its owner may not use any more fails the start for good', needsMemory, 
   const refuse = () => Promise.reject(new ProblemError('forbidden', 'the secret ana/s3: it is gone'))
   await expect(given([{ name: 's3', file: 's3' }], refuse)).rejects.toMatchObject({
     code: 'secret_refused',
-    message: 'the secret ana/s3: it is gone.',
+    message: 'the secret ana/s3: it is gone',
   })
 })
 

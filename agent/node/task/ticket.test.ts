@@ -5,6 +5,7 @@ import { Map as Rows } from 'immutable'
 import pino from 'pino'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { isFinal, ProblemError } from '../../../contract/index.ts'
+import { reasonView } from '../../../contract/messages/cluster.ts'
 import type { ResourceRow } from '../../state/state.ts'
 import { DoubleBlobs, DoubleSpace, DoubleStreams } from '../testing/store.ts'
 import { DoubleCluster } from '../testing/cluster.ts'
@@ -146,7 +147,7 @@ describe('a task with a ticket', { skip: process.platform !== 'linux' }, () => {
     await isAnother(await ticket())
     allowed = false
     await isTold('secret_refused')
-    expect(cluster.task()).toMatchObject({
+    expect({ ...cluster.task(), reason: reasonView(cluster.task()?.reason) }).toMatchObject({
       state: 'Running',
       reason: {
         message: expect.stringMatching(

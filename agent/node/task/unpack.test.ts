@@ -147,9 +147,9 @@ describe('an archive', () => {
       ],
       /outside/,
     ],
-    ['a pipe', [{ path: 'p', type: 'FIFO' }], /neither/],
-    ['a character device', [{ path: 'p', type: 'CharacterDevice' }], /neither/],
-    ['a block device', [{ path: 'p', type: 'BlockDevice' }], /neither/],
+    ['a pipe', [{ path: 'p', type: 'FIFO' }], /not a file, directory or link/],
+    ['a character device', [{ path: 'p', type: 'CharacterDevice' }], /not a file, directory or link/],
+    ['a block device', [{ path: 'p', type: 'BlockDevice' }], /not a file, directory or link/],
     ['too many files', Array.from({ length: 101 }, (_, i) => ({ path: `f${i}` })), /more than 100 files/],
     [
       'too many bytes',

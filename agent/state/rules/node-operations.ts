@@ -105,7 +105,7 @@ export function rename(tx: Transaction, { node: id, name }: Of<'node.rename'>): 
 export function confirmDown(tx: Transaction, { node: id }: Of<'node.confirm_down'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   if (!node.unreachable_since)
-    throw new ProblemError('conflict', `${node.name} is reachable, so it cannot be marked as down.`, {
+    throw new ProblemError('conflict', `Cannot mark node ${node.name} as down: it is still responding.`, {
       hint: 'To move tasks off a working node, drain it. To take it out of the cluster, remove it.',
     })
   const text = message('node.confirmed_down', { who: tx.who, name: node.name })

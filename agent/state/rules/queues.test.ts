@@ -120,12 +120,12 @@ describe('quotas', () => {
     replica.submit('a', { gpu: 2 })
     replica.run('a', 'node-1', gpus(1, 0, 1))
     replica.submit('b', { gpu: 1 })
-    expect(why(replica, 'b')).toEqual({
+    expect(why(replica, 'b')).toMatchObject({
       code: 'over_quota',
       message: 'Quota exceeded: user ana is limited to 2 GPUs (2 GPUs in use, 1 GPU requested).',
     })
     expect(replica.refusal(placement(replica.state, 'b', [['b-worker-0', 'node-1', gpus(1, 2)]]))).toContain(
-      'quota of user ana',
+      'Quota exceeded: user ana',
     )
     replica.submit('c', { gpu: 4, owner: 'bob', team: 'vision' })
     expect(why(replica, 'c')?.message).toContain('team vision is limited to 3 GPUs')
@@ -228,7 +228,7 @@ describe('quotas', () => {
     replica.now += 4.9 * hour
     expect(why(replica, 'next')).toBeNull()
     replica.end('a', 0.1 * hour)
-    expect(why(replica, 'next')).toEqual({
+    expect(why(replica, 'next')).toMatchObject({
       code: 'budget_used',
       message:
         'Monthly budget exhausted: user ana has used 10 of 10 GPU-hours. The budget resets on 2026-04-01.',
@@ -509,7 +509,7 @@ describe('reservations', () => {
     replica.do(reserve('r6', 30, 31, { gpus: 2 }))
     expect(replica.refusal(reserve('r7', 50, 40))).toContain('/ends_at')
     expect(replica.refusal(reserve('r7', -5, -1))).toContain('/ends_at expected a time in the future')
-    expect(replica.refusal(reserve('r7', 50, 60, { gpus: 5 }))).toContain('host-1 has 4 GPUs')
+    expect(replica.refusal(reserve('r7', 50, 60, { gpus: 5 }))).toContain('host-1 has only 4 GPUs')
     expect(replica.refusal(reserve('r7', 50, 60, { nodes: ['node-9'] }))).toContain('not_found')
     replica.do({ type: 'reservation.delete', id: 'r1' })
     replica.do(reserve('r8', 10, 20))

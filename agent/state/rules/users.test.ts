@@ -59,7 +59,7 @@ describe('users', () => {
       refused(
         { type: 'user.create', name, role: 'member', password_hash: 'h' },
         'already_exists',
-        /was deleted/,
+        /belonged to a deleted user/,
       )
     expect(told).toEqual(['user.created', 'user.deleted'])
   })

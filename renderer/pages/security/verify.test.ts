@@ -19,6 +19,7 @@ function chain(length: number): AuditRecord[] {
       decision: 'allowed' as const,
       code: null,
       message: 'ä – 文',
+      text: { key: 'verbatim', args: { text: 'ä – 文' } },
       before: null,
       after: null,
       count: 1,
