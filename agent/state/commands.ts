@@ -1,15 +1,15 @@
-import type { ProblemError } from '../../contract/index.ts'
-import {
-  type Actor,
-  type ExperimentPatch,
-  type Inventory,
-  type ProblemCode,
-  type StoredReason,
-  type Resources,
-  type RunState,
-  type RuntimeName,
-  type WorkloadKind,
-  type WorkloadSpec,
+import type {
+  Actor,
+  ExperimentPatch,
+  Inventory,
+  ProblemCode,
+  ProblemError,
+  Resources,
+  RunState,
+  RuntimeName,
+  StoredReason,
+  WorkloadKind,
+  WorkloadSpec,
 } from '../../contract/index.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { Origin } from './audit/origin.ts'
