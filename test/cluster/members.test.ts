@@ -172,7 +172,7 @@ describe('a node that falls silent', () => {
     expect(told.filter((line) => line.startsWith(`node.returned: ${holder.name}`))).toHaveLength(1)
     if (led === holder)
       expect(told.filter((line) => line.startsWith('cluster.leader_changed'))[0]).toContain(
-        `before it ${led.name}`,
+        `(previously ${led.name})`,
       )
   })
 })
@@ -203,7 +203,7 @@ describe('a damaged member', () => {
     await rename(damaged.data, `${damaged.data}.old`)
     const { token } = await here.client().call('joinTokens.create', {})
     const taken = await refusal(damaged, ['--join', token])
-    expect(taken.said).toContain(`a node named ${damaged.name} is in the cluster already`)
+    expect(taken.said).toContain(`A node named ${damaged.name} already exists`)
     expect(taken.said).toContain(`submarine node remove ${damaged.name}`)
 
     const before = damaged.node

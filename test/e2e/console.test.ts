@@ -590,7 +590,7 @@ describe('the console', needs.chromium, () => {
     await row.getByRole('link').click()
     const reasons = main.getByRole('region', { name: 'Pending reason' })
     await reasons
-      .getByText(/quota of user admin/)
+      .getByText(/Quota exceeded: user admin/)
       .first()
       .waitFor()
     await main.getByText(/Queue position: 1\b/).waitFor()

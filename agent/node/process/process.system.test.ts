@@ -133,7 +133,7 @@ test('a command that is not there cannot start, and it is said what is missing',
   const runtime = new ProcessRuntime({ folder })
   const starting = runtime.start(launch('', { command: ['no-such-program', '--flag'] }))
   await expect(starting).rejects.toMatchObject({ code: 'start_failed' })
-  await expect(starting).rejects.toThrow('no program "no-such-program"')
+  await expect(starting).rejects.toThrow('Command not found: "no-such-program"')
   expect(await runtime.list()).toEqual([])
 })
 
