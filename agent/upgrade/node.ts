@@ -120,7 +120,7 @@ export class NodeUpgrade {
   async #install(version: string): Promise<void> {
     const { cluster, blobs, versions, key, log } = this.#options
     const row = cluster.state().releases.get(version)
-    if (!row) throw new Error(`the cluster keeps no release ${version}`)
+    if (!row) throw new Error(`release ${version} not found`)
     const { files } = readManifest(row.manifest, row.signature, key)
     const platform = `linux-${process.arch}`
     const file = files.find((one) => one.kind === 'agent' && one.platform === platform)
@@ -148,8 +148,7 @@ async function* checked(
     hash.update(chunk)
     yield chunk
   }
-  if (hash.digest('hex') !== sha256)
-    throw new Error(`${name} is not what was signed: it was changed on its way`)
+  if (hash.digest('hex') !== sha256) throw new Error(`${name} does not match its signed digest`)
 }
 
 /** What a moment mends. */

@@ -8,7 +8,7 @@ it('a version older than the package would never be started, and says what to do
   const folder = await mkdtemp(path.join(tmpdir(), 'submarine-versions-'))
   try {
     const versions = await Versions.open({ SUBMARINE_VERSIONS: folder, SUBMARINE_INSTALLED: '1.10.0' })
-    expect(versions?.refusal('1.9.0')).toMatch(/has the package of 1\.10\.0, .*install that of 1\.9\.0/)
+    expect(versions?.refusal('1.9.0')).toMatch(/installed package \(1\.10\.0\).*install the 1\.9\.0 package/)
     expect([versions?.refusal('1.10.0'), versions?.refusal('2.0.0')]).toEqual([undefined, undefined])
   } finally {
     await rm(folder, { recursive: true })

@@ -48,7 +48,7 @@ export class Versions {
   /** Returns why this version would not be started even if installed, or undefined if it would. */
   refusal(version: string): string | undefined {
     if (compareVersions(version, this.#installed) >= 0) return undefined
-    return `this host has the package of ${this.#installed}, which counts more: install that of ${version} there`
+    return `the installed package (${this.#installed}) takes precedence; install the ${version} package on this node`
   }
 
   /** Installs a version atomically from its tar.gz file, after checking that it runs on this host. */
@@ -73,7 +73,9 @@ export class Versions {
     const program = path.join(folder, 'bin/submarine')
     const { stdout } = await promisify(execFile)(program, ['--version'], { timeout: 60_000 })
     if (stdout.trim() !== version)
-      throw new Error(`it says it is ${JSON.stringify(stdout.trim())}, not ${version}`)
+      throw new Error(
+        `the installed agent reports version ${JSON.stringify(stdout.trim())}, expected ${version}`,
+      )
   }
 
   /** Selects this version for the next start. It is on trial until `confirm` is called. */

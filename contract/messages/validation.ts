@@ -2,6 +2,7 @@ import { catalog, type Language, type Message, templates } from './catalog.ts'
 
 /** What the user wrote, quoted. */
 type Input = { input: string }
+type Most = { most: string }
 type Limit = { limit: number; unit: string }
 
 const units: Record<string, string> = { characters: ' 个字符', items: ' 项' }
@@ -97,6 +98,20 @@ const texts = templates({
     ({ input }: Input) => `expected a whole number of GPUs from 0 to 64, not ${input}`,
     ({ input }) => `GPU 数应为 0 到 64 的整数，而不是 ${input}`,
   ],
+  queuePriority: [
+    ({ most }: Most) => `expected at most the queue's maximum priority, ${most}`,
+    ({ most }) => `应不高于该队列的最高优先级 ${most}`,
+  ],
+  queueRuntime: [
+    ({ most }: Most) => `expected at most the queue's maximum time limit, ${most}`,
+    ({ most }) => `应不超过该队列的最长时限 ${most}`,
+  ],
+  quotaGpus: [
+    ({ most }: Most) => `expected at most the limit of ${most}`,
+    ({ most }) => `应不超过上限 ${most}`,
+  ],
+  afterStart: ['expected a time after the start', '应晚于开始时间'],
+  future: ['expected a time in the future', '应为将来的时间'],
   unknownResource: [
     ({ input, known }: Input & { known: string }) => `unknown resource ${input}; supported: ${known}`,
     ({ input, known }) => `未知资源 ${input}；可用：${known}`,
@@ -119,12 +134,9 @@ export function invalid<K extends Key>(...args: Parameters<typeof message<K>>): 
   return { error: render(params), params }
 }
 
-/** Returns the `FieldError` for a validation error at a JSON pointer. */
-export const fieldError = (pointer: string, { error, params }: Invalid) => ({
-  pointer,
-  message: error,
-  ...params,
-})
+/** Returns the `FieldError` for a validation error at a JSON pointer. A plain string is not translated. */
+export const fieldError = (pointer: string, fault: Invalid | string) =>
+  typeof fault === 'string' ? { pointer, message: fault } : { pointer, message: fault.error, ...fault.params }
 
 /** Finds the key of a fixed English text. Zod's built-in checks pass on only the text of their error. */
 export const keyOfText = (text: string): string | undefined =>

@@ -166,7 +166,7 @@ describe('a shell in a running task', needs.engine, () => {
     screen.type('echo my-secret-word\r')
     await screen.sees(/^my-secret-word/m)
     await share()
-    await screen.sees('You may not run commands in this experiment any more')
+    await screen.sees('You no longer have permission to run commands')
     await screen.ended
     const records = async () => {
       const { items } = await client.call('audit.list', { query: { actor: 'mia' } })

@@ -111,4 +111,4 @@ export class ShellSession {
   }
 }
 
-const taskEnded: Reason = { code: 'task_ended', message: 'The task has ended, and all that ran in it.' }
+const taskEnded: Reason = { code: 'task_ended', message: 'The task has ended.' }

@@ -114,17 +114,17 @@ export class ShellSessions {
   /** Closes all shells, because they cannot be reached after the agent stops. */
   async stop(): Promise<void> {
     clearInterval(this.#timer)
-    const why = { code: 'agent_stopped', message: 'The agent of this node was stopped or restarted.' }
+    const why = { code: 'agent_stopped', message: 'The agent on this node was stopped or restarted.' }
     const ends = [...this.#sessions.values()].map(async (opening) => (await opening).end(why))
     await Promise.allSettled(ends)
   }
 
   #whyEnd(session: ShellSession): Reason | undefined {
     const { unheardMs, idleMs } = this.#timing
-    if (session.unheardMs > unheardMs) return { code: 'left', message: 'Nobody was connected any more.' }
+    if (session.unheardMs > unheardMs) return { code: 'left', message: 'The client disconnected.' }
     const minutes = Math.round(idleMs / 60_000)
     if (session.order.request.window && session.idleMs > idleMs)
-      return { code: 'idle', message: `Nothing was typed or printed for ${minutes} minutes.` }
+      return { code: 'idle', message: `The shell was idle for ${minutes} minutes.` }
     return this.#options.refusal(session.order)
   }
 

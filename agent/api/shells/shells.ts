@@ -126,9 +126,9 @@ function refusalOf(state: State, { actor, experiment, task, attempt }: Wanted): 
   const row = state.workloads.get(experiment)
   const now = state.tasks.get(task)
   if (!row || now?.attempt !== attempt || now.state !== 'Running')
-    return { code: 'task_ended', message: 'The task has ended, and all that ran in it.' }
+    return { code: 'task_ended', message: 'The task has ended.' }
   if (permits(asOfNow(state, actor), 'experiment:exec', workloadTarget(row))) return undefined
-  return { code: 'forbidden', message: 'You may not run commands in this experiment any more.' }
+  return { code: 'forbidden', message: 'You no longer have permission to run commands in this experiment.' }
 }
 
 /** How long it was open. Without a leader it waits: whoever looks must find the end beside the beginning. */

@@ -1,6 +1,7 @@
 import { counted } from '../../../contract/grammar/counted.ts'
 import { formatDuration, isFinal, priorityClasses, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { fieldError, type Invalid, invalid } from '../../../contract/messages/validation.ts'
 import type { QueueCommand } from '../commands/queues.ts'
 import type { QueueRow, QuotaRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -17,13 +18,10 @@ export function putQueue(tx: Transaction, { name, change, if_version }: Of<'queu
   const next: Without<QueueRow> = { ...queueOf(tx.state, name), ...given(change) }
   const level = (priority: QueueRow['priority']) => priorityClasses.indexOf(priority)
   if (level(next.priority) > level(next.max_priority))
-    throw invalid('/priority', `expected at most the queue's maximum priority, ${next.max_priority}`)
+    throw refusal('/priority', invalid('queuePriority', { most: next.max_priority }))
   const { max_runtime_seconds: most, default_runtime_seconds: usual } = next
   if (most !== null && usual !== null && usual > most)
-    throw invalid(
-      '/default_runtime',
-      `expected at most the queue's maximum time limit, ${formatDuration(most)}`,
-    )
+    throw refusal('/default_runtime', invalid('queueRuntime', { most: formatDuration(most) }))
   tx.put('queues', name, next)
   const isNew = !before && name !== defaultQueue
   tx.event(
@@ -78,9 +76,9 @@ export function putQuota(tx: Transaction, { subject, change, if_version }: Of<'q
   const guaranteed_gpu = change.guaranteed_gpu ?? before?.guaranteed_gpu ?? 0
   const weight = change.weight ?? before?.weight ?? 1
   if (limits.gpu !== null && guaranteed_gpu > limits.gpu)
-    throw invalid('/guaranteed_gpu', `expected at most the limit of ${counted(limits.gpu, 'GPU')}`)
+    throw refusal('/guaranteed_gpu', invalid('quotaGpus', { most: counted(limits.gpu, 'GPU') }))
   if (subject === 'cluster' && (guaranteed_gpu > 0 || weight !== 1))
-    throw invalid(
+    throw refusal(
       guaranteed_gpu > 0 ? '/guaranteed_gpu' : '/weight',
       'not allowed for the quota of the cluster',
     )
@@ -115,8 +113,8 @@ export function putPrices(tx: Transaction, { change }: Of<'prices.put'>): void {
   )
 }
 
-const invalid = (pointer: string, message: string) =>
-  new ProblemError('invalid_request', undefined, { errors: [{ pointer, message }] })
+const refusal = (pointer: string, fault: Invalid | string) =>
+  new ProblemError('invalid_request', undefined, { errors: [fieldError(pointer, fault)] })
 
 const given = <T extends object>(change: T): T =>
   Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined)) as T

@@ -1,5 +1,6 @@
 import { counted, formatUtc, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { fieldError, type Invalid, invalid } from '../../../contract/messages/validation.ts'
 import type { QueueCommand } from '../commands/queues.ts'
 import type { NodeRow, ReservationRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -20,11 +21,11 @@ export function create(
   const starts_at = instant(asked.starts_at, '/starts_at')
   const ends_at = instant(asked.ends_at, '/ends_at')
   if (tx.get('reservations', id)) throw new ProblemError('conflict', `The ID ${id} already exists.`)
-  if (starts_at >= ends_at) throw invalid('/ends_at', 'expected a time after the start')
-  if (ends_at <= tx.at) throw invalid('/ends_at', 'expected a time in the future')
+  if (starts_at >= ends_at) throw refusal('/ends_at', invalid('afterStart'))
+  if (ends_at <= tx.at) throw refusal('/ends_at', invalid('future'))
   if (!nodes.length || new Set(nodes).size !== nodes.length)
-    throw invalid('/nodes', 'expected at least one node, without duplicates')
-  if (!holders.length) throw invalid('/holders', 'expected user:NAME or team:NAME')
+    throw refusal('/nodes', 'expected at least one node, without duplicates')
+  if (!holders.length) throw refusal('/holders', 'expected user:NAME or team:NAME')
   const kept = new Date(Date.parse(tx.at) - keepMs).toISOString()
   for (const [key, row] of tx.state.reservations) if (row.ends_at < kept) tx.delete('reservations', key)
   const row = { ...asked, starts_at, ends_at, created_by: tx.actor, resource_version: tx.index }
@@ -97,9 +98,9 @@ export function remove(tx: Transaction, { id }: Of<'reservation.delete'>): void 
 /** Times are compared as texts, so there is one text for each. */
 function instant(time: string, pointer: string): string {
   const at = Date.parse(time)
-  if (Number.isNaN(at)) throw invalid(pointer, 'expected a time such as 2026-01-31T12:00:00Z')
+  if (Number.isNaN(at)) throw refusal(pointer, invalid('time'))
   return new Date(at).toISOString()
 }
 
-const invalid = (pointer: string, message: string) =>
-  new ProblemError('invalid_request', undefined, { errors: [{ pointer, message }] })
+const refusal = (pointer: string, fault: Invalid | string) =>
+  new ProblemError('invalid_request', undefined, { errors: [fieldError(pointer, fault)] })

@@ -1,6 +1,7 @@
 import { ProblemError, type Sharing } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
+import { fieldError, type Invalid, invalid } from '../../../contract/messages/validation.ts'
 import type { UserCommand } from '../commands/users.ts'
 import type { Transaction } from '../transaction.ts'
 import { workloadVersion, tasksOf, workloadEvent } from './status.ts'
@@ -36,12 +37,14 @@ export function checkSharing(
     if (seen.has(whom)) throw refusal(`/shares/${at}/with`, `${whom} is listed twice`)
     seen.add(whom)
     const row = kind === 'team' ? tx.get('teams', name) : tx.get('users', name)
-    if (!row) throw refusal(`/shares/${at}/with`, `${kind} ${name} not found`)
+    if (!row) throw refusal(`/shares/${at}/with`, invalid('notFound', { kind, name }))
   }
 }
 
-const refusal = (pointer: string, message: string) =>
-  new ProblemError('invalid_request', message, { errors: [{ pointer, message }] })
+const refusal = (pointer: string, fault: Invalid | string) => {
+  const error = fieldError(pointer, fault)
+  return new ProblemError('invalid_request', error.message, { errors: [error] })
+}
 
 function targetsOf({ visibility, shares }: Sharing): Message[] {
   const named =
