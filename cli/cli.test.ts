@@ -151,13 +151,13 @@ describe('exit codes and output', () => {
   })
 
   it.each([
-    [['run', '--memory', '8', '--', 'true'], 'such as 8Gi or 8Mi: 8 alone is bytes.'],
+    [['run', '--memory', '8', '--', 'true'], 'such as 8Gi or 8Mi (8 alone means bytes).'],
     [['run', '--timeout', '5', '--', 'true'], 'such as 5m or 5s'],
     [['run', '--grace', '2', '--', 'true'], 'such as 2m or 2s'],
     [['run', '--idle-stop', '2.5', '--', 'true'], 'such as 2.5m or 2.5s'],
     [['run', '--loss-policy', 'lease 10', '--', 'true'], 'such as 10m or 10s'],
     [['run', '--gpu-memory', 'much', '--', 'true'], '\n  --gpu-memory  expected'],
-    [['experiment', 'extend', 'x', '2'], "error: duration '2': expected a unit too"],
+    [['experiment', 'extend', 'x', '2'], "error: duration '2': expected a unit, such as 2m"],
     [['can-i', 'experiment:creat'], "error: action 'experiment:creat': did you mean experiment:create?"],
     [['logs', 'x'], '(Did you mean experiment logs?)'],
     [['exp', 'list'], '(Did you mean experiment?)'],
@@ -197,7 +197,7 @@ describe('exit codes and output', () => {
 
   it('names the verb that lists what there is', async () => {
     const { code, stderr } = await cli('experiment', 'stop', 'none')
-    expect([code, stderr]).toEqual([3, 'error: No such object\nhint: See `submarine experiment list`.\n'])
+    expect([code, stderr]).toEqual([3, 'error: Not found\nhint: See `submarine experiment list`.\n'])
   })
 
   it('writes a spec that can be submitted again', async () => {

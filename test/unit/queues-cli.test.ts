@@ -50,7 +50,7 @@ describe('the command line sets the order of work', () => {
     expect(await cli('queue', 'set', 'nightly')).toMatchObject({ code: 2 })
     expect(await cli('queue', 'set', 'plain')).toMatchObject({ code: 0 })
     expect((await cli('queue', 'set', 'nightly', '--constraint', 'colour = red')).stderr).toContain(
-      'no attribute "colour"',
+      'unknown node attribute "colour"',
     )
     expect(await cli('queue', 'delete', 'nightly')).toMatchObject({
       code: 0,
