@@ -2,11 +2,11 @@
 //
 //   const host = await connect({ target: 'lab@10.0.0.5', password }, knownHostsFile)
 //   await preflight(host, {}, (check) => show(check))        // then repair(host, check.id) where needed
-//   await install(host, { bundle, role }, (event) => show(event))
+//   await install(host, { bundle, mode }, (event) => show(event))
 //   host.close()
 //
 // A call that lacks input throws a HostError with a code: ask the user, then call again. All events are plain data.
-export { type Check, type CheckId, type CheckState, checkTitles, type Wanted } from './checks/check.ts'
+export { type Check, type CheckId, type CheckState, checkTitles, type CheckOptions } from './checks/check.ts'
 export { check, platformOn, preflight, repair } from './checks/preflight.ts'
 export { HostError, type HostErrorCode, type HostKey, messageOf } from './host-error.ts'
 export { type Bundle, findBundles, openBundle } from './install/bundle.ts'

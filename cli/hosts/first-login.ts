@@ -1,4 +1,4 @@
-import type { Founded } from '../../onboarding/index.ts'
+import type { CreatedCluster } from '../../onboarding/index.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { type Context, loadConfig, saveConfig, withContext } from '../connection/config.ts'
 import { connect } from '../connection/open.ts'
@@ -26,7 +26,7 @@ export async function savedLogin(terminal: Terminal, cluster: string): Promise<C
  */
 export async function firstLogin(
   terminal: Terminal,
-  { cluster, origin, ca, user, password }: Founded,
+  { cluster, origin, ca, user, password }: CreatedCluster,
   chosen: string | undefined,
 ): Promise<void> {
   const kept = await savedLogin(terminal, cluster.id)
@@ -45,7 +45,10 @@ export async function firstLogin(
     .finally(() => transport.close())
 }
 
-async function logIn(terminal: Terminal, { cluster, origin, ca, user, password }: Founded): Promise<Context> {
+async function logIn(
+  terminal: Terminal,
+  { cluster, origin, ca, user, password }: CreatedCluster,
+): Promise<Context> {
   const { client, transport } = connect(terminal, { addresses: [origin], ca })
   const { token, expires_at } = await client
     .call('login.create', { body: { user, password } })

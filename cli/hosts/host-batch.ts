@@ -2,19 +2,19 @@ import type { Client } from '../../contract/api/client.ts'
 import {
   type Check,
   check,
-  type Founded,
+  type CreatedCluster,
   type Host,
   type Installed,
   nodeOn,
-  type Role,
+  type InstallMode,
   uninstall,
-  type Wanted,
+  type CheckOptions,
 } from '../../onboarding/index.ts'
 import { findContext, loadConfig } from '../connection/config.ts'
 import { connect } from '../connection/open.ts'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
-import { installAgent, joinRole } from './install.ts'
+import { installAgent, joinMode } from './install.ts'
 import { type BundleOptions, bundlesFor } from './bundles.ts'
 import { readCredentials, sshLogin, type SshOptions, firstLine } from './ssh-login.ts'
 import { savedLogin, firstLogin } from './first-login.ts'
@@ -28,7 +28,7 @@ export interface HostBatchOptions extends SshOptions, BundleOptions {
   readonly adminPasswordFile?: string
 }
 
-export interface CreatedCluster {
+export interface CreateResult {
   readonly cluster: { readonly id: string; readonly name: string }
   readonly origin: string
   /** The generated admin password. Null if the user chose one, or if an earlier run showed it. */
@@ -72,7 +72,7 @@ export async function createAll(
   terminal: Terminal,
   targets: readonly string[],
   options: HostBatchOptions,
-): Promise<CreatedCluster> {
+): Promise<CreateResult> {
   const chosen = options.adminPasswordFile
   const password = chosen === undefined ? undefined : await firstLine(terminal, chosen)
   const bundles = await bundlesFor(terminal, options)
@@ -94,22 +94,22 @@ export async function createAll(
     for (const host of rest)
       checked.push({ host, checks: await runPreflight(terminal, host, wanted, options) })
     requireChecksPassed(checked, options.ignore ?? [])
-    const told: { founded?: Founded } = {}
-    const signIn = async (founded: Founded) => {
-      await firstLogin(terminal, founded, password)
-      told.founded = founded
+    const told: { created?: CreatedCluster } = {}
+    const logIn = async (created: CreatedCluster) => {
+      await firstLogin(terminal, created, password)
+      told.created = created
     }
-    const installFirst = (role: Role) => installAgent(terminal, first, { bundles, role })
+    const installFirst = (mode: InstallMode) => installAgent(terminal, first, { bundles, mode })
     const founder = done
-      ? await withJoinRole(terminal, there.cluster.id, installFirst)
-      : await installFirst({ kind: 'create', clusterName: options.name ?? 'lab', signIn })
-    const others = await withJoinRole(terminal, founder.cluster.id, (role) =>
-      joinEach(terminal, rest, role, bundles),
+      ? await withJoinMode(terminal, there.cluster.id, installFirst)
+      : await installFirst({ kind: 'create', clusterName: options.name ?? 'lab', logIn })
+    const others = await withJoinMode(terminal, founder.cluster.id, (mode) =>
+      joinEach(terminal, rest, mode, bundles),
     )
     return {
       cluster: founder.cluster,
       origin: `https://${founder.address}`,
-      password: password === undefined ? (told.founded?.password ?? null) : null,
+      password: password === undefined ? (told.created?.password ?? null) : null,
       nodes: [founder, ...others],
     }
   })
@@ -123,17 +123,17 @@ export async function joinAll(
   options: HostBatchOptions,
 ): Promise<Installed[]> {
   const bundles = await bundlesFor(terminal, options)
-  const role = await joinRole(client)
+  const mode = await joinMode(client)
   return withHosts(terminal, targets, options, async (hosts) => {
-    const wanted: Wanted = {
+    const wanted: CheckOptions = {
       platforms: [...bundles.keys()],
-      ...(role.kind === 'join' ? { cluster: role.cluster } : {}),
+      ...(mode.kind === 'join' ? { cluster: mode.cluster } : {}),
     }
     const checked = []
     for (const host of hosts)
       checked.push({ host, checks: await runPreflight(terminal, host, wanted, options) })
     requireChecksPassed(checked, options.ignore ?? [])
-    return joinEach(terminal, hosts, role, bundles)
+    return joinEach(terminal, hosts, mode, bundles)
   })
 }
 
@@ -141,26 +141,26 @@ export async function joinAll(
 async function joinEach(
   terminal: Terminal,
   hosts: readonly Host[],
-  role: Role,
+  mode: InstallMode,
   bundles: Parameters<typeof installAgent>[2]['bundles'],
 ): Promise<Installed[]> {
-  const ended = await Promise.allSettled(hosts.map((host) => installAgent(terminal, host, { bundles, role })))
+  const ended = await Promise.allSettled(hosts.map((host) => installAgent(terminal, host, { bundles, mode })))
   return ended.map((one) => {
     if (one.status === 'rejected') throw one.reason
     return one.value
   })
 }
 
-/** Runs `work` with a join role that uses the saved login for this cluster. */
-async function withJoinRole<T>(
+/** Runs `work` with a join mode that uses the saved login for this cluster. */
+async function withJoinMode<T>(
   terminal: Terminal,
   cluster: string,
-  work: (role: Role) => Promise<T>,
+  work: (mode: InstallMode) => Promise<T>,
 ): Promise<T> {
   const config = await loadConfig(terminal)
   const name = config.contexts.find((one) => one.cluster.id === cluster)?.name ?? ''
   const { client, transport } = connect(terminal, findContext(config, name))
-  return joinRole(client)
+  return joinMode(client)
     .then(work)
     .finally(() => transport.close())
 }

@@ -9,7 +9,7 @@ import {
   type Installed,
   platformOn,
   type Progress,
-  type Role,
+  type InstallMode,
   stepTitles,
 } from '../../onboarding/index.ts'
 import { plain } from '../output/table.ts'
@@ -17,7 +17,7 @@ import type { Terminal } from '../terminal.ts'
 
 export interface InstallOptions {
   readonly bundles: ReadonlyMap<string, Bundle>
-  readonly role: Role
+  readonly mode: InstallMode
   readonly name?: string
 }
 
@@ -25,7 +25,7 @@ export interface InstallOptions {
 export async function installAgent(
   terminal: Terminal,
   host: Host,
-  { bundles, role, name }: InstallOptions,
+  { bundles, mode, name }: InstallOptions,
 ): Promise<Installed> {
   const platform = await platformOn(host)
   const bundle = bundles.get(platform)
@@ -35,7 +35,7 @@ export async function installAgent(
     })
   return install(
     host,
-    { bundle, role, ...(name === undefined ? {} : { name }) },
+    { bundle, mode, ...(name === undefined ? {} : { name }) },
     progressLines(terminal, host.target),
   )
 }
@@ -64,8 +64,8 @@ function progressLines(terminal: Terminal, target: string): (event: Progress) =>
   }
 }
 
-/** Returns the install role that joins a host to the cluster that `client` is logged in to. */
-export async function joinRole(client: Client): Promise<Role> {
+/** Returns the install mode that joins a host to the cluster that `client` is logged in to. */
+export async function joinMode(client: Client): Promise<InstallMode> {
   const { id } = await client.call('cluster.get', { query: {} })
   return {
     kind: 'join',

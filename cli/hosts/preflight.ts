@@ -1,6 +1,6 @@
 import { render } from '../../contract/messages/hosts.ts'
 import { counted } from '../../contract/grammar/counted.ts'
-import { type Check, type Host, preflight, repair, type Wanted } from '../../onboarding/index.ts'
+import { type Check, type Host, preflight, repair, type CheckOptions } from '../../onboarding/index.ts'
 import { Exit, exitCode } from '../failure.ts'
 import { plain } from '../output/table.ts'
 import { confirm } from '../prompt.ts'
@@ -32,7 +32,7 @@ export function checkLine(terminal: Terminal, check: Check): string {
 export async function runPreflight(
   terminal: Terminal,
   host: Host,
-  wanted: Wanted,
+  wanted: CheckOptions,
   { fix, yes }: { fix?: boolean; yes?: boolean },
 ): Promise<Check[]> {
   terminal.err(`${terminal.paint('bold', plain(host.target))}\n`)

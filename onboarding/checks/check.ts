@@ -43,7 +43,7 @@ export interface Check {
 export type Finding = Pick<Check, 'state' | 'what'> & Partial<Pick<Check, 'why' | 'command' | 'fixable'>>
 
 /** The inputs of the checks, other than the host. */
-export interface Wanted {
+export interface CheckOptions {
   /** The ID of the cluster to join. Undefined if the host will create a new cluster. */
   readonly cluster?: string
   /** The platforms that have a bundle, such as `linux-x64`. Default: all supported platforms. */
@@ -54,7 +54,7 @@ export interface Wanted {
 export interface Probe {
   /** The shell script, which runs as root. */
   readonly script: string
-  readonly evaluate: (output: string, wanted: Wanted, at: RoundTrip) => Finding
+  readonly evaluate: (output: string, wanted: CheckOptions, at: RoundTrip) => Finding
 }
 
 /** When the script was sent and when it returned, in milliseconds on this machine's clock. */

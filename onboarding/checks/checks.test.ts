@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { render } from '../../contract/messages/hosts.ts'
-import type { Probe, Wanted } from './check.ts'
+import type { Probe, CheckOptions } from './check.ts'
 import { docker, gpu, toolkit } from './containers.ts'
 import { architecture, clock, disk, memory, system } from './machine.ts'
 import { firewall, port } from './network.ts'
 import { agent } from './presence.ts'
 
 const gib = 1024 ** 3
-const evaluate = ({ evaluate }: Probe, output: string, wanted: Wanted = {}) => {
+const evaluate = ({ evaluate }: Probe, output: string, wanted: CheckOptions = {}) => {
   const { what, why, ...rest } = evaluate(output, wanted, { asked: 1_000_000, answered: 1_000_200 })
   return { ...rest, what: render(what), ...(why ? { why: render(why) } : {}) }
 }

@@ -2,7 +2,14 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { message, verbatim } from '../../contract/messages/hosts.ts'
 import type { Host } from '../ssh/host.ts'
 import { HostError } from '../host-error.ts'
-import { type Check, type CheckId, checkTitles, type Finding, type Probe, type Wanted } from './check.ts'
+import {
+  type Check,
+  type CheckId,
+  checkTitles,
+  type Finding,
+  type Probe,
+  type CheckOptions,
+} from './check.ts'
 import { docker, gpu, toolkit } from './containers.ts'
 import { architecture, clock, cpu, disk, memory, platformOf, storage, system } from './machine.ts'
 import { firewall, port } from './network.ts'
@@ -34,7 +41,7 @@ const repairTimeoutMs = 10 * 60_000
  */
 export async function preflight(
   host: Host,
-  wanted: Wanted = {},
+  wanted: CheckOptions = {},
   show: (check: Check) => void = () => undefined,
 ): Promise<Check[]> {
   const checks: Check[] = []
@@ -65,7 +72,7 @@ export async function preflight(
 const endOf = (id: CheckId) => `--- end of ${id} ---`
 
 /** Runs a single check. */
-export async function check(host: Host, id: CheckId, wanted: Wanted = {}): Promise<Check> {
+export async function check(host: Host, id: CheckId, wanted: CheckOptions = {}): Promise<Check> {
   const finding = id === 'sudo' ? rights(host) : await runProbe(host, probes[id], wanted)
   return asCheck(id, finding)
 }
@@ -83,7 +90,7 @@ const asCheck = (
   fixable,
 })
 
-async function runProbe(host: Host, { script, evaluate }: Probe, wanted: Wanted): Promise<Finding> {
+async function runProbe(host: Host, { script, evaluate }: Probe, wanted: CheckOptions): Promise<Finding> {
   const asked = Date.now()
   try {
     const { out, err } = await host.run(script)
@@ -112,7 +119,7 @@ const rights = ({ rights, user }: Host): Finding => ({
 export async function repair(
   host: Host,
   id: CheckId,
-  wanted: Wanted = {},
+  wanted: CheckOptions = {},
   onLine: (line: string) => void = () => undefined,
 ): Promise<Check> {
   const before = await check(host, id, wanted)

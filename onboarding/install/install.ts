@@ -18,7 +18,7 @@ import {
   startScript,
   stateScript,
 } from './on-host.ts'
-import { type Installed, type Progress, type Role, type StepId } from './step.ts'
+import { type Installed, type Progress, type InstallMode, type StepId } from './step.ts'
 import type { Installation, StepContext } from './installation.ts'
 
 /**
@@ -44,7 +44,7 @@ export async function install(
       throw error
     }
   }
-  if (await isDone(host, installation.role)) return step('member', waitForNode)
+  if (await isDone(host, installation.mode)) return step('member', waitForNode)
   const uploadDirectory = await rootless(host, uploadDirectoryScript)
   const file = path.posix.join(uploadDirectory, path.basename(installation.bundle.file))
   const sent = await step('upload', (work) => send(work, file))
@@ -58,10 +58,10 @@ export async function install(
 }
 
 /** Returns whether the host is already a node of the target cluster. Throws if it belongs to another cluster. */
-async function isDone(host: Host, role: Role): Promise<boolean> {
+async function isDone(host: Host, mode: InstallMode): Promise<boolean> {
   const there = await nodeOn(host)
-  if (there === undefined || (role.kind === 'create' && there.unfinished)) return false
-  if (role.kind === 'join' && there.cluster.id === role.cluster) return !there.unfinished
+  if (there === undefined || (mode.kind === 'create' && there.unfinished)) return false
+  if (mode.kind === 'join' && there.cluster.id === mode.cluster) return !there.unfinished
   throw new HostError(
     'other_cluster',
     message('install.otherCluster', { host: host.target, node: there.name, cluster: there.cluster.name }),
@@ -98,7 +98,7 @@ async function unpack({ host, bundle, show }: StepContext, file: string, sent: b
 /** Writes the settings, and returns whether the agent must be started with them. An existing node is not changed. */
 async function configure({
   host,
-  role,
+  mode,
   name,
   advertise,
   options = '',
@@ -111,8 +111,8 @@ async function configure({
   }
   const own = [`--advertise ${advertise}`, name === undefined ? '' : `--name ${name}`, options]
   const firstStart =
-    role.kind === 'create' ? `--create --cluster-name ${role.clusterName}` : `--join ${await role.token()}`
-  const password = role.kind === 'create' ? { password: state('password') || newPassword() } : {}
+    mode.kind === 'create' ? `--create --cluster-name ${mode.clusterName}` : `--join ${await mode.token()}`
+  const password = mode.kind === 'create' ? { password: state('password') || newPassword() } : {}
   const script = settingsScript({ firstStart, options: own.filter(Boolean).join(' '), ...password })
   await asRoot(host, 'settings', script)
   return true

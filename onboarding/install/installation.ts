@@ -1,11 +1,11 @@
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { Host } from '../ssh/host.ts'
 import type { Bundle } from './bundle.ts'
-import type { Progress, Role } from './step.ts'
+import type { Progress, InstallMode } from './step.ts'
 
 export interface Installation {
   readonly bundle: Bundle
-  readonly role: Role
+  readonly mode: InstallMode
   /** The node's name. Default: the host name. */
   readonly name?: string
   /** The `host:port` at which other nodes reach this one. Default: the host's address in the SSH connection, port 7460. */

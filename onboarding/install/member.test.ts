@@ -16,11 +16,11 @@ test('a slow host is left most of its time for the agent that it starts', async 
     const out = asked - began > 1_500 ? 'cluster=c1\ncluster_name=lab\nnode=node-2\nname=gpu-2\n' : ''
     return { code: 0, out, err: '' }
   }
-  const role = { kind: 'join', cluster: 'c1', token: async () => '', ready: async () => true } as const
+  const mode = { kind: 'join', cluster: 'c1', token: async () => '', ready: async () => true } as const
   const host = { run } as unknown as Host
   const work: Omit<StepContext, 'bundle'> = {
     host,
-    role,
+    mode,
     advertise: '10.0.0.2:7460',
     setDetail: () => undefined,
     show: () => undefined,

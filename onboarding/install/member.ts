@@ -35,23 +35,23 @@ const quietMs = 10_000
 
 /** Waits until the node is in the cluster. For a new cluster, it also logs in as the first admin. */
 export async function waitForNode(work: StepContext): Promise<Installed> {
-  const { host, role, advertise } = work
+  const { host, mode, advertise } = work
   const deadline = Date.now() + timeoutMs
   const { cluster, node, name } = await until(work, deadline, message('install.notJoined'), () =>
     nodeOn(host),
   )
-  if (role.kind === 'create') {
+  if (mode.kind === 'create') {
     const ca = (await host.run(caScript)).out
     const origin = `https://${advertise}`
     await until(work, deadline, message('install.notReachable', { origin }), () => answers(origin, ca))
     const password = factsOf((await host.run(stateScript)).out)('password')
-    await role.signIn({ cluster, origin, ca, user: 'admin', password })
+    await mode.logIn({ cluster, origin, ca, user: 'admin', password })
   } else
     await until(
       work,
       deadline,
       message('install.notReady'),
-      async () => (await role.ready(name)) || undefined,
+      async () => (await mode.ready(name)) || undefined,
     )
   return { node, name, cluster, address: advertise }
 }

@@ -24,7 +24,7 @@ export type Progress =
   | { readonly type: 'line'; readonly step: StepId; readonly text: string }
 
 /** A newly created cluster whose first agent responds. */
-export interface Founded {
+export interface CreatedCluster {
   readonly cluster: { readonly id: string; readonly name: string }
   /** The agent's URL, such as `https://10.0.0.5:7460`. */
   readonly origin: string
@@ -36,12 +36,12 @@ export interface Founded {
 }
 
 /** Whether the host creates a cluster or joins one. */
-export type Role =
+export type InstallMode =
   | {
       readonly kind: 'create'
       readonly clusterName: string
       /** Logs in and saves the login. Afterwards the password is deleted from the host. May be called again after a failure. */
-      readonly signIn: (founded: Founded) => Promise<void>
+      readonly logIn: (created: CreatedCluster) => Promise<void>
     }
   | {
       readonly kind: 'join'

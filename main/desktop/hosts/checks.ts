@@ -1,5 +1,5 @@
 import type * as onboarding from '../../../onboarding/index.ts'
-import type { Check, Host, Wanted } from '../../../onboarding/index.ts'
+import type { Check, Host, CheckOptions } from '../../../onboarding/index.ts'
 import type { HostList } from './host-list.ts'
 import { isCheck, showCheck } from './progress.ts'
 import type { SshLogins } from './ssh-logins.ts'
@@ -9,7 +9,7 @@ export interface HostChecksParts {
   readonly engine: Pick<typeof onboarding, 'check' | 'repair'>
   readonly list: HostList
   readonly logins: SshLogins
-  readonly wanted: (target: string) => Promise<Wanted>
+  readonly wanted: (target: string) => Promise<CheckOptions>
 }
 
 /** The user's actions on single checks: repeat, fix and ignore. Several can run at once. */
@@ -37,7 +37,7 @@ export class HostChecks {
   async #at(
     target: string,
     id: string,
-    work: (host: Host, id: Check['id'], wanted: Wanted) => Promise<Check>,
+    work: (host: Host, id: Check['id'], wanted: CheckOptions) => Promise<Check>,
   ): Promise<void> {
     const { list, logins, wanted } = this.#parts
     const host = logins.host(target)

@@ -10,7 +10,7 @@ import {
   HostError,
   type Login,
   type Progress,
-  type Role,
+  type InstallMode,
 } from '../../../onboarding/index.ts'
 import type { HostView } from '../../bridge/hosts.ts'
 import { Hosts } from './hosts.ts'
@@ -70,23 +70,23 @@ class DoubleHosts {
     },
     install: async (
       { target }: Host,
-      { role }: { role: Role },
+      { mode }: { mode: InstallMode },
       show: (event: Progress) => void = () => undefined,
     ) => {
       show({ type: 'step', step: 'upload', state: 'running', detail: null })
       if (this.fails.has(target)) throw new HostError('connection_lost', message('ssh.lost'))
       await this.sending
-      if (role.kind === 'join') this.tokens.push(await role.token())
-      const cluster = { id: 'c1', name: role.kind === 'create' ? role.clusterName : 'lab' }
-      if (role.kind === 'create')
-        await role.signIn({
+      if (mode.kind === 'join') this.tokens.push(await mode.token())
+      const cluster = { id: 'c1', name: mode.kind === 'create' ? mode.clusterName : 'lab' }
+      if (mode.kind === 'create')
+        await mode.logIn({
           cluster,
           origin: 'https://10.0.0.1:7460',
           ca: '',
           user: 'admin',
           password: 'once',
         })
-      this.installed.push(`${target} ${role.kind}`)
+      this.installed.push(`${target} ${mode.kind}`)
       return { node: 'node-1', name: target.slice(4), cluster, address: '' }
     },
   }

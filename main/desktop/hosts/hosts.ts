@@ -1,6 +1,6 @@
 import { ProblemError } from '../../../contract/api/problem.ts'
 import * as onboarding from '../../../onboarding/index.ts'
-import type { Founded, Login, Role } from '../../../onboarding/index.ts'
+import type { CreatedCluster, Login, InstallMode } from '../../../onboarding/index.ts'
 import type { HostsView, HostView } from '../../bridge/hosts.ts'
 import { HostList, type HostChoices, newHost } from './host-list.ts'
 import type { Bundles } from './bundles.ts'
@@ -36,7 +36,7 @@ export class Hosts {
   /** The hosts that the user chose to install. They resume automatically after reconnecting. */
   readonly #chosen = new Set<string>()
   #clusterName = 'lab'
-  #password: { created: Founded; saved: PromiseWithResolvers<void> } | undefined
+  #password: { created: CreatedCluster; saved: PromiseWithResolvers<void> } | undefined
 
   constructor(ports: HostsPorts) {
     this.#ports = ports
@@ -138,7 +138,7 @@ export class Hosts {
     this.#startWaiting()
   }
 
-  get password(): Founded | undefined {
+  get password(): CreatedCluster | undefined {
     return this.#password?.created
   }
 
@@ -228,7 +228,7 @@ export class Hosts {
       const bundle = await this.#ports.bundles.for(host)
       const { name } = await this.#engine.install(
         host,
-        { bundle, role: this.#role(target) },
+        { bundle, mode: this.#mode(target) },
         showProgress(this.list, target),
       )
       this.list.change(target, { phase: 'done', node: name })
@@ -240,7 +240,7 @@ export class Hosts {
     }
   }
 
-  #role(target: string): Role {
+  #mode(target: string): InstallMode {
     const { membership } = this.#ports
     const { id = '' } = this.list.host(target)?.cluster ?? {}
     if (this.list.view.mode === 'join')
@@ -253,12 +253,12 @@ export class Hosts {
     return {
       kind: 'create',
       clusterName: this.#clusterName,
-      signIn: (created) => this.#onClusterCreated(target, created),
+      logIn: (created) => this.#onClusterCreated(target, created),
     }
   }
 
   /** The host stores the password until the user has saved it, so it is selected again if the app exits first. */
-  async #onClusterCreated(target: string, created: Founded): Promise<void> {
+  async #onClusterCreated(target: string, created: CreatedCluster): Promise<void> {
     const { cluster } = created
     const wasLoggedIn = this.list.host(target)?.cluster?.id === cluster.id
     const passwordSaved = await this.#ports.membership.logIn(created).then(

@@ -1,6 +1,6 @@
 import type { Client } from '../../../contract/api/client.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
-import type { Founded } from '../../../onboarding/index.ts'
+import type { CreatedCluster } from '../../../onboarding/index.ts'
 import { clientOf } from '../client.ts'
 import type { CurrentCluster } from '../current-cluster.ts'
 import type { ProfileStore } from '../profiles.ts'
@@ -15,7 +15,7 @@ export interface Membership {
   /** Returns the selected cluster. */
   selected(): { readonly id: string; readonly name: string } | undefined
   /** Saves and selects a newly created cluster, and logs in as its first admin. */
-  logIn(created: Founded): Promise<void>
+  logIn(created: CreatedCluster): Promise<void>
   /** Creates a single-use join token for this cluster. */
   token(cluster: string): Promise<string>
   ready(cluster: string, node: string): Promise<boolean>
