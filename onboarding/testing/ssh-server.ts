@@ -80,7 +80,7 @@ export async function startSshServer({
 
 function run(channel: ServerChannel, command: string): void {
   const child = spawn('/bin/sh', ['-c', command], {
-    env: { PATH: '/usr/bin:/bin', SSH_CONNECTION: '127.0.0.1 1 127.0.0.1 2' },
+    env: { PATH: `${import.meta.dirname}/bin:/usr/bin:/bin`, SSH_CONNECTION: '127.0.0.1 1 127.0.0.1 2' },
   })
   child.stdin.on('error', () => undefined)
   channel.pipe(child.stdin)
