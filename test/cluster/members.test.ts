@@ -80,7 +80,9 @@ describe('removing a node', () => {
     await expect(remove(here, other)).rejects.toMatchObject({
       code: 'conflict',
       message: expect.stringMatching(
-        new RegExp(`1 of 3 voters would answer and 2 are needed; silent: ${silent.name} for \\d+s`),
+        new RegExp(
+          `1 of 3 voters would be reachable, and 2 are required. Unreachable: ${silent.name} for \\d+s`,
+        ),
       ) as string,
     })
     await remove(here, silent)
