@@ -29,7 +29,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/experiments/{ended}?tab=events', 'penguins', 'admin'],
   ['/experiments/{ended}?tab=spec', 'penguins', 'name: penguins'],
   ['/experiments/{ended}?tab=terminal', 'penguins', 'No running tasks'],
-  ['/experiments/{failed}', 'gone-wrong', 'exit code 3'],
+  ['/experiments/{failed}', 'gone-wrong', 'Exited with code 3'],
   ['/queue', 'Queue', 'No pending jobs'],
   ['/queue?tab=queues', 'Queue', 'Maximum priority'],
   ['/queue?tab=quotas', 'Queue', 'No quotas'],

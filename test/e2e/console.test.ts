@@ -371,7 +371,8 @@ describe('the console', needs.chromium, () => {
     expect(await form.field('Name').inputValue()).toBe('a b')
     expect(await page.locator(':focus').inputValue()).toBe('a b')
 
-    opened.expect(/status of 422.*\/api\/v2\/experiments$/)
+    // The form may also do a dry run of its own before the click.
+    opened.expect(/status of 422.*\/api\/v2\/experiments(\?dry_run=1)?$/)
     await form.fill({ Name: 'greedy', CPU: '64' })
     await form.submitButton.click()
     await expect
