@@ -69,11 +69,6 @@ export const eventCodes = {
   'registry.changed': { subject: 'registry', meaning: 'The settings of a registry were changed.' },
   'registry.removed': { subject: 'registry', meaning: 'A registry was removed.' },
 
-  'secret.created': { subject: 'secret', meaning: 'A secret was created.' },
-  'secret.updated': { subject: 'secret', meaning: 'A secret was updated.' },
-  'secret.shared': { subject: 'secret', meaning: 'The sharing of a secret was changed.' },
-  'secret.deleted': { subject: 'secret', meaning: 'A secret was deleted.' },
-
   'kerberos.changed': { subject: 'cluster', meaning: 'The Kerberos realms were changed.' },
 
   'policy.changed': { subject: 'cluster', meaning: 'The container policy was changed.' },
@@ -134,13 +129,19 @@ export const eventCodes = {
   'task.lost': { subject: 'task', meaning: 'The attempt was lost with its node.' },
 } as const satisfies Record<string, EventType> // prettier-ignore
 
+/** The events that every kind of resource has, such as `secret.created`. */
+const resourceEvents = {
+  created: 'A resource was created. KIND is its kind, such as `environment` or `secret`.',
+  updated: 'A resource was updated.',
+  shared: 'The sharing of a resource was changed.',
+  deleted: 'A resource was deleted.',
+}
+
 type ListedCode = keyof typeof eventCodes
 /** What can happen to a workload. Every kind of workload has the events that are listed for experiments. */
 export type WorkloadEvent<Code = ListedCode> = Code extends `experiment.${infer Name}` ? Name : never
 export type EventCode =
-  | ListedCode
-  | `${KindName}.${'created' | 'updated' | 'shared' | 'deleted'}`
-  | `${WorkloadKind}.${WorkloadEvent}`
+  ListedCode | `${KindName}.${keyof typeof resourceEvents}` | `${WorkloadKind}.${WorkloadEvent}`
 
 /** Events are retained for this many days on which the cluster was running. */
 export const eventsKeptDays = 90
@@ -149,6 +150,8 @@ export const eventsKeptDays = 90
 export function eventsPage(): string {
   const entries = Object.entries<EventType>(eventCodes)
   const rows = entries.map(([code, { subject, meaning }]) => [`\`${code}\``, subject, meaning])
+  for (const [name, meaning] of Object.entries(resourceEvents))
+    rows.push([`\`KIND.${name}\``, 'KIND', meaning])
   const all = [['Code', 'Subject', 'Meaning'], ...rows]
   const widths = [0, 1, 2].map((column) => Math.max(...all.map((cells) => cells[column]?.length ?? 0)))
   const line = (cells: readonly string[]) =>
