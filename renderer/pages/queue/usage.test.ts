@@ -14,7 +14,7 @@ test('workloads are told by their own names, and apart when two people call thei
   expect([first, second, third].map((one) => partOf(one, 'workload'))).toEqual(['unet', 'bert', 'unet'])
   expect(new Set([first, second, third].map(keyOf)).size).toBe(3)
   expect(partOf(row({}), 'team')).toBe('no team')
-  expect(partOf(row({}), 'workload')).toBe('Earlier workloads')
+  expect(partOf(row({}), 'workload')).toBe('Older workloads')
 })
 
 test('a month is all of its days, this one up to today', () => {
