@@ -184,7 +184,7 @@ describe('every route of the table', () => {
     if (id === 'nodes.confirm_down') {
       expect(await problemOf(response)).toMatchObject({
         code: 'conflict',
-        message: expect.stringMatching(/^Cannot mark node host-1 as down.* reachable/),
+        message: expect.stringMatching(/^Cannot mark node host-1 as down: it is still responding/),
       })
       return
     }
