@@ -108,7 +108,7 @@ const handlers: Record<string, Handler> = {
     if ('errors' in parsed) throw new ProblemError('invalid_spec', undefined, { errors: parsed.errors })
     const role = Object.values(parsed.spec.roles)[0]
     if ((role?.resources.gpu ?? 0) > 4)
-      fail('never_fits', 'asks for more GPUs than any node has; the largest is gpu-01 with 4')
+      fail('never_fits', 'Unschedulable: the largest node (gpu-01) has 4 GPUs.')
     const made = pastExperiments()[0]!
     const id = `exp-${Date.now().toString(36)}`
     const tasks = made.tasks.map((task) => ({

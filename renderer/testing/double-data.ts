@@ -141,7 +141,7 @@ function invented(): Omit<Experiment, keyof ReturnType<typeof summarizeTasks>>[]
       state === 'Queued'
         ? {
             code: 'no_room',
-            message: 'waits for 1 GPU: gpu-01 has 0 of 4 free, gpu-02 has 1 but 2 GiB too little memory',
+            message: 'Insufficient resources: 1 GPU requested, but gpu-01 has 0 of 4 free',
           }
         : null
     const failed =
@@ -244,7 +244,7 @@ export function images(nodes: readonly Node[]): Image[] {
       at === 2
         ? {
             kind: 'pull' as const,
-            reason: { code: 'image_missing', message: 'its registry does not answer' },
+            reason: { code: 'image_missing', message: 'The registry is not responding.' },
           }
         : null,
   }))
