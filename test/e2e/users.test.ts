@@ -179,7 +179,7 @@ describe('people in the console', needs.chromium, () => {
       const eve = await anew('admin')
       await eve.page
         .getByRole('alert')
-        .getByText(/the name admin is/)
+        .getByText(/The name admin already belongs to/)
         .waitFor()
       await eve.context.close()
     } finally {
@@ -269,6 +269,8 @@ describe('people in the console', needs.chromium, () => {
     await expect.poll(defaults, { timeout: 20_000 }).toEqual({ user: 'admin/torch', cluster: null })
     await lab.client().call('environmentDefaults.set_user', { body: { environment: null } })
 
+    // This cluster offers no demo.
+    visits[0]?.expect(/status of 404.*\/demo\.json$/)
     await visits[0]?.goto('/experiments/new')
     await page.getByRole('combobox', { name: /^Environment/ }).selectOption('admin/torch')
     await expect.poll(() => page.getByRole('textbox', { name: /image/i }).isDisabled()).toBe(true)
