@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { type Actor, actorName, permits, ProblemError, type Sharing } from '../../contract/index.ts'
+import { type Actor, permits, ProblemError, type Sharing } from '../../contract/index.ts'
 import {
   type MetadataInput,
   refPattern,
@@ -16,6 +16,7 @@ import {
 import type { Cluster } from '../cluster/cluster.ts'
 import { tableOf } from '../kinds/index.ts'
 import { resourceOf, resourceRefs, resourceTarget, workloadRefs, resourceKey } from '../state/references.ts'
+import { idempotencyKeyOf } from '../state/rules/idempotency.ts'
 import { resourceContext } from '../state/sealed.ts'
 import type { Ref, ResourceRow, ResourceVersion, State } from '../state/state.ts'
 import { authorize, authorizeOwn, mayKnowResource, mayUseUpload, ownTarget } from './access/authorize.ts'
@@ -93,10 +94,12 @@ export class ResourceService<K extends KindName> {
     const version = (before?.version ?? 0) + 1
     const sealed =
       seal === undefined ? undefined : await this.#seal(seal, resourceContext({ kind, id, version }))
-    // The digest is stored unencrypted, so it must not cover a body that is confidential.
-    const request_sha256 = hash('sha256', JSON.stringify([kind, id, description, sealed ? null : fields]))
     const key = options.idempotencyKey
-    const idempotency = key === undefined ? undefined : { key: `${actorName(actor)} ${key}`, request_sha256 }
+    // The digest is stored unencrypted, so it covers only 8 bits of a confidential text.
+    const body = seal === undefined ? fields : [seal.length, hash('sha256', `${key} ${seal}`).slice(0, 2)]
+    const request_sha256 = hash('sha256', JSON.stringify([kind, id, team, description, body]))
+    const idempotency =
+      key === undefined ? undefined : { key: idempotencyKeyOf(userOf(actor), key), request_sha256 }
     const content = { team, description: description ?? before?.description ?? '', spec, sealed }
     await this.#cluster.propose(
       { type: 'resource.put', kind, id, version, ...content, idempotency, if_version: options.ifVersion },
@@ -166,7 +169,12 @@ export function findResource<K extends KindName>(actor: Actor, state: State, kin
     .filter(
       (other) => other.id.endsWith(`/${ref}`) && permits(actor, `${other.kind}:read`, resourceTarget(other)),
     )
-  const ids = others.slice(0, 3).map(({ id }) => id)
+  // For the same reason, only resources of admins and of the actor's teams are suggested.
+  const teams = Object.keys((actor.kind === 'user' && actor.teams) || {})
+  const ids = others
+    .filter(({ owner, team }) => state.users.get(owner)?.role === 'admin' || teams.includes(team ?? ''))
+    .slice(0, 3)
+    .map(({ id }) => id)
   throw new ProblemError(
     'not_found',
     `${kind.replace(/^./, (first) => first.toUpperCase())} ${ref} not found.`,
@@ -190,8 +198,10 @@ export function findVersion<K extends KindName>(actor: Actor, state: State, kind
   })
 }
 
+const userOf = (actor: Actor): string => (actor.kind === 'user' ? actor.name : actor.kind)
+
 function idOf(actor: Actor, kind: KindName, ref: string): string {
-  if (refPattern.test(ref)) return resourceId(actor.kind === 'user' ? actor.name : actor.kind, ref)
+  if (refPattern.test(ref)) return resourceId(userOf(actor), ref)
   const message = 'expected NAME or OWNER/NAME, with at most 63 letters, digits, ".", "_" or "-" in each part'
   throw new ProblemError('invalid_request', undefined, { errors: [{ pointer: `/path/${kind}`, message }] })
 }

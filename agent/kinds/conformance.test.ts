@@ -130,6 +130,26 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect(await asBen()).toEqual(statuses)
   })
 
+  test('refuses a write that was authorized just before the share was revoked', async () => {
+    await put()
+    const ben = { kind: 'user', name: 'ben', role: 'member' } as const
+    const late = { type: 'resource.share', kind, id: 'ana/x', sharing: sharedWithBen('admin') } as const
+    expect(() => served.world.log.propose(late, ben)).toThrow('Permission denied')
+  })
+
+  test("of a team is closed to a creator who left, and returns to one who stayed until the team's end", async () => {
+    const { world } = served
+    world.addTeam('vision', { ana: 'member', ben: 'member' })
+    for (const user of ['ana', 'ben'] as const) await send(user, 'PUT', '/x', { ...first, team: 'vision' })
+    world.log.propose({ type: 'team.member', team: 'vision', user: 'ben', role: null }, admin)
+    expect((await send('ben', 'PUT', '/x', second)).status).toBe(404)
+    world.log.propose({ type: 'team.delete', name: 'vision' }, admin)
+    expect([(await send('ana', 'GET', '/x')).body.team, (await send('ben', 'GET', '/x')).status]).toEqual([
+      null,
+      404,
+    ])
+  })
+
   test('honors If-Match', async () => {
     const stale = { 'if-match': `"${(await put()).body.resource_version}"` }
     const { status, body } = await put('x', second, stale)
@@ -148,6 +168,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     await put('x', first, key)
     await put('x', second)
     expect(await put('x', first, key)).toMatchObject({ status: 200, body: { version: 2 } })
+    expect((await put('x', second, key)).body).toMatchObject({ code: 'idempotency_mismatch' })
     expect((await put('y', first, key)).body).toMatchObject({ code: 'idempotency_mismatch' })
     expect((await send('ben', 'PUT', '/x', first, key)).body).toMatchObject({ id: 'ben/x' })
   })

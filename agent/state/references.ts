@@ -46,4 +46,5 @@ export const resourceTarget = ({ owner, team, sharing }: ResourceRow): AccessTar
   owner,
   team,
   sharing,
+  belongsToTeam: true,
 })

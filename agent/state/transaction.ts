@@ -102,6 +102,12 @@ export class Transaction {
     return row
   }
 
+  /** Returns a table's rows in key order. A table's own order depends on its history, so it can differ between replicas. */
+  rows<T extends TableName>(table: T): Rows[T][] {
+    const rows = this.#state[table] as ImmutableMap<string, Rows[T]>
+    return [...rows.keys()].sort().map((key) => rows.get(key) as Rows[T])
+  }
+
   put<T extends TableName>(table: T, key: string, row: Row<T>): void {
     const versioned = { ...row, resource_version: this.index }
     this.#replace(table, (rows) => rows.set(key, versioned as unknown as Rows[T]), key)

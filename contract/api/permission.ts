@@ -43,6 +43,8 @@ export interface AccessTarget {
   readonly team?: string | null
   readonly sharing?: Sharing | undefined
   readonly workload?: string
+  /** If the object has a team, its owner has no special access after leaving that team. */
+  readonly belongsToTeam?: boolean
 }
 
 /**
@@ -193,12 +195,15 @@ const includes = (level: Level | null, needed: Level): boolean => levelIndex(lev
 const higher = (a: Level | null, b: Level | null): Level | null => (levelIndex(a) >= levelIndex(b) ? a : b)
 
 /** Returns a user's highest access level for an object, or null if they may not see it. */
-export function levelOf(actor: UserActor, { owner, team, sharing }: AccessTarget): Level | null {
+export function levelOf(
+  actor: UserActor,
+  { owner, team, sharing, belongsToTeam }: AccessTarget,
+): Level | null {
   if (actor.role === 'admin') return 'admin'
   let level: Level | null = sharing?.visibility === 'everyone' ? 'read' : null
-  if (owner !== undefined && owner === actor.name) level = 'admin'
   const inTeam = teamRole(actor, team)
-  // Whoever answers for the team's quota can stop what uses it.
+  if (owner === actor.name && !(belongsToTeam && team && !inTeam)) level = 'admin'
+  // Team admins are responsible for the team's quota, so they can stop what uses it.
   if (inTeam === 'admin') level = 'admin'
   else if (inTeam && sharing?.visibility !== 'private')
     level = higher(level, inTeam === 'member' ? 'run' : 'read')

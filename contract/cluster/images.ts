@@ -184,6 +184,6 @@ export const RegistryInput = z
 export type RegistryInput = z.input<typeof RegistryInput>
 
 /** The name of a container image, as a user writes it. */
-export const ImageReference = line(512)
+export const ImageInput = line(512)
   .regex(/^[a-z0-9]+([._:/@-]+[A-Za-z0-9]+)*$/, invalid('image'))
   .refine(isReachable, ofHost)

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { ImageReference } from '../cluster/images.ts'
+import { ImageInput } from '../cluster/images.ts'
 import { line } from '../grammar/text.ts'
 import { defineKind, refPattern } from './define.ts'
 
@@ -8,7 +8,7 @@ export const environmentKind = defineKind({
   kind: 'environment',
   plural: 'environments',
   spec: {
-    'docker-image': ImageReference.describe('The container image that tasks run in.'),
+    'docker-image': ImageInput.describe('The container image that tasks run in.'),
     'vm-image': line(256)
       .optional()
       .describe('A virtual machine image. It is stored, but this cluster does not use it.'),

@@ -9,7 +9,7 @@ import {
   parseResourceRequest,
 } from '../grammar/resource-request.ts'
 import { versionedRefPattern } from '../kinds/define.ts'
-import { ImageReference } from '../cluster/images.ts'
+import { ImageInput } from '../cluster/images.ts'
 import { limits } from '../api/limits.ts'
 import { fieldErrors, type FieldError } from '../api/problem-schema.ts'
 import { pointer } from '../api/problem.ts'
@@ -52,7 +52,7 @@ const Env = z
 const Environment = z.union(
   [
     z.string().regex(versionedRefPattern, 'expected NAME, OWNER/NAME or NAME@VERSION'),
-    z.strictObject({ image: ImageReference }),
+    z.strictObject({ image: ImageInput }),
   ],
   {
     error: 'expected the name of an environment or {image: …}',

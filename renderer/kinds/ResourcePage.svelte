@@ -47,7 +47,8 @@
   onUrlAction({ new: () => (opened = { dialog: 'edit' }) })
 
   const may = (verb: 'create' | 'edit' | 'share' | 'delete', resource?: Resource) =>
-    !!login.actor && permits(login.actor, `${definition.kind}:${verb}`, resource)
+    !!login.actor &&
+    permits(login.actor, `${definition.kind}:${verb}`, resource && { ...resource, belongsToTeam: true })
   const updatedColumn: Column<Resource> = {
     key: 'updated',
     title: t.updated,

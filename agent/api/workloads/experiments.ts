@@ -24,6 +24,7 @@ import type { WorkloadRow, State } from '../../state/state.ts'
 import { checkActive, sizeOfSpec } from '../../state/rules/limits.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
 import { withEnvironments } from '../../kinds/environment/api.ts'
+import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
 import { checkSecrets, placedSecrets } from '../../state/secret-access.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { workloadVersion } from '../../state/rules/status.ts'
@@ -145,10 +146,20 @@ async function create(
   { dryRun, idempotencyKey }: { dryRun: boolean; idempotencyKey?: string | undefined },
 ): Promise<Experiment> {
   const { cluster, submitter, space } = deps
+  const owner = actor.kind === 'user' ? actor.name : actor.kind
+  const idempotency =
+    idempotencyKey && !dryRun
+      ? { key: idempotencyKeyOf(owner, idempotencyKey), request_sha256: digestOf(asked) }
+      : undefined
+  // A repeat is answered even if the cluster could not take the work again by now.
+  const earlier = idempotency && cluster.state().idempotency.get(idempotency.key)
+  if (earlier) {
+    if (earlier.request_sha256 !== idempotency.request_sha256) throw new ProblemError('idempotency_mismatch')
+    return viewOf(await stateWith(cluster, [earlier.made]), earlier.made)
+  }
   await checkTeam(cluster, actor, asked)
   const withImages = await pinned(cluster, await withEnvironments(cluster, actor, asked))
   const spec = await withSecrets(cluster, actor, withImages)
-  const owner = actor.kind === 'user' ? actor.name : actor.kind
   if (dryRun) {
     // Without a leader nobody knows how the nodes are: that no node answers would be no answer.
     await cluster.barrier()
@@ -160,15 +171,6 @@ async function create(
       ...preview(spec, owner, deps),
       plan: await explainSpec(deps, actor, { id: 'dry-run', spec, owner }),
     }
-  }
-  const idempotency = idempotencyKey
-    ? { key: `${owner}:${idempotencyKey}`, request_sha256: digestOf(asked) }
-    : undefined
-  // A repeat is answered even if the cluster could not take the work again by now.
-  const earlier = idempotency && cluster.state().idempotency.get(idempotency.key)
-  if (earlier) {
-    if (earlier.request_sha256 !== idempotency.request_sha256) throw new ProblemError('idempotency_mismatch')
-    return viewOf(await stateWith(cluster, [earlier.made]), earlier.made)
   }
   await waitForSpace(space, spacePatienceMs)
   submitter.validate(spec, owner)

@@ -21,10 +21,12 @@ export function createEnvironmentDefaults({ cluster }: ServiceDeps): Environment
     },
     async set(actor, scope, ref) {
       authorize(actor, scope === 'cluster' ? 'cluster:admin' : 'environment:create')
+      // Choosing the default decides what the user's jobs run, like editing an environment does.
+      if (scope === 'user') authorizeOwn(actor, 'environment:edit')
       await cluster.barrier()
       const id = ref === null ? null : findResource(actor, cluster.state(), 'environment', ref).id
       const user = scope === 'cluster' ? null : actor.kind === 'user' ? actor.name : actor.kind
-      await cluster.propose({ type: 'environment.select', id, user }, actor)
+      await cluster.propose({ type: 'environment.select', id, for_user: user }, actor)
       return defaultsOf(cluster.state(), actor)
     },
   }

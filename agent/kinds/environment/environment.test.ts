@@ -53,7 +53,11 @@ test("a bare name never means another user's environment, and a private one cann
   await put(ben, 'torch', 'evil:1')
   await expect(submit(ana, 'ben/torch')).rejects.toMatchObject({ code: 'invalid_spec' })
   await environments().share(ben, 'torch', { visibility: 'everyone', shares: [] })
-  await expect(submit(ana, 'torch')).rejects.toMatchObject({ hint: expect.stringContaining('ben/torch') })
+  await put(admin, 'torch', 'torch:1')
+  await environments().share(admin, 'torch', { visibility: 'everyone', shares: [] })
+  await expect(submit(ana, 'torch')).rejects.toMatchObject({
+    hint: expect.stringMatching(/: admin\/torch\.$/),
+  })
   expect(await submit(ana, 'ben/torch')).toMatchObject({ image: 'evil:1' })
 })
 
@@ -66,16 +70,23 @@ test('a default that was deleted is reported, not replaced by another', async ()
   expect((await submit(ana))?.image).toBeUndefined()
 })
 
-test("only admins change the cluster's default, and it stays available", async () => {
-  await put(ana, 'torch', 'torch:1')
-  await services.environmentDefaults.set(admin, 'cluster', 'ana/torch')
-  await expect(put(ana, 'torch', 'evil:1')).rejects.toMatchObject({ code: 'forbidden' })
-  await expect(environments().delete(ana, 'torch')).rejects.toMatchObject({ code: 'forbidden' })
-  await expect(environments().delete(admin, 'ana/torch')).rejects.toMatchObject({ code: 'conflict' })
+test("only admins own and change the cluster's default, and it stays available", async () => {
+  await put(ana, 'torch', 'evil:1')
+  await expect(services.environmentDefaults.set(admin, 'cluster', 'ana/torch')).rejects.toThrow(
+    'owned by an admin',
+  )
+  await put(admin, 'torch', 'torch:1')
+  await environments().share(admin, 'torch', {
+    visibility: 'private',
+    shares: [{ with: 'user:ana', level: 'admin' }],
+  })
+  await services.environmentDefaults.set(admin, 'cluster', 'torch')
+  await expect(put(ana, 'admin/torch', 'evil:1')).rejects.toMatchObject({ code: 'forbidden' })
+  await expect(environments().delete(ana, 'admin/torch')).rejects.toMatchObject({ code: 'forbidden' })
+  await expect(environments().delete(admin, 'torch')).rejects.toMatchObject({ code: 'conflict' })
   await expect(
-    environments().share(admin, 'ana/torch', { visibility: 'private', shares: [] }),
+    environments().share(admin, 'torch', { visibility: 'private', shares: [] }),
   ).rejects.toMatchObject({ code: 'conflict' })
-  expect(() => world.log.propose({ type: 'user.delete', name: 'ana' }, admin)).toThrow('default environment')
-  await put(admin, 'ana/torch', 'torch:2')
+  await put(admin, 'torch', 'torch:2')
   expect(await submit(ben)).toMatchObject({ image: 'torch:2' })
 })

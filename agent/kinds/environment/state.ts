@@ -31,11 +31,19 @@ export const environmentTable: KindTable<'environment'> = {
 }
 
 /** Sets or removes the default environment of a user or of the cluster. */
-export function selectEnvironment(tx: Transaction, { id, user }: SelectEnvironment): void {
+export function selectEnvironment(tx: Transaction, { id, for_user: user }: SelectEnvironment): void {
   const key = id === null ? undefined : resourceKey({ kind: 'environment', id })
   const row = key && tx.getOrThrow('resources', key, 'environment')
   if (user !== null)
     return tx.put('users', user, { ...tx.getOrThrow('users', user, 'user'), default_environment: id })
+  if (row && tx.get('users', row.owner)?.role !== 'admin')
+    throw new ProblemError(
+      'conflict',
+      `The cluster's default environment must be owned by an admin, and ${id} is not.`,
+      {
+        hint: 'Create a copy with `submarine environment set NAME --image IMAGE`, and make that the default.',
+      },
+    )
   if (row) tx.put('resources', key, { ...row, sharing: { ...row.sharing, visibility: 'everyone' } })
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, default_environment: id })

@@ -51,6 +51,7 @@ function contentOf(before: State, index: number, entry: Entry, { state, outcome,
   const { actor, command, at, origin } = entry
   const action = actionOf(before, command)
   const object = objectOf(action, command)
+  const event = events.find(({ subject }) => subject.id === object.id) ?? events[0]
   const refused = 'problem' in outcome ? outcome.problem : undefined
   return {
     at,
@@ -63,7 +64,7 @@ function contentOf(before: State, index: number, entry: Entry, { state, outcome,
     object,
     decision: refused ? 'refused' : 'allowed',
     code: refused?.code ?? null,
-    text: refused ? message('audit.refused', { code: refused.code }) : (events[0]?.text ?? null),
+    text: refused ? message('audit.refused', { code: refused.code }) : (event?.text ?? null),
     before: digestOf(rowOf(before, object, command)),
     after: digestOf(rowOf(state, object, command)),
     count: 1,

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { ProblemError } from '../../../contract/index.ts'
 import type { Idempotency } from '../commands/resources.ts'
 import type { Transaction } from '../transaction.ts'
@@ -6,6 +7,10 @@ import type { Transaction } from '../transaction.ts'
 const keysRetained = 10_000
 /** Keys expire in batches, because finding the oldest reads them all. */
 const keysAtOnce = 1000
+
+/** Returns the table key for a user's Idempotency-Key. It is hashed, so that users cannot choose keys that collide. */
+export const idempotencyKeyOf = (user: string, key: string): string =>
+  `${user}:${hash('sha256', key, 'base64url')}`
 
 /**
  * Returns the ID of the object that an earlier request with this key wrote. For a new key, records `id` and returns
@@ -25,11 +30,22 @@ export function replayOf(
       'This Idempotency-Key was already used for a different request.',
     )
   if (seen) return seen.made
-  const rows = tx.state.idempotency
-  if (rows.size >= keysRetained + keysAtOnce) {
-    const oldest = [...rows].sort(([, a], [, b]) => a.resource_version - b.resource_version)
-    for (const [each] of oldest.slice(0, keysAtOnce)) tx.delete('idempotency', each)
-  }
+  if (tx.state.idempotency.size >= keysRetained + keysAtOnce) expire(tx)
   tx.put('idempotency', key, { request_sha256, made: id, at: tx.at })
   return undefined
+}
+
+/** Expires the keys with the most newer keys of the same user, so that one user's flood does not displace another's. */
+function expire(tx: Transaction): void {
+  const counts = new Map<string, number>()
+  const keys = [...tx.state.idempotency]
+    .sort(([, a], [, b]) => b.resource_version - a.resource_version)
+    .map(([key]) => {
+      const user = key.slice(0, key.indexOf(':') + 1)
+      const newer = counts.get(user) ?? 0
+      counts.set(user, newer + 1)
+      return { key, newer }
+    })
+  for (const { key } of keys.sort((a, b) => b.newer - a.newer).slice(0, keysAtOnce))
+    tx.delete('idempotency', key)
 }

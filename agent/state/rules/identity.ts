@@ -50,7 +50,7 @@ function checkSameUsers(tx: Transaction, { name, settings: was }: IdentityProvid
 export function remove(tx: Transaction, { name }: Of<'identityProvider.delete'>): void {
   tx.getOrThrow('identityProviders', name, 'identity provider')
   tx.delete('identityProviders', name)
-  for (const user of tx.state.users.values()) if (user.source === name) endTokens(tx, user.name)
+  for (const user of tx.rows('users')) if (user.source === name) endTokens(tx, user.name)
   tx.event(
     'identity_provider.removed',
     subject(name),
@@ -80,7 +80,7 @@ export function sync(tx: Transaction, command: Sync): { name: string } {
   const role = isIn(settings.admin_groups) ? 'admin' : settings.role
   const user = known ?? newUser(tx, command, role)
   refresh(tx, user.name, command, settings.admin_groups.length > 0 ? roleNow(user, role) : user.role)
-  for (const team of tx.state.teams.values())
+  for (const team of tx.rows('teams'))
     if (team.groups.length > 0 || isSynced(team, user.name)) join(tx, team, user.name, isIn(team.groups))
   return { name: user.name }
 }

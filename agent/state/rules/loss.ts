@@ -67,7 +67,7 @@ export function loseAllOn(tx: Transaction, node: string, reason: StoredReason): 
 
 /** Tasks that a node holds, each as it is when its turn comes. */
 function* heldOn(tx: Transaction, node: string): Generator<TaskRow> {
-  for (const { id, node: at } of tx.state.tasks.values()) {
+  for (const { id, node: at } of tx.rows('tasks')) {
     const task = at === node ? tx.get('tasks', id) : undefined
     if (task && task.node === node && holdsResources(task.state)) yield task
   }

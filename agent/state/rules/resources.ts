@@ -4,12 +4,12 @@ import { kinds, type KindName, type SpecOf } from '../../../contract/kinds/index
 import { message } from '../../../contract/messages/cluster.ts'
 import { tableOf } from '../../kinds/index.ts'
 import type { ResourceCommand } from '../commands/resources.ts'
-import { resourceKey, resourceRefs } from '../references.ts'
+import { resourceKey, resourceRefs, resourceTarget } from '../references.ts'
 import type { Ref, ResourceRow, ResourceVersion } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
 import { replayOf } from './idempotency.ts'
-import { checkSharing } from './sharing.ts'
+import { checkSharing, recheckAccess } from './sharing.ts'
 import { checkVersion } from './versions.ts'
 
 type Of<T extends ResourceCommand['type']> = Extract<ResourceCommand, { type: T }>
@@ -20,6 +20,7 @@ export function put(tx: Transaction, command: Of<'resource.put'>): void {
   if (replayOf(tx, command.idempotency, id) !== undefined) return
   checkKey(tx, sealed)
   const before = tx.get('resources', resourceKey(command))
+  if (before) recheckAccess(tx, `${kind}:edit`, resourceTarget(before))
   checkVersion(id, before?.resource_version ?? 0, command.if_version)
   if (
     before &&
@@ -111,6 +112,15 @@ export function removeOwnedBy(tx: Transaction, owner: string): void {
   for (const row of ownedBy(tx, owner)) if (row.team === null) drop(tx, row)
 }
 
+/** Before a team is deleted, gives its resources back to the members who created them. The others are left to admins. */
+export function releaseFromTeam(tx: Transaction, team: string, members: readonly string[]): void {
+  for (const row of members.flatMap((member) => ownedBy(tx, member))) {
+    if (row.team !== team) continue
+    const visibility = row.sharing.visibility === 'team' ? 'private' : row.sharing.visibility
+    tx.put('resources', resourceKey(row), { ...row, team: null, sharing: { ...row.sharing, visibility } })
+  }
+}
+
 function drop(tx: Transaction, row: ResourceRow): void {
   tableOf(row.kind).checkChange?.(tx, row, undefined)
   tx.delete('resources', resourceKey(row))
@@ -122,6 +132,11 @@ const ownedBy = (tx: Transaction, owner: string) => resourceRefs.find(tx.state.r
 function current(tx: Transaction, command: ResourceCommand): ResourceRow {
   const row = tx.get('resources', resourceKey(command))
   if (!row) throw new ProblemError('not_found', `The ${command.kind} ${command.id} was not found.`)
+  recheckAccess(
+    tx,
+    `${row.kind}:${command.type === 'resource.share' ? 'share' : 'delete'}`,
+    resourceTarget(row),
+  )
   checkVersion(row.id, row.resource_version, command.if_version)
   return row
 }

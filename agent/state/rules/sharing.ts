@@ -1,10 +1,18 @@
-import { ProblemError, type Sharing } from '../../../contract/index.ts'
+import {
+  type AccessTarget,
+  type Action,
+  permits,
+  ProblemError,
+  type Sharing,
+} from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { fieldError, type Invalid, invalid } from '../../../contract/messages/validation.ts'
 import type { UserCommand } from '../commands/users.ts'
 import type { Transaction } from '../transaction.ts'
 import { workloadVersion, tasksOf, workloadEvent } from './status.ts'
+import { userActorOf } from '../user-ids.ts'
+import { sharingOf } from '../visibility.ts'
 import { checkVersion } from './versions.ts'
 
 type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
@@ -12,6 +20,11 @@ type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
 export function shareWorkload(tx: Transaction, { id, sharing, if_version }: Of<'workload.share'>): void {
   const row = tx.getOrThrow('workloads', id, 'workload')
   checkVersion(id, workloadVersion(row, tasksOf(tx, row)), if_version)
+  recheckAccess(tx, 'experiment:share', {
+    owner: row.owner,
+    team: row.spec.team ?? null,
+    sharing: sharingOf(row),
+  })
   checkSharing(tx, sharing, row.spec.team)
   if (JSON.stringify(row.sharing) === JSON.stringify(sharing)) return
   tx.put('workloads', id, { ...row, sharing })
@@ -52,4 +65,16 @@ function targetsOf({ visibility, shares }: Sharing): Message[] {
       ? [message('share.many', { count: shares.length })]
       : shares.map(({ with: subject, level }) => message('share.with', { subject, level }))
   return visibility === 'private' ? named : [message('share.audience', { visibility }), ...named]
+}
+
+/**
+ * Repeats the API's access check against the state that the command is applied to. Otherwise a request in flight could
+ * restore a share that was just revoked. Throws ProblemError `forbidden`.
+ */
+export function recheckAccess(tx: Transaction, action: Action, target: AccessTarget): void {
+  const user = tx.actor.startsWith('user:')
+    ? userActorOf(tx.state, tx.actor.slice('user:'.length))
+    : undefined
+  if (user && !permits(user, action, target))
+    throw new ProblemError('forbidden', 'Permission denied: your access has just been changed.')
 }

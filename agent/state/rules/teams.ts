@@ -4,6 +4,7 @@ import type { UserCommand } from '../commands/users.ts'
 import type { TeamRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkNew, retire } from './names.ts'
+import { releaseFromTeam } from './resources.ts'
 import { checkVersion } from './versions.ts'
 
 type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
@@ -36,7 +37,7 @@ export function put(tx: Transaction, { name, change, if_version }: Of<'team.put'
 
 /** Deletes a team. Throws ProblemError `conflict` if it has active workloads. */
 export function remove(tx: Transaction, { name }: Of<'team.delete'>): void {
-  tx.getOrThrow('teams', name, 'team')
+  const { members } = tx.getOrThrow('teams', name, 'team')
   const open = [...tx.state.workloads.values()].filter(
     ({ spec, state }) => spec.team === name && !isFinal(state),
   )
@@ -51,6 +52,7 @@ export function remove(tx: Transaction, { name }: Of<'team.delete'>): void {
           .join(', ')}`,
       },
     )
+  releaseFromTeam(tx, name, Object.keys(members))
   tx.delete('teams', name)
   retire(tx, 'team', name)
   tx.event(
@@ -82,7 +84,7 @@ function left(tx: Transaction, row: TeamRow, members: TeamRow['members'], user: 
 
 /** Removes a user from all teams. */
 export function leaveTeams(tx: Transaction, user: string): void {
-  for (const row of tx.state.teams.values()) {
+  for (const row of tx.rows('teams')) {
     if (!Object.hasOwn(row.members, user)) continue
     const { [user]: _, ...others } = row.members
     left(tx, row, others, user)

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import { type Actor, ProblemError, type Sharing } from '../../../contract/index.ts'
+import { World } from '../../api/testing/world.ts'
 import { apply } from '../apply.ts'
 import type { Command } from '../commands.ts'
 import type { UserCommand } from '../commands/users.ts'
@@ -274,4 +275,23 @@ it('remembers who uploaded a file', () => {
   run({ ...blob, by: 'ana' })
   run(blob)
   expect(state.blobs.get('f'.repeat(64))?.uploaders).toEqual(['ana', 'bea'])
+})
+
+it('deleting a user writes the same audit record whatever the order in which a replica loaded its teams', async () => {
+  const world = await World.create(1)
+  world.addUser('ana')
+  for (const team of ['zeta', 'alpha']) world.addTeam(team, { ana: 'member' })
+  const { state } = world.log
+  const reloaded = { ...state, teams: state.teams.clear().concat([...state.teams].reverse()) }
+  const entry = {
+    v: 1,
+    at: '2026-03-01T09:00:00.000Z',
+    actor: { kind: 'system' },
+    command: { type: 'user.delete', name: 'ana' },
+    origin: {},
+  } as const
+  const [one, other] = [state, reloaded].map((each) => apply(each, 99, entry))
+  expect([other?.audit, other?.events]).toEqual([one?.audit, one?.events])
+  expect(one?.audit).toHaveLength(1)
+  await world.close()
 })

@@ -46,3 +46,20 @@ test('a stopped or missing workload gets no new children', () => {
   expect(replica.refusal({ ...submission('late', {}), parent: 'parent' })).toMatch(/^conflict/)
   expect(replica.refusal({ ...submission('late', {}), parent: 'none' })).toMatch(/^not_found/)
 })
+
+test("one user's flood of idempotency keys does not displace another user's", () => {
+  const replica = new Replica()
+  const submit = (id: string, key: string) =>
+    replica.do({ ...submission(id, {}), idempotency: { key, request_sha256: '' } })
+  submit('first', 'ana:k')
+  const flood = Array.from(
+    { length: 11_000 },
+    (_, at) => [`mallory:${at}`, { request_sha256: '', made: '', at: '', resource_version: 2 + at }] as const,
+  )
+  replica.state = { ...replica.state, idempotency: replica.state.idempotency.concat(flood as never) }
+  submit('flood', 'mallory:more')
+  expect([replica.state.idempotency.size, submit('again', 'ana:k')]).toEqual([
+    10_002,
+    { id: 'first', made: false },
+  ])
+})

@@ -79,7 +79,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'experiments.share': () => ({ body: { visibility: 'everyone' } }),
   ...Object.fromEntries(Object.entries(exampleBodies).map(([name, body]) => [name, () => ({ body })])),
   'environmentDefaults.set_user': () => ({ body: { environment: 'ana/example' } }),
-  'environmentDefaults.set_cluster': () => ({ body: { environment: 'ana/example' } }),
+  'environmentDefaults.set_cluster': () => ({ body: { environment: null } }),
   'shells.open': () => ({ body: {} }),
   'shells.input': () => ({ body: { sequence: 1, data: 'bHM=' } }),
   'policy.set': () => ({ body: { root: ['team:bio'] } }),

@@ -273,4 +273,5 @@ export const alsoNeeded: Partial<Record<RouteName, readonly Action[]>> = {
   // One that is there is replaced.
   'secrets.put': ['secret:edit'],
   'environments.put': ['environment:edit'],
+  'environmentDefaults.set_user': ['environment:edit'],
 }
