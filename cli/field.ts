@@ -8,6 +8,7 @@ const otherNames: Readonly<Record<string, string>> = {
   placement: 'spread',
   tags: 'tag',
   environment: 'image',
+  'docker-image': 'image',
   starts_at: 'from',
   ends_at: 'to',
   holders: 'for',
@@ -25,6 +26,8 @@ export function fieldName(pointer: string): string {
 /** Returns the option or argument that set a field. For `run`, `/resources/gpu.model` becomes `--gpu-model`. */
 export function optionForField(command: Command, pointer: string): string {
   const keys = keysOf(pointer)
+  if (keys[0] === 'path' && command.registeredArguments[0]?.name() === 'name') return 'name'
+  if (keys[0] === 'environment' && command.getOptionValue('environment')) return '--environment'
   for (const [at, key] of keys.entries()) {
     const plain = key.replace(/_seconds$/, '').replaceAll(/[._]/g, '-')
     const name = otherNames[key] ?? plain

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { createClient, type Sharing, type WatchEvent } from '../../contract/index.ts'
+import { createOnly } from '../../contract/api/resource-client.ts'
 import { resourcesPerUser, versionsRetained } from '../../contract/kinds/define.ts'
 import { type KindName, kinds, type ResourceOf } from '../../contract/kinds/index.ts'
 import { admin } from '../api/testing/world.ts'
@@ -155,6 +156,10 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     const { status, body } = await put('x', second, stale)
     expect(status).toBe(200)
     expect((await put('x', first, stale)).status).toBe(412)
+    expect([
+      (await put('x', first, createOnly)).status,
+      (await put('new', first, createOnly)).status,
+    ]).toEqual([412, 200])
     expect((await put('missing', first, stale)).status).toBe(412)
     expect((await send('ana', 'PUT', '/x/sharing', sharedWithBen('read'), stale)).status).toBe(412)
     expect((await send('ana', 'DELETE', '/x', undefined, stale)).status).toBe(412)

@@ -176,7 +176,9 @@ function whyNoImage(
       ]
     : [
         `Unschedulable: no node has a Docker Engine to run the image ${shape.image ?? ''} of role ${role}.`,
-        { hint: 'Omit the image, or ask an admin to start Docker on a node. See `submarine node list`.' },
+        {
+          hint: 'Ask an admin to start Docker on a node, or run without an image. If the image comes from your default environment, remove that with `submarine environment default --unset`.',
+        },
       ]
 }
 

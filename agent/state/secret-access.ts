@@ -114,6 +114,9 @@ export function openForTask(
   const row = resourceOf(state, 'secret', asked.id)
   const owner = userActorOf(state, workload.owner)
   if (!row?.sealed || !owner || !mayUse(owner, row))
-    throw refuse(`${workload.owner} may not use it, or it was deleted`)
+    throw new ProblemError(
+      'forbidden',
+      `Secret ${asked.id} was deleted, or is no longer shared with user ${workload.owner}.`,
+    )
   return keys.open(row.sealed, resourceContext(row))
 }

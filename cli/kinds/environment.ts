@@ -20,7 +20,7 @@ export const environmentCommand: KindCommand<'environment'> = {
     verb(group, 'set', 'Create an environment, or add a new version of it')
       .argument('<name>', 'Name of the environment (NAME or OWNER/NAME)')
       .option('--image <image>', 'Container image, such as python:3.12 (required for a new environment)')
-      .option('--vm-image <image>', 'Virtual machine image; it is only stored ("" removes it)')
+      .option('--vm-image <image>', 'VM image, for reference only; not used to run tasks ("" removes it)')
       .option('--team <team>', 'Let the members of a team use the new environment')
       .option('--description <text>', 'Description')
       .action((environment: string, options: SetOptions) =>
@@ -47,7 +47,7 @@ export const environmentCommand: KindCommand<'environment'> = {
 }
 
 function defaultVerb(group: Command, tool: Tool): void {
-  verb(group, 'default', 'Show or set the environment for experiments that name no image')
+  verb(group, 'default', 'Show or set the environment for experiments that do not specify an image')
     .argument('[name]', 'Environment to use by default (NAME or OWNER/NAME)')
     .option(
       '--cluster',

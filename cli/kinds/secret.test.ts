@@ -86,3 +86,13 @@ it('delete takes it away, once', async () => {
   expect(again.code).not.toBe(0)
   expect(again.stderr).toContain('Secret old not found.')
 })
+
+it('set stores every line of standard input, and drops the newline of a single line', async () => {
+  const bytesOf = async (input: string) =>
+    (
+      JSON.parse((await secret(['set', 'key', '--value-stdin', '-o', 'json'], input)).stdout) as {
+        bytes: number
+      }
+    ).bytes
+  expect([await bytesOf('abc\n'), await bytesOf('l1\nl2\n')]).toEqual([3, 6])
+})

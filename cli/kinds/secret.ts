@@ -1,9 +1,9 @@
 import { Option } from 'commander'
-import { type Secret, type SecretInput, secretKinds } from '../../contract/kinds/secret.ts'
+import { mostSecretBytes, type Secret, type SecretInput, secretKinds } from '../../contract/kinds/secret.ts'
 import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import { plain } from '../output/table.ts'
-import { askPassword, readLine } from '../prompt.ts'
+import { askPassword } from '../prompt.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import type { KindCommand } from './kind-command.ts'
 
@@ -28,9 +28,12 @@ export const secretCommand: KindCommand<'secret'> = {
     verb(group, 'set', 'Create or update a secret; its value can never be read back')
       .argument('<name>', 'Name of the secret (NAME or OWNER/NAME)')
       .option('--from-file <file>', 'Read the value from a file, which can be binary')
-      .option('--value-stdin', 'Read the value from the first line of standard input')
+      .option('--value-stdin', 'Read the value from standard input')
       .addOption(
-        new Option('--kind <kind>', 'Kind of secret; a new one is generic by default').choices(secretKinds),
+        new Option(
+          '--kind <kind>',
+          'Kind of secret; only a label, except for keytab (default: generic)',
+        ).choices(secretKinds),
       )
       .option(
         '--principal <principal>',
@@ -57,10 +60,20 @@ async function valueOf(
     const bytes = await readInputFile(terminal, fromFile)
     return { value: bytes.toString('base64'), encoding: 'base64' }
   }
-  if (valueStdin) return { value: await readLine(terminal), encoding: 'text' }
+  if (valueStdin) return { value: await readValue(terminal.stdin), encoding: 'text' }
   if (terminal.interactive) return { value: await askPassword(terminal, 'Secret value: '), encoding: 'text' }
   throw new UsageError(
     'No value given, and there is no terminal to ask for one.',
     'Use --from-file or --value-stdin.',
   )
+}
+
+/** Reads all of stdin. A single line loses its newline, which `echo` adds; several lines, such as a key file, are unchanged. */
+async function readValue(stdin: NodeJS.ReadStream): Promise<string> {
+  let value = ''
+  // The agent refuses a longer value, so there is no need to read the rest.
+  for await (const chunk of stdin.setEncoding('utf8'))
+    if ((value += String(chunk)).length > mostSecretBytes + 2) break
+  if (!value) throw new UsageError('No input on stdin.')
+  return value.replace(/^(.*)\r?\n$/, '$1')
 }

@@ -255,7 +255,7 @@ function policyVerb(image: Command, tool: Tool): void {
     )
     .option(
       '--cluster-unused <duration>',
-      'Retention of unused imported images that a Docker Engine also has, or "never" to never remove them (initially never)',
+      'Delete an imported image from cluster storage after it is unused this long, if a node still has a copy, or "never" (initially never)',
       ageOption,
     )
     .action((options: CommonOptions & { engineUnused?: number | null; clusterUnused?: number | null }) =>

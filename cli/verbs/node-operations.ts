@@ -37,7 +37,7 @@ export function nodeOperationVerbs(node: Command, tool: Tool): void {
   cordonVerbs(node, tool)
   drainVerbs(node, tool)
   nameVerbs(node, tool)
-  verb(node, 'confirm-down <name>', 'Mark an unreachable node as down and release its tasks')
+  verb(node, 'confirm-down <name>', 'Mark an unreachable node as down and retry or fail its tasks')
     .addHelpText(
       'after',
       '\nUse this only if you are sure that the node is powered off. Otherwise its tasks\ncould run twice. Tasks that can be retried are restarted, and the others fail.\nThe cluster records who confirmed it.',

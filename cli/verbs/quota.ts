@@ -77,7 +77,7 @@ export function quotaVerbs(program: Command, tool: Tool): void {
     )
     .option(
       '--guaranteed-gpu <n>',
-      'Number of guaranteed GPUs; others may borrow idle ones, and are preempted when they are needed',
+      'Number of guaranteed GPUs; other jobs can borrow idle ones, and are preempted when the owner needs them',
       integerOption(0, 1_000_000),
     )
     .option('--weight <n>', 'Fair-share weight (default: 1)', numberOption)

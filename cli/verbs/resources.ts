@@ -98,7 +98,7 @@ function columnsOf({ columns }: KindCommand<KindName>): Column<Resource>[] {
     ...columns,
     { title: 'VERSION', cell: ({ version }) => String(version) },
     { title: 'TEAM', cell: ({ team }) => plain(team ?? '-') },
-    { title: 'SHARING', cell: ({ sharing }) => sharingText(sharing) },
+    { title: 'SHARING', cell: ({ sharing }) => sharingText(sharing).replace(/^private, /, '') },
     { title: 'USED BY', cell: usedBy },
     {
       title: 'UPDATED',

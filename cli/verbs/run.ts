@@ -58,7 +58,7 @@ export function runVerb(program: Command, tool: Tool): void {
     .addOption(
       new Option(
         '--environment <name>',
-        'Environment to run in (NAME, OWNER/NAME or NAME@VERSION)',
+        'Environment to run in, instead of --image (NAME, OWNER/NAME or NAME@VERSION)',
       ).conflicts('image'),
     )
     .option('--cpu <cpus>', 'Number of CPUs, such as 4, 0.5 or 500m (default: 1)', cpuOption)
@@ -76,7 +76,7 @@ export function runVerb(program: Command, tool: Tool): void {
     )
     .option(
       '--secret <name>',
-      'Mount a secret at /run/secrets/NAME, or set a variable to it with VARIABLE=NAME (repeatable)',
+      'NAME mounts the secret at /run/secrets/NAME; VAR=NAME sets the environment variable VAR (repeatable)',
       repeated,
     )
     .option(

@@ -60,7 +60,7 @@ export function schedulingOptions(command: Command): Command {
       repeated,
     )
     .option('--spread', 'Spread tasks across nodes instead of packing them')
-    .option('--even', "Place the same number of a role's tasks on each node used")
+    .option('--even', 'Run the same number of tasks on each node (per role)')
     .option(
       '--loss-policy <policy>',
       'Action when a task\'s node is unreachable: hold (wait for the node), "lease 10m" (stop the task after that time, then reschedule it) or replace-now (it may run twice) (default: hold, or "lease 10m" with --retries)',

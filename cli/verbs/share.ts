@@ -21,11 +21,18 @@ export function shareOptions(command: Command, offered: readonly Level[]): Comma
     .addOption(
       new Option(
         '--visibility <scope>',
-        'Who can see it: only those it is shared with, also its team, or all users',
+        'Who has access: private (the owner and --with), team (also its team), or everyone (all users can read)',
       ).choices(visibilities),
     )
     .option('--with <subject>', 'Share with user:NAME or team:NAME (repeatable)', sharedWith)
-    .addOption(new Option('--level <level>', 'Access level for --with').choices(offered).default(offered[0]))
+    .addOption(
+      new Option(
+        '--level <level>',
+        'Access level for --with: read to view, run to use, write to edit, admin to share and delete',
+      )
+        .choices(offered)
+        .default(offered[0]),
+    )
     .option('--without <subject>', 'Stop sharing with user:NAME or team:NAME (repeatable)', sharedWith)
 }
 

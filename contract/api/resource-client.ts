@@ -24,3 +24,6 @@ export function resourceClient<K extends KindName>(
     delete: (ref: string) => call<void>('delete', ref, {}),
   }
 }
+
+/** Headers for a PUT that must create a resource, and must not overwrite one of the same name. */
+export const createOnly = { 'if-match': '"0"' }

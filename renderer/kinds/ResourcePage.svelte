@@ -78,11 +78,8 @@
 {#snippet name(one: Resource)}{one.id}{#if one.description}<small>{one.description}</small>{/if}{/snippet}
 {#snippet version(one: Resource)}{one.version}{/snippet}
 {#snippet versionButton(resource: Resource)}
-  <Button
-    small
-    kind="quiet"
-    label={t.versionsOf(resource.id)}
-    onclick={() => (opened = { dialog: 'versions', resource })}>{resource.version}</Button
+  <Button small label={t.versionsOf(resource.id)} onclick={() => (opened = { dialog: 'versions', resource })}
+    >{t.history(resource.version)}</Button
   >
 {/snippet}
 {#snippet sharedWith(one: Resource)}{sharingText(one.sharing, one.team)}{/snippet}

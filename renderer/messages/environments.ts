@@ -16,7 +16,7 @@ export const t = texts({
   vmImageHint: ['Stored for reference. This cluster does not use it.', '仅作记录，本集群不会使用。'],
 
   userDefault: ['Your default', '您的默认环境'],
-  userDefaultHint: ['Used for your experiments that name no image.', '用于您未指定镜像的实验。'],
+  userDefaultHint: ['Used for your experiments that do not specify an image.', '用于您未指定镜像的实验。'],
   clusterDefault: ['Cluster default', '集群默认环境'],
   clusterDefaultHint: [
     'Used for users who have no default. All users can see it, and only admins can change it.',

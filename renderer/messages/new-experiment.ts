@@ -24,6 +24,7 @@ export const t = texts({
     (roles) => `此规格定义了角色（${roles}）。请在 YAML 中编辑它们的镜像、命令和资源。`,
   ],
   image: ['Image', '镜像'],
+  imageOfEnvironment: ['The environment supplies the image.', '镜像由所选环境提供。'],
   imageHint: ['Leave empty to use the default image.', '留空则使用默认镜像。'],
   command: ['Command', '命令'],
   commandHint: [

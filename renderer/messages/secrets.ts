@@ -4,8 +4,8 @@ export const t = texts({
   create: ['New secret', '新建机密'],
   empty: ['No secrets', '没有机密'],
   hint: [
-    'Store credentials for S3, Git and registries, and Kerberos keytabs. Tasks can use a secret, but its value is never shown again.',
-    '保存 S3、Git 和镜像仓库的凭据，以及 Kerberos keytab。任务可以使用机密，但它的值不会再次显示。',
+    'Store credentials for S3, Git and registries, and Kerberos keytabs. To use one, add --secret NAME to submarine run, or list it under secrets in a spec.',
+    '保存 S3、Git 和镜像仓库的凭据，以及 Kerberos keytab。使用时，在 submarine run 中添加 --secret NAME，或在实验定义的 secrets 中列出。',
   ],
   deleteEffect: [
     'Running tasks keep their copy. Tasks that need this secret and start later will fail.',
@@ -13,6 +13,7 @@ export const t = texts({
   ],
 
   kind: ['Kind', '类型'],
+  kindHint: ['Only a label, except for a keytab.', '除 keytab 外，类型仅用作标签。'],
   nameHint: ['Experiments refer to the secret by this name.', '实验通过此名称引用该机密。'],
   principal: ['Principal', 'Principal'],
   principalHint: [

@@ -20,7 +20,7 @@ export const policy = texts({
   loading: ['container policy', '容器策略'],
   none: ['No rules', '没有规则'],
   hint: [
-    'By default, containers run as their owner, with no access to host paths, devices or the host network. Admins can add rules to allow more.',
+    'By default, containers run with the UID of the user who submitted them, with no access to host paths, devices or the host network. Admins can add rules to allow more.',
     '默认情况下，容器以其所有者身份运行，无法访问宿主机路径、设备或网络。管理员可以添加规则放宽限制。',
   ],
   permission: ['Permission', '权限'],

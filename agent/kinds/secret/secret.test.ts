@@ -137,7 +137,7 @@ it('opens for the node that its task is on, while its owner may use it', async (
   await service.put(ana, 'git', { value, encoding: 'text' })
   expect(() => open(node ?? '', { id: 'ana/git' })).toThrow(/not submitted/)
   await service.delete(ana, 's3')
-  expect(() => open(node ?? '')).toThrow(/may not use/)
+  expect(() => open(node ?? '')).toThrow(/was deleted/)
 })
 
 it('an envelope opens by its key and for its place alone; what was sealed before there were any opens too', () => {

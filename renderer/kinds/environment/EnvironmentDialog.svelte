@@ -1,5 +1,6 @@
 <script lang="ts">
   import { untrack } from 'svelte'
+  import { createOnly } from '../../../contract/api/resource-client.ts'
   import type { Environment } from '../../../contract/kinds/environment.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/environments.ts'
@@ -25,7 +26,11 @@
       team: team.trim() || undefined,
       description,
     }
-    const { id } = await api.call('environments.put', { params: { environment: name.trim() }, body })
+    const { id } = await api.call('environments.put', {
+      params: { environment: name.trim() },
+      body,
+      headers: before ? {} : createOnly,
+    })
     notices.good(common.saved(id))
   }
 </script>

@@ -13,3 +13,9 @@
   {#snippet form(environment, close)}<EnvironmentDialog {environment} {close} />{/snippet}
   {#snippet children(environments)}<Defaults {environments} />{/snippet}
 </ResourcePage>
+
+<style>
+  .mono {
+    white-space: normal;
+  }
+</style>

@@ -1,5 +1,6 @@
 <script lang="ts">
   import { untrack } from 'svelte'
+  import { createOnly } from '../../../contract/api/resource-client.ts'
   import { mostSecretBytes, type Secret, secretKinds } from '../../../contract/kinds/secret.ts'
   import { getConsole } from '../../app/context.ts'
   import { t as common } from '../../messages/resources.ts'
@@ -32,7 +33,11 @@
       ...(!before && team.trim() ? { team: team.trim() } : {}),
     }
     const params = { secret: name.trim() }
-    const { id } = await api.call('secrets.put', { params, body: { ...given, ...about } })
+    const { id } = await api.call('secrets.put', {
+      params,
+      body: { ...given, ...about },
+      headers: before ? {} : createOnly,
+    })
     notices.good(common.saved(id))
     return undefined
   }
@@ -50,7 +55,7 @@
         <input {...control} bind:value={name} autocapitalize="none" autocomplete="off" />
       {/snippet}
     </Field>
-    <Field label={t.kind}>
+    <Field label={t.kind} hint={t.kindHint}>
       {#snippet children(control)}
         <select {...control} bind:value={kind}>
           {#each secretKinds as one (one)}<option value={one}>{kinds[one]}</option>{/each}

@@ -8,6 +8,7 @@
   import type { NewExperiment } from './new-experiment.svelte.ts'
 
   const { form }: { form: NewExperiment } = $props()
+  const exampleImage = 'pytorch/pytorch:2.6.0-cuda12.6-cudnn9-runtime'
   const fields = $derived(form.errors.fields)
 </script>
 
@@ -29,14 +30,19 @@
     </p>
   {:else}
     <EnvironmentField bind:value={form.values.environment} />
-    <Field label={t.image} optional error={fields.image} hint={t.imageHint}>
+    <Field
+      label={t.image}
+      optional
+      error={fields.image}
+      hint={form.values.environment ? t.imageOfEnvironment : t.imageHint}
+    >
       {#snippet children(control)}
         <input
           {...control}
           class="mono"
           bind:value={form.values.image}
           disabled={!!form.values.environment}
-          placeholder="pytorch/pytorch:2.6.0-cuda12.6-cudnn9-runtime"
+          placeholder={form.values.environment ? '' : exampleImage}
           autocomplete="off"
           spellcheck="false"
         />
