@@ -1,11 +1,6 @@
 import { hash } from 'node:crypto'
 import { type Actor, permits, ProblemError, type Sharing } from '../../contract/index.ts'
-import {
-  type MetadataInput,
-  refPattern,
-  resourceId,
-  versionedRefPattern,
-} from '../../contract/kinds/define.ts'
+import { refPattern, resourceId, versionedRefPattern } from '../../contract/kinds/define.ts'
 import {
   type InputOf,
   isKindName,
@@ -79,7 +74,7 @@ export class ResourceService<K extends KindName> {
     options: WriteOptions = {},
   ): Promise<ResourceOf<K>> {
     const kind: KindName = this.#kind
-    const { team = null, description, ...fields } = input as InputOf<KindName> & MetadataInput
+    const { team = null, description, ...fields } = input
     authorize(actor, `${kind}:create`, { team })
     await this.#cluster.barrier()
     const state = this.#cluster.state()
@@ -128,7 +123,7 @@ export class ResourceService<K extends KindName> {
   }
 
   async #read(actor: Actor, { consistency }: { consistency: Consistency }): Promise<State> {
-    authorizeOwn(actor, `${this.#kind as KindName}:read`)
+    authorizeOwn(actor, `${this.#kind}:read`)
     await awaitConsistency(this.#cluster, consistency)
     return this.#cluster.state()
   }
@@ -153,7 +148,7 @@ export class ResourceService<K extends KindName> {
 
   #written(actor: Actor, id: string): ResourceOf<K> {
     const state = this.#cluster.state()
-    const row = resourceOf(state, this.#kind as KindName, id)
+    const row = resourceOf(state, this.#kind, id)
     if (!row) throw new ProblemError('not_found', `The ${this.#kind} ${id} has just been deleted.`)
     return resourceView<K>(actor, state, row)
   }

@@ -53,7 +53,7 @@ export function catalog<T extends Record<string, Template>>(pairs: Templates<T>)
   }
 
   function message<K extends keyof T & string>(key: K, ...[args]: Args<T[K]>): Message {
-    return args === undefined ? { key } : { key, args: args as Message['args'] }
+    return args === undefined ? { key } : { key, args }
   }
 
   return { message, render }

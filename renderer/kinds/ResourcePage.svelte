@@ -39,10 +39,10 @@
   }
   const { kind, icon, texts, columns, form, children }: Props = $props()
   const { api, notices, login } = getConsole()
-  const definition = $derived(kinds[kind as KindName])
+  const definition = $derived(kinds[kind])
   const client = $derived(resourceClient<K>(api, definition))
   const title = $derived(kindTitles[definition.plural])
-  const reading = new Reading(async () => (await client.list({ page_size: 1000 })).items as Resource[])
+  const reading = new Reading(async () => (await client.list({ page_size: 1000 })).items)
   let opened = $state.raw<{ dialog: 'edit' | 'share' | 'delete' | 'versions'; resource?: Resource }>()
   onUrlAction({ new: () => (opened = { dialog: 'edit' }) })
 

@@ -5,7 +5,7 @@
 // The summary of a run names every test that passed only on the retry.
 
 /** The name of each entry, and why the test is flaky. */
-const reasons = {
+export const reasons = {
   'private registry':
     'The registry sometimes served a layer twice. The test now avoids the likely race; remove this entry if it stays stable.',
 } satisfies Record<string, string>
