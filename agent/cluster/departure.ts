@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Logger } from 'pino'
-import { type DataFolder, markRemoved } from '../store/identity/data-folder.ts'
+import { type DataFolder, markRemoved } from '../store/data-directory/data-folder.ts'
 import type { Roster } from './roster.ts'
 import type { PeerWire } from '../peers/peers.ts'
 

@@ -8,7 +8,7 @@ import { z } from 'zod'
 import { type LogStore, type RaftDriver, splitRows } from '../../raft/index.ts'
 import { digestOf } from '../store/state-db.ts'
 import type { Cluster } from './cluster.ts'
-import { writeFileDurably } from '../store/identity/files.ts'
+import { writeFileDurably } from '../store/data-directory/files.ts'
 import { readImage } from '../store/snapshot.ts'
 
 const header = 'submarine-image'

@@ -1,5 +1,5 @@
 import { addressesOf } from '../address.ts'
-import type { DataFolder } from '../store/identity/data-folder.ts'
+import type { DataFolder } from '../store/data-directory/data-folder.ts'
 import type { AgentOptions } from '../options.ts'
 import { type AgentContext, type HostParts, Started } from './context.ts'
 import { start } from './start.ts'

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
 import type { addressesOf } from '../address.ts'
-import type { DataFolder } from '../store/identity/data-folder.ts'
+import type { DataFolder } from '../store/data-directory/data-folder.ts'
 import type { RecentLog } from '../http/recent-log.ts'
 import type { Runtime } from '../node/runtime.ts'
 import type { AgentOptions } from '../options.ts'

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { Logger } from 'pino'
-import { identityIn } from '../store/identity/data-folder.ts'
+import { identityIn } from '../store/data-directory/data-folder.ts'
 import { recoverDisk } from '../node/disk/recovery.ts'
 import { DockerEngine } from '../node/docker/engine.ts'
 import { DockerRuntime } from '../node/docker/runtime.ts'

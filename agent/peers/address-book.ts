@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { ProblemError } from '../../contract/index.ts'
 import { formatAddress, parseAddress } from '../host-port.ts'
-import { hasCode, writeFileDurably } from '../store/identity/files.ts'
+import { hasCode, writeFileDurably } from '../store/data-directory/files.ts'
 import type { Log } from './tls.ts'
 
 const overridesFile = 'peers.json'

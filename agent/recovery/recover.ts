@@ -17,7 +17,7 @@ import {
   writeClusterKeys,
   writeCredentials,
   writeIdentity,
-} from '../store/identity/data-folder.ts'
+} from '../store/data-directory/data-folder.ts'
 import { keyId, openEnvelope } from '../pki/crypto/envelope.ts'
 import { type History, isHistory, readImage } from '../store/snapshot.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'

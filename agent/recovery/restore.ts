@@ -1,6 +1,6 @@
 import { message } from '../../contract/messages/cluster.ts'
 import { addressesOf, defaultName } from '../address.ts'
-import { checkUnused, initFolder } from '../store/identity/data-folder.ts'
+import { checkUnused, initFolder } from '../store/data-directory/data-folder.ts'
 import { theCluster } from '../state/state.ts'
 import { openBackup } from './content.ts'
 import {

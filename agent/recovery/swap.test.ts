@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { openFolder } from '../store/identity/data-folder.ts'
+import { openFolder } from '../store/data-directory/data-folder.ts'
 import { beginSwap, commitSwap, resumeSwap } from './swap.ts'
 
 let data: string

@@ -1,7 +1,7 @@
 import { mkdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { lockData, recoveryFolder } from '../store/identity/data-folder.ts'
-import { hasCode, syncFolder, writeFileDurably } from '../store/identity/files.ts'
+import { lockData, recoveryFolder } from '../store/data-directory/data-folder.ts'
+import { hasCode, syncFolder, writeFileDurably } from '../store/data-directory/files.ts'
 
 /** Written last: from then on the recovery counts, and only has to be put in place. */
 const readyFile = 'ready'

@@ -5,7 +5,7 @@
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { lockFolder } from '../../agent/store/identity/lock.ts'
+import { lockFolder } from '../../agent/store/data-directory/lock.ts'
 import { problems, ProblemError } from '../../contract/index.ts'
 import { findEngine, removeContainersOf } from './engine.ts'
 import { demoSpec, follow, outcomeOf } from './experiment.ts'

@@ -166,7 +166,7 @@ describe('the console', needs.chromium, () => {
     await expect.poll(() => experiment.charts.count(), soon).toBe(2)
     const before = await experiment.chart('loss')
     await expect.poll(async () => (await experiment.chart('loss')).last, soon).toBeLessThan(before.last)
-    expect((await experiment.chart('loss')).drawn).not.toBe(before.drawn)
+    await expect.poll(async () => (await experiment.chart('loss')).drawn).not.toBe(before.drawn)
     expect(await experiment.state()).toBe('Running')
 
     await expect.poll(() => experiment.state(), later).toBe('Succeeded')

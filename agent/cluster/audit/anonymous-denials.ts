@@ -4,7 +4,7 @@ import { appendFile, mkdir, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import type { AuditNote } from '../../state/commands/audit.ts'
-import { hasCode } from '../../store/identity/files.ts'
+import { hasCode } from '../../store/data-directory/files.ts'
 
 /** Lines that may come at once, and how many more each second. */
 const burst = 200

@@ -1,6 +1,6 @@
 import { DiskStore, EMPTY_CONF, levelDisk } from '../../../raft/index.ts'
 import { bundle, createKeyAndRequest } from '../../pki/crypto/ca.ts'
-import { checkUnused, initFolder, makeData } from '../../store/identity/data-folder.ts'
+import { checkUnused, initFolder, makeData } from '../../store/data-directory/data-folder.ts'
 import { requestJoin } from './request.ts'
 import { AddressBook } from '../../peers/address-book.ts'
 

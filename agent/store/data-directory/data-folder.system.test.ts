@@ -20,5 +20,7 @@ test('files of another user are refused', needs.root, async () => {
     clusterKey: Buffer.alloc(32, 7),
   })
   await chown(join(data, 'tls/node.key'), 12345, 12345)
-  await expect(openFolder(data)).rejects.toThrow(/owned by user 12345, the agent runs as user 0: .*node\.key/)
+  await expect(openFolder(data)).rejects.toThrow(
+    /node\.key is owned by user 12345, but the agent runs as user 0/,
+  )
 })
