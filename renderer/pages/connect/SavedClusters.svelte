@@ -10,7 +10,7 @@
   async function use(id: string) {
     const { starts } = await askDesktop('connections.use', { id })
     // This page shows how far it is, and goes on.
-    location.replace(starts ? '/connect' : '/')
+    location.replace(starts ? '/connect?open' : '/')
   }
   async function forget(id: string) {
     connections = (await askDesktop('connections.remove', { id })).connections

@@ -27,7 +27,9 @@
   }
 
   void askDesktop('local.state', {}).then((found) => {
-    if (found.state === 'starting') return follow(Promise.resolve(found))
+    // The cluster that the user chose to open may have finished starting before this page loaded.
+    const isOpening = new URLSearchParams(location.search).has('open')
+    if (found.state === 'starting' || isOpening) return follow(Promise.resolve(found))
     now = found
   })
 </script>
