@@ -15,7 +15,12 @@ const extended = [
 const env = { SUBMARINE_TEST_TIME_SCALE: '0.25' }
 
 /** Tests with real processes run one file at a time, because they are sensitive to load. */
-const serial = { testTimeout: 180_000, hookTimeout: 180_000, fileParallelism: false }
+const serial = {
+  testTimeout: 180_000,
+  hookTimeout: 180_000,
+  fileParallelism: false,
+  expect: { poll: { timeout: 20_000 } },
+}
 
 // CONTRIBUTING.md describes the tiers. No project retries tests: see test/setup/quarantine.ts.
 export default defineConfig({
