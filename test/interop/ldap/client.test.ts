@@ -145,7 +145,12 @@ describe('a directory', needs.slapd, () => {
 
   it.each([
     ['its own account', {}, 'wrong', /rejected the bind account cn=submarine/],
-    ['what people are below', { user_base: `ou=none,${base}` }, searcher.password, /has no ou=none/],
+    [
+      'what people are below',
+      { user_base: `ou=none,${base}` },
+      searcher.password,
+      /Base DN ou=none.* not found/,
+    ],
     ['a filter', { user_filter: '(|(uid={user})(uid=ben))' }, searcher.password, /matches 2 entries/],
     [
       'the attribute of names',
