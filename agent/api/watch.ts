@@ -377,7 +377,7 @@ function visibleChange<C extends Change & { row: object; was?: C['row'] }>(
   return saw ? { ...change, type: 'DELETED', row: was } : undefined
 }
 
-/** Who belongs to other teams, or has another role, than before. */
+/** Returns the users whose role or team memberships changed. */
 function moved(before: State, after: State): string[] {
   if (before.teams === after.teams && before.users === after.users) return []
   const standing = (state: State, name: string) =>

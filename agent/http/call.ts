@@ -10,7 +10,7 @@ type ParamNames<P extends string> = P extends `${string}{${infer Name}}${infer R
   : never
 type Out<T> = T extends z.ZodType ? z.output<T> : never
 
-/** What a handler gets: everything read and checked by the route table, and who asks. */
+/** A handler's input: the actor, and the request as validated by the route table. */
 export interface Call<K extends RouteId> {
   readonly actor: Actor
   readonly credential: Credential | undefined

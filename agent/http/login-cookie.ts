@@ -2,9 +2,9 @@ import { parseCookie, stringifySetCookie } from 'cookie'
 import type { FastifyRequest } from 'fastify'
 import type { Problem } from '../../contract/index.ts'
 
-/** The console's session. Scripts cannot read it, other sites cannot send it. */
+/** Holds the console's login token. Scripts cannot read it, and other sites cannot send it. */
 const cookieName = 'submarine_login'
-/** What ties the answer of an identity provider to the browser that asked; sealed. */
+/** Holds the encrypted state that ties an identity provider's reply to the browser that began the login. */
 const stateName = 'submarine_login_state'
 /** A login error for the console to show once. In a URL, anyone could forge it. */
 const problemName = 'submarine_login_problem'

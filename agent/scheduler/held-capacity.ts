@@ -73,7 +73,7 @@ export class HeldCapacity {
     return { ...verdicts.held(named, now), from: Math.max(...beginsOf(all)) - now }
   }
 
-  /** What keeps a task of the workload off a node that has room for it; nothing where enough is left beside. */
+  /** Returns the holds and reservations that keep a task off a node. Empty if enough other capacity is free. */
   reasonsOn(workload: Workload, shape: Shape, nodeCap: NodeCapacity, now: number): StoredReason[] {
     const end = endOf(workload, now)
     const bound = this.boundsFor(workload, end).get(nodeCap.index)

@@ -17,7 +17,7 @@ export interface Device {
   blocked: StoredReason | null
 }
 
-/** What a node has more of when all have left who are to. */
+/** The resources that a node gains when all evicted tasks have stopped. */
 export interface Left {
   readonly cpu: number
   readonly memory: number

@@ -39,7 +39,7 @@ function targetOfEvent(
     case 'build':
     case 'task': {
       const row = state.workloads.get(kind === 'task' ? (state.tasks.get(id)?.workload ?? '') : id)
-      // Of what is gone nobody knows any more who saw it.
+      // The sharing of a deleted workload is unknown, so only admins see its events.
       return row ? workloadTarget(row) : {}
     }
     case 'user':

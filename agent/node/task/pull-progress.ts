@@ -2,7 +2,7 @@ import type { StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Launch } from '../runtime.ts'
 
-/** So many times at most the log hears of one image on its way: live figures travel with the heartbeat. */
+/** The maximum number of progress reports per image pull in the Raft log. Heartbeats carry live progress. */
 const steps = 10
 
 /** Returns a callback that reports the progress of a pull as a reason: at the start, and every 10%. */

@@ -23,7 +23,7 @@ interface World {
 }
 
 export interface Faults {
-  /** What a broken system would do; the test must notice. */
+  /** A planted fault that the test must detect. */
   readonly noWatchdog?: boolean
   readonly impatient?: boolean
   readonly gullible?: boolean
