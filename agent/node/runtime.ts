@@ -84,6 +84,13 @@ export interface Person {
   readonly uid: number
 }
 
+/** A directory or file that the agent manages on this host, and where the task sees it. */
+export interface Bind {
+  readonly source: string
+  readonly target: string
+  readonly readOnly: boolean
+}
+
 export interface Launch {
   readonly task: string
   readonly attempt: number
@@ -109,6 +116,8 @@ export interface Launch {
   /** Folders of this host: shown to the task as /code and /output, or as they are where there is no container. */
   readonly codeFolder: string
   readonly outputFolder: string
+  /** Inputs, volumes and caches. */
+  readonly binds?: readonly Bind[]
   /** A folder of this host for what the runtime makes for this attempt: its user's home, for one. */
   readonly ownFolder: string
   /** The cluster's CA certificate, a file of this host that the task may read. */

@@ -146,6 +146,10 @@ const SpecInput = z.strictObject({
     'Resources for each task, such as cpu: 4, memory: 16Gi, gpu: 1, gpu.model: A100, gpu.memory: 40Gi.',
   ),
   timeout: Timeout.optional().describe('Time limit, such as 12h or 30 mins.'),
+  interactive: z
+    .boolean()
+    .optional()
+    .describe('Run the command on a terminal, with your home volume. `submarine run -it` sets this.'),
   ...schedulingInput,
   ...containerInput,
   ...secretsInput,
@@ -201,6 +205,7 @@ export const ExperimentSpec = z
     code: Code.optional(),
     tags: z.array(z.string()),
     timeout_seconds: z.int().optional(),
+    interactive: z.literal(true).optional(),
     ...schedulingFields,
     ...containerFields,
     ...secretsFields,
@@ -292,6 +297,7 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
       ...(code ? { code } : {}),
       tags,
       ...(timeout ? { timeout_seconds: timeout } : {}),
+      ...(input.interactive ? { interactive: true } : {}),
       ...scheduling(input),
       ...containerAsks(input),
       ...secretUses(input.secrets),

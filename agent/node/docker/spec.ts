@@ -196,6 +196,7 @@ function mounts(launch: Launch) {
           bind(group, '/etc/group', true),
         ]),
     ...(launch.secrets ? [bind(launch.secrets.folder, secretsMount, true)] : []),
+    ...(launch.binds ?? []).map(({ source, target, readOnly }) => bind(source, target, readOnly)),
     ...(launch.asks.mounts ?? []).map(({ path, target, read_only }) => bind(path, target, read_only)),
   ]
 }
