@@ -4,6 +4,7 @@ import type { Message } from '../../contract/messages/catalog.ts'
 import { resourceRefs, workloadRefs } from './references.ts'
 import { updateAllocations, updateNominations } from './rules/allocations.ts'
 import { updateTotals } from './rules/limits.ts'
+import { updateOutputTotals, updateUploadTotals } from './rules/storage.ts'
 import type { Archived, EventRow, Rows, State, TableName } from './state.ts'
 
 export const tableNames = [
@@ -148,7 +149,11 @@ export class Transaction {
   ): void {
     const before = this.#state
     this.#state = { ...before, [table]: change(before[table]) }
-    if (table === 'tasks') updateAllocations(before, this.#state, key)
+    if (table === 'tasks') {
+      updateAllocations(before, this.#state, key)
+      updateOutputTotals(before, this.#state, key)
+    }
+    if (table === 'blobs') updateUploadTotals(before.blobs, this.#state.blobs, key)
     if (table === 'resources') resourceRefs.update(before.resources, this.#state.resources, key)
     if (table === 'workloads') {
       updateNominations(before.workloads, this.#state.workloads, key)

@@ -30,6 +30,7 @@ interface QuotaOptions extends CommonOptions {
   cpu?: Limit
   memory?: Limit
   disk?: Limit
+  storage?: Limit
   running?: Limit
   gpuHoursMonth?: Limit
   moneyMonth?: Limit
@@ -64,6 +65,11 @@ export function quotaVerbs(program: Command, tool: Tool): void {
     .option('--cpu <cpus>', 'Maximum number of CPUs in use at a time', amountOption)
     .option('--memory <size>', 'Maximum memory in use at a time, such as 512Gi', sizeOption)
     .option('--disk <size>', 'Maximum disk space in use at a time, such as 500Gi', sizeOption)
+    .option(
+      '--storage <size>',
+      'Maximum size of a user’s uploads, outputs and volumes; "none" restores the default (1Ti)',
+      sizeOption,
+    )
     .option('--running <n>', 'Maximum number of running workloads', countOption)
     .option(
       '--gpu-hours-month <n>',
@@ -131,6 +137,7 @@ function quotaChange(options: QuotaOptions): QuotaInput {
     cpu: limitOrNull(cpu),
     memory: limitOrNull(memory),
     disk: limitOrNull(disk),
+    storage: limitOrNull(options.storage),
     running: limitOrNull(running),
     gpu_hours_month: limitOrNull(gpuHoursMonth),
     money_month: limitOrNull(moneyMonth),
@@ -152,7 +159,8 @@ function usedOf(
   const limit = limits[kind]
   const used = use === null ? null : use[kind]
   if (limit === null && (used === null || used === 0)) return '-'
-  return `${used === null ? '' : `${text(used)}/`}${limit === null ? 'unlimited' : text(limit)}`
+  const unset = kind === 'storage' ? 'default' : 'unlimited'
+  return `${used === null ? '' : `${text(used)}/`}${limit === null ? unset : text(limit)}`
 }
 const tenth = (value: number) => String(Math.round(value * 10) / 10)
 
@@ -165,6 +173,7 @@ const quotaTable = (quotas: readonly QuotaUse[]) =>
       { title: 'CPU', cell: (q) => usedOf(q, 'cpu') },
       { title: 'MEMORY', cell: (q) => usedOf(q, 'memory', formatBytes) },
       { title: 'DISK', cell: (q) => usedOf(q, 'disk', formatBytes) },
+      { title: 'STORAGE', cell: (q) => usedOf(q, 'storage', formatBytes) },
       { title: 'RUNNING', cell: (q) => usedOf(q, 'running') },
       { title: 'GPU-HOURS/MONTH', cell: (q) => usedOf(q, 'gpu_hours_month', tenth) },
       { title: 'COST/MONTH', cell: (q) => usedOf(q, 'money_month', tenth) },

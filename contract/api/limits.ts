@@ -21,6 +21,8 @@ export const limits = {
   uploadsPerUser: 8,
   /** Different code uploads of one user in 24 hours. */
   uploadsPerDay: 2000,
+  /** The storage quota of a user, unless an admin sets another. */
+  defaultStorageBytes: 1024 ** 4,
   /** A spec as JSON, after the shared command and variables are copied into every role. */
   specBytes: 256 * KiB,
   roles: 64,

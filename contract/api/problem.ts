@@ -23,6 +23,11 @@ export const problems = {
     'Use the address that the agent was started with, or add this one with --advertise.',
   ],
   forbidden: [403, 'Permission denied', 'Ask a cluster admin for access.'],
+  storage_quota_exceeded: [
+    403,
+    'Storage quota exceeded',
+    'Run `submarine storage usage` to see what you can delete, or ask an admin to raise the quota.',
+  ],
   not_found: [404, 'Not found', 'Check the name or ID. The object may have been deleted.'],
   too_slow: [408, 'Request timed out', 'Try again, or use a faster connection.'],
   conflict: [

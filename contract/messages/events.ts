@@ -25,6 +25,20 @@ const pairs = (all: Pairs, word: (name: string) => string, comma: string) =>
 const days = (seconds: number | null, unit: string, forever: string) =>
   seconds === null ? forever : `${seconds / 86_400} ${unit}`
 
+const limitName = lookup({
+  gpu: 'GPUs', cpu: 'CPUs', running: 'running jobs', gpu_hours_month: 'GPU-hours per month',
+  money_month: 'cost per month', guaranteed_gpu: 'guaranteed GPUs', weight: 'fair-share weight',
+}) // prettier-ignore
+const limitNameZh = lookup({
+  gpu: 'GPU', cpu: 'CPU', memory: '内存', disk: '磁盘', storage: '存储', running: '运行中的作业',
+  gpu_hours_month: '每月 GPU 小时', money_month: '每月费用', guaranteed_gpu: '保障 GPU', weight: '公平份额权重',
+}) // prettier-ignore
+const withSizes = (limits: Pairs): Pairs =>
+  limits.map(([name = null, value = null]) => [
+    name,
+    ['memory', 'disk', 'storage'].includes(String(name)) ? formatBytes(Number(value)) : value,
+  ])
+
 const stateName = lookup({
   Queued: 'is pending',
   Starting: 'is starting',
@@ -350,9 +364,9 @@ export const events = templates({
   ],
   'quota.set': [
     ({ who, subject, values }: Args<'who' | 'subject'> & { values: Pairs }) =>
-      `${who} set the quota of ${subjectName(subject)}: ${pairs(values, String, ', ')}`,
+      `${who} set the quota of ${subjectName(subject)}: ${pairs(withSizes(values), limitName, ', ')}`,
     ({ who, subject, values }) =>
-      `${who} 设置了${subjectNameZh(subject)} 的配额：${pairs(values, String, '、')}`,
+      `${who} 设置了${subjectNameZh(subject)} 的配额：${pairs(withSizes(values), limitNameZh, '、')}`,
   ],
   'quota.deleted': [
     ({ who, subject }: Args<'who' | 'subject'>) => `${who} deleted the quota of ${subjectName(subject)}`,

@@ -110,6 +110,10 @@ const texts = templates({
     ({ most }: Most) => `expected at most the limit of ${most}`,
     ({ most }) => `应不超过上限 ${most}`,
   ],
+  storageSubject: [
+    'storage quotas are supported only for users (user:NAME or user:*)',
+    '存储配额仅适用于用户（user:NAME 或 user:*）',
+  ],
   afterStart: ['expected a time after the start', '应晚于开始时间'],
   future: ['expected a time in the future', '应为将来的时间'],
   unknownResource: [

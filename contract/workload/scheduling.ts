@@ -132,6 +132,13 @@ export const Limits = z
     cpu: z.number().min(0, notBelow0).nullable(),
     memory: z.int().min(0).nullable(),
     disk: z.int().min(0).nullable(),
+    storage: z
+      .int()
+      .min(0)
+      .nullable()
+      .describe(
+        'Maximum stored bytes of a user: uploads, outputs and volumes. Null means the limit of user:*, or else 1 TiB.',
+      ),
     running: z
       .int('expected a whole number')
       .min(0, notBelow0)

@@ -144,6 +144,7 @@ function setWeight(lab: Lab, team: string, weight: number): void {
     cpu: null,
     memory: null,
     disk: null,
+    storage: null,
     running: null,
     gpu_hours_month: null,
     money_month: null,

@@ -18,6 +18,7 @@ import { free, thePrices } from '../../state/rules/prices.ts'
 import { monthUseOf } from '../../state/rules/budget.ts'
 import { usageOf } from '../../state/rules/allocations.ts'
 import { quotaOf } from '../../state/rules/fair-share.ts'
+import { storageOf } from '../../state/rules/storage.ts'
 import type { QueueRow, QuotaRow, State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { authorize } from '../access/authorize.ts'
@@ -236,7 +237,17 @@ function quotaView(state: State, subject: string, row: QuotaRow, now: number): Q
   const { gpu: held, cpu, memory, disk, running } = usageOf(state, subject)
   const gpu = hundredths(held)
   const { gpu_hours, money } = monthUseOf(state, subject, now)
-  const use = { gpu, cpu: cpu / 1000, memory, disk, running, gpu_hours_month: gpu_hours, money_month: money }
+  const storage = subject.startsWith('user:') ? storageOf(state, subject.slice('user:'.length)).used : 0
+  const use = {
+    gpu,
+    cpu: cpu / 1000,
+    memory,
+    disk,
+    storage,
+    running,
+    gpu_hours_month: gpu_hours,
+    money_month: money,
+  }
   const borrowed_gpu = many || subject === 'cluster' ? 0 : Math.max(0, hundredths(held - row.guaranteed_gpu))
   return { subject, ...row, use: many ? null : use, borrowed_gpu }
 }

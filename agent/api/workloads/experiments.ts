@@ -28,6 +28,7 @@ import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
 import { checkSecrets, placedSecrets } from '../../state/secret-access.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { workloadVersion } from '../../state/rules/status.ts'
+import { checkStorage } from '../../state/rules/storage.ts'
 import { waitForSpace } from '../../store/space.ts'
 import {
   authorize,
@@ -165,6 +166,7 @@ async function create(
     await cluster.barrier()
     checkQueue(cluster.state(), spec)
     checkActive(cluster.state(), owner, sizeOfSpec(spec))
+    checkStorage(cluster.state(), owner)
     checkContainer(cluster.state(), spec, owner)
     submitter.validate(spec, owner)
     return {

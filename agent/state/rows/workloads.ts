@@ -59,6 +59,8 @@ export interface Nomination {
 export interface StoredOutput {
   readonly files: number
   readonly bytes: number
+  /** The bytes that count against the storage quota, if they differ from `bytes`. */
+  readonly stored?: number
   /** Digest of the artifact manifest blob (one JSON line per file), or of the sealed stream. */
   readonly sha256: string
   readonly holders: readonly string[]
@@ -154,6 +156,8 @@ export interface ArchiveRow extends Versioned {
   readonly holders: Readonly<Record<string, number>>
   /** When one of its tasks last ran from an image that an engine still has, by `NODE/ID`. */
   readonly images: Readonly<Record<string, string>>
+  /** The bytes of outputs, logs and metrics, by owner. */
+  readonly stored: readonly (readonly [owner: string, bytes: number])[]
 }
 
 /** The days of event retention. The only row's key is `self`. */

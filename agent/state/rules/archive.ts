@@ -1,6 +1,6 @@
 import { isFinal, ProblemError } from '../../../contract/index.ts'
 import type { Command } from '../commands.ts'
-import type { Archived, ArchiveRow, State } from '../state.ts'
+import type { Archived, ArchiveRow, State, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { tasksOf } from './status.ts'
 
@@ -8,7 +8,7 @@ type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
 /** The key of the only row of `archive`. */
 export const theArchive = 'self'
-const empty = { workloads: 0, recalled_at: 0, holders: {}, images: {} }
+const empty = { workloads: 0, recalled_at: 0, holders: {}, images: {}, stored: [] }
 
 export const archiveOf = (state: Pick<State, 'archive'>): Omit<ArchiveRow, 'resource_version'> =>
   state.archive.get(theArchive) ?? empty
@@ -55,12 +55,25 @@ function count(tx: Transaction, records: readonly Archived[], sign: 1 | -1): voi
     if (left > 0) holders.set(key, left)
     else holders.delete(key)
   }
+  const stored = new Map(before.stored)
+  for (const { workload, tasks } of records)
+    for (const task of tasks)
+      stored.set(workload.owner, (stored.get(workload.owner) ?? 0) + sign * storedBytesOf(task))
   tx.put('archive', theArchive, {
     workloads: before.workloads + sign * records.length,
     recalled_at: sign < 0 ? tx.index : before.recalled_at,
     holders: Object.fromEntries(holders),
     images: sign < 0 ? before.images : usedImages(tx.state, before.images, records),
+    stored: [...stored].filter(([, bytes]) => bytes > 0),
   })
+}
+
+/** Returns the bytes that the outputs, logs and metrics of a task and its earlier attempts take in the store. */
+export function storedBytesOf(task: TaskRow): number {
+  let sum = 0
+  for (const { artifacts, log, metrics } of [task, ...(task.past ?? [])])
+    sum += (artifacts?.stored ?? artifacts?.bytes ?? 0) + (log?.bytes ?? 0) + (metrics?.bytes ?? 0)
+  return sum
 }
 
 /** Returns, for each stored output of a workload, the comma-separated IDs of the nodes that have a replica. */

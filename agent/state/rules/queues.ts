@@ -61,6 +61,7 @@ const noLimits: QuotaRow['limits'] = {
   cpu: null,
   memory: null,
   disk: null,
+  storage: null,
   running: null,
   gpu_hours_month: null,
   money_month: null,
@@ -82,6 +83,8 @@ export function putQuota(tx: Transaction, { subject, change, if_version }: Of<'q
       guaranteed_gpu > 0 ? '/guaranteed_gpu' : '/weight',
       'not allowed for the quota of the cluster',
     )
+  if (limits.storage !== null && !subject.startsWith('user:'))
+    throw refusal('/limits/storage', invalid('storageSubject'))
   tx.put('quotas', subject, { limits, guaranteed_gpu, weight })
   const values = Object.entries({ ...limits, guaranteed_gpu, weight }).filter(([, value]) => value !== null)
   tx.event(

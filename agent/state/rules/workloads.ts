@@ -21,6 +21,7 @@ import { checkQueue } from './admission.ts'
 import { checkSecrets } from '../secret-access.ts'
 import { defaultQueue, queueOf } from '../workloads.ts'
 import { checkContainer } from './policy.ts'
+import { checkStorage } from './storage.ts'
 import { checkOwnTeam } from './teams.ts'
 import { ensureUid } from './uids.ts'
 import { workloadVersion, updateStatus, requestStop, tasksOf, workloadEvent } from './status.ts'
@@ -37,7 +38,10 @@ export function create(
   if (tx.get('workloads', id)) throw new ProblemError('conflict', `The ID ${id} already exists.`)
   if (parent !== undefined) checkParent(tx, parent)
   checkQueue(tx.state, spec)
-  if (tx.actor.startsWith('user:')) checkActive(tx.state, owner, sizeOfSpec(spec))
+  if (tx.actor.startsWith('user:')) {
+    checkActive(tx.state, owner, sizeOfSpec(spec))
+    checkStorage(tx.state, owner)
+  }
   checkOwnTeam(tx, owner, spec.team)
   checkContainer(tx.state, spec, owner)
   checkSecrets(tx.state, spec.secrets, owner)

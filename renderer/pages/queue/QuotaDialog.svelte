@@ -24,6 +24,7 @@
     cpu: text(before?.limits.cpu),
     memory: size(before?.limits.memory),
     disk: size(before?.limits.disk),
+    storage: size(before?.limits.storage),
     running: text(before?.limits.running),
     gpu_hours_month: text(before?.limits.gpu_hours_month),
     money_month: text(before?.limits.money_month),
@@ -33,7 +34,7 @@
   let weight = $state(text(before?.weight ?? 1))
 
   /** Sizes are written with their unit, which the cluster reads. */
-  const isSize = (kind: Kind) => kind === 'memory' || kind === 'disk'
+  const isSize = (kind: Kind) => kind === 'memory' || kind === 'disk' || kind === 'storage'
   const wrong = (typed: string) => (Number.isNaN(parseLimit(typed)) ? t.expectedNumber : undefined)
   const kinds = Object.keys(limits) as Kind[]
   const lacking = $derived(
@@ -41,7 +42,7 @@
       [...kinds.filter((kind) => !isSize(kind)).map((kind) => limits[kind]), guaranteed, weight].some(wrong),
   )
   const bound = (kind: Kind) => parseLimit(limits[kind])
-  const sized = (kind: 'memory' | 'disk') => limits[kind].trim() || null
+  const sized = (kind: Kind) => limits[kind].trim() || null
 
   async function save(): Promise<string | undefined> {
     await api.call('quotas.put', {
@@ -52,6 +53,7 @@
           cpu: bound('cpu'),
           memory: sized('memory'),
           disk: sized('disk'),
+          storage: sized('storage'),
           running: bound('running'),
           gpu_hours_month: bound('gpu_hours_month'),
           money_month: bound('money_month'),
@@ -79,6 +81,7 @@
         <Field
           label={bounds[kind]}
           at="/limits/{kind}"
+          hint={kind === 'storage' ? t.storageHint : undefined}
           error={isSize(kind) ? undefined : wrong(limits[kind])}
         >
           {#snippet children(control)}

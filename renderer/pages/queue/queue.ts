@@ -79,6 +79,7 @@ const kinds: readonly [kind: keyof Limits, write: (value: number) => string][] =
   ['cpu', String],
   ['memory', bytes],
   ['disk', bytes],
+  ['storage', bytes],
   ['running', String],
   ['gpu_hours_month', (value) => String(Math.round(value * 10) / 10)],
   ['money_month', (value) => String(Math.round(value * 100) / 100)],

@@ -1,0 +1,86 @@
+import { Map as ImmutableMap } from 'immutable'
+import { formatBytes, limits, ProblemError } from '../../../contract/index.ts'
+import { derived } from '../derived.ts'
+import type { BlobRow, State, TaskRow } from '../state.ts'
+import { archiveOf, storedBytesOf } from './archive.ts'
+
+/** Bytes by user name. */
+type Totals = ImmutableMap<string, number>
+const uploadTotals = derived<State['blobs'], Totals>()
+const outputTotals = derived<State['tasks'], Totals>()
+
+/** Returns a user's stored bytes and storage quota in bytes. It reads cached totals, not every row. */
+export function storageOf(state: State, user: string): { used: number; limit: number } {
+  const { uploads, outputs, volumes } = storageParts(state, user)
+  const limitOf = (subject: string) => state.quotas.get(subject)?.limits.storage
+  return {
+    used: uploads + outputs + volumes,
+    limit: limitOf(`user:${user}`) ?? limitOf('user:*') ?? limits.defaultStorageBytes,
+  }
+}
+
+/** Returns a user's stored bytes by kind. Outputs include logs and metrics, also of archived workloads. */
+export function storageParts(state: State, user: string): Record<'uploads' | 'outputs' | 'volumes', number> {
+  const archived = archiveOf(state).stored.find(([owner]) => owner === user)?.[1] ?? 0
+  return {
+    uploads: uploadsByUser(state).get(user, 0),
+    outputs: outputsByUser(state).get(user, 0) + archived,
+    volumes: 0,
+  }
+}
+
+/** Throws ProblemError `storage_quota_exceeded` if the user is at the quota, or `added` bytes would exceed it. */
+export function checkStorage(state: State, user: string, added = 0): void {
+  const { used, limit } = storageOf(state, user)
+  if (used < limit && used + added <= limit) return
+  const usage = `${user} uses ${formatBytes(used)} of the ${formatBytes(limit)} storage quota`
+  throw new ProblemError(
+    'storage_quota_exceeded',
+    used < limit
+      ? `${usage}, and the upload needs more than the ${formatBytes(limit - used)} left.`
+      : `${usage}.`,
+  )
+}
+
+function uploadsByUser({ blobs }: State): Totals {
+  const totals =
+    uploadTotals.get(blobs) ?? blobs.reduce<Totals>((sum, row) => withUpload(sum, row, 1), ImmutableMap())
+  uploadTotals.set(blobs, totals)
+  return totals
+}
+
+function outputsByUser({ tasks, workloads }: State): Totals {
+  const add = (sum: Totals, task: TaskRow) =>
+    plus(sum, workloads.get(task.workload)?.owner ?? '', storedBytesOf(task))
+  const totals = outputTotals.get(tasks) ?? tasks.reduce<Totals>(add, ImmutableMap())
+  outputTotals.set(tasks, totals)
+  return totals
+}
+
+/** Carries the totals over to a table in which one upload changed. */
+export function updateUploadTotals(before: State['blobs'], after: State['blobs'], id: string): void {
+  const known = uploadTotals.get(before)
+  if (known) uploadTotals.set(after, withUpload(withUpload(known, before.get(id), -1), after.get(id), 1))
+}
+
+/** Carries the totals over to a state in which one task changed. */
+export function updateOutputTotals(before: State, after: State, id: string): void {
+  const known = outputTotals.get(before.tasks)
+  if (!known) return
+  const [was, is] = [before.tasks.get(id), after.tasks.get(id)]
+  const added = (is ? storedBytesOf(is) : 0) - (was ? storedBytesOf(was) : 0)
+  const owner = after.workloads.get((is ?? was)?.workload ?? '')?.owner
+  if (added === 0) outputTotals.set(after.tasks, known)
+  // A task can be restored before its workload. The totals are then computed again when they are needed.
+  else if (owner !== undefined) outputTotals.set(after.tasks, plus(known, owner, added))
+}
+
+/** Every uploader is charged in full, so that one user's usage reveals nothing about another user's files. */
+function withUpload(totals: Totals, row: BlobRow | undefined, sign: 1 | -1): Totals {
+  const charge = (sum: Totals, uploader: string) =>
+    plus(sum, uploader.replace(/^user:/, ''), sign * (row?.bytes ?? 0))
+  return (row?.uploaders ?? []).reduce(charge, totals)
+}
+
+const plus = (totals: Totals, user: string, bytes: number): Totals =>
+  bytes === 0 ? totals : totals.set(user, totals.get(user, 0) + bytes)
