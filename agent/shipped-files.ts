@@ -7,6 +7,7 @@ export const shippedFiles = {
   console: here('../renderer/dist'),
   watchdog: here('./node/lease/watchdog.ts'),
   shim: here('./node/process/shim.ts'),
+  pathWalker: here('./node/mounts/walker.ts'),
   /** The demo experiment and its data. */
   demo: here('../resources/demo'),
   /** The publisher's public key. Releases signed with another key are rejected. */

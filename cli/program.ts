@@ -11,6 +11,7 @@ import { imageVerbs } from './verbs/image.ts'
 import { loginVerbs } from './verbs/login.ts'
 import { accountVerbs } from './verbs/account.ts'
 import { kerberosVerbs } from './verbs/kerberos.ts'
+import { mountVerbs } from './verbs/mount.ts'
 import { policyVerbs } from './verbs/policy.ts'
 import { resourceVerbs } from './verbs/resources.ts'
 import { registryVerbs } from './verbs/registry.ts'
@@ -79,6 +80,7 @@ export function createProgram(tool: Tool, version: string): Command {
   imageVerbs(program, tool)
   registryVerbs(program, tool)
   policyVerbs(program, tool)
+  mountVerbs(program, tool)
   kerberosVerbs(program, tool)
   resourceVerbs(program, tool)
   program.commandsGroup('Scheduling commands:')

@@ -133,6 +133,7 @@ export function createHandlers(services: Services): Handlers {
     'registries.add': ({ actor, body }) => registries.add(actor, body),
     'registries.remove': ({ actor, params }) => registries.remove(actor, params.host),
 
+    'mounts.list': ({ actor, query }) => services.policy.mounts(actor, query),
     'policy.get': ({ actor, query }) => services.policy.get(actor, query),
     ...resourceHandlers(services),
     'environmentDefaults.get': ({ actor, query }) => services.environmentDefaults.get(actor, query),

@@ -15,6 +15,9 @@ import { layersFolder } from './disk/recovery.ts'
 import { type Levels, readLevels } from './disk/usage.ts'
 import { attemptKey } from './key.ts'
 import { missingRuntime } from './missing-runtime.ts'
+import { unpin } from './mounts/pins.ts'
+import { PathReporter } from './mounts/reporter.ts'
+import { PathResolver } from './mounts/resolver.ts'
 import { isOccupied, maybeOccupied } from './occupied.ts'
 import { bootId } from './process/proc.ts'
 import type { Found, Observed, Runtime } from './runtime.ts'
@@ -75,6 +78,8 @@ export class NodeReconciler {
   readonly #reports: Reports
   readonly #sweeper: Sweeper
   readonly #diskGuard: DiskGuard
+  readonly #paths: PathResolver
+  readonly #pathReporter: PathReporter
   readonly #runners = new Map<string, Running>()
   /** Ids of the tasks placed here. */
   readonly #mine = new Set<string>()
@@ -98,6 +103,8 @@ export class NodeReconciler {
     this.#reports = new Reports(cluster, log)
     const levels = () => readLevels(this.#folders.root, this.#layers, options.diskFloor)
     this.#diskGuard = new DiskGuard(options.diskLevels ?? levels, this.#timing.room)
+    this.#paths = new PathResolver(dataDir)
+    this.#pathReporter = new PathReporter({ cluster, resolver: this.#paths, log })
     const [records, folders] = [this.#records, this.#folders]
     const onEnded = () => void this.#wake()
     this.#sweeper = new Sweeper({ runtimes: options.runtimes, records, folders, onEnded, log })
@@ -109,6 +116,7 @@ export class NodeReconciler {
     await this.#records.open()
     await this.#folders.open()
     await mkdir(this.#scratch, { recursive: true, mode: 0o700 })
+    this.#pathReporter.start()
     this.#lookAtAll()
     this.#unsubscribe = cluster.onApplied((applied) => this.#onApplied(applied))
     this.#timer = setInterval(() => {
@@ -128,6 +136,7 @@ export class NodeReconciler {
     await this.#passing
     for (const { runner } of this.#runners.values()) runner.leave()
     await Promise.all([...this.#runners.values()].map(({ done }) => done))
+    await this.#pathReporter.stop()
     await this.#diskGuard.idle()
     await this.#sweeper.settled()
   }
@@ -147,6 +156,8 @@ export class NodeReconciler {
           await runtime.stop(found, 10).catch((error: unknown) => {
             this.#options.log.warn({ err: error, task: found.task }, 'failed to stop a task')
           })
+    for (const { task, attempt } of await this.#folders.all())
+      await unpin(this.#folders.of(task, attempt).pins).catch(() => undefined)
   }
 
   /** For how long it has looked after this host, ms. */
@@ -326,6 +337,7 @@ export class NodeReconciler {
         folders: this.#folders,
         reports: this.#reports,
         diskGuard: this.#diskGuard,
+        paths: this.#paths,
         node: nodeId,
         scratch: this.#scratch,
         timing: this.#timing,

@@ -82,6 +82,8 @@ export interface TaskCounters {
 export interface Person {
   readonly name: string
   readonly uid: number
+  /** Supplementary GIDs. */
+  readonly groups?: readonly number[]
 }
 
 /** A directory or file that the agent manages on this host, and where the task sees it. */
@@ -116,7 +118,7 @@ export interface Launch {
   /** Folders of this host: shown to the task as /code and /output, or as they are where there is no container. */
   readonly codeFolder: string
   readonly outputFolder: string
-  /** Inputs, volumes and caches. */
+  /** Inputs, volumes, and the host paths of `asks.mounts` after they were checked. */
   readonly binds?: readonly Bind[]
   /** A folder of this host for what the runtime makes for this attempt: its user's home, for one. */
   readonly ownFolder: string

@@ -43,7 +43,8 @@ export function withSubmission(
 export function checkFeasible(state: State, spec: WorkloadSpec, owner: string, now: number): void {
   const index = emptyNodes(state)
   if (!index) return
-  const asked = withSubmission({ ...state, ...nothingRuns }, 'asked', spec, owner, now)
+  // A host path can appear later, so a missing one is a pending reason and not an error.
+  const asked = withSubmission({ ...state, ...nothingRuns }, 'asked', { ...spec, mounts: [] }, owner, now)
   const workload = workloadOf(asked, 'asked')
   const gang = workload && waitingGangs(workload, [...asked.tasks.values()], index.shapes)[0]
   if (!gang) return

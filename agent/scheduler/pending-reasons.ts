@@ -1,6 +1,7 @@
 import { type Constraint, formatConstraint, type StoredReason } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
+import { isPathConstraint, pathStatusOn, whyNoPath } from '../state/host-paths.ts'
 import { publicName } from '../state/public-name.ts'
 import { meets, usableGpu } from '../state/rules/constraints.ts'
 import type { Workload } from '../state/workloads.ts'
@@ -58,7 +59,11 @@ function byReader(code: string, text: (reader: Workload) => Message): Verdict {
 
 export const verdicts = {
   noRoom(view: CapacityView, gang: Gang): Verdict {
-    return { ...lazily('no_room', true, () => noRoomText(view, gang)), first: true }
+    // A code of its own makes the planner replace this reason as soon as the nodes have reported.
+    const verdict = awaitsPaths(view, gang)
+      ? lazily('checking_paths', true, () => message('pending.checking_paths'))
+      : lazily('no_room', true, () => noRoomText(view, gang))
+    return { ...verdict, first: true }
   },
   nextInLine: (cause: Verdict): Verdict =>
     byReader(nextInLine, (reader) => message('pending.next_in_line', { cause: cause.reason(reader).text })),
@@ -117,6 +122,14 @@ export const heldReasons = ({ holds, reservations }: Blockers, now: number): Sto
   }),
 ]
 
+/** Returns whether a node that accepts tasks has yet to report a host path of the gang. */
+const awaitsPaths = ({ nodeCaps }: CapacityView, { workload }: Gang): boolean =>
+  workload.constraints.some(
+    (one) =>
+      isPathConstraint(one) &&
+      nodeCaps.some(({ row, closed }) => !closed && pathStatusOn(row, one) === 'unchecked'),
+  )
+
 function noRoomText(view: CapacityView, gang: Gang): Message {
   if (!view.nodeCaps.length) return message('pending.no_nodes')
   const part =
@@ -169,7 +182,11 @@ export function reasonsOn(
   const { row } = nodeCap
   if (!runtimeFor(row, shape)) return [{ code: 'no_runtime', text: whyNoRuntime(row, shape) }]
   const unmet = shape.constraints.filter((constraint) => !meets(row, constraint))
-  if (unmet.length) return unmet.map((one) => ({ code: 'constraint', text: unmetWords(one) }))
+  if (unmet.length)
+    return unmet.map((one) => ({
+      code: 'constraint',
+      text: (isPathConstraint(one) && whyNoPath(row, one)) || unmetWords(one),
+    }))
   const reasons: StoredReason[] = []
   const free = { cpu: nodeCap.cpu / 1000, memory: nodeCap.memory, disk: nodeCap.disk }
   for (const kind of ['cpu', 'memory', 'disk'] as const)

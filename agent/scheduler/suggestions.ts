@@ -1,6 +1,7 @@
 import { formatConstraint, normalImage, type StoredReason } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
+import { isPathConstraint } from '../state/host-paths.ts'
 import { imageFor } from '../state/images.ts'
 import { teamsOf } from '../state/user-ids.ts'
 import { nothingUsed } from '../state/rules/allocations.ts'
@@ -156,7 +157,7 @@ function without(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean)
   const same = (task: TaskRow) => task
   const help: Message[] = []
   const { constraints } = gang.workload
-  for (const one of constraints)
+  for (const one of constraints.filter((each) => !isPathConstraint(each)))
     if (fits(changed(index, gang, same, { constraints: constraints.filter((other) => other !== one) })))
       help.push(message('help.constraint', { constraint: formatConstraint(one) }))
   const model = gang.tasks.find(({ gpu }) => gpu?.model)?.gpu?.model

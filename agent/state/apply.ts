@@ -12,6 +12,7 @@ import * as eviction from './rules/eviction.ts'
 import * as workloads from './rules/workloads.ts'
 import * as images from './rules/images.ts'
 import * as health from './rules/liveness.ts'
+import { reportPaths } from './rules/host-paths.ts'
 import * as identity from './rules/identity.ts'
 import * as idle from './rules/idle.ts'
 import * as loss from './rules/loss.ts'
@@ -108,6 +109,7 @@ const rules: Rules = {
   'image.policy': images.setPolicy,
   'node.images': images.report,
   'policy.set': policy.set,
+  'node.paths': reportPaths,
   'authority.rotate': authority.rotate,
   'authority.finish': authority.finish,
   'node.certificate': authority.certificate,

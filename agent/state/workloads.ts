@@ -13,6 +13,7 @@ import type {
   WorkloadKind,
 } from '../../contract/index.ts'
 import { derived } from './derived.ts'
+import { pathConstraint, pathKeysOf } from './host-paths.ts'
 import { sharingOf } from './visibility.ts'
 import type { WorkloadRow, QueueRow, State, TaskRow } from './state.ts'
 
@@ -124,7 +125,12 @@ function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Work
     grace_seconds: spec.grace_seconds ?? 10,
     placement: spec.placement ?? 'pack',
     even: spec.even ?? false,
-    constraints: [...queue.constraints, ...(spec.constraints ?? []), ...impliedBy(spec)],
+    constraints: [
+      ...queue.constraints,
+      ...(spec.constraints ?? []),
+      ...impliedBy(spec),
+      ...pathKeysOf(row).map(pathConstraint),
+    ],
     affinities: spec.affinities ?? [],
     loss_policy: spec.loss_policy ?? (retries.limit > 0 ? { kind: 'lease', seconds: 600 } : { kind: 'hold' }),
     retries,

@@ -14,6 +14,7 @@ import { uploadDirectory } from '../pack/upload.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { exitOf, followToEnd } from './follow.ts'
+import { mountOption } from './mount.ts'
 import { bytesOption, cpuOption, durationOption, gpuOption, nameOption, repeated } from './options.ts'
 import { schedulingOf, type SchedulingOptions, schedulingOptions } from './scheduling-options.ts'
 
@@ -31,6 +32,7 @@ interface RunOptions extends CommonOptions, SchedulingOptions {
   gpuShare?: string
   env?: string[]
   secret?: string[]
+  mount?: string[]
   timeout?: number
   tag?: string[]
   upload: boolean
@@ -78,6 +80,11 @@ export function runVerb(program: Command, tool: Tool): void {
       '--secret <name>',
       'NAME mounts the secret at /run/secrets/NAME; VAR=NAME sets the environment variable VAR (repeatable)',
       repeated,
+    )
+    .option(
+      '--mount <path[:target[:rw]]>',
+      'Mount a host path, read-only by default; a relative target is below the working directory (repeatable)',
+      mountOption,
     )
     .option(
       '--timeout <duration>',
@@ -169,6 +176,7 @@ function specOf(terminal: Terminal, command: string[], options: RunOptions): Exp
     command: command.length === 1 && /\s/.test(command[0] ?? '') ? (command[0] ?? '') : command,
     env: Object.fromEntries((options.env ?? []).map((entry) => readEnv(terminal, entry))),
     ...(options.secret ? { secrets: options.secret.map(readSecret) } : {}),
+    ...(options.mount ? { mounts: options.mount } : {}),
     ...(options.image ? { environment: { image: options.image } } : {}),
     ...(options.environment ? { environment: options.environment } : {}),
     ...(Object.keys(resources).length ? { resources } : {}),

@@ -15,6 +15,7 @@ interface Profile {
   displayName?: string
   email?: string
   uid?: number
+  groups?: number[]
 }
 
 export function userVerbs(program: Command, tool: Tool): void {
@@ -55,12 +56,18 @@ const withProfile = (command: Command): Command =>
       "UID and GID that the user's containers run as",
       integerOption(1000, 2_147_483_646),
     )
+    .option(
+      '--groups <gids>',
+      `Supplementary GIDs of the user's containers, such as 2001,2002 ("" for none)`,
+      (text) => (text.match(/[^\s,]+/g) ?? []).map(integerOption(100, 2_147_483_646)),
+    )
 
-const profileOf = ({ role, displayName, email, uid }: Profile): UserPatch => ({
+const profileOf = ({ role, displayName, email, uid, groups }: Profile): UserPatch => ({
   ...(role ? { role } : {}),
   ...(displayName === undefined ? {} : { display_name: displayName }),
   ...(email === undefined ? {} : { email }),
   ...(uid === undefined ? {} : { uid }),
+  ...(groups ? { groups } : {}),
 })
 
 function createAndEdit(user: Command, tool: Tool): void {
@@ -80,7 +87,7 @@ function createAndEdit(user: Command, tool: Tool): void {
     (name: string, options: CommonOptions & Profile) => {
       const body = profileOf(options)
       if (!Object.keys(body).length)
-        throw new UsageError('Nothing to change.', 'Use --role, --display-name, --email or --uid.')
+        throw new UsageError('Nothing to change.', 'Use --role, --display-name, --email, --uid or --groups.')
       return edit(tool, name, body, options)
     },
   )
@@ -156,6 +163,7 @@ export function userDetails(user: User): string {
     ...(email === undefined ? [] : [['email', plain(email)] as const]),
     ...(source === undefined ? [] : [['identity provider', plain(source)] as const]),
     ...(uid === undefined ? [] : [['uid', String(uid)] as const]),
+    ...(user.groups ? [['groups', user.groups.join(', ')] as const] : []),
     ['teams', plain(teams.map(({ team, role: inTeam }) => `${team} (${inTeam})`).join(', ')) || '-'],
     ['created', created_at],
     ...(last_login === undefined ? [] : [['last login', last_login ?? '-'] as const]),

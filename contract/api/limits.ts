@@ -34,6 +34,10 @@ export const limits = {
   pageBytes: MiB,
   /** Metric points in one response. */
   metricPoints: 250_000,
+  /** Different host paths of one user's active experiments that nodes look for. Further paths wait for their turn. */
+  hostPathsPerUser: 1024,
+  /** Supplementary groups of one user. */
+  groupsPerUser: 64,
   /** Shells that one user has open on one node. */
   shellsPerUser: 32,
   /** Images in one archive, platforms in one index, and names of one image. */

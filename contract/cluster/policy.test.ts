@@ -31,6 +31,14 @@ describe('what a spec asks of the host', () => {
     expect(read({ mounts: whole.mounts, network: whole.network }).mounts).toEqual(whole.mounts)
   })
 
+  it.each([
+    ['/data/wiki/:data/', '/data/wiki', '/code/data'],
+    ['/data/wiki:./data/raw', '/data/wiki', '/code/data/raw'],
+    ['/data/wiki/', '/data/wiki', '/data/wiki'],
+  ])('normalizes the mount %s', (text, path, target) => {
+    expect(read({ mounts: [text] }).mounts).toEqual([{ path, target, read_only: true }])
+  })
+
   it.each<[string, Record<string, unknown>, string]>([
     ['a privileged container', { privileged: true }, '/privileged'],
     ["the host's processes", { pid: 'host' }, '/pid'],
@@ -41,6 +49,10 @@ describe('what a spec asks of the host', () => {
     ['another separator', { mounts: ['/data:/x:rw:z'] }, '/mounts/0'],
     ['a place of the cluster’s own', { mounts: ['/data:/code'] }, '/mounts/0'],
     ['a place that chooses GPUs', { mounts: ['/data:/var/run/nvidia-container-devices/all'] }, '/mounts/0'],
+    ['a target that leaves /code', { mounts: ['/data:../etc'] }, '/mounts/0'],
+    ['the working directory', { mounts: ['/data:.'] }, '/mounts/0'],
+    ['a mode in place of the target', { mounts: ['/data:rw'] }, '/mounts/0'],
+    ['a target inside another mount', { mounts: ['/a:/x', '/b:/x/y'] }, '/mounts/1'],
     ['the list of users', { mounts: ['/data:/etc/passwd'] }, '/mounts/0'],
     ['all of the root’s power', { capabilities: ['SYS_ADMIN'] }, '/capabilities/0'],
     ['all capabilities', { capabilities: ['ALL'] }, '/capabilities/0'],
@@ -131,9 +143,11 @@ describe('a policy', () => {
     expect(policyFaults(whole, defaultContainerPolicy, ana)).toHaveLength(6)
     expect(policyFaults({}, defaultContainerPolicy, ana)).toEqual([])
   })
-  it('means exactly the folder, to read where it does not say more', () => {
+  it('covers the paths below a directory, read-only unless it says otherwise', () => {
     const of = (asks: ContainerAsks) => policyFaults(asks, policy, ana).length
-    expect(of({ mounts: [mount('/data/inner')] })).toBe(1)
+    expect(of({ mounts: [mount('/data/inner')] })).toBe(0)
+    expect(of({ mounts: [mount('/data/inner', false)] })).toBe(1)
+    expect(of({ mounts: [mount('/data-2')] })).toBe(1)
     expect(of({ mounts: [mount('/data', false)] })).toBe(1)
     expect(of({ mounts: [mount('/scratch')] })).toBe(0)
   })

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { parsedBy } from '../workload/scheduling-input.ts'
 import type { FieldError } from '../api/problem-schema.ts'
 import { line } from '../grammar/text.ts'
+import type { Invalid } from '../messages/validation.ts'
 
 const HostPath = line(1024)
   .regex(/^\/[^,:]*$/, 'expected an absolute path without ":" or ","')
@@ -21,8 +22,8 @@ const Subject = z
   .regex(/^(\*|(user|team):[A-Za-z0-9][A-Za-z0-9._-]{0,62})$/, 'expected *, user:NAME or team:NAME')
 const Subjects = z.array(Subject).max(200).describe('Each entry is *, user:NAME or team:NAME.')
 
-/** Folders that are the host itself, or lead into it; no policy gives them away. */
-const hostFolders = [
+/** Directories that give control of the host. No policy can allow them. */
+export const systemDirectories = [
   '/bin',
   '/boot',
   '/dev',
@@ -39,10 +40,12 @@ const hostFolders = [
   '/var/lib/docker',
   '/var/run',
 ] as const
-const within = (path: string, folder: string) =>
-  path === folder || path.startsWith(folder === '/' ? '/' : `${folder}/`)
+
+/** Returns whether an absolute, normalized path is the directory or is below it. */
+export const isWithin = (path: string, directory: string): boolean =>
+  path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`)
 const ofTheHost = (path: string) =>
-  hostFolders.some((folder) => within(path, folder) || within(folder, path)) || /\.sock$/.test(path)
+  systemDirectories.some((system) => isWithin(path, system) || isWithin(system, path)) || /\.sock$/.test(path)
 
 /** Files of memory and disks, and GPUs, which the scheduler hands out. */
 const neverDevices =
@@ -90,7 +93,7 @@ export const ContainerPolicy = z
       )
       .max(200)
       .default([])
-      .describe('Host directories that can be mounted. Their subdirectories cannot be mounted separately.'),
+      .describe('Host directories that can be mounted, as a whole or in part.'),
     devices: z
       .array(
         z.strictObject({
@@ -113,7 +116,7 @@ export const ContainerPolicy = z
   .superRefine(({ mounts }, ctx) => {
     // What is written through one mount could turn the other's place into a link to anywhere.
     for (const [at, { path }] of mounts.entries())
-      if (mounts.some((other, index) => index !== at && within(path, other.path)))
+      if (mounts.some((other, index) => index !== at && isWithin(path, other.path)))
         ctx.addIssue({
           code: 'custom',
           path: ['mounts', at, 'path'],
@@ -132,43 +135,75 @@ export const defaultContainerPolicy: ContainerPolicy = {
 }
 
 const Mount = z.strictObject({ path: HostPath, target: HostPath, read_only: z.boolean() })
-const taken = ['/code', '/output', '/etc', '/proc', '/sys', '/dev', '/run', '/home', '/root', '/tmp']
-function checkMount(mount: z.output<typeof Mount>): z.output<typeof Mount> | { error: string } {
-  const { target } = mount
-  return target === '/' || taken.includes(target) || /^\/(proc|sys|dev|etc|run|var\/run)(\/|$)/.test(target)
-    ? { error: `cannot mount at ${target}; use a target such as /data` }
-    : mount
+export type Mount = z.output<typeof Mount>
+
+const taken = ['/code', '/output', '/home', '/root', '/tmp', '/var']
+const withoutEndSlash = (path: string) => path.replace(/(?<=[^/])\/$/, '')
+
+/** Normalizes and validates a mount. A relative target is below /code. */
+function readMount(path: string, target: string, read_only: boolean): Mount | Invalid {
+  const absolute = target.startsWith('/') ? target : `/code/${target.replace(/^\.(\/|$)/, '')}`
+  const read = Mount.safeParse({ path: withoutEndSlash(path), target: withoutEndSlash(absolute), read_only })
+  if (!read.success) return { error: read.error.issues[0]?.message ?? 'expected an absolute path' }
+  const at = read.data.target
+  return at === '/' || taken.includes(at) || /^\/(proc|sys|dev|etc|run|var\/run)(\/|$)/.test(at)
+    ? { error: `cannot mount at ${at}; use a target such as /data` }
+    : read.data
 }
 
-/** `/data`, `/data:/mnt/data`, `/data:/mnt/data:rw`; read-only unless it is said otherwise. */
-function parseMount(input: string): z.output<typeof Mount> | { error: string } {
-  const expected = { error: 'expected PATH, PATH:TARGET, or PATH:TARGET:rw' }
+/** Parses `PATH`, `PATH:TARGET` or `PATH:TARGET:rw`. A mount is read-only by default. */
+export function parseMount(input: string): Mount | Invalid {
   const [path = '', target = path, mode = 'ro', ...rest] = input.split(':')
-  if (rest.length || !['ro', 'rw'].includes(mode)) return expected
-  const read = Mount.safeParse({ path, target, read_only: mode === 'ro' })
-  return read.success ? checkMount(read.data) : expected
+  if (rest.length || !['ro', 'rw'].includes(mode))
+    return { error: 'expected PATH, PATH:TARGET, or PATH:TARGET:rw' }
+  if (target === 'ro' || target === 'rw')
+    return { error: `expected a target before ":${target}", such as ${path}:${path}:${target}` }
+  return readMount(path, target, mode === 'ro')
 }
 
-const MountInput = z.union(
-  [
-    parsedBy(line(2100), parseMount),
-    parsedBy(
-      z
-        .strictObject({ path: HostPath, target: HostPath.optional(), read_only: z.boolean().default(true) })
-        .transform(({ path, target = path, read_only }) => ({ path, target, read_only })),
-      checkMount,
-    ),
-  ],
-  { error: 'expected a mount such as /data:/mnt/data:rw' },
+/** Formats a mount in the syntax that `parseMount` reads. */
+export const formatMount = ({ path, target, read_only }: Mount): string =>
+  read_only && target === path ? path : `${path}:${target}${read_only ? '' : ':rw'}`
+
+const MountInput = parsedBy(
+  z.union(
+    [
+      line(2100),
+      z.strictObject({
+        path: line(1024),
+        target: line(1024).optional(),
+        read_only: z.boolean().default(true),
+      }),
+    ],
+    { error: 'expected a mount such as /data:/mnt/data:rw' },
+  ),
+  (input): Mount | Invalid =>
+    typeof input === 'string'
+      ? parseMount(input)
+      : readMount(input.path, input.target ?? input.path, input.read_only),
 )
+
+/** Docker would create the inner mount point in a host directory that other tasks can change at the same time. */
+function checkTargets(mounts: Mount[], ctx: z.RefinementCtx): void {
+  for (const [at, { target }] of mounts.entries()) {
+    const outer = mounts.find((other, index) => index !== at && isWithin(target, other.target))
+    if (outer)
+      ctx.addIssue({
+        code: 'custom',
+        path: [at],
+        message: `the target ${target} overlaps the mount at ${outer.target}; use a separate target`,
+      })
+  }
+}
 
 /** The spec fields that request host access. Each must be allowed by the container policy. */
 export const containerInput = {
   mounts: z
     .array(MountInput)
     .max(32)
+    .superRefine(checkTargets, { when: ({ issues }) => issues.length === 0 })
     .optional()
-    .describe('Host directories to mount, such as /data:/mnt/data:rw.'),
+    .describe('Host directories or files to mount, as PATH[:TARGET[:rw]]. A relative target is below /code.'),
   devices: z
     .array(HostPath)
     .max(32)
@@ -213,10 +248,26 @@ export interface PolicySubject {
   readonly teams: readonly string[]
 }
 
+const includes = (subjects: readonly string[], { name, teams }: PolicySubject): boolean =>
+  ['*', `user:${name}`, ...teams.map((team) => `team:${team}`)].some((one) => subjects.includes(one))
+
+/** Returns the mount rules that apply to a user. */
+export const mountRulesFor = (policy: ContainerPolicy, who: PolicySubject): ContainerPolicy['mounts'] =>
+  policy.mounts.filter((rule) => includes(rule.for, who))
+
+/** A host directory that the caller may mount. */
+export const AllowedMount = z
+  .object({
+    path: z.string(),
+    read_only: z.boolean(),
+    nodes: z.array(z.string()).describe('Names of the nodes on which the path exists.'),
+  })
+  .meta({ id: 'AllowedMount' })
+export type AllowedMount = z.infer<typeof AllowedMount>
+
 /** Returns an error for each request that the policy does not allow for this user. */
 export function policyFaults(asks: ContainerAsks, policy: ContainerPolicy, who: PolicySubject): FieldError[] {
-  const mine = new Set(['*', `user:${who.name}`, ...who.teams.map((team) => `team:${team}`)])
-  const isFor = (subjects: readonly string[]) => subjects.some((subject) => mine.has(subject))
+  const isFor = (subjects: readonly string[]) => includes(subjects, who)
   const faults: FieldError[] = []
   const refuse = (pointer: string, what: string, where: string) =>
     faults.push({
@@ -224,7 +275,7 @@ export function policyFaults(asks: ContainerAsks, policy: ContainerPolicy, who: 
       message: `the container policy does not allow ${who.name} ${what}; ask an admin to add it to ${where} (submarine policy set)`,
     })
   for (const [at, { path, read_only }] of (asks.mounts ?? []).entries()) {
-    const rule = policy.mounts.find((each) => each.path === path && isFor(each.for))
+    const rule = mountRulesFor(policy, who).find((each) => isWithin(path, each.path))
     if (!rule) refuse(`/mounts/${at}`, `to mount the host path ${path}`, '"mounts"')
     else if (rule.read_only && !read_only)
       refuse(`/mounts/${at}`, `to write to the host path ${path}`, '"mounts", with read_only: false')

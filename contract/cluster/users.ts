@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { isScope } from '../api/actions.ts'
+import { limits } from '../api/limits.ts'
 import { roles, teamRoles } from '../api/permission.ts'
 import { line, Name, ResourceVersion, text, Time } from '../grammar/text.ts'
 import { invalid } from '../messages/validation.ts'
@@ -30,6 +31,7 @@ export const User = z
       .optional()
       .describe('Whether the user has a one-time password and must change it.'),
     uid: z.int().optional().describe('UID and GID of the user’s containers.'),
+    groups: z.array(z.int()).optional().describe('Supplementary GIDs of the user’s containers.'),
     teams: z.array(z.object({ team: Name, role: TeamRole })).optional(),
     created_at: Time,
     last_login: Time.nullable().optional(),
@@ -39,7 +41,12 @@ export const User = z
 export type User = z.infer<typeof User>
 
 const email = line(254).regex(/^$|^\S+@\S+$/, invalid('email'))
-const profile = { display_name: line(200).optional(), email: email.optional() }
+const expectedGid = 'expected a GID of at least 100; lower ones are system groups'
+const Groups = z
+  .array(z.int(expectedGid).min(100, expectedGid).max(2_147_483_646))
+  .max(limits.groupsPerUser)
+  .describe('Supplementary GIDs of the user’s containers, for access to host directories.')
+const profile = { display_name: line(200).optional(), email: email.optional(), groups: Groups.optional() }
 const Uid = z.int().min(1000, 'expected a UID of at least 1000').max(2_147_483_646)
 export const UserInput = z
   .strictObject({

@@ -2,12 +2,20 @@ import type { Reason, StoredReason } from '../api/reason.ts'
 import { catalog } from './catalog.ts'
 import { devices } from './devices.ts'
 import { events } from './events.ts'
+import { mounts } from './mounts.ts'
 import { reasons } from './reasons.ts'
 import { scheduler } from './scheduler.ts'
 import { warnings } from './warnings.ts'
 
 /** Creates and renders what a cluster says: events, reasons and warnings. One catalog lets them nest. */
-export const { message, render } = catalog({ ...events, ...reasons, ...scheduler, ...devices, ...warnings })
+export const { message, render } = catalog({
+  ...events,
+  ...reasons,
+  ...scheduler,
+  ...devices,
+  ...mounts,
+  ...warnings,
+})
 
 /** Returns a reason as the API shows it, with its English sentence. */
 export function reasonView(reason: StoredReason): Required<Reason> & StoredReason

@@ -208,11 +208,6 @@ export const reasons = templates({
     ({ cause }: Cause) => `The image is in use by a container on the node: ${cause}`,
     ({ cause }) => `节点上有容器正在使用该镜像：${cause}`,
   ],
-  'start.mount': [
-    ({ path }: Args<'path'>) =>
-      `Mount failed: ${path} is not a directory on the node, or its path contains a symlink. Ask an admin to fix the container policy or the node.`,
-    ({ path }) => `挂载失败：${path} 不是节点上的目录，或其路径包含符号链接。请管理员修正容器策略或节点。`,
-  ],
   'start.device': [
     ({ path }: Args<'path'>) =>
       `Device not available: ${path} is not a character device on the node, or its path contains a symlink. Ask an admin to fix the container policy or the node.`,

@@ -82,12 +82,13 @@ export function packagesIn(result: Awaited<ReturnType<typeof build>>): Set<strin
   return names
 }
 
-/** The command line with the agent, and the two programs that outlive an agent, each whole in one file. */
+/** Bundles the CLI with the agent, and each of the programs that the agent starts into one file. */
 export async function bundleCode(outDir: string, version: string): Promise<Set<string>> {
   const cli = await bundle('submarine', 'cli/index.ts', outDir, true, version)
   const shim = await bundle('shim', 'agent/node/process/shim.ts', outDir, false, version)
   const watchdog = await bundle('watchdog', 'agent/node/lease/watchdog.ts', outDir, false, version)
-  return cli.union(shim).union(watchdog)
+  const walker = await bundle('path-walker', 'agent/node/mounts/walker.ts', outDir, false, version)
+  return cli.union(shim).union(watchdog).union(walker)
 }
 
 /** The console as any agent serves it. */

@@ -161,21 +161,17 @@ describe('containers of several people', needs.engine, () => {
     expect(HostConfig.UsernsMode).not.toBe('host')
   })
 
-  test('a folder of the host is seen where it was granted, and a link in its place is not followed', async () => {
+  test('a directory of the host is seen where it was granted, and a missing device is refused', async () => {
     const shared = path.join(root, 'shared')
     await mkdir(shared, { recursive: true })
     await writeFile(path.join(shared, 'data'), 'of the lab\n')
-    const mount = { path: shared, target: '/mnt/data', read_only: true }
+    const mount = { source: shared, target: '/mnt/data', readOnly: true }
     const script = 'cat /mnt/data/data; echo x > /mnt/data/data || echo read-only'
-    expect(await told(`{ ${script}; } 2>&1`, { asks: { mounts: [mount] } })).toEqual([
+    expect(await told(`{ ${script}; } 2>&1`, { binds: [mount] })).toEqual([
       'of the lab',
       expect.stringMatching(/Read-only file system/) as string,
       'read-only',
     ])
-    const link = path.join(root, 'link')
-    await symlink('/etc', link)
-    const starting = runtime.start(await launch('true', { asks: { mounts: [{ ...mount, path: link }] } }))
-    await expect(starting).rejects.toMatchObject({ code: 'grant_missing' })
     const disk = runtime.start(await launch('true', { asks: { devices: ['/dev/not-there'] } }))
     await expect(disk).rejects.toMatchObject({ code: 'grant_missing' })
   })

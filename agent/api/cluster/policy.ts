@@ -1,12 +1,21 @@
-import type { Actor, ContainerPolicy } from '../../../contract/index.ts'
+import {
+  type Actor,
+  type AllowedMount,
+  type ContainerPolicy,
+  mountRulesFor,
+} from '../../../contract/index.ts'
+import { pathKey } from '../../state/host-paths.ts'
 import { policyOf } from '../../state/rules/policy.ts'
 import type { State } from '../../state/state.ts'
+import { teamsOf } from '../../state/user-ids.ts'
 import { authorize } from '../access/authorize.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { checkSubjectExists } from '../users/subjects.ts'
 
 export interface PolicyService {
   get(actor: Actor, query: { consistency: Consistency }): Promise<ContainerPolicy>
+  /** Lists the host directories that the caller may mount. */
+  mounts(actor: Actor, query: { consistency: Consistency }): Promise<{ items: AllowedMount[] }>
   /** Replaces the policy. Anything that it does not list is denied. */
   set(actor: Actor, policy: ContainerPolicy): Promise<ContainerPolicy>
 }
@@ -18,6 +27,11 @@ export function createPolicy({ cluster }: ServiceDeps): PolicyService {
       await awaitConsistency(cluster, consistency)
       return policyOf(cluster.state())
     },
+    async mounts(actor, { consistency }) {
+      authorize(actor, 'policy:read')
+      await awaitConsistency(cluster, consistency)
+      return { items: actor.kind === 'user' ? allowedMounts(cluster.state(), actor.name) : [] }
+    },
     async set(actor, policy) {
       authorize(actor, 'policy:admin')
       await cluster.barrier()
@@ -26,6 +40,13 @@ export function createPolicy({ cluster }: ServiceDeps): PolicyService {
       return policy
     },
   }
+}
+
+function allowedMounts(state: State, name: string): AllowedMount[] {
+  return mountRulesFor(policyOf(state), { name, teams: teamsOf(state, name) }).map(({ path, read_only }) => {
+    const nodes = [...state.nodes.values()].filter(({ paths }) => paths?.[pathKey(path)] === 'found')
+    return { path, read_only, nodes: nodes.map((node) => node.name).toSorted() }
+  })
 }
 
 /** Whom it names anew must exist; one who has left since stands in no other change's way. */

@@ -117,6 +117,7 @@ export function userView(state: State, row: UserRow, all: boolean): User {
     created_at,
     ...(all && email ? { email } : {}),
     ...(all && uid !== undefined ? { uid } : {}),
+    ...(all && row.groups?.length ? { groups: [...row.groups] } : {}),
     ...(all
       ? {
           source: source ?? 'local',

@@ -1,4 +1,6 @@
-import type { Actor, Explanation, ExperimentSpec } from '../../../contract/index.ts'
+import { type Actor, type Explanation, type ExperimentSpec, isWithin } from '../../../contract/index.ts'
+import { parsePathKey, pathKey, pathKeysOf } from '../../state/host-paths.ts'
+import { policyOf } from '../../state/rules/policy.ts'
 import type { State } from '../../state/state.ts'
 import { explainSteps } from '../../scheduler/explain.ts'
 import { withSubmission } from '../../scheduler/feasible.ts'
@@ -31,8 +33,23 @@ export async function explainSpec(
   { id, spec, owner }: { readonly id: string; readonly spec: ExperimentSpec; readonly owner: string },
 ): Promise<Explanation> {
   const now = (deps.now ?? Date.now)()
-  const state = deps.cluster.state()
+  const state = assumePaths(deps.cluster.state(), pathKeysOf({ spec, owner }))
   return explanationFor(actor, state, await explain(deps, withSubmission(state, id, spec, owner, now), id))
+}
+
+/** Nodes check a host path only after the submission, so a dry run assumes the status of its allowed directory. */
+function assumePaths(state: State, keys: readonly string[]): State {
+  if (!keys.length) return state
+  const allowed = policyOf(state).mounts.map(({ path }) => path)
+  const nodes = state.nodes.map((row) => {
+    const paths = { ...row.paths }
+    for (const key of keys) {
+      const root = allowed.find((one) => isWithin(parsePathKey(key).path, one)) ?? ''
+      paths[key] ??= paths[pathKey(root)] ?? 'missing'
+    }
+    return { ...row, paths }
+  })
+  return { ...state, nodes }
 }
 
 const explain = ({ cluster, now = Date.now }: ServiceDeps, state: State, id: string): Promise<Explanation> =>

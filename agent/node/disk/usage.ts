@@ -1,6 +1,7 @@
 import { statfsSync } from 'node:fs'
 import { readdir, readFile, readlink, stat } from 'node:fs/promises'
 import { floorOf } from '../../store/space.ts'
+import { within } from '../deadline.ts'
 import { ask } from '../detect/tool.ts'
 import type { Footprint } from '../runtime.ts'
 
@@ -82,13 +83,20 @@ export async function measureUsage(
     deletedFiles(pids, dev, allThreads, signal),
   ])
   const disk = statDisk(root)
-  const shared = await Promise.all(mounts.filter((mount) => !mount.startsWith(root)).map(deviceOf))
+  const shared = await devicesOf(mounts.filter((mount) => !mount.startsWith(root)))
   return {
     files: files * 1024 + deleted.files,
     layers: layers * 1024 + bytes + deleted.layers,
     inodes: disk?.files ? ((inodes + deleted.count) * disk.blocks * disk.bsize) / disk.files : 0,
     opaque: deleted.opaque || shared.includes(dev),
   }
+}
+
+/** Asks in a child process, because a dead network file system would block one of the agent's few I/O threads. */
+async function devicesOf(mounts: readonly string[]): Promise<number[]> {
+  if (!mounts.length) return []
+  const said = await within(2000, ask('stat', ['-c', '%d', ...mounts], 2000), 'stat').catch(() => undefined)
+  return said?.trim().split('\n').map(Number) ?? []
 }
 
 const deviceOf = async (path: string) => (await stat(path).catch(() => undefined))?.dev

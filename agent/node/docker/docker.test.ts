@@ -150,7 +150,8 @@ describe('what the engine is told of an attempt', () => {
       network: 'host' as const,
       user: 'root' as const,
     }
-    const made = spec({ asks }, { tenant: 'sdc-ana' })
+    const binds = [{ source: '/run/pins/0', target: '/mnt/data', readOnly: true }]
+    const made = spec({ asks, binds }, { tenant: 'sdc-ana' })
     expect(made).toMatchObject({
       User: '0:0',
       HostConfig: {
@@ -163,7 +164,7 @@ describe('what the engine is told of an attempt', () => {
     expect(made.HostConfig?.CapAdd).not.toContain('NET_RAW')
     expect(made.HostConfig?.Mounts?.at(-1)).toEqual({
       Type: 'bind',
-      Source: '/data',
+      Source: '/run/pins/0',
       Target: '/mnt/data',
       ReadOnly: true,
     })

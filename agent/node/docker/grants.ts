@@ -5,13 +5,10 @@ import { absent } from '../files.ts'
 import { StartFailure } from '../runtime.ts'
 
 /**
- * Throws StartFailure unless the granted paths are real directories and character devices. A symlink or a block device
- * would expose more of the host than the policy allows.
+ * Throws StartFailure unless the granted devices are real character devices. A symlink or a block device would expose
+ * more of the host than the policy allows.
  */
 export async function checkGrants(asks: ContainerAsks): Promise<void> {
-  for (const { path } of asks.mounts ?? [])
-    if (!(await its(path))?.isDirectory())
-      throw new StartFailure('grant_missing', message('start.mount', { path }))
   for (const path of asks.devices ?? [])
     if (!(await its(path))?.isCharacterDevice())
       throw new StartFailure('grant_missing', message('start.device', { path }))

@@ -122,6 +122,7 @@ export function containerSpec(
 function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostConfig'] {
   const memory = Math.max(launch.resources.memory, leastMemory)
   const cpu = Math.min(Math.max(launch.resources.cpu, leastCpu), host.cpus)
+  const groups = [...(launch.person.groups ?? []).map(String), ...(host.deviceGroups ?? [])]
   return {
     Init: true,
     Memory: memory,
@@ -146,6 +147,7 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
           ExtraHosts: hostNames(host.network),
         }),
     ...withAsked(launch.gpus.length ? devices(launch.gpus, host) : {}, launch.asks.devices ?? []),
+    ...(groups.length ? { GroupAdd: groups } : {}),
   }
 }
 
@@ -156,7 +158,7 @@ function withAsked(given: DeviceConfig, asked: readonly string[]): DeviceConfig 
 
 const asItIs = (node: string) => ({ PathOnHost: node, PathInContainer: node, CgroupPermissions: 'rwm' })
 
-type DeviceConfig = Pick<HostConfig, 'DeviceRequests' | 'GroupAdd'> & {
+type DeviceConfig = Pick<HostConfig, 'DeviceRequests'> & {
   Devices?: ReturnType<typeof asItIs>[]
 }
 
@@ -164,10 +166,7 @@ type DeviceConfig = Pick<HostConfig, 'DeviceRequests' | 'GroupAdd'> & {
 function devices(uuids: readonly string[], host: Host): DeviceConfig {
   if (vendorOf(host) === 'amd') {
     const nodes = ['/dev/kfd', ...(host.gpus ?? []).flatMap(({ device }) => device ?? [])]
-    return {
-      Devices: nodes.map(asItIs),
-      ...(host.deviceGroups?.length ? { GroupAdd: [...host.deviceGroups] } : {}),
-    }
+    return { Devices: nodes.map(asItIs) }
   }
   if (host.nvidia === 'cdi')
     return { DeviceRequests: [{ Driver: 'cdi', DeviceIDs: uuids.map((uuid) => `nvidia.com/gpu=${uuid}`) }] }
@@ -197,7 +196,6 @@ function mounts(launch: Launch) {
         ]),
     ...(launch.secrets ? [bind(launch.secrets.folder, secretsMount, true)] : []),
     ...(launch.binds ?? []).map(({ source, target, readOnly }) => bind(source, target, readOnly)),
-    ...(launch.asks.mounts ?? []).map(({ path, target, read_only }) => bind(path, target, read_only)),
   ]
 }
 

@@ -42,8 +42,16 @@ export function withPerson(passwd: string, person: Person): string {
   return withLine(passwd, person.uid, line)
 }
 
-export const withGroup = (group: string, person: Person): string =>
-  withLine(group, person.uid, `${accountOf(person)}:x:${person.uid}:`)
+/** Returns the container's /etc/group with the user's own group and supplementary groups. */
+export function withGroup(group: string, person: Person): string {
+  let file = withLine(group, person.uid, `${accountOf(person)}:x:${person.uid}:`)
+  for (const gid of person.groups ?? []) {
+    const lines = file.split('\n').map((line) => line.split(':'))
+    const [name = `g${gid}`, , , members] = lines.find((fields) => fields[2] === String(gid)) ?? []
+    file = withLine(file, gid, `${name}:x:${gid}:${members ? `${members},` : ''}${accountOf(person)}`)
+  }
+  return file
+}
 
 /** Both files have the id in the third column. */
 function withLine(file: string, id: number, line: string): string {

@@ -4,6 +4,7 @@ import type { TaskSecret } from '../../state/secret-access.ts'
 import type { TaskRow } from '../../state/state.ts'
 import type { Blobs, Space, Streams } from '../../store/store.ts'
 import type { DiskGuard } from '../disk/guard.ts'
+import type { PathResolver } from '../mounts/resolver.ts'
 import type { Runtime } from '../runtime.ts'
 import type { AttemptFolders } from './folders.ts'
 import type { AttemptRecords } from './records.ts'
@@ -31,6 +32,7 @@ export interface RunnerContext {
   readonly streams: Streams
   readonly space: Space
   readonly diskGuard: DiskGuard
+  readonly paths: Pick<PathResolver, 'resolve'>
   readonly runtime: Runtime
   /** How a task of this runtime reaches its agent. */
   readonly api: { readonly url: string; readonly caFile: string | undefined }

@@ -4,6 +4,7 @@ import { chmod, copyFile, mkdir, readdir, rename, rm, rmdir, stat } from 'node:f
 import path from 'node:path'
 import { absent, removeTree } from '../files.ts'
 import { attemptKey, parseKey, taskKey } from '../key.ts'
+import { pinsRoot, unpin } from '../mounts/pins.ts'
 
 export interface AttemptFolder {
   readonly root: string
@@ -15,6 +16,8 @@ export interface AttemptFolder {
   readonly secrets: string
   /** In memory too, and for no task's eyes: where its Kerberos tickets are got. */
   readonly kinit: string
+  /** Holds the bind mounts of its host paths. Never delete it recursively. */
+  readonly pins: string
   /** Copy of the cluster's CA certificate that the task may read. */
   readonly ca: string
 }
@@ -50,6 +53,7 @@ export class AttemptFolders {
       own: path.join(root, 'own'),
       secrets: path.join(this.#memory, `${taskKey(task)}.${attempt}`),
       kinit: path.join(this.#memory, `${taskKey(task)}.${attempt}.kinit`),
+      pins: path.join(pinsRoot, path.basename(this.#memory), attemptKey(task, attempt)),
       ca: path.join(root, 'ca.pem'),
     }
   }
@@ -71,8 +75,10 @@ export class AttemptFolders {
   }
 
   async remove(task: string, attempt: number): Promise<void> {
-    const { root, secrets, kinit } = this.of(task, attempt)
+    const { root, secrets, kinit, pins } = this.of(task, attempt)
     for (const inMemory of [secrets, kinit]) await rm(inMemory, { recursive: true, force: true })
+    // The sweep finds leftover pins through the attempt's directory, so they go first.
+    await unpin(pins)
     await removeTree(root)
     // The last attempt takes the task's folder with it. One that was made this moment keeps it: nothing is removed but an
     // empty folder.

@@ -19,6 +19,7 @@ import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { taskEnvironment, tokenDigest } from './environment.ts'
 import { fetchCode } from './prepare.ts'
+import { withHostAccess } from './host-access.ts'
 import { secretsOf } from './secrets.ts'
 import { pullProgressReporter } from './pull-progress.ts'
 import { restoreOutput } from './restore.ts'
@@ -111,7 +112,7 @@ async function start(
     deadline = Date.now() + timing.startPatience
     tellPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
-  const launch = { ...launchOf(attempt, context), onPull }
+  const launch = { ...(await withHostAccess(launchOf(attempt, context), context, either)), onPull }
   let secrets: Launch['secrets']
   let awaited: string | undefined
   for (;;) {

@@ -1,4 +1,8 @@
 import type { ContainerPolicy } from '../../../contract/index.ts'
+import type { PathStatus } from '../rows/cluster.ts'
 
-/** Sets the container policy, which controls host access by containers. */
-export type PolicyCommand = { type: 'policy.set'; policy: ContainerPolicy }
+export type PolicyCommand =
+  /** Sets the container policy, which controls host access by containers. */
+  | { type: 'policy.set'; policy: ContainerPolicy }
+  /** Updates the status of host paths on a node. Null removes a path. */
+  | { type: 'node.paths'; node: string; changes: Readonly<Record<string, PathStatus | null>> }

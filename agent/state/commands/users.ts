@@ -13,6 +13,7 @@ export type UserCommand =
       source?: string
       /** Absent: the next that is free. */
       uid?: number
+      groups?: readonly number[]
       display_name?: string
       email?: string
     }
@@ -49,6 +50,7 @@ export interface UserChange {
   readonly role?: UserRole
   readonly disabled?: boolean
   readonly uid?: number
+  readonly groups?: readonly number[]
   readonly display_name?: string
   readonly email?: string
 }

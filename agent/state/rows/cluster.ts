@@ -56,7 +56,12 @@ export interface NodeRow extends Versioned {
   readonly cordon?: Cordon | null
   /** Kernel's boot id: another one means that nothing of before still runs. */
   readonly boot_id?: string | null
+  /** The status of the host paths that the policy allows or a workload mounts, by `pathKey`. */
+  readonly paths?: Readonly<Record<string, PathStatus>>
 }
+
+/** Whether a host path can be mounted, or why not. */
+export type PathStatus = 'found' | 'missing' | 'denied' | 'symlink' | 'forbidden' | 'unresponsive'
 
 export interface Cordon {
   readonly by: string

@@ -16,6 +16,8 @@ export interface UserRow extends Versioned {
   readonly must_change?: boolean
   /** User and group id of their containers; no two people have the same. */
   readonly uid?: number
+  /** Supplementary GIDs of their containers. */
+  readonly groups?: readonly number[]
   readonly last_login?: string
   /** By which `source` knows them, whatever they are called. */
   readonly external_id?: string

@@ -1,4 +1,5 @@
 import { type Constraint, type Gpu, type GpuNeed, parseBytes } from '../../../contract/index.ts'
+import { isPathConstraint, pathStatusOn } from '../host-paths.ts'
 import type { NodeRow } from '../state.ts'
 import { isKind } from './capacity.ts'
 
@@ -7,6 +8,7 @@ import { isKind } from './capacity.ts'
  * selects.
  */
 export function meets(node: NodeRow, constraint: Constraint): boolean {
+  if (isPathConstraint(constraint)) return pathStatusOn(node, constraint) === 'found'
   if (!constraint.attribute.startsWith('gpu.'))
     return holds(constraint, attributeOf(node, constraint.attribute))
   const gpus = node.inventory?.gpus ?? []

@@ -21,7 +21,7 @@ export function policyOf(state: Pick<State, 'policy'>): ContainerPolicy {
   return { ...defaultContainerPolicy, ...policy }
 }
 
-export function set(tx: Transaction, { policy }: PolicyCommand): void {
+export function set(tx: Transaction, { policy }: Extract<PolicyCommand, { type: 'policy.set' }>): void {
   tx.put('policy', key, policy)
   const { mounts, devices, capabilities, host_network, root } = policy
   const named = [

@@ -10,6 +10,7 @@ import type { Command, TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { endAttempt } from './end-attempt.ts'
+import { mountUnavailable } from './host-paths.ts'
 import { noteUse } from './images.ts'
 import { lose, lossOf } from './loss.ts'
 import { failGang, taskEvent } from './status.ts'
@@ -40,6 +41,7 @@ export function report(tx: Transaction, command: TaskReport): void {
     // Its runtime may tell its end a moment before its begin, and a host's clock may have been ahead.
     const started_at = seen.started_at && seen.started_at > finished_at ? finished_at : seen.started_at
     const ended = { ...seen, started_at, finished_at }
+    if (reason?.code === 'mount_unavailable') return mountUnavailable(tx, ended, command.node, reason)
     const loss = lossOf(tx, command)
     return loss ? lose(tx, ended, loss) : endAttempt(tx, ended, { state, reason })
   }

@@ -37,7 +37,9 @@ export function edit(tx: Transaction, { name, change, if_version }: Of<'user.edi
   if (change.uid !== undefined) checkUid(tx.state, change.uid, name)
   const next: UserRow = { ...before, ...change }
   if (isLocalAdmin(before) && !isLocalAdmin(next)) checkOtherAdmin(tx.state, name)
-  const differs = (Object.keys(change) as (keyof UserChange)[]).filter((key) => before[key] !== next[key])
+  const differs = (Object.keys(change) as (keyof UserChange)[]).filter(
+    (key) => JSON.stringify(before[key]) !== JSON.stringify(next[key]),
+  )
   const changed = differs.filter((key) => key !== 'disabled' || before.disabled === true || next.disabled)
   if (!changed.length) return
   tx.put('users', name, next)

@@ -7,6 +7,7 @@ export const shippedFiles = {
   console: path.join(path.dirname(lib), 'console'),
   watchdog: path.join(lib, 'watchdog.js'),
   shim: path.join(lib, 'shim.js'),
+  pathWalker: path.join(lib, 'path-walker.js'),
   demo: path.join(lib, 'demo'),
   releaseKey: path.join(lib, 'release.pub'),
 }

@@ -222,6 +222,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
   'policy.get': '401 401 +   +   +   +   +   +   403 403',
+  'mounts.list': '401 401 +   +   +   +   +   +   403 403',
   'policy.set': '401 401 403 403 403 403 403 +   403 403',
   'kerberos.get': '401 401 +   +   +   +   +   +   403 403',
   'kerberos.set': '401 401 403 403 403 403 403 +   403 403',

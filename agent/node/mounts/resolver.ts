@@ -1,0 +1,69 @@
+import { spawn } from 'node:child_process'
+import { realpath } from 'node:fs/promises'
+import { createInterface } from 'node:readline'
+import { isWithin, systemDirectories } from '../../../contract/index.ts'
+import { shippedFiles } from '../../shipped-files.ts'
+import type { PathRequest, PathResult, WalkerInput, WalkerLine } from './walker.ts'
+
+/** How long a path that did not respond is not tried again, in multiples of the timeout. */
+const restTimeouts = 6
+
+/** Resolves host paths in a child process, so that a dead network file system never blocks the agent. */
+export class PathResolver {
+  readonly #dataDir: string
+  readonly #timeoutMs: number
+  /** Paths at which a child process got stuck. */
+  readonly #stuck = new Set<string>()
+
+  /** `timeoutMs` applies to each component of a path. */
+  constructor(dataDir: string, timeoutMs = 10_000) {
+    this.#dataDir = dataDir
+    this.#timeoutMs = timeoutMs
+  }
+
+  /** Returns a result for each request, in order. Throws if the child process fails or `signal` aborts. */
+  async resolve(requests: readonly PathRequest[], signal: AbortSignal): Promise<PathResult[]> {
+    const forbidden = [...systemDirectories, await realpath(this.#dataDir)]
+    const results = new Map<PathRequest, PathResult>()
+    const isOpen = (one: PathRequest) =>
+      !results.has(one) && ![...this.#stuck].some((stuck) => isWithin(one.path, stuck))
+    for (let open = requests.filter(isOpen); open.length; open = open.filter(isOpen)) {
+      const answers = await this.#run({ requests: open, forbidden }, signal)
+      for (const [at, request] of open.entries()) if (answers[at]) results.set(request, answers[at])
+    }
+    return requests.map((request) => results.get(request) ?? { status: 'unresponsive' })
+  }
+
+  /** Returns the results up to the first request that gets stuck. */
+  #run(input: WalkerInput, signal: AbortSignal): Promise<PathResult[]> {
+    const child = spawn(process.execPath, [shippedFiles.pathWalker], {
+      env: { PATH: process.env['PATH'] ?? '/usr/bin:/bin' },
+      stdio: ['pipe', 'pipe', 'ignore'],
+      killSignal: 'SIGKILL',
+      signal,
+    })
+    child.stdin.on('error', () => undefined).end(JSON.stringify(input))
+    const { promise, resolve, reject } = Promise.withResolvers<PathResult[]>()
+    const results: PathResult[] = []
+    let timer: NodeJS.Timeout | undefined
+    const giveUp = (at: string) => {
+      this.#stuck.add(at)
+      // A process that cannot be killed keeps its path blocked, so such processes do not pile up.
+      const unblock = () => this.#stuck.delete(at)
+      child.once('close', () => setTimeout(unblock, restTimeouts * this.#timeoutMs).unref())
+      child.kill('SIGKILL')
+      resolve(results)
+    }
+    createInterface(child.stdout).on('line', (text) => {
+      const line = JSON.parse(text) as WalkerLine
+      clearTimeout(timer)
+      if ('at' in line) timer = setTimeout(giveUp, this.#timeoutMs, line.at)
+      else results.push(line)
+    })
+    child.on('error', reject).on('close', (code) => {
+      if (code === 0) resolve(results)
+      else reject(new Error(`the check of host paths failed with exit code ${code}`))
+    })
+    return promise.finally(() => clearTimeout(timer))
+  }
+}

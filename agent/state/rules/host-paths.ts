@@ -1,0 +1,34 @@
+import type { StoredReason } from '../../../contract/index.ts'
+import type { Command } from '../commands.ts'
+import { pathKeysOf } from '../host-paths.ts'
+import type { TaskRow } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import { endAttempt, requeueGang } from './end-attempt.ts'
+
+/** A path that keeps disappearing just before the start must not requeue a task forever. */
+const mostRequeues = 5
+
+export function reportPaths(
+  tx: Transaction,
+  { node, changes }: Omit<Extract<Command, { type: 'node.paths' }>, 'type'>,
+): void {
+  const row = tx.getOrThrow('nodes', node, 'node')
+  const paths = { ...row.paths }
+  for (const [key, status] of Object.entries(changes))
+    if (status) paths[key] = status
+    else delete paths[key]
+  tx.put('nodes', node, { ...row, paths })
+}
+
+/**
+ * Requeues a task whose node no longer had a host path at the start, without using a retry. The node must check the
+ * workload's paths again before it gets the task back.
+ */
+export function mountUnavailable(tx: Transaction, task: TaskRow, node: string, reason: StoredReason): void {
+  const workload = tx.getOrThrow('workloads', task.workload, 'workload')
+  reportPaths(tx, { node, changes: Object.fromEntries(pathKeysOf(workload).map((key) => [key, null])) })
+  const inARow = (task.past ?? []).slice(-mostRequeues).filter((past) => past.reason?.code === reason.code)
+  if (workload.stop_requested || task.evict || inARow.length === mostRequeues)
+    endAttempt(tx, task, { state: 'Failed', reason })
+  else requeueGang(tx, task, reason)
+}

@@ -1,0 +1,54 @@
+import { templates } from './catalog.ts'
+import type { Args } from './format.ts'
+
+type Path = Args<'path'>
+
+/** Why a host path cannot be mounted on a node, and why a start failed because of it. */
+export const mounts = templates({
+  'path.unchecked': [
+    ({ path }: Path) => `${path} has not been checked yet`,
+    ({ path }) => `尚未检查 ${path}`,
+  ],
+  'path.missing': [({ path }: Path) => `${path} does not exist`, ({ path }) => `${path} 不存在`],
+  'path.denied': [
+    ({ path }: Path) =>
+      `permission denied for ${path} (ask an admin to add the directory's group to your user)`,
+    ({ path }) => `无权访问 ${path}（请管理员将该目录的属组添加到你的用户）`,
+  ],
+  'path.symlink': [
+    ({ path }: Path) =>
+      `${path} goes through a symlink that leaves the allowed directory or is not owned by root`,
+    ({ path }) => `${path} 经过的符号链接指向允许的目录之外，或不属于 root`,
+  ],
+  'path.forbidden': [
+    ({ path }: Path) =>
+      `${path} is a special file, or overlaps a system directory or the agent's data directory`,
+    ({ path }) => `${path} 是特殊文件，或与系统目录、Agent 的数据目录重叠`,
+  ],
+  'path.unresponsive': [
+    ({ path }: Path) => `the file system of ${path} is not responding`,
+    ({ path }) => `${path} 所在的文件系统无响应`,
+  ],
+  'pending.checking_paths': [
+    'Checking which nodes have the host paths.',
+    '正在检查哪些节点有所需的宿主机路径。',
+  ],
+  'mount.unavailable': [
+    ({ node, cause }: Args<'node' | 'cause'>) => `Mount failed on ${node}: ${cause}.`,
+    ({ node, cause }) => `在 ${node} 上挂载失败：${cause}。`,
+  ],
+  'mount.failed': [
+    ({ path, cause }: Args<'path' | 'cause'>) => `Failed to mount ${path}: ${cause}`,
+    ({ path, cause }) => `挂载 ${path} 失败：${cause}`,
+  ],
+  'mount.needs_root': [
+    ({ path, allowed }: Args<'path' | 'allowed'>) =>
+      `Failed to mount ${path}: the agent does not run as root, so it can mount only all of ${allowed}.`,
+    ({ path, allowed }) => `挂载 ${path} 失败：Agent 未以 root 运行，只能挂载整个 ${allowed}。`,
+  ],
+  'mount.overlaps': [
+    ({ target, other }: Args<'target' | 'other'>) =>
+      `The mount at ${target} overlaps the mount at ${other}. Use a separate target.`,
+    ({ target, other }) => `${target} 处的挂载与 ${other} 处的挂载重叠。请使用其他目标路径。`,
+  ],
+})
