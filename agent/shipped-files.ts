@@ -10,6 +10,9 @@ export const shippedFiles = {
   pathWalker: here('./node/mounts/walker.ts'),
   /** The demo experiment and its data. */
   demo: here('../resources/demo'),
+  /** The CLI that users install from the cluster, and the directory of its installers. */
+  cli: here('../dist/cli/submarine.mjs'),
+  cliInstallers: here('../resources/cli-installer'),
   /** The publisher's public key. Releases signed with another key are rejected. */
   releaseKey: here('../dist/submarine-release.pub'),
 }

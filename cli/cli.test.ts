@@ -3,6 +3,7 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Experiment } from '../contract/api/objects.ts'
 import { ProblemError } from '../contract/api/problem.ts'
+import { makeAuthority } from './testing/certificates.ts'
 import { formatFingerprint } from './connection/trust.ts'
 import { runCli, signedInCluster, startCli } from './testing/run-cli.ts'
 
@@ -103,6 +104,26 @@ describe('logging in', () => {
     const nowhere = await runCli(['login'], { env: { SUBMARINE_CONFIG: path.join(at.folder, 'none.json') } })
     expect(nowhere).toMatchObject({ code: 2 })
     expect(nowhere.stderr).toContain('submarine login gpu-1:7460')
+  })
+
+  it('adds a cluster without a login, and gives a saved token only to the CA that it came from', async () => {
+    const add = () => cli('context', 'add', first().origin, '--trust-fingerprint', sha256())
+    const saved = async () => JSON.parse(await readFile(at.config, 'utf8')) as unknown
+    expect((await add()).stderr).not.toContain('submarine login')
+    expect(await saved()).toMatchObject({ current: 'lab', contexts: [{ token: 'known-token' }] })
+
+    const other = { ...at.context, addresses: ['https://elsewhere:7460'], ca: (await makeAuthority()).ca }
+    await writeFile(at.config, JSON.stringify({ version: 1, current: 'lab', contexts: [other] }))
+    expect((await add()).stderr).toContain('To log in, run: submarine login')
+    expect((await cli('node', 'list')).code).toBe(4)
+    const logIn = (...args: string[]) =>
+      runCli(['login', '--password-stdin', ...args], { env: at.env, input: 'right\n' })
+    expect(await logIn()).toMatchObject({ code: 2, stderr: expect.stringContaining('Use --user.') })
+    expect(await logIn('--user', 'ana')).toMatchObject({ code: 0, stderr: 'Logged in to lab as ana.\n' })
+    expect(await saved()).toMatchObject({
+      current: 'lab-2',
+      contexts: [other, { name: 'lab-2', user: 'ana' }],
+    })
   })
 
   it('forgets the token on logout', async () => {

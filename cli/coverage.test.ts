@@ -7,6 +7,8 @@ import { resourceRoutes } from '../contract/api/routes/resources.ts'
 /** Whom else than a person at a terminal a route is for. */
 const forOthers: Partial<Record<RouteId, string>> = {
   'openapi.get': 'a document for programs',
+  'cli.commands': 'the console shows them to users who have no CLI yet',
+  'cli.file': 'the installers download them',
   'cluster.join': 'agents ask it',
   'identityProviders.public': 'the buttons of the sign-in page',
   'login.begin': 'browsers are sent there',

@@ -60,6 +60,9 @@ export const confirmByTyping = async (
   expected: string,
 ): Promise<boolean> => (await ask(terminal, `${question} `, false)).trim() === expected
 
+export const askText = async (terminal: Terminal, question: string): Promise<string> =>
+  (await ask(terminal, question, false)).trim()
+
 export const askPassword = (terminal: Terminal, question: string): Promise<string> =>
   ask(terminal, question, true)
 

@@ -37,6 +37,8 @@ export interface ServiceDeps {
   readonly authority: Pick<CaRotation, 'rotate' | 'finish'>
   /** Returns the public key (PEM) that verifies releases, or undefined if this agent has none. */
   readonly releaseKey: () => Promise<string | undefined>
+  /** Returns the certificate (PEM) that this agent presents to new connections. */
+  readonly certificate: () => string
   /** Returns the current metrics of this agent. */
   readonly families: () => readonly Family[]
   /** Encrypts a text with the cluster key, locally or on a voter. */

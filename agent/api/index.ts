@@ -2,6 +2,7 @@ import { type ArtifactService, createArtifacts } from './workloads/artifacts.ts'
 import { type AuditService, createAudit } from './cluster/audit.ts'
 import { type BrowserLoginService, createBrowserLogin } from './users/browser-login.ts'
 import { type BlobService, createBlobs } from './blobs.ts'
+import { type CliInstallerService, createCliInstaller } from './cluster/cli-installer.ts'
 import { type ClusterService, createClusterService } from './cluster/cluster.ts'
 import type { ServiceDeps } from './context.ts'
 import { createExplanations, type ExplanationService } from './workloads/explanations.ts'
@@ -47,6 +48,7 @@ export interface Services {
   readonly identityProviders: IdentityProviderService
   readonly browserLogin: BrowserLoginService
   readonly cluster: ClusterService
+  readonly cliInstaller: CliInstallerService
   readonly nodes: NodeService
   readonly experiments: ExperimentService
   readonly demo: DemoService
@@ -75,6 +77,7 @@ export interface Services {
 export function createServices(deps: ServiceDeps): Services {
   const watch = new Watch(deps)
   const audit = createAudit(deps)
+  const cluster = createClusterService(deps)
   const shells = createShells(deps, audit)
   const use = new TokenUse(deps.cluster, deps.now ?? Date.now)
   const secrets = new ProviderSecrets(deps)
@@ -88,7 +91,8 @@ export function createServices(deps: ServiceDeps): Services {
     teams: createTeams(deps),
     tokens: createTokens(deps, use),
     sharing: createSharing(deps),
-    cluster: createClusterService(deps),
+    cluster,
+    cliInstaller: createCliInstaller(deps, cluster),
     audit,
     nodes: createNodes(deps),
     experiments,

@@ -42,7 +42,7 @@ export function openMonitor(
 export async function openApi(
   { folder, options, log, recent, started, address }: AgentContext,
   { space }: Stores,
-  { http, listener }: Wire,
+  { http, listener, held }: Wire,
   { cluster, admission, backups, sealer, rotation, authority }: Core,
   kept: BlobStores,
   { runtimes, load, results, images }: Pick<Host, 'runtimes' | 'load' | 'results' | 'images'>,
@@ -71,6 +71,7 @@ export async function openApi(
     backup: ({ key, kdf }) => backups.make({ key: Buffer.from(key, 'base64url'), kdf }),
     rotateKey: (actor) => rotation.rotate(actor),
     authority,
+    certificate: () => held.credentials.cert,
     families: () => monitor.families(),
     releaseKey: () => releaseKey,
     load: (span) => load.read(span),

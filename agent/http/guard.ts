@@ -26,10 +26,21 @@ interface Connection {
 export function guard(request: FastifyRequest, deps: GuardDeps): void {
   const connection: Connection = request.raw.socket
   const scheme = connection.encrypted ? 'https' : 'http'
-  const host = (request.headers.host ?? String(request.headers[':authority'] ?? '')).toLowerCase()
+  const host = hostOf(request)
   checkHost(host, scheme, connection, deps)
   if (changing.has(request.method)) checkOrigin(request, `${scheme}://${host}`)
   else if (!isPage.test(request.url)) checkReader(request, `${scheme}://${host}`)
+}
+
+const hostOf = ({ headers }: FastifyRequest) =>
+  (headers.host ?? String(headers[':authority'] ?? '')).toLowerCase()
+
+/** Returns the origin that the client used, always with its port. It holds only the characters of a host name or address. */
+export function requestOrigin(request: FastifyRequest, encrypted: boolean): string {
+  const scheme = encrypted ? 'https' : 'http'
+  const asked = split(hostOf(request), scheme)
+  if (!asked) throw new ProblemError('foreign_host')
+  return `${scheme}://${isIP(asked.name) === 6 ? `[${asked.name}]` : asked.name}:${asked.port}`
 }
 
 function checkHost(

@@ -7,6 +7,7 @@ import { UserSlots } from '../api/access/user-slots.ts'
 import type { FileReply } from './files.ts'
 import { resourceHandlers } from './resource-handlers.ts'
 import { auditHandlers } from './audit.ts'
+import { cliHandlers } from './cli-handlers.ts'
 import { identityHandlers } from './identity-handlers.ts'
 import { ifMatch, lastEventId } from './headers.ts'
 import { originOf, userHandlers } from './user-handlers.ts'
@@ -152,6 +153,7 @@ export function createHandlers(services: Services): Handlers {
     ...auditHandlers(services),
     ...userHandlers(services, passwordChecks),
     ...identityHandlers(services),
+    ...cliHandlers(services),
 
     watch: ({ actor, query, request, signal }) => {
       const resume = Number(lastEventId(request))

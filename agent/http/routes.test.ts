@@ -118,6 +118,7 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     token: 'tok-1',
     ...exampleParams(id.endsWith('.delete') ? 'old' : 'example'),
     provider: id === 'identityProviders.delete' ? 'former' : 'lab',
+    asset: 'install.sh',
     release: '9.0.0',
     file: 'agent-x64.tar.gz',
     shell: '0b8f6a9e-2f6c-4c47-8d5a-5f2f0e1c9a11',

@@ -14,7 +14,8 @@ const Context = z.strictObject({
   addresses: z.array(z.string()).min(1),
   /** The cluster's CA certificate. Absent only for plain HTTP on localhost. */
   ca: z.string().optional(),
-  user: z.string(),
+  /** Absent until the first login. */
+  user: z.string().optional(),
   token: z.string().optional(),
   expires_at: z.string().optional(),
 })
@@ -93,7 +94,7 @@ export function findContext(config: Config, name: string): Context {
 /** Returns the default context name: the cluster's name, or USER@CLUSTER if another user's context has that name. */
 export function defaultContextName({ contexts }: Config, cluster: string, user: string): string {
   const other = contexts.find(({ name }) => name === cluster)
-  return other && other.user !== user ? `${user}@${cluster}` : cluster
+  return other?.user !== undefined && other.user !== user ? `${user}@${cluster}` : cluster
 }
 
 /** Returns the configuration with this context added, or replaced, and made current. */

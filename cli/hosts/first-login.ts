@@ -32,7 +32,8 @@ export async function firstLogin(
   const kept = await savedLogin(terminal, cluster.id)
   const context = kept ?? (await logIn(terminal, { cluster, origin, ca, user, password }))
   if (chosen === undefined) {
-    terminal.err(`Password for admin (shown only once):\n\n  ${password}\n\n`)
+    // The summary repeats it, but a host that fails to join ends the command before the summary.
+    terminal.err(`Password for admin: ${password}\n`)
     return
   }
   const { client, transport } = connect(terminal, context)

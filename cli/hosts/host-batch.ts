@@ -10,8 +10,9 @@ import {
   uninstall,
   type CheckOptions,
 } from '../../onboarding/index.ts'
-import { findContext, loadConfig } from '../connection/config.ts'
+import { type Context, findContext, loadConfig } from '../connection/config.ts'
 import { connect } from '../connection/open.ts'
+import { readCa } from '../connection/trust.ts'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
 import { installAgent, joinMode } from './install.ts'
@@ -31,6 +32,8 @@ export interface HostBatchOptions extends SshOptions, BundleOptions {
 export interface CreateResult {
   readonly cluster: { readonly id: string; readonly name: string }
   readonly origin: string
+  /** The SHA-256 of the cluster's CA certificate, in lower-case hex. */
+  readonly ca_sha256: string
   /** The generated admin password. Null if the user chose one, or if an earlier run showed it. */
   readonly password: string | null
   readonly nodes: readonly Installed[]
@@ -109,6 +112,7 @@ export async function createAll(
     return {
       cluster: founder.cluster,
       origin: `https://${founder.address}`,
+      ca_sha256: await savedFingerprint(terminal, founder.cluster.id),
       password: password === undefined ? (told.created?.password ?? null) : null,
       nodes: [founder, ...others],
     }
@@ -151,15 +155,23 @@ async function joinEach(
   })
 }
 
+async function savedContext(terminal: Terminal, cluster: string): Promise<Context> {
+  const config = await loadConfig(terminal)
+  return findContext(config, config.contexts.find((one) => one.cluster.id === cluster)?.name ?? '')
+}
+
+async function savedFingerprint(terminal: Terminal, cluster: string): Promise<string> {
+  const { ca = '', name } = await savedContext(terminal, cluster)
+  return readCa(ca, `Context ${name}`).sha256
+}
+
 /** Runs `work` with a join mode that uses the saved login for this cluster. */
 async function withJoinMode<T>(
   terminal: Terminal,
   cluster: string,
   work: (mode: InstallMode) => Promise<T>,
 ): Promise<T> {
-  const config = await loadConfig(terminal)
-  const name = config.contexts.find((one) => one.cluster.id === cluster)?.name ?? ''
-  const { client, transport } = connect(terminal, findContext(config, name))
+  const { client, transport } = connect(terminal, await savedContext(terminal, cluster))
   return joinMode(client)
     .then(work)
     .finally(() => transport.close())

@@ -4,6 +4,7 @@ import { counted } from '../../contract/grammar/counted.ts'
 import type { Check, Installed } from '../../onboarding/index.ts'
 import { Exit, exitCode } from '../failure.ts'
 import type { HostBatchOptions } from '../hosts/host-batch.ts'
+import { createdSummary } from '../hosts/summary.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
 import { requireConfirmation, confirm } from '../prompt.ts'
@@ -25,7 +26,7 @@ export function hostVerbs(program: Command, cluster: Command, tool: Tool): void 
     .option('--name <name>', 'Cluster name (default: lab)', nameOption)
     .option(
       '--admin-password-file <file>',
-      'Read the admin password from the first line of this file (default: generate one and show it once)',
+      'Read the admin password from the first line of this file (default: generate one and show it)',
     )
     .addHelpText('after', '\nExample:\n  submarine cluster create ana@gpu-1 ana@gpu-2 ana@gpu-3')
     .action((targets: string[], options: HostOptions) => create(tool, targets, options))
@@ -82,15 +83,7 @@ const installOptions = (command: Command): Command =>
 async function create({ terminal }: Tool, targets: string[], options: HostOptions): Promise<void> {
   const made = await (await load()).createAll(terminal, targets, options)
   print(terminal, options.output, made, () => nodeLines(made.nodes))
-  const name = plain(made.cluster.name)
-  const more =
-    made.nodes.length < 3
-      ? ' Three nodes tolerate 1 node failure. To add a node, run: submarine cluster join user@host'
-      : ''
-  terminal.err(
-    `Cluster ${name} is ready with ${counted(made.nodes.length, 'node')}. You are logged in as admin.${more}\n`,
-  )
-  terminal.err(`Console: ${made.origin}\nTry it:  submarine run --image debian:stable-slim -- echo hello\n`)
+  terminal.err(createdSummary(made, options.adminPasswordFile))
 }
 
 const nodeLines = (nodes: readonly Installed[]): string =>

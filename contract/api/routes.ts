@@ -23,6 +23,7 @@ import {
   WatchEvent,
 } from './objects.ts'
 import { auditRoutes } from './routes/audit.ts'
+import { cliRoutes } from './routes/cli.ts'
 import { identityRoutes } from './routes/identity.ts'
 import { imageRoutes } from './routes/images.ts'
 import { Node } from '../cluster/nodes.ts'
@@ -126,6 +127,7 @@ export const routes = {
   ...shellRoutes,
   ...planRoutes,
   ...monitoringRoutes,
+  ...cliRoutes,
 
   'watch': {
     method: 'GET', path: '/watch', summary: 'Watch changes as server-sent events; resumes after resource_version or Last-Event-ID', access: 'self:read',

@@ -47,7 +47,19 @@ export const t = texts({
 
   fromTerminal: ['Command line', '命令行'],
   command: ['command', '命令'],
+  installCli: ['Install the CLI from this cluster', '从本集群安装命令行工具'],
+  installCommand: ['install command', '安装命令'],
+  operatingSystem: ['Operating system', '操作系统'],
+  unix: ['Linux and macOS', 'Linux 和 macOS'],
+  windows: ['Windows (PowerShell)', 'Windows（PowerShell）'],
+  unixNeeds: [
+    'Needs no root or internet access. On macOS, install Node.js first.',
+    '无需 root 权限或联网。在 macOS 上，请先安装 Node.js。',
+  ],
+  windowsNeeds: [
+    'Needs Windows 11 and Node.js, but no administrator rights.',
+    '需要 Windows 11 和 Node.js，无需管理员权限。',
+  ],
   logIn: ['Log in from your computer', '在您的电脑上登录'],
   runCommand: ['Run a command on the cluster and follow its log', '在集群上运行命令并跟随其日志'],
-  listResources: ['List nodes and experiments', '列出节点和实验'],
 })

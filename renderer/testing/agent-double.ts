@@ -64,6 +64,7 @@ const handlers: Record<string, Handler> = {
     demo: true,
   }),
   'GET ca.pem': () => Buffer.from('-----BEGIN CERTIFICATE-----\n(double)\n-----END CERTIFICATE-----\n'),
+  'GET cli': () => ({ unix: 'curl … | sh', windows: 'curl.exe … | Out-String | Invoke-Expression' }),
   'POST login': ({ body, response }) => {
     const { user, password } = JSON.parse(body.toString()) as { user: string; password: string }
     if (password !== 'submarine') fail('bad_credentials')

@@ -17,7 +17,13 @@ const levelBinding = `module.exports = require('node:module').createRequire(__fi
 /** Other bindings are accelerators of packages that go on without: which of them were compiled here must not show. */
 const noBinding = `throw new Error('not part of the bundle')`
 
-function inBundle(version: string): Plugin {
+interface BundleOptions {
+  readonly codeSplitting?: boolean
+  /** Builds the CLI that users install: without the agent, and for the oldest Node.js that the installers accept. */
+  readonly standalone?: boolean
+}
+
+function inBundle(version: string, standalone: boolean): Plugin {
   return {
     name: 'agent-bundle',
     enforce: 'pre',
@@ -25,7 +31,7 @@ function inBundle(version: string): Plugin {
       if (source.endsWith('.node')) return '\0no-binding'
       if (!source.startsWith('.') || !importer) return null
       const found = path.relative(root, path.resolve(path.dirname(importer), source))
-      const instead = replaced[found]
+      const instead = standalone && found === 'cli/load-agent.ts' ? 'no-agent.ts' : replaced[found]
       return instead === undefined ? null : path.join(here, 'in-bundle', instead)
     },
     load(id) {
@@ -41,27 +47,31 @@ async function bundle(
   name: string,
   entry: string,
   outDir: string,
-  codeSplitting: boolean,
   version: string,
+  { codeSplitting = false, standalone = false }: BundleOptions = {},
 ): Promise<Set<string>> {
   const result = await build({
     configFile: false,
     root,
     publicDir: false,
     logLevel: 'error',
-    plugins: [inBundle(version)],
+    plugins: [inBundle(version, standalone)],
     ssr: { noExternal: true },
     define: { __dirname: 'import.meta.dirname', __filename: 'import.meta.filename' },
     build: {
       ssr: true,
       outDir,
       emptyOutDir: false,
-      target: 'node24',
+      target: standalone ? 'node22' : 'node24',
       minify: false,
       rolldownOptions: {
         input: { [name]: path.join(root, entry) },
         external: [...builtinModules, ...builtinModules.map((one) => `node:${one}`)],
-        output: { entryFileNames: '[name].js', chunkFileNames: '[name].js', codeSplitting },
+        output: {
+          entryFileNames: standalone ? '[name].mjs' : '[name].js',
+          chunkFileNames: '[name].js',
+          codeSplitting,
+        },
       },
     },
   })
@@ -84,12 +94,16 @@ export function packagesIn(result: Awaited<ReturnType<typeof build>>): Set<strin
 
 /** Bundles the CLI with the agent, and each of the programs that the agent starts into one file. */
 export async function bundleCode(outDir: string, version: string): Promise<Set<string>> {
-  const cli = await bundle('submarine', 'cli/index.ts', outDir, true, version)
-  const shim = await bundle('shim', 'agent/node/process/shim.ts', outDir, false, version)
-  const watchdog = await bundle('watchdog', 'agent/node/lease/watchdog.ts', outDir, false, version)
-  const walker = await bundle('path-walker', 'agent/node/mounts/walker.ts', outDir, false, version)
+  const cli = await bundle('submarine', 'cli/index.ts', outDir, version, { codeSplitting: true })
+  const shim = await bundle('shim', 'agent/node/process/shim.ts', outDir, version)
+  const watchdog = await bundle('watchdog', 'agent/node/lease/watchdog.ts', outDir, version)
+  const walker = await bundle('path-walker', 'agent/node/mounts/walker.ts', outDir, version)
   return cli.union(shim).union(watchdog).union(walker)
 }
+
+/** Bundles the CLI that agents serve to users into one file, submarine.mjs. */
+export const bundleStandaloneCli = (outDir: string, version: string): Promise<Set<string>> =>
+  bundle('submarine', 'cli/index.ts', outDir, version, { standalone: true })
 
 /** The console as any agent serves it. */
 export async function bundleConsole(outDir: string): Promise<Set<string>> {

@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util'
 import { demoFiles } from '../../agent/api/workloads/demo.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import { namesBelow, writeAr, writeTar } from './archive.ts'
-import { bundleCode, bundleConsole, modules, root } from './code.ts'
+import { bundleCode, bundleConsole, bundleStandaloneCli, modules, root } from './code.ts'
 import { licencesOf } from './licences.ts'
 import { publicPem, signFile, signingKey } from './signature.ts'
 
@@ -76,6 +76,9 @@ async function stageCommon(tree: string, version: string, releaseKey: string): P
   const packages = (await bundleCode(lib, version)).union(await bundleConsole(path.join(tree, 'console')))
   await writeFile(path.join(lib, 'package.json'), `${JSON.stringify({ type: 'module', version })}\n`)
   await writeFile(path.join(lib, 'release.pub'), releaseKey)
+  await bundleStandaloneCli(path.join(lib, 'cli'), version)
+  for (const name of ['install.sh', 'install.ps1'])
+    await copyFile(path.join(root, 'resources/cli-installer', name), path.join(lib, 'cli', name))
   await mkdir(path.join(lib, 'demo'))
   for (const name of demoFiles)
     await copyFile(path.join(root, 'resources/demo', name), path.join(lib, 'demo', name))

@@ -1,8 +1,9 @@
 // `npm run demo`: installs what is missing and starts the demo on the pinned Node. Plain JavaScript for Node 18.
+import { execFileSync } from 'node:child_process'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ensureInstalled } from '../../cli/install.js'
-import { become, orFail } from '../../cli/node24.js'
+import { become, findNode, orFail } from '../../cli/node24.js'
 import { buildConsole } from '../../cli/build-console.js'
 
 const here = path.dirname(fileURLToPath(import.meta.url))
@@ -11,5 +12,6 @@ orFail(() => {
   process.chdir(path.join(here, '../..'))
   ensureInstalled()
   buildConsole()
+  execFileSync(findNode(), ['resources/cli-installer/build.ts'], { stdio: ['ignore', 'ignore', 'inherit'] })
   become(path.join(here, 'demo.ts'), process.argv.slice(2))
 })

@@ -8,6 +8,7 @@ import { promisify } from 'node:util'
 import type { Browser } from 'playwright'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Lab, password } from '../cluster/lab.ts'
+import { installCommands } from '../packaging/laptop.ts'
 import { allOf, needs } from '../setup/needs.ts'
 import { launch, notLoggedIn, Visit, type VisitOptions } from './browser.ts'
 import { NodesPage } from './pages/nodes.ts'
@@ -66,6 +67,20 @@ describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => 
     await download.click()
     expect(await readFile(await (await coming).path(), 'utf8')).toBe(pem.toString())
     expect(careless.faults).toEqual([])
+  })
+
+  it("shows the command that installs the CLI, pinned to the agent's key", async () => {
+    const opened = await visit(await browserOf(authority), { token: lab.token })
+    await opened.goto('/')
+    await opened.page.getByRole('button', { name: 'Install CLI' }).click()
+    const dialog = opened.page.getByRole('dialog', { name: 'Install CLI' })
+    const { unix, windows } = await installCommands(new URL(opened.page.url()).origin)
+    expect(unix).toContain('--pinnedpubkey')
+    await dialog.getByText(unix).waitFor()
+    await dialog.getByRole('button', { name: 'Copy install command' }).waitFor()
+    await dialog.getByRole('tab', { name: 'Windows' }).click()
+    await dialog.getByText(windows).waitFor()
+    expect(opened.faults).toEqual([])
   })
 
   it('opens without a warning, over HTTP/2, in one that does', async () => {

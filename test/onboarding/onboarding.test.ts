@@ -2,6 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { formatFingerprint } from '../../cli/connection/trust.ts'
+import type { CreateResult } from '../../cli/hosts/host-batch.ts'
 import { startCli } from '../../cli/testing/run-cli.ts'
 import { stepTitles } from '../../onboarding/install/step.ts'
 import { packageAgent } from '../../resources/agent-package/package.ts'
@@ -129,10 +131,12 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
         .filter((line) => / s$/.test(line))
         .join('\n')}`,
     )
-    const { cluster, nodes } = JSON.parse(made.stdout) as {
-      cluster: { name: string }
-      nodes: { name: string }[]
-    }
+    const { cluster, nodes, origin, password, ca_sha256 } = JSON.parse(made.stdout) as CreateResult
+    expect(made.stderr.trimEnd().split('\n').slice(-3)).toEqual([
+      `Address:         ${origin}`,
+      expect.stringContaining(`Admin password:  ${password}`),
+      `CA fingerprint:  ${formatFingerprint(ca_sha256)}`,
+    ])
     expect([cluster.name, ...nodes.map(({ name }) => name)]).toEqual(['lab', 'gpu-1', 'gpu-2', 'gpu-3'])
     // What was secret about the beginning is nowhere on the host.
     const settings = await hosts[0]?.run('cat /etc/submarine/agent.env; ls /etc/submarine /var/tmp')
@@ -140,6 +144,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     expect(settings).not.toMatch(/^(SUBMARINE_ADMIN_PASSWORD|onboarding$|submarine-)/m)
     const again = await submarine('cluster', 'create', ...targets(), ...ways, ...agents)
     expect(again.code, again.stderr).toBe(0)
+    expect(again.stderr).toContain('Admin password:  (shown by an earlier run)')
   })
 
   it('runs a first experiment with no network but its own, and then whatever one likes', async () => {

@@ -4,9 +4,10 @@ import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { packageAgent } from '../../resources/agent-package/package.ts'
 import { eventually, freePorts, password } from '../cluster/lab.ts'
+import { installCommands, Laptop } from './laptop.ts'
 
 interface Ended {
   readonly code: number
@@ -120,6 +121,12 @@ describe('the agent as a bundle', () => {
     const page = await fetch(url)
     expect(page.status).toBe(200)
     expect(await page.text()).toContain('<script type="module"')
+
+    const laptop = await Laptop.create()
+    onTestFinished(() => laptop.remove())
+    const { unix } = await installCommands(`https://127.0.0.1:${tls}`)
+    const logIn = `echo '${password}' | ~/.local/bin/submarine login --user admin --password-stdin`
+    expect(await laptop.run(`${unix} && ${logIn}`)).toMatchObject({ code: 0 })
   })
 
   it.runIf(existsSync('/usr/bin/dpkg'))('installs, upgrades, is removed and purged by dpkg', async () => {

@@ -11,7 +11,7 @@ export const systemPackages = [
   ...['chromium', 'libnss3-tools'], // the browser and its certificate store
   'fonts-wqy-microhei', // Chinese text at its real width
   ...['python3', 'python3-venv'], // the demo experiment and the test images
-  ...['git', 'ca-certificates', 'openssl'],
+  ...['git', 'ca-certificates', 'openssl', 'curl'],
   ...['tmux', 'e2fsprogs'], // a real terminal, and small disks for tasks to fill (test/isolation)
   'docker-registry', // a private registry with a password (test/docker/images.test.ts)
   ...['strace', 'libfaketime'], // disk errors and clock jumps (test/chaos)

@@ -128,6 +128,7 @@ export class World {
           async () => undefined,
         ),
       }),
+      certificate: () => 'PEM',
       families: () => [],
       releaseKey: async () => releaseKey,
       load: () => ({ every_seconds: 60, points: [] }),

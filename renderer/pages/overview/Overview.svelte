@@ -18,6 +18,7 @@
   import ExperimentTable from '../experiments/ExperimentTable.svelte'
   import Activity from './Activity.svelte'
   import DemoButton from './DemoButton.svelte'
+  import InstallCli from './InstallCli.svelte'
   import NodeTile from './NodeTile.svelte'
   import Problems from './Problems.svelte'
   import Totals from './Totals.svelte'
@@ -43,7 +44,12 @@
   <DemoButton />
 {/snippet}
 
-<PageHead title={t.overview} {...mayCreate ? { actions: newButton } : {}} />
+<PageHead title={t.overview}>
+  {#snippet actions()}
+    <InstallCli />
+    {#if mayCreate}{@render newButton()}{/if}
+  {/snippet}
+</PageHead>
 {#if !cluster.loaded}
   <Loading what={t.loading} />
 {:else}

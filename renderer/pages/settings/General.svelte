@@ -56,7 +56,7 @@
     <Facts {facts} />
     <p class="about"><a href={href('about')}>{t.licences}</a></p>
   </Card>
-  <CommandLine />
+  <Card title={t.fromTerminal}><CommandLine /></Card>
   <Installers />
   <div class="whole"><Members /></div>
 </div>

@@ -9,5 +9,7 @@ export const shippedFiles = {
   shim: path.join(lib, 'shim.js'),
   pathWalker: path.join(lib, 'path-walker.js'),
   demo: path.join(lib, 'demo'),
+  cli: path.join(lib, 'cli/submarine.mjs'),
+  cliInstallers: path.join(lib, 'cli'),
   releaseKey: path.join(lib, 'release.pub'),
 }

@@ -23,6 +23,7 @@ const spec = {
 /** A request that whoever may make it makes without a fault in it, by route; `object` is the experiment in question. */
 export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'login.create': () => ({ body: { user: 'ana', password: 'ana' } }),
+  'cli.file': () => ({ params: { asset: 'install.sh' } }),
   'cluster.join': () => ({
     body: { secret: 'none', request: 'PEM', name: 'host-9', address: '10.0.0.9:7460' },
   }),

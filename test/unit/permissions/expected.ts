@@ -11,6 +11,8 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'version.get': '+   +   +   +   +   +   +   +   +   +',
   'openapi.get': '+   +   +   +   +   +   +   +   +   +',
   'ca.get': '+   +   +   +   +   +   +   +   +   +',
+  'cli.commands': '+   +   +   +   +   +   +   +   +   +',
+  'cli.file': '+   +   +   +   +   +   +   +   +   +',
   'login.create': '+   +   +   +   +   +   +   +   +   +',
   'login.delete': '401 401 +   +   +   +   +   +   +   403',
   'me.get': '401 401 +   +   +   +   +   +   +   403',

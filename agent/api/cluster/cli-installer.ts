@@ -1,0 +1,81 @@
+// Serves the CLI and its installers. See docs/decisions/0015-cli-from-the-cluster.md.
+import { hash, X509Certificate } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { readFile, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { ProblemError } from '../../../contract/index.ts'
+import type { CliInstallCommands } from '../../../contract/api/routes/cli.ts'
+import { shippedFiles } from '../../shipped-files.ts'
+import type { ServiceDeps } from '../context.ts'
+import type { ClusterService } from './cluster.ts'
+
+/** The oldest Node.js that runs the bundled CLI. */
+const minNodeVersion = '22.15'
+
+interface InstallerFile {
+  readonly bytes: number
+  open(range?: { readonly start: number; readonly end: number }): Promise<Readable>
+}
+
+/** `origin` is the address at which the client reached this agent. It must be safe inside single quotes. */
+export interface CliInstallerService {
+  commands(origin: string): CliInstallCommands
+  /** Returns an installer, the CLI or this agent's Node.js. Throws ProblemError `not_found`. */
+  file(origin: string, name: string): Promise<InstallerFile>
+}
+
+export function createCliInstaller(
+  { certificate }: Pick<ServiceDeps, 'certificate'>,
+  cluster: Pick<ClusterService, 'version'>,
+): CliInstallerService {
+  /** The client does not have the CA yet, so curl skips that check and requires this agent's public key instead. */
+  function curlOptions(origin: string): string {
+    const pin = origin.startsWith('https:') ? ` -k --pinnedpubkey 'sha256//${keyDigest(certificate())}'` : ''
+    return `--noproxy '*'${pin}`
+  }
+
+  async function installer(origin: string, name: string): Promise<InstallerFile> {
+    const values: Record<string, string> = {
+      ORIGIN: origin,
+      CURL_OPTIONS: curlOptions(origin),
+      CA_SHA256: cluster.version().ca_sha256,
+      NODE_PLATFORM: `${process.platform}-${process.arch}`,
+      NODE_VERSION: process.version,
+      MIN_NODE_VERSION: minNodeVersion,
+    }
+    const template = await readFile(join(shippedFiles.cliInstallers, name), 'utf8')
+    const script = Buffer.from(template.replaceAll(/@(\w+)@/g, (all, key: string) => values[key] ?? all))
+    return {
+      bytes: script.length,
+      open: async (range) => Readable.from([script.subarray(range?.start, range && range.end + 1)]),
+    }
+  }
+
+  return {
+    commands(origin) {
+      const download = (name: string) => `-fsS ${curlOptions(origin)} '${origin}/api/v2/cli/${name}'`
+      return {
+        unix: `curl ${download('install.sh')} | sh`,
+        windows: `curl.exe ${download('install.ps1')} | Out-String | Invoke-Expression`,
+      }
+    },
+    async file(origin, name) {
+      if (name === 'install.sh' || name === 'install.ps1') return installer(origin, name)
+      if (name === 'node') return fromDisk(process.execPath, 'Restart the agent.')
+      if (name === 'submarine.mjs') return fromDisk(shippedFiles.cli, 'Run `npm run build` on its host.')
+      throw new ProblemError('not_found', `File ${name} not found.`)
+    },
+  }
+}
+
+/** Returns the SHA-256 of a certificate's public key in Base64, as `curl --pinnedpubkey` expects it. */
+const keyDigest = (pem: string): string =>
+  hash('sha256', new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'der' }), 'base64')
+
+async function fromDisk(path: string, hint: string): Promise<InstallerFile> {
+  const found = await stat(path).catch(() => undefined)
+  if (!found)
+    throw new ProblemError('not_found', "This file is missing from the agent's installation.", { hint })
+  return { bytes: found.size, open: async (range) => createReadStream(path, range) }
+}

@@ -1,0 +1,10 @@
+// Bundles the CLI that an agent serves when it runs from source. `npm run build` and `npm run demo` run this file.
+import path from 'node:path'
+import { shippedFiles } from '../../agent/shipped-files.ts'
+import manifest from '../../package.json' with { type: 'json' }
+import { bundleStandaloneCli } from '../agent-package/code.ts'
+
+export const buildCli = (): Promise<unknown> =>
+  bundleStandaloneCli(path.dirname(shippedFiles.cli), manifest.version)
+
+if (import.meta.main) await buildCli()

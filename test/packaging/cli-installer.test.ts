@@ -1,0 +1,93 @@
+// The install command that the console shows, against a real agent that runs from source.
+import { readdir } from 'node:fs/promises'
+import path from 'node:path'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { buildCli } from '../../resources/cli-installer/build.ts'
+import { Lab, password } from '../cluster/lab.ts'
+import { startInTerminal } from '../docker/terminal.ts'
+import { commands } from '../setup/needs.ts'
+import { installCommands, Laptop } from './laptop.ts'
+
+describe('installing the CLI from a cluster', commands('curl'), () => {
+  let lab: Lab
+  let laptop: Laptop
+  let line: string
+
+  beforeAll(async () => {
+    await buildCli()
+    lab = await Lab.start({ agents: 1 })
+    line = (await installCommands(`https://127.0.0.1:${lab.agents[0]?.tls}`)).unix
+  })
+  afterAll(() => lab?.stop())
+  beforeEach(async () => void (laptop = await Laptop.create()))
+  afterEach(() => laptop.remove())
+
+  it('needs no root and no Node.js, leaves only name and password to ask, and keeps the login on an update', async () => {
+    const installed = await laptop.run(line)
+    expect(installed).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('To log in, run: submarine login'),
+    })
+    const advice = /is not on your PATH. To add it, run:\n(.*)\n(.*)\n/.exec(installed.out) ?? []
+    expect(await laptop.run(`${advice[1]} && . ~/.zshrc && submarine --version`)).toMatchObject({ code: 0 })
+
+    const submarine = path.join(laptop.home, '.local/bin/submarine')
+    const env = {
+      PATH: process.env['PATH'],
+      SUBMARINE_CONFIG: `${laptop.home}/.config/submarine/config.json`,
+    }
+    const login = await startInTerminal(lab.folder, [...laptop.asUser, submarine, 'login'], env)
+    await login.sees('User name:')
+    login.type('admin\r')
+    await login.sees('Password for admin:')
+    login.type(`${password}\r`)
+    expect(await login.ended, login.shown()).toBe(0)
+
+    const updated = await laptop.run(`${advice[2]}; ${line} && submarine node list`)
+    expect(updated).toMatchObject({ code: 0, out: expect.stringContaining('host-1') })
+    expect(updated.out).not.toMatch(/Downloading|PATH|log in/)
+    expect(await readdir(path.join(laptop.home, '.local/share/submarine'))).toEqual(['node', 'submarine.mjs'])
+    expect((await laptop.run('~/.local/bin/submarine agent start --data data')).out).toContain(
+      'This command needs the agent',
+    )
+  })
+
+  it('runs nothing from a server with another key', async () => {
+    const forAnotherKey = line.replace(/sha256\/\/[^']+/, `sha256//${Buffer.alloc(32).toString('base64')}`)
+    expect((await laptop.run(forAnotherKey)).out).toContain('does not match pinned public key')
+    expect(await readdir(laptop.home)).toEqual([])
+  })
+
+  it('checks the key for every later download too', async () => {
+    await laptop.script('curl', 'echo "$*" >> ~/curl.log; exec /usr/bin/curl "$@"')
+    await laptop.run(line)
+    const pin = /--pinnedpubkey '(.+?)'/.exec(line)?.[1] ?? 'no pin'
+    expect((await laptop.run('cat curl.log')).out.trim().split('\n')).toEqual(
+      Array(3).fill(expect.stringContaining(pin)),
+    )
+  })
+
+  it('says which Node.js it needs on a platform that the agent has none for, and installs nothing', async () => {
+    await laptop.pretendToBeMac()
+    expect(await laptop.run(line)).toMatchObject({
+      code: 1,
+      out: expect.stringMatching(/needs Node.js 22.\d+ or newer, but node is not on your PATH/),
+    })
+    await laptop.script('node', '[ "$1" = --version ] && echo v18.19.0')
+    expect(await laptop.run(line)).toMatchObject({
+      code: 1,
+      out: expect.stringContaining('node is v18.19.0'),
+    })
+    expect(await readdir(path.join(laptop.home, '.local'), { recursive: true })).toEqual([
+      'bin',
+      'share',
+      'share/submarine',
+    ])
+  })
+
+  it("works through the demo's plain HTTP port", async () => {
+    const { unix } = await installCommands(lab.agents[0]?.url ?? '')
+    const login = `echo '${password}' | ~/.local/bin/submarine login --user admin --password-stdin`
+    expect(await laptop.run(`${unix} && ${login}`)).toMatchObject({ code: 0 })
+  })
+})
