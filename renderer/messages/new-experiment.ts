@@ -32,6 +32,18 @@ export const t = texts({
     '由 sh 在 /code 中运行。写入 $SUBMARINE_OUTPUT（/output）的文件会保存为产物。',
   ],
 
+  mounts: ['Host paths', '宿主机路径'],
+  mountsHint: [
+    'One `PATH[:TARGET[:rw]]` per line, read-only by default. A relative target is below /code. You can mount any path in these directories:',
+    '每行一个 `PATH[:TARGET[:rw]]`，默认只读。相对目标路径位于 /code 之下。可挂载以下目录中的任意路径：',
+  ],
+  allowedMounts: ['Allowed directories', '允许的目录'],
+  allowedMount: [
+    (readOnly: boolean, nodes: string) =>
+      `(${readOnly ? 'read-only' : 'read-write'}) ${nodes ? `on ${nodes}` : 'not found on any node'}`,
+    (readOnly, nodes) => `（${readOnly ? '只读' : '读写'}）${nodes ? `位于 ${nodes}` : '所有节点上均不存在'}`,
+  ],
+
   code: ['Code directory', '代码目录'],
   codeHint: [
     'Uploaded to /code when you submit. Files listed in .gitignore or .submarineignore, .env files and private keys are excluded.',

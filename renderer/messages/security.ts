@@ -51,8 +51,8 @@ export const policyKinds = texts({
 })
 export const policyHints = texts({
   mount: [
-    'For example /data. The rule matches this exact path, not its subdirectories.',
-    '例如 /data。规则仅匹配该路径，不含其子目录。',
+    'For example /data. Users can also mount the directories and files below it.',
+    '例如 /data。用户也可以挂载其下的目录和文件。',
   ],
   device: [
     'For example /dev/infiniband/uverbs0. GPUs need no rule: request them as resources.',

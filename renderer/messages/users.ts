@@ -42,6 +42,12 @@ export const t = texts({
   ],
   displayName: ['Display name', '显示名称'],
   email: ['Email', '电子邮箱'],
+  gids: ['Supplementary groups', '附加组'],
+  gidsHint: [
+    'Numeric GIDs, such as 2001, 2002. The user’s containers get the access of these groups to host directories.',
+    '数字 GID，例如 2001, 2002。该用户的容器将获得这些组对宿主机目录的访问权限。',
+  ],
+  gidsInvalid: ['Enter numeric GIDs, separated by commas.', '请输入以逗号分隔的数字 GID。'],
   roleHint: [
     'Admins have full access. Members can run experiments. Viewers have read-only access to items shared with them.',
     '管理员拥有全部权限，成员可以运行实验，只读用户只能查看共享给他们的内容。',

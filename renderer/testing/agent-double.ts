@@ -244,6 +244,7 @@ const handlers: Record<string, Handler> = {
         constraints: [],
       })),
     ),
+  'GET mounts': () => ({ items: [{ path: '/data', read_only: true, nodes: ['gpu-1'] }] }),
   'GET image-policy': () => ({ engine_unused_seconds: 28 * 86_400, cluster_unused_seconds: null }),
   'POST blobs': ({ body, response }) => {
     response.statusCode = 201

@@ -5,6 +5,7 @@
   import Field from '../../ui/Field.svelte'
   import CodeField from './CodeField.svelte'
   import EnvField from './EnvField.svelte'
+  import MountsField from './MountsField.svelte'
   import type { NewExperiment } from './new-experiment.svelte.ts'
 
   const { form }: { form: NewExperiment } = $props()
@@ -61,6 +62,7 @@
     </Field>
   {/if}
   <CodeField {form} error={fields.code} />
+  <MountsField bind:value={form.values.mounts} error={fields.mounts} />
   {#if !form.values.roles}<EnvField
       bind:env={form.values.env}
       error={fields.env}

@@ -26,6 +26,7 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/timeout/, 'timeout'],
   [/^\/restart/, 'restart'],
   [/^\/tags/, 'tags'],
+  [/^\/mounts/, 'mounts'],
   [/^\/code/, 'code'],
   [/^\/array/, 'array'],
   [/^\/queue/, 'queue'],

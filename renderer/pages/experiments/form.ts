@@ -1,3 +1,4 @@
+import { formatMount } from '../../../contract/cluster/policy.ts'
 import type { RestartPolicy } from '../../../contract/workload/scheduling.ts'
 import {
   arrayText,
@@ -32,6 +33,8 @@ export interface FormValues {
   /** Empty: never. */
   restart: Exclude<RestartPolicy, 'never'> | ''
   tags: string
+  /** One `PATH[:TARGET[:rw]]` per line. */
+  mounts: string
   replicas: string
   array: string
   queue: string
@@ -63,6 +66,7 @@ export const emptyForm = (): FormValues => ({
   timeout: '',
   restart: '',
   tags: '',
+  mounts: '',
   replicas: '1',
   array: '',
   queue: '',
@@ -120,6 +124,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
     values.env.filter(({ name }) => name !== '').map(({ name, value }) => [name, value]),
   )
   const replicas = numeric(values.replicas)
+  const mounts = values.mounts.match(/\S(.*\S)?/g)
   return {
     name: values.name.trim(),
     ...(values.roles
@@ -136,6 +141,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
         }),
     ...(code ? { code } : {}),
     ...(tags.length ? { tags } : {}),
+    ...(mounts ? { mounts } : {}),
     ...schedulingOf(values),
   }
 }
@@ -163,6 +169,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   timeout: ['timeout'],
   restart: ['restart'],
   tags: ['tags'],
+  mounts: ['mounts'],
   env: ['env'],
   code: ['code'],
   array: ['array'],
@@ -218,6 +225,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     timeout: spec.timeout_seconds === undefined ? '' : secondsText(spec.timeout_seconds),
     restart: !spec.restart || spec.restart === 'never' ? '' : spec.restart,
     tags: spec.tags.join(', '),
+    mounts: (spec.mounts ?? []).map(formatMount).join('\n'),
     code: spec.code ?? null,
     ...fromScheduling(spec),
   }

@@ -22,9 +22,16 @@
   let display = $state(before?.display_name ?? '')
   let email = $state(before?.email ?? '')
   let role = $state(before?.role ?? 'member')
+  let gids = $state(before?.groups?.join(', ') ?? '')
+  const groups = $derived((gids.match(/[^\s,，]+/g) ?? []).map(Number))
+  const hasBadGid = $derived(!groups.every(Number.isInteger))
 
   async function save(): Promise<string | undefined> {
-    const profile = { ...(display ? { display_name: display } : {}), ...(email ? { email } : {}) }
+    const profile = {
+      ...(display ? { display_name: display } : {}),
+      ...(email ? { email } : {}),
+      ...(groups.length || before?.groups ? { groups } : {}),
+    }
     if (before) {
       await api.call('users.edit', { params: { user: name }, body: { role, ...profile } })
       notices.good(t.saved(name))
@@ -42,7 +49,7 @@
   {close}
   {save}
   verb={before ? words.save : t.create}
-  lacking={!name}
+  lacking={!name || hasBadGid}
 >
   {#if !before}
     <Field label={t.userName} at="/name" hint={t.userNameHint}>
@@ -61,5 +68,8 @@
         {#each roles as one (one)}<option value={one}>{roleWords[one]}</option>{/each}
       </select>
     {/snippet}
+  </Field>
+  <Field label={t.gids} at="/groups" optional hint={t.gidsHint} error={hasBadGid ? t.gidsInvalid : undefined}>
+    {#snippet children(control)}<input {...control} bind:value={gids} autocomplete="off" />{/snippet}
   </Field>
 </FormDialog>
