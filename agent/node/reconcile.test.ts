@@ -88,10 +88,12 @@ const finals = () => cluster.applied.filter((report) => isFinal(report.state))
 async function until(met: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await met())) await new Promise((resolve) => setTimeout(resolve, 5))
 }
+const taskDirectories = async () =>
+  (await readdir(path.join(dataDir, 'tasks'))).filter((name) => name !== '.caches')
 const isTidy = () =>
   until(async () => {
     const notes = (await readdir(path.join(dataDir, 'node'))).filter((name) => name.endsWith('.json'))
-    return notes.length === 0 && (await readdir(path.join(dataDir, 'tasks'))).length === 0
+    return notes.length === 0 && (await taskDirectories()).length === 0
   })
 
 test('a placed task is prepared, started, watched, kept and reported', async () => {
@@ -311,7 +313,7 @@ test('a task that asked for no disk is stopped when it fills the host, and says 
 test('with no leader nothing is started, and what runs goes on', async () => {
   cluster.setLeader(false)
   await agent()
-  await until(async () => (await readdir(path.join(dataDir, 'tasks'))).length > 0)
+  await until(async () => (await taskDirectories()).length > 0)
   expect(runtime.started).toEqual([])
   cluster.setLeader(true)
   await isRunning()
@@ -417,7 +419,7 @@ test('an attempt is never started again when the cluster knows another token of 
 test('an attempt that became final while it was prepared is not started', async () => {
   cluster.setLeader(false)
   await agent()
-  await until(async () => (await readdir(path.join(dataDir, 'tasks'))).length > 0)
+  await until(async () => (await taskDirectories()).length > 0)
   // The cluster moves on before this node hears of it: its report comes late and changes nothing.
   const propose = cluster.propose.bind(cluster)
   cluster.propose = async (command) => {
@@ -519,7 +521,7 @@ test('what the cluster does not want here is stopped and removed, but only while
   runtime.hold('other-task', 7)
   cluster.setLeader(false)
   await agent()
-  await until(async () => (await readdir(path.join(dataDir, 'tasks'))).length > 0)
+  await until(async () => (await taskDirectories()).length > 0)
   expect(runtime.removed).toEqual([])
   cluster.setLeader(true)
   await until(() => runtime.removed.length === 2)

@@ -9,6 +9,7 @@ import { occupantsOf } from '../state/rules/allocations.ts'
 import type { WorkloadRow, TaskRow } from '../state/state.ts'
 import { limitOf } from '../state/workloads.ts'
 import type { Blobs, Space, Streams } from '../store/store.ts'
+import { Caches } from './cache/caches.ts'
 import { within } from './deadline.ts'
 import { DiskGuard } from './disk/guard.ts'
 import { layersFolder } from './disk/recovery.ts'
@@ -78,6 +79,7 @@ export class NodeReconciler {
   readonly #reports: Reports
   readonly #sweeper: Sweeper
   readonly #diskGuard: DiskGuard
+  readonly #caches: Caches
   readonly #paths: PathResolver
   readonly #pathReporter: PathReporter
   readonly #runners = new Map<string, Running>()
@@ -102,7 +104,16 @@ export class NodeReconciler {
     this.#folders = new AttemptFolders(dataDir)
     this.#reports = new Reports(cluster, log)
     const levels = () => readLevels(this.#folders.root, this.#layers, options.diskFloor)
-    this.#diskGuard = new DiskGuard(options.diskLevels ?? levels, this.#timing.room)
+    this.#diskGuard = new DiskGuard(options.diskLevels ?? levels, this.#timing.room, () =>
+      this.#caches.reclaim(),
+    )
+    this.#caches = new Caches({
+      tasks: this.#folders.root,
+      diskGuard: this.#diskGuard,
+      hasTasks: (user) => [...this.#desired().values()].some(({ workload }) => workload.owner === user),
+      isDeleted: (user) => cluster.state().formerNames.has(`user:${user}`),
+      measureMs: this.#timing.disk,
+    })
     this.#paths = new PathResolver(dataDir)
     this.#pathReporter = new PathReporter({ cluster, resolver: this.#paths, log })
     const [records, folders] = [this.#records, this.#folders]
@@ -116,6 +127,7 @@ export class NodeReconciler {
     await this.#records.open()
     await this.#folders.open()
     await mkdir(this.#scratch, { recursive: true, mode: 0o700 })
+    await this.#caches.load()
     this.#pathReporter.start()
     this.#lookAtAll()
     this.#unsubscribe = cluster.onApplied((applied) => this.#onApplied(applied))
@@ -123,6 +135,7 @@ export class NodeReconciler {
       this.#lookAtAll()
       this.#sweepDue = true
       void this.#wake()
+      void this.#caches.tidy()
     }, periodMs)
     await this.#wake()
   }
@@ -138,6 +151,7 @@ export class NodeReconciler {
     await Promise.all([...this.#runners.values()].map(({ done }) => done))
     await this.#pathReporter.stop()
     await this.#diskGuard.idle()
+    await this.#caches.stop()
     await this.#sweeper.settled()
   }
 
@@ -337,6 +351,7 @@ export class NodeReconciler {
         folders: this.#folders,
         reports: this.#reports,
         diskGuard: this.#diskGuard,
+        caches: this.#caches,
         paths: this.#paths,
         node: nodeId,
         scratch: this.#scratch,

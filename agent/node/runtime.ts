@@ -120,6 +120,8 @@ export interface Launch {
   readonly outputFolder: string
   /** Inputs, volumes, and the host paths of `asks.mounts` after they were checked. */
   readonly binds?: readonly Bind[]
+  /** The host directory of its owner's cache. */
+  readonly cache?: string | undefined
   /** A folder of this host for what the runtime makes for this attempt: its user's home, for one. */
   readonly ownFolder: string
   /** The cluster's CA certificate, a file of this host that the task may read. */

@@ -36,6 +36,8 @@ export const limits = {
   metricPoints: 250_000,
   /** Different host paths of one user's active experiments that nodes look for. Further paths wait for their turn. */
   hostPathsPerUser: 1024,
+  /** The share of a node's disk above which a user's cache is evicted once it is unused. */
+  cacheDiskShare: 0.25,
   /** Supplementary groups of one user. */
   groupsPerUser: 64,
   /** Shells that one user has open on one node. */

@@ -111,6 +111,12 @@ export const reasons = templates({
     ({ bytes }) =>
       `节点磁盘即将写满，而此任务${bytes ? `已写入 ${formatBytes(bytes)}` : '持有无法测量大小的文件'}，已被停止。请减少写入量，或用 --disk 申请磁盘空间（例如 --disk 50Gi）。`,
   ],
+  'disk.cache_full': [
+    ({ bytes }: { bytes: number }) =>
+      `Stopped because the node's disk was nearly full and your cache (~/.cache) had grown by ${formatBytes(bytes)}. The cache was emptied. Download less, or mount the data with --mount.`,
+    ({ bytes }) =>
+      `节点磁盘即将写满，而您的缓存（~/.cache）增长了 ${formatBytes(bytes)}，任务已被停止，缓存已清空。请减少下载量，或用 --mount 挂载数据。`,
+  ],
   'disk.deleted_all': [
     'The files that it wrote to /output while the disk filled up were deleted.',
     '磁盘写满期间写入 /output 的文件已被删除。',

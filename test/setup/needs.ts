@@ -82,6 +82,8 @@ export const needs = {
     commands('mkfs.ext4', 'fallocate'),
     need(existsSync('/dev/loop-control'), { what: 'loop devices', remedy: 'load the loop module' }),
   ),
+  /** A file system that never answers. */
+  fuse: need(existsSync('/dev/fuse'), { what: '/dev/fuse', remedy: 'load the fuse module' }),
   electron: need(existsSync(electronBinary()), {
     what: "Electron's binary",
     remedy: 'run "node node_modules/electron/install.js" where github.com can be reached',

@@ -27,6 +27,8 @@ const stopShare = 0.5
 const leastGrown = 64 * 1024 ** 2
 /** How long the guard waits for slow measurements once the others explain the full disk, and at most, in ms. */
 const patience = { suspect: 300, most: 30_000 }
+/** How long the guard waits for caches to be evicted before it stops a task. */
+const reclaimMs = 1000
 /** Bytes per millisecond that a fast disk takes. The guard looks before the spare space can be gone at this rate. */
 const fastestWrite = 4 * 1024 ** 2
 
@@ -34,6 +36,7 @@ const fastestWrite = 4 * 1024 ** 2
 export class DiskGuard {
   readonly levels: () => Levels
   readonly #everyMs: number
+  readonly #reclaim: (() => Promise<void>) | undefined
   readonly #writers = new Set<Writer>()
   /** Writers that were stopped, and have not ended their watch yet. */
   readonly #evicted = new WeakSet<Writer>()
@@ -43,8 +46,9 @@ export class DiskGuard {
   #share = stopShare
   #grownWhenFull = new WeakMap<Writer, number>()
 
-  /** `everyMs` is the shortest time between two readings. */
-  constructor(levels: () => Levels, everyMs: number) {
+  /** `everyMs` is the shortest time between two readings. `reclaim` frees caches if a disk is low, and never throws. */
+  constructor(levels: () => Levels, everyMs: number, reclaim?: () => Promise<void>) {
+    this.#reclaim = reclaim
     this.levels = levels
     this.#everyMs = everyMs
   }
@@ -105,6 +109,9 @@ export class DiskGuard {
   }
 
   async #evictOne(): Promise<boolean> {
+    const reclaimed = this.#reclaim?.()
+    if (reclaimed && this.#fullPools(this.#share).length)
+      await Promise.race([reclaimed, delay(reclaimMs, undefined, { ref: false })])
     if (!this.#fullPools(stopShare).length) {
       this.#share = stopShare
       this.#grownWhenFull = new WeakMap()

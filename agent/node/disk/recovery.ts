@@ -2,6 +2,7 @@ import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { isWritable, releaseReserve } from '../../store/space.ts'
+import { Caches } from '../cache/caches.ts'
 import { within } from '../deadline.ts'
 import type { Runtime } from '../runtime.ts'
 import { AttemptFolders } from '../task/folders.ts'
@@ -43,6 +44,9 @@ async function freeSpace(
   const records = new AttemptRecords(path.join(dataDir, 'node'))
   const layers = await layersFolder(runtimes)
   const diskGuard = new DiskGuard(() => readLevels(folders.root, layers, floor), 1000)
+  const unknown = { hasTasks: () => false, isDeleted: () => false }
+  const caches = new Caches({ tasks: folders.root, diskGuard, measureMs: Infinity, ...unknown })
+  await caches.load()
   const done = new AbortController()
   const changed = new Set<{ record: AttemptRecord }>()
   for (const runtime of runtimes)
@@ -56,10 +60,11 @@ async function freeSpace(
           changed.add(attempt)
         },
       }
-      diskGuard.watch(new AttemptWriter(attempt, found, { runtime, folders, diskGuard, log }), done.signal)
+      new AttemptWriter(attempt, found, { runtime, folders, diskGuard, caches, log }).watch(done.signal)
     }
   try {
     await diskGuard.check()
+    await caches.reclaim()
     if (!(await isWritable(dataDir)) && (await releaseReserve(dataDir))) log.warn('released the disk reserve')
     while (!(await isWritable(dataDir))) if (!(await diskGuard.evictAny())) return false
     return true

@@ -1,5 +1,5 @@
 import { statfsSync } from 'node:fs'
-import { readdir, readFile, readlink, stat } from 'node:fs/promises'
+import { lstat, readdir, readFile, readlink, stat } from 'node:fs/promises'
 import { floorOf } from '../../store/space.ts'
 import { within } from '../deadline.ts'
 import { ask } from '../detect/tool.ts'
@@ -133,6 +133,18 @@ async function deletedFiles(pids: readonly number[], dev: number, allThreads: bo
     }
   }
   return found
+}
+
+/** Returns whether one of the processes has a file below one of the directories open for writing. */
+export async function writesBelow(pids: readonly number[], directories: readonly string[]): Promise<boolean> {
+  for (const pid of pids)
+    for await (const link of openFiles(pid, false, () => undefined)) {
+      const target = await readlink(link).catch(() => '')
+      if (!directories.some((directory) => target.startsWith(`${directory}/`))) continue
+      // The mode of the link is the mode in which the file was opened.
+      if (((await lstat(link).catch(() => undefined))?.mode ?? 0) & 0o200) return true
+    }
+  return false
 }
 
 /** Links to what a process has open or mapped. A thread can have descriptors of its own. */

@@ -1,13 +1,16 @@
 import type { Logger } from 'pino'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
+import type { Caches } from '../cache/caches.ts'
+import { cacheTarget } from '../cache/task-view.ts'
+import type { CacheTask } from '../cache/user-cache.ts'
 import { ask } from '../detect/tool.ts'
 import { removeTree } from '../files.ts'
 import type { Found, Runtime } from '../runtime.ts'
 import type { AttemptFolder, AttemptFolders } from '../task/folders.ts'
 import type { AttemptRecord } from '../task/records.ts'
 import type { DiskGuard, Writer } from './guard.ts'
-import { type Baseline, type DiskUsage, du, measureUsage } from './usage.ts'
+import { type Baseline, type DiskUsage, du, measureUsage, writesBelow } from './usage.ts'
 
 /** An attempt's record. `remember` must not fail on a full disk. */
 export interface Recorded {
@@ -18,12 +21,13 @@ export interface Recorded {
 export interface WriterContext {
   readonly runtime: Runtime
   readonly folders: AttemptFolders
-  readonly diskGuard: Pick<DiskGuard, 'levels'>
+  readonly diskGuard: Pick<DiskGuard, 'levels' | 'watch'>
+  readonly caches: Pick<Caches, 'watch' | 'has'>
   readonly log: Pick<Logger, 'warn'>
 }
 
 /** An attempt as the disk guard sees it. It needs no cluster state, so it also works before the agent has started. */
-export class AttemptWriter implements Writer {
+export class AttemptWriter implements Writer, CacheTask {
   readonly requested: number
   readonly owner: string
   readonly #attempt: Recorded
@@ -40,15 +44,36 @@ export class AttemptWriter implements Writer {
     this.#folder = context.folders.of(found.task, found.attempt)
   }
 
+  /** Puts the attempt and its cache under the disk guard until `signal` aborts. */
+  watch(signal: AbortSignal): void {
+    const { cache } = this.#attempt.record
+    this.#context.diskGuard.watch(this, signal)
+    if (cache) this.#context.caches.watch(cache, this, signal)
+  }
+
+  async isWritingTo(cache: string): Promise<boolean> {
+    const footprint = await this.#context.runtime.footprint?.(this.#found, AbortSignal.timeout(2000))
+    return writesBelow(footprint?.pids ?? [], [cache, cacheTarget(false), cacheTarget(true)])
+  }
+
+  async stopForCache(bytes: number): Promise<void> {
+    this.#context.log.warn({ task: this.#found.task, bytes }, 'stopping a task whose cache fills the disk')
+    await this.#context.runtime.stop(this.#found, 0)
+    const text = message('disk.cache_full', { bytes })
+    await this.#attempt.remember({ violation: { code: 'disk_exceeded', text } })
+  }
+
   baseline(): Baseline | undefined {
     return this.#attempt.record.diskBaseline
   }
 
   async measure(signal: AbortSignal): Promise<DiskUsage> {
-    const footprint = await this.#context.runtime.footprint?.(this.#found, signal)
     const none = { folders: [], bytes: 0, mounts: [], pids: [] }
+    const all = (await this.#context.runtime.footprint?.(this.#found, signal)) ?? none
+    // The guard measures the cache separately.
+    const footprint = { ...all, mounts: all.mounts.filter((mount) => !this.#context.caches.has(mount)) }
     // Reading every thread's descriptors is slow, and matters only when a culprit is wanted.
-    return measureUsage(this.#folder.root, footprint ?? none, { allThreads: !this.hasFreeSpace(1), signal })
+    return measureUsage(this.#folder.root, footprint, { allThreads: !this.hasFreeSpace(1), signal })
   }
 
   /** Whether every pool has this many times its floor free. */

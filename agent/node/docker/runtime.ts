@@ -19,6 +19,7 @@ import {
   StartFailure,
   type TaskCounters,
 } from '../runtime.ts'
+import { linkHomeCache } from './cache.ts'
 import { countersOf } from './counters.ts'
 import { deviceGroups, type HostDevices, mismatch } from './devices.ts'
 import { type DockerEngine, type EngineFacts, gone, messageOf, statusOf } from './engine.ts'
@@ -29,7 +30,7 @@ import { checkGrants } from './grants.ts'
 import { EngineImages } from './image.ts'
 import { logOf } from './log.ts'
 import { isAboutNetwork, networkName, Networks } from './network.ts'
-import { makePerson, NamesOfImages, personFiles } from './task-user.ts'
+import { homeOf, makePerson, NamesOfImages, personFiles } from './task-user.ts'
 import { isAboutHolder, isHolder, type Listed, ReadyNetworks } from './ready-networks.ts'
 import { containerName, containerSpec, type Host, labelFilter } from './spec.ts'
 import type { Owner } from './owner.ts'
@@ -202,10 +203,11 @@ export class DockerRuntime implements Runtime {
     await checkGrants(launch.asks)
     const host = await this.#host(docker, launch)
     const path = await this.#makePerson(docker, launch, id)
+    const cache = await this.#cache(docker, launch, id)
     await handOver(launch, host)
     const holder = host.tenant && joinsOthers(launch) ? await this.#ready?.take() : undefined
     const joins = holder && { joins: holder.id }
-    const spec = containerSpec(launch, id, this.#options.owner, {
+    const spec = containerSpec({ ...launch, cache }, id, this.#options.owner, {
       ...host,
       ...joins,
       ...(path ? { path } : {}),
@@ -242,6 +244,14 @@ export class DockerRuntime implements Runtime {
     const names = await this.#names.of(docker, image, this.#options.owner)
     await makePerson(ownFolder, person, names)
     return names.path
+  }
+
+  /** Returns the host directory to mount as the cache, if any. */
+  async #cache(docker: Docker, launch: Launch, image: string): Promise<string | undefined> {
+    if (launch.asks.user !== 'root')
+      await linkHomeCache(launch, homeOf(launch.person), personFiles(launch.ownFolder).home)
+    else if ((await this.#names.of(docker, image, this.#options.owner)).ownCache) return undefined
+    return launch.cache
   }
 
   /** False when it was to join one that is not there any more, and is gone itself. */

@@ -1,5 +1,6 @@
 import type { ContainerCreateOptions, HostConfig } from 'dockerode'
 import type { Gpu } from '../../../contract/index.ts'
+import { cacheEnvironment, cacheTarget } from '../cache/task-view.ts'
 import type { Launch } from '../runtime.ts'
 import { homeOf, personEnvironment, personFiles } from './task-user.ts'
 import { stoppable } from '../task/stoppable.ts'
@@ -195,6 +196,7 @@ function mounts(launch: Launch) {
           bind(group, '/etc/group', true),
         ]),
     ...(launch.secrets ? [bind(launch.secrets.folder, secretsMount, true)] : []),
+    ...(launch.cache ? [bind(launch.cache, cacheTarget(launch.asks.user === 'root'), false)] : []),
     ...(launch.binds ?? []).map(({ source, target, readOnly }) => bind(source, target, readOnly)),
   ]
 }
@@ -209,6 +211,7 @@ function environment(launch: Launch, host: Host): Record<string, string> {
     ...(launch.asks.user === 'root'
       ? { HOME: '/root', USER: 'root' }
       : personEnvironment(launch.person, host.path)),
+    ...(launch.cache ? cacheEnvironment(cacheTarget(launch.asks.user === 'root')) : {}),
     ...withoutDeviceVariables({ ...launch.env, ...launch.secrets?.env }),
     // After them, so that neither the image nor the workload can ask for GPUs that are another task's.
     ...visible,

@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers'
 import type Docker from 'dockerode'
 import { Parser } from 'tar'
 import type { Person } from '../runtime.ts'
+import { hasOwnCache } from './cache.ts'
 import { gone, statusOf } from './engine.ts'
 import { helperLimits } from './helper-limits.ts'
 import type { Owner } from './owner.ts'
@@ -64,6 +65,8 @@ export interface ImageNames {
   readonly passwd: string
   readonly group: string
   readonly path?: string
+  /** Root's cache comes with the image, and the user's cache must not hide it. */
+  readonly ownCache?: boolean
 }
 
 /** Returns the paths in the attempt's directory that are mounted for its user. */
@@ -128,7 +131,8 @@ async function readNames(docker: Docker, image: string, { cluster, node }: Owner
     const passwd = await readText(container, '/etc/passwd')
     const { Config } = await container.inspect()
     const path = Config.Env?.find((each) => each.startsWith('PATH='))?.slice('PATH='.length)
-    return { passwd, group: await readText(container, '/etc/group'), ...(path ? { path } : {}) }
+    const ownCache = await hasOwnCache(container, Config.Env ?? [])
+    return { passwd, ownCache, group: await readText(container, '/etc/group'), ...(path ? { path } : {}) }
   } finally {
     await container.remove({ force: true, v: true }).catch(gone)
   }

@@ -8,6 +8,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { shippedFiles } from '../../shipped-files.ts'
 import type { LogRecord } from '../../store/store.ts'
+import { cacheEnvironment, linkCache } from '../cache/task-view.ts'
 import { absent, readJson, writeJson } from '../files.ts'
 import { attemptKey } from '../key.ts'
 import { skipKept } from '../log/cursor.ts'
@@ -67,6 +68,8 @@ export class ProcessRuntime implements Runtime {
     if (launch.secrets?.ticket) await chmod(path.join(launch.secrets.folder, ticketFiles.cache), 0o600)
     const handle = path.join(this.#folder, attemptKey(launch.task, launch.attempt))
     await mkdir(handle, { recursive: true, mode: 0o700 })
+    await mkdir(homeOf(launch), { recursive: true })
+    if (launch.cache) await linkCache(homeOf(launch), launch.cache)
     const files = filesIn(handle)
     if (!(await readJson(files.launch)))
       await writeJson(files.launch, processLaunch(launch, this.#vendorOf(launch)))
@@ -157,6 +160,8 @@ export class ProcessRuntime implements Runtime {
   }
 }
 
+const homeOf = ({ ownFolder }: Launch) => path.join(ownFolder, 'home')
+
 const searchPath = () => process.env['PATH'] ?? '/usr/local/bin:/usr/bin:/bin'
 
 function processLaunch(launch: Launch, vendor: Vendor): ProcessLaunch {
@@ -168,7 +173,8 @@ function processLaunch(launch: Launch, vendor: Vendor): ProcessLaunch {
     cwd: codeFolder,
     env: {
       PATH: searchPath(),
-      HOME: codeFolder,
+      HOME: homeOf(launch),
+      ...(launch.cache ? cacheEnvironment(launch.cache) : {}),
       LANG: 'C.UTF-8',
       PYTHONUNBUFFERED: '1',
       ...withoutDeviceVariables(launch.env),

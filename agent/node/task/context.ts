@@ -3,6 +3,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskSecret } from '../../state/secret-access.ts'
 import type { TaskRow } from '../../state/state.ts'
 import type { Blobs, Space, Streams } from '../../store/store.ts'
+import type { Caches } from '../cache/caches.ts'
 import type { DiskGuard } from '../disk/guard.ts'
 import type { PathResolver } from '../mounts/resolver.ts'
 import type { Runtime } from '../runtime.ts'
@@ -32,6 +33,7 @@ export interface RunnerContext {
   readonly streams: Streams
   readonly space: Space
   readonly diskGuard: DiskGuard
+  readonly caches: Caches
   readonly paths: Pick<PathResolver, 'resolve'>
   readonly runtime: Runtime
   /** How a task of this runtime reaches its agent. */

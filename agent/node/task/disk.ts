@@ -29,7 +29,7 @@ export async function watchDisk(
   const { runtime, timing, log, diskGuard } = context
   const { id, resources } = attempt.task
   const writer = new AttemptWriter(attempt, found, context)
-  diskGuard.watch(writer, signal)
+  writer.watch(signal)
   // A runaway writer usually begins early, so a request is checked more often at first.
   for (let pause = resources.disk ? timing.disk / 16 : timing.disk; ;) {
     await delay(pause, undefined, { signal })

@@ -11,6 +11,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { waitForSpace } from '../../store/space.ts'
+import { cacheName } from '../cache/caches.ts'
 import { baselineOf } from '../disk/usage.ts'
 import { NoTicket } from '../kerberos/failure.ts'
 import { bootId } from '../process/proc.ts'
@@ -65,8 +66,20 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
   await restoreOutput(attempt.task, folder.output, source, signal)
   await announce(attempt, context, signal)
   signal.throwIfAborted()
+  const cache = cacheOf(attempt, context)
   const diskBaseline = baselineOf({ files: 0, layers: 0, inodes: 0 }, 0, levels)
-  await attempt.save({ phase: 'starting', bootId: bootId(), owner: attempt.workload.owner, diskBaseline })
+  await attempt.save({
+    phase: 'starting',
+    bootId: bootId(),
+    owner: attempt.workload.owner,
+    cache,
+    diskBaseline,
+  })
+}
+
+function cacheOf({ workload: { owner, spec } }: Attempt, { cluster, runtime }: RunnerContext): string {
+  const uid = spec.user === 'root' ? 0 : uidOf(cluster.state(), owner)
+  return cacheName(owner, runtime.name === 'process' ? 'process' : uid)
 }
 
 async function checkSpace({ space, timing }: RunnerContext, signal: AbortSignal): Promise<void> {
@@ -112,7 +125,8 @@ async function start(
     deadline = Date.now() + timing.startPatience
     tellPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
-  const launch = { ...(await withHostAccess(launchOf(attempt, context), context, either)), onPull }
+  const cache = attempt.record.cache && (await context.caches.open(attempt.record.cache, either))
+  const launch = { ...(await withHostAccess(launchOf(attempt, context), context, either)), cache, onPull }
   let secrets: Launch['secrets']
   let awaited: string | undefined
   for (;;) {

@@ -44,6 +44,8 @@ export interface AttemptRecord {
   readonly diskRequest?: number
   readonly diskBaseline?: Baseline
   readonly owner?: string
+  /** The name of its owner's cache on this node. */
+  readonly cache?: string
   readonly exit: Exit | null
   readonly report: TaskReport | null
 }

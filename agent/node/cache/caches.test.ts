@@ -1,0 +1,69 @@
+import { randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
+import os from 'node:os'
+import path from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { DiskGuard } from '../disk/guard.ts'
+import { Caches, type CachesOptions } from './caches.ts'
+
+const MiB = 1024 ** 2
+const never = new AbortController().signal
+let tasks: string
+/** Free space in floors, given the users whose caches hold a model. */
+let floorsFree: (full: string[]) => number
+
+beforeEach(async () => {
+  tasks = await mkdtemp(path.join(os.tmpdir(), 'caches-'))
+  floorsFree = () => 10
+})
+afterEach(() => rm(tasks, { recursive: true }))
+
+const withModel = () =>
+  ['ana', 'ben', 'eve'].filter((user) =>
+    existsSync(path.join(tasks, '.caches', `${user}@1`, 'data', 'model')),
+  )
+
+const diskGuard = new DiskGuard(() => {
+  const level = { free: floorsFree(withModel()) * MiB, floor: MiB }
+  return { files: level, layers: level, inodes: { ...level, free: Infinity } }
+}, 60_000)
+
+/** Fills the caches in the given order, and returns what an agent finds after a restart. */
+async function filled(sizes: Record<string, number>, options: Partial<CachesOptions> = {}): Promise<Caches> {
+  const all = { tasks, diskGuard, hasTasks: () => false, isDeleted: () => false, measureMs: 0, ...options }
+  const before = new Caches(all)
+  for (const [user, bytes] of Object.entries(sizes)) {
+    await writeFile(path.join(await before.open(`${user}@1`, never), 'model'), randomBytes(bytes))
+    // The order of use is in milliseconds.
+    await delay(5)
+  }
+  const caches = new Caches(all)
+  await caches.load()
+  await caches.tidy()
+  return caches
+}
+
+test('a low disk evicts the least recently used cache that no task uses, and no more than needed', async () => {
+  const caches = await filled({ ana: MiB, eve: MiB, ben: MiB }, { hasTasks: (user) => user === 'ana' })
+  floorsFree = (full) => (full.length === 3 ? 1.2 : 2)
+  await caches.reclaim()
+  expect(withModel()).toEqual(['ana', 'ben'])
+})
+
+test('a cache in use is evicted only when the node would otherwise accept no tasks', async () => {
+  const caches = await filled({ ana: MiB, ben: 10 }, { hasTasks: () => true })
+  floorsFree = () => 1.2
+  await caches.reclaim()
+  expect(withModel()).toEqual(['ana', 'ben'])
+  floorsFree = () => 0.9
+  await caches.reclaim()
+  expect(withModel()).toEqual(['ben'])
+})
+
+test('an oversized cache is emptied, and the cache of a deleted user is removed', async () => {
+  await filled({ ana: 2 * MiB, ben: 10, eve: 10 }, { mostBytes: MiB, isDeleted: (user) => user === 'eve' })
+  expect(withModel()).toEqual(['ben'])
+  expect(await readdir(path.join(tasks, '.caches'))).toEqual(['ana@1', 'ben@1'])
+})

@@ -1,0 +1,61 @@
+import { execFileSync } from 'node:child_process'
+import { closeSync, openSync } from 'node:fs'
+import { mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import os from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { needs } from '../../../test/setup/needs.ts'
+import { unpin } from './pins.ts'
+import { PathResolver } from './resolver.ts'
+
+describe('host paths', needs.namespaces, () => {
+  const never = new AbortController().signal
+  let top: string
+  const at = (name: string) => path.join(top, name)
+
+  beforeAll(async () => {
+    top = await mkdtemp(path.join(os.tmpdir(), 'pins-'))
+    // Shared, as on a host with systemd.
+    execFileSync('mount', ['-t', 'tmpfs', '--make-shared', 'tmpfs', top])
+    for (const name of ['agent', 'pins/1', 'data/wiki/disk', 'data/nfs'])
+      await mkdir(at(name), { recursive: true })
+  })
+  afterAll(async () => {
+    execFileSync('umount', ['--lazy', top])
+    await rm(top, { recursive: true })
+  })
+
+  test('a pin survives a swap for a symlink, and its removal leaves the data and its submounts', async () => {
+    execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', at('data/wiki/disk')])
+    await writeFile(at('data/wiki/disk/page'), '')
+    const request = { root: at('data'), path: at('data/wiki'), pin: at('pins/1/0') }
+    expect(await new PathResolver(at('agent')).resolve([request], never)).toEqual([
+      { status: 'found', real: at('data/wiki'), isDirectory: true },
+    ])
+    await rename(at('data/wiki'), at('data/moved'))
+    await symlink('/etc', at('data/wiki'))
+    expect(await readdir(at('pins/1/0/disk'))).toEqual(['page'])
+    await unpin(at('pins/1'))
+    expect(await readdir(top)).not.toContain('pins')
+    expect(await readdir(at('data/moved/disk'))).toEqual(['page'])
+  })
+
+  test('a file system that never answers blocks only its own paths', needs.fuse, async () => {
+    // A FUSE mount without a server behaves like a dead NFS server.
+    const fuse = openSync('/dev/fuse', 'r+')
+    try {
+      const options = 'fd=3,rootmode=40000,user_id=0,group_id=0'
+      execFileSync('mount', ['-i', '-t', 'fuse', '-o', options, 'dead', at('data/nfs')], {
+        stdio: ['ignore', 'ignore', 'pipe', fuse],
+      })
+      const requests = ['data/nfs/a', 'data/nfs/b', 'data'].map((name) => ({
+        root: at('data'),
+        path: at(name),
+      }))
+      const results = await new PathResolver(at('agent'), 1500).resolve(requests, never)
+      expect(results.map(({ status }) => status)).toEqual(['unresponsive', 'unresponsive', 'found'])
+    } finally {
+      closeSync(fuse)
+    }
+  })
+})

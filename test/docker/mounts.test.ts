@@ -1,0 +1,125 @@
+import { existsSync } from 'node:fs'
+import { chmod, chown, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { ExperimentInput } from '../../contract/index.ts'
+import { eventually } from '../cluster/lab.ts'
+import { exec, HostileLab } from '../isolation/hostile-lab.ts'
+import { allOf, needs } from '../setup/needs.ts'
+
+describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
+  const site = new HostileLab()
+  let top: string
+  const at = (name: string) => path.join(top, name)
+  const output = (command: string, more: Partial<ExperimentInput> = {}) =>
+    site.output('ana', command, undefined, more)
+  const pendingFor = (id: string, text: string) =>
+    site.lab.until(id, ({ reason }) => !!reason?.message.includes(text))
+  const containerOf = async (id: string) => {
+    const { tasks } = await site.lab.until(id, ({ state }) => state === 'Running')
+    const [found] =
+      (await site.engines[0]?.docker.listContainers({
+        filters: { label: [`submarine.task=${tasks[0]?.id}`] },
+      })) ?? []
+    return found
+  }
+
+  beforeAll(async () => {
+    top = await mkdtemp('/tmp/data-')
+    for (const name of ['nfs/wiki', 'nfs/lab/inner', 'nfs/results'])
+      await mkdir(at(name), { recursive: true })
+    await writeFile(at('nfs/wiki/page'), 'text\n')
+    await writeFile(at('nfs/lab/inner/notes'), 'of the lab\n')
+    await exec('chmod', ['-R', 'a+rX', at('nfs')])
+    await chmod(at('nfs/results'), 0o777)
+    await chown(at('nfs/lab'), 0, 4242)
+    await chmod(at('nfs/lab'), 0o750)
+    await symlink('nfs', at('data'))
+    await site.start(1)
+    const mounts = [{ path: at('data'), read_only: false, for: ['user:ana'] }]
+    await site.lab.client().call('policy.set', { body: { mounts, root: ['*'] } })
+  })
+  afterAll(async () => {
+    await site.stop()
+    await rm(top, { recursive: true, force: true })
+  })
+
+  it('lists the directories that a member may mount, with their nodes', async () => {
+    await expect
+      .poll(() => site.as('ana').call('mounts.list', {}))
+      .toEqual({ items: [{ path: at('data'), read_only: false, nodes: ['host-1'] }] })
+    expect(await site.as('mallory').call('mounts.list', {})).toEqual({ items: [] })
+  })
+
+  it('mounts subdirectories and files, also below /code, and leaves no pin behind', async () => {
+    const mounts = [
+      `${at('data/wiki')}:sets/wiki`,
+      `${at('data/wiki/page')}:page`,
+      `${at('data/results')}:/results:rw`,
+    ]
+    const script =
+      'cat sets/wiki/page page; echo x > sets/own; echo 1 > /results/r; { echo x > page; } 2>/dev/null || echo ro'
+    expect(await output(script, { mounts })).toEqual(['text', 'text', 'ro'])
+    expect(await readFile(at('nfs/results/r'), 'utf8')).toBe('1\n')
+    await expect
+      .poll(() => readFile('/proc/self/mountinfo', 'utf8'))
+      .not.toContain(`${path.basename(top)}/nfs`)
+    expect(await readFile(at('nfs/wiki/page'), 'utf8')).toBe('text\n')
+  })
+
+  it('waits with the reason until a path appears, and never follows a symlink out', async () => {
+    await symlink('/etc', at('nfs/late'))
+    const { id } = await site.submit('ana', 'true', undefined, { mounts: [at('data/late')] })
+    await pendingFor(id, 'symlink that leaves the allowed directory')
+    await rm(at('nfs/late'))
+    await mkdir(at('nfs/late'))
+    expect(await site.lab.ended(id)).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 1 }] })
+  })
+
+  it("reaches a group's directory, and what is below it, only as a member of the group", async () => {
+    const mounts = [`${at('data/lab/inner')}:/inner`, `${at('data/lab')}:/lab`]
+    const script = 'cat /lab/inner/notes /etc/group; while [ ! -e /tmp/end ]; do sleep 0.1; done'
+    const { id } = await site.submit('ana', script, undefined, { mounts })
+    await pendingFor(id, `permission denied for ${at('data/lab/inner')}`)
+    const edit = (groups: number[]) =>
+      site.lab.client().call('users.edit', { params: { user: 'ana' }, body: { groups } })
+    await expect(edit([0])).rejects.toMatchObject({ code: 'invalid_request' })
+    const { uid } = await edit([4242])
+    const container = await containerOf(id)
+    expect(container?.Mounts.find(({ Destination }) => Destination === '/lab')?.Source).toMatch(
+      /^\/run\/submarine-mounts\//,
+    )
+    // The task ends only if an exec shell has the group too.
+    const Cmd = ['sh', '-c', 'cat /lab/inner/notes && mkdir /tmp/end']
+    const shell = await site.engines[0]?.docker.getContainer(container?.Id ?? '').exec({ Cmd })
+    await shell?.start({ Detach: true })
+    await site.lab.ended(id)
+    expect(await site.lab.logOf(id)).toEqual(expect.arrayContaining(['of the lab', `g4242:x:4242:u${uid}`]))
+  })
+
+  it("keeps a user's cache between tasks, apart from other users and from root's", async () => {
+    const script = 'cat "$XDG_CACHE_HOME/wheel" 2>/dev/null || echo empty; echo cached > ~/.cache/wheel'
+    expect(await output(script)).toEqual(['empty'])
+    const others = [output(script), site.output('mallory', script), output(script, { user: 'root' })]
+    expect(await Promise.all(others)).toEqual([['cached'], ['empty'], ['empty']])
+    expect(await output(script, { user: 'root' })).toEqual(['cached'])
+  })
+
+  it('stops the task that fills the disk through its cache, and no other', async () => {
+    const fill =
+      'exec 3> ~/.cache/big; while [ ! -e ~/.cache/go ]; do sleep 0.1; done; i=0; while fallocate -l 200M ~/.cache/big$i; do i=$((i+1)); done; sleep 600'
+    const filler = await site.submit('mallory', fill)
+    await containerOf(filler.id)
+    const sibling = await site.submit('mallory', 'mkdir ~/.cache/go; sleep 600')
+    const { state, tasks } = await site.lab.ended(filler.id)
+    expect([state, tasks[0]?.reason?.code]).toEqual(['Failed', 'disk_exceeded'])
+    expect(tasks[0]?.reason?.message).toContain('your cache')
+    expect((await site.lab.get(sibling.id)).state).toBe('Running')
+    await site.lab.client().call('experiments.stop', { params: { experiment: sibling.id } })
+    await site.lab.ended(sibling.id)
+    const caches = path.join(site.lab.agents[0]?.data ?? '', 'tasks', '.caches')
+    const { uid } = await site.lab.client().call('users.get', { params: { user: 'mallory' } })
+    expect(existsSync(path.join(caches, `mallory@${uid}`, 'data', 'big0'))).toBe(false)
+    await eventually('the disk has space again', () => output('true').catch(() => false))
+  })
+})
