@@ -103,6 +103,24 @@ describe('plan', () => {
     expect(where(result)).toEqual({ 'a-worker-0': 'node-1', 'b-worker-0': 'node-2' })
   })
 
+  it('places a task only on a node that has its host path, and says why none does', () => {
+    const { row, tasks } = experiment('a', [{ cpu: 1 }])
+    const mounts = [{ path: '/data/wiki', target: '/wiki', read_only: true }]
+    const mounting = { tasks, row: { ...row, spec: { ...row.spec, mounts } } }
+    const planWith = (paths: NonNullable<NodeRow['paths']>) => {
+      const nodes: NodeRow[] = [
+        { ...node(1, 2), paths: { 'ana:/data/wiki': 'missing' } },
+        { ...node(2, 2), paths },
+      ]
+      return plan(state(nodes, [mounting]), ready)
+    }
+    expect(where(planWith({ 'ana:/data/wiki': 'found' }))).toEqual({ 'a-worker-0': 'node-2' })
+    expect(planWith({ 'ben:/data/wiki': 'found' }).wait[0]?.reason.code).toBe('checking_paths')
+    expect(reasonView(planWith({ 'ana:/data/wiki': 'unresponsive' }).wait[0]?.reason)?.message).toMatch(
+      /^Unschedulable.*host-1: \/data\/wiki does not exist.*host-2: the file system of \/data\/wiki is not responding/,
+    )
+  })
+
   it('places a gang whole or not at all', () => {
     const two = experiment('gang', [{ cpu: 2 }, { cpu: 2 }, { cpu: 2 }])
     const result = plan(state([node(1, 2), node(2, 2)], [two, experiment('small', [{ cpu: 1 }])]), ready)

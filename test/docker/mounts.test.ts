@@ -105,6 +105,16 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await output(script, { user: 'root' })).toEqual(['cached'])
   })
 
+  it("does not hide the models that an image has in root's cache", async () => {
+    await mkdir(at('image/root/.cache/huggingface'), { recursive: true })
+    await writeFile(at('image/root/.cache/huggingface/model'), 'baked in\n')
+    const { stdout } = await exec('tar', ['-cC', at('image'), 'root'], { encoding: 'buffer' })
+    const base = site.image('')
+    await site.import(site.lab.client(), 'baked:1', { ...base, layers: [...(base.layers ?? []), stdout] })
+    const baked = { user: 'root', environment: { image: 'baked:1' } } as const
+    expect(await output('cat ~/.cache/huggingface/model', baked)).toEqual(['baked in'])
+  })
+
   it('stops the task that fills the disk through its cache, and no other', async () => {
     const fill =
       'exec 3> ~/.cache/big; while [ ! -e ~/.cache/go ]; do sleep 0.1; done; i=0; while fallocate -l 200M ~/.cache/big$i; do i=$((i+1)); done; sleep 600'

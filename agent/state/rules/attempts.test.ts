@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Actor, WorkloadSpec, Inventory, ProblemError } from '../../../contract/index.ts'
+import { defaultContainerPolicy } from '../../../contract/cluster/policy.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { apply } from '../apply.ts'
 import type { Command, Placement, TaskReport } from '../commands.ts'
@@ -133,6 +134,21 @@ it('that something waits is told once for each cause', () => {
   wait('no_room', '2 cores free')
   wait('over_quota', 'too many')
   expect(replica.events).toEqual(['experiment.queued', 'experiment.queued'])
+})
+
+it('a host path that is gone at the start requeues the task without a retry, five times at most', () => {
+  const replica = new Replica()
+  const policy = { ...defaultContainerPolicy, mounts: [{ path: '/data', read_only: true, for: ['*'] }] }
+  replica.do({ type: 'policy.set', policy })
+  replica.do(create('e', { mounts: [{ path: '/data/wiki', target: '/wiki', read_only: true }] }))
+  const states = [1, 2, 3, 4, 5, 6].map((attempt) => {
+    expect(replica.refused(place('e', [0], attempt))).toContain('does not meet')
+    replica.do({ type: 'node.paths', node: 'node-1', changes: { 'ana:/data/wiki': 'found' } })
+    replica.do(place('e', [0], attempt))
+    replica.do(report('e', 'Failed', { attempt, reason: because('mount_unavailable', 'gone') }))
+    return replica.task('e-worker-0')?.state
+  })
+  expect(states).toEqual(['Queued', 'Queued', 'Queued', 'Queued', 'Queued', 'Failed'])
 })
 
 describe('a failure', () => {

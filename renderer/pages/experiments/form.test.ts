@@ -4,6 +4,12 @@ import { commandText, emptyForm, fromInput, fromPartial, fromSpec, toInput } fro
 import { placeErrors } from './form-errors.ts'
 
 const filled = { ...emptyForm(), name: 'a', command: 'true' }
+
+test('host paths go from lines to the spec and back', () => {
+  const input = toInput({ ...filled, mounts: ' /data/my wiki:data \n\n/scratch:/s:rw' })
+  expect(input.mounts).toEqual(['/data/my wiki:data', '/scratch:/s:rw'])
+  expect(fromInput(input)?.mounts).toBe('/data/my wiki:/code/data\n/scratch:/s:rw')
+})
 const specOf = (input: unknown) => {
   const parsed = parseSpec(input)
   if ('errors' in parsed) throw new Error(JSON.stringify(parsed.errors))
