@@ -188,6 +188,7 @@ describe('exit codes and output', () => {
     [['node', 'ls'], '(Did you mean node list?)'],
     [['team', 'create', 'vision'], '(Did you mean team set?)'],
     [['node', 'list', '-o', 'xml'], "error: --output 'xml': expected one of table"],
+    [['run', '--mount', '/data:rw', '--', 'true'], 'such as /data:/data:rw'],
     [['can-i', 'secret:borrow'], 'expected one of secret:use, secret:read'],
     [['can-i', 'submit'], 'such as experiment:create; kinds: self, cluster, node'],
     [['can-i', 'create', 'experiment'], 'expected one of experiment:create, '],

@@ -13,6 +13,7 @@ const otherNames: Readonly<Record<string, string>> = {
   ends_at: 'to',
   holders: 'for',
   secrets: 'secret',
+  mounts: 'mount',
 }
 
 /** Converts a JSON pointer to a field name: `/resources/memory` becomes `resources.memory`. */

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { chmod, chown, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { runCli } from '../../cli/testing/run-cli.ts'
 import type { ExperimentInput } from '../../contract/index.ts'
 import { eventually } from '../cluster/lab.ts'
 import { exec, HostileLab } from '../isolation/hostile-lab.ts'
@@ -49,6 +50,17 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
       .poll(() => site.as('ana').call('mounts.list', {}))
       .toEqual({ items: [{ path: at('data'), read_only: false, nodes: ['host-1'] }] })
     expect(await site.as('mallory').call('mounts.list', {})).toEqual({ items: [] })
+  })
+
+  it('is listed and mounted with the CLI', async () => {
+    const env = { SUBMARINE_ADDRESS: site.lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: site.tokens.ana }
+    expect((await runCli(['mount', 'list'], { env })).stdout).toMatch(/data +read-write +host-1/)
+    const run = (...args: string[]) =>
+      runCli(['run', '--no-upload', '--memory', '128Mi', ...args, '--', 'cat', 'data/page'], { env })
+    const mount = ['--mount', `${at('data/wiki')}:data`]
+    expect((await run(...mount, '--dry-run')).stdout).toContain('host-1')
+    expect(await run(...mount)).toMatchObject({ code: 0, stdout: 'text\n' })
+    expect((await run('--mount', '/srv/other')).stderr).toMatch(/--mount: .*does not allow ana/)
   })
 
   it('mounts subdirectories and files, also below /code, and leaves no pin behind', async () => {

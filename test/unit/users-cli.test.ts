@@ -42,6 +42,9 @@ describe('the command line of people', () => {
   it('changes them, and takes them away only when that is meant', async () => {
     const admin = as('admin')
     expect((await admin('user', 'edit', 'ana', '--role', 'viewer')).stdout).toMatch(/role +viewer/)
+    expect((await admin('user', 'edit', 'ana', '--groups', '2001,2002')).stdout).toMatch(/groups +2001, 2002/)
+    expect((await admin('user', 'edit', 'ana', '--groups', '')).stdout).not.toContain('groups')
+    expect(await admin('user', 'edit', 'ana', '--groups', '6')).toMatchObject({ code: 2 })
     expect(await admin('user', 'edit', 'ana')).toMatchObject({ code: 2 })
     expect((await admin('user', 'disable', 'ana')).stdout).toMatch(/state +disabled/)
     expect((await admin('user', 'list')).stdout).toMatch(/NAME.*\nadmin +admin.*\nana +viewer +disabled/)

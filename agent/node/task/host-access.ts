@@ -74,10 +74,11 @@ function sourceOf(
     const cause = message(`path.${status}`, { path })
     throw new StartFailure('mount_unavailable', message('mount.unavailable', { node, cause }))
   }
+  if (pin && !error) return pin
+  // Tasks cannot replace the allowed directory itself, so it is safe without a pin.
+  if (path === root) return real ?? path
   if (error) failed(path)(new Error(error))
-  if (!pin && path !== root)
-    throw new StartFailure('mount_failed', message('mount.needs_root', { path, allowed: root }))
-  return pin ?? real ?? path
+  throw new StartFailure('mount_failed', message('mount.needs_root', { path, allowed: root }))
 }
 
 const failed =
