@@ -180,9 +180,9 @@ describe('exit codes and output', () => {
     [['run', '--gpu-memory', 'much', '--', 'true'], '\n  --gpu-memory  expected'],
     [['experiment', 'extend', 'x', '2'], "error: duration '2': expected a unit, such as 2m"],
     [['can-i', 'experiment:creat'], "error: action 'experiment:creat': did you mean experiment:create?"],
-    [['logs', 'x'], '(Did you mean experiment logs?)'],
+    [['why', 'x'], '(Did you mean experiment why?)'],
     [['exp', 'list'], '(Did you mean experiment?)'],
-    [['ps'], '(Did you mean experiment list?)'],
+    [['squeue'], '(Did you mean experiment list?)'],
     [['help', 'exp'], "error: unknown command 'exp'\n(Did you mean experiment?)"],
     [['help', 'experiment', 'rm'], '(Did you mean experiment delete?)'],
     [['node', 'ls'], '(Did you mean node list?)'],
@@ -334,7 +334,7 @@ describe('submit', () => {
   it('waits no longer than told, and leaves the experiment alone', async () => {
     const done = await submit('name: a\ncommand: "true"\n', '--wait-timeout', '1s')
     expect(done.code).toBe(124)
-    expect(done.stderr).toContain('submarine experiment stop exp-1')
+    expect(done.stderr).toContain('submarine stop exp-1')
     expect(at.cluster.find('exp-1').state).toBe('Running')
   })
 

@@ -4,7 +4,7 @@ import { auditVerbs } from './verbs/audit.ts'
 import { bundleVerbs } from './verbs/bundle.ts'
 import { clusterVerbs, eventVerbs, nodeVerbs } from './verbs/cluster.ts'
 import { completionVerb } from './verbs/completion.ts'
-import { experimentVerbs } from './verbs/experiment.ts'
+import { experimentVerbs, shortcutVerbs } from './verbs/experiment.ts'
 import { helpVerb, summaryOf } from './verbs/help.ts'
 import { identityProviderVerbs } from './verbs/identity-provider.ts'
 import { imageVerbs } from './verbs/image.ts'
@@ -30,7 +30,7 @@ const help = `
 Examples:
   submarine login gpu-1:7460
   submarine run --gpu 1 --image pytorch/pytorch -- python train.py
-  submarine experiment list
+  submarine ps
 
 Environment variables:
   SUBMARINE_ADDRESS           Agent addresses to use instead of a saved login
@@ -75,6 +75,7 @@ export function createProgram(tool: Tool, version: string): Command {
   accountVerbs(program, tool)
   program.commandsGroup('Workload commands:')
   runVerb(program, tool)
+  shortcutVerbs(program, tool)
   demoVerb(program, tool)
   experimentVerbs(program, tool)
   imageVerbs(program, tool)
@@ -150,8 +151,8 @@ function findSubcommand(group: Command, word: string): string | undefined {
 }
 
 /**
- * Finds the most likely command for an unknown first word: `exp` means `experiment`, `logs` means `experiment
- * logs`.
+ * Finds the most likely command for an unknown first word: `exp` means `experiment`, `why` means `experiment
+ * why`.
  */
 function suggestCommand({ commands }: Command, word: string): string | undefined {
   const begun = commands.filter((command) => word.length > 2 && command.name().startsWith(word))

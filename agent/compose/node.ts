@@ -13,6 +13,7 @@ import { defaultThreshold, ProcessOwners } from '../node/detect/processes.ts'
 import { NodeReporter } from '../node/detect/reporter.ts'
 import { UsageReader } from '../node/detect/usage.ts'
 import { defaultDockerSocket, DockerEngine } from '../node/docker/engine.ts'
+import { installHostTar } from '../node/docker/host-tar.ts'
 import { DockerRuntime } from '../node/docker/runtime.ts'
 import { openImages } from '../node/images/open.ts'
 import { sinceBoot } from '../node/lease/deadlines.ts'
@@ -144,7 +145,14 @@ export async function openHost(
   const network = isLoopback(address.host) ? 'host' : 'auto'
   if (engine && images) {
     const devices = () => gpus.state
+    const tar = await installHostTar(join(dataDir, 'node', 'tar')).catch((error: unknown) =>
+      log.warn(
+        { err: error },
+        "cannot use the host's tar in containers; `submarine cp` needs tar in the image",
+      ),
+    )
     const options = {
+      binds: tar ? [tar] : [],
       engine,
       owner,
       formerly,

@@ -172,6 +172,7 @@ function shellHandlers({ shells }: Services): Pick<Handlers, keyof typeof shellR
     }),
     'shells.input': ({ actor, params, body }) => shells.input(actor, params, body),
     'shells.close': ({ actor, params }) => shells.close(actor, params),
+    'shells.keep_alive': ({ actor, params }) => shells.keepAlive(actor, params.experiment),
   }
 }
 

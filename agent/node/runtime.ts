@@ -51,6 +51,8 @@ export interface ExecRequest {
   /** null: no terminal. */
   readonly window: WindowSize | null
   readonly term: string
+  /** `main` is the command of an interactive attempt. `tar` takes `command` as its arguments. */
+  readonly program?: 'main' | 'tar' | undefined
 }
 
 /** An additional command that runs in an attempt. */
@@ -106,6 +108,8 @@ export interface Launch {
   readonly person: Person
   /** It is one of several tasks, which may talk to each other. */
   readonly gang?: boolean
+  /** The command starts only when a user attaches, with `exec`. */
+  readonly interactive?: boolean | undefined
   /** What it is given and nobody is told; `folder` lies in memory. */
   readonly secrets?: {
     readonly env: Readonly<Record<string, string>>

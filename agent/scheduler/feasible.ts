@@ -117,6 +117,12 @@ function checkPart(
   if (index.view.capacity(shape).total > 0) return
   const role = tasks[0]?.role ?? ''
   const able = nodeCaps.filter(({ row }) => runtimeFor(row, shape) !== undefined)
+  if (shape.interactive && !nodeCaps.some(({ row }) => row.inventory?.runtimes.includes('docker')))
+    throw new ProblemError(
+      'never_fits',
+      'Unschedulable: an interactive experiment runs in a container, but no node has a Docker Engine.',
+      { hint: 'Run the command without -it, or ask an admin to start Docker on a node.' },
+    )
   if (!able.length && shape.image === undefined)
     throw new ProblemError('invalid_spec', undefined, {
       errors: [

@@ -2,19 +2,19 @@ import type { RuntimeName } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { NodeRow } from '../state/state.ts'
-import type { WorkloadRole } from '../state/workloads.ts'
+import type { Workload, WorkloadRole } from '../state/workloads.ts'
 
-type Image = Pick<WorkloadRole, 'image' | 'image_arch'>
+type Image = Pick<WorkloadRole, 'image' | 'image_arch'> & Pick<Workload, 'interactive'>
 
 /**
  * Returns the runtime with which a node can run a role: Docker if there is an image, and plain processes only if no
- * image is requested.
+ * image is requested and the task is not interactive.
  */
 export function runtimeFor(node: NodeRow, role: Image): RuntimeName | undefined {
   const { runtimes = [], default_image } = node.inventory ?? {}
   if (runtimes.includes('docker') && (role.image ?? default_image))
     return isForNode(node, role) ? 'docker' : undefined
-  return runtimes.includes('process') && !role.image ? 'process' : undefined
+  return runtimes.includes('process') && !role.image && !role.interactive ? 'process' : undefined
 }
 
 const isForNode = ({ inventory }: NodeRow, { image_arch }: Image): boolean =>
@@ -23,7 +23,7 @@ const isForNode = ({ inventory }: NodeRow, { image_arch }: Image): boolean =>
 /** Returns why a node has no runtime for a role. */
 export function whyNoRuntime(node: NodeRow, role: Image): Message {
   const { image, image_arch: supported = [] } = role
-  if (!image) return message('fit.no_image')
+  if (!image) return message(role.interactive ? 'fit.no_container' : 'fit.no_image')
   return isForNode(node, role)
     ? message('fit.no_docker')
     : message('fit.arch', { arch: node.inventory?.arch ?? '', image, supported })

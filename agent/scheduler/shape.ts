@@ -24,6 +24,8 @@ export interface Shape {
   readonly imageName: string | undefined
   /** Processors the image is for; undefined where that is not known. */
   readonly image_arch: readonly Architecture[] | undefined
+  /** Interactive tasks run only in containers. */
+  readonly interactive?: boolean | undefined
   readonly constraints: readonly Constraint[]
   readonly affinities: readonly Affinity[]
 }
@@ -48,11 +50,11 @@ export class Shapes {
     workload: Workload,
     { role, resources, gpu: need }: Pick<TaskRow, 'role' | 'resources' | 'gpu'>,
   ): Shape {
-    const { constraints, affinities } = workload
+    const { constraints, affinities, interactive } = workload
     const { image, image_digest, image_arch } = workload.roles[role] ?? {}
     const imageName = image_digest ?? (image && normalImage(image))
     const { cpu, memory, disk, gpu } = resources
-    const asks = [need, image_arch, constraints, affinities]
+    const asks = [need, interactive, image_arch, constraints, affinities]
     const rare = asks.some((one) => one && (!Array.isArray(one) || one.length)) ? JSON.stringify(asks) : ''
     const key = `${cpu} ${memory} ${disk} ${gpu} ${imageName ?? ''} ${rare}`
     const known = this.#byKey.get(key)
@@ -68,6 +70,7 @@ export class Shapes {
       image,
       imageName,
       image_arch,
+      interactive,
       constraints,
       affinities,
     }

@@ -78,7 +78,7 @@ export type Command =
   | { type: 'workload.edit'; id: string; patch: ExperimentPatch; if_version?: number }
   /** Sets the new total time limit, in seconds. */
   | { type: 'workload.extend'; id: string; timeout_seconds: number }
-  | { type: 'workload.stop'; id: string; force?: boolean }
+  | { type: 'workload.stop'; id: string; force?: boolean; reason?: StoredReason }
   | { type: 'workload.delete'; id: string; if_version?: number }
   /** Moves finished workloads from memory to the archive. */
   | { type: 'workloads.archive'; ids: readonly string[] }

@@ -53,6 +53,7 @@ export interface Workload {
   /** Without end: a limit of Infinity. */
   readonly retries: Retries
   readonly restart: RestartPolicy
+  readonly interactive?: boolean | undefined
   /** Its tasks are placed one by one, so many at once; null: all together, as a gang. */
   readonly array_limit: number | null
   readonly roles: Readonly<Record<string, WorkloadRole>>
@@ -135,6 +136,7 @@ function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Work
     loss_policy: spec.loss_policy ?? (retries.limit > 0 ? { kind: 'lease', seconds: 600 } : { kind: 'hold' }),
     retries,
     restart,
+    interactive: spec.interactive,
     array_limit: spec.array ? (spec.array.limit ?? spec.array.indices.length) : null,
     roles: spec.roles,
     code: spec.code?.upload ?? null,

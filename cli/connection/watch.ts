@@ -34,23 +34,18 @@ export async function* watchEvents(client: Client, from: number, seen: Set<strin
   }
 }
 
-/** Polls until the experiment has finished, and calls `onChange` for every state change. */
-export async function waitUntilFinal(
+/** Polls an experiment until it has finished or `isDone` holds, and passes every result to `onPoll`. */
+export async function pollExperiment(
   client: Client,
   id: string,
-  onChange: (experiment: Experiment) => void = () => undefined,
-  signal?: AbortSignal,
+  onPoll: (experiment: Experiment) => void,
+  signal: AbortSignal,
+  isDone: (experiment: Experiment) => boolean = () => false,
 ): Promise<Experiment> {
-  let last: string | undefined
   for (let pause = 200; ; pause = Math.min(pause * 1.5, 1000)) {
-    const now = await client.call('experiments.get', {
-      params: { experiment: id },
-      ...(signal ? { signal } : {}),
-    })
-    const state = `${now.state} ${now.reason?.code ?? ''} ${now.tasks.map((t) => t.node).join()}`
-    if (state !== last) onChange(now)
-    last = state
-    if (isFinal(now.state)) return now
-    await sleep(pause, undefined, signal ? { signal } : {})
+    const now = await client.call('experiments.get', { params: { experiment: id }, signal })
+    onPoll(now)
+    if (isFinal(now.state) || isDone(now)) return now
+    await sleep(pause, undefined, { signal })
   }
 }

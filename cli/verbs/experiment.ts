@@ -12,6 +12,7 @@ import { explanationText } from '../output/explain.ts'
 import { eventLine, experimentDetails, experimentTable, unreachableWarnings } from '../output/describe.ts'
 import { unpinnedImagesNote } from '../output/unpinned-images.ts'
 import { print } from '../output/print.ts'
+import { stateLine } from '../output/run-status.ts'
 import { plain } from '../output/table.ts'
 import { listDirectory } from '../pack/listing.ts'
 import { showListing } from '../pack/notices.ts'
@@ -20,12 +21,14 @@ import { readSpecFile } from '../spec/read.ts'
 import { confirmIfInteractive } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { experimentDataVerbs } from './experiment-data.ts'
+import { attachToEnd } from './attach.ts'
 import { compareVerb } from './compare.ts'
 import { execVerb } from './exec.ts'
-import { exitOf, followToEnd, orInterrupt, printLogs, stateLine } from './follow.ts'
+import { exitOf, followToEnd, orInterrupt, printLogs } from './follow.ts'
 import { describeArguments } from './help.ts'
 import { durationOption, oneOf, sinceOption, tagOption, integerOption } from './options.ts'
 import { collect } from './pages.ts'
+import { psVerb } from './ps.ts'
 import { findExperiment, findTask } from './resolve.ts'
 import { rerunVerb } from './rerun.ts'
 import { shareVerb } from './share.ts'
@@ -40,14 +43,27 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   shareVerb(experiment, tool)
   extendVerb(experiment, tool)
   rerunVerb(experiment, tool)
-  stopVerbs(experiment, tool)
+  stopVerb(experiment, tool)
+  deleteVerb(experiment, tool)
+  inspectionVerbs(experiment, tool)
   experimentDataVerbs(experiment, tool)
   compareVerb(experiment, tool)
-  describeArguments(experiment, {
-    id: 'Experiment ID or name',
-    ids: 'Experiment IDs or names',
-    command: 'Command to run (default: a shell)',
-  })
+  describeArguments(experiment, argumentDescriptions)
+}
+
+/** Adds the most used verbs at the top level, under the names that Docker uses. */
+export function shortcutVerbs(program: Command, tool: Tool): void {
+  psVerb(program, tool)
+  logsVerb(program, tool)
+  execVerb(program, tool)
+  stopVerb(program, tool)
+  describeArguments(program, argumentDescriptions)
+}
+
+const argumentDescriptions = {
+  id: 'Experiment ID or name',
+  ids: 'Experiment IDs or names',
+  command: 'Command to run (default: a shell)',
 }
 
 interface SubmitOptions extends CommonOptions {
@@ -102,8 +118,12 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
     }
     const created = await create(input)
     terminal.err(unpinnedImagesNote(created))
-    if (!options.wait && options.waitTimeout === undefined) return show(created, () => `${created.id}\n`)
-    const final = await followToEnd(terminal, connection, created, false, options.waitTimeout)
+    const { interactive } = created.spec
+    if (!interactive && !options.wait && options.waitTimeout === undefined)
+      return show(created, () => `${created.id}\n`)
+    const final = interactive
+      ? await attachToEnd(terminal, connection, created)
+      : await followToEnd(terminal, connection, created, false, options.waitTimeout)
     show(final, () => experimentDetails(terminal, final))
     const code = exitOf(final)
     if (code !== 0) throw new Exit(code, `To see the logs, run: submarine experiment logs ${final.id}`)
@@ -260,7 +280,7 @@ function extendVerb(experiment: Command, tool: Tool): void {
     )
 }
 
-function stopVerbs(experiment: Command, tool: Tool): void {
+function stopVerb(experiment: Command, tool: Tool): void {
   const { terminal } = tool
   verb(
     experiment,
@@ -280,6 +300,10 @@ function stopVerbs(experiment: Command, tool: Tool): void {
         }
       }),
     )
+}
+
+function deleteVerb(experiment: Command, tool: Tool): void {
+  const { terminal } = tool
   verb(experiment, 'delete <ids...>', 'Delete finished experiments with their logs, metrics and artifacts')
     .option('--yes', 'Skip the confirmation prompt')
     .action((ids: string[], options: CommonOptions & { yes?: boolean }) =>
@@ -299,6 +323,10 @@ function stopVerbs(experiment: Command, tool: Tool): void {
         }
       }),
     )
+}
+
+function inspectionVerbs(experiment: Command, tool: Tool): void {
+  const { terminal } = tool
   readVerb(experiment, 'why <id>', 'Explain why an experiment is pending and when it may start').action(
     (id: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {

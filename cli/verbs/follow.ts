@@ -1,12 +1,14 @@
+import type { Client } from '../../contract/api/client.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import type { Experiment, LogLine } from '../../contract/api/objects.ts'
 import { taskName } from '../../contract/workload/tasks.ts'
 import { readLogs, type LogQuery } from '../connection/logs.ts'
 import { type Connection, learnMembers } from '../connection/open.ts'
-import { waitUntilFinal } from '../connection/watch.ts'
+import { pollExperiment } from '../connection/watch.ts'
 import { Exit, exitCode } from '../failure.ts'
-import { runtimeOf } from '../output/describe.ts'
 import { type Format, printItem } from '../output/print.ts'
-import { plain } from '../output/table.ts'
+import { RunStatus, savedOutputsText } from '../output/run-status.ts'
+import { askText } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
 
 /**
@@ -36,7 +38,10 @@ export async function printLogs(
   return lines
 }
 
-/** Follows an experiment until it finishes, printing state changes to stderr and optionally its logs. */
+/**
+ * Follows an experiment until it finishes, printing its progress to stderr and optionally its logs. On a terminal,
+ * Ctrl-C asks whether to stop it. Throws Exit after Ctrl-C or the time limit.
+ */
 export async function followToEnd(
   terminal: Terminal,
   connection: Connection,
@@ -45,40 +50,53 @@ export async function followToEnd(
   limitSeconds?: number,
 ): Promise<Experiment> {
   await learnMembers(connection)
-  const goesOn =
-    `Detached. The experiment was not stopped.\nTo follow it again: submarine experiment logs -f ${experiment.id}\n` +
-    `To stop it: submarine experiment stop ${experiment.id}`
-  const follow = async (signal: AbortSignal) => {
-    let last = ''
-    const say = (e: Experiment) => {
-      const line = stateLine(e)
-      // An array has many task changes that produce the same line.
-      if (line !== last) terminal.err(terminal.paint('dim', line) + '\n')
-      last = line
-    }
-    const [final] = await Promise.all([
-      waitUntilFinal(connection.client, experiment.id, say, signal),
-      showLog ? printLogs(terminal, connection, experiment, { follow: true }, 'table', signal) : undefined,
-    ])
+  const { client } = connection
+  const { id } = experiment
+  const status = new RunStatus(terminal, client)
+  const over = new AbortController()
+  const following = Promise.all([
+    pollExperiment(client, id, status.show, over.signal),
+    showLog && printLogs(status.terminal, connection, experiment, { follow: true }, 'table', over.signal),
+  ])
+  // Following continues while the user is asked, so that no log line is lost.
+  const untilEnd = async (signal: AbortSignal) => {
+    const [final] = await Promise.race([following, rejectOnAbort(signal)])
+    status.terminal.err(savedOutputsText(final))
     return final
   }
-  return orInterrupt(follow, goesOn, limitSeconds)
+  const detached = `Detached. The experiment was not stopped.\nTo follow it again: submarine logs -f ${id}\nTo stop it: submarine stop ${id}`
+  try {
+    return await orInterrupt(untilEnd, detached, limitSeconds)
+  } catch (error) {
+    const isCtrlC = error instanceof Exit && error.code === exitCode.interrupted
+    if (!isCtrlC || !terminal.interactive || !(await status.pause(() => wantsStop(terminal, id)))) throw error
+    await requestStop(client, id)
+    status.terminal.err(`Stopping ${id}. Press Ctrl-C to exit without waiting.\n`)
+    await orInterrupt(untilEnd, `Detached. ${id} is still stopping.`)
+    throw new Exit(exitCode.interrupted)
+  } finally {
+    over.abort()
+    status.close()
+  }
 }
 
-export function stateLine(e: Experiment): string {
-  const where = e.tasks.flatMap((t) => (t.node ? [`${t.node_name}, ${runtimeOf(t)}`] : []))
-  const place = where.length ? ` on ${[...new Set(where)].join('; ')}` : ''
-  return plain(`${e.id}: ${e.state}${place}${e.reason ? `: ${failedTasksText(e) ?? e.reason.message}` : ''}`)
+const rejectOnAbort = (signal: AbortSignal) =>
+  new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason as Error)))
+
+/** Any other answer, and a second Ctrl-C, detaches, which loses no work. */
+async function wantsStop(terminal: Terminal, id: string): Promise<boolean> {
+  terminal.err('\n')
+  const question = `Stop ${id} (s), or detach and leave it running (d)? [s/D] `
+  return /^s(top)?$/i.test(await askText(terminal, question).catch(() => ''))
 }
 
-/** For a multi-task experiment, names the failed tasks and why the first one failed. */
-function failedTasksText({ tasks, state, reason }: Experiment): string | undefined {
-  const failed = tasks.filter((task) => task.state === 'Failed')
-  if (tasks.length < 2 || failed.length === 0) return undefined
-  // The experiment's own reason would count them again.
-  const why = (state === 'Failed' ? failed[0]?.reason : null) ?? reason
-  const more = failed.length > 3 ? ` and ${failed.length - 3} more` : ''
-  return `${failed.slice(0, 3).map(taskName).join(', ')}${more} failed. ${why?.message ?? ''}`
+/** Asks the cluster to stop an experiment. It is not an error if the experiment has just finished. */
+export async function requestStop(client: Client, id: string, signal?: AbortSignal): Promise<void> {
+  try {
+    await client.call('experiments.stop', { params: { experiment: id }, ...(signal && { signal }) })
+  } catch (error) {
+    if (!(error instanceof ProblemError) || error.code !== 'conflict') throw error
+  }
 }
 
 /** Beyond this Node's timers fire at once. */

@@ -17,7 +17,10 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
         const found = await findExperiment(connection.client, id)
         const body = specToInput(options.failed ? failedPart(found) : found.spec)
         const made = await connection.client.call('experiments.create', { body })
-        await follow(tool.terminal, connection, made, { ...options, detach: !options.wait })
+        await follow(tool.terminal, connection, made, {
+          ...options,
+          detach: !options.wait && !made.spec.interactive,
+        })
       }),
     )
 }

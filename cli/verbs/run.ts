@@ -13,6 +13,7 @@ import { showListing } from '../pack/notices.ts'
 import { uploadDirectory } from '../pack/upload.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
+import { attachToEnd } from './attach.ts'
 import { exitOf, followToEnd } from './follow.ts'
 import { mountOption } from './mount.ts'
 import { bytesOption, cpuOption, durationOption, gpuOption, nameOption, repeated } from './options.ts'
@@ -38,6 +39,8 @@ interface RunOptions extends CommonOptions, SchedulingOptions {
   upload: boolean
   forceUpload?: boolean
   detach?: boolean
+  interactive?: boolean
+  tty?: boolean
   dryRun?: boolean
 }
 
@@ -45,13 +48,14 @@ const examples = `
 Examples:
   submarine run --image python:3.12 -- python train.py
   submarine run --image pytorch/pytorch --gpu 2 --memory 32Gi -- python train.py
+  submarine run --image pytorch/pytorch --gpu 1 -it -- bash
   submarine run --image python:3.12 --array 1-100%4 --detach -- python sweep.py`
 
 export function runVerb(program: Command, tool: Tool): void {
   const command = verb(
     program,
     'run',
-    'Run a command on the cluster\n\nUploads the working directory, submits the command as an experiment, and streams its logs. Ctrl-C detaches without stopping the experiment.',
+    'Run a command on the cluster\n\nUploads the working directory, submits the command as an experiment, and streams its logs. Ctrl-C asks whether to stop the experiment or to detach from it.',
   )
     .argument('<command...>', 'Command to run, with its arguments')
     .usage('[options] -- CMD [ARG…]')
@@ -95,6 +99,13 @@ export function runVerb(program: Command, tool: Tool): void {
     .option('--no-upload', 'Do not upload the working directory')
     .option('--force-upload', 'Upload the working directory even if it is your home directory or /')
     .option('-d, --detach', 'Print the experiment ID and exit without streaming logs')
+    .addOption(
+      new Option(
+        '-i, --interactive',
+        'Run the command on your terminal; the experiment ends when you leave',
+      ).conflicts('detach'),
+    )
+    .addOption(new Option('-t, --tty', 'Same as --interactive, so that -it works').conflicts('detach'))
     .option('--dry-run', 'List the files to upload and show the placement, without running anything')
   schedulingOptions(command.optionsGroup('Scheduling options:'))
     .addHelpText('after', examples)
@@ -134,9 +145,12 @@ export async function follow(
 ): Promise<void> {
   if (detach) return print(terminal, output, experiment, () => `${experiment.id}\n`)
   terminal.err(`${experiment.id} (${experiment.name}) submitted\n`)
+  terminal.err(`Console: ${connection.transport.answering ?? ''}/experiments/${experiment.id}\n`)
   // When stdout carries JSON or YAML, the logs go to stderr.
   const told = output === 'table' ? terminal : { ...terminal, out: terminal.err }
-  const final = await followToEnd(told, connection, experiment, true)
+  const final = experiment.spec.interactive
+    ? await attachToEnd(told, connection, experiment)
+    : await followToEnd(told, connection, experiment, true)
   if (output !== 'table') print(terminal, output, final, () => experimentDetails(terminal, final))
   const code = exitOf(final)
   if (code !== 0) throw new Exit(code)
@@ -182,6 +196,7 @@ function specOf(terminal: Terminal, command: string[], options: RunOptions): Exp
     ...(Object.keys(resources).length ? { resources } : {}),
     ...(options.timeout ? { timeout: options.timeout } : {}),
     ...(options.tag ? { tags: options.tag } : {}),
+    ...(options.interactive || options.tty ? { interactive: true } : {}),
     ...schedulingOf(options),
   }
 }

@@ -88,7 +88,7 @@ export const routes = {
   },
   'experiments.list': {
     method: 'GET', path: '/experiments', summary: 'List experiment summaries, newest first. A page may be short; continue with its token', access: 'experiment:read',
-    query: z.object({ ...page, ...consistency, state: z.enum(runStates).optional(), owner: z.string().max(63).optional(), name: z.string().max(63).optional(), search: z.string().max(200).optional().describe('Return only experiments whose name, ID, owner or tags contain every word.') }),
+    query: z.object({ ...page, ...consistency, state: z.enum(runStates).optional(), active: flag.describe('Return only pending and running experiments.'), owner: z.string().max(63).optional(), name: z.string().max(63).optional(), search: z.string().max(200).optional().describe('Return only experiments whose name, ID, owner or tags contain every word.') }),
     status: 200, reply: pageOf(ExperimentSummary), problems: [],
   },
   'experiments.get': { method: 'GET', path: '/experiments/{experiment}', summary: 'Get an experiment with its tasks', access: 'experiment:read', query: z.object(consistency), status: 200, reply: Experiment, problems: ['not_found'] },

@@ -163,8 +163,14 @@ const pause = (ms: number, signal: AbortSignal) =>
 function toBase64(bytes: Uint8Array): string {
   let text = ''
   for (let at = 0; at < bytes.length; at += 8192)
-    text += String.fromCharCode(...bytes.subarray(at, at + 8192))
+    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + 8192)) as string
   return btoa(text)
 }
 
-const fromBase64 = (text: string): Uint8Array => Uint8Array.from(atob(text), (char) => char.charCodeAt(0))
+/** A plain loop is many times faster than `Uint8Array.from` with a callback, which matters for copying files. */
+function fromBase64(text: string): Uint8Array {
+  const binary = atob(text)
+  const bytes = new Uint8Array(binary.length)
+  for (let at = 0; at < binary.length; at++) bytes[at] = binary.charCodeAt(at)
+  return bytes
+}

@@ -33,6 +33,11 @@ export const reasons = templates({
 
   'end.stopped_by': [({ who }: Args<'who'>) => `Stopped by ${who}.`, ({ who }) => `已被 ${who} 停止。`],
   'end.stopped': ['Stopped on request.', '已按请求停止。'],
+  'end.abandoned': [
+    ({ seconds }: Args<never, 'seconds'>) =>
+      `Stopped because no terminal was connected to this interactive experiment for ${seconds} seconds.`,
+    ({ seconds }) => `此交互式实验已有 ${seconds} 秒没有终端连接，因此已停止。`,
+  ],
   'end.peer_failed': [
     'Stopped because another task of the experiment failed.',
     '因同一实验的另一个任务失败而停止。',

@@ -176,6 +176,10 @@ export const scheduler = templates({
     ({ who, note, drain }) => `${drain ? '已排空' : '已停止调度'}（${who}${detailZh(note)}）`,
   ],
   'fit.no_image': ['no image specified, and the node has no default image', '未指定镜像，且节点没有默认镜像'],
+  'fit.no_container': [
+    'an interactive experiment needs a Docker Engine and an image',
+    '交互式实验需要 Docker Engine 和镜像',
+  ],
   'fit.no_docker': ['no Docker Engine', '没有 Docker Engine'],
   'fit.arch': [
     ({ arch, image, supported }: Args<'arch' | 'image'> & { supported: List }) =>

@@ -24,6 +24,12 @@ export const ShellRequest = z
       .default(null)
       .describe('Terminal size. Null means no terminal, with separate stdout and stderr.'),
     term: line(100).default('xterm-256color').describe('Terminal type ($TERM).'),
+    program: z
+      .enum(['main', 'tar'])
+      .optional()
+      .describe(
+        'main: run the command of an interactive experiment, which ends with it. tar: run the node’s tar, with `command` as its arguments.',
+      ),
   })
   .meta({ id: 'ShellRequest' })
 export type ShellRequest = z.infer<typeof ShellRequest>
@@ -59,3 +65,6 @@ export const ShellOutput = z
   ])
   .meta({ id: 'ShellOutput' })
 export type ShellOutput = z.infer<typeof ShellOutput>
+
+/** An interactive experiment is stopped when its client has sent no keep-alive request for this long, in seconds. */
+export const keepAliveGraceSeconds = 60

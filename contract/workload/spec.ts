@@ -15,6 +15,7 @@ import { fieldErrors, type FieldError } from '../api/problem-schema.ts'
 import { pointer } from '../api/problem.ts'
 import { Architecture } from '../cluster/nodes.ts'
 import { defaultResources, Resources } from '../grammar/resources.ts'
+import { faultsOfInteractive } from './interactive.ts'
 import { parsedBy, schedulingInput, schedulingWords } from './scheduling-input.ts'
 import { GpuNeed, schedulingFields } from './scheduling.ts'
 import { line, Name, Sha256, text } from '../grammar/text.ts'
@@ -285,6 +286,7 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
   errors.push(
     ...faultsOfArray(input, moved),
     ...faultsOfRestart(input, roles, moved),
+    ...faultsOfInteractive(input),
     ...faultsOfSecrets(input.secrets),
   )
   if (errors.length) return { errors }

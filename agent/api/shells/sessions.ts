@@ -47,6 +47,8 @@ export class ShellSessions {
   readonly #perUser = new UserSlots(limits.shellsPerUser, 'shells open on one node')
   /** Ids of the sessions that have ended, the oldest first. */
   readonly #ended = new Set<string>()
+  /** The attempts whose main command is running. */
+  readonly #mains = new Set<string>()
   readonly #timer: NodeJS.Timeout
 
   constructor(options: SessionsOptions) {
@@ -64,11 +66,20 @@ export class ShellSessions {
       throw new ProblemError('busy', `This node has reached its limit of ${mostSessions} open shells.`)
     const refused = this.#options.refusal(order)
     if (refused) throw new ProblemError('conflict', refused.message)
-    const release = this.#perUser.take(order.actor)
-    const { command, window, term } = order.request
+    const main = order.request.program === 'main' ? `${order.task}/${order.attempt}` : undefined
+    if (main && this.#mains.has(main))
+      throw new ProblemError('conflict', 'Another terminal is attached to this experiment.', {
+        hint: 'To open a second shell, run `submarine exec`.',
+      })
+    const releaseSlot = this.#perUser.take(order.actor)
+    if (main) this.#mains.add(main)
+    const release = () => {
+      releaseSlot()
+      if (main) this.#mains.delete(main)
+    }
     const began = this.#options.now()
     const opening = this.#options
-      .runIn(order, { id: order.id, command, window, term })
+      .runIn(order, { ...order.request, id: order.id })
       .then((execution) => new ShellSession(order, execution, this.#options.now))
     this.#sessions.set(order.id, opening)
     const session = await opening.catch((error: unknown) => {
@@ -120,6 +131,8 @@ export class ShellSessions {
   }
 
   #whyEnd(session: ShellSession): Reason | undefined {
+    // A main command may be quiet for hours. Keep-alive requests show whether its client is still there.
+    if (session.order.request.program === 'main') return this.#options.refusal(session.order)
     const { unheardMs, idleMs } = this.#timing
     if (session.unheardMs > unheardMs) return { code: 'left', message: 'The client disconnected.' }
     const minutes = Math.round(idleMs / 60_000)

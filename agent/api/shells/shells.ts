@@ -16,6 +16,7 @@ import { workloadTarget, experimentFor, taskOf } from '../access/authorize.ts'
 import { asOfNow } from '../access/actors.ts'
 import type { AuditService } from '../cluster/audit.ts'
 import type { ServiceDeps } from '../context.ts'
+import { KeepAlives } from './keep-alive.ts'
 import { serveShells, type Shells, shellsOf } from './peer.ts'
 import type { ShellOrder } from './session.ts'
 import { ShellSessions } from './sessions.ts'
@@ -37,6 +38,8 @@ export interface ShellService {
   ): Promise<AsyncIterable<{ data: ShellOutput }>>
   input(actor: Actor, ref: ShellRef, input: ShellInput): Promise<void>
   close(actor: Actor, ref: ShellRef): Promise<void>
+  /** Records that the client of an interactive experiment is still there. */
+  keepAlive(actor: Actor, experiment: string): Promise<void>
   /** Closes the shells on this node. */
   stop(): Promise<void>
 }
@@ -52,6 +55,7 @@ export function createShells(deps: ServiceDeps, audit: AuditService): ShellServi
     now,
   })
   serveShells(cluster.peers, own)
+  const keepAlives = new KeepAlives(cluster)
   const off = cluster.onApplied(({ changed, restored }) => {
     const touched = ['tasks', 'workloads', 'users', 'teams', 'tokens'] as const
     if (restored || touched.some((table) => changed.has(table))) void own.reconcile()
@@ -73,6 +77,7 @@ export function createShells(deps: ServiceDeps, audit: AuditService): ShellServi
       const node = task.node
       if (task.state !== 'Running' || node === null) throw notRunning(task)
       if (task.runtime === 'process') throw uncontained(task)
+      if (request.program === 'main' && !row.spec.interactive) throw notInteractive(row.id)
       const object = { kind: 'experiment', id: row.id }
       const text = message(request.command.length ? 'audit.command' : 'audit.shell', { task: nameOf(task) })
       // First: what nobody could be told of is not done.
@@ -87,8 +92,14 @@ export function createShells(deps: ServiceDeps, audit: AuditService): ShellServi
     },
     input: async (actor, ref, input) => (await shellsFor(actor, ref)).input(ref.shell, actor, input),
     close: async (actor, ref) => (await shellsFor(actor, ref)).close(ref.shell, actor),
+    async keepAlive(actor, experiment) {
+      const { id, spec } = await experimentFor(cluster, actor, 'experiment:exec', experiment)
+      if (!spec.interactive) throw notInteractive(id)
+      await keepAlives.renew(id)
+    },
     stop: async () => {
       off()
+      keepAlives.stop()
       await own.stop()
     },
   }
@@ -111,6 +122,8 @@ const notRunning = (task: TaskRow) =>
   new ProblemError('conflict', `Task ${nameOf(task)} is not running (state: ${task.state}).`, {
     hint: 'You can run commands only in a running task.',
   })
+
+const notInteractive = (id: string) => new ProblemError('conflict', `Experiment ${id} is not interactive.`)
 
 const uncontained = (task: TaskRow) =>
   new ProblemError(

@@ -50,6 +50,7 @@ import { experimentView } from '../views.ts'
 
 export interface ExperimentFilter {
   readonly state?: RunState | undefined
+  readonly active?: boolean | undefined
   readonly owner?: string | undefined
   readonly name?: string | undefined
   readonly search?: string | undefined
@@ -322,9 +323,10 @@ function preview(spec: ExperimentSpec, owner: string, { now = Date.now }: Servic
 /** Grows with time and fits a host name, a container name and a file name: `exp-mh2k9c3x-7f3a1c`. */
 const newId = (now: number) => `exp-${now.toString(36)}-${randomBytes(3).toString('hex')}`
 
-function matches(row: WorkloadRow, { state, owner, name }: ExperimentFilter): boolean {
+function matches(row: WorkloadRow, { state, active, owner, name }: ExperimentFilter): boolean {
   return (
     (state === undefined || row.state === state) &&
+    !(active && isFinal(row.state)) &&
     (owner === undefined || row.owner === owner) &&
     (name === undefined || row.name === name)
   )

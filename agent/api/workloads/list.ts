@@ -15,7 +15,7 @@ const atOnce = 100
 /** Returns a page of the experiments that match `meant`, newest first, from both the live tables and the archive. */
 export async function listExperiments(
   cluster: Cluster,
-  query: PageQuery,
+  query: PageQuery & { readonly active?: boolean | undefined },
   meant: (row: WorkloadRow) => boolean,
 ): Promise<Page<ExperimentSummary>> {
   const position = readToken(Position, query.page_token)
@@ -27,7 +27,7 @@ export async function listExperiments(
     resource_version,
   })
   let [bytes, looks, sincePause, lastSeen] = [0, 0, 0, '']
-  for await (const { row, state, isArchived } of allRows(cluster, position?.after)) {
+  for await (const { row, state, isArchived } of allRows(cluster, position?.after, query.active)) {
     // The token holds a time alone, because the row that the search stopped at may be private.
     if (looks >= mostLooks && row.created_at !== lastSeen) return pageUntil(lastSeen)
     lastSeen = row.created_at
@@ -50,9 +50,9 @@ export async function listExperiments(
 }
 
 /** Live and archived rows, the newest first. Archived ones are read one at a time, because each can be megabytes. */
-async function* allRows(cluster: Cluster, after: string | undefined) {
+async function* allRows(cluster: Cluster, after: string | undefined, skipArchive = false) {
   const state = cluster.state()
-  const old = cluster.archive().newestFirst(after)
+  const old = skipArchive ? [] : cluster.archive().newestFirst(after)
   const live = newestFirst(state)
     .filter((row) => after === undefined || archiveOrder(row) < after)
     .values()

@@ -6,6 +6,8 @@ import { within } from '../deadline.ts'
 import type { ExecRequest, Execution } from '../runtime.ts'
 import { gone } from './engine.ts'
 import { FrameParser } from './frames.ts'
+import { tarCommand, tarEnvironment } from './host-tar.ts'
+import { deferredCommand, exitWith } from './interactive.ts'
 
 /** Bash where there is one: arrow keys and completion are missed at once. */
 const shell = ['/bin/sh', '-c', 'exec "$(command -v bash || echo /bin/sh)"']
@@ -13,6 +15,8 @@ const marker = 'SUBMARINE_SHELL'
 const killMs = 5_000
 /** 128 + SIGKILL */
 const killed = 137
+/** 128 + SIGHUP */
+const hungUp = 129
 
 /**
  * The engine leaves a command running whose caller went away, and has no call to end it. What it began is known by a
@@ -25,16 +29,17 @@ for i in 1 2 3 4 5 6 7 8 9 10; do [ -z "$(all "$1")" ] && exit; sleep 0.2; done
 for p in $(all "$1"); do kill -KILL "$p"; done 2>/dev/null`
 
 /** Runs a command in a container, with the same user, limits and environment as its main command. */
-export async function execIn(container: Docker.Container, asked: ExecRequest): Promise<Execution> {
-  const { id, command, window, term } = asked
+export async function execIn(docker: Docker, handle: string, asked: ExecRequest): Promise<Execution> {
+  const { id, program, window, term } = asked
+  const container = docker.getContainer(handle)
   const Tty = window !== null
   const exec = await container.exec({
-    Cmd: command.length ? [...command] : shell,
+    Cmd: await commandOf(docker, container, asked),
     AttachStdin: true,
     AttachStdout: true,
     AttachStderr: true,
     Tty,
-    Env: [`${marker}=${id}`, ...(Tty ? [`TERM=${term}`] : [])],
+    Env: [`${marker}=${id}`, ...(Tty ? [`TERM=${term}`] : []), ...(program === 'tar' ? tarEnvironment : [])],
     ...(window ? { ConsoleSize: [window.rows, window.columns] } : {}),
   })
   const stream = await exec.start({ hijack: true, stdin: true, Tty })
@@ -52,7 +57,11 @@ export async function execIn(container: Docker.Container, asked: ExecRequest): P
     },
     endInput: () => void stream.end(),
     resize,
-    exit: () => exitOf(container, exec),
+    exit: async () => {
+      const exit = await exitOf(container, exec)
+      if (program === 'main' && !exit.attemptEnded) await exitWith(container, exit.exitCode ?? hungUp)
+      return exit
+    },
     kill: async () => {
       try {
         // In a container that ends meanwhile the engine may never answer.
@@ -64,6 +73,12 @@ export async function execIn(container: Docker.Container, asked: ExecRequest): P
       }
     },
   }
+}
+
+async function commandOf(docker: Docker, container: Docker.Container, { program, command }: ExecRequest) {
+  if (program === 'main') return deferredCommand(docker, container)
+  if (program === 'tar') return [...(await tarCommand(container)), ...command]
+  return command.length ? [...command] : shell
 }
 
 async function* plainOutput(stream: Duplex) {

@@ -8,6 +8,7 @@ import type { LogRecord } from '../../store/store.ts'
 import { within } from '../deadline.ts'
 import { absent } from '../files.ts'
 import {
+  type Bind,
   type ExecRequest,
   type Execution,
   type Exit,
@@ -28,6 +29,7 @@ import { footprintOf } from './footprint.ts'
 import { ended, exitOf, foundOf } from './found.ts'
 import { checkGrants } from './grants.ts'
 import { EngineImages } from './image.ts'
+import { withDeferredCommand } from './interactive.ts'
 import { logOf } from './log.ts'
 import { isAboutNetwork, networkName, Networks } from './network.ts'
 import { homeOf, makePerson, NamesOfImages, personFiles } from './task-user.ts'
@@ -49,6 +51,8 @@ export interface DockerOptions {
   readonly images?: Pick<EngineImages, 'ensure'>
   /** The host's devices as last read; default: it has none. */
   readonly devices?: () => HostDevices
+  /** Mounted in every container. */
+  readonly binds?: readonly Bind[]
 }
 
 /** Runs attempts as Docker containers. All its state is in the engine, where it is found by labels. */
@@ -139,7 +143,7 @@ export class DockerRuntime implements Runtime {
   }
 
   async exec(found: Found, asked: ExecRequest): Promise<Execution> {
-    return execIn((await this.#options.engine.client()).getContainer(found.handle), asked)
+    return execIn(await this.#options.engine.client(), found.handle, asked)
   }
 
   async counters(found: Found): Promise<TaskCounters | undefined> {
@@ -207,13 +211,14 @@ export class DockerRuntime implements Runtime {
     await handOver(launch, host)
     const holder = host.tenant && joinsOthers(launch) ? await this.#ready?.take() : undefined
     const joins = holder && { joins: holder.id }
-    const spec = containerSpec({ ...launch, cache }, id, this.#options.owner, {
+    const binds = [...(launch.binds ?? []), ...(this.#options.binds ?? [])]
+    const spec = containerSpec({ ...launch, cache, binds }, id, this.#options.owner, {
       ...host,
       ...joins,
       ...(path ? { path } : {}),
     })
     try {
-      const container = await docker.createContainer(spec)
+      const container = await docker.createContainer(launch.interactive ? withDeferredCommand(spec) : spec)
       if (holder) this.#ready?.joined(container.id, holder)
       return { id: container.id, isNew: true }
     } catch (error) {

@@ -202,6 +202,7 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     gpus: task.gpus,
     person: { name: workload.owner, uid: uidOf(cluster.state(), workload.owner) },
     gang: worksTogether(workload.spec),
+    interactive: workload.spec.interactive,
     asks: containerAsks(workload.spec),
     codeFolder: folder.code,
     outputFolder: folder.output,

@@ -149,17 +149,17 @@ function sameTags(a: Tags, b: Tags): boolean {
   )
 }
 
-export function stop(tx: Transaction, { id, force }: Of<'workload.stop'>): void {
+export function stop(tx: Transaction, { id, force, reason }: Of<'workload.stop'>): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
   if (isFinal(workload.state))
     throw new ProblemError('conflict', `${workload.name} has already finished (${workload.state}).`, {
       hint: 'There is nothing left to stop.',
     })
   for (const row of [workload, ...descendantsOf(tx.state, id)])
-    if (!isFinal(row.state)) stopOne(tx, row, force)
+    if (!isFinal(row.state)) stopOne(tx, row, force, reason)
 }
 
-function stopOne(tx: Transaction, workload: WorkloadRow, force = false): void {
+function stopOne(tx: Transaction, workload: WorkloadRow, force = false, reason?: StoredReason): void {
   const marked = force ? { ...workload, kill_requested: true } : workload
   if (force) tx.put('workloads', workload.id, marked)
   if (workload.stop_requested) return
@@ -169,7 +169,7 @@ function stopOne(tx: Transaction, workload: WorkloadRow, force = false): void {
     'stop_requested',
     message('workload.stop_requested', { who: tx.who, name: workload.name }),
   )
-  requestStop(tx, marked, { code: 'stopped', text: message('end.stopped_by', { who: tx.who }) })
+  requestStop(tx, marked, reason ?? { code: 'stopped', text: message('end.stopped_by', { who: tx.who }) })
 }
 
 /** Deletes a finished workload with its descendants. Throws ProblemError `conflict` if one of them is active. */

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { Route } from '../route.ts'
-import { Shell, ShellInput, ShellOutput, ShellRequest } from '../../workload/shells.ts'
+import { keepAliveGraceSeconds, Shell, ShellInput, ShellOutput, ShellRequest } from '../../workload/shells.ts'
 
 const path = '/experiments/{experiment}/tasks/{task}/shells/{shell}'
 
@@ -13,4 +13,5 @@ export const shellRoutes = {
   },
   'shells.input': { method: 'POST', path: `${path}/input`, summary: 'Send input or a new window size to a shell', access: 'experiment:exec', body: ShellInput, status: 204, problems: ['not_found', 'conflict', 'node_unreachable'] },
   'shells.close': { method: 'DELETE', path, summary: 'Close a shell and stop its processes', access: 'experiment:exec', status: 204, problems: ['not_found', 'conflict', 'node_unreachable'] },
+  'shells.keep_alive': { method: 'POST', path: '/experiments/{experiment}/keep-alive', summary: `Keep an interactive experiment alive; it is stopped after ${keepAliveGraceSeconds} seconds without this request`, access: 'experiment:exec', status: 204, problems: ['not_found', 'conflict', 'node_unreachable'] },
 } as const satisfies Record<string, Route> // prettier-ignore

@@ -223,6 +223,12 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
     other:  '401 401 404 +   404 404 404 +   404 404',
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
+  'shells.keep_alive': {
+    own:    '401 401 404 404 404 +   404 +   403 403',
+    team:   '401 401 403 404 403 +   +   +   403 404',
+    other:  '401 401 404 +   404 404 404 +   404 404',
+    shared: '401 401 403 +   403 403 403 +   403 404',
+  },
   'policy.get': '401 401 +   +   +   +   +   +   403 403',
   'mounts.list': '401 401 +   +   +   +   +   +   403 403',
   'policy.set': '401 401 403 403 403 403 403 +   403 403',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Experiment } from '../../contract/api/objects.ts'
-import { stateLine } from './follow.ts'
+import { stateLine } from './run-status.ts'
 
 const reason = { code: 'exit_code', message: 'It ended with exit code 1.' }
 const task = (index: number, state: string) => ({ role: 'worker', index, state, node: null, reason })

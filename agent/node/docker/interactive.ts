@@ -1,0 +1,49 @@
+// The command of an interactive attempt runs as an exec, so that it starts on its user's terminal. The container's own
+// process only waits, and then exits with the command's exit code (docs/decisions/0014-interactive-runs-and-copy.md).
+import type Docker from 'dockerode'
+import { within } from '../deadline.ts'
+
+const commandLabel = 'submarine.interactive'
+
+/**
+ * Waits for the line `exit CODE` on stdin. SIGTERM interrupts `read`, and is passed on to all other processes, so that
+ * they get their grace period. The script needs only shell built-ins.
+ */
+const waiter = `trap 'signalled=1; kill -TERM -1 2>/dev/null || exit 143' TERM
+while signalled=; read -r word code || [ "$signalled" ]; do [ "$word" = exit ] && exit "$code"; done
+exit 129`
+
+type Command = Pick<Docker.ContainerCreateOptions, 'Entrypoint' | 'Cmd'>
+
+/** Replaces a container's command with one that waits, and saves the original in a label. */
+export function withDeferredCommand<T extends Docker.ContainerCreateOptions>(spec: T): T {
+  const { Entrypoint, Cmd } = spec
+  return {
+    ...spec,
+    Entrypoint: ['/bin/sh', '-c', waiter],
+    Cmd: [],
+    OpenStdin: true,
+    Labels: { ...spec.Labels, [commandLabel]: JSON.stringify({ Entrypoint, Cmd }) },
+  }
+}
+
+/** Returns the command that `withDeferredCommand` saved, preceded by its entry point. */
+export async function deferredCommand(docker: Docker, container: Docker.Container): Promise<string[]> {
+  const { Config, Image } = await container.inspect()
+  const { Entrypoint, Cmd = [] } = JSON.parse(Config.Labels[commandLabel] ?? '') as Command
+  const entrypoint = Entrypoint ?? (await docker.getImage(Image).inspect()).Config.Entrypoint ?? []
+  // For the engine, an empty string means "no entry point".
+  return [...[entrypoint].flat().filter((word, at) => at > 0 || word !== ''), ...Cmd]
+}
+
+/** Makes the container exit with a code, or else kills it. Never throws. */
+export async function exitWith(container: Docker.Container, code: number): Promise<void> {
+  const tell = async () => {
+    const stdin = await container.attach({ hijack: true, stream: true, stdin: true })
+    // The engine may pass the body of the attach request to stdin, so the line starts with a newline.
+    stdin.on('error', () => undefined).resume()
+    stdin.write(`\nexit ${code}\n`)
+    await container.wait().finally(() => stdin.end())
+  }
+  await within(10_000, tell(), 'the Docker Engine').catch(() => container.kill().catch(() => undefined))
+}

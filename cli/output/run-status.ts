@@ -1,0 +1,126 @@
+import type { Client } from '../../contract/api/client.ts'
+import type { Experiment } from '../../contract/api/objects.ts'
+import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { counted } from '../../contract/grammar/counted.ts'
+import { formatDuration } from '../../contract/grammar/duration.ts'
+import { taskName } from '../../contract/workload/tasks.ts'
+import type { Terminal } from '../terminal.ts'
+import { runtimeOf } from './describe.ts'
+import { ProgressLine } from './progress.ts'
+import { plain } from './table.ts'
+
+/** Each request for the queue position costs the agent a scheduling pass. */
+const positionEveryMs = 5000
+/** Characters that are held back during a question. More output is printed despite the question. */
+const mostHeld = 8 * 1024 ** 2
+
+/** Prints the progress of an experiment to stderr: its state, its queue position and its start-up steps. */
+export class RunStatus {
+  /** Use this terminal for all other output. It erases the progress line first, and waits during a question. */
+  readonly terminal: Terminal
+  readonly #direct: Terminal
+  readonly #client: Client
+  readonly #closed = new AbortController()
+  #stateLine = ''
+  #position = { value: 0, askedAt: -Infinity }
+  #step: { code: string; began: number; progress: ProgressLine } | undefined
+  #held: { size: number; writes: (() => void)[] } | undefined
+
+  constructor(terminal: Terminal, client: Client) {
+    this.#client = client
+    this.#direct = terminal
+    this.terminal = { ...terminal, out: this.#writer(terminal.out), err: this.#writer(terminal.err) }
+  }
+
+  /** Prints what has changed since the last call. */
+  readonly show = (experiment: Experiment): void => {
+    const line = stateLine(experiment)
+    // An array has many task changes that produce the same line.
+    if (line !== this.#stateLine) this.#say(line)
+    this.#stateLine = line
+    this.#showStep(experiment)
+    if (experiment.state === 'Queued') this.#showPosition(experiment.id).catch(() => undefined)
+  }
+
+  /** Holds back all output while a question is asked. */
+  async pause<T>(ask: () => Promise<T>): Promise<T> {
+    this.#step?.progress.clear()
+    this.#held = { size: 0, writes: [] }
+    try {
+      return await ask()
+    } finally {
+      this.#release()
+    }
+  }
+
+  close(): void {
+    this.#closed.abort()
+    this.#step?.progress.clear()
+  }
+
+  #showStep({ id, state, tasks }: Experiment): void {
+    const reason = state === 'Starting' && tasks.find((task) => task.state === state && task.reason)?.reason
+    if (!reason) {
+      this.#step?.progress.clear()
+      this.#step = undefined
+    } else if (reason.code !== this.#step?.code) {
+      this.#say(`${id}: ${plain(reason.message)}`)
+      this.#step = { code: reason.code, began: Date.now(), progress: new ProgressLine(this.#direct, id) }
+    } else if (!this.#held) {
+      const elapsed = formatDuration(Math.ceil((Date.now() - this.#step.began) / 1000))
+      this.#step.progress.status(`[${elapsed}] ${plain(reason.message)}`)
+    }
+  }
+
+  async #showPosition(id: string): Promise<void> {
+    if (Date.now() - this.#position.askedAt < positionEveryMs) return
+    this.#position.askedAt = Date.now()
+    const request = { params: { experiment: id }, signal: this.#closed.signal }
+    const { position } = await this.#client.call('experiments.explanation', request)
+    if (position !== null && position !== this.#position.value) this.#say(`${id}: Queue position ${position}`)
+    this.#position.value = position ?? 0
+  }
+
+  #say(line: string): void {
+    this.terminal.err(`${this.terminal.paint('dim', line)}\n`)
+  }
+
+  #writer(write: (text: string) => void) {
+    return (text: string): void => {
+      this.#step?.progress.clear()
+      if (!this.#held) return write(text)
+      this.#held.writes.push(() => write(text))
+      if ((this.#held.size += text.length) > mostHeld) this.#release()
+    }
+  }
+
+  #release(): void {
+    for (const write of this.#held?.writes ?? []) write()
+    this.#held = undefined
+  }
+}
+
+/** Says how many files a finished experiment saved and how to download them. Empty if it never started. */
+export function savedOutputsText({ id, tasks, started_at }: Experiment): string {
+  const total = (key: 'files' | 'bytes') => tasks.reduce((sum, task) => sum + (task.artifacts?.[key] ?? 0), 0)
+  if (total('files') === 0) return started_at ? 'No output files were saved.\n' : ''
+  const saved = `${counted(total('files'), 'output file')} (${formatBytes(total('bytes'))})`
+  return `Saved ${saved}. To download: submarine cp ${id}:. ${id}\n`
+}
+
+/** Returns one line with an experiment's state, its nodes and the reason. */
+export function stateLine(e: Experiment): string {
+  const where = e.tasks.flatMap((t) => (t.node ? [`${t.node_name}, ${runtimeOf(t)}`] : []))
+  const place = where.length ? ` on ${[...new Set(where)].join('; ')}` : ''
+  return plain(`${e.id}: ${e.state}${place}${e.reason ? `: ${failedTasksText(e) ?? e.reason.message}` : ''}`)
+}
+
+/** For a multi-task experiment, names the failed tasks and why the first one failed. */
+function failedTasksText({ tasks, state, reason }: Experiment): string | undefined {
+  const failed = tasks.filter((task) => task.state === 'Failed')
+  if (tasks.length < 2 || failed.length === 0) return undefined
+  // The experiment's own reason would count them again.
+  const why = (state === 'Failed' ? failed[0]?.reason : null) ?? reason
+  const more = failed.length > 3 ? ` and ${failed.length - 3} more` : ''
+  return `${failed.slice(0, 3).map(taskName).join(', ')}${more} failed. ${why?.message ?? ''}`
+}
