@@ -464,7 +464,7 @@ describe('following', () => {
     run.interrupt()
     const done = await run.ended
     expect(done.code).toBe(130)
-    expect(done.stderr).toContain('submarine experiment stop exp-1')
+    expect(done.stderr).toContain('submarine stop exp-1')
     expect(at.cluster.find('exp-1').state).toBe('Running')
   })
 })

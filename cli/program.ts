@@ -4,6 +4,7 @@ import { auditVerbs } from './verbs/audit.ts'
 import { bundleVerbs } from './verbs/bundle.ts'
 import { clusterVerbs, eventVerbs, nodeVerbs } from './verbs/cluster.ts'
 import { completionVerb } from './verbs/completion.ts'
+import { cpVerb } from './verbs/cp.ts'
 import { experimentVerbs, shortcutVerbs } from './verbs/experiment.ts'
 import { helpVerb, summaryOf } from './verbs/help.ts'
 import { identityProviderVerbs } from './verbs/identity-provider.ts'
@@ -76,6 +77,7 @@ export function createProgram(tool: Tool, version: string): Command {
   program.commandsGroup('Workload commands:')
   runVerb(program, tool)
   shortcutVerbs(program, tool)
+  cpVerb(program, tool)
   demoVerb(program, tool)
   experimentVerbs(program, tool)
   imageVerbs(program, tool)

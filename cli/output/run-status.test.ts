@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest'
 import type { Experiment } from '../../contract/api/objects.ts'
-import { stateLine } from './run-status.ts'
+import type { Client } from '../../contract/api/client.ts'
+import type { Terminal } from '../terminal.ts'
+import { RunStatus, stateLine } from './run-status.ts'
 
 const reason = { code: 'exit_code', message: 'It ended with exit code 1.' }
 const task = (index: number, state: string) => ({ role: 'worker', index, state, node: null, reason })
@@ -21,4 +23,23 @@ it('names those of several tasks that failed', () => {
   expect(stateLine(failed(...Array<string>(5).fill('Failed')))).toContain(
     'worker-0, worker-1, worker-2 and 2 more failed.',
   )
+})
+
+it('prints the queue position and the start-up steps, and holds output back during a question', async () => {
+  let said = ''
+  const err = (text: string) => void (said += text)
+  const terminal = { err, out: err, paint: (_style, text) => text } as Terminal
+  const status = new RunStatus(terminal, { call: async () => ({ position: 3 }) } as unknown as Client)
+  const show = (state: string, fields: object) =>
+    status.show({ id: 'exp-1', state, tasks: [], ...fields } as unknown as Experiment)
+  show('Queued', { reason: { message: 'Insufficient GPUs.' } })
+  await expect.poll(() => said).toBe('exp-1: Queued: Insufficient GPUs.\nexp-1: Queue position 3\n')
+  said = ''
+  await status.pause(async () => {
+    show('Starting', {
+      tasks: [{ state: 'Starting', reason: { code: 'pulling', message: 'Pulling (1 GiB of 4 GiB).' } }],
+    })
+    expect(said).toBe('')
+  })
+  expect(said).toBe('exp-1: Starting\nexp-1: Pulling (1 GiB of 4 GiB).\n')
 })

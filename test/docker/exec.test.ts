@@ -1,12 +1,13 @@
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process'
 import { hash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findNode } from '../../cli/node24.js'
+import { runCli } from '../../cli/testing/run-cli.ts'
 import type { Experiment } from '../../contract/index.ts'
 import { loadBaseImage } from '../../agent/api/images/base-image.ts'
 import { eventually, Lab, password } from '../cluster/lab.ts'
@@ -34,6 +35,15 @@ describe('a shell in a running task', needs.engine, () => {
     root = await mkdtemp('/tmp/e-')
     engine = await startEngine({ root })
     const { tag } = await loadBaseImage(engine.docker)
+    // The same image with an ENTRYPOINT and without tar.
+    const builder = await engine.docker.createContainer({
+      Image: tag,
+      Cmd: ['sh', '-c', 'rm $(command -v tar)'],
+      HostConfig: { NetworkMode: 'none' },
+    })
+    await builder.start()
+    await builder.wait()
+    await builder.commit({ repo: 'bare', tag: '1', changes: 'ENTRYPOINT ["env", "ACTIVATED=yes"]' })
     lab = await Lab.start({ docker: { socket: engine.socket, image: tag } })
     experiment = await submit('train')
     // Another agent than the one that runs the task, so that all goes over the wire between them.
@@ -195,5 +205,100 @@ describe('a shell in a running task', needs.engine, () => {
     // Engines differ: shells say 127.
     expect([126, 127]).toContain(missing.code)
     expect(missing.err + missing.out.toString()).toMatch(/no-such-program.*not found/)
+  })
+
+  const cli = (...args: string[]) => runCli(args, { env: { SUBMARINE_CONFIG: config('admin') }, cwd: root })
+  const runArgs = (name: string, ...rest: string[]) => [
+    entry,
+    'run',
+    '--no-upload',
+    '--name',
+    name,
+    '--cpu',
+    '0.1',
+    '--memory',
+    '64Mi',
+    ...rest,
+  ]
+  const runIt = (name: string, ...rest: string[]) =>
+    startInTerminal(root, [findNode(), ...runArgs(name, '-it', ...rest)], env())
+  const get = (name: string) => lab.client().call('experiments.get', { params: { experiment: name } })
+
+  it('run -it: gives the command a terminal, ends with its exit code, and saves its outputs', async () => {
+    const script = 'echo "first $ACTIVATED"; exec bash --norc'
+    const screen = await runIt('shell', '--image', 'bare:1', '--', 'sh', '-c', script)
+    await screen.sees(/first yes.*[$#] $/s)
+    await screen.resize(120, 40)
+    screen.type('until [ "$(stty size)" = "40 120" ]; do sleep 0.1; done; sleep 503\r')
+    const shell = await get('shell')
+    await eventually('it sleeps', async () => (await processes(shell)).includes('sleep 503'))
+    screen.type(ctrlC)
+    await eventually('it sleeps no more', async () => !(await processes(shell)).includes('sleep 503'))
+    expect((await cli('ps', '-q')).stdout).toContain(shell.id)
+    screen.type('echo weights > /output/model.pt; exit 9\r')
+    expect(await screen.ended).toBe(9)
+    expect(screen.shown()).toContain(`Saved 1 output file (8 B). To download: submarine cp ${shell.id}:. `)
+    expect((await get('shell')).tasks).toMatchObject([{ state: 'Failed', exit_code: 9 }])
+    expect((await cli('ps', '-q')).stdout).not.toContain(shell.id)
+    expect((await cli('ps', '-aq')).stdout).toContain(shell.id)
+  })
+
+  it('run -i: passes piped input', async () => {
+    const child = spawn(findNode(), runArgs('piped', '-i', '--', 'tr', 'a-z', 'A-Z'), { env: env() })
+    child.stdin.end('hello')
+    const [out, err, [code]] = await Promise.all([
+      text(child.stdout),
+      text(child.stderr),
+      once(child, 'close'),
+    ])
+    expect({ out, code: code as number }, err).toEqual({ out: 'HELLO', code: 0 })
+  })
+
+  it('run -it: gives the command its grace period when the experiment is stopped', async () => {
+    const screen = await runIt(
+      'graceful',
+      '--',
+      'bash',
+      '-c',
+      'trap "echo checkpoint; exit" TERM; echo ready; read',
+    )
+    await screen.sees('ready')
+    await cli('stop', 'graceful')
+    await screen.ended
+    expect(screen.shown()).toMatch(/checkpoint.*Stopped/s)
+  })
+
+  it('cp: copies a tree in and out as the task’s user, in an image without tar', async () => {
+    const { id } = await lab.submit({
+      name: 'copy',
+      command: 'sleep 600',
+      environment: { image: 'bare:1' },
+      resources: 'cpu=0.1, memory=64Mi',
+    })
+    await lab.until(id, ({ state }) => state === 'Running')
+    const sh = (script: string) => execFileSync('bash', ['-ec', script], { cwd: root, encoding: 'latin1' })
+    await mkdir(`${root}/tree/empty`, { recursive: true })
+    sh(`cd tree; head -c 3000000 /dev/urandom > big; echo a > run.sh; chmod 750 run.sh; touch -d 2020-01-01 run.sh
+        ln -s big latest; ln -s /etc/passwd absolute; echo b > $'caf\\xe9 \\n'; echo c > ${'long'.repeat(50)}`)
+    const listing = (directory: string) =>
+      sh(
+        `cd ${directory}; find . -printf '%p %y %m %l\\n' -type f -printf '%p %Ts\\n' -exec md5sum {} + | sort`,
+      )
+
+    expect(await cli('cp', 'tree', 'copy:/output')).toMatchObject({ code: 0 })
+    expect(await cli('cp', 'copy:/output/tree', 'back')).toMatchObject({ code: 0 })
+    expect(listing('back')).toBe(listing('tree'))
+
+    expect(await cli('cp', 'copy:/output/tree/latest', '.')).toMatchObject({ code: 0 })
+    expect((await readFile(`${root}/latest`)).equals(await readFile(`${root}/tree/big`))).toBe(true)
+    expect(await cli('cp', 'tree/run.sh', 'copy:renamed.sh')).toMatchObject({ code: 0 })
+    expect(
+      (await run(['sh', '-c', 'test -O /code/renamed.sh && cat renamed.sh'], '', 'copy')).out.toString(),
+    ).toBe('a\n')
+
+    const denied = await cli('cp', 'tree/big', 'copy:/usr/bin')
+    expect(denied).toMatchObject({ code: 1, stderr: expect.stringContaining('Permission denied') })
+    const missing = await cli('cp', 'copy:/no/such', '.')
+    expect(missing).toMatchObject({ code: 1, stderr: expect.stringContaining('No such file or directory') })
   })
 })

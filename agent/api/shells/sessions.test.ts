@@ -123,6 +123,16 @@ describe('shells of a node', () => {
     }
   })
 
+  it('run the main command for one terminal only, and never close it for being idle', async () => {
+    begin({ idleMs: 1000 })
+    const request = { ...order('a').request, program: 'main' as const }
+    await sessions.open(order('a', { request }))
+    await expect(sessions.open(order('b', { request }))).rejects.toThrow('Another terminal is attached')
+    now = 2000
+    await sessions.reconcile()
+    expect(ended).not.toHaveBeenCalled()
+  })
+
   it('let a command that prints without end wait for its reader', async () => {
     let printed = 0
     const { runIn, execution } = begin()

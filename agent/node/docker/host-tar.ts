@@ -34,8 +34,8 @@ export async function installHostTar(directory: string): Promise<Bind> {
   return { source: directory, target, readOnly: true }
 }
 
-/** Overrides the image's variables that would change what tar does. */
-export const tarEnvironment = ['LD_PRELOAD=', 'TAR_OPTIONS=', 'LC_ALL=C']
+/** Overrides the image's variables. The options are set here, because only GNU tar knows them. */
+export const tarEnvironment = ['LD_PRELOAD=', 'TAR_OPTIONS=--format=gnu --no-unquote', 'LC_ALL=C']
 
 /** Returns the command that runs tar in a container: the host's if it is mounted, and otherwise the image's. */
 export async function tarCommand(container: Docker.Container): Promise<readonly string[]> {

@@ -1,0 +1,64 @@
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { keepAliveGraceSeconds, parseSpec } from '../../../contract/index.ts'
+import { createDockerSubmitter } from '../../submitters/docker.ts'
+import { admin, World } from '../testing/world.ts'
+import { KeepAlives, sweepSeconds } from './keep-alive.ts'
+
+let world: World
+let agents: KeepAlives[]
+beforeEach(async () => {
+  world = await World.create(2)
+  agents = world.agents.map((agent) => new KeepAlives(agent))
+})
+afterEach(async () => {
+  for (const agent of agents) agent.stop()
+  await world.close()
+})
+
+function specOf(fields: object) {
+  const parsed = parseSpec({ name: 'shell', command: 'bash', ...fields })
+  if ('errors' in parsed) throw new Error(parsed.errors.map(({ pointer }) => pointer).join())
+  return parsed.spec
+}
+const submit = (id: string, interactive = true) =>
+  world.log.propose(
+    { type: 'workload.create', kind: 'experiment', id, owner: 'admin', spec: specOf({ interactive }) },
+    admin,
+  )
+const pass = async (seconds: number) => {
+  for (let at = 0; at < seconds; at += sweepSeconds) for (const agent of agents) await agent.sweep()
+}
+const taskOf = (id: string) => world.log.state.tasks.get(`${id}-worker-0`)
+
+it('stops pending and running interactive experiments whose client has gone, and no others', async () => {
+  for (const id of ['pending', 'running', 'attended']) submit(id)
+  submit('batch', false)
+  world.run('running', 'node-1')
+  await pass(keepAliveGraceSeconds)
+  expect(taskOf('pending')?.state).toBe('Accepted')
+  // This agent is not the leader.
+  await agents[1]?.renew('attended')
+  await pass(sweepSeconds)
+  expect(taskOf('pending')).toMatchObject({ state: 'Stopped', reason: { code: 'abandoned' } })
+  expect(taskOf('running')?.evict).toMatchObject({ then: 'stop', reason: { code: 'abandoned' } })
+  expect([taskOf('attended')?.state, taskOf('batch')?.state]).toEqual(['Accepted', 'Accepted'])
+})
+
+it('gives the client a whole grace period after an election', async () => {
+  submit('shell')
+  await pass(keepAliveGraceSeconds)
+  world.log.setLeader('node-2')
+  await pass(keepAliveGraceSeconds)
+  expect(taskOf('shell')?.state).toBe('Accepted')
+  await pass(sweepSeconds)
+  expect(taskOf('shell')?.state).toBe('Stopped')
+})
+
+it('refuses an interactive experiment with several tasks or attempts, or without a Docker Engine', () => {
+  expect(() => specOf({ interactive: true, array: '1-3', retries: 2 })).toThrow('/array,/retries')
+  expect(() => specOf({ interactive: true, roles: { worker: { replicas: 2 } } })).toThrow('/roles')
+  for (const node of ['node-1', 'node-2']) world.report(node, { runtimes: ['process'] })
+  expect(() => createDockerSubmitter(world.cluster).validate(specOf({ interactive: true }), 'admin')).toThrow(
+    'an interactive experiment runs in a container, but no node has a Docker Engine',
+  )
+})
