@@ -25,7 +25,7 @@ const entry = (name: string, type: TarEntry['type'], link = '', mode = 0o755) =>
 const unpack = (top: string, ...blocks: Buffer[]) =>
   extract(Readable.from(blocks), {
     top,
-    destination: () => `${root}/copy`,
+    destination: `${root}/copy`,
     tally: { files: 0, total: undefined, add: () => undefined, skip: (name) => void skipped.push(name) },
   })
 

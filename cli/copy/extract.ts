@@ -7,8 +7,8 @@ import { readEntries, type TarEntry, toBinary, toBytes } from './tar-format.ts'
 export interface Extraction {
   /** The name of the archive's top entry, or `.` for the contents of a directory. */
   readonly top: string
-  /** Returns the local path of the top entry. */
-  readonly destination: (isDirectory: boolean) => string
+  /** The local path of the top entry. */
+  readonly destination: string
   readonly tally: Pick<Tally, 'files' | 'total' | 'add' | 'skip'>
 }
 
@@ -82,8 +82,7 @@ class Extractor {
   }
 
   async #topPath({ type, size }: Entry): Promise<string> {
-    const { destination, tally } = this.#options
-    const at = destination(type === 'Directory')
+    const { destination: at, tally } = this.#options
     if (type === 'File') tally.total = size
     await mkdir(path.dirname(at), { recursive: true })
     return toBinary(at)

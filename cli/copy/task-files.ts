@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { realpath, stat } from 'node:fs/promises'
+import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import { PassThrough } from 'node:stream'
 import type { Client } from '../../contract/api/client.ts'
@@ -17,7 +17,7 @@ const mostLinks = 8
 /** Whether a path stands for the contents of a directory, as `DIR/.` does. */
 export const meansContents = (given: string): boolean => /(^|\/)\.{1,2}\/*$|^\/*$/.test(given)
 
-/** Copies files to and from a running task, by running tar there as the task's user. Paths work as in `docker cp`. */
+/** Copies files to and from a running task, by running tar there as the task's user. */
 export class TaskFiles {
   readonly #client: Client
   readonly #task: Task
@@ -36,8 +36,8 @@ export class TaskFiles {
     const real = await realpath(source)
     const own = contentsOnly ? '.' : path.basename(source)
     const probe = await this.#tar(['-cf', '/dev/null', '--no-recursion', '-C', target, '.'], { quiet: true })
-    // A file that is copied to `NEW/` goes into a new directory.
-    const inside = target.endsWith('/') && !(await stat(real)).isDirectory() ? `/${own}` : ''
+    // `NEW/` means a new directory that the copy goes into.
+    const inside = target.endsWith('/') && !contentsOnly ? `/${own}` : ''
     const [directory, name] =
       probe === 0 ? [target, own] : [posix.dirname(target), posix.basename(target) + inside]
     const input = pack(real, name, this.#tally)
@@ -45,7 +45,7 @@ export class TaskFiles {
   }
 
   /** Copies a path of the task to this machine, following it if it is a symlink. Returns false if tar reported errors. */
-  async download(source: string, destination: (isDirectory: boolean) => string): Promise<boolean> {
+  async download(source: string, destination: string): Promise<boolean> {
     for (let [at, links] = [source, 0]; links <= mostLinks; links++) {
       const [directory, top] = meansContents(at)
         ? [at || '.', '.']

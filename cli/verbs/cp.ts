@@ -117,8 +117,8 @@ async function copy(
   tally.finish(await orInterrupt(run, 'Copy interrupted.').finally(() => tally.clear()))
 }
 
-/** Returns a function that gives the local path of the copy, by the rules of `docker cp`. */
-async function destinationFor({ cwd }: Terminal, source: string, given: string) {
+/** Returns the local path of the copy. It is inside `given` if that is a directory or ends with a slash. */
+async function destinationFor({ cwd }: Terminal, source: string, given: string): Promise<string> {
   const local = path.resolve(cwd, given)
   const existing = await stat(local).catch(() => undefined)
   if (given === '-' || (existing && !existing.isDirectory() && !existing.isFile()))
@@ -128,8 +128,6 @@ async function destinationFor({ cwd }: Terminal, source: string, given: string) 
     )
   const real = existing ? await realpath(local) : local
   const endsInSlash = given.endsWith('/') || given.endsWith(path.sep)
-  return (isDirectory: boolean): string => {
-    const isInside = existing?.isDirectory() ?? (endsInSlash && !isDirectory)
-    return isInside && !meansContents(source) ? path.join(real, path.posix.basename(source)) : real
-  }
+  const isInside = (existing?.isDirectory() ?? endsInSlash) && !meansContents(source)
+  return isInside ? path.join(real, path.posix.basename(source)) : real
 }
