@@ -1,4 +1,5 @@
 import { styleText } from 'node:util'
+import { LiveArea } from './output/live-area.ts'
 import { sanitize } from './output/sanitize.ts'
 
 /** A command's input and output. Data goes to stdout and messages go to stderr, so that pipes carry only data. */
@@ -12,6 +13,8 @@ export interface Terminal {
   readonly err: (text: string) => void
   /** The terminal behind `err`, unfiltered. Only for line editing, which moves the cursor. */
   readonly screen?: NodeJS.WriteStream
+  /** Replaces the rows that are redrawn in place below all other output. Absent if stderr is not a terminal. */
+  readonly live?: ((rows: readonly string[]) => void) | undefined
   readonly paint: (style: Style, text: string) => string
 }
 
@@ -20,13 +23,15 @@ export type Style = 'green' | 'red' | 'yellow' | 'cyan' | 'dim' | 'bold'
 export function processTerminal(): Terminal {
   const { stdout, stderr, stdin, env } = process
   const colour = wantsColour(stdout.isTTY, env)
+  const area = new LiveArea(stderr)
   return {
     env,
     cwd: process.cwd(),
     stdin,
     interactive: Boolean(stdin.isTTY && stderr.isTTY),
-    out: writerTo(stdout),
-    err: writerTo(stderr),
+    out: area.above(writerTo(stdout)),
+    err: area.above(writerTo(stderr)),
+    live: stderr.isTTY && env.TERM !== 'dumb' ? area.show : undefined,
     screen: stderr,
     paint: (style, text) => (colour ? styleText(style, text, { validateStream: false }) : text),
   }

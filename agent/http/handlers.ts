@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream'
 import type { FastifyRequest } from 'fastify'
 import type { LogLine, queueRoutes, shellRoutes, upgradeRoutes } from '../../contract/index.ts'
+import { logText } from '../api/workloads/logs.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { Services } from '../api/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
@@ -91,11 +92,16 @@ export function createHandlers(services: Services): Handlers {
       events: await logs.open(
         actor,
         params.experiment,
-        { ...query, lastEventId: lastEventId(request) },
+        // Text cannot be redrawn, so it has the live rows only once, at its end.
+        {
+          ...query,
+          live: wantsText(request) ? !query.follow : query.live,
+          lastEventId: lastEventId(request),
+        },
         signal,
       ),
       waitForFirst: !query.follow,
-      ...(wantsText(request) ? { asText: (data) => `${(data as LogLine).text}\n` } : {}),
+      ...(wantsText(request) ? { asText: (data) => logText(data as LogLine) } : {}),
     }),
     'experiments.metrics': ({ actor, params, query }) => metrics.read(actor, params.experiment, query),
     'experiments.log_metrics': ({ actor, params, body }) => metrics.log(actor, params.experiment, body),

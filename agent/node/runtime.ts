@@ -1,7 +1,7 @@
 import type { ContainerAsks, StoredReason, Resources, RuntimeName, WindowSize } from '../../contract/index.ts'
 import { render } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
-import type { LogRecord } from '../store/store.ts'
+import type { LogBatch } from './log/spool.ts'
 
 /** Runs the commands of attempts on this host, in Docker containers or as plain processes without isolation. */
 export interface Runtime {
@@ -27,8 +27,11 @@ export interface Runtime {
   stop(found: Found, graceSeconds: number): Promise<void>
   /** Forget an ended attempt: its container, its files outside the task folder. */
   remove(found: Found): Promise<void>
-  /** Log records from `resume` on (without gap or repeat), then new ones until the attempt ended and all are told. */
-  log(found: Found, resume: LogResume | null, signal: AbortSignal): AsyncIterable<LogRecord>
+  /**
+   * Yields the lines after number `after` (0: all), until the attempt has ended. Lines may be deleted from the host once
+   * the next batch is requested.
+   */
+  log(found: Found, after: number, signal: AbortSignal): AsyncIterable<LogBatch>
   /** Run one more command in a running attempt, as its user and within its limits; absent where nothing contains it. */
   exec?(found: Found, asked: ExecRequest): Promise<Execution>
 }
@@ -139,6 +142,8 @@ export interface Found {
   readonly attempt: number
   /** Container id, or the attempt's process folder. */
   readonly handle: string
+  /** The directory in which a container's output waits for the agent. */
+  readonly spool?: string
   /** Digest of the image it was made of, as the engine names it. */
   readonly imageId?: string
   /** null: created, but not started yet. */
@@ -152,18 +157,6 @@ export interface Exit {
   /** Set when it has no exit code of its own: what went wrong and what to do. */
   readonly failure: StoredReason | null
   readonly finishedAt: string
-}
-
-/**
- * The position at which to resume a log. A runtime always yields records in the same order. Of those at or after
- * `since`, the first `skip` are already saved, and none of these is later than `until`. Times alone are not enough,
- * because they can repeat or be out of order.
- */
-export interface LogResume {
-  /** null: from the beginning. */
-  readonly since: string | null
-  readonly skip: number
-  readonly until: string
 }
 
 /** Thrown when an attempt cannot be started on this node. It carries the reason that users see. */

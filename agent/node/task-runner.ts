@@ -10,6 +10,7 @@ import { renewTickets } from './task/ticket.ts'
 import { launched, Unwanted } from './task/launch.ts'
 import { deviceVariables } from './task/visible.ts'
 import { LogCollector } from './task/log-collector.ts'
+import { appendNotes } from './task/notes.ts'
 import { beganAt, type StopOrder, stopWhenDue } from './task/stopper.ts'
 import { keepUse } from './task/use.ts'
 
@@ -154,16 +155,22 @@ export class TaskRunner {
     await attempt.save({ phase: 'collected', report: attempt.finalReport(finished) })
   }
 
-  /** Resolves when the whole log is kept, or when the engine does not let go of the rest in time. */
+  /** Resolves when the whole log is stored, or when no more of it could be read for a while after the task ended. */
   async #followLog(found: Found, signal: AbortSignal): Promise<void> {
-    const { runtime, streams, node, timing } = this.#context
-    const collector = new LogCollector({ runtime, streams, node, log: this.#log, retryMs: timing.retry })
+    const { timing } = this.#context
+    let progressed = false
+    const onProgress = () => (progressed = true)
+    const collector = new LogCollector({ ...this.#context, retryMs: timing.retry, onProgress })
     const over = new AbortController()
     const either = AbortSignal.any([signal, over.signal])
     const tooLate = async () => {
       await this.#exited.promise
-      await delay(timing.drain, undefined, { signal: either })
+      do {
+        progressed = false
+        await delay(timing.drain, undefined, { signal: either })
+      } while (progressed)
       this.#log.warn('failed to read the end of the log of a finished attempt')
+      await appendNotes(this.#context, found.task, found.attempt, ['The end of this log could not be saved.'])
     }
     const following = collector.follow(found, either)
     // Whatever is called off here was called off by us.

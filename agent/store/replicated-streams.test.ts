@@ -277,6 +277,28 @@ describe('reading', () => {
     expect(await a.streams.last(metrics)).toEqual({ value: { n: 9 }, next: lines(0, 10).length })
   })
 
+  test('live rows reach the readers that ask for them, on any agent, and are not stored', async () => {
+    rig = await Rig.start('a', 'b')
+    const a = rig.agent('a')
+    const bar = [{ t: '', s: 'e', l: '1/2' }]
+    await a.streams.setLive(log, bar)
+    const options = { from: 0, nodes: ['a'], live: true }
+    const followed = rig
+      .agent('b')
+      .streams.read(log, { ...options, follow: true })
+      [Symbol.asyncIterator]()
+    expect((await followed.next()).value).toEqual({ next: 0, value: bar, live: true })
+    await a.streams.append(log, numbers(0, 1), 1)
+    for (const { streams } of [a, rig.agent('b')]) {
+      expect(await collect(streams.read(log, { ...options, follow: false }))).toEqual([{ n: 0 }, bar])
+      expect(await collect(streams.read(log, { ...options, follow: false, live: false }))).toEqual([{ n: 0 }])
+    }
+    await a.streams.seal(log)
+    const rest = await collect({ [Symbol.asyncIterator]: () => followed })
+    expect([rest[0], rest.at(-1)]).toEqual([{ n: 0 }, []])
+    expect(await contentOf(a, log)).toBe(lines(0, 1))
+  })
+
   test('follows across agents until the seal', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { streams } = rig.agent('a')

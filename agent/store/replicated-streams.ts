@@ -39,6 +39,11 @@ export class ReplicatedStreams implements Streams {
     return (await this.#writer(key)).append(lines, copies)
   }
 
+  async setLive(key: StreamKey, rows: readonly object[]): Promise<void> {
+    const file = await (rows.length > 0 ? this.local.file(key) : this.local.find(key))
+    await file?.setLive(rows)
+  }
+
   async size(key: StreamKey): Promise<number | undefined> {
     return (await this.local.find(key))?.size
   }

@@ -50,6 +50,11 @@ export interface Streams {
    * ProblemError `node_unreachable` if none is available.
    */
   append(key: StreamKey, records: readonly object[], copies: 1 | 2): Promise<{ size: number; copies: number }>
+  /**
+   * Replaces the rows of a log that can still change, such as progress bars. They exist only in the memory of the
+   * attempt's node, and reach the readers that ask for `live`.
+   */
+  setLive(key: StreamKey, rows: readonly LogRecord[]): Promise<void>
   /** Returns the local size in bytes, or undefined if the stream is not stored here. */
   size(key: StreamKey): Promise<number | undefined>
   /**
@@ -76,6 +81,8 @@ export interface StreamRead {
   readonly tail?: number
   /** Only records before the one that ends at this offset. */
   readonly before?: number
+  /** Also yield the live rows after the last record, and with `follow` whenever they change. */
+  readonly live?: boolean
   readonly signal?: AbortSignal
 }
 
@@ -83,6 +90,8 @@ export interface StreamRecord {
   /** The byte offset after this record, for resuming. */
   readonly next: number
   readonly value: unknown
+  /** Set if `value` is not a record, but the array of live rows. */
+  readonly live?: true
 }
 
 /**
@@ -93,6 +102,8 @@ export interface LogRecord {
   readonly t: string
   readonly s: 'o' | 'e'
   readonly l: string
+  /** The line's number in the task's output, from 1. The agent's own notes have none. */
+  readonly n?: number
 }
 
 /** A stored metric point: key, value (NaN and infinities as strings), step and time. */

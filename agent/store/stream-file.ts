@@ -18,6 +18,8 @@ import {
 /** How much of the end is compared to tell whether two copies are of one history. */
 const tailBytes = 64 * 1024
 
+const noLiveRows = '[]\n'
+
 export interface Sealed {
   readonly sha256: string
   readonly bytes: number
@@ -49,6 +51,7 @@ export class StreamFile {
   #sealed: Sealed | undefined
   /** Bytes beyond `size` may be left of a write that failed. */
   #dirtyTail = false
+  #live = noLiveRows
 
   /** `base` is the path without `.jsonl`. */
   constructor(base: string) {
@@ -67,6 +70,10 @@ export class StreamFile {
   }
   get gone(): boolean {
     return this.#gone
+  }
+  /** The live rows as one line of JSON. It is an array, which tells it from a record. */
+  get live(): string {
+    return this.#sealed ? noLiveRows : this.#live
   }
   /** Whether the file is sealed and unused, so that it can be evicted from memory. */
   get settled(): boolean {
@@ -113,6 +120,15 @@ export class StreamFile {
       await this.#write(bytes, sync)
       return this.#size
     })
+  }
+
+  /** Replaces the live rows. The file is created if necessary, so that readers find it. */
+  async setLive(rows: readonly object[]): Promise<void> {
+    const live = `${JSON.stringify(rows)}\n`
+    if (live === this.#live) return
+    if (!this.#exists) await this.append(Buffer.alloc(0), false)
+    this.#live = live
+    this.#changedNow()
   }
 
   /**

@@ -65,7 +65,8 @@ async function put(
 
 /**
  * `?from=N` or `?tail=N`, and `before=N` up to where it is read; with `follow=1` until the seal, an empty line being a
- * sign of life and no part of the stream. `x-from` is where the body begins.
+ * sign of life and no part of the stream. With `live=1`, a line that is an array holds the live rows, and is no part
+ * of it either. `x-from` is where the body begins.
  */
 async function get(file: StreamFile, query: URLSearchParams, response: ServerResponse, beatMs: number) {
   const before = query.has('before') ? integer(query, 'before') : undefined
@@ -76,27 +77,40 @@ async function get(file: StreamFile, query: URLSearchParams, response: ServerRes
   if (before !== undefined) await file.checkStart(before)
   const headers = { ...describe(file), 'x-from': from, 'content-type': 'application/jsonl' }
   const end = Math.min(file.size, before ?? Infinity)
+  const live = query.has('live')
   if (query.has('follow')) {
     response.writeHead(200, headers).flushHeaders()
-    const body = streamOf((signal) => following(file, from, signal, beatMs))
+    const body = streamOf((signal) => following(file, from, { signal, beatMs, live }))
     return pipeline(body, response).catch(() => response.destroy())
   }
-  response.writeHead(200, { ...headers, 'content-length': Math.max(0, end - from) })
+  const rows = live ? file.live : ''
+  response.writeHead(200, { ...headers, 'content-length': Math.max(0, end - from) + Buffer.byteLength(rows) })
   return pipeline(
-    streamOf(() => file.bytes(from, end)),
+    streamOf(() => bytesAndRows(file, from, end, rows)),
     response,
   ).catch(() => response.destroy())
+}
+
+/** Yields a part of a stream, and then `rows`: its live rows, or nothing if empty. */
+export async function* bytesAndRows(
+  file: StreamFile,
+  from: number,
+  end: number,
+  rows: string,
+): AsyncGenerator<Buffer> {
+  yield* file.bytes(from, end)
+  if (rows) yield Buffer.from(rows)
 }
 
 /** Yields bytes as they are appended. Ends when the stream is sealed, truncated or deleted. */
 export async function* following(
   file: StreamFile,
   from: number,
-  signal: AbortSignal | undefined,
-  beatMs?: number,
+  { signal, beatMs, live }: { signal?: AbortSignal; beatMs?: number; live?: boolean } = {},
 ): AsyncGenerator<Buffer> {
   let at = from
   let whole = true
+  let rows: string | undefined
   while (!signal?.aborted && !file.gone) {
     for await (const block of file.bytes(at, file.size)) {
       at += block.length
@@ -105,6 +119,10 @@ export async function* following(
       if (signal?.aborted) return
     }
     if (at < file.size) continue
+    if (live && whole && rows !== file.live) {
+      yield Buffer.from((rows = file.live))
+      continue
+    }
     if (file.sealed || at > file.size) return
     await file.changed(signal, beatMs)
     // Only between records: within one it would become a part of it.

@@ -2,13 +2,15 @@ import { ProblemError } from '../../contract/index.ts'
 import { newline } from './disk.ts'
 import { ask, chunksOf, type Group, living, pause } from './peer-io.ts'
 import type { StreamFile } from './stream-file.ts'
-import { following } from './stream-handler.ts'
+import { bytesAndRows, following } from './stream-handler.ts'
 import { type LocalStreams, streamName } from './streams.ts'
 import type { StreamTiming } from './stream-writer.ts'
 import type { StreamKey, StreamRead, StreamRecord } from './store.ts'
 
 /** Rounds without any progress before a read that does not follow gives up. */
 const fruitlessRounds = 3
+/** Begins the line of live rows. Records are objects. */
+const openingBracket = 0x5b
 
 /** A copy that has begun to answer. */
 interface Source {
@@ -85,7 +87,7 @@ export class StreamReader {
   async *#drain(source: Source): AsyncGenerator<StreamRecord> {
     try {
       const { before = Infinity } = this.#options
-      for await (const record of recordsOf(source.body, this.#at)) {
+      for await (const record of recordsOf(source.body, this.#at, this.#options.live)) {
         this.#complete = record.next >= before
         if (this.#complete) return
         this.#at = record.next
@@ -128,7 +130,10 @@ export class StreamReader {
     const from = this.#tail === undefined ? this.#at : await file.tailStart(this.#tail, this.#options.before)
     await file.checkStart(from)
     if (this.#options.before !== undefined) await file.checkStart(this.#options.before)
-    const body = follow ? following(file, from, this.#signal) : file.bytes(from, file.size)
+    const { live = false } = this.#options
+    const body = follow
+      ? following(file, from, { signal: this.#signal, live })
+      : bytesAndRows(file, from, file.size, live ? file.live : '')
     return {
       from,
       body,
@@ -143,10 +148,10 @@ export class StreamReader {
   }
 
   async #there(node: string, follow: boolean): Promise<Source> {
-    const { before } = this.#options
+    const { before, live } = this.#options
     const start = this.#tail === undefined ? `from=${this.#at}` : `tail=${this.#tail}`
     const where = before === undefined ? start : `${start}&before=${before}`
-    const path = `/streams/${streamName(this.#key)}?${where}${follow ? '&follow=1' : ''}`
+    const path = `/streams/${streamName(this.#key)}?${where}${follow ? '&follow=1' : ''}${live ? '&live=1' : ''}`
     const { headers, body } = await ask(this.#group.peers, node, {
       method: 'GET',
       path,
@@ -163,7 +168,11 @@ export class StreamReader {
 }
 
 /** Yields complete records. `value` is undefined for a corrupt line, which callers skip. */
-export async function* recordsOf(body: AsyncIterable<Buffer>, from: number): AsyncGenerator<StreamRecord> {
+export async function* recordsOf(
+  body: AsyncIterable<Buffer>,
+  from: number,
+  live = false,
+): AsyncGenerator<StreamRecord> {
   let at = from
   let rest: Buffer[] = []
   for await (const block of body) {
@@ -173,8 +182,8 @@ export async function* recordsOf(body: AsyncIterable<Buffer>, from: number): Asy
       rest = []
       // An empty line is a sign of life between agents, never a record.
       if (line.length === 0) continue
-      at += line.length + 1
-      yield { next: at, value: parse(line) }
+      if (live && line[0] === openingBracket) yield { next: at, value: parse(line), live }
+      else yield { next: (at += line.length + 1), value: parse(line) }
     }
     if (start < block.length) rest.push(block.subarray(start))
   }

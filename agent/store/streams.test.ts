@@ -145,7 +145,7 @@ describe('placing at an offset', () => {
 describe('following', () => {
   test('wakes on each append, without a timer, and ends at the seal', async () => {
     const file = await streams.file(key)
-    const reading = text(following(file, 0, undefined))
+    const reading = text(following(file, 0))
     for (const n of [1, 2, 3]) await streams.append(key, lines(n), false)
     await file.seal()
     expect(await reading).toBe('1\n2\n3\n')
@@ -153,7 +153,7 @@ describe('following', () => {
 
   test('signs of life come between records, never within one', async () => {
     const file = await streams.file(key)
-    const body = following(file, 0, undefined, 1)
+    const body = following(file, 0, { beatMs: 1 })
     await streams.append(key, lines(1), false)
     expect(String((await body.next()).value)).toBe('1\n')
     expect(String((await body.next()).value)).toBe('\n')
@@ -174,8 +174,8 @@ describe('following', () => {
     const file = await streams.file(key)
     await streams.append(key, lines(1), false)
     const stop = new AbortController()
-    const stopped = text(following(file, 0, stop.signal))
-    const deleted = text(following(file, 2, undefined))
+    const stopped = text(following(file, 0, { signal: stop.signal }))
+    const deleted = text(following(file, 2))
     stop.abort()
     await stopped
     await streams.delete(key.task)

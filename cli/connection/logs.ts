@@ -12,6 +12,8 @@ export interface LogQuery {
   since?: string | undefined
   search?: string | undefined
   follow: boolean
+  /** Also yield the events with the rows that can still change. */
+  live?: boolean
 }
 type Query = NonNullable<CallInput<'experiments.logs'>['query']>
 type Position = Pick<LogLine, 'attempt' | 'offset'>
@@ -37,7 +39,8 @@ export async function* readLogs(
     whole = false
     try {
       for await (const { data } of client.events('experiments.logs', input)) {
-        if (!isNew(seen, data)) continue
+        if (data.live) yield data
+        if (data.live || !isNew(seen, data)) continue
         seen.set(data.task, { attempt: data.attempt, offset: data.offset })
         pauses = 0
         yield data
@@ -66,8 +69,12 @@ function isOver(experiment: Experiment, task: string | undefined): boolean {
  * is turned to only when the older one was read to its end.
  */
 function nextQuery(query: LogQuery, now: Experiment, seen: Map<string, Position>, whole: boolean): Query {
-  const { tail, follow, ...rest } = query
-  const base = { ...rest, follow: follow ? ('1' as const) : ('0' as const) }
+  const { tail, follow, live, ...rest } = query
+  const base = {
+    ...rest,
+    ...(live && { live: '1' as const }),
+    follow: follow ? ('1' as const) : ('0' as const),
+  }
   if (seen.size === 0) return { ...base, ...(tail === undefined ? {} : { tail }) }
   const only = query.task ?? (now.tasks.length === 1 ? now.tasks[0]?.id : undefined)
   const position = only === undefined ? undefined : seen.get(only)

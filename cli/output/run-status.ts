@@ -22,6 +22,7 @@ export class RunStatus {
   readonly #client: Client
   readonly #closed = new AbortController()
   #stateLine = ''
+  #liveRows: readonly string[] = []
   #position = { value: 0, askedAt: -Infinity }
   #step: { code: string; began: number; progress: ProgressLine } | undefined
   #held: { size: number; writes: (() => void)[] } | undefined
@@ -29,7 +30,16 @@ export class RunStatus {
   constructor(terminal: Terminal, client: Client) {
     this.#client = client
     this.#direct = terminal
-    this.terminal = { ...terminal, out: this.#writer(terminal.out), err: this.#writer(terminal.err) }
+    const live = (rows: readonly string[]) => {
+      this.#liveRows = rows
+      if (!this.#held) terminal.live?.(rows)
+    }
+    this.terminal = {
+      ...terminal,
+      out: this.#writer(terminal.out),
+      err: this.#writer(terminal.err),
+      live: terminal.live && live,
+    }
   }
 
   /** Prints what has changed since the last call. */
@@ -45,6 +55,7 @@ export class RunStatus {
   /** Holds back all output while a question is asked. */
   async pause<T>(ask: () => Promise<T>): Promise<T> {
     this.#step?.progress.clear()
+    this.#direct.live?.([])
     this.#held = { size: 0, writes: [] }
     try {
       return await ask()
@@ -55,6 +66,7 @@ export class RunStatus {
 
   close(): void {
     this.#closed.abort()
+    this.#direct.live?.([])
     this.#step?.progress.clear()
   }
 
@@ -97,6 +109,7 @@ export class RunStatus {
   #release(): void {
     for (const write of this.#held?.writes ?? []) write()
     this.#held = undefined
+    this.#direct.live?.(this.#liveRows)
   }
 }
 

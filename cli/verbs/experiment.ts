@@ -189,11 +189,11 @@ function logsVerb(experiment: Command, tool: Tool): void {
     since?: string
     task?: string
     attempt?: number
-    search?: string
+    grep?: string
   }
   const show = async (connection: Connection, id: string, options: LogOptions) => {
     const found = await findExperiment(connection.client, id)
-    const { tail, since, search, attempt } = options
+    const { tail, since, grep: search, attempt } = options
     const task = options.task === undefined ? undefined : findTask(found, options.task).id
     const query = { task, attempt, tail, since, search, follow: options.follow ?? false }
     await learnMembers(connection)
@@ -220,7 +220,7 @@ function logsVerb(experiment: Command, tool: Tool): void {
     )
     .option('--task <task>', 'Show only this task, such as worker-0')
     .option('--attempt <n>', 'Show this attempt (default: the latest)', integerOption(1, 1_000_000))
-    .option('--search <text>', 'Show only lines that contain this text')
+    .option('--grep <text>', 'Show only lines that contain this text (case-insensitive, not a pattern)')
     .action((id: string, options: LogOptions) =>
       connected(tool, options, (connection) => show(connection, id, options)),
     )

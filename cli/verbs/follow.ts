@@ -1,11 +1,12 @@
 import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import type { Experiment, LogLine } from '../../contract/api/objects.ts'
+import type { Experiment } from '../../contract/api/objects.ts'
 import { taskName } from '../../contract/workload/tasks.ts'
 import { readLogs, type LogQuery } from '../connection/logs.ts'
 import { type Connection, learnMembers } from '../connection/open.ts'
 import { pollExperiment } from '../connection/watch.ts'
 import { Exit, exitCode } from '../failure.ts'
+import { LogPrinter } from '../output/log-printer.ts'
 import { type Format, printItem } from '../output/print.ts'
 import { RunStatus, savedOutputsText } from '../output/run-status.ts'
 import { askText } from '../prompt.ts'
@@ -23,19 +24,22 @@ export async function printLogs(
   format: Format = 'table',
   signal?: AbortSignal,
 ): Promise<number> {
-  let lines = 0
   const names = new Map(experiment.tasks.map((t) => [t.id, taskName(t)]))
-  const prefix = (line: LogLine) =>
-    names.size > 1 && query.task === undefined
-      ? terminal.paint('dim', `[${names.get(line.task) ?? line.task}] `)
-      : ''
-  for await (const line of readLogs(client, experiment, query, signal)) {
-    lines++
-    if (format === 'table')
-      terminal[line.stream === 'stderr' ? 'err' : 'out'](`${prefix(line)}${line.text}\n`)
-    else printItem(terminal, format, line, () => '')
+  const prefix = (task: string) =>
+    names.size > 1 && query.task === undefined ? terminal.paint('dim', `[${names.get(task) ?? task}] `) : ''
+  const printer = new LogPrinter(terminal, prefix, query.follow)
+  let items = 0
+  try {
+    for await (const line of readLogs(client, experiment, { ...query, live: format === 'table' }, signal))
+      if (format === 'table') printer.print(line)
+      else {
+        items++
+        printItem(terminal, format, line, () => '')
+      }
+  } finally {
+    printer.close()
   }
-  return lines
+  return items + printer.lines
 }
 
 /**

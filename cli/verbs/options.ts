@@ -2,6 +2,7 @@ import { InvalidArgumentError } from 'commander'
 import { parseDuration } from '../../contract/grammar/duration.ts'
 import { parseSize } from '../../contract/grammar/bytes.ts'
 import { parseCpu, parseGpu } from '../../contract/grammar/resources.ts'
+import { parseSince, sinceExpected } from '../../contract/grammar/since.ts'
 import { Name } from '../../contract/grammar/text.ts'
 import { isHostPort } from '../connection/address.ts'
 
@@ -55,14 +56,7 @@ export const integerOption = (from: number, to: number) =>
   })
 
 /** Parses an RFC 3339 time, or a duration before now such as `10m`, into an ISO time. */
-export const sinceOption = reader((text) => {
-  const span = parseDuration(text)
-  if (typeof span === 'number') return new Date(Date.now() - span * 1000).toISOString()
-  const time = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : NaN
-  return Number.isNaN(time)
-    ? { error: 'expected a time such as 2026-01-31T12:00:00Z or a duration such as 10m' }
-    : new Date(time).toISOString()
-})
+export const sinceOption = reader((text) => parseSince(text, Date.now()) ?? { error: sinceExpected })
 
 /** Parses a repeatable `KEY=VALUE` option. An empty value becomes null, which removes the tag. */
 export const tagOption = (

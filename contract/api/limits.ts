@@ -17,6 +17,8 @@ export const limits = {
   streamsPerUser: 64,
   /** Task logs that one user's streams read on one agent. */
   taskLogsPerUser: 1280,
+  /** The stored log of one attempt. */
+  logBytes: 2048 * MiB,
   /** Code uploads, and likewise image imports, that one user sends to one agent at a time. */
   uploadsPerUser: 8,
   /** Different code uploads of one user in 24 hours. */

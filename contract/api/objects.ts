@@ -344,6 +344,12 @@ export const LogLine = z
     time: z.string().describe('RFC 3339 time, with up to nanosecond precision.'),
     stream: z.enum(['stdout', 'stderr']),
     text: z.string(),
+    live: z
+      .array(z.object({ time: z.string(), stream: z.enum(['stdout', 'stderr']), text: z.string() }))
+      .optional()
+      .describe(
+        'Only with `live=1`. If present, the event is not a line. It lists the task’s rows that can still change, such as progress bars, and replaces the previous list.',
+      ),
   })
   .meta({ id: 'LogLine' })
 export type LogLine = z.infer<typeof LogLine>

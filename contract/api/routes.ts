@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { Since } from '../grammar/since.ts'
 import {
   Artifact,
   Authority,
@@ -105,11 +106,12 @@ export const routes = {
       task: z.string().max(200).optional(),
       attempt: z.coerce.number().int().min(1).optional().describe('Default: the latest attempt.'),
       tail: z.coerce.number().int().min(0).max(100_000).optional().describe('Start with the last N lines of each task.'),
-      since: z.iso.datetime().optional(),
+      since: Since.optional().describe('Return only lines since an RFC 3339 time, or from a recent period such as `10m`.'),
       search: z.string().max(200).optional().describe('Return only lines that contain this text (case-insensitive).'),
       offset: z.coerce.number().int().min(0).optional().describe('Resume one task’s log at this byte offset.'),
       before: z.coerce.number().int().min(1).optional().describe('Return only the lines before this offset in one task’s log. With tail, return the last N of them.'),
       follow: flag,
+      live: flag.describe('Also send the rows that can still change, such as progress bars and a line without an end.'),
     }),
     status: 200, reply: LogLine, stream: 'events', problems: ['not_found', 'node_unreachable'],
   },

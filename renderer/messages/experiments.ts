@@ -173,6 +173,13 @@ export const t = texts({
   tasksBefore: ['Previous tasks', '上一组任务'],
   tasksAfter: ['Next tasks', '下一组任务'],
   allTasks: ['All tasks', '全部任务'],
+  logFilter: ['Only lines that contain…', '仅显示包含以下内容的行…'],
+  logSince: ['Since', '起始时间'],
+  logSinceHint: ['Since: 10m or 2026-01-31 12:00', '起始时间：10m 或 2026-01-31 12:00'],
+  logSinceInvalid: [
+    'Enter a duration such as 10m, or a time such as 2026-01-31 12:00.',
+    '请输入时长（例如 10m）或时间（例如 2026-01-31 12:00）。',
+  ],
   newestAttempt: ['Latest attempt', '最近一次尝试'],
   attempt: [(number: number) => `Attempt ${number}`, (number) => `第 ${number} 次尝试`],
   storedSpec: ['Experiment spec', '实验规格'],

@@ -68,6 +68,7 @@ export const t = texts({
   readingLog: ['Loading log…', '正在加载日志…'],
   noOutput: ['No log output.', '没有日志输出。'],
   startOfLog: ['No earlier lines.', '没有更早的日志。'],
+  noMatchingLines: ['No lines match the filter.', '没有符合筛选条件的行。'],
   noOutputYet: ['No log output yet.', '暂无日志输出。'],
 })
 

@@ -31,7 +31,7 @@
   let lastOffset = 0
 
   $effect(() => {
-    const last = model.lines.length - 1
+    const last = model.rows.length - 1
     if (model.follow && list && last >= 0) void guide(last, 'end')
   })
   $effect(() => {
@@ -61,9 +61,9 @@
 <section class="view" aria-label={t.log}>
   <LogTools {model} {name} {whole} {earlier} {newest} bind:wrap bind:times />
   <div class="paper" role="log" aria-live="off" aria-label={t.logLines} onwheel={wheeled}>
-    {#if model.lines.length}
+    {#if model.rows.length}
       <!-- Scrollable by keyboard. -->
-      <VList bind:this={list} data={model.lines} getKey={(row) => row.seq} onscroll={scrolled} tabindex={0}>
+      <VList bind:this={list} data={model.rows} getKey={(row) => row.seq} onscroll={scrolled} tabindex={0}>
         {#snippet children(row, at)}
           <LogRow {row} {wrap} {times} {showTask} search={model.search} current={at === model.current} />
         {/snippet}
@@ -71,7 +71,7 @@
     {:else}
       <p class="waiting">{waiting}</p>
     {/if}
-    {#if !model.follow && model.lines.length}
+    {#if !model.follow && model.rows.length}
       <div class="jump">
         <Button small kind="primary" icon={ArrowDown} onclick={() => (model.follow = true)}>
           {model.unread ? t.newLines(model.unread) : t.follow}

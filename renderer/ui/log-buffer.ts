@@ -24,6 +24,7 @@ export class LogBuffer {
   readonly #capacity: number
   readonly #seen = new Map<string, number>()
   #lines: readonly BufferedLine[] = []
+  readonly #liveByTask = new Map<string, readonly LogLine[]>()
   #seq = 0
   #dropped = 0
 
@@ -34,6 +35,12 @@ export class LogBuffer {
   /** A new array after every change: comparing identity tells whether something changed. */
   get lines(): readonly BufferedLine[] {
     return this.#lines
+  }
+  /** The rows that can still change, such as progress bars. Their numbers are negative. */
+  get live(): BufferedLine[] {
+    return [...this.#liveByTask.values()]
+      .flat()
+      .map((line, at) => ({ seq: -1 - at, line, plain: plainText(line.text), begins: undefined }))
   }
   get dropped(): number {
     return this.#dropped
@@ -46,6 +53,14 @@ export class LogBuffer {
   push(lines: readonly LogLine[], hold = false): void {
     const fresh: BufferedLine[] = []
     for (const line of lines) {
+      if (line.live) {
+        const { live, ...event } = line
+        this.#liveByTask.set(
+          line.task,
+          live.map((row) => ({ ...event, ...row })),
+        )
+        continue
+      }
       const key = `${line.task}#${line.attempt}`
       if (line.offset <= (this.#seen.get(key) ?? -1)) continue
       const begins = line.attempt > 1 && !this.#seen.has(key) ? line.attempt : undefined
@@ -62,6 +77,7 @@ export class LogBuffer {
   clear(): void {
     this.#lines = []
     this.#seen.clear()
+    this.#liveByTask.clear()
     this.#dropped = 0
   }
 }

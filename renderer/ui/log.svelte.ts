@@ -8,6 +8,7 @@ export class LogModel {
   readonly #buffer: LogBuffer
   readonly #finder = new Finder()
   #lines = $state.raw<readonly BufferedLine[]>([])
+  #live = $state.raw<readonly BufferedLine[]>([])
   #pending: LogLine[] = []
   #unread = $state(0)
   #read = $state(false)
@@ -16,6 +17,10 @@ export class LogModel {
   #search = $state('')
   #hit = $state(0)
 
+  /** The lines, and below them the rows that can still change. */
+  readonly rows: readonly BufferedLine[] = $derived(
+    this.#live.length ? this.#lines.concat(this.#live) : this.#lines,
+  )
   readonly hits: readonly number[] = $derived(this.#finder.find(this.#lines, this.#search))
   /** Index of the line the search stands on. */
   readonly current: number | undefined = $derived(this.hits[Math.min(this.#hit, this.hits.length - 1)])
@@ -80,6 +85,7 @@ export class LogModel {
     this.#buffer.push(this.#pending, !this.#follow)
     this.#pending = []
     this.#lines = this.#buffer.lines
+    this.#live = this.#buffer.live
     if (!this.#follow) this.#unread += this.#lines.length + this.#buffer.dropped - before
   }
 
@@ -87,12 +93,13 @@ export class LogModel {
     this.#pending = []
     this.#buffer.clear()
     this.#lines = this.#buffer.lines
+    this.#live = this.#buffer.live
     this.#read = false
     this.#isCut = false
     this.follow = !this.#search
   }
 
   text(): string {
-    return this.#lines.map(({ plain }) => plain).join('\n')
+    return this.rows.map(({ plain }) => plain).join('\n')
   }
 }

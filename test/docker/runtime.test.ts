@@ -7,6 +7,8 @@ import net, { type AddressInfo } from 'node:net'
 import path from 'node:path'
 import pino from 'pino'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { claimFile } from '../../agent/node/docker/copier-process.ts'
+import { isAlive, type ProcessId } from '../../agent/node/process/proc.ts'
 import { DockerEngine } from '../../agent/node/docker/engine.ts'
 import { networkName } from '../../agent/node/docker/network.ts'
 import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
@@ -19,7 +21,7 @@ import { saver } from '../../agent/node/testing/saver.ts'
 import { sinceBoot, writeDeadlines } from '../../agent/node/lease/deadlines.ts'
 import { ensureWatchdog, watchdogOf } from '../../agent/node/lease/watchdog-process.ts'
 import { wasStopped } from '../../agent/node/lease/stopped.ts'
-import { LogCursor } from '../../agent/node/log/cursor.ts'
+import { logRecords } from '../../agent/node/testing/log.ts'
 import { NodeReconciler } from '../../agent/node/reconcile.ts'
 import type { Exit, Found, Launch } from '../../agent/node/runtime.ts'
 import type { LogRecord } from '../../agent/store/store.ts'
@@ -79,12 +81,12 @@ describe('containers on a real engine', needs.engine, () => {
   })
 
   const inspect = (found: Found) => engine.docker.getContainer(found.handle).inspect()
-  const whole = (runtime: DockerRuntime, found: Found) => Array.fromAsync(runtime.log(found, null, never))
+  const whole = (runtime: DockerRuntime, found: Found) => Array.fromAsync(logRecords(runtime, found))
   const lines = (records: readonly LogRecord[]) => records.map(({ l }) => l)
 
   async function untilLine(runtime: DockerRuntime, found: Found, line: string): Promise<LogRecord[]> {
     const seen: LogRecord[] = []
-    for await (const record of runtime.log(found, null, never)) {
+    for await (const record of logRecords(runtime, found)) {
       seen.push(record)
       if (record.l === line) return seen
     }
@@ -527,11 +529,9 @@ print('x' * 300000)`
     const kept: LogRecord[] = []
     for (let cut = 1; ; cut = (cut * 7) % 1999) {
       // A new runtime each time, which knows only what is kept.
-      const times = kept.slice(-2500).map(({ t }) => t)
-      const resume = LogCursor.after(times, times.length === kept.length, 1000).resume()
       const over = new AbortController()
       let taken = 0
-      for await (const record of newRuntime().log(started, resume, over.signal)) {
+      for await (const record of logRecords(newRuntime(), started, kept.length, over.signal)) {
         kept.push(record)
         if (++taken === cut) break
       }
@@ -543,6 +543,19 @@ print('x' * 300000)`
       expect(numbered).toEqual(Array.from({ length: 4000 }, (_, i) => `${stream} ${i}`))
     }
     expect(lines(kept.filter(({ l }) => l.startsWith('x'))).join('')).toBe('x'.repeat(300_000))
+  })
+
+  test('a killed log copier is replaced, and no line is lost or repeated', async () => {
+    const runtime = newRuntime()
+    const found = await runtime.start(launch('echo one; until [ -e go ]; do sleep 0.05; done; echo two'))
+    await untilLine(runtime, found, 'one')
+    const { copier } = JSON.parse(await readFile(claimFile(found.spool ?? ''), 'utf8')) as {
+      copier: ProcessId
+    }
+    process.kill(copier.pid, 'SIGKILL')
+    await expect.poll(() => isAlive(copier)).toBe(false)
+    await writeFile(path.join(folder, 'code', 'go'), '')
+    expect(lines(await whole(runtime, found))).toEqual(['one', expect.stringContaining('interrupted'), 'two'])
   })
 
   test('connections to the engine that break lose no line and no exit code', async () => {
@@ -568,13 +581,17 @@ print('x' * 300000)`
       const found = await runtime.start(launch(script))
       const waiting = runtime.wait(found, never)
       const told: string[] = []
-      for await (const { l } of runtime.log(found, null, never)) {
+      for await (const { l } of logRecords(runtime, found)) {
         told.push(l)
         if (told.length % 40 === 0) for (const one of cut) one.destroy()
         if (told.length === 130) await writeFile(path.join(folder, 'code', 'go'), '')
       }
       expect((await waiting).exitCode).toBe(4)
-      expect(told).toEqual(told.map((_, i) => String(i)))
+      const numbers = told.filter(
+        (line) => !line.startsWith('[submarine] The connection to the Docker Engine'),
+      )
+      expect(numbers).toEqual(numbers.map((_, i) => String(i)))
+      expect(told).toHaveLength(numbers.length + 1)
       expect(told).toEqual(lines(await whole(newRuntime(), found)))
     } finally {
       for (const one of cut) one.destroy()
@@ -589,7 +606,7 @@ print('x' * 300000)`
       const { url = '', method, headers } = request
       if (state.leaderless && /\/(info|networks)(\?|\/|$)/.test(url)) return void state.unanswered++
       const onward = http.request({ socketPath: engine.socket, path: url, method, headers }, (answer) => {
-        response.writeHead(answer.statusCode ?? 502, answer.headers)
+        response.writeHead(answer.statusCode ?? 502, answer.headers).flushHeaders()
         answer.pipe(response)
       })
       onward.on('error', () => response.destroy())

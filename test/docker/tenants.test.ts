@@ -12,6 +12,7 @@ import type { Found, Launch } from '../../agent/node/runtime.ts'
 import { collect } from '../../agent/node/task/collect.ts'
 import { DoubleBlobs } from '../../agent/node/testing/store.ts'
 import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.ts'
+import { logRecords } from '../../agent/node/testing/log.ts'
 import { needs } from '../setup/needs.ts'
 import { type Engine, startEngine } from './engine.ts'
 import { type Lan, startLan } from './lan.ts'
@@ -80,7 +81,7 @@ describe('containers of several people', needs.engine, () => {
   }
 
   const linesOf = async (found: Found) =>
-    (await Array.fromAsync(runtime.log(found, null, never))).map(({ l }) => l)
+    (await Array.fromAsync(logRecords(runtime, found))).map(({ l }) => l)
   async function told(script: string, change: Partial<Launch> = {}): Promise<string[]> {
     const found = await runtime.start(await launch(script, change))
     await runtime.wait(found, never)

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { DockerEngine } from '../../agent/node/docker/engine.ts'
 import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
 import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.ts'
+import { logRecords } from '../../agent/node/testing/log.ts'
 import { needs } from '../setup/needs.ts'
 import { type Engine, startEngine } from './engine.ts'
 
@@ -70,7 +71,7 @@ describe('an image made for another user', needs.engine, () => {
       caFile: null,
     })
     const { exitCode } = await runtime.wait(found, never)
-    const lines = (await Array.fromAsync(runtime.log(found, null, never))).map(({ l }) => l)
+    const lines = (await Array.fromAsync(logRecords(runtime, found))).map(({ l }) => l)
     return { exitCode, lines }
   }
 

@@ -255,6 +255,28 @@ describe('the console', needs.chromium, () => {
     await page.getByRole('tabpanel', { name: 'Log' }).getByText('try 1').waitFor()
   })
 
+  it('redraws a progress bar in place, and filters the log', async () => {
+    const command = `echo first; i=0; while :; do i=$((i+1)); printf '\\rstep %s.' $i >&2; sleep 0.2; done`
+    const { id } = await lab.submit({ ...long('bar'), command })
+    const { page } = await at(`/experiments/${id}?tab=log`, 'bar')
+    const log = page.getByRole('tabpanel', { name: 'Log' })
+    const bar = log.getByText(/step \d+/)
+    const shown = await bar.innerText()
+    await expect.poll(() => bar.innerText(), soon).not.toBe(shown)
+    expect(await bar.count()).toBe(1)
+    const filter = async (label: string, text: string) => {
+      await log.getByLabel(label).fill(text)
+      await log.getByLabel(label).press('Enter')
+    }
+    await filter('Only lines that contain', 'FIRST')
+    await bar.waitFor({ state: 'detached' })
+    await log.getByText('first', { exact: true }).waitFor()
+    await filter('Since', '2999-01-01 12:00')
+    await log.getByText('No lines match the filter.').waitFor()
+    await lab.client().call('experiments.stop', { params: { experiment: id } })
+    await lab.ended(id)
+  })
+
   it('describes and tags an experiment, and deletes several from the list', async () => {
     const ids: string[] = []
     for (const name of ['note-1', 'note-2']) {

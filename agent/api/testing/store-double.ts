@@ -88,6 +88,8 @@ export class StreamsDouble implements Streams {
   /** Reading from it fails, as when every holder is off. */
   readonly lost = new Set<string>()
 
+  async setLive(): Promise<void> {}
+
   async append(key: StreamKey, records: readonly object[]) {
     const kept = this.#kept(key)
     for (const value of records) {

@@ -75,6 +75,10 @@ describe('a log', () => {
       'Odd 9',
     ])
     expect(texts(await read('exp-1', { since: '2026-03-01T08:00:09Z' }))).toEqual(['Odd 9'])
+    expect(texts(await read('exp-1', { since: '2026-03-01T09:00:09+01:00' }))).toEqual(['Odd 9'])
+    await write(task, 1, { t: new Date().toISOString(), s: 'o', l: '\u001b[1mloss\u001b[0m 1' })
+    expect(await read('exp-1', { since: '10m' })).toHaveLength(1)
+    expect(await read('exp-1', { search: 'loss 1' })).toHaveLength(1)
     expect(texts(await read('exp-1', { search: 'oDD' }))).toEqual([
       'Odd 1',
       'Odd 3',

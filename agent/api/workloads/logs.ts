@@ -1,4 +1,6 @@
+import { stripVTControlCharacters } from 'node:util'
 import { z } from 'zod'
+import { parseSince } from '../../../contract/grammar/since.ts'
 import { type Actor, limits, type LogLine, permits, ProblemError } from '../../../contract/index.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { workloadTarget, experimentFor, taskOf, tasksOf } from '../access/authorize.ts'
@@ -17,6 +19,7 @@ export interface LogQuery {
   readonly offset?: number | undefined
   readonly before?: number | undefined
   readonly follow: boolean
+  readonly live?: boolean | undefined
   /** The SSE ID of the last line that the client received. */
   readonly lastEventId?: string | undefined
 }
@@ -49,7 +52,10 @@ export function createLogs({ cluster, streams }: ServiceDeps): LogService {
       if (signal.aborted) release()
       else signal.addEventListener('abort', release, { once: true })
       const sources = tasks.map((task, at) =>
-        new TaskLog(cluster, streams, task.id, signal).read(starts[at] ?? {}, query.follow),
+        new TaskLog(cluster, streams, task.id, signal).read(
+          { ...starts[at], live: query.live },
+          query.follow,
+        ),
       )
       const lines = query.follow ? interleave(sources, signal) : inParts(sources)
       const allowed = () => {
@@ -112,14 +118,20 @@ async function* whileAllowed(
 }
 
 async function* filtered(lines: AsyncIterable<LogLine>, query: LogQuery): AsyncGenerator<LogLine> {
-  const since = query.since === undefined ? undefined : instant(query.since)
+  const start = query.since === undefined ? undefined : parseSince(query.since, Date.now())
+  const since = start === undefined ? undefined : instant(start)
   const search = query.search?.toLowerCase()
-  for await (const line of lines) {
-    if (since !== undefined && instant(line.time) < since) continue
-    if (search !== undefined && !line.text.toLowerCase().includes(search)) continue
-    yield line
-  }
+  const matches = ({ time, text }: Pick<LogLine, 'time' | 'text'>) =>
+    (since === undefined || instant(time) >= since) &&
+    (search === undefined || stripVTControlCharacters(text).toLowerCase().includes(search))
+  for await (const line of lines)
+    if (line.live) yield { ...line, live: line.live.filter(matches) }
+    else if (matches(line)) yield line
 }
+
+/** Formats an event for a plain-text log. */
+export const logText = (line: LogLine): string =>
+  (line.live ?? [line]).map(({ text }) => `${text}\n`).join('')
 
 /** Times as text that sorts: fractions of any length, in UTC. */
 const instant = (time: string) => {

@@ -12,6 +12,8 @@ export interface Start {
   readonly tail?: number | undefined
   /** End before the record that ends at this offset. */
   readonly before?: number | undefined
+  /** Also yield the rows that can still change. */
+  readonly live?: boolean | undefined
 }
 
 /** An attempt that is over, but whose log nobody sealed (its node died), has told all after this long without a line. */
@@ -41,7 +43,7 @@ export class TaskLog {
       const next = await this.#newerThan(attempt)
       if (next === undefined) return
       attempt = next
-      yield* this.#attempt(attempt, {}, follow)
+      yield* this.#attempt(attempt, { live: start.live }, follow)
     }
   }
 
@@ -94,7 +96,7 @@ export class TaskLog {
     }
   }
 
-  #open(attempt: number, { from = 0, tail, before }: Start, follow: boolean, signal: AbortSignal) {
+  #open(attempt: number, { from = 0, tail, before, live }: Start, follow: boolean, signal: AbortSignal) {
     const row = this.#row()
     const key = { task: this.#task, attempt, kind: 'log' } as const
     const ran = row && (pastOf(row, attempt) ?? row)
@@ -105,7 +107,7 @@ export class TaskLog {
       nodes,
       signal,
       ...(tail === undefined ? {} : { tail }),
-      ...(before === undefined ? {} : { before }),
+      ...(before === undefined ? { live: live ?? false } : { before }),
     })
   }
 
@@ -176,7 +178,11 @@ class Idle {
   }
 }
 
-function lineOf(task: string, attempt: number, { next, value }: StreamRecord): LogLine {
-  const { t, s, l } = value as LogRecord
-  return { task, attempt, offset: next, time: t, stream: s === 'e' ? 'stderr' : 'stdout', text: l }
+function lineOf(task: string, attempt: number, { next, value, live }: StreamRecord): LogLine {
+  if (!live) return { task, attempt, offset: next, ...rowOf(value as LogRecord) }
+  const [time, rows] = [new Date().toISOString(), (value as LogRecord[]).map(rowOf)]
+  return { task, attempt, offset: next, time, stream: 'stdout', text: '', live: rows }
 }
+
+const rowOf = ({ t, s, l }: LogRecord) =>
+  ({ time: t, stream: s === 'e' ? 'stderr' : 'stdout', text: l }) as const

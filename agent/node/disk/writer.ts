@@ -1,3 +1,5 @@
+import { readdir } from 'node:fs/promises'
+import path from 'node:path'
 import type { Logger } from 'pino'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
@@ -94,13 +96,17 @@ export class AttemptWriter implements Writer, CacheTask {
   /** Frees space, the least valuable files first. Returns a sentence about the outputs that were deleted. */
   async #discard(): Promise<Message[]> {
     const { code, own, output } = this.#folder
-    for (const folder of [code, own]) await removeTree(folder).catch(() => undefined)
+    // The log may say what the task was writing, so it is deleted only if nothing else helps.
+    const names = (await readdir(own).catch(() => [])).filter((name) => !name.startsWith('log-'))
+    for (const folder of [code, ...names.map((name) => path.join(own, name))])
+      await removeTree(folder).catch(() => undefined)
     const usage = await this.measure(AbortSignal.timeout(10_000)).catch(() => undefined)
-    // Removing the container frees its layer and volumes, but loses the log lines that were not read yet.
+    // Removing the container frees its layer and volumes.
     const remove = () => this.#context.runtime.remove(this.#found).catch(() => undefined)
     if (usage && usage.layers > usage.files) await remove()
     const deleted = await this.trimOutput()
     if (!this.hasFreeSpace(1)) await remove()
+    if (!this.hasFreeSpace(1)) await removeTree(own).catch(() => undefined)
     if (this.hasFreeSpace(1)) return deleted
     await deleteChanged(output, this.#attempt.record.diskBaseline?.at, [])
     return [message('disk.deleted_all')]

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { resources } from '../testing/rows.ts'
 import type { Launch } from '../runtime.ts'
 import { negotiated } from './engine.ts'
-import { FrameParser, RecordMaker } from './frames.ts'
+import { FrameParser, skipReceived } from './frames.ts'
 import { containerName, containerSpec, labelFilter, type Host } from './spec.ts'
 
 test.each([
@@ -22,55 +22,25 @@ describe('the log stream', () => {
     header.writeUInt32BE(body.length, 4)
     return Buffer.concat([header, body])
   }
-  const t = (n: number) => `2026-01-01T00:00:0${n}.000000000Z`
-  const records = (chunks: readonly Buffer[]) => {
-    const [parser, maker] = [new FrameParser(), new RecordMaker()]
-    const made = chunks.flatMap((chunk) => parser.push(chunk)).flatMap((one) => maker.push(one))
-    return { made, rest: maker.flush() }
-  }
-  const log = Buffer.concat([
-    frame(1, `${t(1)} one\n`),
-    frame(2, `${t(2)} \n`),
-    frame(1, `${t(3)} two `),
-    frame(2, `${t(4)} between\n`),
-    frame(1, `${t(3)} words\n`),
-  ])
-  const expected = [
-    { t: t(1), s: 'o', l: 'one' },
-    { t: t(2), s: 'e', l: '' },
-    { t: t(4), s: 'e', l: 'between' },
-    { t: t(3), s: 'o', l: 'two words' },
-  ]
+  const log = Buffer.concat([frame(1, 'one\n'), frame(2, '\n'), frame(1, 'two '), frame(1, 'words\nthree\n')])
 
-  test('is cut into records, and the pieces of a line are put together', () => {
-    expect(records([log])).toEqual({ made: expected, rest: [] })
-  })
   test('may arrive in chunks of any size', () => {
     for (let size = 1; size < 40; size++) {
-      const chunks = []
-      for (let at = 0; at < log.length; at += size) chunks.push(log.subarray(at, at + size))
-      expect(records(chunks).made).toEqual(expected)
+      const parser = new FrameParser()
+      const frames = []
+      for (let at = 0; at < log.length; at += size) frames.push(...parser.push(log.subarray(at, at + size)))
+      expect(frames.map(({ stream, payload }) => `${stream}:${payload.toString()}`)).toEqual([
+        'o:one\n',
+        'e:\n',
+        'o:two ',
+        'o:words\nthree\n',
+      ])
     }
   })
-  test('a character cut by the engine stays one, and other bytes are replaced', () => {
-    const [first, second] = [Buffer.from([0xc3]), Buffer.from([0xa9, 0xff, 0x0a])]
-    const time = Buffer.from(`${t(1)} `)
-    const { made } = records([
-      frame(1, Buffer.concat([time, first])),
-      frame(1, Buffer.concat([time, second])),
-    ])
-    expect(made.map(({ l }) => l)).toEqual(['é\ufffd'])
-  })
-  test('a very long line comes in pieces of 64 KiB', () => {
-    const pieces = Array.from({ length: 9 }, (_, i) =>
-      frame(1, `${t(1)} ${'x'.repeat(16384)}${i === 8 ? '\n' : ''}`),
-    )
-    expect(records(pieces).made.map(({ l }) => l.length)).toEqual([65536, 65536, 16384])
-  })
-  test('a line without end is told at the end of the log, or when another one begins', () => {
-    expect(records([frame(1, `${t(1)} half`)]).rest).toEqual([{ t: t(1), s: 'o', l: 'half' }])
-    const { made } = records([frame(1, `${t(1)} half`), frame(1, `${t(2)} next\n`)])
-    expect(made.map(({ l }) => l)).toEqual(['half', 'next'])
+  test('continues exactly after what was received, also inside a line', () => {
+    const unseen = skipReceived({ o: { lines: 1, rest: 6 }, e: { lines: 0, rest: 0 }, bytes: 10, at: 0 })
+    const parts = new FrameParser().push(log).map((one) => unseen(one).toString())
+    expect(parts).toEqual(['', '\n', '', 'rds\nthree\n'])
   })
   test('something else than a log stream is refused', () => {
     expect(() => new FrameParser().push(Buffer.from('HTTP/1.1 200 OK'))).toThrow('not a log stream')

@@ -31,12 +31,12 @@ export const defaultDockerSocket = '/var/run/docker.sock'
 
 /** A Docker Engine on its socket. It may be started, stopped or upgraded while we run. */
 export class DockerEngine {
-  readonly #socketPath: string
+  readonly socketPath: string
   #client: Promise<{ docker: Docker; engine: EngineVersion }> | undefined
   #facts: { readonly of: EngineVersion; readonly told: EngineFacts } | undefined
 
   constructor(socketPath = defaultDockerSocket) {
-    this.#socketPath = socketPath
+    this.socketPath = socketPath
   }
 
   /** A client that speaks a version both sides know. Throws when no engine answers. */
@@ -90,7 +90,7 @@ export class DockerEngine {
 
   #docker(version?: string): Docker {
     // `host` is named so that DOCKER_HOST of our environment cannot lead elsewhere.
-    return new Docker({ socketPath: this.#socketPath, host: undefined, ...(version ? { version } : {}) })
+    return new Docker({ socketPath: this.socketPath, host: undefined, ...(version ? { version } : {}) })
   }
 }
 

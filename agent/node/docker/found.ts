@@ -3,6 +3,7 @@ import type Docker from 'dockerode'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Exit, Found } from '../runtime.ts'
 import { type DockerEngine, gone } from './engine.ts'
+import { spoolOf } from './log.ts'
 import { labels } from './spec.ts'
 import { type AskedEngine, wasStopped } from './stopped.ts'
 
@@ -11,7 +12,7 @@ const recheck = 3000
 
 /** Returns the attempt that a container runs, or undefined if it is not ours or is being removed. */
 export function foundOf(info: Docker.ContainerInspectInfo): Found | undefined {
-  const { [labels.task]: task, [labels.attempt]: attempt } = info.Config.Labels
+  const { [labels.task]: task, [labels.attempt]: attempt, [labels.directory]: directory } = info.Config.Labels
   const { State: state } = info
   if (!task || !attempt || state.Status === 'removing') return undefined
   const over = state.Status === 'exited' || state.Status === 'dead'
@@ -19,6 +20,7 @@ export function foundOf(info: Docker.ContainerInspectInfo): Found | undefined {
     task,
     attempt: Number(attempt),
     handle: info.Id,
+    ...(directory ? { spool: spoolOf(directory, info.Id) } : {}),
     imageId: info.Image,
     startedAt: state.Status === 'created' ? null : state.StartedAt,
     exit: over

@@ -1,5 +1,4 @@
-import type { LogRecord } from '../../store/store.ts'
-import { LineSplitter } from '../log/lines.ts'
+import type { Received } from '../log/spool.ts'
 
 /** One message of an engine's log stream: which stream it came from, and its bytes. */
 export interface Frame {
@@ -39,35 +38,18 @@ export class FrameParser {
   }
 }
 
-/**
- * Converts timestamped frames to log records, deterministically. The engine splits long lines into frames of 16 KiB
- * with the same time, which are joined again.
- */
-export class RecordMaker {
-  readonly #open = { o: newLine(), e: newLine() }
-
-  push(frame: Frame): LogRecord[] {
-    const space = frame.payload.indexOf(0x20)
-    if (space < 0) return []
-    const time = frame.payload.subarray(0, space).toString('latin1')
-    const line = this.#open[frame.stream]
-    // A line whose end was thrown away with an old log file must not run into the next one.
-    const cut = line.time !== time ? this.#flush(frame.stream) : []
-    line.time = time
-    return [...cut, ...records(time, frame.stream, line.splitter.push(frame.payload.subarray(space + 1)))]
-  }
-
-  /** At the end of the log: lines that had no end. */
-  flush(): LogRecord[] {
-    return [...this.#flush('o'), ...this.#flush('e')]
-  }
-
-  #flush(stream: 'o' | 'e'): LogRecord[] {
-    const { time, splitter } = this.#open[stream]
-    return records(time, stream, splitter.flush())
+/** Returns a filter for a log that is read again from its beginning. It returns the part of a frame that is new. */
+export function skipReceived({ o, e }: Received): (frame: Frame) => Buffer {
+  const skip = { o: { ...o }, e: { ...e } }
+  return ({ stream, payload }) => {
+    const left = skip[stream]
+    let at = 0
+    for (; left.lines > 0; left.lines--) {
+      at = payload.indexOf(0x0a, at) + 1
+      if (at === 0) return payload.subarray(0, 0)
+    }
+    const rest = Math.min(left.rest, payload.length - at)
+    left.rest -= rest
+    return payload.subarray(at + rest)
   }
 }
-
-const newLine = () => ({ time: '', splitter: new LineSplitter() })
-const records = (t: string, s: 'o' | 'e', lines: readonly string[]): LogRecord[] =>
-  lines.map((l) => ({ t, s, l }))

@@ -1,79 +1,45 @@
-import type { Readable } from 'node:stream'
-import { setTimeout as delay } from 'node:timers/promises'
-import type { LogRecord } from '../../store/store.ts'
-import { LogCursor, skipKept } from '../log/cursor.ts'
-import { nanoseconds } from '../log/time.ts'
-import type { LogResume } from '../runtime.ts'
-import { type DockerEngine, statusOf } from './engine.ts'
-import { exitOf } from './found.ts'
-import { FrameParser, RecordMaker } from './frames.ts'
+import { existsSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import path from 'node:path'
+import { readSpool } from '../log/spool-reader.ts'
+import type { LogBatch } from '../log/spool.ts'
+import type { Found } from '../runtime.ts'
+import { CopierProcess, hasCopier } from './copier-process.ts'
 
-/**
- * Yields a container's output until it ends, from where an earlier read stopped. It survives restarts of the engine.
- */
-export async function* logOf(
-  engine: DockerEngine,
-  container: string,
-  resume: LogResume | null,
-  signal: AbortSignal,
-): AsyncIterable<LogRecord> {
-  // Follows what is told in this call, to go on after it when the connection breaks.
-  const cursor = LogCursor.resumed(resume)
-  for (let [drained, begun] = [false, false]; !drained; begun = true) {
-    signal.throwIfAborted()
-    // Whether it had ended is asked first: then this reading is the whole of it.
-    drained = (await exitOf(engine, container).catch(() => undefined)) !== undefined
-    // A reading that was over before its time: the connection broke.
-    if (begun && !drained) await delay(200, undefined, { signal })
-    try {
-      for await (const record of read(engine, container, cursor.resume(), drained, signal)) {
-        cursor.keep(record.t)
-        yield record
-      }
-    } catch (error) {
-      signal.throwIfAborted()
-      if (statusOf(error) === 404) return
-      if (drained) await delay(200, undefined, { signal })
-      drained = false
+/** Returns the directory of a container's spool. `ownFolder` is that of its launch. */
+export const spoolOf = (ownFolder: string, container: string): string =>
+  path.join(ownFolder, `log-${container.slice(0, 12)}`)
+
+/** Captures the output of containers, also while the agent is down. */
+export class ContainerLogs {
+  readonly #socket: string
+  readonly #copier = new CopierProcess()
+
+  /** `socket` is the engine's. */
+  constructor(socket: string) {
+    this.#socket = socket
+  }
+
+  /** Lets the copier start up while a container is being created. */
+  prepare(): void {
+    this.#copier.start()
+  }
+
+  /** Call it before the container is started. */
+  async capture(container: string, ownFolder: string): Promise<void> {
+    const spool = spoolOf(ownFolder, container)
+    await mkdir(spool, { recursive: true, mode: 0o700 })
+    await this.#copier.copy({ socket: this.#socket, container, spool, hasStarted: false })
+  }
+
+  async *read({ handle, spool }: Found, after: number, signal: AbortSignal): AsyncGenerator<LogBatch> {
+    if (spool === undefined) return
+    const isAbandoned = async () => {
+      if (!existsSync(spool)) return true
+      if (!hasCopier(spool))
+        await this.#copier.copy({ socket: this.#socket, container: handle, spool, hasStarted: true })
+      return false
     }
+    yield* readSpool(spool, after, isAbandoned, signal)
   }
-}
-
-async function* read(
-  engine: DockerEngine,
-  container: string,
-  from: LogResume | null,
-  isOver: boolean,
-  signal: AbortSignal,
-): AsyncIterable<LogRecord> {
-  const docker = await engine.client()
-  const stream = (await docker.getContainer(container).logs({
-    // Always as a stream: a log may be larger than memory. One that has ended closes by itself.
-    follow: true,
-    stdout: true,
-    stderr: true,
-    timestamps: true,
-    ...(from?.since ? { since: engineTime(from.since) } : {}),
-    abortSignal: signal,
-  })) as unknown as Readable
-  const stop = () => stream.destroy()
-  signal.addEventListener('abort', stop)
-  const isNew = skipKept(from)
-  const [parser, maker] = [new FrameParser(), new RecordMaker()]
-  try {
-    for await (const chunk of stream)
-      for (const frame of parser.push(chunk as Buffer))
-        for (const record of maker.push(frame)) if (isNew(record.t)) yield record
-    // A line without end is a record only when nothing can follow it.
-    if (isOver) for (const record of maker.flush()) if (isNew(record.t)) yield record
-  } finally {
-    signal.removeEventListener('abort', stop)
-    stream.destroy()
-  }
-}
-
-/** Seconds since 1970 with nine decimals, as text: a number would lose the last ones. */
-function engineTime(time: string): string {
-  const ns = nanoseconds(time)
-  return `${ns / 1_000_000_000n}.${String(ns % 1_000_000_000n).padStart(9, '0')}`
 }

@@ -4,9 +4,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type Docker from 'dockerode'
 import { type StoredReason, ticketFiles } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { LogRecord } from '../../store/store.ts'
 import { within } from '../deadline.ts'
 import { absent } from '../files.ts'
+import type { LogBatch } from '../log/spool.ts'
 import {
   type Bind,
   type ExecRequest,
@@ -15,7 +15,6 @@ import {
   type Footprint,
   type Found,
   type Launch,
-  type LogResume,
   type Runtime,
   StartFailure,
   type TaskCounters,
@@ -30,7 +29,7 @@ import { ended, exitOf, foundOf } from './found.ts'
 import { checkGrants } from './grants.ts'
 import { EngineImages } from './image.ts'
 import { withDeferredCommand } from './interactive.ts'
-import { logOf } from './log.ts'
+import { ContainerLogs } from './log.ts'
 import { isAboutNetwork, networkName, Networks } from './network.ts'
 import { homeOf, makePerson, NamesOfImages, personFiles } from './task-user.ts'
 import { isAboutHolder, isHolder, type Listed, ReadyNetworks } from './ready-networks.ts'
@@ -62,6 +61,7 @@ export class DockerRuntime implements Runtime {
   readonly #images: Pick<EngineImages, 'ensure'>
   readonly #names = new NamesOfImages()
   readonly #networks: Networks
+  readonly #logs: ContainerLogs
   /** Only where they are asked for, by `prepare`. */
   #ready: ReadyNetworks | undefined
 
@@ -69,6 +69,7 @@ export class DockerRuntime implements Runtime {
     this.#options = options
     this.#images = options.images ?? new EngineImages({ engine: options.engine })
     this.#networks = new Networks(options.owner)
+    this.#logs = new ContainerLogs(options.engine.socketPath)
   }
 
   /** What every start needs of the engine and can be there before the first. Never throws: starts make up for it. */
@@ -97,9 +98,11 @@ export class DockerRuntime implements Runtime {
 
   async start(launch: Launch, signal?: AbortSignal): Promise<Found> {
     const docker = await this.#options.engine.client()
+    this.#logs.prepare()
     // Its name is its own: asking first whether it is there already would cost every start what almost none needs.
     const { id, isNew } = await this.#create(docker, launch, signal)
     const begins = isNew || (await docker.getContainer(id).inspect()).State.Status === 'created'
+    if (begins) await this.#logs.capture(id, launch.ownFolder)
     // Nobody can be joined just now, so this time it gets a network of its own.
     if (begins && !(await this.#begin(docker, id, launch))) return this.start(launch, signal)
     const found = foundOf(await docker.getContainer(id).inspect())
@@ -181,8 +184,8 @@ export class DockerRuntime implements Runtime {
     this.#ready?.left(found.handle)
   }
 
-  log(found: Found, resume: LogResume | null, signal: AbortSignal): AsyncIterable<LogRecord> {
-    return logOf(this.#options.engine, found.handle, resume, signal)
+  log(found: Found, after: number, signal: AbortSignal): AsyncIterable<LogBatch> {
+    return this.#logs.read(found, after, signal)
   }
 
   async #listed(docker: Docker, of: { task?: string; attempt?: number }): Promise<Listed[]> {

@@ -65,9 +65,8 @@ const rootCapabilities = [
 const pidsLimit = 16_384
 
 /**
- * The engine's log is only a buffer on the way to the cluster's own: bounded, and long enough for an agent that is
- * down for a while. json-file, because every engine has it, reads it back with nanosecond times while it is followed
- * and rotated, and people may look with `docker logs`; whatever driver the host's daemon.json names does not matter.
+ * The log copier reads the engine's log only after its connection broke (docs/decisions/0011), and admins can use
+ * `docker logs`. Every engine has json-file, whichever driver the host's daemon.json names.
  */
 const logConfig = { Type: 'json-file', Config: { 'max-size': '32m', 'max-file': '4', compress: 'false' } }
 
@@ -76,6 +75,8 @@ export const labels = {
   node: 'submarine.node',
   task: 'submarine.task',
   attempt: 'submarine.attempt',
+  /** The launch's `ownFolder`. */
+  directory: 'submarine.directory',
 } as const
 
 export function labelFilter(owner: Owner, of: { task?: string; attempt?: number } = {}): string[] {
@@ -115,6 +116,7 @@ export function containerSpec(
       [labels.node]: owner.node,
       [labels.task]: launch.task,
       [labels.attempt]: String(launch.attempt),
+      [labels.directory]: launch.ownFolder,
     },
     HostConfig: hostConfig(launch, host),
   }

@@ -11,7 +11,7 @@ export function filesIn(folder: string) {
     /** Made by the one shim that may run it; a second one finds it and goes. */
     claim: at('claim'),
     running: at('running.json'),
-    log: at('log.jsonl'),
+    spool: at('log'),
     exit: at('exit.json'),
   }
 }

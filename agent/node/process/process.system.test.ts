@@ -9,7 +9,7 @@ import type { LogRecord } from '../../store/store.ts'
 import { needs } from '../../../test/setup/needs.ts'
 import { shippedFiles } from '../../shipped-files.ts'
 import { resources } from '../testing/rows.ts'
-import { LogCursor } from '../log/cursor.ts'
+import { logRecords } from '../testing/log.ts'
 import type { Found, Launch } from '../runtime.ts'
 import { filesIn } from './folder.ts'
 import { bootId, identify, isAlive, parseStat } from './proc.ts'
@@ -73,13 +73,13 @@ async function start(script: string, change: Partial<Launch> = {}) {
 
 const never = new AbortController().signal
 async function logOf(runtime: ProcessRuntime, found: Found): Promise<LogRecord[]> {
-  return Array.fromAsync(runtime.log(found, null, never))
+  return Array.fromAsync(logRecords(runtime, found))
 }
 
 /** Lines of a log as they come. */
 async function untilLine(runtime: ProcessRuntime, found: Found, line: string): Promise<LogRecord[]> {
   const seen: LogRecord[] = []
-  for await (const record of runtime.log(found, null, never)) {
+  for await (const record of logRecords(runtime, found)) {
     seen.push(record)
     if (record.l === line) return seen
   }
@@ -190,11 +190,7 @@ test('a task outlives its killed agent, and the next one takes it over', async (
   await writeFile(path.join(root, 'code', 'go'), '')
   expect((await runtime.wait(found, never)).exitCode).toBe(9)
 
-  const resume = LogCursor.after(
-    before.map(({ t }) => t),
-    true,
-  ).resume()
-  const after = await Array.fromAsync(runtime.log(found, resume, never))
+  const after = await Array.fromAsync(logRecords(runtime, found, before.length))
   expect([...before, ...after].map(({ l }) => l)).toEqual(['one', 'two'])
   expect((await new ProcessRuntime({ folder }).list())[0]?.exit?.exitCode).toBe(9)
 })
@@ -293,7 +289,7 @@ test('a wait and a log that nobody needs any more end', async () => {
   const { runtime, found } = await start('sleep 3600')
   const over = new AbortController()
   const waiting = runtime.wait(found, over.signal)
-  const reading = Array.fromAsync(runtime.log(found, null, over.signal))
+  const reading = Array.fromAsync(logRecords(runtime, found, 0, over.signal))
   const both = Promise.allSettled([waiting, reading])
   over.abort()
   expect(await both).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])

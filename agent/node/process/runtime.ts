@@ -1,23 +1,22 @@
 import { spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
-import { chmod, mkdir, open, readdir, rm } from 'node:fs/promises'
+import { chmod, mkdir, readdir, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type Gpu, ticketFiles } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { shippedFiles } from '../../shipped-files.ts'
-import type { LogRecord } from '../../store/store.ts'
 import { cacheEnvironment, linkCache } from '../cache/task-view.ts'
 import { absent, readJson, writeJson } from '../files.ts'
 import { attemptKey } from '../key.ts'
-import { skipKept } from '../log/cursor.ts'
+import { readSpool } from '../log/spool-reader.ts'
+import type { LogBatch } from '../log/spool.ts'
 import {
   type Exit,
   type Footprint,
   type Found,
   type Launch,
-  type LogResume,
   type Runtime,
   StartFailure,
   type TaskCounters,
@@ -130,12 +129,9 @@ export class ProcessRuntime implements Runtime {
     await rm(found.handle, { recursive: true, force: true })
   }
 
-  async *log(found: Found, resume: LogResume | null, signal: AbortSignal): AsyncIterable<LogRecord> {
-    const isNew = skipKept(resume)
-    for await (const line of follow(found, signal)) {
-      const record = parseRecord(line)
-      if (record && isNew(record.t)) yield record
-    }
+  log(found: Found, after: number, signal: AbortSignal): AsyncIterable<LogBatch> {
+    const hasEnded = async () => (await observe(found.handle, found)).exit !== null
+    return readSpool(filesIn(found.handle).spool, after, hasEnded, signal)
   }
 
   #vendorOf({ gpus }: Launch): Vendor {
@@ -241,39 +237,4 @@ function lost(code: string, text: Message): Exit {
 async function signalTask(handle: string, signal: NodeJS.Signals): Promise<boolean> {
   const running = (await readJson(filesIn(handle).running)) as Running | undefined
   return running?.leader && isAlive(running.leader) ? signalGroup(running.leader.pid, signal) : false
-}
-
-/** Lines of its log file, until it has ended and all are read. */
-async function* follow(found: Found, signal: AbortSignal): AsyncGenerator<string> {
-  const handle = await open(filesIn(found.handle).log, 'r').catch(absent)
-  if (!handle) return
-  try {
-    const chunk = Buffer.alloc(256 * 1024)
-    let rest = Buffer.alloc(0)
-    for (let at = 0, ended = false; ;) {
-      signal.throwIfAborted()
-      const { bytesRead } = await handle.read(chunk, 0, chunk.length, at)
-      at += bytesRead
-      rest = Buffer.concat([rest, chunk.subarray(0, bytesRead)])
-      for (let end = rest.indexOf(0x0a); end >= 0; end = rest.indexOf(0x0a)) {
-        yield rest.toString('utf8', 0, end)
-        rest = rest.subarray(end + 1)
-      }
-      if (bytesRead > 0) continue
-      if (ended) return
-      ended = (await observe(found.handle, found)).exit !== null
-      if (!ended) await delay(pollMs, undefined, { signal })
-    }
-  } finally {
-    await handle.close()
-  }
-}
-
-/** A line cut short by a full disk or a killed shim is none. */
-function parseRecord(line: string): LogRecord | undefined {
-  try {
-    return JSON.parse(line) as LogRecord
-  } catch {
-    return undefined
-  }
 }

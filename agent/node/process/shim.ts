@@ -5,6 +5,7 @@ import {
   closeSync,
   existsSync,
   fsyncSync,
+  mkdirSync,
   openSync,
   readFileSync,
   renameSync,
@@ -15,14 +16,11 @@ import os from 'node:os'
 import type { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Message } from '../../../contract/messages/catalog.ts'
-import { LineSplitter } from '../log/lines.ts'
-import { rfc3339 } from '../log/time.ts'
+import { Recorder } from '../log/recorder.ts'
 import type { Exit } from '../runtime.ts'
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
 import { bootId, identify, signalGroup } from './proc.ts'
 
-/** Beyond it output is read but no longer kept, so that a command that shouts cannot fill the disk. */
-const maxLogBytes = 1024 ** 3
 /** How long to wait for output after the command has ended: somebody it left behind may hold the pipe open. */
 const drainMs = 2000
 
@@ -56,7 +54,8 @@ function stepBack(): void {
 
 async function run(launch: ProcessLaunch): Promise<void> {
   stepBack()
-  const log = openLog()
+  mkdirSync(files.spool, { recursive: true, mode: 0o700 })
+  const log = new Recorder(files.spool)
   const startedAt = new Date().toISOString()
   const [program = '', ...words] = launch.command
   const child = spawn(program, words, {
@@ -75,7 +74,8 @@ async function run(launch: ProcessLaunch): Promise<void> {
   // Like a container, whose processes end with the first one.
   if (child.pid !== undefined) signalGroup(child.pid, 'SIGKILL')
   await Promise.race([drained, delay(drainMs)])
-  log.close()
+  for (const stream of [child.stdout, child.stderr]) stream.removeAllListeners('data')
+  await log.end()
   // A full disk empties again; until then there is no other place for this. A folder that is gone does not come back.
   while (!written(exit) && existsSync(files.launch)) await delay(1000)
   process.exit(0)
@@ -99,44 +99,9 @@ function reasonOf({ code, path = '', message }: NodeJS.ErrnoException): Message 
     : { key: 'start.command', args: { cause: message } }
 }
 
-async function keep(stream: Readable, source: 'o' | 'e', log: Log): Promise<void> {
-  const splitter = new LineSplitter()
-  try {
-    for await (const chunk of stream)
-      for (const line of splitter.push(chunk as Buffer)) log.write(source, line)
-  } finally {
-    for (const line of splitter.flush()) log.write(source, line)
-  }
-}
-
-interface Log {
-  write(source: 'o' | 'e', line: string): void
-  close(): void
-}
-
-/** One JSON record a line, each with a later time than the one before it. */
-function openLog(): Log {
-  const fd = openSync(files.log, 'a', 0o600)
-  const zero = BigInt(Date.now()) * 1_000_000n - process.hrtime.bigint()
-  let last = 0n
-  let bytes = 0
-  const put = (s: 'o' | 'e', l: string) => {
-    const now = zero + process.hrtime.bigint()
-    last = now > last ? now : last + 1n
-    const record = `${JSON.stringify({ t: rfc3339(last), s, l })}\n`
-    bytes += Buffer.byteLength(record)
-    try {
-      writeSync(fd, record)
-    } catch {
-      // A full disk costs lines of the log, not the workload.
-    }
-  }
-  const write = (s: 'o' | 'e', l: string) => {
-    if (bytes > maxLogBytes) return
-    put(s, l)
-    if (bytes > maxLogBytes) put('e', '[submarine] The log exceeds 1 GiB. Further output is discarded.')
-  }
-  return { write, close: () => closeSync(fd) }
+function keep(stream: Readable, source: 'o' | 'e', log: Recorder): Promise<void> {
+  stream.on('data', (chunk: Buffer) => log.write(source, chunk)).on('error', () => undefined)
+  return new Promise((resolve) => stream.once('close', resolve))
 }
 
 function written(exit: Exit): boolean {

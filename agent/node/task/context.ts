@@ -78,7 +78,7 @@ export interface RunnerTiming {
   readonly copyPatience: number
   /** How long output that cannot be kept is tried again. */
   readonly keepPatience: number
-  /** How long the log of an ended attempt may take to be read. */
+  /** How long reading the log of an ended attempt may make no progress. */
   readonly drain: number
   /** Between looks at the devices that a task with GPUs sees. */
   readonly devices: number

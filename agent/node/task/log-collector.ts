@@ -1,28 +1,27 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
+import { formatBytes } from '../../../contract/grammar/bytes.ts'
+import { limits } from '../../../contract/index.ts'
 import type { LogRecord, StreamKey, Streams } from '../../store/store.ts'
-import { LogCursor } from '../log/cursor.ts'
-import type { Found, LogResume, Runtime } from '../runtime.ts'
+import type { Found, Runtime } from '../runtime.ts'
+import { noteRecord } from './notes.ts'
 
 export interface LogCollectorOptions {
   readonly runtime: Pick<Runtime, 'log'>
-  readonly streams: Pick<Streams, 'append' | 'read' | 'size'>
+  readonly streams: Pick<Streams, 'append' | 'read' | 'size' | 'setLive'>
   readonly node: string
   readonly log: Pick<Logger, 'warn'>
-  /** Of one attempt's kept log; beyond it lines are read but not kept. */
+  /** The limit of one attempt's stored log. */
   readonly maxBytes?: number
   readonly retryMs?: number
+  /** Called whenever output was read. */
+  readonly onProgress?: () => void
 }
 
-/** Records written at a time, and how long one may wait for others to join it. */
-const batchRecords = 500
-const batchMs = 50
-/** Enough of the kept log's end to find the place where it goes on. */
-const tailRecords = 20_000
+/** The lines at the end that are saved even beyond the limit, because they say why a task failed. */
+const lastLines = 100
 
-/**
- * Copies an attempt's log from its runtime to the cluster's store. Each record is stored once, despite interruptions.
- */
+/** Copies an attempt's log from its runtime to the cluster's store. Each line is stored once, despite interruptions. */
 export class LogCollector {
   readonly #options: LogCollectorOptions
 
@@ -30,89 +29,79 @@ export class LogCollector {
     this.#options = options
   }
 
-  /** Resolves when the attempt has ended and its whole log is kept. */
+  /** Resolves when the attempt has ended and its whole log is stored. */
   async follow(found: Found, signal: AbortSignal): Promise<void> {
-    const { runtime, log, retryMs = 2000 } = this.#options
-    const key: StreamKey = { task: found.task, attempt: found.attempt, kind: 'log' }
-    for (;;) {
-      signal.throwIfAborted()
-      const over = new AbortController()
+    const { log, retryMs = 2000 } = this.#options
+    for (;;)
       try {
-        const resume = await this.#resume(key)
-        const records = runtime.log(found, resume, AbortSignal.any([signal, over.signal]))
-        for await (const batch of batches(records, batchRecords, batchMs)) await this.#append(key, batch)
-        return
+        signal.throwIfAborted()
+        return await this.#copy(found, signal)
       } catch (error) {
         signal.throwIfAborted()
         // Most likely the disk is full; the runtime holds the log meanwhile.
         log.warn({ err: error, task: found.task }, 'failed to save the log; retrying')
         await delay(retryMs, undefined, { signal })
-      } finally {
-        over.abort()
       }
+  }
+
+  async #copy(found: Found, signal: AbortSignal): Promise<void> {
+    const { runtime, streams, onProgress, maxBytes = limits.logBytes } = this.#options
+    const key: StreamKey = { task: found.task, attempt: found.attempt, kind: 'log' }
+    const limit = `the log reached its limit of ${formatBytes(maxBytes)}`
+    let stored = await this.#lastStored(key)
+    let size = (await streams.size(key)) ?? 0
+    let count = stored
+    let last: LogRecord[] = []
+    for await (const batch of runtime.log(found, stored, signal)) {
+      count = batch.count
+      if (size >= maxBytes) last = [...last, ...batch.records].slice(-lastLines)
+      else if (batch.records.length > 0) {
+        size = (await streams.append(key, withGaps(batch.records, stored, backlog), 1)).size
+        stored = batch.records.findLast(({ n }) => n)?.n ?? stored
+        const warning = `Only the last ${lastLines} lines of further output are saved, because ${limit}.`
+        if (size >= maxBytes) await streams.append(key, [noteRecord(warning)], 1)
+      }
+      await streams.setLive(key, batch.live)
+      onProgress?.()
     }
+    const cause = size >= maxBytes ? limit : backlog
+    const missing = count - (last.at(-1)?.n ?? stored)
+    const rest = [...withGaps(last, stored, cause), ...(missing > 0 ? [gapNote(missing, cause, count)] : [])]
+    if (rest.length > 0) await streams.append(key, rest, 1)
   }
 
-  async #append(key: StreamKey, batch: readonly LogRecord[]): Promise<void> {
-    const { streams, maxBytes = 2 * 1024 ** 3 } = this.#options
-    const size = (await streams.size(key)) ?? 0
-    if (size >= maxBytes) return
-    const { size: after } = await streams.append(key, batch, 1)
-    const last = batch.at(-1)
-    if (after >= maxBytes && last)
-      await streams.append(
-        key,
-        [
-          {
-            t: last.t,
-            s: 'e',
-            l: `[submarine] The log has reached ${maxBytes} bytes. Further output is discarded.`,
-          },
-        ],
-        1,
-      )
-  }
-
-  /** Read from what is kept, so that a killed agent needs no other memory of it. */
-  async #resume(key: StreamKey): Promise<LogResume | null> {
+  /** Reads the position from the stored log, so that a killed agent needs no other record of it. Notes have none. */
+  async #lastStored(key: StreamKey): Promise<number> {
     const { streams, node } = this.#options
-    if (!(await streams.size(key))) return null
-    const times: string[] = []
-    const tail = streams.read(key, { from: 0, tail: tailRecords, follow: false, nodes: [node] })
-    for await (const { value } of tail) times.push((value as LogRecord).t)
-    return LogCursor.after(times, times.length < tailRecords).resume()
+    if (!(await streams.size(key))) return 0
+    for (let tail = 16; ; tail *= 16) {
+      let [last, read] = [0, 0]
+      for await (const { value } of streams.read(key, { from: 0, tail, follow: false, nodes: [node] })) {
+        last = (value as LogRecord).n ?? last
+        read++
+      }
+      if (last > 0 || read < tail) return last
+    }
   }
 }
 
-/** Groups items into batches of at most `most`, delaying none for longer than `ms`. */
-export async function* batches<T>(source: AsyncIterable<T>, most: number, ms: number): AsyncGenerator<T[]> {
-  const iterator = source[Symbol.asyncIterator]()
-  let next: Promise<IteratorResult<T>> | undefined
-  try {
-    for (;;) {
-      const first = await (next ?? iterator.next())
-      next = undefined
-      if (first.done) return
-      const batch = [first.value]
-      const full = delay(ms).then(() => undefined)
-      let ended = false
-      while (batch.length < most && !ended) {
-        next = iterator.next()
-        // An error is thrown when its turn comes, after what came before it is written.
-        next.catch(() => undefined)
-        const item = await Promise.race([next.catch(() => undefined), full])
-        if (!item) break
-        if (item.done) ended = true
-        else {
-          batch.push(item.value)
-          next = undefined
-        }
-      }
-      yield batch
-      if (ended) return
-    }
-  } finally {
-    // Not awaited: it ends only when the record it waits for comes.
-    iterator.return?.().catch(() => undefined)
+const backlog = "the node's log buffer or disk was full"
+
+/** Adds a note wherever line numbers are missing. */
+function withGaps(records: readonly LogRecord[], after: number, cause: string): LogRecord[] {
+  const all: LogRecord[] = []
+  let previous = after
+  for (const record of records) {
+    const n = record.n ?? previous + 1
+    if (n > previous + 1) all.push({ ...gapNote(n - previous - 1, cause, n - 1), t: record.t })
+    all.push(record)
+    previous = n
   }
+  return all
+}
+
+/** The note has the number of the last dropped line, so that it is not written again after a restart. */
+function gapNote(lines: number, cause: string, n: number): LogRecord {
+  const dropped = lines === 1 ? '1 line was' : `${lines.toLocaleString('en-US')} lines were`
+  return { ...noteRecord(`${dropped} dropped here, because ${cause}.`), n }
 }

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Streams } from '../../store/store.ts'
+import type { LogRecord, Streams } from '../../store/store.ts'
 import { rfc3339 } from '../log/time.ts'
 
 /**
@@ -13,9 +13,12 @@ export async function appendNotes(
   notes: readonly string[],
 ): Promise<void> {
   if (notes.length === 0) return
-  const t = rfc3339(BigInt(Date.now()) * 1_000_000n)
-  const records = notes.map((text) => ({ t, s: 'e' as const, l: `[submarine] ${text}` }))
   await streams
-    .append({ task, attempt, kind: 'log' }, records, 1)
+    .append({ task, attempt, kind: 'log' }, notes.map(noteRecord), 1)
     .catch((error: unknown) => log.warn({ err: error, task }, "failed to add a note to the task's log"))
+}
+
+/** Returns a `[submarine] …` line with the current time. */
+export function noteRecord(text: string): LogRecord {
+  return { t: rfc3339(BigInt(Date.now()) * 1_000_000n), s: 'e', l: `[submarine] ${text}` }
 }

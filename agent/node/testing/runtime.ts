@@ -1,5 +1,6 @@
 import type { LogRecord } from '../../store/store.ts'
-import type { Exit, Found, Launch, LogResume, Runtime } from '../runtime.ts'
+import type { LogBatch } from '../log/spool.ts'
+import type { Exit, Found, Launch, Runtime } from '../runtime.ts'
 
 /** Attempts that run until a test ends them. */
 export class DoubleRuntime implements Runtime {
@@ -67,12 +68,12 @@ export class DoubleRuntime implements Runtime {
     this.#attempts.delete(found.handle)
   }
 
-  async *log(found: Found, resume: LogResume | null, signal: AbortSignal): AsyncIterable<LogRecord> {
+  async *log(found: Found, after: number, signal: AbortSignal): AsyncIterable<LogBatch> {
     const held = this.get(found.task, found.attempt)
-    for (let at = resume?.skip ?? 0; ; at++) {
+    for (let at = after; ; at++) {
       const record = await held.line(at, signal)
       if (!record) return
-      yield record
+      yield { records: [record], live: [], count: at + 1 }
     }
   }
 }
@@ -90,7 +91,7 @@ export class Held {
   print(...lines: string[]): void {
     for (const l of lines) {
       const t = `2026-01-01T00:00:00.${String(this.#lines.length).padStart(9, '0')}Z`
-      this.#lines.push({ t, s: 'o', l })
+      this.#lines.push({ t, s: 'o', l, n: this.#lines.length + 1 })
     }
     this.#tell()
   }

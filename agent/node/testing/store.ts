@@ -84,6 +84,8 @@ export class DoubleStreams implements Streams {
     return { size: (await this.size(key)) ?? 0, copies: 2 }
   }
 
+  async setLive(): Promise<void> {}
+
   async size(key: StreamKey): Promise<number | undefined> {
     const records = this.held.get(name(key))
     return records && text(records).length

@@ -36,9 +36,9 @@
 
 <Card {title}>
   {#snippet aside()}<a href={href('experiment', { id }, { tab: 'log' })}>{t.fullLog}</a>{/snippet}
-  {#if feed.model.lines.length}
+  {#if feed.model.rows.length}
     <div class="lines" role="log" aria-live="off" aria-label={title}>
-      {#each feed.model.lines as row (row.seq)}
+      {#each feed.model.rows as row (row.seq)}
         <LogRow
           {row}
           wrap

@@ -7,6 +7,7 @@
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
   import Button from '../../ui/Button.svelte'
+  import LogFilter from './LogFilter.svelte'
   import TaskLog from './TaskLog.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()
@@ -28,53 +29,52 @@
 </script>
 
 <div class="log fills-page">
-  {#if experiment.tasks.length > 1 || attempts > 1}
-    <div class="choices">
-      {#if experiment.tasks.length > 1}
-        <select
-          aria-label={t.task}
-          bind:value={() => task, (id) => router.turnTo({ task: id, attempt: undefined })}
-          disabled={beside}
-        >
-          <option value="">{t.allTasks}</option>
-          {#each experiment.tasks as one (one.id)}<option value={one.id}>{taskName(one)}</option>{/each}
-        </select>
-        <Button
-          icon={Columns}
-          pressed={beside}
-          onclick={() => router.turnTo({ beside: beside ? undefined : 'yes' })}>{t.sideBySide}</Button
-        >
-      {/if}
-      {#if beside && experiment.tasks.length > most}
-        <Button
-          kind="quiet"
-          icon={ChevronLeft}
-          label={t.tasksBefore}
-          disabled={first === 0}
-          onclick={() => (first -= most)}
-        />
-        <span class="number" role="status"
-          >{t.tasksShown(first + 1, first + shown.length, experiment.tasks.length)}</span
-        >
-        <Button
-          kind="quiet"
-          icon={ChevronRight}
-          label={t.tasksAfter}
-          disabled={first + most >= experiment.tasks.length}
-          onclick={() => (first += most)}
-        />
-      {/if}
-      {#if attempts > 1 && !beside}
-        <select
-          aria-label={t.attemptWord}
-          bind:value={() => String(attempt ?? ''), (number) => router.turnTo({ attempt: number })}
-        >
-          <option value="">{t.newestAttempt}</option>
-          {#each { length: attempts }, at}<option value={String(at + 1)}>{t.attempt(at + 1)}</option>{/each}
-        </select>
-      {/if}
-    </div>
-  {/if}
+  <div class="choices">
+    {#if experiment.tasks.length > 1}
+      <select
+        aria-label={t.task}
+        bind:value={() => task, (id) => router.turnTo({ task: id, attempt: undefined })}
+        disabled={beside}
+      >
+        <option value="">{t.allTasks}</option>
+        {#each experiment.tasks as one (one.id)}<option value={one.id}>{taskName(one)}</option>{/each}
+      </select>
+      <Button
+        icon={Columns}
+        pressed={beside}
+        onclick={() => router.turnTo({ beside: beside ? undefined : 'yes' })}>{t.sideBySide}</Button
+      >
+    {/if}
+    {#if beside && experiment.tasks.length > most}
+      <Button
+        kind="quiet"
+        icon={ChevronLeft}
+        label={t.tasksBefore}
+        disabled={first === 0}
+        onclick={() => (first -= most)}
+      />
+      <span class="number" role="status"
+        >{t.tasksShown(first + 1, first + shown.length, experiment.tasks.length)}</span
+      >
+      <Button
+        kind="quiet"
+        icon={ChevronRight}
+        label={t.tasksAfter}
+        disabled={first + most >= experiment.tasks.length}
+        onclick={() => (first += most)}
+      />
+    {/if}
+    {#if attempts > 1 && !beside}
+      <select
+        aria-label={t.attemptWord}
+        bind:value={() => String(attempt ?? ''), (number) => router.turnTo({ attempt: number })}
+      >
+        <option value="">{t.newestAttempt}</option>
+        {#each { length: attempts }, at}<option value={String(at + 1)}>{t.attempt(at + 1)}</option>{/each}
+      </select>
+    {/if}
+    <LogFilter />
+  </div>
   {#if beside}
     <div class="columns">
       {#each shown as one (one.id)}

@@ -2,6 +2,7 @@
   import { untrack } from 'svelte'
   import type { Experiment } from '../../../contract/api/objects.ts'
   import { ProblemError } from '../../../contract/api/problem.ts'
+  import { parseSince } from '../../../contract/grammar/since.ts'
   import { getConsole } from '../../app/context.ts'
   import LogView from '../../ui/LogView.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
@@ -18,7 +19,9 @@
     searched?: (text: string) => void
   }
   const { experiment, task, attempt, search = '', searched }: Props = $props()
-  const { api } = getConsole()
+  const { api, router } = getConsole()
+  const grep = $derived(router.query('grep'))
+  const period = $derived(router.query('since'))
   const feed = new LogFeed(api, () => experiment)
   feed.model.search = untrack(() => search)
   $effect(() => {
@@ -28,6 +31,8 @@
 
   $effect(() => {
     const [only, number] = [task, attempt]
+    const since = parseSince(period, Date.now())
+    feed.filter = { ...(since && { since }), ...(grep && { search: grep }) }
     // The feed looks at the experiment as it goes; its changes must not open it anew.
     untrack(() => feed.open(only, number))
     return () => feed.close()

@@ -10,9 +10,17 @@ import { followLog, type LogStatus } from './log-follow.ts'
 /** A log followed for so long without a line has none yet: an open stream says nothing else. */
 const patienceMs = 2500
 
+/** Limits a log to the lines since an RFC 3339 time, and to those that contain a text. */
+export interface LogFilter {
+  readonly since?: string
+  readonly search?: string
+}
+
 /** Streams the log of one task, or of all tasks of an experiment. */
 export class LogFeed {
   readonly model: LogModel
+  /** Takes effect at the next `open`. */
+  filter: LogFilter = $state.raw({})
   readonly #api: Api
   readonly #experiment: () => Experiment
   #status = $state.raw<LogStatus>('reading')
@@ -43,6 +51,7 @@ export class LogFeed {
   /** The placeholder text for an empty log. */
   get waiting(): string {
     if (this.isEarlier && this.#status === 'ended') return t.startOfLog
+    if ((this.filter.since ?? this.filter.search) && this.model.read) return t.noMatchingLines
     const { state, started_at } = this.#experiment()
     if (!started_at && !isFinal(state)) return t.logBegins
     if (isFinal(state)) return this.#status === 'ended' ? t.noOutput : t.readingLog
@@ -73,7 +82,10 @@ export class LogFeed {
       ...(attempt === undefined ? { follow: '1' as const } : { attempt }),
       ...(task ? { task } : {}),
       ...(before ? { before: before.offset } : {}),
-      tail: this.#tail,
+      // A search covers the whole log, and the buffer retains the last matches.
+      ...(this.filter.search ? {} : { tail: this.#tail }),
+      ...this.filter,
+      live: '1' as const,
     }
     this.#patience = setTimeout(() => {
       if (this.#status === 'reading' && !this.#isOver(task)) this.model.opened()
@@ -89,6 +101,7 @@ export class LogFeed {
             ...(after?.id ? { headers: { 'last-event-id': after.id } } : {}),
           }),
         line: (line) => {
+          if (line.live) return this.model.push(line)
           // Each task was asked for so many: who gave them may have more before them.
           const key = `${line.task}#${line.attempt}`
           const number = (came.get(key) ?? 0) + 1

@@ -35,7 +35,7 @@ export async function followLog(ports: LogPorts, signal: AbortSignal): Promise<v
       for await (const { id, data } of ports.open(place, signal)) {
         if (signal.aborted) return
         failures = 0
-        place = { id, time: data.time }
+        if (!data.live) place = { id, time: data.time }
         ports.line(data)
       }
       // Over before the stream began: it held everything. Otherwise the last lines may still be on their way.

@@ -1,0 +1,123 @@
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { Screen } from './screen.ts'
+
+const up = '\u001b[A'
+
+function open() {
+  const lines: string[] = []
+  const screen = new Screen((line) => lines.push(line))
+  let now = 1
+  return {
+    lines,
+    write: (...chunks: (string | Buffer)[]) =>
+      chunks.forEach((chunk) => screen.write(Buffer.from(chunk), now)),
+    wait: (ms: number) => screen.release((now += ms)),
+    live: () => screen.live(now).map(({ text }) => text),
+    end: () => (screen.end(now), lines),
+  }
+}
+
+function linesOf(...chunks: (string | Buffer)[]): string[] {
+  const screen = open()
+  screen.write(...chunks)
+  return screen.end()
+}
+
+describe('plain output', () => {
+  test('is finished line by line, at once', () => {
+    const screen = open()
+    screen.write('a\nb', 'c\r', '\n', '\n', 'd')
+    expect(screen.lines).toEqual(['a', 'bc', ''])
+    expect(screen.end()).toEqual(['a', 'bc', '', 'd'])
+  })
+
+  test('without a line feed is live after a moment', () => {
+    const screen = open()
+    screen.write('Loading')
+    expect(screen.live()).toEqual([])
+    screen.wait(200)
+    screen.write('.')
+    expect([screen.lines, screen.live()]).toEqual([[], ['Loading.']])
+  })
+
+  test('has whole characters, and replaces other bytes', () => {
+    expect(linesOf(Buffer.from([0xc3]), Buffer.from([0xa9, 0xff, 0x0a]))).toEqual(['é\ufffd'])
+  })
+
+  test('is split at 64 KiB without waiting for the end of the line', () => {
+    const screen = open()
+    for (let part = 0; part < 9; part++) screen.write('x'.repeat(16_384))
+    expect(screen.lines.map(({ length }) => length)).toEqual([65_536, 65_536])
+    expect(screen.end().at(-1)).toHaveLength(16_384)
+  })
+})
+
+describe('redrawn output', () => {
+  test.each([
+    ['10%\r50%\r100%\n', '100%'],
+    ['100%\r', '100%'],
+    ['long text\rab\n', 'abng text'],
+    ['long text\rab\u001b[K\n', 'ab'],
+    ['long text\u001b[2K\u001b[1Gab\n', 'ab'],
+    ['1/3\b\b\b2/3\n', '2/3'],
+    ['\u001b[?25l\u001b[32m1\u001b[0m\r\u001b[31m2\u001b[0m\n', '\u001b[0m\u001b[31m2\u001b[0m'],
+  ])('%j is stored as a terminal shows it', (output, line) => {
+    expect(linesOf(output)).toEqual([line])
+  })
+
+  test('is live, and stores one line after a day', () => {
+    const screen = open()
+    for (let step = 1; step <= 86_400; step++) {
+      screen.write(`\rstep ${step}`)
+      screen.wait(1000)
+    }
+    expect([screen.lines, screen.live()]).toEqual([[], ['step 86400']])
+    expect(screen.end()).toEqual(['step 86400'])
+  })
+
+  test('of nested tqdm bars stays in its rows', () => {
+    const screen = open()
+    screen.write('start\n', '\repoch 0/2')
+    for (const epoch of [1, 2]) {
+      for (const batch of [0, 1, 2]) {
+        screen.write('\n', `\rbatch ${batch}/2`, up)
+        screen.wait(60_000)
+        expect(screen.live()).toEqual([`epoch ${epoch - 1}/2`, `batch ${batch}/2`])
+      }
+      screen.write('\n', '\r         ', up, `\repoch ${epoch}/2`)
+    }
+    screen.write('\n')
+    expect(screen.end()).toEqual(['start', 'epoch 2/2'])
+  })
+
+  test('of several plain lines stores only its first and last frame', () => {
+    const screen = open()
+    for (let frame = 0; frame < 100; frame++) {
+      screen.write(frame ? '\u001b[2A' : '', `a ${frame}\nb ${frame}\n`)
+      screen.wait(1000)
+    }
+    expect(screen.live()).toEqual(['a 99', 'b 99'])
+    screen.wait(10_000)
+    expect(screen.lines).toEqual(['a 0', 'b 0', 'a 99', 'b 99'])
+  })
+
+  test('cannot take much memory with large cursor movements', () => {
+    const screen = open()
+    screen.write('\u001b[999999999A', '\u001b[999999999Cx\n'.repeat(1000))
+    expect(screen.live().length).toBeLessThanOrEqual(32)
+    expect(screen.end().map(({ length }) => length)).toEqual(Array(1000).fill(251))
+  })
+})
+
+test('the lines do not depend on how the bytes arrive', () => {
+  const parts = fc.constantFrom('a', 'é', '😀', '\n', '\r', '\b', up, '\u001b[K', '\u001b[31m', '\u001b[2C')
+  fc.assert(
+    fc.property(fc.array(parts, { maxLength: 40 }), fc.integer({ min: 1, max: 7 }), (output, size) => {
+      const bytes = Buffer.from(output.join(''))
+      const chunks = []
+      for (let at = 0; at < bytes.length; at += size) chunks.push(bytes.subarray(at, at + size))
+      expect(linesOf(...chunks)).toEqual(linesOf(bytes))
+    }),
+  )
+})
