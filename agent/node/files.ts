@@ -1,7 +1,5 @@
-import { execFile } from 'node:child_process'
 import { open, readFile, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
-import { promisify } from 'node:util'
 
 /** Writes a small JSON file atomically and durably. */
 export async function writeJson(file: string, value: unknown): Promise<void> {
@@ -28,12 +26,7 @@ export async function removeFile(file: string): Promise<void> {
   await syncFolder(path.dirname(file))
 }
 
-/** Deletes a directory that a task wrote. Node's `rm` fails on paths longer than PATH_MAX, and rm(1) does not. */
-export async function removeTree(folder: string): Promise<void> {
-  await rm(folder, { recursive: true, force: true }).catch(() =>
-    promisify(execFile)('rm', ['-rf', '--one-file-system', '--', folder]),
-  )
-}
+export { removeTree } from '../store/disk.ts'
 
 async function syncFolder(folder: string): Promise<void> {
   const handle = await open(folder, 'r')

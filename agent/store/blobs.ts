@@ -4,7 +4,7 @@ import { mkdir, open, readdir, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import type { Readable } from 'node:stream'
 import { ProblemError } from '../../contract/index.ts'
-import { diskProblem, hasCode, readBlocks, syncFolder, writeAll } from './disk.ts'
+import { diskProblem, hasCode, readBlocks, SparseWriter, syncFolder } from './disk.ts'
 import { streamOf } from './peer-io.ts'
 import type { Space, Stored } from './store.ts'
 
@@ -58,6 +58,7 @@ export class LocalBlobs {
   readonly #space: Space
   readonly #puts = new Set<Promise<unknown>>()
   readonly #shards = new Map<string, Promise<void>>()
+  #device: number | undefined
   /** Called when a stored file is found to be corrupt. */
   onDamaged: (sha256: string) => void = () => undefined
 
@@ -109,11 +110,12 @@ export class LocalBlobs {
     let bytes = 0
     let unsynced = 0
     const handle = await open(tmp, 'wx', 0o600)
+    const writer = new SparseWriter(handle)
     try {
       for await (const chunk of source.iterator({ destroyOnReturn: false })) {
         const data = typeof chunk === 'string' ? Buffer.from(chunk) : (chunk as Buffer)
         hash.update(data)
-        await writeAll(handle, data, null)
+        await writer.write(data)
         bytes += data.length
         unsynced += data.length
         if (unsynced < syncEvery) continue
@@ -121,11 +123,17 @@ export class LocalBlobs {
         await handle.datasync()
         this.#space.check()
       }
+      await writer.end()
       await handle.sync()
     } finally {
       await handle.close()
     }
     return { sha256: hash.digest('hex'), bytes }
+  }
+
+  /** The file system of the store. */
+  get device(): number {
+    return (this.#device ??= statSync(this.#folder).dev)
   }
 
   /** Moves a complete, synced and verified file from the same disk into the store. */

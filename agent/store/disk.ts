@@ -1,5 +1,7 @@
-import { type FileHandle, open, rename } from 'node:fs/promises'
+import { execFile } from 'node:child_process'
+import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
+import { promisify } from 'node:util'
 import { ProblemError } from '../../contract/index.ts'
 
 const blockBytes = 256 * 1024
@@ -34,6 +36,52 @@ export async function writeAll(handle: FileHandle, data: Uint8Array, at: number 
     const { bytesWritten } = await handle.write(data, done, data.length - done, position)
     done += bytesWritten
   }
+}
+
+const zeros = Buffer.alloc(64 * 1024)
+const pageBytes = 4096
+
+/** Appends to a new file, and leaves holes for long runs of zeros, so that a sparse file stays sparse. */
+export class SparseWriter {
+  readonly #handle: FileHandle
+  #size = 0
+  #written = 0
+
+  constructor(handle: FileHandle) {
+    this.#handle = handle
+  }
+
+  async write(data: Buffer): Promise<void> {
+    let from = 0
+    for (let at = 0; at < data.length; at += zeros.length) {
+      const end = Math.min(at + zeros.length, data.length)
+      if (end - at < pageBytes || data.compare(zeros, 0, end - at, at, end) !== 0) continue
+      await this.#put(data, from, at)
+      from = end
+    }
+    await this.#put(data, from, data.length)
+    this.#size += data.length
+  }
+
+  /** Extends the file over a final hole. */
+  async end(): Promise<void> {
+    if (this.#written < this.#size) await this.#handle.truncate(this.#size)
+  }
+
+  async #put(data: Buffer, from: number, to: number): Promise<void> {
+    if (from === to) return
+    await writeAll(this.#handle, data.subarray(from, to), this.#size + from)
+    this.#written = this.#size + to
+  }
+}
+
+/** Deletes what a task wrote. Node's `rm` fails on paths longer than PATH_MAX and on read-only directories. */
+export async function removeTree(directory: string): Promise<void> {
+  const run = promisify(execFile)
+  await rm(directory, { recursive: true, force: true }).catch(async () => {
+    if (process.getuid?.() !== 0) await run('chmod', ['-R', 'u+rwX', '--', directory]).catch(() => undefined)
+    await run('rm', ['-rf', '--one-file-system', '--', directory])
+  })
 }
 
 /** Yields the bytes from `start` up to but excluding `end` in blocks, or fewer if the file ends first. */

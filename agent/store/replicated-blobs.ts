@@ -77,6 +77,14 @@ export class ReplicatedBlobs implements Blobs {
     return this.local.put(source, promised)
   }
 
+  get device() {
+    return this.local.device
+  }
+
+  adopt(file: string, sha256: string) {
+    return this.local.adopt(file, sha256)
+  }
+
   size(sha256: string) {
     return this.local.size(sha256)
   }

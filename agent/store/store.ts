@@ -13,6 +13,10 @@ export interface Stored {
 export interface Blobs {
   /** Stores a stream durably. Throws ProblemError `invalid_request` on a digest mismatch, or `disk_low`. */
   put(source: Readable, promised?: { readonly sha256?: string }): Promise<Stored>
+  /** The device number of the store's file system, if files on it can be adopted. */
+  readonly device?: number
+  /** Moves a complete and synced file with this digest from the same file system into the store. */
+  adopt?(file: string, sha256: string): Promise<void>
   /** Returns the size in bytes, or undefined if the file is not stored here. */
   size(sha256: string): Promise<number | undefined>
   read(sha256: string, range?: { readonly start: number; readonly end: number }): Readable
@@ -112,13 +116,6 @@ export interface MetricRecord {
   readonly v: number | 'NaN' | 'Infinity' | '-Infinity'
   readonly n: number
   readonly t: string
-}
-
-/** One line of an artifact manifest blob. */
-export interface ManifestLine {
-  readonly path: string
-  readonly bytes: number
-  readonly sha256: string
 }
 
 /** Enforces the free-space floor, below which the agent accepts no new work. */

@@ -21,8 +21,19 @@ export const limits = {
   logBytes: 2048 * MiB,
   /** Code uploads, and likewise image imports, that one user sends to one agent at a time. */
   uploadsPerUser: 8,
-  /** Different code uploads of one user in 24 hours. */
-  uploadsPerDay: 2000,
+  /** Different blobs that one user uploads in 24 hours. A tree counts once more for every 16 blobs that it refers to. */
+  uploadsPerDay: 10_000,
+  /** Files, directories and symlinks in a tree (uploaded code, a task's outputs, or a volume), and its manifest. */
+  treeEntries: 1_000_000,
+  manifestBytes: 512 * MiB,
+  /** Levels of directories in a tree, and characters in a path. */
+  treeDepth: 4096,
+  treePath: 32 * KiB,
+  /** The total size of the files of an uploaded tree, and the blobs that it refers to. */
+  treeBytes: 256 * 1024 * MiB,
+  treeBlobs: 8192,
+  /** Inputs of one experiment. */
+  inputs: 32,
   /** The storage quota of a user, unless an admin sets another. */
   defaultStorageBytes: 1024 ** 4,
   /** A spec as JSON, after the shared command and variables are copied into every role. */

@@ -1,5 +1,6 @@
 import { Explanation } from '../workload/scheduling.ts'
 import { z } from 'zod'
+import { entryFields } from '../trees/entry.ts'
 import { type KindName, kindNames, kinds, type ResourceOf } from '../kinds/index.ts'
 import { Allocated, Liveness, Node, RuntimeName, Usage } from '../cluster/nodes.ts'
 import { Resources } from '../grammar/resources.ts'
@@ -9,7 +10,7 @@ import { MessageSchema, Reason, Texts } from './reason.ts'
 import { seconds } from '../workload/scheduling-input.ts'
 import { ExperimentSpec } from '../workload/spec.ts'
 import { runStates, workloadKinds } from '../workload/states.ts'
-import { ArtifactPath, line, Name, ResourceVersion, Sha256, text, Time } from '../grammar/text.ts'
+import { line, Name, ResourceVersion, Sha256, text, Time } from '../grammar/text.ts'
 
 const State = z.enum(runStates).meta({ id: 'State' })
 
@@ -173,7 +174,15 @@ export const Task = z
     exit_code: z.int().nullable(),
     started_at: Time.nullable(),
     finished_at: Time.nullable(),
-    artifacts: z.object({ files: z.int(), bytes: z.int(), copies: z.int() }).nullable(),
+    artifacts: z
+      .object({
+        files: z.int(),
+        bytes: z.int(),
+        copies: z.int(),
+        saved_at: Time.optional().describe('Changes up to this time are saved.'),
+      })
+      .nullable()
+      .describe('The saved outputs. For a running task, this is its last sync.'),
     log: z
       .object({ bytes: z.int(), copies: z.int() })
       .nullable()
@@ -389,9 +398,7 @@ export const Artifact = z
   .object({
     task: z.string(),
     attempt: z.int(),
-    path: ArtifactPath,
-    bytes: z.int(),
-    sha256: Sha256,
+    ...entryFields,
     copies: z.int(),
   })
   .meta({ id: 'Artifact' })

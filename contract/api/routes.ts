@@ -1,10 +1,8 @@
 import { z } from 'zod'
 import { Since } from '../grammar/since.ts'
 import {
-  Artifact,
   Authority,
   BackupRequest,
-  Blob,
   Cluster,
   Event,
   Experiment,
@@ -43,7 +41,7 @@ import { consistency, flag, page, pageOf, type Route } from './route.ts'
 import { ExperimentInput } from '../workload/spec.ts'
 import { runStates } from '../workload/states.ts'
 import { metricSources } from '../workload/task-use.ts'
-import { Sha256 } from '../grammar/text.ts'
+import { fileRoutes } from './routes/files.ts'
 import { upgradeRoutes } from './routes/upgrade.ts'
 
 export const routes = {
@@ -121,11 +119,8 @@ export const routes = {
     status: 200, reply: z.object({ series: z.array(MetricSeries) }), problems: ['too_large', 'not_found', 'node_unreachable'],
   },
   'experiments.log_metrics': { method: 'POST', path: '/experiments/{experiment}/metrics', summary: 'Log metric points; returns when they are stored on two nodes', access: 'metric:write', body: MetricBatch, status: 200, reply: z.object({ accepted: z.int(), copies: z.int() }), problems: ['not_found', 'conflict', 'stale_attempt', 'node_unreachable', 'disk_low'] },
-  'experiments.artifacts': { method: 'GET', path: '/experiments/{experiment}/artifacts', summary: 'List the files that the tasks wrote to /output', access: 'artifact:read', query: z.object({ ...page, task: z.string().max(200).optional() }), status: 200, reply: pageOf(Artifact), problems: ['not_found', 'node_unreachable'] },
-  'experiments.artifact': { method: 'GET', path: '/experiments/{experiment}/artifacts/{task}/{path*}', summary: 'Download an artifact; supports Range requests', access: 'artifact:read', status: 200, stream: 'bytes', problems: ['not_found', 'node_unreachable'] },
 
-  'blobs.create': { method: 'POST', path: '/blobs', summary: 'Upload a file, such as a tar archive of code; returns when it is stored on two nodes', access: 'blob:create', upload: 'bytes', query: z.object({ sha256: Sha256.optional().describe('Expected digest. The upload is rejected if it does not match.') }), status: 201, reply: Blob, problems: ['too_large', 'disk_low', 'busy', 'node_unreachable'] },
-
+  ...fileRoutes,
   ...shellRoutes,
   ...planRoutes,
   ...monitoringRoutes,

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { limits } from '../api/limits.ts'
 import { invalid } from '../messages/validation.ts'
 
 /**
@@ -42,14 +43,13 @@ export const Time = z.iso.datetime(invalid('time'))
 export const Sha256 = z.string().regex(/^[0-9a-f]{64}$/, 'expected a SHA-256 in lower-case hex')
 
 /**
- * A relative path inside a task's output directory. It has no empty, "." or ".." segments, backslashes or control
+ * A relative path inside a tree, such as a task's outputs. It has no empty, "." or ".." segments, backslashes or control
  * characters, so it cannot escape the directory on any system.
  */
 export const ArtifactPath = z
   .string({ error: 'expected a string' })
   .min(1, 'expected a path')
-  .max(1024, 'expected at most 1024 characters')
-  // Kept manifests name files with any other character: they must stay readable.
+  .max(limits.treePath, `expected at most ${limits.treePath} characters`)
   .regex(/^[^\u0000-\u001f\u007f]*$/, invalid('controlCharacters'))
   .refine(
     (path) => isInside(path),

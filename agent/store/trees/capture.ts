@@ -1,0 +1,91 @@
+import { createHash } from 'node:crypto'
+import { type BigIntStats, constants } from 'node:fs'
+import { type FileHandle, link, open } from 'node:fs/promises'
+import path from 'node:path'
+import { Readable } from 'node:stream'
+import { largestPackedFile } from '../../../contract/trees/entry.ts'
+import { hasCode, readBlocks } from '../disk.ts'
+import type { Blobs, Space } from '../store.ts'
+import type { Found } from './walk.ts'
+
+export interface CaptureOptions {
+  readonly blobs: Pick<Blobs, 'put' | 'device'>
+  readonly space: Pick<Space, 'check'>
+  /** A directory in which to hard-link large files instead of copying them. Nothing may write to them any more. */
+  readonly linkInto?: string | undefined
+  readonly signal: AbortSignal
+}
+
+/** Thrown when a file changes while it is read. */
+export class Changed extends Error {}
+
+/** A copy stops this many floors above a full disk, so that it never makes the disk guard stop a task. */
+const spareFloors = 1.25
+
+/**
+ * Reads a file that a walk has found. Returns the content of a small file; stores a large one and returns its digest.
+ * Throws Changed, or ProblemError `disk_low`.
+ */
+export async function capture(found: Found, options: CaptureOptions): Promise<Buffer | string> {
+  const { bytes } = found.entry
+  if (bytes === 0) return Buffer.alloc(0)
+  // The task may have swapped the file for a symlink or a pipe.
+  const file = await open(found.at, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+  try {
+    if (bytes <= largestPackedFile) return await readSmall(file, found)
+    await checkUnchanged(file, found.stats)
+    const linked = await linkLarge(file, found, options)
+    return linked ?? (await options.blobs.put(Readable.from(copyOf(file, found, options)))).sha256
+  } finally {
+    await file.close()
+  }
+}
+
+async function checkUnchanged(file: FileHandle, before: BigIntStats): Promise<void> {
+  const now = await file.stat({ bigint: true })
+  if ((['ino', 'size', 'mtimeNs', 'ctimeNs'] as const).some((key) => now[key] !== before[key])) throw new Changed()
+}
+
+async function readSmall(file: FileHandle, { entry, stats }: Found): Promise<Buffer> {
+  const content = Buffer.allocUnsafe(entry.bytes)
+  const read = await file.read(content, 0, content.length, 0).catch(async (error: unknown) => {
+    await checkUnchanged(file, stats)
+    throw error
+  })
+  await checkUnchanged(file, stats)
+  if (read.bytesRead !== content.length) throw new Changed()
+  return content
+}
+
+async function* copyOf(file: FileHandle, { entry, stats }: Found, { space, signal }: CaptureOptions) {
+  let blocks = 0
+  for await (const block of readBlocks(file, 0, entry.bytes)) {
+    signal.throwIfAborted()
+    space.check(spareFloors)
+    if (++blocks % 256 === 0) await checkUnchanged(file, stats)
+    yield block
+  }
+  await checkUnchanged(file, stats)
+}
+
+/** Returns undefined if the file must be copied. */
+async function linkLarge(file: FileHandle, { at, entry, stats }: Found, options: CaptureOptions) {
+  const { blobs, linkInto, signal } = options
+  const isOurs = [0, Number(stats.uid)].includes(process.getuid?.() ?? -1)
+  // A second name could be used to change the blob later.
+  if (linkInto === undefined || !isOurs || stats.nlink !== 1n || Number(stats.dev) !== blobs.device) return undefined
+  const hash = createHash('sha256')
+  for await (const block of readBlocks(file, 0, entry.bytes)) {
+    signal.throwIfAborted()
+    hash.update(block)
+  }
+  await file.sync()
+  await checkUnchanged(file, stats)
+  const sha256 = hash.digest('hex')
+  try {
+    await link(at, path.join(linkInto, sha256))
+  } catch (error) {
+    if (!hasCode(error, 'EEXIST')) return undefined
+  }
+  return sha256
+}

@@ -1,0 +1,40 @@
+import { constants } from 'node:fs'
+import { type FileHandle, open, opendir } from 'node:fs/promises'
+import { decodeName, encodeName } from '../../../contract/trees/path.ts'
+
+/**
+ * An open directory. Its entries are addressed through `/proc/self/fd`, which works like openat(2): paths may be longer
+ * than PATH_MAX, and a running task cannot redirect them by swapping a parent for a symlink.
+ */
+export class Directory {
+  readonly handle: FileHandle
+  readonly #prefix: Buffer
+
+  private constructor(handle: FileHandle) {
+    this.handle = handle
+    this.#prefix = Buffer.from(`/proc/self/fd/${handle.fd}/`)
+  }
+
+  /** Throws if the last component is a symlink or is not a directory. */
+  static async open(at: Buffer | string): Promise<Directory> {
+    return new Directory(await open(at, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW))
+  }
+
+  /** Returns the host path of an entry. It is valid until this directory is closed. */
+  at(name: string): Buffer {
+    return Buffer.concat([this.#prefix, decodeName(name)])
+  }
+
+  /** Returns the encoded names of the entries in tree order, or undefined if there are more than `most`. */
+  async names(most: number): Promise<string[] | undefined> {
+    const names: string[] = []
+    // Node supports this encoding here, but its types do not say so.
+    const entries = await opendir(this.#prefix, { encoding: 'buffer' as BufferEncoding, bufferSize: 256 })
+    for await (const { name } of entries) if (names.push(encodeName(name)) > most) return undefined
+    return names.sort()
+  }
+
+  close(): Promise<void> {
+    return this.handle.close()
+  }
+}

@@ -1,0 +1,100 @@
+import { comparePaths } from '../../../contract/trees/path.ts'
+import { type Part, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
+import { ProblemError } from '../../../contract/index.ts'
+import { newline } from '../disk.ts'
+import type { Blobs } from '../store.ts'
+
+/** Names a tree, and the nodes to ask first for its blobs. */
+export interface TreeRef {
+  readonly sha256: string
+  readonly holders: readonly string[]
+}
+
+/** Enough for the longest path and the most parts. */
+const longestLine = 1024 ** 2
+
+/** Yields the lines of a manifest in groups, each group with its byte offset, as the chunks arrive. */
+export async function* blocksOf(
+  chunks: AsyncIterable<Buffer>,
+): AsyncGenerator<{ offset: number; lines: Buffer }> {
+  let rest: Buffer = Buffer.alloc(0)
+  let offset = 0
+  for await (const chunk of chunks) {
+    const all = rest.length ? Buffer.concat([rest, chunk]) : chunk
+    const end = all.lastIndexOf(newline) + 1
+    if (end) yield { offset, lines: all.subarray(0, end) }
+    offset += end
+    rest = all.subarray(end)
+    if (rest.length > longestLine) throw new ProblemError('invalid_request', 'A manifest line is too long.')
+  }
+  if (rest.length) throw new ProblemError('invalid_request', 'The manifest does not end with a newline.')
+}
+
+export const linesIn = (block: Buffer): string[] => block.toString().split('\n').slice(0, -1)
+
+/** Parses a manifest that an agent wrote or has validated. */
+export async function* parseManifest(chunks: AsyncIterable<Buffer>): AsyncGenerator<TreeEntry> {
+  for await (const { lines } of blocksOf(chunks))
+    for (const line of linesIn(lines)) yield JSON.parse(line) as TreeEntry
+}
+
+/** Yields the entries of a tree in order, in constant memory. Throws ProblemError `not_found` or `node_unreachable`. */
+export async function* readManifest(blobs: Pick<Blobs, 'open'>, tree: TreeRef): AsyncGenerator<TreeEntry> {
+  const { body } = await blobs.open(tree.sha256, tree.holders)
+  try {
+    yield* parseManifest(body)
+  } finally {
+    body.destroy()
+  }
+}
+
+/** Yields the first part that refers to each blob of a tree. The manifest itself is not included. */
+export async function* blobsOfTree(blobs: Pick<Blobs, 'open'>, tree: TreeRef): AsyncGenerator<Part> {
+  const seen = new Set<string>()
+  for await (const entry of readManifest(blobs, tree))
+    for (const part of partsOf(entry)) {
+      if (seen.has(part[0])) continue
+      seen.add(part[0])
+      yield part
+    }
+}
+
+/** Steps through a manifest alongside a directory walk, which has the same order. */
+export class Cursor {
+  readonly #entries: AsyncIterator<TreeEntry> | undefined
+  /** The next entry, or undefined at the end. */
+  head: TreeEntry | undefined
+
+  constructor(entries?: AsyncIterable<TreeEntry>) {
+    this.#entries = entries?.[Symbol.asyncIterator]()
+  }
+
+  static async open(entries: AsyncIterable<TreeEntry> | undefined): Promise<Cursor> {
+    const cursor = new Cursor(entries)
+    await cursor.#advance()
+    return cursor
+  }
+
+  /** Whether the next entry comes before `path`. Without a path, whether there is a next entry. */
+  isBefore(path: string | undefined): boolean {
+    if (!this.head) return false
+    return path === undefined || (this.head.path !== path && comparePaths(this.head.path, path) < 0)
+  }
+
+  /** Returns the next entry and moves on, if it has this path. */
+  async take(path: string): Promise<TreeEntry | undefined> {
+    const { head } = this
+    if (head?.path !== path) return undefined
+    await this.#advance()
+    return head
+  }
+
+  async close(): Promise<void> {
+    await this.#entries?.return?.()
+  }
+
+  async #advance(): Promise<void> {
+    const next = await this.#entries?.next()
+    this.head = next?.done === false ? next.value : undefined
+  }
+}

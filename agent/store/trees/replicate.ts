@@ -1,0 +1,34 @@
+import { pMapIterable } from 'p-map'
+import { timeLimited } from '../../time-limit.ts'
+import type { Blobs } from '../store.ts'
+import { blobsOfTree } from './manifest.ts'
+
+export interface ReplicateOptions {
+  readonly blobs: Pick<Blobs, 'open' | 'size' | 'replicate'>
+  /** Trees with the same key go to the same node, which then needs only their new blobs. */
+  readonly key: string
+  /** How long to wait for a second node, in ms. Transfer time is added. */
+  readonly patienceMs: number
+  readonly signal: AbortSignal
+}
+
+/** A slow network still transfers this much. */
+const slowestBytesPerMs = 2048
+
+/** Replicates a tree of this node, and returns the nodes that have all of it: only this one if no other was available. */
+export async function replicateTree({ sha256 }: { sha256: string }, options: ReplicateOptions): Promise<string[]> {
+  const { blobs, key, patienceMs, signal } = options
+  const replicate = async (blob: string) => {
+    const ms = Math.ceil(patienceMs + ((await blobs.size(blob)) ?? 0) / slowestBytesPerMs)
+    return blobs.replicate(blob, timeLimited(signal, ms), key)
+  }
+  let holders = await replicate(sha256)
+  const all = blobsOfTree(blobs, { sha256, holders })
+  if (holders.length > 1)
+    for await (const nodes of pMapIterable(all, ([blob]) => replicate(blob), { concurrency: 4 })) {
+      holders = holders.filter((node) => nodes.includes(node))
+      if (holders.length < 2) break
+    }
+  signal.throwIfAborted()
+  return holders
+}

@@ -1,0 +1,145 @@
+import { randomUUID } from 'node:crypto'
+import { lstat, lutimes, mkdir, open, rename, symlink } from 'node:fs/promises'
+import path from 'node:path'
+import { largestPackedFile, type TreeEntry } from '../../../contract/trees/entry.ts'
+import { decodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
+import { diskProblem, hasCode, removeTree, SparseWriter, whenAbsent } from '../disk.ts'
+import type { Blobs, Space } from '../store.ts'
+import { TreeContent } from './content.ts'
+import { Directory } from './directory.ts'
+
+export interface RestoreOptions {
+  readonly blobs: Pick<Blobs, 'open'>
+  readonly holders: readonly string[]
+  readonly space: Pick<Space, 'check'>
+  /** Called with the number of bytes whenever some have been written. */
+  readonly onProgress?: (bytes: number) => void
+  readonly signal: AbortSignal
+}
+
+/** Small files that are written at a time. */
+const batchSize = 32
+
+/**
+ * Writes entries, in tree order, over the contents of an existing directory that nothing else is changing. It never
+ * follows a symlink. Throws ProblemError `disk_low`, `not_found` or `node_unreachable`; a repeat is safe.
+ */
+export async function restoreTree(
+  entries: AsyncIterable<TreeEntry>,
+  directory: string,
+  options: RestoreOptions,
+): Promise<void> {
+  const restorer = new Restorer(await Directory.open(directory), path.join(directory, '.replaced'), options)
+  try {
+    for await (const entry of entries) await restorer.add(entry)
+    await restorer.leaveTo('')
+  } catch (error) {
+    throw diskProblem(error)
+  } finally {
+    await restorer.close()
+  }
+}
+
+/** Node takes seconds. The half microsecond absorbs rounding, and a string also allows times before 1970. */
+const secondsOf = ({ mtime_us }: TreeEntry) => String((mtime_us + Math.sign(mtime_us) / 2) / 1e6)
+
+class Restorer {
+  readonly #options: RestoreOptions
+  readonly #content: TreeContent
+  readonly #root: Directory
+  readonly #trash: string
+  readonly #stack: { readonly entry: TreeEntry; readonly directory: Directory }[] = []
+  #writing: Promise<void>[] = []
+
+  constructor(root: Directory, trash: string, options: RestoreOptions) {
+    this.#root = root
+    this.#trash = trash
+    this.#options = options
+    this.#content = new TreeContent(options.blobs, options.holders)
+  }
+
+  async add(entry: TreeEntry): Promise<void> {
+    this.#options.signal.throwIfAborted()
+    this.#options.space.check()
+    await this.leaveTo(parentOf(entry.path))
+    const at = (this.#stack.at(-1)?.directory ?? this.#root).at(nameOf(entry.path))
+    if (entry.type === 'deleted') return this.#remove(at)
+    if (entry.type === 'directory') return this.#enter(entry, at)
+    const writing = entry.type === 'file' ? this.#writeFile(entry, at) : this.#writeLink(entry, at)
+    writing.catch(() => undefined)
+    if (this.#writing.push(writing) >= batchSize || entry.bytes > largestPackedFile) await this.#drain()
+  }
+
+  /** Finishes the directories below `parent`. Their modes and times are set last, because writing would change them. */
+  async leaveTo(parent: string): Promise<void> {
+    for (let top = this.#stack.at(-1); (top?.entry.path ?? '') !== parent; top = this.#stack.at(-1)) {
+      if (!top) throw new Error(`The manifest has no entry for the directory ${parent}.`)
+      await this.#drain()
+      await top.directory.handle.chmod(top.entry.mode & 0o3777)
+      await top.directory.handle.utimes(secondsOf(top.entry), secondsOf(top.entry))
+      await this.#stack.pop()?.directory.close()
+    }
+  }
+
+  /** Waits for the files in progress. Throws if one failed. */
+  async close(): Promise<void> {
+    try {
+      await this.#drain()
+    } finally {
+      for (const { directory } of [...this.#stack, { directory: this.#root }]) await directory.close()
+    }
+  }
+
+  async #drain(): Promise<void> {
+    const failed = (await Promise.allSettled(this.#writing.splice(0))).find((one) => one.status === 'rejected')
+    if (failed) throw diskProblem(failed.reason)
+  }
+
+  async #enter(entry: TreeEntry, at: Buffer): Promise<void> {
+    await mkdir(at, 0o700).catch(async (error: unknown) => {
+      if (!hasCode(error, 'EEXIST')) throw error
+      if ((await lstat(at)).isDirectory()) return
+      await this.#remove(at)
+      await mkdir(at, 0o700)
+    })
+    this.#stack.push({ entry, directory: await Directory.open(at) })
+  }
+
+  async #writeFile(entry: TreeEntry, at: Buffer): Promise<void> {
+    const { space, signal, onProgress } = this.#options
+    const file = await this.#replacing(at, () => open(at, 'wx', 0o600))
+    try {
+      const writer = new SparseWriter(file)
+      for await (const chunk of this.#content.read(entry)) {
+        signal.throwIfAborted()
+        space.check()
+        await writer.write(chunk)
+        onProgress?.(chunk.length)
+      }
+      await writer.end()
+      await Promise.all([file.chmod(entry.mode & 0o777), file.utimes(secondsOf(entry), secondsOf(entry))])
+    } finally {
+      await file.close()
+    }
+  }
+
+  async #writeLink(entry: TreeEntry, at: Buffer): Promise<void> {
+    await this.#replacing(at, () => symlink(Buffer.from(decodeName(entry.target ?? '')), at))
+    await lutimes(at, secondsOf(entry), secondsOf(entry))
+  }
+
+  async #replacing<T>(at: Buffer, create: () => Promise<T>): Promise<T> {
+    return create().catch(async (error: unknown) => {
+      if (!hasCode(error, 'EEXIST')) throw error
+      await this.#remove(at)
+      return create()
+    })
+  }
+
+  /** The rename gives the entry a short path in plain text, which rm(1) needs for very deep directories. */
+  async #remove(at: Buffer): Promise<void> {
+    const trash = `${this.#trash}-${randomUUID()}`
+    await rename(at, trash).catch(whenAbsent)
+    await removeTree(trash)
+  }
+}

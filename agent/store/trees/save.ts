@@ -1,0 +1,253 @@
+import { formatBytes, ProblemError } from '../../../contract/index.ts'
+import { largestPackedFile, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
+import { isBelow } from '../../../contract/trees/path.ts'
+import type { StoredTree } from '../../state/state.ts'
+import type { Blobs } from '../store.ts'
+import { capture, type CaptureOptions, Changed } from './capture.ts'
+import { blobsOfTree, Cursor, readManifest } from './manifest.ts'
+import { type Found, type Omitted, reasonOf, walk, type WalkOptions } from './walk.ts'
+import { TreeWriter } from './writer.ts'
+
+export interface SaveOptions extends CaptureOptions, WalkOptions {
+  readonly blobs: Pick<Blobs, 'put' | 'open' | 'size' | 'device'>
+  /** A directory for temporary files. */
+  readonly scratch: string
+  /** The maximum total size of the files, in bytes. */
+  readonly budget: number
+  /** An earlier tree of this directory. Files that have not changed since its `as_of` are not read again. */
+  readonly previous?: StoredTree | undefined
+  /** Lists what the directory held at `as_of`. The tree then has only the differences, with `deleted` entries. */
+  readonly baseline?: { readonly entries: () => AsyncIterable<TreeEntry>; readonly as_of: string } | undefined
+  /** A file that changed within this many ms stays at its previous version. 0 means that nothing writes any more. */
+  readonly stableMs: number
+  /**
+   * While any file is still changing, deleted files are retained for this many ms. A program that replaces its
+   * checkpoint then always has one in the tree. Infinity retains them in any case.
+   */
+  readonly retainMs?: number
+  /** Returns true to leave out a small file because of its content. */
+  readonly skipContent?: (path: string, content: Buffer) => boolean
+}
+
+export interface Saved {
+  /** The tree, stored on this node only. Its `holders` are empty. */
+  readonly tree: StoredTree
+  /** The first files that could not be saved, as `PATH (reason)`, and the number of all of them. */
+  readonly notes: readonly string[]
+  readonly unsaved: number
+  /** The first files that were still changing, and the number of all of them. */
+  readonly changing: readonly string[]
+  readonly unstable: number
+}
+
+const mostNamed = 20
+/** Holes are read, sent and counted like data, so a file that consists mostly of them is refused. */
+const mostHoleBytes = 16 * 1024 ** 3
+/** File times lag the clock by up to a scheduler tick. */
+const tickMs = 20
+
+/**
+ * Saves a directory as a tree, in constant memory. It is safe while a hostile program changes the directory. A file that
+ * cannot be saved is named in the result. Throws if the tree itself cannot be stored.
+ */
+export async function saveTree(directory: string, options: SaveOptions): Promise<Saved> {
+  const first = await new Pass(options).run(directory)
+  if (first.unstable || !first.retained || options.retainMs === Infinity) return first
+  const second = await new Pass({ ...options, previous: first.tree, retainMs: 0 }).run(directory)
+  return second.unstable ? first : second
+}
+
+interface Step {
+  readonly entry: TreeEntry
+  readonly content?: Buffer
+  readonly isImplied?: boolean
+}
+
+const sameStat = (a: TreeEntry, b: TreeEntry) =>
+  a.type === b.type && a.mode === b.mode && a.bytes === b.bytes && a.mtime_us === b.mtime_us && a.target === b.target
+
+/** One walk of the directory, merged with the previous tree and the baseline. All three have the same order. */
+class Pass {
+  readonly #options: SaveOptions
+  readonly #began = Date.now()
+  readonly #result = { notes: [] as string[], unsaved: 0, changing: [] as string[], unstable: 0, retained: 0 }
+  readonly #isLocal = new Map<string, Promise<boolean>>()
+  #steps: Promise<Step | undefined>[] = []
+  #writer!: TreeWriter
+  #previous = new Cursor()
+  #baseline = new Cursor()
+  /** The total size of the files, if the rest of the previous tree is unchanged. */
+  #total: number
+  /** The last path whose contents are not walked, and whether their previous versions stay. */
+  #closed = { path: '/', keeps: false }
+
+  constructor(options: SaveOptions) {
+    this.#options = options
+    this.#total = options.previous?.bytes ?? 0
+  }
+
+  async run(directory: string): Promise<Saved & { retained: number }> {
+    const { blobs, scratch, previous, baseline, stableMs } = this.#options
+    this.#writer = await TreeWriter.open(blobs, scratch)
+    try {
+      this.#previous = await Cursor.open(previous && readManifest(blobs, previous))
+      this.#baseline = await Cursor.open(baseline?.entries())
+      await this.#merge(directory)
+      const { files, bytes } = this.#writer
+      const sha256 = await this.#writer.finish()
+      const known = previous ? Date.parse(previous.as_of) : 0
+      const as_of = Math.max(Math.min(known, this.#began), this.#began - Math.max(stableMs, tickMs))
+      const tree = { sha256, files, bytes, as_of: new Date(as_of).toISOString(), holders: [] }
+      return { ...this.#result, tree: { ...tree, stored: await this.#storedBytes(tree) } }
+    } finally {
+      await Promise.all([this.#writer.close(), this.#previous.close(), this.#baseline.close()])
+    }
+  }
+
+  async #merge(directory: string): Promise<void> {
+    for await (const batch of walk(directory, this.#options))
+      try {
+        for (const one of batch) await this.#visit(one)
+        await this.#write()
+      } finally {
+        // The host paths of a batch must not be used after the walk has moved on.
+        await Promise.allSettled(this.#steps)
+      }
+    await this.#passGone(undefined)
+    await this.#write()
+  }
+
+  async #visit(one: Found | Omitted): Promise<void> {
+    const path = 'entry' in one ? one.entry.path : one.path
+    await this.#passGone(path)
+    const [before, base] = [await this.#previous.take(path), await this.#baseline.take(path)]
+    if (!('entry' in one)) {
+      const keeps = one.why !== 'skipped' && before?.type === 'directory'
+      this.#closed = { path, keeps }
+      return this.#queue(one.why === 'skipped' ? undefined : this.#omit(path, one.why, before))
+    }
+    const { entry } = one
+    if (entry.type !== 'directory') this.#closed = { path, keeps: false }
+    if (this.#writer.isFull) return this.#queue(this.#omit(path, { problem: 'too many files' }, undefined))
+    if (entry.type === 'file') return this.#visitFile(one, before, base)
+    // The mode of a top-level directory is the agent's choice.
+    const isSameDirectory = base?.type === 'directory' && (base.mode === entry.mode || !path.includes('/'))
+    if (entry.type === 'directory') this.#queue({ entry, isImplied: isSameDirectory })
+    else if (!base || !sameStat(entry, base)) this.#queue({ entry })
+  }
+
+  async #visitFile(found: Found, before: TreeEntry | undefined, base: TreeEntry | undefined): Promise<void> {
+    const { previous, baseline, stableMs, budget } = this.#options
+    const { entry, stats } = found
+    const changedAt = Number(stats.ctimeNs / 1000n) / 1000
+    const isAsIn = (old: TreeEntry | undefined, time = '') => old && sameStat(entry, old) && changedAt < Date.parse(time)
+    if (!before && isAsIn(base, baseline?.as_of)) return
+    if (before && isAsIn(before, previous?.as_of) && (await this.#hasLocally(before)))
+      return this.#queue({ entry: { ...before, missing_since: undefined } })
+    const omit = (why: Exclude<Omitted['why'], 'skipped'>) =>
+      this.#omit(entry.path, why, before?.type === 'directory' ? undefined : before)
+    if (Math.abs(Date.now() - changedAt) < stableMs) return this.#queue(omit('changed'))
+    const size = formatBytes(entry.bytes)
+    if (entry.bytes - Number(stats.blocks) * 512 > mostHoleBytes) return this.#queue(omit({ problem: `sparse file of ${size}` }))
+    const growth = entry.bytes - (before?.bytes ?? 0)
+    if (growth > 0 && this.#total + growth > budget) return this.#queue(omit({ problem: `${size}, over the storage quota` }))
+    this.#total += growth
+    const step = this.#read(found).catch((error: unknown) => {
+      this.#options.signal.throwIfAborted()
+      this.#total -= growth
+      if (error instanceof ProblemError && error.code === 'disk_low') return omit({ problem: `${size}, not enough disk space` })
+      return omit(error instanceof Changed ? 'changed' : reasonOf(error))
+    })
+    this.#queue(step)
+    if (entry.bytes > largestPackedFile) await this.#write()
+  }
+
+  async #read(found: Found): Promise<Step | undefined> {
+    const { entry } = found
+    const content = await capture(found, this.#options)
+    if (typeof content === 'string') return { entry: { ...entry, sha256: content } }
+    return this.#options.skipContent?.(entry.path, content) ? undefined : { entry, content }
+  }
+
+  /** Records why a path is not saved now, and returns its previous version. */
+  #omit(path: string, why: Exclude<Omitted['why'], 'skipped'>, before: TreeEntry | undefined) {
+    const result = this.#result
+    const shown = path.length > 200 ? `${path.slice(0, 200)}…` : path
+    if (why === 'changed' && this.#options.stableMs > 0) {
+      if (result.unstable++ < mostNamed) result.changing.push(shown)
+    } else if (result.unsaved++ < mostNamed)
+      result.notes.push(`${shown} (${why === 'changed' ? 'changed while it was read' : why.problem})`)
+    return before && this.#carry(before)
+  }
+
+  /** Handles the entries of the previous tree and the baseline, up to `next`, that the walk did not find. */
+  async #passGone(next: string | undefined): Promise<void> {
+    const [previous, baseline] = [this.#previous, this.#baseline]
+    while (previous.isBefore(next) || baseline.isBefore(next)) {
+      const path = (previous.isBefore(baseline.head?.path) ? previous : baseline).head?.path ?? ''
+      const [before, base] = [await previous.take(path), await baseline.take(path)]
+      const step = this.#gone(path, before, base)
+      if (!step) this.#total -= before?.bytes ?? 0
+      this.#queue(step)
+      if (this.#steps.length >= 64) await this.#write()
+    }
+  }
+
+  #gone(path: string, before: TreeEntry | undefined, base: TreeEntry | undefined) {
+    if (isBelow(path, this.#closed.path)) return this.#closed.keeps && before ? this.#carry(before) : undefined
+    const missing_since = before?.missing_since ?? this.#began
+    const { retainMs = 0 } = this.#options
+    if (before && before.type !== 'deleted' && (!base || retainMs === Infinity) && this.#began - missing_since < retainMs) {
+      this.#result.retained++
+      return this.#carry({ ...before, missing_since })
+    }
+    this.#closed = { path, keeps: false }
+    return base && { entry: { path, type: 'deleted' as const, mode: 0, mtime_us: 0, bytes: 0 } }
+  }
+
+  /** Retains an entry of the previous tree. This node must have every blob of its own tree. */
+  async #carry(entry: TreeEntry): Promise<Step> {
+    const { blobs, previous } = this.#options
+    for (const [blob] of partsOf(entry))
+      await this.#local(blob, async () => {
+        const { body } = await blobs.open(blob, previous?.holders ?? [])
+        await blobs.put(body, { sha256: blob }).finally(() => body.destroy())
+      })
+    return { entry }
+  }
+
+  async #hasLocally(entry: TreeEntry): Promise<boolean> {
+    for (const [blob] of partsOf(entry)) if (!(await this.#local(blob))) return false
+    return true
+  }
+
+  #local(blob: string, fetch?: () => Promise<void>): Promise<boolean> {
+    const known = this.#isLocal.get(blob) ?? this.#options.blobs.size(blob).then((size) => size !== undefined)
+    const now = fetch ? known.then((has) => has || fetch().then(() => true)) : known
+    this.#isLocal.set(blob, now)
+    return now
+  }
+
+  /** Steps run concurrently, and are written in order. */
+  #queue(step: Step | undefined | Promise<Step | undefined>): void {
+    if (!step) return
+    const queued = Promise.resolve(step)
+    queued.catch(() => undefined)
+    this.#steps.push(queued)
+  }
+
+  async #write(): Promise<void> {
+    for (const step of await Promise.all(this.#steps))
+      if (step?.isImplied) this.#writer.imply(step.entry)
+      else if (step) await this.#writer.add(step.entry, step.content)
+    this.#steps = []
+  }
+
+  /** A pack counts in full, also if the tree uses only a part of it. */
+  async #storedBytes(tree: Pick<StoredTree, 'sha256' | 'holders'>): Promise<number> {
+    const { blobs } = this.#options
+    let stored = (await blobs.size(tree.sha256)) ?? 0
+    for await (const [blob, , length] of blobsOfTree(blobs, tree)) stored += (await blobs.size(blob)) ?? length
+    return stored
+  }
+}

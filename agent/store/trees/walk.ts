@@ -1,0 +1,125 @@
+import type { BigIntStats } from 'node:fs'
+import { lstat, readlink } from 'node:fs/promises'
+import { limits } from '../../../contract/index.ts'
+import type { TreeEntry } from '../../../contract/trees/entry.ts'
+import { encodeName } from '../../../contract/trees/path.ts'
+import { hasCode } from '../disk.ts'
+import { Directory } from './directory.ts'
+
+/** A file, directory or symlink that a walk has found. */
+export interface Found {
+  /** The entry without its content. */
+  readonly entry: TreeEntry
+  /** The host path. It is valid until the next batch is requested. */
+  readonly at: Buffer
+  readonly stats: BigIntStats
+  /** The names in a directory. */
+  readonly names?: readonly string[]
+}
+
+/** A path that a walk leaves out, with everything below it. */
+export interface Omitted {
+  readonly path: string
+  /** `skipped`: by the caller's rule. `changed`: it was removed or replaced just now. */
+  readonly why: 'skipped' | 'changed' | { readonly problem: string }
+}
+
+export interface WalkOptions {
+  readonly skip?: ((found: Found) => boolean) | undefined
+  readonly signal: AbortSignal
+}
+
+interface Level {
+  readonly directory: Directory
+  readonly prefix: string
+  /** The names that have not been examined yet, the next one last. */
+  readonly names: string[]
+  examined: (Found | Omitted)[]
+}
+
+/** Files that are examined and read at a time. */
+const batchSize = 32
+
+/** Yields everything below a directory in tree order, in batches of siblings. It never follows a symlink. */
+export async function* walk(root: string, options: WalkOptions): AsyncGenerator<(Found | Omitted)[]> {
+  const stack: Level[] = []
+  let left: number = limits.treeEntries
+  const enter = async (at: Buffer | string, found?: Found): Promise<Omitted['why'] | undefined> => {
+    if (stack.length > limits.treeDepth) return { problem: `more than ${limits.treeDepth} levels deep` }
+    const directory = await Directory.open(at)
+    try {
+      const names = await directory.names(left)
+      if (!names) return { problem: `more than ${limits.treeEntries} files in total` }
+      if (found && options.skip?.({ ...found, names })) return 'skipped'
+      left -= names.length
+      stack.push({ directory, prefix: found ? `${found.entry.path}/` : '', names: names.reverse(), examined: [] })
+      return undefined
+    } finally {
+      if (stack.at(-1)?.directory !== directory) await directory.close()
+    }
+  }
+  try {
+    const refused = await enter(root)
+    if (typeof refused === 'object') throw new Error(`The directory has ${refused.problem}.`)
+    for (let level = stack.at(-1); level; level = stack.at(-1)) {
+      options.signal.throwIfAborted()
+      const batch = await nextBatch(level, options)
+      const last = batch.at(-1)
+      if (last && isDirectory(last)) {
+        const why = await enter(last.at, last).catch(reasonOf)
+        if (why) batch[batch.length - 1] = { path: last.entry.path, why }
+      }
+      if (last) yield batch
+      else await stack.pop()?.directory.close()
+    }
+  } finally {
+    for (const { directory } of stack) await directory.close()
+  }
+}
+
+const isDirectory = (one: Found | Omitted): one is Found => 'entry' in one && one.entry.type === 'directory'
+
+/** A batch ends with the first directory, because that directory's contents come next. */
+async function nextBatch(level: Level, options: WalkOptions): Promise<(Found | Omitted)[]> {
+  if (!level.examined.length) {
+    const names = level.names.splice(-batchSize).reverse()
+    level.examined = await Promise.all(names.map((name) => examine(level, name, options)))
+  }
+  return level.examined.splice(0, level.examined.findIndex(isDirectory) + 1 || batchSize)
+}
+
+async function examine({ directory, prefix }: Level, name: string, { skip }: WalkOptions): Promise<Found | Omitted> {
+  const [path, at] = [prefix + name, directory.at(name)]
+  if (path.length > limits.treePath) return { path, why: { problem: 'the path is too long' } }
+  try {
+    const stats = await lstat(at, { bigint: true })
+    const entry = entryOf(path, stats)
+    if (!entry) return { path, why: { problem: 'not a regular file' } }
+    if (entry.type === 'symlink') entry.target = encodeName(await readlink(at, 'buffer'))
+    const found = { entry, at, stats }
+    return entry.type !== 'directory' && skip?.(found) ? { path, why: 'skipped' } : found
+  } catch (error) {
+    return { path, why: reasonOf(error) }
+  }
+}
+
+function entryOf(path: string, stats: BigIntStats): TreeEntry | undefined {
+  const most = Number.MAX_SAFE_INTEGER
+  const mtime_us = Math.max(-most, Math.min(most, Number(stats.mtimeNs / 1000n)))
+  // Set-user-ID and set-group-ID programs are never stored.
+  const mode = Number(stats.mode) & (stats.isDirectory() ? 0o3777 : 0o777)
+  if (stats.isFile()) return { path, type: 'file', mode, mtime_us, bytes: Number(stats.size) }
+  if (stats.isDirectory()) return { path, type: 'directory', mode, mtime_us, bytes: 0 }
+  return stats.isSymbolicLink() ? { path, type: 'symlink', mode, mtime_us, bytes: 0 } : undefined
+}
+
+/** Explains a failed file operation without the host path, which means nothing to the user. */
+export function reasonOf(error: unknown): Exclude<Omitted['why'], 'skipped'> {
+  if (hasCode(error, 'ENOENT', 'ENOTDIR', 'ELOOP', 'EINVAL', 'ENXIO')) return 'changed'
+  return { problem: (error as Error).message.replace(/^[A-Z]+: |, \w+ '.*$/gs, '') }
+}
+
+/** Yields the entries below a directory, without their content. */
+export async function* listTree(root: string, options: WalkOptions): AsyncGenerator<TreeEntry> {
+  for await (const batch of walk(root, options)) for (const one of batch) if ('entry' in one) yield one.entry
+}

@@ -1,0 +1,37 @@
+import { z } from 'zod'
+import { ArtifactPath, Sha256 } from '../../grammar/text.ts'
+import { Tree } from '../../trees/entry.ts'
+import { limits } from '../limits.ts'
+import { Artifact, Blob } from '../objects.ts'
+import { page, pageOf, type Route } from '../route.ts'
+
+const task = z.string().max(200)
+const selection = {
+  task: task.optional().describe('Default: all tasks.'),
+  path: ArtifactPath.optional().describe('A file or directory. Default: all outputs.'),
+}
+const ArtifactQuery = z.object({
+  ...page,
+  ...selection,
+  list: z
+    .enum(['files', 'all', 'children'])
+    .default('files')
+    .describe('`files`: regular files at any depth. `all`: also directories and symlinks. `children`: the entries of one directory.'),
+})
+const ArtifactBatch = z.strictObject({
+  task,
+  files: z.array(z.strictObject({ path: ArtifactPath, sha256: Sha256 })).min(1).max(1000),
+})
+const Digests = z.strictObject({ sha256s: z.array(Sha256).max(limits.treeBlobs) })
+
+export const fileRoutes = {
+  'experiments.artifacts': { method: 'GET', path: '/experiments/{experiment}/artifacts', summary: 'List the files that the tasks wrote to /output and /code. A page may be short; continue with its token', access: 'artifact:read', query: ArtifactQuery, status: 200, reply: pageOf(Artifact), problems: ['not_found', 'conflict', 'node_unreachable'] },
+  'experiments.artifact': { method: 'GET', path: '/experiments/{experiment}/artifacts/{task}/{path*}', summary: 'Download an output file; follows symlinks and supports Range requests', access: 'artifact:read', query: z.object({ sha256: Sha256.optional().describe('Download this version of the file, as it was listed.') }), status: 200, stream: 'bytes', problems: ['not_found', 'conflict', 'node_unreachable'] },
+  'experiments.artifact_batch': { method: 'POST', path: '/experiments/{experiment}/artifact-batch', summary: 'Download several output files, concatenated in the given order', access: 'artifact:read', body: ArtifactBatch, status: 200, stream: 'bytes', problems: ['not_found', 'conflict', 'node_unreachable'] },
+  'experiments.archive': { method: 'GET', path: '/experiments/{experiment}/archive', summary: 'Download an output directory of one task as a tar file; supports Range requests', access: 'artifact:read', query: z.object({ ...selection, task: task.optional().describe('Default: the first task.') }), status: 200, stream: 'bytes', problems: ['not_found', 'node_unreachable'] },
+  'experiments.code_diff': { method: 'GET', path: '/experiments/{experiment}/code/diff', summary: 'Download the uncommitted git changes of the uploaded code; needs the access level `run`', access: 'experiment:read', status: 200, stream: 'bytes', problems: ['not_found', 'node_unreachable'] },
+
+  'blobs.create': { method: 'POST', path: '/blobs', summary: 'Upload a blob, such as a part of a tree or a tar archive of code; returns when it is stored on two nodes', access: 'blob:create', upload: 'bytes', query: z.object({ sha256: Sha256.optional().describe('Expected digest. The upload is rejected if it does not match.') }), status: 201, reply: Blob, problems: ['too_large', 'disk_low', 'busy', 'node_unreachable'] },
+  'blobs.missing': { method: 'POST', path: '/blobs/missing', summary: 'Return the blobs, among the given ones, that you have not uploaded', access: 'blob:create', body: Digests, status: 200, reply: Digests, problems: [] },
+  'trees.create': { method: 'POST', path: '/trees', summary: 'Create a tree from a manifest (JSON lines) whose blobs you have uploaded', access: 'blob:create', upload: 'bytes', status: 201, reply: Tree, problems: ['not_found', 'too_large', 'disk_low', 'busy', 'node_unreachable'] },
+} as const satisfies Record<string, Route> // prettier-ignore
