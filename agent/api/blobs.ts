@@ -1,7 +1,17 @@
 import { type Readable, Transform } from 'node:stream'
-import { type Actor, actorName, type Blob, formatBytes, limits, ProblemError } from '../../contract/index.ts'
+import {
+  type Actor,
+  actorName,
+  type Blob,
+  formatBytes,
+  limits,
+  ProblemError,
+  type Tree,
+} from '../../contract/index.ts'
+import { Provisional } from '../store/provisional.ts'
 import { waitForSpace } from '../store/space.ts'
-import { authorize } from './access/authorize.ts'
+import { validateManifest } from '../store/trees/validate.ts'
+import { authorize, hasUploaded } from './access/authorize.ts'
 import { type ServiceDeps, spacePatienceMs } from './context.ts'
 import { UserSlots } from './access/user-slots.ts'
 
@@ -14,6 +24,10 @@ export interface Upload {
 export interface BlobService {
   /** Stores an upload. Resolves when it is registered and durable on two nodes (one in a single-node cluster). */
   create(actor: Actor, body: Readable, upload: Upload): Promise<Blob>
+  /** Returns the digests that the actor has not uploaded. It reveals nothing about other users' blobs. */
+  missing(actor: Actor, sha256s: readonly string[]): Promise<string[]>
+  /** Stores a manifest. Throws ProblemError `invalid_request`, or `not_found` for a blob that the actor has not uploaded. */
+  createTree(actor: Actor, manifest: Readable): Promise<Tree>
 }
 
 /** An upload that sends nothing for this long is ended, so that a lost connection frees its slot. */
@@ -45,17 +59,64 @@ export function createBlobs(deps: ServiceDeps): BlobService {
         return store(actor, body, upload)
       })
     },
+    async missing(actor, sha256s) {
+      authorize(actor, 'blob:create')
+      await cluster.barrier()
+      return sha256s.filter((sha256) => !hasUploaded(cluster.state(), actor, sha256))
+    },
+    async createTree(actor, manifest) {
+      authorize(actor, 'blob:create')
+      checkDailyUploads(deps, actor)
+      return slots.run(actor, async () => {
+        await waitForSpace(space, spacePatienceMs)
+        return storeTree(deps, actor, limited(manifest, limits.manifestBytes))
+      })
+    },
+  }
+}
+
+async function storeTree(deps: ServiceDeps, actor: Actor, manifest: Readable): Promise<Tree> {
+  const { cluster, blobs } = deps
+  const added = new Provisional(blobs)
+  try {
+    const { sha256, bytes } = await added.put(manifest)
+    const tree = await validateManifest(blobs.read(sha256))
+    await cluster.barrier()
+    for (const [blob, leastBytes] of tree.blobs) {
+      if (!hasUploaded(cluster.state(), actor, blob))
+        throw new ProblemError('not_found', `Blob ${blob} not found among your uploads.`, {
+          hint: 'Upload it first.',
+        })
+      if ((cluster.state().blobs.get(blob)?.bytes ?? 0) < leastBytes)
+        throw new ProblemError(
+          'invalid_request',
+          `The manifest refers to bytes past the end of blob ${blob}.`,
+        )
+    }
+    const holders = await copied(deps, sha256, bytes)
+    const parts = { bytes: tree.bytes, blobs: [...tree.blobs.keys()] }
+    await cluster.propose(
+      { type: 'blob.create', sha256, bytes, holders, by: actorName(actor), tree: parts },
+      actor,
+    )
+    return { sha256, files: tree.files, bytes: tree.bytes }
+  } catch (error) {
+    added.undo()
+    throw error
   }
 }
 
 /** Every upload is a row in each agent's memory, however small it is. */
 function checkDailyUploads({ cluster, now = Date.now }: ServiceDeps, actor: Actor): void {
   const [since, name] = [new Date(now() - 24 * 3600_000).toISOString(), actorName(actor)]
-  const recent = cluster.state().blobs.count((row) => row.created_at > since && row.uploaders?.[0] === name)
+  let recent = 0
+  for (const { created_at, uploaders, tree } of cluster.state().blobs.values())
+    if (created_at > since && uploaders?.[0] === name)
+      recent += 1 + Math.floor((tree?.blobs.length ?? 0) / 16)
   if (recent >= limits.uploadsPerDay)
     throw new ProblemError(
       'limit_exceeded',
-      `A user can upload code at most ${limits.uploadsPerDay} times in 24 hours.`,
+      `A user can upload at most ${limits.uploadsPerDay} blobs in 24 hours.`,
       {
         hint: 'Submit many runs of the same code as one array (--array), or try again later.',
       },

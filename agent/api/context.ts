@@ -11,6 +11,7 @@ import type {
 import type { CaRotation } from '../pki/ca-rotation.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { AuditNote } from '../state/commands/audit.ts'
+import type { TaskRow } from '../state/state.ts'
 import type { Family } from '../monitoring/family.ts'
 import type { Blobs, MetricRecord, Space, Streams } from '../store/store.ts'
 import type { openBaseImage } from './images/base-image.ts'
@@ -55,6 +56,8 @@ export interface ServiceDeps {
   readonly agentLog: (query: AgentLogQuery) => AgentLog
   /** Runs an additional command in a running attempt on this node. */
   readonly runIn: RunIn
+  /** Asks a running task's node to sync its outputs, and waits briefly for the result. Never rejects. */
+  readonly syncNow?: (task: TaskRow) => Promise<void>
   /** Resolves an image name to its current digest, if the registry responds quickly. */
   readonly digestNow?: (image: string) => Promise<string | undefined>
   /** Builds an image from this host's own files, so that the demo needs no registry. */

@@ -46,7 +46,11 @@ export function taskView(state: State, row: TaskRow): Task {
     exit_code: row.exit_code,
     started_at: row.started_at,
     finished_at: row.finished_at,
-    artifacts: artifacts && { files: artifacts.files, ...keptView(artifacts) },
+    artifacts: artifacts && {
+      files: artifacts.files,
+      ...keptView(artifacts),
+      ...(artifacts.as_of && { saved_at: artifacts.as_of }),
+    },
     log: row.log && keptView(row.log),
     ...(row.metrics?.last ? { results: { ...row.metrics.last } } : {}),
     ...(row.array_index === undefined ? {} : { array_index: row.array_index }),

@@ -45,7 +45,13 @@ export async function openApi(
   { http, listener, held }: Wire,
   { cluster, admission, backups, sealer, rotation, authority }: Core,
   kept: BlobStores,
-  { runtimes, load, results, images }: Pick<Host, 'runtimes' | 'load' | 'results' | 'images'>,
+  {
+    runtimes,
+    load,
+    results,
+    images,
+    syncNow,
+  }: Pick<Host, 'syncNow' | 'runtimes' | 'load' | 'results' | 'images'>,
   monitor: Monitor,
 ): Promise<string | undefined> {
   const { demoFile, httpLoopback } = options
@@ -79,6 +85,7 @@ export async function openApi(
     agentLog: (query) => recent.read(query),
     runIn: (where, asked) => runIn(runtimes, where, asked),
     anonymousDenials: (note) => anonymousDenials.add(note),
+    syncNow,
     openBaseImage,
     ...(images ? { digestNow: images.digestNow } : {}),
     version: agentVersion,

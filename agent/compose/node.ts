@@ -23,7 +23,8 @@ import { ProcessRuntime } from '../node/process/runtime.ts'
 import type { NodeReconciler } from '../node/reconcile.ts'
 import type { Runtime } from '../node/runtime.ts'
 import { LiveResults } from '../node/task/live-results.ts'
-import type { TaskUses } from '../node/task/context.ts'
+import { serveSyncRequests } from '../node/sync-requests.ts'
+import type { SyncRequests, TaskUses } from '../node/task/context.ts'
 import type { AgentOptions } from '../options.ts'
 import { agentVersion, stateLevel } from '../version.ts'
 import type { AgentContext } from './context.ts'
@@ -55,6 +56,7 @@ export async function openHost(
     )
   const runtimes: Runtime[] = []
   const uses: TaskUses = new Map()
+  const syncRequests: SyncRequests = new Map()
   const results = new LiveResults()
   const gpus = gpuWatch(options, runtimes, () => void reporter.check())
   const detect = () =>
@@ -178,6 +180,8 @@ export async function openHost(
     confirm,
     host,
     uses,
+    syncRequests,
+    syncNow: serveSyncRequests(cluster, syncRequests),
     results,
     gpuUse,
     usage: () => measured,

@@ -37,7 +37,19 @@ export async function start(
   { peers }: Wire,
   core: Core,
   kept: BlobStores,
-  { reporter, heartbeat, runtimes, images, leases, renewals, confirm, host, uses, gpuUse }: Host,
+  {
+    reporter,
+    heartbeat,
+    runtimes,
+    images,
+    leases,
+    renewals,
+    confirm,
+    host,
+    uses,
+    syncRequests,
+    gpuUse,
+  }: Host,
   monitor: Monitor,
   loopback: string | undefined,
 ) {
@@ -82,6 +94,7 @@ export async function start(
     leases,
     secretFor: (asked) => sealer.forTask(asked),
     uses,
+    syncRequests,
     gpuUse,
     log,
   })

@@ -6,6 +6,7 @@ import { message } from '../../contract/messages/cluster.ts'
 import type { Services } from '../api/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import type { FileReply } from './files.ts'
+import { fileHandlers } from './file-handlers.ts'
 import { resourceHandlers } from './resource-handlers.ts'
 import { auditHandlers } from './audit.ts'
 import { cliHandlers } from './cli-handlers.ts'
@@ -17,8 +18,7 @@ import type { Handlers } from './call.ts'
 
 /** Returns a handler for every route. Each one calls a service. */
 export function createHandlers(services: Services): Handlers {
-  const { account, cluster, nodes, experiments, events, logs, metrics, artifacts, blobs, watch, monitoring } =
-    services
+  const { account, cluster, nodes, experiments, events, logs, metrics, watch, monitoring } = services
   const { images, registries } = services
   // Password checks share a few slots, and no single address may take them all.
   const passwordChecks = new UserSlots(4, 'logins in progress from one address', 64)
@@ -105,24 +105,7 @@ export function createHandlers(services: Services): Handlers {
     }),
     'experiments.metrics': ({ actor, params, query }) => metrics.read(actor, params.experiment, query),
     'experiments.log_metrics': ({ actor, params, body }) => metrics.log(actor, params.experiment, body),
-    'experiments.artifacts': ({ actor, params, query }) => artifacts.list(actor, params.experiment, query),
-    'experiments.artifact': async ({ actor, params }) => {
-      const file = await artifacts.file(actor, params.experiment, params.task, params.path)
-      const { bytes, sha256, path } = file
-      const name = path.split('/').at(-1) ?? path
-      // What a task wrote must never run in the console's origin, whatever it calls itself.
-      return {
-        name,
-        bytes,
-        etag: sha256,
-        type: 'application/octet-stream',
-        attachment: true,
-        open: (range) => file.open(range),
-      }
-    },
-
-    'blobs.create': ({ actor, query, request }) =>
-      blobs.create(actor, request.raw, { ...query, bytes: Number(request.headers['content-length'] ?? 0) }),
+    ...fileHandlers(services),
 
     'monitorTokens.create': ({ actor, query }) => monitoring.createToken(actor, query),
     'monitorTokens.revoke': ({ actor }) => monitoring.revokeTokens(actor),

@@ -1,3 +1,5 @@
+import { hash } from 'node:crypto'
+import { fileRoutes, gitDiffPath } from '../../contract/index.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   type Access,
@@ -28,7 +30,7 @@ beforeAll(async () => {
   taskId = world.submit('exp-own')[0] ?? ''
   world.submit('exp-other')
   taskToken = world.run('exp-own')[0] ?? ''
-  const done = world.submit('exp-done')[0] ?? ''
+  const done = world.submit('exp-done', { upload: world.uploadTree({ [gitDiffPath]: 'diff' }) })[0] ?? ''
   world.run('exp-done')
   world.finish(done, { artifacts: world.keep({ 'model.json': '{}' }) })
   world.addUser('bea')
@@ -61,6 +63,11 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'experiments.edit': { description: 'as sent', tags: { seed: '7', gone: null } },
   'experiments.extend': { by: '2h' },
   'experiments.log_metrics': { points: [{ key: 'loss', value: 1 }] },
+  'experiments.artifact_batch': {
+    task: 'worker-0',
+    files: [{ path: 'model.json', sha256: hash('sha256', '{}') }],
+  },
+  'blobs.missing': { sha256s: [] },
   'nodes.edit': { labels: { zone: 'a' } },
   'nodes.cordon': { reason: 'fans' },
   'nodes.drain': { deadline_seconds: 3600 },
@@ -124,7 +131,13 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     shell: '0b8f6a9e-2f6c-4c47-8d5a-5f2f0e1c9a11',
   }
   const bytes =
-    id === 'images.import' ? image : id === 'releases.import' ? new Uint8Array(releaseBundle()) : 'bytes'
+    id === 'images.import'
+      ? image
+      : id === 'releases.import'
+        ? new Uint8Array(releaseBundle())
+        : id === 'trees.create'
+          ? ''
+          : 'bytes'
   const body = route.upload ? bytes : bodies[id] === undefined ? undefined : JSON.stringify(bodies[id])
   return [
     urlOf(route, { params, query: id === 'experiments.create' ? { dry_run: 1 } : {} }),
@@ -160,7 +173,7 @@ const isOpen = (access: Access) => access === 'public' || access === 'join token
 describe('every route of the table', () => {
   it.each(all)('%s is mounted and answers as the table says', async (id, route) => {
     if (id === 'experiments.delete' || id === 'login.delete') return // tried below: they end what others need
-    const experiment = id.startsWith('experiments.artifact') ? 'exp-done' : 'exp-own'
+    const experiment = id in fileRoutes ? 'exp-done' : 'exp-own'
     const response = await ask(id, route, userToken, experiment)
     if (id === 'login.create' || id === 'me.set_password') {
       expect(await codeOf(response)).toBe('bad_credentials')
@@ -224,8 +237,15 @@ describe('every route of the table', () => {
       const allowed = permits(actor, action, { workload: 'exp-own' })
       const own = await codeOf(await ask(id, route, taskToken, 'exp-own'))
       // A running task has kept no files yet: it may ask, and there is nothing.
-      const expected =
-        id === 'experiments.artifact' ? 'not_found' : action === 'experiment:exec' ? codeOfShells(id) : 'ok'
+      const expected = ['experiments.artifact', 'experiments.artifact_batch', 'experiments.archive'].includes(
+        id,
+      )
+        ? 'not_found'
+        : id === 'experiments.code_diff'
+          ? 'forbidden'
+          : action === 'experiment:exec'
+            ? codeOfShells(id)
+            : 'ok'
       expect(own).toBe(allowed ? expected : 'forbidden')
       if (route.path.includes('{experiment}'))
         expect(await codeOf(await ask(id, route, taskToken, 'exp-other'))).toBe('not_found')

@@ -13,6 +13,7 @@ import { DoubleBlobs, DoubleSpace, DoubleStreams } from './testing/store.ts'
 import { DoubleCluster } from './testing/cluster.ts'
 import { DoubleRuntime } from './testing/runtime.ts'
 import { workloadRow, resources, taskRow } from './testing/rows.ts'
+import { entriesOf, manifestOf } from '../store/testing/trees.ts'
 import { NodeReconciler } from './reconcile.ts'
 import { type Exit, StartFailure } from './runtime.ts'
 import { because } from '../cluster/testing/reasons.ts'
@@ -125,8 +126,8 @@ test('a placed task is prepared, started, watched, kept and reported', async () 
   expect(row).toMatchObject({ state: 'Succeeded', exit_code: 0, reason: null, metrics: null })
   expect(row?.artifacts).toMatchObject({ files: 1, bytes: 2, holders: ['node-1', 'node-2'] })
   const manifest = blobs.held.get(row?.artifacts?.sha256 ?? '')?.toString() ?? ''
-  expect(JSON.parse(manifest)).toEqual({
-    path: 'model.json',
+  expect(JSON.parse(manifest.split('\n')[1] ?? '')).toMatchObject({
+    path: 'output/model.json',
     bytes: 2,
     sha256: createHash('sha256').update('{}').digest('hex'),
   })
@@ -239,7 +240,9 @@ test('code that is no archive fails the task', async () => {
 
 test('an attempt goes on with what the last one that ran left, whatever became of those between', async () => {
   const file = await blobs.put(Readable.from(['step 900']))
-  const manifest = await blobs.put(Readable.from([JSON.stringify({ path: 'last/model.pt', ...file })]))
+  const manifest = await blobs.put(
+    Readable.from([manifestOf(entriesOf({ 'last/model.pt': '' }, 'output/', () => file))]),
+  )
   const kept = { ...manifest, files: 1, holders: ['node-1'] }
   const part = { files: 1, bytes: 1, sha256: 'f'.repeat(64), holders: ['node-1'] }
   const past = (attempt: number, started_at: string | null, artifacts: StoredOutput | null): PastAttempt => ({
@@ -661,7 +664,7 @@ test('output that cannot be kept is laid aside, and where is said', async () => 
   expect(cluster.task()).toMatchObject({ state: 'Failed', exit_code: 0, reason: { code: 'output_not_kept' } })
   const folder =
     /The files are in (\S+) on/.exec(reasonView(cluster.task()?.reason)?.message ?? '')?.[1] ?? ''
-  expect(await readFile(path.join(folder, 'model.bin'), 'utf8')).toBe('weights')
+  expect(await readFile(path.join(folder, 'output', 'model.bin'), 'utf8')).toBe('weights')
 })
 
 test('letting go of the tasks stops none of them', async () => {

@@ -8,12 +8,14 @@ import type { Applied } from '../state/commands.ts'
 import { occupantsOf } from '../state/rules/allocations.ts'
 import type { WorkloadRow, TaskRow } from '../state/state.ts'
 import { limitOf } from '../state/workloads.ts'
+import { archivedTask } from '../store/archive.ts'
 import type { Blobs, Space, Streams } from '../store/store.ts'
 import { Caches } from './cache/caches.ts'
 import { within } from './deadline.ts'
 import { DiskGuard } from './disk/guard.ts'
 import { layersFolder } from './disk/recovery.ts'
 import { type Levels, readLevels } from './disk/usage.ts'
+import { removeTree } from './files.ts'
 import { attemptKey } from './key.ts'
 import { missingRuntime } from './missing-runtime.ts'
 import { unpin } from './mounts/pins.ts'
@@ -30,10 +32,12 @@ import { graceOf, type StopOrder } from './task/stopper.ts'
 import type { RunnerContext } from './task/context.ts'
 import { AttemptFolders } from './task/folders.ts'
 import { AttemptRecords, bootOf, newRecord } from './task/records.ts'
+import { TreeCache } from './task/tree-cache.ts'
 import { Reports } from './task/reports.ts'
 
 export interface ReconcilerOptions {
-  readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'barrier' | 'onApplied' | 'onStatus'>
+  readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'barrier' | 'onApplied' | 'onStatus'> &
+    RunnerContext['cluster']
   readonly blobs: Blobs
   readonly streams: Streams
   readonly space: Space
@@ -50,6 +54,7 @@ export interface ReconcilerOptions {
   readonly log: Logger
   readonly leases?: Leases
   readonly secretFor?: RunnerContext['secretFor']
+  readonly syncRequests?: RunnerContext['syncRequests']
   readonly uses?: RunnerContext['uses']
   readonly gpuUse?: RunnerContext['gpuUse']
   readonly timing?: Partial<RunnerTiming>
@@ -78,6 +83,7 @@ export class NodeReconciler {
   readonly #folders: AttemptFolders
   readonly #reports: Reports
   readonly #sweeper: Sweeper
+  readonly #trees: TreeCache
   readonly #diskGuard: DiskGuard
   readonly #caches: Caches
   readonly #paths: PathResolver
@@ -90,6 +96,7 @@ export class NodeReconciler {
   #unsubscribe: () => void = () => undefined
   #timer: NodeJS.Timeout | undefined
   #passing: Promise<void> | undefined
+  #freeing: Promise<void> | undefined
   /** The directory of the containers' writable layers, once the engine has named it. */
   #layers: string | undefined
   #woken = false
@@ -102,6 +109,7 @@ export class NodeReconciler {
     this.#options = options
     this.#records = new AttemptRecords(path.join(dataDir, 'node'))
     this.#folders = new AttemptFolders(dataDir)
+    this.#trees = new TreeCache(dataDir, this.#records, options.space)
     this.#reports = new Reports(cluster, log)
     const levels = () => readLevels(this.#folders.root, this.#layers, options.diskFloor)
     this.#diskGuard = new DiskGuard(options.diskLevels ?? levels, this.#timing.room, () =>
@@ -126,6 +134,7 @@ export class NodeReconciler {
     const { cluster, periodMs = 10_000 } = this.#options
     await this.#records.open()
     await this.#folders.open()
+    await removeTree(this.#scratch)
     await mkdir(this.#scratch, { recursive: true, mode: 0o700 })
     await this.#caches.load()
     this.#pathReporter.start()
@@ -153,6 +162,7 @@ export class NodeReconciler {
     await this.#diskGuard.idle()
     await this.#caches.stop()
     await this.#sweeper.settled()
+    await this.#freeing
   }
 
   /** Its lease is over: the cluster may start it elsewhere. */
@@ -350,6 +360,7 @@ export class NodeReconciler {
         records: this.#records,
         folders: this.#folders,
         reports: this.#reports,
+        trees: this.#trees,
         diskGuard: this.#diskGuard,
         caches: this.#caches,
         paths: this.#paths,
@@ -382,6 +393,19 @@ export class NodeReconciler {
     this.#lookAtAll()
     const desired = this.#desired()
     await this.#sweeper.sweep(observed, (key) => desired.has(key) || this.#runners.has(key))
+    this.#freeing ??= this.#freeDisk()
+      .catch((err: unknown) => this.#options.log.warn({ err }, 'failed to delete unused files'))
+      .finally(() => (this.#freeing = undefined))
+  }
+
+  async #freeDisk(): Promise<void> {
+    const { cluster } = this.#options
+    await this.#trees.evict()
+    await this.#folders.freeRescued(
+      async (task) =>
+        cluster.state().tasks.has(task) ||
+        (!!cluster.archive && !!(await archivedTask(cluster.archive(), task))),
+    )
   }
 
   /** Why the cluster wants it to end, if it does: one that is stopped for good does not come back. */

@@ -12,6 +12,7 @@ import { deviceVariables } from './task/visible.ts'
 import { LogCollector } from './task/log-collector.ts'
 import { appendNotes } from './task/notes.ts'
 import { beganAt, type StopOrder, stopWhenDue } from './task/stopper.ts'
+import { keepSynced } from './task/sync.ts'
 import { keepUse } from './task/use.ts'
 
 /**
@@ -111,6 +112,7 @@ export class TaskRunner {
       side.push(stopWhenDue(attempt, found, this.#context, this.#stop.signal, watching))
       side.push(endOnWrongDevices(attempt, found, this.#context, watching))
       side.push(renewTickets(attempt, this.#context, watching))
+      side.push(keepSynced(attempt, this.#context, watching))
       side.push(keepUse(attempt, found, this.#context, watching))
       // Sent along the way: a final report does not wait for it.
       if (attempt.task.state !== 'Running') side.push(reports.send(attempt.runningReport(found), watching))
@@ -134,24 +136,17 @@ export class TaskRunner {
   }
 
   async #collect(signal: AbortSignal): Promise<void> {
-    const { timing } = this.#context
     const attempt = this.#attempt
     this.#exited.resolve()
     if (attempt.found) await (this.#following ??= this.#followLog(attempt.found, signal))
     signal.throwIfAborted()
-    const options = {
-      ...this.#context,
-      copyMs: timing.copyPatience,
-      patienceMs: timing.keepPatience,
-      // After a disk violation, each try would fill the disk again with copies of what was too much already.
-      isUrgent: () => this.#isKilled || attempt.record.violation?.code === 'disk_exceeded',
-      retryMs: timing.retry,
-    }
+    // After a disk violation, each try would fill the disk again with copies of what was too much already.
+    const isUrgent = () => this.#isKilled || attempt.record.violation?.code === 'disk_exceeded'
     const ignored = deviceVariables(attempt.workload.spec.roles[attempt.task.role]?.env ?? {})
     const notes = ignored.map(
       (name) => `${name} in the spec was ignored: a task sees exactly the GPUs that are allocated to it`,
     )
-    const finished = await finish(attempt.task.id, attempt.task.attempt, { ...options, notes }, signal)
+    const finished = await finish(attempt, this.#context, { isUrgent, notes }, signal)
     await attempt.save({ phase: 'collected', report: attempt.finalReport(finished) })
   }
 

@@ -105,7 +105,12 @@ function copiesHere(survivor: string | undefined, node: string) {
   const nodeNow = (was: string | null) => (was !== null && was === survivor ? node : was)
   const holders = (were: readonly string[]) =>
     survivor !== undefined && were.includes(survivor) ? [node] : []
-  const keep = (kept: StoredOutput | null) => kept && { ...kept, holders: holders(kept.holders) }
+  const keep = (kept: StoredOutput | null): StoredOutput | null =>
+    kept && {
+      ...kept,
+      holders: holders(kept.holders),
+      ...(kept.previous && { previous: { ...kept.previous, holders: holders(kept.previous.holders) } }),
+    }
   const attempt = <T extends TaskRow | PastAttempt>(row: T): T => ({
     ...row,
     node: nodeNow(row.node),

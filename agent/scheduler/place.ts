@@ -309,7 +309,10 @@ const bytesPerPoint = 100 * 1024 ** 2
 function dataOf({ workload, tasks }: Gang, upload: Surroundings['upload']): ReadonlyMap<string, number> {
   const data = new Map<string, number>()
   const code = workload.code === null ? undefined : upload(workload.code)
-  for (const kept of [code, ...tasks.map(({ past }) => continuedFrom(past)?.artifacts)])
+  for (const kept of [
+    code && { ...code, bytes: code.tree?.bytes ?? code.bytes },
+    ...tasks.map(({ past }) => continuedFrom(past)?.artifacts),
+  ])
     for (const node of kept?.holders ?? []) data.set(node, (data.get(node) ?? 0) + (kept?.bytes ?? 0))
   return data
 }

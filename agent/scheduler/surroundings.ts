@@ -15,7 +15,7 @@ export interface Surroundings {
   /** Names of the images that lie there: what is there need not be fetched. */
   readonly images: (node: string) => ReadonlySet<string>
   /** How large an uploaded file is, by its digest, and which nodes have it. */
-  readonly upload: (sha256: string) => Pick<BlobRow, 'bytes' | 'holders'> | undefined
+  readonly upload: (sha256: string) => Pick<BlobRow, 'bytes' | 'holders' | 'tree'> | undefined
 }
 
 const nothingBlocked: ReadonlyMap<string, StoredReason> = new Map()

@@ -26,7 +26,7 @@ import type { UserCommand } from './commands/users.ts'
 import type { PolicyCommand } from './commands/policy.ts'
 import type { Idempotency, ResourceCommand, SelectEnvironment } from './commands/resources.ts'
 import type { UpgradeCommand } from './commands/upgrade.ts'
-import type { Archived, EventRow, StoredOutput, TableName } from './state.ts'
+import type { Archived, BlobRow, EventRow, StoredOutput, TableName } from './state.ts'
 
 /**
  * Every change to the replicated state. Times, IDs and digests are part of the command, so all members reach the same
@@ -107,9 +107,25 @@ export type Command =
   | SelectEnvironment
   | UpgradeCommand
   /** `by`: who uploaded it. */
-  | { type: 'blob.create'; sha256: string; bytes: number; holders: readonly string[]; by?: string }
+  | {
+      type: 'blob.create'
+      sha256: string
+      bytes: number
+      holders: readonly string[]
+      by?: string
+      tree?: BlobRow['tree']
+    }
   /** Deletes the uploads that are unreferenced and were not used since `unused_since`. */
   | { type: 'blobs.forget'; sha256s: readonly string[]; unused_since: string }
+  /** Publishes a sync of a running attempt's outputs, in place of the tree `replaces`. */
+  | {
+      type: 'task.synced'
+      task: string
+      attempt: number
+      node: string
+      outputs: StoredOutput
+      replaces: string | null
+    }
   /** A further node now holds a finished attempt's log, metrics or artifacts. */
   | {
       type: 'task.copied'

@@ -138,6 +138,7 @@ export class LocalBlobs {
 
   /** Moves a complete, synced and verified file from the same disk into the store. */
   async adopt(file: string, sha256: string): Promise<void> {
+    utimesSync(file, new Date(), new Date())
     await this.#publish(file, sha256)
   }
 
@@ -181,6 +182,11 @@ export class LocalBlobs {
       if (hasCode(error, 'ENOENT')) return undefined
       throw error
     }
+  }
+
+  /** Returns the time of a file's last write or use, in wall-clock ms, without changing it. */
+  touchedAt(sha256: string): number | undefined {
+    return statSync(this.#path(sha256), { throwIfNoEntry: false })?.mtimeMs
   }
 
   read(sha256: string, range?: Range): Readable {

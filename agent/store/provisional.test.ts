@@ -15,6 +15,8 @@ test('frees what it brought, and nothing that was here or that somebody else nee
       return { sha256, bytes: sha256.length, isNew, touched: clock }
     },
     read: () => Readable.from([]),
+    open: async () => ({ bytes: 0, body: Readable.from([]) }),
+    size: async () => undefined,
     sweep: (sha256: string, since: number) => (held.get(sha256) ?? Infinity) <= since && held.delete(sha256),
   }
   const files = new Provisional(blobs)

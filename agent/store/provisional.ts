@@ -1,13 +1,17 @@
 import type { Readable } from 'node:stream'
 import type { Blobs, Stored } from './store.ts'
 
+type Source = Pick<Blobs, 'put' | 'read' | 'open' | 'size' | 'sweep' | 'device'>
+
 /** Tracks the files of an operation that may fail, so that they can be deleted at once instead of after a day. */
 export class Provisional implements Pick<Blobs, 'put' | 'read'> {
-  readonly #blobs: Pick<Blobs, 'put' | 'read' | 'sweep'>
+  readonly device: number | undefined
+  readonly #blobs: Source
   /** What was not here before, with its last touch by us. */
   readonly #added = new Map<string, number>()
 
-  constructor(blobs: Pick<Blobs, 'put' | 'read' | 'sweep'>) {
+  constructor(blobs: Source) {
+    this.device = blobs.device
     this.#blobs = blobs
   }
 
@@ -20,6 +24,14 @@ export class Provisional implements Pick<Blobs, 'put' | 'read'> {
 
   read(...args: Parameters<Blobs['read']>): Readable {
     return this.#blobs.read(...args)
+  }
+
+  open(...args: Parameters<Blobs['open']>): ReturnType<Blobs['open']> {
+    return this.#blobs.open(...args)
+  }
+
+  size(sha256: string): Promise<number | undefined> {
+    return this.#blobs.size(sha256)
   }
 
   /** Deletes the added files, except those that have been used since. */

@@ -79,8 +79,9 @@ class StateDouble {
     this.drop(task)
   }
 
-  as(node: string): Pick<Cluster, 'self' | 'state' | 'archive' | 'propose' | 'barrier'> {
+  as(node: string): Pick<Cluster, 'self' | 'state' | 'archive' | 'propose' | 'barrier' | 'onApplied'> {
     return {
+      onApplied: () => () => undefined,
       self: { node, member: 1 },
       state: () => this.state,
       archive: () => archiveDouble(this.archived),

@@ -1,6 +1,5 @@
 import type { Logger } from 'pino'
-import { z } from 'zod'
-import { ProblemError, Sha256 } from '../../contract/index.ts'
+import { ProblemError } from '../../contract/index.ts'
 import { archivedTask } from './archive.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { blobsOf, hexOf } from '../state/images.ts'
@@ -26,11 +25,12 @@ import { getStreamsBack, Lacking } from './lacking.ts'
 import { pause } from './peer-io.ts'
 import type { ReplicatedBlobs } from './replicated-blobs.ts'
 import type { ReplicatedStreams } from './replicated-streams.ts'
-import { recordsOf } from './stream-reader.ts'
 import { streamName } from './streams.ts'
+import { SupersededOutputs } from './superseded.ts'
+import { blobsOfTree } from './trees/manifest.ts'
 
 export interface RepairAndGcOptions {
-  readonly cluster: Pick<Cluster, 'self' | 'state' | 'archive' | 'propose' | 'barrier'>
+  readonly cluster: Pick<Cluster, 'self' | 'state' | 'archive' | 'propose' | 'barrier' | 'onApplied'>
   readonly blobs: ReplicatedBlobs
   readonly streams: ReplicatedStreams
   readonly log: Logger
@@ -50,7 +50,6 @@ export interface RepairAndGcOptions {
 const atOnce = 8
 /** A slow network still copies this much: what is cut off half-way is sent again from its beginning, for ever. */
 const slowestBytesPerMs = 2048
-const ManifestEntry = z.object({ sha256: Sha256 })
 
 /** Restores missing replicas and deletes unreferenced data, in the background. */
 export class RepairAndGc {
@@ -61,12 +60,16 @@ export class RepairAndGc {
   readonly #stopped = new AbortController()
   /** Files seen referred to, with their time of last touch then. */
   #released = new Map<string, number>()
+  readonly #superseded: SupersededOutputs
   #running: Promise<unknown> | undefined
 
   constructor(options: RepairAndGcOptions) {
     this.#options = options
     this.#self = options.cluster.self.node
     this.#now = options.now ?? Date.now
+    this.#superseded = new SupersededOutputs(options.cluster, options.blobs, this.#now)
+    const unsubscribe = options.cluster.onApplied((applied) => void this.#superseded.notice(applied))
+    this.#stopped.signal.addEventListener('abort', unsubscribe)
     this.#jumps = new ClockJumps(this.#now, options.steady ?? (() => performance.now()))
   }
 
@@ -91,12 +94,15 @@ export class RepairAndGc {
   /** Beside the repairs: these take long while no other host has room, or none is on. */
   async #collecting(): Promise<void> {
     const { collectEveryMs = 15 * 60_000 } = this.#options
-    let took = 0
-    // However much is kept: a hundredth of the time at most.
-    while (await pause(Math.max(collectEveryMs, 100 * took), this.#stopped.signal)) {
+    let [took, ended] = [0, performance.now()]
+    while (await pause(Math.min(collectEveryMs, 5000), this.#stopped.signal)) {
       const began = performance.now()
+      // However much is stored, collections take a hundredth of the time, or a tenth while outputs are replaced.
+      const isDue = began - ended >= Math.max(collectEveryMs, 100 * took)
+      if (!isDue && (began - ended < 10 * took || !this.#superseded.takeDue())) continue
       await this.#quietly('garbage collection failed', () => this.collect())
-      took = performance.now() - began
+      ended = performance.now()
+      took = ended - began
     }
   }
 
@@ -182,15 +188,8 @@ export class RepairAndGc {
     return common ?? []
   }
 
-  /** The digests a manifest names, read as a stream: it may have a hundred thousand lines. */
   async *#filesIn(sha256: string, holders: readonly string[]): AsyncGenerator<string> {
-    const { body } = await this.#options.blobs.open(sha256, holders)
-    try {
-      for await (const { value } of recordsOf(body as AsyncIterable<Buffer>, 0))
-        yield ManifestEntry.parse(value).sha256
-    } finally {
-      body.destroy()
-    }
+    for await (const [blob] of blobsOfTree(this.#options.blobs, { sha256, holders })) yield blob
   }
 
   /** Deletes unreferenced data, based on an up-to-date state. */
@@ -231,8 +230,11 @@ export class RepairAndGc {
     // By a clock that was set ahead what is being uploaded or collected looks as if nobody had touched it for days.
     const isTrue = this.#jumps.sinceLast() >= grace.unknown
     for (const blob of unnamed.values()) {
-      if (isNamed(cluster.state(), read, blob.sha256) || !mayBeSwept(blob, released, now)) continue
-      if (!isTrue && released.get(blob.sha256) !== blob.touched) continue
+      if (isNamed(cluster.state(), read, blob.sha256)) continue
+      const isExpired =
+        mayBeSwept(blob, released, now) && (isTrue || released.get(blob.sha256) === blob.touched)
+      if (!isExpired && !this.#superseded.maySweep(blob)) continue
+      this.#superseded.forget(blob.sha256)
       if (blobs.local.sweep(blob.sha256, blob.touched))
         log.debug({ sha256: blob.sha256 }, 'deleted an unused file')
     }

@@ -1,6 +1,6 @@
 import { isFinal } from '../../contract/index.ts'
 import { blobsOf, hexOf } from '../state/images.ts'
-import type { ImageRow, State, TaskRow } from '../state/state.ts'
+import type { ImageRow, State, StoredOutput, TaskRow } from '../state/state.ts'
 import type { HeldBlob } from './blobs.ts'
 import type { StreamKey } from './store.ts'
 import type { HeldStream } from './streams.ts'
@@ -141,12 +141,19 @@ export function isNamed(state: State, manifests: ReadonlySet<string>, sha256: st
   return state.blobs.has(sha256) || manifests.has(sha256)
 }
 
+/** Returns the trees that a task retains: its outputs, those of earlier attempts, and their previous syncs. */
+export const outputTreesOf = (task: TaskRow): StoredOutput[] =>
+  [task, ...(task.past ?? [])].flatMap(({ artifacts }) => [artifacts ?? [], artifacts?.previous ?? []].flat())
+
 /** Returns each artifact manifest with its replica nodes. */
 export function manifestsOf(tasks: Iterable<TaskRow>): Map<string, readonly string[]> {
   const manifests = new Map<string, readonly string[]>()
   for (const row of tasks)
-    for (const { artifacts } of [row, ...(row.past ?? [])])
-      if (artifacts) manifests.set(artifacts.sha256, artifacts.holders)
+    for (const { sha256, holders } of outputTreesOf(row))
+      manifests.set(sha256, [
+        ...(manifests.get(sha256) ?? []).filter((node) => !holders.includes(node)),
+        ...holders,
+      ])
   return manifests
 }
 

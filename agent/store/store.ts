@@ -14,7 +14,7 @@ export interface Blobs {
   /** Stores a stream durably. Throws ProblemError `invalid_request` on a digest mismatch, or `disk_low`. */
   put(source: Readable, promised?: { readonly sha256?: string }): Promise<Stored>
   /** The device number of the store's file system, if files on it can be adopted. */
-  readonly device?: number
+  readonly device?: number | undefined
   /** Moves a complete and synced file with this digest from the same file system into the store. */
   adopt?(file: string, sha256: string): Promise<void>
   /** Returns the size in bytes, or undefined if the file is not stored here. */

@@ -33,7 +33,17 @@ afterEach(async () => {
 
 const digest = (bytes: Buffer) => createHash('sha256').update(bytes).digest('hex')
 function leave(name: string, bytes = data, sha256 = digest(bytes)) {
-  const artifact = { task: 'exp-1-worker-0', attempt: 1, path: name, bytes: bytes.length, sha256, copies: 2 }
+  const artifact = {
+    task: 'exp-1-worker-0',
+    attempt: 1,
+    path: name,
+    type: 'file' as const,
+    mode: 0o644,
+    mtime_us: 0,
+    bytes: bytes.length,
+    sha256,
+    copies: 2,
+  }
   cluster.artifacts.push({ ...artifact, data: bytes })
   return artifact
 }

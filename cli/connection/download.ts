@@ -49,7 +49,7 @@ export async function downloadArtifact(
 ): Promise<'saved' | 'present'> {
   if (await hasDigest(target, artifact)) return 'present'
   // The digest in the name prevents resuming a partial download of another version.
-  const part = `${target}.${artifact.sha256.slice(0, 12)}.part`
+  const part = `${target}.${artifact.sha256?.slice(0, 12)}.part`
   for (const last of [false, true]) {
     const digest = await fillPart(client, experiment, artifact, part, signal)
     if (digest === artifact.sha256) {

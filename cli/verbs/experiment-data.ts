@@ -116,7 +116,7 @@ function artifactTable(experiment: Experiment, artifacts: readonly Artifact[]): 
       { title: 'PATH', cell: (a) => plain(a.path) },
       { title: 'SIZE', cell: (a) => formatBytes(a.bytes) },
       { title: 'REPLICAS', cell: (a) => String(a.copies) },
-      { title: 'SHA256', cell: (a) => a.sha256 },
+      { title: 'SHA256', cell: (a) => a.sha256 ?? '-' },
     ],
     artifacts,
   )

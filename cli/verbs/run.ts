@@ -34,6 +34,8 @@ interface RunOptions extends CommonOptions, SchedulingOptions {
   env?: string[]
   secret?: string[]
   mount?: string[]
+  input?: string[]
+  syncInterval?: number
   timeout?: number
   tag?: string[]
   upload: boolean
@@ -89,6 +91,16 @@ export function runVerb(program: Command, tool: Tool): void {
       '--mount <path[:target[:rw]]>',
       'Mount a host path, read-only by default; a relative target is below the working directory (repeatable)',
       mountOption,
+    )
+    .option(
+      '--input <experiment[/path]:target>',
+      "Mount an earlier experiment's outputs read-only; a relative target is below /code (repeatable)",
+      repeated,
+    )
+    .option(
+      '--sync-interval <duration>',
+      'How often to copy the outputs to a second node while the task runs (default: 10m)',
+      durationOption,
     )
     .option(
       '--timeout <duration>',
@@ -195,6 +207,8 @@ function specOf(terminal: Terminal, command: string[], options: RunOptions): Exp
     ...(options.environment ? { environment: options.environment } : {}),
     ...(Object.keys(resources).length ? { resources } : {}),
     ...(options.timeout ? { timeout: options.timeout } : {}),
+    ...(options.input ? { inputs: options.input } : {}),
+    ...(options.syncInterval ? { sync_interval: options.syncInterval } : {}),
     ...(options.tag ? { tags: options.tag } : {}),
     ...(options.interactive || options.tty ? { interactive: true } : {}),
     ...schedulingOf(options),

@@ -100,8 +100,9 @@ export const reasons = templates({
   ],
   'end.output_not_saved': [
     ({ outcome, cause, path }: Args<'outcome' | 'cause' | 'path'>) =>
-      `${outcome} The output could not be saved: ${ended(cause)} The files are in ${path} on the node.`,
-    ({ outcome, cause, path }) => `${outcome}无法保存输出：${endedZh(cause)}文件位于节点上的 ${path}。`,
+      `${outcome} The output could not be saved: ${ended(cause)} The files are in ${path} on the node for 7 days.`,
+    ({ outcome, cause, path }) =>
+      `${outcome}无法保存输出：${endedZh(cause)}文件位于节点上的 ${path}，保留 7 天。`,
   ],
 
   'disk.over_request': [
@@ -272,6 +273,14 @@ export const reasons = templates({
       `Failed to fetch the output of attempt ${attempt}: ${ended(cause)} Try again when the nodes that store it are back.`,
     ({ attempt, cause }) =>
       `获取第 ${attempt} 次尝试的输出失败：${endedZh(cause)}请在存有该输出的节点恢复后重试。`,
+  ],
+  'start.input': [
+    ({ input, cause }: Args<'input' | 'cause'>) => `Failed to mount the input ${input}: ${ended(cause)}`,
+    ({ input, cause }) => `挂载输入 ${input} 失败：${endedZh(cause)}`,
+  ],
+  'start.fetching_files': [
+    ({ done }: Args<'done'>) => `Copying code and data to the node (${done} done).`,
+    ({ done }) => `正在将代码和数据复制到节点（已完成 ${done}）。`,
   ],
   'start.disk_low': [
     ({ attempt, cause }: Cause & { attempt: number | null }) =>

@@ -18,7 +18,12 @@ export const entryFields = {
   mtime_us: z.int().describe('Modification time, in microseconds since 1970.'),
   bytes: z.int().min(0).describe('Size of a file. 0 for directories and symlinks.'),
   sha256: Sha256.optional().describe('Digest of the content of a file.'),
-  target: z.string().min(1).max(3 * 4096).optional().describe('Target of a symlink, escaped like the path.'),
+  target: z
+    .string()
+    .min(1)
+    .max(3 * 4096)
+    .optional()
+    .describe('Target of a symlink, escaped like the path.'),
 }
 
 /** A range of a blob: its SHA-256, an offset and a length in bytes. */

@@ -26,7 +26,9 @@ export function encodeName(name: Uint8Array | string): string {
 export function decodeName(text: string): Uint8Array {
   if (!text.includes('%')) return encoder.encode(text)
   return Uint8Array.from(
-    text.split(escapes).flatMap((part, at) => (at % 2 ? [parseInt(part.slice(1), 16)] : [...encoder.encode(part)])),
+    text
+      .split(escapes)
+      .flatMap((part, at) => (at % 2 ? [parseInt(part.slice(1), 16)] : [...encoder.encode(part)])),
   )
 }
 

@@ -16,6 +16,7 @@ import { pointer } from '../api/problem.ts'
 import { Architecture } from '../cluster/nodes.ts'
 import { defaultResources, Resources } from '../grammar/resources.ts'
 import { faultsOfInteractive } from './interactive.ts'
+import { faultsOfInputs, outputsFields, outputsInput } from './inputs.ts'
 import { parsedBy, schedulingInput, schedulingWords } from './scheduling-input.ts'
 import { GpuNeed, schedulingFields } from './scheduling.ts'
 import { line, Name, Sha256, text } from '../grammar/text.ts'
@@ -104,7 +105,7 @@ const ResourceSpec = z
   })
 
 const Code = z.strictObject({
-  upload: Sha256.describe('A tar file (gzip or plain) uploaded to /api/v2/blobs, unpacked to /code.'),
+  upload: Sha256.describe('A tree created with /api/v2/trees, or a tar file uploaded to /api/v2/blobs.'),
   git: z
     .strictObject({ commit: line(64), branch: line(256).optional(), dirty: z.boolean() })
     .optional()
@@ -135,7 +136,7 @@ const SpecInput = z.strictObject({
   ),
   code: Code.optional().describe('Files to place in /code.'),
   command: Command.optional().describe(
-    'Command to run in /code. A string is run by sh, and a list is run directly. Files written to /output are saved.',
+    'Command to run in /code. A string is run by sh, and a list is run directly. Files written to /code and /output are saved.',
   ),
   env: Env.default({}).describe('Environment variables.'),
   tags: z
@@ -153,6 +154,7 @@ const SpecInput = z.strictObject({
     .describe('Run the command on a terminal, with your home volume. `submarine run -it` sets this.'),
   ...schedulingInput,
   ...containerInput,
+  ...outputsInput,
   ...secretsInput,
   roles: z
     .record(z.string().regex(/^[a-z][a-z0-9]{0,19}$/, invalid('role')), RoleInput)
@@ -209,6 +211,7 @@ export const ExperimentSpec = z
     interactive: z.literal(true).optional(),
     ...schedulingFields,
     ...containerFields,
+    ...outputsFields,
     ...secretsFields,
     roles: z.record(z.string(), Role),
   })
@@ -288,6 +291,7 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
     ...faultsOfRestart(input, roles, moved),
     ...faultsOfInteractive(input),
     ...faultsOfSecrets(input.secrets),
+    ...faultsOfInputs(input.inputs, input.mounts),
   )
   if (errors.length) return { errors }
   const { name, description, type, code, tags, timeout } = input
@@ -302,6 +306,8 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
       ...(input.interactive ? { interactive: true } : {}),
       ...scheduling(input),
       ...containerAsks(input),
+      ...(input.inputs?.length ? { inputs: input.inputs } : {}),
+      ...(input.sync_interval ? { sync_interval_seconds: input.sync_interval } : {}),
       ...secretUses(input.secrets),
       roles,
     },

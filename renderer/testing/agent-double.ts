@@ -184,6 +184,9 @@ const handlers: Record<string, Handler> = {
       path,
       bytes,
       sha256: createHash('sha256').update(path).digest('hex'),
+      type: 'file' as const,
+      mode: 0o644,
+      mtime_us: 0,
       copies,
     })
     return page(

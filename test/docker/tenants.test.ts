@@ -9,8 +9,8 @@ import { DockerEngine } from '../../agent/node/docker/engine.ts'
 import { networkName, removeUnused } from '../../agent/node/docker/network.ts'
 import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
 import type { Found, Launch } from '../../agent/node/runtime.ts'
-import { collect } from '../../agent/node/task/collect.ts'
-import { DoubleBlobs } from '../../agent/node/testing/store.ts'
+import { saveTree } from '../../agent/store/trees/save.ts'
+import { DoubleBlobs, DoubleSpace } from '../../agent/node/testing/store.ts'
 import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.ts'
 import { logRecords } from '../../agent/node/testing/log.ts'
 import { needs } from '../setup/needs.ts'
@@ -120,16 +120,19 @@ describe('containers of several people', needs.engine, () => {
       const { uid, gid, mode } = await stat(folder)
       expect([uid, gid, mode & 0o777]).toEqual([20_007, 20_007, 0o700])
     }
-    const blobs = new DoubleBlobs()
-    const { kept, notes } = await collect(asked.outputFolder, {
-      blobs,
-      node: 'node-1',
-      draft: path.join(root, 'draft'),
-      patienceMs: 1000,
+    const { tree, notes } = await saved(asked.outputFolder)
+    expect([tree.files, notes]).toEqual([2, []])
+  })
+
+  const saved = (directory: string) =>
+    saveTree(directory, {
+      blobs: new DoubleBlobs(),
+      space: new DoubleSpace(),
+      scratch: root,
+      budget: Infinity,
+      stableMs: 0,
       signal: never,
     })
-    expect([kept.files, notes]).toEqual([2, []])
-  })
 
   test('an image without a list of users runs as its owner too', async () => {
     const container = await engine.docker.createContainer({
@@ -177,7 +180,7 @@ describe('containers of several people', needs.engine, () => {
     await expect(disk).rejects.toMatchObject({ code: 'grant_missing' })
   })
 
-  test('links that lead out of a workspace are neither changed nor kept', async () => {
+  test('links that lead out of a workspace are not followed', async () => {
     const secret = path.join(root, 'secret')
     await writeFile(secret, 'of somebody else', { mode: 0o600 })
     const asked = await launch(
@@ -191,11 +194,8 @@ describe('containers of several people', needs.engine, () => {
     expect((await stat(secret)).uid).toBe(0)
     expect((await stat(root)).uid).toBe(0)
     expect((await lstat(path.join(asked.outputFolder, 'before'))).uid).toBe(20_007)
-    const blobs = new DoubleBlobs()
-    const options = { blobs, node: 'node-1', draft: path.join(root, 'draft'), patienceMs: 1000 }
-    const { kept, notes } = await collect(asked.outputFolder, { ...options, signal: never })
-    expect(kept.files).toBe(1)
-    expect(notes).toHaveLength(4)
+    const { tree } = await saved(asked.outputFolder)
+    expect([tree.files, tree.bytes]).toEqual([1, 2])
     expect(await readFile(secret, 'utf8')).toBe('of somebody else')
   })
 

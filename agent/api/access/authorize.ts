@@ -77,14 +77,23 @@ export async function mayUseUpload(cluster: Cluster, actor: Actor, sha256: strin
   const state = cluster.state()
   const row = state.blobs.get(sha256)
   if (!row) return false
-  if (row.uploaders?.includes(actorName(actor)) || (actor.kind === 'user' && actor.role === 'admin'))
-    return true
-  const mayRun = (each: WorkloadRow) =>
-    actor.kind === 'user' && mayRead(actor, each) && levelOf(actor, workloadTarget(each)) !== 'read'
+  // Anyone who knows a manifest can upload it, so a tree also needs its content to be the actor's.
+  const isUploaded = [sha256, ...(row.tree?.blobs ?? [])].every((blob) => hasUploaded(state, actor, blob))
+  if (isUploaded || (actor.kind === 'user' && actor.role === 'admin')) return true
+  const mayRun = (each: WorkloadRow) => mayRunCodeOf(actor, each)
   if (state.workloads.some((each) => each.spec.code?.upload === sha256 && mayRun(each))) return true
   const old = await cluster.archive().find('code', sha256, 50)
   return old.some(({ workload: experiment }) => mayRun(experiment))
 }
+
+export const hasUploaded = (state: State, actor: Actor, sha256: string): boolean =>
+  state.blobs.get(sha256)?.uploaders?.includes(actorName(actor)) ?? false
+
+/** Whether the actor may run or read the code of a workload. */
+export const mayRunCodeOf = (actor: Actor, row: WorkloadRow): boolean =>
+  actor.kind === 'user' &&
+  mayRead(actor, row) &&
+  (actor.role === 'admin' || levelOf(actor, workloadTarget(row)) !== 'read')
 
 /** May they know of it at all? Then what their token does not allow is forbidden, not hidden. */
 const mayKnow = (actor: Actor, row: WorkloadRow): boolean =>

@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream'
+import { entriesOf, manifestOf } from '../../store/testing/trees.ts'
 import {
   type Actor,
   type ExperimentSpec,
@@ -208,6 +209,7 @@ export class World {
       sharing?: Sharing
       gpu?: number
       loss_policy?: LossPolicy
+      upload?: string
     } = {},
   ): string[] {
     const { name = id, replicas = 1, owner = 'admin', team, sharing, gpu = 0, loss_policy } = more
@@ -220,6 +222,7 @@ export class World {
       roles,
       ...(team ? { team } : {}),
       ...(loss_policy ? { loss_policy } : {}),
+      ...(more.upload ? { code: { upload: more.upload } } : {}),
     }
     this.log.propose({ type: 'workload.create', kind: 'experiment', id, spec, owner }, admin)
     if (sharing) this.log.propose({ type: 'workload.share', id, sharing }, admin)
@@ -275,10 +278,21 @@ export class World {
 
   /** Put files into the blob double and answer what a node reports of them. */
   keep(files: Record<string, string>): StoredOutput {
-    const lines = Object.entries(files).map(([path, content]) => ({ path, ...this.blobs.add(content) }))
-    const manifest = this.blobs.add(lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
+    const lines = entriesOf(files, 'output/', (content) => this.blobs.add(content))
+    const manifest = this.blobs.add(manifestOf(lines))
     const bytes = lines.reduce((sum, line) => sum + line.bytes, 0)
-    return { files: lines.length, bytes, sha256: manifest.sha256, holders: ['node-1', 'node-2'] }
+    return { files: Object.keys(files).length, bytes, sha256: manifest.sha256, holders: ['node-1', 'node-2'] }
+  }
+
+  /** Registers a tree of code that nobody has uploaded, and returns its digest. */
+  uploadTree(files: Record<string, string>): string {
+    const manifest = this.blobs.add(manifestOf(entriesOf(files, '', (content) => this.blobs.add(content))))
+    const tree = { bytes: 0, blobs: [] }
+    this.log.propose(
+      { type: 'blob.create', ...manifest, holders: ['node-1', 'node-2'], tree },
+      { kind: 'system' },
+    )
+    return manifest.sha256
   }
 
   close(): Promise<void> {

@@ -5,116 +5,169 @@ import {
   type Artifact,
   ArtifactPath,
   fieldErrors,
+  gitDiffPath,
   ProblemError,
   Sha256,
+  type TreeEntry,
 } from '../../../contract/index.ts'
+import { nameOf } from '../../../contract/trees/path.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
-import type { StoredOutput, TaskRow } from '../../state/state.ts'
-import { experimentFor, taskOf, tasksOf } from '../access/authorize.ts'
+import type { TaskRow } from '../../state/state.ts'
+import { TreeView } from '../../store/trees/view.ts'
+import { experimentFor, mayRunCodeOf, taskOf, tasksOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
-import { linesOf } from './lines.ts'
-import { type Page, type PageQuery, parseJson, readToken, writeToken } from '../paging.ts'
+import { type Page, type PageQuery, readToken, writeToken } from '../paging.ts'
+import {
+  archiveDownload,
+  type Download,
+  fileDownload,
+  pageOfTree,
+  started,
+  type TreeQuery,
+} from '../tree-files.ts'
 
-export interface ArtifactFile {
+interface Selection extends TreeQuery {
+  readonly task?: string | undefined
+}
+interface Version {
   readonly path: string
-  readonly bytes: number
-  readonly sha256: string
-  /** Opens the file, or an inclusive byte range of it. */
-  open(range?: { readonly start: number; readonly end: number }): Promise<Readable>
+  readonly sha256?: string | undefined
 }
 
 export interface ArtifactService {
-  list(actor: Actor, ref: string, query: PageQuery & { task?: string | undefined }): Promise<Page<Artifact>>
-  file(actor: Actor, ref: string, task: string, path: string): Promise<ArtifactFile>
+  /** Lists outputs. The first page of a running task is preceded by a sync, if that is quick. */
+  list(actor: Actor, ref: string, query: PageQuery & Selection): Promise<Page<Artifact>>
+  file(actor: Actor, ref: string, task: string, path: string, sha256?: string): Promise<Download>
+  /** Returns the contents of several files, concatenated. */
+  batch(actor: Actor, ref: string, task: string, files: readonly Version[]): Promise<Readable>
+  archive(actor: Actor, ref: string, query: Selection): Promise<Download>
+  codeDiff(actor: Actor, ref: string): Promise<Download>
 }
 
-/** Where a page ended: which task's manifest, of which attempt's digest, after which byte. */
-const Position = z.strictObject({
-  version: z.int().min(0),
-  task: z.int().min(0),
-  manifest: Sha256,
-  offset: z.int().min(0),
+const Count = z.int().min(0)
+/** Where the next page begins: the index of a task, and a position in one of its trees. */
+const Cursor = z.strictObject({
+  version: Count,
+  task: Count,
+  at: z.strictObject({ tree: Sha256, position: z.tuple([Count, Count]) }).optional(),
 })
-type Position = z.infer<typeof Position>
 
-const Line = z.object({ path: z.string(), bytes: z.int(), sha256: Sha256 })
+/** A listing asks for a fresh sync only if it covers no more running tasks than this. */
+const mostSynced = 16
 
 export function createArtifacts(deps: ServiceDeps): ArtifactService {
   const { cluster, blobs } = deps
+  const select = async (actor: Actor, ref: string, task: string | undefined, sync = false) => {
+    const row = await experimentFor(cluster, actor, 'artifact:read', ref)
+    const tasks = () =>
+      task === undefined ? tasksOf(cluster.state(), row) : [taskOf(cluster.state(), row, task)]
+    const running = sync ? tasks().filter(({ state }) => state === 'Running') : []
+    if (running.length <= mostSynced) await Promise.all(running.map(async (one) => deps.syncNow?.(one)))
+    return { row, tasks: tasks() }
+  }
   return {
     async list(actor, ref, query) {
-      const row = await experimentFor(cluster, actor, 'artifact:read', ref)
-      const state = cluster.state()
-      const tasks = query.task === undefined ? tasksOf(state, row) : [taskOf(state, row, query.task)]
-      return page(deps, tasks, query)
+      return page(deps, (await select(actor, ref, query.task, query.page_token === undefined)).tasks, query)
     },
-    async file(actor, ref, task, path) {
+    async file(actor, ref, task, path, sha256) {
       const checked = ArtifactPath.safeParse(path)
       if (!checked.success)
         throw new ProblemError('invalid_request', undefined, {
           errors: fieldErrors(checked.error, ['path', 'path']),
         })
-      const row = await experimentFor(cluster, actor, 'artifact:read', ref)
-      const kept = withFiles(taskOf(cluster.state(), row, task)).artifacts
-      const line = kept && (await lineFor(deps, kept, path))
-      if (!line)
-        throw new ProblemError(
-          'not_found',
-          `File ${path} not found in the artifacts of ${row.name}, task ${task}.`,
-        )
-      const open: ArtifactFile['open'] = async (range) =>
-        (await blobs.open(line.sha256, kept.holders, range)).body
-      return { ...line, open }
+      const { tasks } = await select(actor, ref, task)
+      const { view, entry } = await finderOf(deps, tasks[0])({ path, sha256 })
+      return fileDownload(view, entry)
+    },
+    async batch(actor, ref, task, files) {
+      const find = finderOf(deps, (await select(actor, ref, task)).tasks[0])
+      const found: Awaited<ReturnType<typeof find>>[] = []
+      for (const file of files) found.push(await find(file))
+      return started(concatenated(found))
+    },
+    async archive(actor, ref, { task, path = '' }) {
+      const { row, tasks } = await select(actor, ref, task)
+      const tree = tasks[0] && withFiles(tasks[0]).artifacts
+      const view = tree && (await TreeView.ofOutputs(blobs, tree))
+      if (!view || (path && !(await view.find(path)))) throw notFound(path || 'Outputs', tasks[0])
+      return archiveDownload(view, path, nameOf(path) || row.name)
+    },
+    async codeDiff(actor, ref) {
+      const row = await experimentFor(cluster, actor, 'experiment:read', ref)
+      if (!mayRunCodeOf(actor, row))
+        throw new ProblemError('forbidden', `Permission denied: you may not read the code of ${row.name}.`, {
+          hint: 'Ask its owner to share the experiment with the level "run".',
+        })
+      const sha256 = row.spec.code?.upload ?? ''
+      const { tree, holders = [] } = cluster.state().blobs.get(sha256) ?? {}
+      const view = tree && (await TreeView.open(blobs, { sha256, holders }))
+      const entry = await view?.find(gitDiffPath)
+      if (view && entry?.type === 'file') return fileDownload(view, entry)
+      throw new ProblemError('not_found', `No uncommitted changes were recorded for ${row.name}.`, {
+        hint: 'A diff is recorded when the uploaded directory is in a git repository and differs from its last commit.',
+      })
     },
   }
 }
 
-/** Read manifests only as far as the page goes: a hundred thousand files cost no more memory than ten. */
-async function page(deps: ServiceDeps, tasks: readonly TaskRow[], query: PageQuery): Promise<Page<Artifact>> {
-  const begin = readToken(Position, query.page_token)
+async function* concatenated(files: readonly { view: TreeView; entry: TreeEntry }[]): AsyncGenerator<Buffer> {
+  for (const { view, entry } of files) yield* view.content.read(entry)
+}
+
+const notFound = (path: string, task: TaskRow | undefined) =>
+  new ProblemError('not_found', `${path.slice(0, 200)} not found in the artifacts of ${task?.id}.`, {
+    hint: 'Run `submarine experiment artifacts ID` to list the saved files.',
+  })
+
+const replaced = () =>
+  new ProblemError('conflict', 'A newer sync or attempt has replaced these files.', {
+    hint: 'List the files again from the first page.',
+  })
+
+/** Returns a task's outputs and the sync before them, which serves clients that listed it. */
+function treesOf(task: TaskRow | undefined) {
+  const tree = task && withFiles(task).artifacts
+  return tree ? [tree, ...(tree.previous ? [tree.previous] : [])] : []
+}
+
+function finderOf({ blobs }: ServiceDeps, task: TaskRow | undefined) {
+  const views: TreeView[] = []
+  return async ({ path, sha256 }: Version) => {
+    for (const [at, tree] of treesOf(task)
+      .slice(0, sha256 === undefined ? 1 : 2)
+      .entries()) {
+      const view = (views[at] ??= await TreeView.ofOutputs(blobs, tree))
+      const entry = await view.find(path)
+      if (entry?.type === 'file' && (sha256 ?? entry.sha256) === entry.sha256) return { view, entry }
+    }
+    throw sha256 !== undefined && views.length ? replaced() : notFound(`File ${path}`, task)
+  }
+}
+
+async function page(
+  deps: ServiceDeps,
+  tasks: readonly TaskRow[],
+  query: PageQuery & Selection,
+): Promise<Page<Artifact>> {
+  const begin = readToken(Cursor, query.page_token)
   const version = begin?.version ?? deps.cluster.status().applied
   const items: Artifact[] = []
-  let reached: Position | undefined
-  for (let at = begin?.task ?? 0; at < tasks.length; at++) {
-    const task = tasks[at]
-    if (!task) continue
-    const { attempt, artifacts: kept } = withFiles(task)
-    if (!kept?.files) continue
-    const from = at === begin?.task ? begin : undefined
-    if (from && from.manifest !== kept.sha256)
-      throw new ProblemError('invalid_request', 'A newer attempt has replaced these files.', {
-        hint: 'List the files again from the first page.',
-      })
-    for await (const { line, next } of manifest(deps, kept, from?.offset ?? 0)) {
-      // One more than the page: only then is there a next one.
-      if (items.length === query.page_size)
-        return { items, next_page_token: writeToken(reached ?? {}), resource_version: version }
-      items.push({ task: task.id, attempt, ...line, copies: kept.holders.length })
-      reached = { version, task: at, manifest: kept.sha256, offset: next }
-    }
+  const result = (next?: object) => ({
+    items,
+    next_page_token: next ? writeToken({ version, ...next }) : null,
+    resource_version: version,
+  })
+  for (const [index, task] of [...tasks.entries()].slice(begin?.task ?? 0)) {
+    const at = index === begin?.task ? begin.at : undefined
+    const tree = treesOf(task).find(({ sha256 }) => !at || sha256 === at.tree)
+    if (!tree && at) throw replaced()
+    if (!tree || tree.stored === 0) continue
+    if (items.reduce((sum, { path }) => sum + path.length, 0) > 2 ** 20) return result({ task: index })
+    const view = await TreeView.ofOutputs(deps.blobs, tree)
+    const { entries, next } = await pageOfTree(view, query, query.page_size - items.length, at?.position)
+    const { attempt } = withFiles(task)
+    items.push(...entries.map((entry) => ({ task: task.id, attempt, ...entry, copies: tree.holders.length })))
+    if (next) return result({ task: index, at: { tree: tree.sha256, position: next } })
   }
-  return { items, next_page_token: null, resource_version: version }
-}
-
-async function lineFor(
-  deps: ServiceDeps,
-  kept: StoredOutput,
-  path: string,
-): Promise<z.infer<typeof Line> | undefined> {
-  for await (const { line } of manifest(deps, kept, 0)) if (line.path === path) return line
-  return undefined
-}
-
-async function* manifest(
-  { blobs }: ServiceDeps,
-  { sha256, holders }: StoredOutput,
-  offset: number,
-): AsyncGenerator<{ line: z.infer<typeof Line>; next: number }> {
-  const { body } = await blobs.open(sha256, holders)
-  try {
-    for await (const { text, next } of linesOf(body))
-      if (next > offset) yield { line: Line.parse(parseJson(text)), next }
-  } finally {
-    body.destroy()
-  }
+  return result()
 }

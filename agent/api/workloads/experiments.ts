@@ -43,6 +43,7 @@ import { stateWith } from './archive.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency, spacePatienceMs } from '../context.ts'
 import { explainSpec } from './explanations.ts'
 import { extend } from './extension.ts'
+import { withInputs } from './inputs.ts'
 import { listExperiments } from './list.ts'
 import type { Page, PageQuery } from '../paging.ts'
 import { UserSlots } from '../access/user-slots.ts'
@@ -161,7 +162,7 @@ async function create(
   }
   await checkTeam(cluster, actor, asked)
   const withImages = await pinned(cluster, await withEnvironments(cluster, actor, asked))
-  const spec = await withSecrets(cluster, actor, withImages)
+  const spec = await withSecrets(cluster, actor, await withInputs(deps, actor, withImages))
   if (dryRun) {
     // Without a leader nobody knows how the nodes are: that no node answers would be no answer.
     await cluster.barrier()

@@ -98,7 +98,7 @@ export class AttemptWriter implements Writer, CacheTask {
     const { code, own, output } = this.#folder
     // The log may say what the task was writing, so it is deleted only if nothing else helps.
     const names = (await readdir(own).catch(() => [])).filter((name) => !name.startsWith('log-'))
-    for (const folder of [code, ...names.map((name) => path.join(own, name))])
+    for (const folder of names.map((name) => path.join(own, name)))
       await removeTree(folder).catch(() => undefined)
     const usage = await this.measure(AbortSignal.timeout(10_000)).catch(() => undefined)
     // Removing the container frees its layer and volumes.
@@ -108,7 +108,7 @@ export class AttemptWriter implements Writer, CacheTask {
     if (!this.hasFreeSpace(1)) await remove()
     if (!this.hasFreeSpace(1)) await removeTree(own).catch(() => undefined)
     if (this.hasFreeSpace(1)) return deleted
-    await deleteChanged(output, this.#attempt.record.diskBaseline?.at, [])
+    await deleteChanged([code, output], this.#attempt.record.diskBaseline?.at, [])
     return [message('disk.deleted_all')]
   }
 
@@ -117,12 +117,12 @@ export class AttemptWriter implements Writer, CacheTask {
    * sentence that names them, if there are any.
    */
   async trimOutput(): Promise<Message[]> {
-    const { output } = this.#folder
+    const { code, output } = this.#folder
     const { free, floor } = this.#context.diskGuard.levels().files
-    // Saving the output copies it, and must leave space for other work.
-    if (free - (await du('-k', [output])) * 1024 >= 2 * floor) return []
+    // Saved outputs stay on this disk and go to a second node, and must leave space for other work.
+    if (free - (await du('-k', [code, output])) * 1024 >= 2 * floor) return []
     const tests = ['-type', 'f', '-size', '+1024k', '-printf', '%P\\0']
-    const large = await deleteChanged(output, this.#attempt.record.diskBaseline?.at, tests)
+    const large = await deleteChanged([code, output], this.#attempt.record.diskBaseline?.at, tests)
     const names = large.slice(0, 5).map((name) => JSON.stringify(name.slice(0, 100)))
     return names.length ? [message('disk.deleted', { names, more: large.length - names.length })] : []
   }
@@ -130,12 +130,12 @@ export class AttemptWriter implements Writer, CacheTask {
 
 /** Deletes what changed after `since` (ms since the epoch) and matches the tests of find(1). Returns what they print. */
 async function deleteChanged(
-  folder: string,
+  folders: readonly string[],
   since: number | undefined,
   tests: readonly string[],
 ): Promise<string[]> {
   const words = [
-    folder,
+    ...folders,
     '-xdev',
     '-mindepth',
     '1',

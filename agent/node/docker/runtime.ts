@@ -35,7 +35,7 @@ import { homeOf, makePerson, NamesOfImages, personFiles } from './task-user.ts'
 import { isAboutHolder, isHolder, type Listed, ReadyNetworks } from './ready-networks.ts'
 import { containerName, containerSpec, type Host, labelFilter } from './spec.ts'
 import type { Owner } from './owner.ts'
-import { giveTo } from './workspace.ts'
+import { giveTo, openUp } from './workspace.ts'
 
 export interface DockerOptions {
   readonly engine: DockerEngine
@@ -335,7 +335,10 @@ const personOf = ({ gang, person }: Launch) => (gang ? person.name : undefined)
 /** The task's folders become its user's, where this agent and the engine mean the same users by the same numbers. */
 async function handOver(launch: Launch, host: Host): Promise<void> {
   const { codeFolder, outputFolder, ownFolder, asks, person, secrets } = launch
-  if (process.getuid?.() !== 0 || host.ownUsers) return
+  if (process.getuid?.() !== 0 || host.ownUsers) {
+    await openUp(codeFolder, 'a+rX').catch(absent)
+    return openUp(outputFolder, 'a+rwX').catch(absent)
+  }
   const uid = asks.user === 'root' ? 0 : person.uid
   // Where there is none, the engine says so.
   for (const folder of [

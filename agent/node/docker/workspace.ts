@@ -1,17 +1,24 @@
+import { execFile } from 'node:child_process'
 import { chmod, lchown, opendir } from 'node:fs/promises'
-import path from 'node:path'
+import { promisify } from 'node:util'
 
-/** Makes a directory and its contents private to a UID. Symlinks are not followed. */
-export async function giveTo(folder: string, uid: number): Promise<void> {
-  await giveBelow(folder, uid)
-  await lchown(folder, uid, uid)
-  await chmod(folder, 0o700)
+// These use coreutils, which handles any bytes in names and paths longer than PATH_MAX, and follows no symlinks.
+const run = promisify(execFile)
+
+/** Makes a directory and its contents private to a UID. */
+export async function giveTo(directory: string, uid: number): Promise<void> {
+  if (await isEmpty(directory)) await lchown(directory, uid, uid)
+  else await run('chown', ['-R', '-P', '-h', `+${uid}:+${uid}`, '--', directory])
+  await chmod(directory, 0o700)
 }
 
-async function giveBelow(folder: string, uid: number): Promise<void> {
-  for await (const entry of await opendir(folder)) {
-    const at = path.join(folder, entry.name)
-    if (entry.isDirectory()) await giveBelow(at, uid)
-    await lchown(at, uid, uid)
-  }
+/** Lets any UID write to a directory, and adds `permissions` to its contents. It is for agents that cannot change owners. */
+export async function openUp(directory: string, permissions: 'a+rX' | 'a+rwX'): Promise<void> {
+  if (!(await isEmpty(directory))) await run('chmod', ['-R', permissions, '--', directory])
+  await chmod(directory, 0o777)
+}
+
+async function isEmpty(directory: string): Promise<boolean> {
+  for await (const _ of await opendir(directory)) return false
+  return true
 }

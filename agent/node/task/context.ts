@@ -10,6 +10,7 @@ import type { Runtime } from '../runtime.ts'
 import type { AttemptFolders } from './folders.ts'
 import type { AttemptRecords } from './records.ts'
 import type { Reports } from './reports.ts'
+import type { TreeCache } from './tree-cache.ts'
 
 /** The current resource usage of a task. */
 export interface TaskUse {
@@ -21,6 +22,9 @@ export interface TaskUse {
 /** The newest use of each task that runs here, by its id. */
 export type TaskUses = Map<string, TaskUse>
 
+/** Each running task's way to ask for a sync of its outputs. It resolves when that sync has ended. */
+export type SyncRequests = Map<string, () => Promise<void>>
+
 export interface GpuUse {
   readonly utilization_percent: number | null
   readonly memory_used: number | null
@@ -28,7 +32,7 @@ export interface GpuUse {
 
 /** The dependencies of a task runner. */
 export interface RunnerContext {
-  readonly cluster: Pick<Cluster, 'state'>
+  readonly cluster: Pick<Cluster, 'state' | 'propose'> & Partial<Pick<Cluster, 'archive'>>
   readonly blobs: Blobs
   readonly streams: Streams
   readonly space: Space
@@ -41,6 +45,8 @@ export interface RunnerContext {
   readonly records: AttemptRecords
   readonly folders: AttemptFolders
   readonly reports: Reports
+  readonly trees: TreeCache
+  readonly syncRequests?: SyncRequests | undefined
   readonly node: string
   /** Opens a secret of a task of this node: base64. */
   readonly secretFor?: ((asked: TaskSecret) => Promise<string>) | undefined

@@ -22,6 +22,8 @@ export interface AttemptFolder {
   readonly ca: string
 }
 
+const rescuedMs = 7 * 24 * 3600_000
+
 /** A file system in memory of every Linux. */
 const memory = '/dev/shm'
 
@@ -85,22 +87,35 @@ export class AttemptFolders {
     await rmdir(path.dirname(root)).catch(() => undefined)
   }
 
-  /** Put the output that could not be kept where nothing removes it; answers where. */
+  /** Moves the `output` and `code` of an attempt that could not be saved out of the way. Returns their new directory. */
   async rescue(task: string, attempt: number): Promise<string> {
-    const [own, state] = await Promise.all([stat(this.root), stat(path.dirname(this.root))])
-    // A rename cannot leave its file system.
-    const rescued = own.dev === state.dev ? this.#rescued : path.join(this.root, '.rescued')
-    const to = path.join(rescued, attemptKey(task, attempt))
-    await mkdir(rescued, { recursive: true, mode: 0o700 })
-    await removeTree(to)
-    await rename(this.of(task, attempt).output, to)
+    const to = path.join(await this.#rescuedRoot(), attemptKey(task, attempt))
+    await mkdir(to, { recursive: true, mode: 0o700 })
+    for (const name of ['output', 'code'] as const)
+      await rename(this.of(task, attempt)[name], path.join(to, name)).catch(absent)
     return to
+  }
+
+  /** Deletes rescued directories after a week, or when their task no longer exists. */
+  async freeRescued(exists: (task: string) => Promise<boolean>): Promise<void> {
+    const root = await this.#rescuedRoot()
+    for (const name of (await readdir(root).catch(absent)) ?? []) {
+      const [at, task] = [path.join(root, name), parseKey(name)?.task]
+      if (task && (Date.now() - (await stat(at)).mtimeMs > rescuedMs || !(await exists(task))))
+        await removeTree(at)
+    }
+  }
+
+  /** A rename cannot leave its file system. */
+  async #rescuedRoot(): Promise<string> {
+    const [own, state] = await Promise.all([stat(this.root), stat(path.dirname(this.root))])
+    return own.dev === state.dev ? this.#rescued : path.join(this.root, '.rescued')
   }
 
   /** Attempts that have a folder. */
   async all(): Promise<{ task: string; attempt: number }[]> {
     const found: { task: string; attempt: number }[] = []
-    for (const name of (await readdir(this.root).catch(absent)) ?? [])
+    for (const name of ((await readdir(this.root).catch(absent)) ?? []).filter((one) => one !== '.rescued'))
       for (const attempt of (await readdir(path.join(this.root, name)).catch(absent)) ?? []) {
         const parsed = parseKey(`${name}.${attempt}`)
         if (parsed) found.push(parsed)

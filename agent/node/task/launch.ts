@@ -19,11 +19,10 @@ import { type Found, type Launch, type Runtime, StartFailure } from '../runtime.
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { taskEnvironment, tokenDigest } from './environment.ts'
-import { fetchCode } from './prepare.ts'
+import { prepareFiles } from './files.ts'
 import { withHostAccess } from './host-access.ts'
 import { secretsOf } from './secrets.ts'
 import { pullProgressReporter } from './pull-progress.ts'
-import { restoreOutput } from './restore.ts'
 
 /** Thrown when the cluster no longer wants an attempt. */
 export class Unwanted extends Error {}
@@ -55,15 +54,11 @@ function nothingLeft(bootedThen: string): StartFailure {
 }
 
 async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSignal): Promise<void> {
-  const { folders, api, timing, cluster, blobs, space } = context
   signal.throwIfAborted()
   await checkSpace(context, signal)
   const levels = context.diskGuard.levels()
   if (attempt.record.phase !== 'preparing') await attempt.save({ phase: 'preparing' })
-  const folder = await folders.make(attempt.task.id, attempt.task.attempt, api.caFile)
-  const source = { cluster, blobs, space, patienceMs: timing.startPatience, retryMs: timing.retry }
-  await fetchCode(attempt.workload, folder.code, source, signal)
-  await restoreOutput(attempt.task, folder.output, source, signal)
+  const restored = await prepareFiles(attempt, context, signal)
   await announce(attempt, context, signal)
   signal.throwIfAborted()
   const cache = cacheOf(attempt, context)
@@ -74,6 +69,7 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
     owner: attempt.workload.owner,
     cache,
     diskBaseline,
+    restored,
   })
 }
 
@@ -204,6 +200,7 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     gang: worksTogether(workload.spec),
     interactive: workload.spec.interactive,
     asks: containerAsks(workload.spec),
+    binds: record.inputs ?? [],
     codeFolder: folder.code,
     outputFolder: folder.output,
     ownFolder: folder.own,

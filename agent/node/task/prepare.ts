@@ -1,59 +1,47 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { WorkloadRow } from '../../state/state.ts'
-import type { Blobs, Space } from '../../store/store.ts'
+import type { TreeRef } from '../../store/trees/manifest.ts'
 import { StartFailure } from '../runtime.ts'
+import { fetchTree, isDiskLow, isHopeless, noRoom, type TreeSource } from './restore.ts'
 import { BadArchive, unpack } from './unpack.ts'
 
-export interface CodeSource {
+export interface CodeSource extends TreeSource {
   readonly cluster: Pick<Cluster, 'state'>
-  readonly blobs: Pick<Blobs, 'open'>
-  readonly space: Pick<Space, 'check'>
-  /** How long a holder of the code may be unreachable, ms. */
-  readonly patienceMs?: number
-  readonly retryMs?: number
 }
 
-/** Downloads and unpacks the workload's code. Throws StartFailure if that is not possible. */
+/** Downloads the workload's code, which is a tree or a tar file. Throws StartFailure if that is not possible. */
 export async function fetchCode(
   workload: WorkloadRow,
-  folder: string,
-  { cluster, blobs, space, patienceMs = 120_000, retryMs = 2000 }: CodeSource,
+  directory: string,
+  source: CodeSource,
   signal: AbortSignal,
 ): Promise<void> {
   const sha256 = workload.spec.code?.upload
   if (sha256 === undefined) return
-  for (const deadline = Date.now() + patienceMs; ;) {
+  const { holders = [], tree } = source.cluster.state().blobs.get(sha256) ?? {}
+  try {
+    await (tree ? fetchTree : fetchArchive)({ sha256, holders }, directory, source, signal)
+  } catch (error) {
     signal.throwIfAborted()
-    try {
-      const { body } = await blobs.open(sha256, cluster.state().blobs.get(sha256)?.holders ?? [])
-      const read = await unpack(body, folder, space)
-      if (read === sha256) return
-      throw new Error('the downloaded data does not match the upload')
-    } catch (error) {
-      signal.throwIfAborted()
-      if (isDiskLow(error)) throw noRoom(null, error)
-      if (error instanceof BadArchive)
-        throw new StartFailure('code_invalid', message('start.code_invalid', { cause: error.message }), error)
-      if ((error instanceof ProblemError && error.code === 'not_found') || Date.now() > deadline)
-        throw new StartFailure(
-          'code_missing',
-          message('start.code_missing', { cause: (error as Error).message }),
-          error,
-        )
-    }
-    await delay(retryMs, undefined, { signal })
+    if (isDiskLow(error)) throw noRoom(null, error)
+    const code = error instanceof BadArchive ? 'code_invalid' : 'code_missing'
+    throw new StartFailure(code, message(`start.${code}`, { cause: (error as Error).message }), error)
   }
 }
 
-export const isDiskLow = (error: unknown): error is ProblemError =>
-  error instanceof ProblemError && error.code === 'disk_low'
-
-/**
- * Returns the failure for a disk that is too full for the output of an earlier `attempt`, or for the code if it is
- * null.
- */
-export const noRoom = (attempt: number | null, cause: ProblemError): StartFailure =>
-  new StartFailure(cause.code, message('start.disk_low', { attempt, cause: cause.message }), cause)
+async function fetchArchive(
+  { sha256, holders }: TreeRef,
+  directory: string,
+  { blobs, space, patienceMs = 120_000, retryMs = 2000 }: TreeSource,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const deadline = Date.now() + patienceMs; ; await delay(retryMs, undefined, { signal }))
+    try {
+      if ((await unpack((await blobs.open(sha256, holders)).body, directory, space)) === sha256) return
+      throw new Error('the downloaded data does not match the upload')
+    } catch (error) {
+      if (error instanceof BadArchive || isHopeless(error) || Date.now() > deadline) throw error
+    }
+}

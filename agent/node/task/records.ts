@@ -2,12 +2,12 @@ import { mkdir, readdir, rename } from 'node:fs/promises'
 import path from 'node:path'
 import type { StoredReason, RuntimeName } from '../../../contract/index.ts'
 import type { TaskReport } from '../../state/commands.ts'
-import type { TaskRow } from '../../state/state.ts'
+import type { StoredTree, TaskRow } from '../../state/state.ts'
 import type { Baseline } from '../disk/usage.ts'
 import { absent, readJson, removeFile, writeJson } from '../files.ts'
 import { attemptKey } from '../key.ts'
 import { bootId } from '../process/proc.ts'
-import type { Exit, Found } from '../runtime.ts'
+import type { Bind, Exit, Found } from '../runtime.ts'
 import { newToken } from './environment.ts'
 
 /**
@@ -44,6 +44,10 @@ export interface AttemptRecord {
   readonly diskRequest?: number
   readonly diskBaseline?: Baseline
   readonly owner?: string
+  /** The outputs of an earlier attempt that it started with. */
+  readonly restored?: StoredTree | undefined
+  /** The mounts of its inputs, which stay cached while the record exists. */
+  readonly inputs?: readonly Bind[]
   /** The name of its owner's cache on this node. */
   readonly cache?: string
   readonly exit: Exit | null

@@ -1,78 +1,103 @@
-import { createWriteStream } from 'node:fs'
-import { mkdir } from 'node:fs/promises'
-import path from 'node:path'
-import { createInterface } from 'node:readline'
-import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
-import { z } from 'zod'
-import { ArtifactPath, Sha256 } from '../../../contract/index.ts'
+import { ProblemError, type TreeEntry } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { StoredOutput, TaskRow } from '../../state/state.ts'
 import { continuedFrom } from '../../state/rules/attempts.ts'
-import { diskProblem } from '../../store/disk.ts'
+import { withoutPrevious } from '../../state/rules/outputs.ts'
+import type { StoredTree, TaskRow } from '../../state/state.ts'
+import type { Blobs, Space } from '../../store/store.ts'
+import { readManifest, type TreeRef } from '../../store/trees/manifest.ts'
+import { restoreTree } from '../../store/trees/restore.ts'
 import { StartFailure } from '../runtime.ts'
-import { type CodeSource, isDiskLow, noRoom } from './prepare.ts'
 
-const Line = z.object({ path: ArtifactPath, sha256: Sha256 })
+export interface TreeSource {
+  readonly blobs: Pick<Blobs, 'open'>
+  readonly space: Pick<Space, 'check'>
+  /** How long a download may make no progress, in ms. */
+  readonly patienceMs?: number
+  readonly retryMs?: number
+  /** Called with the bytes that have been written of a tree. */
+  readonly onProgress?: (bytes: number) => void
+}
 
 /**
- * Restores the previous attempt's files, such as checkpoints, to /output. Throws StartFailure if they cannot be
- * fetched.
+ * Writes a tree into a directory, and waits for unreachable replicas. After an interruption it continues with the file
+ * that failed. Throws ProblemError `disk_low`, or the last error when it gives up.
  */
-export async function restoreOutput(
-  task: TaskRow,
-  folder: string,
-  { blobs, space, patienceMs = 120_000, retryMs = 2000 }: Omit<CodeSource, 'cluster'>,
+export async function fetchTree(
+  tree: TreeRef & { readonly entries?: () => AsyncIterable<TreeEntry> },
+  directory: string,
+  { blobs, space, patienceMs = 120_000, retryMs = 2000, onProgress }: TreeSource,
   signal: AbortSignal,
 ): Promise<void> {
-  const before = continuedFrom(task.past)
-  const kept = before?.artifacts
-  if (!before || !kept?.files) return
-  // Many gigabytes take as long as they take: only standing still counts, and no file comes twice.
-  const brought = new Set<string>()
-  for (let [had, since] = [0, performance.now()]; ;) {
+  const { holders, entries = () => readManifest(blobs, tree) } = tree
+  let [furthest, since] = [0, performance.now()]
+  for (let resumes = false; ; resumes = true) {
+    let bytes = 0
+    const count = (more: number) => {
+      bytes += more
+      if (bytes > furthest) [furthest, since] = [bytes, performance.now()]
+      onProgress?.(bytes)
+    }
     try {
-      return await fetchAll(kept, folder, { blobs, space, brought }, signal)
-    } catch (cause) {
+      return await restoreTree(entries(), directory, {
+        blobs,
+        holders,
+        space,
+        signal,
+        resumes,
+        onProgress: count,
+      })
+    } catch (error) {
       signal.throwIfAborted()
-      const error = diskProblem(cause)
-      if (isDiskLow(error)) throw noRoom(before.attempt, error)
-      if (brought.size > had) [had, since] = [brought.size, performance.now()]
-      if (performance.now() - since > patienceMs)
-        throw new StartFailure(
-          'output_missing',
-          message('start.output_missing', { attempt: before.attempt, cause: (error as Error).message }),
-          error,
-        )
+      if (isHopeless(error) || performance.now() - since > patienceMs) throw error
     }
     await delay(retryMs, undefined, { signal })
   }
 }
 
-async function fetchAll(
-  { sha256, holders }: StoredOutput,
-  folder: string,
-  { blobs, space, brought }: Pick<CodeSource, 'blobs' | 'space'> & { readonly brought: Set<string> },
-  signal: AbortSignal,
-): Promise<void> {
-  const { body } = await blobs.open(sha256, holders)
-  for await (const text of createInterface({ input: body, crlfDelay: Infinity })) {
-    signal.throwIfAborted()
-    const line = Line.parse(JSON.parse(text))
-    if (brought.has(line.path)) continue
-    const file = path.join(folder, line.path)
-    await mkdir(path.dirname(file), { recursive: true })
-    const { body: content } = await blobs.open(line.sha256, holders)
-    await pipeline(content, whileRoom(space), createWriteStream(file), { signal })
-    brought.add(line.path)
-  }
+/** Whether waiting cannot help: the disk is full, or every node has answered that it lacks a blob. */
+export const isHopeless = (error: unknown): boolean =>
+  error instanceof ProblemError && ['disk_low', 'not_found'].includes(error.code)
+
+export const isDiskLow = (error: unknown): error is ProblemError =>
+  error instanceof ProblemError && error.code === 'disk_low'
+
+/** Returns the failure for a disk that is too full for the outputs of an earlier `attempt`, or for the code if it is null. */
+export const noRoom = (attempt: number | null, cause: ProblemError): StartFailure =>
+  new StartFailure(cause.code, message('start.disk_low', { attempt, cause: cause.message }), cause)
+
+/** The outputs that an attempt starts with, and the attempt that saved them. */
+export interface Inheritance {
+  readonly attempt: number
+  readonly tree: StoredTree
 }
 
-/** Passes on what it reads until the disk has reached its floor. */
-const whileRoom = (space: CodeSource['space']) =>
-  async function* (chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-    for await (const chunk of chunks) {
-      space.check()
-      yield chunk
-    }
-  }
+/** Returns the outputs to restore, best first: the newest ones, then the sync before them. */
+export function inheritanceOf({ past }: TaskRow): Inheritance[] {
+  const before = continuedFrom(past)
+  return [before?.artifacts, before?.artifacts?.previous].flatMap((tree) =>
+    before && tree
+      ? [
+          {
+            attempt: before.attempt,
+            tree: { stored: 0, as_of: before.finished_at, ...withoutPrevious(tree) },
+          },
+        ]
+      : [],
+  )
+}
+
+/** Applies earlier outputs to /code and /output in the attempt's directory. Throws StartFailure. */
+export async function restoreOutputs(
+  { attempt, tree }: Inheritance,
+  root: string,
+  source: TreeSource,
+  signal: AbortSignal,
+): Promise<void> {
+  await fetchTree(tree, root, source, signal).catch((error: unknown) => {
+    signal.throwIfAborted()
+    if (isDiskLow(error)) throw noRoom(attempt, error)
+    const text = message('start.output_missing', { attempt, cause: (error as Error).message })
+    throw new StartFailure('output_missing', text, error)
+  })
+}

@@ -53,10 +53,14 @@ export class DoubleBlobs implements Blobs {
     return ['node-1']
   }
 
-  async open(sha256: string): Promise<{ bytes: number; body: Readable }> {
+  async open(
+    sha256: string,
+    _holders?: readonly string[],
+    range = { start: 0, end: Infinity },
+  ): Promise<{ bytes: number; body: Readable }> {
     const bytes = this.held.get(sha256)
     if (!bytes) throw new ProblemError('not_found')
-    return { bytes: bytes.length, body: Readable.from([bytes]) }
+    return { bytes: bytes.length, body: Readable.from([bytes.subarray(range.start, range.end + 1)]) }
   }
 }
 

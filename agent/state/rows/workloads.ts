@@ -59,14 +59,21 @@ export interface Nomination {
 export interface StoredOutput {
   readonly files: number
   readonly bytes: number
-  /** The bytes that count against the storage quota, if they differ from `bytes`. */
-  readonly stored?: number
-  /** Digest of the artifact manifest blob (one JSON line per file), or of the sealed stream. */
+  /** Digest of the tree's manifest, or of the sealed stream. */
   readonly sha256: string
   readonly holders: readonly string[]
   /** Of metrics: the last value of each that its command logged. */
   readonly last?: Readonly<Record<string, number>>
+  /** Of a tree: the bytes that its blobs take in the store. */
+  readonly stored?: number
+  /** Of a tree: it has every change up to this time, by the clock of the node that saved it. */
+  readonly as_of?: string
+  /** Of a tree: an earlier one, retained while the task runs or this one has a single replica. */
+  readonly previous?: StoredOutput
 }
+
+/** A tree that a node has saved. */
+export type StoredTree = Required<Omit<StoredOutput, 'last' | 'previous'>>
 
 export interface TaskRow extends Versioned {
   readonly id: string
@@ -177,6 +184,8 @@ export interface BlobRow extends Versioned {
   readonly used_at?: string
   /** Who uploaded it, and may use it by its digest. Absent on those of before: admins may. */
   readonly uploaders?: readonly string[]
+  /** Set if the blob is a valid manifest: the total size of its files, and the uploads that hold their content. */
+  readonly tree?: { readonly bytes: number; readonly blobs: readonly string[] }
 }
 
 /** The result that a repeated POST returns. The key is `user:idempotency-key`. */

@@ -8,8 +8,11 @@ import { manifestOf } from './upgrade.ts'
 /** Registers an upload, or adds replicas to a known one. */
 export function create(
   tx: Transaction,
-  { sha256, bytes, holders, by }: Extract<Command, { type: 'blob.create' }>,
+  { sha256, bytes, holders, by, tree }: Extract<Command, { type: 'blob.create' }>,
 ): void {
+  const expired = tree?.blobs.find((part) => !tx.get('blobs', part))
+  if (expired)
+    throw new ProblemError('not_found', `Blob ${expired} has expired.`, { hint: 'Upload it again.' })
   const row = tx.get('blobs', sha256)
   const known = row?.holders ?? []
   tx.put('blobs', sha256, {
@@ -19,6 +22,7 @@ export function create(
     // A further copy alone is no use of it.
     used_at: by === undefined && row ? usedAt(row) : tx.at,
     ...uploadersOf(row, by),
+    ...(tree ? { tree } : row?.tree && { tree: row.tree }),
   })
 }
 
@@ -43,6 +47,7 @@ export function unusedUploads(state: State, since: string): string[] {
   const old = [...state.blobs].filter(([, row]) => usedAt(row) < since)
   if (!old.length) return []
   const named = new Set<string>()
+  for (const { tree } of state.blobs.values()) for (const part of tree?.blobs ?? []) named.add(part)
   for (const release of state.releases.values())
     for (const { sha256 } of manifestOf(release).files) named.add(sha256)
   return old

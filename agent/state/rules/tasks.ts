@@ -13,6 +13,7 @@ import { endAttempt } from './end-attempt.ts'
 import { mountUnavailable } from './host-paths.ts'
 import { noteUse } from './images.ts'
 import { lose, lossOf } from './loss.ts'
+import { withOutputs, withoutPrevious } from './outputs.ts'
 import { failGang, taskEvent } from './status.ts'
 
 /** Applies a node's report about an attempt. States only move forward, so duplicate and late reports have no effect. */
@@ -40,7 +41,7 @@ export function report(tx: Transaction, command: TaskReport): void {
     const finished_at = command.finished_at ?? tx.at
     // Its runtime may tell its end a moment before its begin, and a host's clock may have been ahead.
     const started_at = seen.started_at && seen.started_at > finished_at ? finished_at : seen.started_at
-    const ended = { ...seen, started_at, finished_at }
+    const ended = { ...withFinalOutputs(tx, seen, command), started_at, finished_at }
     if (reason?.code === 'mount_unavailable') return mountUnavailable(tx, ended, command.node, reason)
     const loss = lossOf(tx, command)
     return loss ? lose(tx, ended, loss) : endAttempt(tx, ended, { state, reason })
@@ -49,6 +50,12 @@ export function report(tx: Transaction, command: TaskReport): void {
   else if (state === 'Running' && reason && reason.code !== task.reason?.code) troubled(tx, task, reason)
   tx.put('tasks', task.id, { ...seen, state, reason })
   failGang(tx, task.workload)
+}
+
+/** The last sync stays until the final outputs have a second replica. */
+function withFinalOutputs(tx: Transaction, task: TaskRow, { artifacts }: TaskReport): TaskRow {
+  if (!artifacts || task.started_at === null) return { ...task, artifacts: artifacts ?? task.artifacts }
+  return withOutputs(task, artifacts, artifacts.holders.length < 2 && tx.state.nodes.size > 1)
 }
 
 /** It goes on, without something that it was given. */
@@ -97,7 +104,6 @@ function merge(task: TaskRow, command: TaskReport): TaskRow {
     exit_code: command.exit_code ?? task.exit_code,
     ...(command.image_id === undefined ? {} : { image_id: command.image_id }),
     started_at: command.started_at ?? task.started_at,
-    artifacts: command.artifacts ?? task.artifacts,
     log: command.log ?? task.log,
     metrics: command.metrics ?? task.metrics,
   }
@@ -115,7 +121,7 @@ export function copied(
   if (!kept) throw new ProblemError('stale_attempt', `${id} is at attempt ${task.attempt}.`)
   const more = holders.filter((node) => !kept.holders.includes(node))
   if (!more.length) return
-  const copies = { [kind]: { ...kept, holders: [...kept.holders, ...more] } }
+  const copies = { [kind]: { ...withoutPrevious(kept), holders: [...kept.holders, ...more] } }
   if (past < 0) tx.put('tasks', id, { ...task, ...copies })
   else
     tx.put('tasks', id, {

@@ -43,7 +43,8 @@ export async function capture(found: Found, options: CaptureOptions): Promise<Bu
 
 async function checkUnchanged(file: FileHandle, before: BigIntStats): Promise<void> {
   const now = await file.stat({ bigint: true })
-  if ((['ino', 'size', 'mtimeNs', 'ctimeNs'] as const).some((key) => now[key] !== before[key])) throw new Changed()
+  if ((['ino', 'size', 'mtimeNs', 'ctimeNs'] as const).some((key) => now[key] !== before[key]))
+    throw new Changed()
 }
 
 async function readSmall(file: FileHandle, { entry, stats }: Found): Promise<Buffer> {
@@ -73,7 +74,8 @@ async function linkLarge(file: FileHandle, { at, entry, stats }: Found, options:
   const { blobs, linkInto, signal } = options
   const isOurs = [0, Number(stats.uid)].includes(process.getuid?.() ?? -1)
   // A second name could be used to change the blob later.
-  if (linkInto === undefined || !isOurs || stats.nlink !== 1n || Number(stats.dev) !== blobs.device) return undefined
+  if (linkInto === undefined || !isOurs || stats.nlink !== 1n || Number(stats.dev) !== blobs.device)
+    return undefined
   const hash = createHash('sha256')
   for await (const block of readBlocks(file, 0, entry.bytes)) {
     signal.throwIfAborted()

@@ -65,7 +65,9 @@ export class TreeContent {
 
   #load(blob: string, start: number): Window {
     const end = start + readAhead
-    const data = this.#blobs.open(blob, this.#holders, { start, end: end - 1 }).then(({ body }) => buffer(body))
+    const data = this.#blobs
+      .open(blob, this.#holders, { start, end: end - 1 })
+      .then(({ body }) => buffer(body))
     return { blob, start, end, data }
   }
 

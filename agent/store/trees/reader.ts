@@ -40,7 +40,10 @@ async function buildIndex(blobs: Source, { sha256, holders }: TreeRef): Promise<
     for (let at = 0, end = 0; at < lines.length; at = end + 1) {
       end = lines.indexOf(newline, at)
       if (offset + at < due) continue
-      starts.push({ first: (JSON.parse(lines.toString('utf8', at, end)) as TreeEntry).path, start: offset + at })
+      starts.push({
+        first: (JSON.parse(lines.toString('utf8', at, end)) as TreeEntry).path,
+        start: offset + at,
+      })
       // Long paths get larger blocks, which bounds the size of the index.
       due = offset + at + Math.max(blockBytes, 64 * (end - at))
     }
@@ -110,7 +113,7 @@ export class TreeReader {
   ): AsyncGenerator<{ entry: TreeEntry; position: Position }> {
     const first = await this.#seek(directory && `${directory}/`)
     const isLater = from && (from[0] - first[0] || from[1] - first[1]) > 0
-    for (let next = await this.#at(isLater ? from : first); next && isBelow(next.entry.path, directory); ) {
+    for (let next = await this.#at(isLater ? from : first); next && isBelow(next.entry.path, directory);) {
       const { entry, position } = next
       if (entry.type !== 'deleted') yield next
       // No name contains U+0001, so this is the first path after the directory's contents.

@@ -16,7 +16,10 @@ export interface ReplicateOptions {
 const slowestBytesPerMs = 2048
 
 /** Replicates a tree of this node, and returns the nodes that have all of it: only this one if no other was available. */
-export async function replicateTree({ sha256 }: { sha256: string }, options: ReplicateOptions): Promise<string[]> {
+export async function replicateTree(
+  { sha256 }: { sha256: string },
+  options: ReplicateOptions,
+): Promise<string[]> {
   const { blobs, key, patienceMs, signal } = options
   const replicate = async (blob: string) => {
     const ms = Math.ceil(patienceMs + ((await blobs.size(blob)) ?? 0) / slowestBytesPerMs)

@@ -12,6 +12,8 @@ export interface RestoreOptions {
   readonly blobs: Pick<Blobs, 'open'>
   readonly holders: readonly string[]
   readonly space: Pick<Space, 'check'>
+  /** Skips the files that an interrupted call has completed. */
+  readonly resumes?: boolean
   /** Called with the number of bytes whenever some have been written. */
   readonly onProgress?: (bytes: number) => void
   readonly signal: AbortSignal
@@ -40,8 +42,16 @@ export async function restoreTree(
   }
 }
 
-/** Node takes seconds. The half microsecond absorbs rounding, and a string also allows times before 1970. */
-const secondsOf = ({ mtime_us }: TreeEntry) => String((mtime_us + Math.sign(mtime_us) / 2) / 1e6)
+/** Node takes seconds. The extra quarter microsecond absorbs rounding, and a string also allows times before 1970. */
+const secondsOf = ({ mtime_us }: TreeEntry) => String((mtime_us + Math.sign(mtime_us % 1e6) / 4) / 1e6)
+
+/** A file gets its time last. Small files are cheap to write again, and may be uploaded code with the same size and time. */
+async function isWritten({ bytes, mtime_us }: TreeEntry, at: Buffer): Promise<boolean> {
+  const stats = bytes > largestPackedFile ? await lstat(at, { bigint: true }).catch(whenAbsent) : undefined
+  return (
+    stats?.isFile() === true && Number(stats.size) === bytes && Number(stats.mtimeNs / 1000n) === mtime_us
+  )
+}
 
 class Restorer {
   readonly #options: RestoreOptions
@@ -91,7 +101,9 @@ class Restorer {
   }
 
   async #drain(): Promise<void> {
-    const failed = (await Promise.allSettled(this.#writing.splice(0))).find((one) => one.status === 'rejected')
+    const failed = (await Promise.allSettled(this.#writing.splice(0))).find(
+      (one) => one.status === 'rejected',
+    )
     if (failed) throw diskProblem(failed.reason)
   }
 
@@ -106,7 +118,8 @@ class Restorer {
   }
 
   async #writeFile(entry: TreeEntry, at: Buffer): Promise<void> {
-    const { space, signal, onProgress } = this.#options
+    const { space, signal, onProgress, resumes } = this.#options
+    if (resumes && (await isWritten(entry, at))) return onProgress?.(entry.bytes)
     const file = await this.#replacing(at, () => open(at, 'wx', 0o600))
     try {
       const writer = new SparseWriter(file)

@@ -64,7 +64,11 @@ interface Step {
 }
 
 const sameStat = (a: TreeEntry, b: TreeEntry) =>
-  a.type === b.type && a.mode === b.mode && a.bytes === b.bytes && a.mtime_us === b.mtime_us && a.target === b.target
+  a.type === b.type &&
+  a.mode === b.mode &&
+  a.bytes === b.bytes &&
+  a.mtime_us === b.mtime_us &&
+  a.target === b.target
 
 /** One walk of the directory, merged with the previous tree and the baseline. All three have the same order. */
 class Pass {
@@ -127,7 +131,7 @@ class Pass {
       return this.#queue(one.why === 'skipped' ? undefined : this.#omit(path, one.why, before))
     }
     const { entry } = one
-    if (entry.type !== 'directory') this.#closed = { path, keeps: false }
+    if (entry.type !== 'directory' || this.#writer.isFull) this.#closed = { path, keeps: false }
     if (this.#writer.isFull) return this.#queue(this.#omit(path, { problem: 'too many files' }, undefined))
     if (entry.type === 'file') return this.#visitFile(one, before, base)
     // The mode of a top-level directory is the agent's choice.
@@ -140,7 +144,8 @@ class Pass {
     const { previous, baseline, stableMs, budget } = this.#options
     const { entry, stats } = found
     const changedAt = Number(stats.ctimeNs / 1000n) / 1000
-    const isAsIn = (old: TreeEntry | undefined, time = '') => old && sameStat(entry, old) && changedAt < Date.parse(time)
+    const isAsIn = (old: TreeEntry | undefined, time = '') =>
+      old && sameStat(entry, old) && changedAt < Date.parse(time)
     if (!before && isAsIn(base, baseline?.as_of)) return
     if (before && isAsIn(before, previous?.as_of) && (await this.#hasLocally(before)))
       return this.#queue({ entry: { ...before, missing_since: undefined } })
@@ -148,14 +153,17 @@ class Pass {
       this.#omit(entry.path, why, before?.type === 'directory' ? undefined : before)
     if (Math.abs(Date.now() - changedAt) < stableMs) return this.#queue(omit('changed'))
     const size = formatBytes(entry.bytes)
-    if (entry.bytes - Number(stats.blocks) * 512 > mostHoleBytes) return this.#queue(omit({ problem: `sparse file of ${size}` }))
+    if (entry.bytes - Number(stats.blocks) * 512 > mostHoleBytes)
+      return this.#queue(omit({ problem: `sparse file of ${size}` }))
     const growth = entry.bytes - (before?.bytes ?? 0)
-    if (growth > 0 && this.#total + growth > budget) return this.#queue(omit({ problem: `${size}, over the storage quota` }))
+    if (growth > 0 && this.#total + growth > budget)
+      return this.#queue(omit({ problem: `${size}, over the storage quota` }))
     this.#total += growth
     const step = this.#read(found).catch((error: unknown) => {
       this.#options.signal.throwIfAborted()
       this.#total -= growth
-      if (error instanceof ProblemError && error.code === 'disk_low') return omit({ problem: `${size}, not enough disk space` })
+      if (error instanceof ProblemError && error.code === 'disk_low')
+        return omit({ problem: `${size}, not enough disk space` })
       return omit(error instanceof Changed ? 'changed' : reasonOf(error))
     })
     this.#queue(step)
@@ -194,10 +202,16 @@ class Pass {
   }
 
   #gone(path: string, before: TreeEntry | undefined, base: TreeEntry | undefined) {
-    if (isBelow(path, this.#closed.path)) return this.#closed.keeps && before ? this.#carry(before) : undefined
+    if (isBelow(path, this.#closed.path))
+      return this.#closed.keeps && before ? this.#carry(before) : undefined
     const missing_since = before?.missing_since ?? this.#began
     const { retainMs = 0 } = this.#options
-    if (before && before.type !== 'deleted' && (!base || retainMs === Infinity) && this.#began - missing_since < retainMs) {
+    if (
+      before &&
+      before.type !== 'deleted' &&
+      (!base || retainMs === Infinity) &&
+      this.#began - missing_since < retainMs
+    ) {
       this.#result.retained++
       return this.#carry({ ...before, missing_since })
     }
@@ -247,7 +261,8 @@ class Pass {
   async #storedBytes(tree: Pick<StoredTree, 'sha256' | 'holders'>): Promise<number> {
     const { blobs } = this.#options
     let stored = (await blobs.size(tree.sha256)) ?? 0
-    for await (const [blob, , length] of blobsOfTree(blobs, tree)) stored += (await blobs.size(blob)) ?? length
+    for await (const [blob, , length] of blobsOfTree(blobs, tree))
+      stored += (await blobs.size(blob)) ?? length
     return stored
   }
 }

@@ -52,7 +52,12 @@ export async function* walk(root: string, options: WalkOptions): AsyncGenerator<
       if (!names) return { problem: `more than ${limits.treeEntries} files in total` }
       if (found && options.skip?.({ ...found, names })) return 'skipped'
       left -= names.length
-      stack.push({ directory, prefix: found ? `${found.entry.path}/` : '', names: names.reverse(), examined: [] })
+      stack.push({
+        directory,
+        prefix: found ? `${found.entry.path}/` : '',
+        names: names.reverse(),
+        examined: [],
+      })
       return undefined
     } finally {
       if (stack.at(-1)?.directory !== directory) await directory.close()
@@ -88,7 +93,11 @@ async function nextBatch(level: Level, options: WalkOptions): Promise<(Found | O
   return level.examined.splice(0, level.examined.findIndex(isDirectory) + 1 || batchSize)
 }
 
-async function examine({ directory, prefix }: Level, name: string, { skip }: WalkOptions): Promise<Found | Omitted> {
+async function examine(
+  { directory, prefix }: Level,
+  name: string,
+  { skip }: WalkOptions,
+): Promise<Found | Omitted> {
   const [path, at] = [prefix + name, directory.at(name)]
   if (path.length > limits.treePath) return { path, why: { problem: 'the path is too long' } }
   try {

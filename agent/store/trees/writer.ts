@@ -89,7 +89,9 @@ export class TreeWriter {
   async #flush(): Promise<void> {
     const packed = [...this.#pack.values()]
     if (packed.length) {
-      const { sha256 } = await this.#blobs.put(Readable.from([Buffer.concat(packed.map(({ content }) => content))]))
+      const { sha256 } = await this.#blobs.put(
+        Readable.from([Buffer.concat(packed.map(({ content }) => content))]),
+      )
       for (const { part } of packed) part[0] = sha256
     }
     const lines = Buffer.from(this.#waiting.map((entry) => `${JSON.stringify(entry)}\n`).join(''))

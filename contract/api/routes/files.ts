@@ -16,11 +16,16 @@ const ArtifactQuery = z.object({
   list: z
     .enum(['files', 'all', 'children'])
     .default('files')
-    .describe('`files`: regular files at any depth. `all`: also directories and symlinks. `children`: the entries of one directory.'),
+    .describe(
+      '`files`: regular files at any depth. `all`: also directories and symlinks. `children`: the entries of one directory.',
+    ),
 })
 const ArtifactBatch = z.strictObject({
   task,
-  files: z.array(z.strictObject({ path: ArtifactPath, sha256: Sha256 })).min(1).max(1000),
+  files: z
+    .array(z.strictObject({ path: ArtifactPath, sha256: Sha256 }))
+    .min(1)
+    .max(1000),
 })
 const Digests = z.strictObject({ sha256s: z.array(Sha256).max(limits.treeBlobs) })
 

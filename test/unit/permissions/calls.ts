@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { exampleBodies, exampleParams } from '../../../agent/kinds/testing/examples.ts'
 import { releaseBundle } from '../../../agent/api/testing/releases.ts'
 import type { routes } from '../../../contract/api/routes.ts'
@@ -46,6 +47,13 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
     body: { points: [{ key: 'loss', value: 1, step: 1 }], task: `${idOf(object)}-worker-1` },
   }),
   'experiments.artifact': () => ({ params: { path: 'model.bin' } }),
+  'experiments.artifact_batch': () => ({
+    body: { task: 'worker-0', files: [{ path: 'model.bin', sha256: hash('sha256', 'weights') }] },
+  }),
+  'blobs.missing': () => ({ body: { sha256s: [] } }),
+  'trees.create': () => ({
+    bytes: Buffer.from('{"path":"a","type":"directory","mode":493,"mtime_us":0,"bytes":0}\n'),
+  }),
   'blobs.create': () => ({ bytes: Buffer.from('print(1)') }),
   'images.import': () => ({ bytes: archive }),
   'images.pull': () => ({ body: { image: 'busybox' } }),

@@ -105,6 +105,26 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
     other:  '401 401 404 +   404 404 404 +   404 404',
     shared: '401 401 +   +   +   +   +   +   403 404',
   },
+  'experiments.artifact_batch': {
+    own:    '401 401 404 404 404 +   404 +   403 +',
+    team:   '401 401 +   404 +   +   +   +   403 404',
+    other:  '401 401 404 +   404 404 404 +   404 404',
+    shared: '401 401 +   +   +   +   +   +   403 404',
+  },
+  'experiments.archive': {
+    own:    '401 401 404 404 404 +   404 +   403 +',
+    team:   '401 401 +   404 +   +   +   +   403 404',
+    other:  '401 401 404 +   404 404 404 +   404 404',
+    shared: '401 401 +   +   +   +   +   +   403 404',
+  },
+  'experiments.code_diff': {
+    own:    '401 401 404 404 404 +   404 +   403 403',
+    team:   '401 401 403 404 +   +   +   +   403 404',
+    other:  '401 401 404 +   404 404 404 +   404 404',
+    shared: '401 401 403 +   403 403 403 +   403 404',
+  },
+  'blobs.missing': '401 401 403 +   +   +   +   +   403 403',
+  'trees.create': '401 401 403 +   +   +   +   +   403 403',
   'demo.run': '401 401 403 +   +   +   +   +   403 403',
   'blobs.create': '401 401 403 +   +   +   +   +   403 403',
   'experiments.explanation': {

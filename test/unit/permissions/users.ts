@@ -1,3 +1,4 @@
+import { gitDiffPath } from '../../../contract/index.ts'
 import { putExamples } from '../../../agent/kinds/testing/examples.ts'
 import { Readable } from 'node:stream'
 import type { Usage } from '../../../contract/index.ts'
@@ -63,8 +64,9 @@ export async function openScene(): Promise<Scene> {
   world.addTeam('bio', { ana: 'member', mia: 'member', tess: 'admin', vic: 'viewer' })
   world.addTeam('nlp', { otto: 'member' })
   world.report('node-1', { gpuIds })
+  const upload = world.uploadTree({ [gitDiffPath]: 'diff' })
   const submit = (object: Object, more: Parameters<typeof world.submit>[1]) =>
-    first(world.submit(idOf(object), { replicas: 2, gpu: 1, ...more }))
+    first(world.submit(idOf(object), { replicas: 2, gpu: 1, upload, ...more }))
   const tasks = {
     own: submit('own', { owner: 'ana' }),
     team: submit('team', { owner: 'ana', team: 'bio' }),

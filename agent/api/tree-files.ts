@@ -1,0 +1,71 @@
+import { hash } from 'node:crypto'
+import type { Readable } from 'node:stream'
+import { limits, type TreeEntry } from '../../contract/index.ts'
+import { nameOf } from '../../contract/trees/path.ts'
+import type { Range } from '../store/blobs.ts'
+import { streamOf } from '../store/peer-io.ts'
+import { tarOf, tarSize } from '../store/trees/archive.ts'
+import type { Position } from '../store/trees/reader.ts'
+import type { TreeView } from '../store/trees/view.ts'
+
+/** A download. The HTTP layer adds ranges and caching. */
+export interface Download {
+  readonly name: string
+  readonly bytes: number
+  /** A digest of the content. */
+  readonly etag: string
+  open(range?: Range): Promise<Readable>
+}
+
+/** An entry as the API shows it. Where its content is stored stays private. */
+export type ShownEntry = Omit<TreeEntry, 'type' | 'parts' | 'missing_since'> & {
+  type: 'file' | 'directory' | 'symlink'
+}
+
+export interface TreeQuery {
+  readonly path?: string | undefined
+  readonly list?: 'files' | 'all' | 'children'
+}
+
+/** Returns up to `most` entries of a tree, and the position of the next one if there are more. */
+export async function pageOfTree(
+  view: TreeView,
+  { path = '', list = 'files' }: TreeQuery,
+  most: number,
+  from?: Position,
+): Promise<{ entries: ShownEntry[]; next?: Position }> {
+  const entries: ShownEntry[] = []
+  let size = 0
+  for await (const { entry, position } of view.list(path, { childrenOnly: list === 'children', from })) {
+    const { type, parts: _, missing_since: __, ...shown } = entry
+    if (type === 'deleted' || (list === 'files' && type !== 'file')) continue
+    if (entries.length >= most || size > limits.pageBytes) return { entries, next: position }
+    entries.push({ ...shown, type })
+    size += shown.path.length + (shown.target?.length ?? 0)
+  }
+  return { entries }
+}
+
+/** Starts to read before the response begins, so that an unreachable replica gives an error status. */
+export async function started(chunks: AsyncGenerator<Buffer>): Promise<Readable> {
+  const first = await chunks.next()
+  return streamOf(async function* () {
+    if (!first.done) yield first.value
+    yield* chunks
+  }).once('close', () => void chunks.return(undefined))
+}
+
+export const fileDownload = (view: TreeView, entry: TreeEntry): Download => ({
+  name: nameOf(entry.path),
+  bytes: entry.bytes,
+  etag: entry.sha256 ?? '',
+  open: (range) => started(view.content.read(entry, range)),
+})
+
+/** Returns a directory ("" is the whole tree) as the tar file `NAME.tar`. */
+export const archiveDownload = async (view: TreeView, path: string, name: string): Promise<Download> => ({
+  name: `${name}.tar`,
+  bytes: await tarSize(view, path),
+  etag: hash('sha256', `${view.tree.sha256}/${path}`),
+  open: (range) => started(tarOf(view, path, range)),
+})

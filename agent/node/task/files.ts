@@ -1,0 +1,69 @@
+import { formatBytes } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { StoredTree } from '../../state/state.ts'
+import { StartFailure } from '../runtime.ts'
+import type { Attempt } from './attempt.ts'
+import type { RunnerContext } from './context.ts'
+import { provideInputs } from './inputs.ts'
+import { appendNotes } from './notes.ts'
+import { writeBaseline } from './outputs.ts'
+import { fetchCode } from './prepare.ts'
+import { type Inheritance, inheritanceOf, restoreOutputs } from './restore.ts'
+
+/** Milliseconds between reports of a slow download. */
+const progressEveryMs = 5000
+
+/**
+ * Creates the attempt's directory with its code, its inputs and the outputs of the attempt before it. Returns the outputs
+ * that were restored. Throws StartFailure.
+ */
+export async function prepareFiles(
+  attempt: Attempt,
+  context: RunnerContext,
+  signal: AbortSignal,
+): Promise<StoredTree | undefined> {
+  const { id, attempt: number } = attempt.task
+  const [newest, fallback] = inheritanceOf(attempt.task)
+  try {
+    await fill(attempt, newest, context, signal)
+    return newest?.tree
+  } catch (error) {
+    if (!fallback || !(error instanceof StartFailure) || error.code !== 'output_missing') throw error
+    await fill(attempt, fallback, context, signal)
+    const note = `The newest outputs are not available. Restored the sync of ${fallback.tree.as_of} instead.`
+    await appendNotes(context, id, number, [note])
+    return fallback.tree
+  }
+}
+
+async function fill(
+  attempt: Attempt,
+  outputs: Inheritance | undefined,
+  context: RunnerContext,
+  signal: AbortSignal,
+) {
+  const { folders, api, timing, cluster, blobs, space, reports } = context
+  const folder = await folders.make(attempt.task.id, attempt.task.attempt, api.caFile)
+  let toldAt = performance.now()
+  const onProgress = (bytes: number) => {
+    if (performance.now() - toldAt < progressEveryMs) return
+    toldAt = performance.now()
+    const reason = {
+      code: 'fetching_files',
+      text: message('start.fetching_files', { done: formatBytes(bytes) }),
+    }
+    void reports.send({ ...attempt.report('Starting'), reason }, signal).catch(() => undefined)
+  }
+  const source = {
+    cluster,
+    blobs,
+    space,
+    patienceMs: timing.startPatience,
+    retryMs: timing.retry,
+    onProgress,
+  }
+  await fetchCode(attempt.workload, folder.code, source, signal)
+  await writeBaseline(folder, signal)
+  if (outputs) await restoreOutputs(outputs, folder.root, source, signal)
+  await provideInputs(attempt, context, source, signal)
+}

@@ -1,0 +1,170 @@
+import { createReadStream, createWriteStream } from 'node:fs'
+import { chmod, lchown, mkdir, readdir } from 'node:fs/promises'
+import path from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { ProblemError, type TreeEntry } from '../../../contract/index.ts'
+import { withFiles } from '../../state/rules/attempts.ts'
+import { storageOf } from '../../state/rules/storage.ts'
+import type { StoredTree } from '../../state/state.ts'
+import { Provisional } from '../../store/provisional.ts'
+import { parseManifest } from '../../store/trees/manifest.ts'
+import { replicateTree } from '../../store/trees/replicate.ts'
+import { type Saved, type SaveOptions, saveTree } from '../../store/trees/save.ts'
+import { listTree, walk } from '../../store/trees/walk.ts'
+import { absent, readJson, removeTree, writeJson } from '../files.ts'
+import type { Attempt } from './attempt.ts'
+import type { RunnerContext } from './context.ts'
+import type { AttemptFolder } from './folders.ts'
+import { OutputRules } from './output-rules.ts'
+
+export interface SavedOutputs extends Pick<Saved, 'tree' | 'changing' | 'unstable'> {
+  /** Sentences for the task's log about files that were not saved. */
+  readonly notes: readonly string[]
+}
+
+/** A task that already runs may save this many times its owner's storage quota, so that its results are not lost. */
+const quotaOverdraft = 2
+
+const baselineOf = ({ root }: AttemptFolder) => path.join(root, 'baseline.jsonl')
+
+/** Lists the uploaded code as it is now. Only the differences from this list are saved later. */
+export async function writeBaseline(folder: AttemptFolder, signal: AbortSignal): Promise<void> {
+  const skip = ({ entry }: { entry: TreeEntry }) => !/^(code(\/|$)|output$)/.test(entry.path)
+  const lines = async function* () {
+    let text = ''
+    for await (const entry of listTree(folder.root, { skip, signal })) {
+      text += `${JSON.stringify(entry)}\n`
+      if (text.length < 64 * 1024) continue
+      yield text
+      text = ''
+    }
+    yield text
+  }
+  await pipeline(lines, createWriteStream(baselineOf(folder), { mode: 0o600 }))
+}
+
+/** A power cut can truncate the list. More files then count as new, which loses nothing. */
+async function* readBaseline(folder: AttemptFolder): AsyncGenerator<TreeEntry> {
+  try {
+    yield* parseManifest(createReadStream(baselineOf(folder)))
+  } catch {
+    return
+  }
+}
+
+/** Saves and replicates the outputs of a running attempt. */
+export async function syncOutputs(
+  attempt: Attempt,
+  context: RunnerContext,
+  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'signal'>,
+): Promise<SavedOutputs> {
+  return replicated(await save(attempt, context, options), attempt, context, options.signal)
+}
+
+/**
+ * Saves and replicates the outputs of an ended attempt. Large files enter the store without a copy. It can be repeated
+ * after a crash at any point.
+ */
+export async function collectOutputs(
+  attempt: Attempt,
+  context: RunnerContext,
+  signal: AbortSignal,
+): Promise<SavedOutputs> {
+  const { blobs, folders } = context
+  const staging = path.join(folders.of(attempt.task.id, attempt.task.attempt).root, 'staging')
+  const result = path.join(staging, 'saved.json')
+  // A file that enters the store gets a new owner and time, so the result is recorded first.
+  const saved =
+    ((await readJson(result)) as SavedOutputs | undefined) ?? (await stage(attempt, context, staging, signal))
+  const linked = ((await readdir(staging).catch(absent)) ?? []).filter((name) => /^[0-9a-f]{64}$/.test(name))
+  if (linked.length) await writeJson(result, saved)
+  for (const sha256 of linked) {
+    const file = path.join(staging, sha256)
+    if (process.getuid?.() === 0) await lchown(file, 0, 0)
+    await chmod(file, 0o600)
+    await blobs.adopt?.(file, sha256)
+  }
+  return replicated(saved, attempt, context, signal).catch(async (error: unknown) => {
+    // A blob was collected meanwhile. The files are still in the attempt's directory.
+    if (error instanceof ProblemError && error.code === 'not_found') await removeTree(staging)
+    throw error
+  })
+}
+
+/** Whether an ended attempt has written any file. It needs no disk space. */
+export async function hasOutputs(
+  { task, workload, record }: Attempt,
+  { folders }: RunnerContext,
+  signal: AbortSignal,
+) {
+  const { skip } = new OutputRules(workload.spec)
+  const since = BigInt(Date.parse(record.startedAt ?? '') || 0)
+  try {
+    for await (const batch of walk(folders.of(task.id, task.attempt).root, { skip, signal }))
+      for (const one of batch)
+        if ('entry' in one && one.entry.type === 'file')
+          if (one.entry.path.startsWith('output/') || one.stats.ctimeMs >= since) return true
+  } catch (error) {
+    absent(error as Error)
+  }
+  return false
+}
+
+async function stage(attempt: Attempt, context: RunnerContext, staging: string, signal: AbortSignal) {
+  await removeTree(staging)
+  await mkdir(staging, { mode: 0o700 })
+  // The disk guard may have deleted files that were synced earlier.
+  const retainMs = attempt.record.violation?.code === 'disk_exceeded' ? Infinity : 0
+  return save(attempt, context, { stableMs: 0, retainMs, linkInto: staging, signal })
+}
+
+async function save(
+  attempt: Attempt,
+  { blobs, cluster, folders, space, scratch }: RunnerContext,
+  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'linkInto' | 'signal'>,
+): Promise<SavedOutputs> {
+  const { task, workload, record } = attempt
+  const folder = folders.of(task.id, task.attempt)
+  const as_of = record.startedAt ?? new Date(0).toISOString()
+  const row = cluster.state().tasks.get(task.id)
+  const synced = row?.attempt === task.attempt ? row.artifacts : undefined
+  const previous = synced ? { as_of, stored: 0, ...synced } : record.restored && { ...record.restored, as_of }
+  const { used, limit } = storageOf(cluster.state(), workload.owner)
+  const rules = new OutputRules(workload.spec)
+  const added = new Provisional(blobs)
+  try {
+    const { tree, notes, unsaved, changing, unstable } = await saveTree(folder.root, {
+      ...options,
+      blobs: added,
+      space,
+      scratch,
+      previous,
+      baseline: { entries: () => readBaseline(folder), as_of },
+      budget: quotaOverdraft * limit - used + (withFiles(row ?? task).artifacts?.bytes ?? 0),
+      skip: rules.skip,
+      skipContent: rules.skipContent,
+    })
+    const lines = [...notes.map((note) => `/${note}`), ...rules.skipped].map((note) => `Not saved: ${note}`)
+    if (unsaved > notes.length) lines.push(`Not saved: ${unsaved - notes.length} more files`)
+    return { tree, notes: lines, changing, unstable }
+  } catch (error) {
+    added.undo()
+    throw error
+  }
+}
+
+async function replicated(
+  saved: SavedOutputs,
+  { task }: Attempt,
+  { blobs, timing }: RunnerContext,
+  signal: AbortSignal,
+) {
+  const holders = await replicateTree(saved.tree, {
+    blobs,
+    key: task.workload,
+    patienceMs: timing.copyPatience,
+    signal,
+  })
+  const tree: StoredTree = { ...saved.tree, holders }
+  return { ...saved, tree }
+}

@@ -1,0 +1,128 @@
+import { hash, randomUUID } from 'node:crypto'
+import { mkdir, readdir, rename, stat, utimes } from 'node:fs/promises'
+import path from 'node:path'
+import type { TreeEntry } from '../../../contract/index.ts'
+import { unlessAborted } from '../../store/peer-io.ts'
+import type { Space } from '../../store/store.ts'
+import type { TreeView } from '../../store/trees/view.ts'
+import { absent, removeTree } from '../files.ts'
+import { bootId } from '../process/proc.ts'
+import type { AttemptRecords } from './records.ts'
+import { fetchTree, type TreeSource } from './restore.ts'
+
+const unusedMs = 24 * 3600_000
+/** The name of the cached file or directory inside its cache entry. */
+const contentName = 'content'
+
+/** Caches parts of trees on this node, in `<data>/trees`, for tasks to mount read-only. */
+export class TreeCache {
+  readonly #root: string
+  readonly #records: Pick<AttemptRecords, 'all'>
+  readonly #space: Pick<Space, 'check'>
+  readonly #filling = new Map<string, Promise<void>>()
+  /** Entries that were asked for since the current eviction began. */
+  readonly #wanted = new Set<string>()
+  #evicting: Promise<void> | undefined
+
+  constructor(dataDir: string, records: Pick<AttemptRecords, 'all'>, space: Pick<Space, 'check'>) {
+    this.#root = path.join(dataDir, 'trees')
+    this.#records = records
+    this.#space = space
+  }
+
+  /** Returns where a part of a tree is cached. An attempt's record must name it before `fill`, which protects it. */
+  pathOf(view: TreeView, inside: string): string {
+    // The files are not flushed to disk, so an entry is trusted only until the host restarts.
+    const key = hash('sha256', `${bootId()}/${view.tree.sha256}/${inside}`)
+    return path.join(this.#root, key, contentName)
+  }
+
+  /** Downloads a part of a tree unless it is cached. Tasks that need the same part share one download. */
+  async fill(view: TreeView, inside: string, source: TreeSource, signal: AbortSignal): Promise<void> {
+    const entry = path.dirname(this.pathOf(view, inside))
+    this.#wanted.add(entry)
+    await this.evict()
+    // The task that began the download may be stopped, and then another takes over.
+    for (let other = this.#filling.get(entry); other; other = this.#filling.get(entry)) {
+      await unlessAborted(
+        other.catch(() => undefined),
+        signal,
+      )
+      signal.throwIfAborted()
+    }
+    const filling = download(entry, view, inside, source, signal).finally(() => this.#filling.delete(entry))
+    this.#filling.set(entry, filling)
+    await filling
+  }
+
+  /** Deletes unused entries after a day, or at once when disk space is low. */
+  evict(): Promise<void> {
+    return (this.#evicting ??= this.#evict().finally(() => (this.#evicting = undefined)))
+  }
+
+  async #evict(): Promise<void> {
+    this.#wanted.clear()
+    const names = (await readdir(this.#root).catch(absent)) ?? []
+    if (!names.length) return
+    const records = await this.#records.all()
+    const used = new Set(
+      records.flatMap(({ inputs = [] }) => inputs.map(({ source }) => path.dirname(source))),
+    )
+    for (const name of names) {
+      const at = path.join(this.#root, name)
+      const entry = at.replace(/\.[\w-]+$/, '')
+      const { mtimeMs = 0 } = (await stat(at).catch(absent)) ?? {}
+      if (used.has(entry) || this.#wanted.has(entry) || this.#filling.has(entry)) continue
+      if (at !== entry || Date.now() - mtimeMs > unusedMs || this.#isLow()) await discard(at)
+    }
+  }
+
+  #isLow(): boolean {
+    try {
+      this.#space.check(2)
+      return false
+    } catch {
+      return true
+    }
+  }
+}
+
+/** The rename keeps a crash from leaving half an entry. */
+async function discard(at: string): Promise<void> {
+  const trash = `${at.replace(/\.[\w-]+$/, '')}.${randomUUID()}`
+  await rename(at, trash).catch(absent)
+  await removeTree(trash)
+}
+
+async function download(
+  entry: string,
+  view: TreeView,
+  inside: string,
+  source: TreeSource,
+  signal: AbortSignal,
+) {
+  const now = new Date()
+  if (await utimes(entry, now, now).then(() => true, absent)) return
+  const draft = `${entry}.${randomUUID()}`
+  await mkdir(draft, { recursive: true, mode: 0o700 })
+  try {
+    await fetchTree({ ...view.tree, entries: () => readable(view, inside) }, draft, source, signal)
+    await rename(draft, entry)
+  } finally {
+    await removeTree(draft)
+  }
+}
+
+/** Yields the entries below `content`. The cache serves tasks of any user, so everyone may read them. */
+async function* readable(view: TreeView, inside: string): AsyncGenerator<TreeEntry> {
+  const open = (entry: TreeEntry): TreeEntry => ({
+    ...entry,
+    path: contentName + (inside ? entry.path.slice(inside.length) : entry.path && `/${entry.path}`),
+    mode: entry.mode | (entry.type === 'directory' || entry.mode & 0o100 ? 0o555 : 0o444),
+  })
+  const top = inside
+    ? await view.find(inside)
+    : { path: '', type: 'directory' as const, mode: 0o755, mtime_us: 0, bytes: 0 }
+  if (top?.type === 'directory') yield open(top)
+  for await (const { entry } of view.list(inside)) yield open(entry)
+}

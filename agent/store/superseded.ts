@@ -1,0 +1,74 @@
+import type { Cluster } from '../cluster/cluster.ts'
+import type { Applied } from '../state/commands.ts'
+import type { StoredOutput } from '../state/state.ts'
+import type { HeldBlob } from './blobs.ts'
+import { outputTreesOf } from './repair-plan.ts'
+import type { ReplicatedBlobs } from './replicated-blobs.ts'
+import { blobsOfTree } from './trees/manifest.ts'
+
+/** Smaller trees can wait for the regular collection. */
+const largeBytes = 16 * 1024 ** 2
+/** Lets a download of a replaced checkpoint begin, in ms. */
+const graceMs = 30_000
+
+/**
+ * Notices when large outputs are replaced by a newer sync or deleted, so that their blobs are freed within a minute. A
+ * task that rewrites a large checkpoint would otherwise fill the disks with old versions.
+ */
+export class SupersededOutputs {
+  readonly #cluster: Pick<Cluster, 'state'>
+  readonly #blobs: ReplicatedBlobs
+  readonly #now: () => number
+  readonly #treesByTask = new Map<string, readonly string[]>()
+  /** Blobs of large outputs, with their time of last use when the state referred to them. */
+  readonly #touched = new Map<string, number>()
+  #dueAt: number[] = []
+
+  constructor(cluster: Pick<Cluster, 'state'>, blobs: ReplicatedBlobs, now: () => number) {
+    this.#cluster = cluster
+    this.#blobs = blobs
+    this.#now = now
+  }
+
+  /** Resolves when the new outputs of these changes have been read. Never rejects. */
+  async notice({ changed }: Pick<Applied, 'changed'>): Promise<void> {
+    const added: StoredOutput[] = []
+    for (const id of changed.get('tasks') ?? []) {
+      const task = this.#cluster.state().tasks.get(id)
+      const trees = (task ? outputTreesOf(task) : []).filter(({ stored = 0 }) => stored >= largeBytes)
+      const [before = [], after] = [this.#treesByTask.get(id), trees.map(({ sha256 }) => sha256)]
+      if (after.length) this.#treesByTask.set(id, after)
+      else this.#treesByTask.delete(id)
+      if (before.some((sha256) => !after.includes(sha256)))
+        this.#dueAt = [this.#dueAt[0] ?? this.#now() + graceMs, this.#now() + graceMs]
+      added.push(...trees.filter(({ sha256 }) => !before.includes(sha256)))
+    }
+    for (const tree of added) await this.#note(tree).catch(() => undefined)
+  }
+
+  /** Whether a collection should run now. Each reason is reported once. */
+  takeDue(): boolean {
+    const later = this.#dueAt.filter((at) => at > this.#now())
+    const isDue = later.length < this.#dueAt.length
+    this.#dueAt = later
+    return isDue
+  }
+
+  /** Whether a blob that nothing refers to belonged to such outputs, and has not been used since. */
+  maySweep({ sha256, touched }: HeldBlob): boolean {
+    return this.#touched.get(sha256) === touched && this.#now() - touched >= graceMs
+  }
+
+  forget(sha256: string): void {
+    this.#touched.delete(sha256)
+  }
+
+  async #note(tree: StoredOutput): Promise<void> {
+    const note = (sha256: string) => {
+      const touched = this.#blobs.local.touchedAt(sha256)
+      if (touched !== undefined) this.#touched.set(sha256, touched)
+      return touched !== undefined
+    }
+    if (note(tree.sha256)) for await (const [blob] of blobsOfTree(this.#blobs, tree)) note(blob)
+  }
+}

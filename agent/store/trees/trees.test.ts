@@ -1,0 +1,371 @@
+import { execFileSync } from 'node:child_process'
+import { hash, randomBytes } from 'node:crypto'
+import * as fs from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { setTimeout as delay } from 'node:timers/promises'
+import fc from 'fast-check'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { decodeName, encodeName } from '../../../contract/trees/path.ts'
+import type { StoredTree } from '../../state/state.ts'
+import { removeTree } from '../disk.ts'
+import { gather, Rig } from '../testing/rig.ts'
+import { entriesOf, manifestOf } from '../testing/trees.ts'
+import { tarOf, tarSize } from './archive.ts'
+import { blobsOfTree, readManifest } from './manifest.ts'
+import { replicateTree } from './replicate.ts'
+import { restoreTree } from './restore.ts'
+import { type SaveOptions, saveTree } from './save.ts'
+import { validateManifest } from './validate.ts'
+import { TreeView } from './view.ts'
+
+const MiB = 1024 ** 2
+const signal = new AbortController().signal
+let rig: Rig
+let root: string
+
+beforeAll(async () => {
+  rig = await Rig.start('a', 'b')
+  root = fs.mkdtempSync(path.join(tmpdir(), 'trees-'))
+})
+afterAll(async () => {
+  await rig.stop()
+  await removeTree(root)
+})
+
+const sh = (cwd: string, script: string) =>
+  execFileSync('bash', ['-ec', script], { cwd, encoding: 'latin1', maxBuffer: 2 ** 28 })
+
+function directory(script = ''): string {
+  const made = fs.mkdtempSync(path.join(root, 'd'))
+  sh(made, script)
+  return made
+}
+
+const save = (from: string, more: Partial<SaveOptions> = {}) =>
+  saveTree(from, { ...rig.agent('a'), scratch: root, budget: Infinity, stableMs: 0, signal, ...more })
+
+/** Restores on the node that did not save the tree. */
+async function restored(tree: StoredTree, to = directory()): Promise<string> {
+  const { blobs, space } = rig.agent('b')
+  await restoreTree(readManifest(blobs, tree), to, { blobs, space, holders: ['a'], signal })
+  return to
+}
+
+/** Describes a directory with GNU find, which shares no code with ours. Times are cut to microseconds. */
+const described = (at: string, time = '%.17T@') =>
+  sh(at, `find . -mindepth 1 -printf '%p %y %m ${time} %l\\0' -type f -execdir sha256sum -z {} +`)
+    .split('\0')
+    .sort()
+
+const pathsOf = async (tree: StoredTree) =>
+  (await gather(readManifest(rig.agent('a').blobs, tree))).map((entry) => entry.path)
+
+const name = fc
+  .oneof(
+    fc.uint8Array({ minLength: 1, maxLength: 40 }).map((bytes) => Buffer.from(bytes)),
+    fc
+      .string({
+        unit: fc.constantFrom('%', '25', '0A', 'a', '.', '-', ' ', '\\', '模', '😀', '\uffff'),
+        maxLength: 6,
+      })
+      .map((text) => Buffer.from(text)),
+  )
+  .filter(
+    (bytes) => !bytes.includes(0) && !bytes.includes(0x2f) && !/^\.{0,2}$/.test(bytes.toString('latin1')),
+  )
+
+interface Item {
+  name: Buffer
+  kind: 'small' | 'large' | 'sparse' | 'link' | 'directory' | 'deep'
+  mode: number
+  seconds: number
+  content: Uint8Array
+  target: Buffer
+  /** Which of the directories so far it goes into. */
+  parent: number
+}
+const item = fc.record<Item>({
+  name,
+  kind: fc.constantFrom(
+    'small',
+    'small',
+    'small',
+    'large',
+    'sparse',
+    'link',
+    'directory',
+    'directory',
+    'deep',
+  ),
+  mode: fc.integer({ min: 0, max: 0o777 }),
+  seconds: fc.double({ min: 1e9, max: 2e9, noNaN: true }),
+  content: fc.uint8Array({ maxLength: 200 }),
+  target: fc.oneof(
+    name,
+    fc.constantFrom('/etc/passwd', '../..', 'a/../b').map((text) => Buffer.from(text)),
+  ),
+  parent: fc.nat(),
+})
+
+function build(at: string, items: readonly Item[]): void {
+  const open = [fs.openSync(at, 'r')]
+  const inside = (fd: number | undefined, bytes: Buffer) =>
+    Buffer.concat([Buffer.from(`/proc/self/fd/${fd}/`), bytes])
+  const made: [Buffer, Item][] = []
+  for (const one of items) {
+    const file = inside(open[one.parent % open.length], one.name)
+    if (fs.lstatSync(file, { throwIfNoEntry: false })) continue
+    made.push([file, one])
+    if (one.kind === 'link') fs.symlinkSync(one.target, file)
+    else if (one.kind === 'directory' || one.kind === 'deep') {
+      // 25 names of 200 bytes are longer than PATH_MAX.
+      for (let [left, next] = [one.kind === 'deep' && open.length < 25 ? 25 : 1, file]; left > 0; left--) {
+        fs.mkdirSync(next)
+        next = inside(open[open.push(fs.openSync(next, 'r')) - 1], Buffer.alloc(200, 'd'))
+      }
+    } else fs.writeFileSync(file, one.kind === 'large' ? randomBytes(MiB + 5) : one.content)
+    if (one.kind === 'sparse') fs.truncateSync(file, 3 * MiB)
+  }
+  for (const [file, { kind, mode, seconds }] of made) {
+    if (kind !== 'link') fs.chmodSync(file, mode | (kind === 'directory' || kind === 'deep' ? 0o500 : 0o400))
+    fs.lutimesSync(file, seconds, seconds)
+  }
+  for (const fd of open) fs.closeSync(fd)
+}
+
+test(
+  'a random directory is identical after a round trip through another node',
+  { timeout: 120_000 },
+  async () => {
+    await fc.assert(
+      fc.asyncProperty(fc.array(item, { maxLength: 25, size: 'max' }), async (items) => {
+        const from = directory()
+        build(from, items)
+        const { tree, unsaved } = await save(from)
+        expect(unsaved).toBe(0)
+        await validateManifest(rig.agent('a').blobs.read(tree.sha256))
+        expect(described(await restored(tree))).toEqual(described(from))
+      }),
+      { numRuns: 15 },
+    )
+  },
+)
+
+test('any bytes in a name can be decoded again, and ordinary names stay as they are', () => {
+  fc.assert(
+    fc.property(name, (bytes) => Buffer.from(decodeName(encodeName(bytes))).equals(bytes)),
+    { numRuns: 2000 },
+  )
+  expect(['100%.txt', 'a%20b', '模型.pt'].map(encodeName)).toEqual(['100%.txt', 'a%20b', '模型.pt'])
+})
+
+test('a sparse file stays sparse, also on the second node', async () => {
+  const { tree } = await save(directory('echo a > f; truncate -s 40M f; echo b >> f'))
+  expect(await replicateTree(tree, { ...rig.agent('a'), key: 'k', patienceMs: 5000, signal })).toEqual([
+    'a',
+    'b',
+  ])
+  expect(parseInt(sh(await restored(tree), 'du -k f'))).toBeLessThan(1024)
+  const [[blob] = ['']] = await gather(blobsOfTree(rig.agent('a').blobs, tree))
+  expect(parseInt(sh(rig.agent('b').data, `du -k blobs/*/${blob}`))).toBeLessThan(2048)
+})
+
+test('a file that cannot be saved is named, and the others are saved', async () => {
+  const from = directory(
+    'echo weights > model; truncate -s 1T huge; mkfifo pipe; head -c 3M /dev/urandom > big',
+  )
+  const { tree, notes } = await save(from, { budget: 2 * MiB })
+  expect(await pathsOf(tree)).toEqual(['model'])
+  expect(notes).toEqual([
+    expect.stringMatching(/^big .*storage quota/),
+    expect.stringMatching(/^huge .*sparse file of 1 TiB/),
+    'pipe (not a regular file)',
+  ])
+})
+
+test('a copy that would fill the disk is named, and a file that has stopped changing needs no copy', async () => {
+  const from = directory('echo weights > model; head -c 3M /dev/urandom > big')
+  const space = { check: () => rig.agent('b').space.check() }
+  rig.agent('b').space.full = true
+  const copied = await save(from, { space })
+  const linkInto = directory()
+  const linked = await save(from, { space, linkInto })
+  rig.agent('b').space.full = false
+  expect([await pathsOf(copied.tree), copied.notes]).toEqual([
+    ['model'],
+    [expect.stringMatching(/^big .*disk space/)],
+  ])
+  expect(await pathsOf(linked.tree)).toEqual(['big', 'model'])
+  const sha256 = hash('sha256', fs.readFileSync(path.join(from, 'big')))
+  expect(fs.statSync(path.join(linkInto, sha256)).ino).toBe(fs.statSync(path.join(from, 'big')).ino)
+})
+
+/** File times advance in ticks, so a change counts as earlier than a save only after a moment. */
+const tick = () => delay(50)
+
+test('a second save stores only what changed, also if the size and time are the same', async () => {
+  const from = directory(
+    'head -c 2M /dev/urandom > big; for i in $(seq 50); do echo $i > f$i; done; touch -d @5 f7',
+  )
+  await tick()
+  const first = await save(from)
+  sh(from, 'echo x > f7; touch -d @5 f7; rm f8')
+  const put = vi.spyOn(rig.agent('a').blobs, 'put')
+  const second = await save(from, { previous: first.tree })
+  const stored = await Promise.all(
+    put.mock.results.map(async ({ value }) => ((await value) as { bytes: number }).bytes),
+  )
+  put.mockRestore()
+  expect(stored).toEqual([2, expect.any(Number)])
+  expect(described(await restored(second.tree))).toEqual(described(from))
+})
+
+describe('while a program writes', () => {
+  test('a changing file stays at its previous version, and the checkpoint that it replaces is retained', async () => {
+    const from = directory('mkdir step1; echo one > step1/model; echo old > log')
+    const { tree: previous } = await save(from)
+    sh(from, 'rm -r step1; echo two > step2; echo new > log')
+    const during = await save(from, { previous, stableMs: 3600_000, retainMs: 60_000 })
+    expect(during.changing).toEqual(['log', 'step2'])
+    expect(sh(await restored(during.tree), 'cat log step1/model; ls')).toBe('old\none\nlog\nstep1\n')
+    await tick()
+    const after = await save(from, { previous: during.tree, stableMs: 10, retainMs: 60_000 })
+    expect(await pathsOf(after.tree)).toEqual(['log', 'step2'])
+  })
+
+  test('a file that changes during the copy is not taken', async () => {
+    const from = directory('head -c 3M /dev/urandom > big')
+    await tick()
+    const space = { check: () => fs.appendFileSync(path.join(from, 'big'), 'more') }
+    expect(await save(from, { space, stableMs: 10 })).toMatchObject({ tree: { files: 0 }, changing: ['big'] })
+  })
+
+  test('swapping a directory or a file for a symlink reads nothing outside', async () => {
+    const outside = directory('echo SECRET > f; echo SECRET > g')
+    const from = directory('mkdir d; echo inside > d/f; echo inside > d/g')
+    const skip: SaveOptions['skip'] = ({ entry }) => {
+      if (entry.path === 'd') sh(from, `mv d moved; ln -s ${outside} d`)
+      if (entry.path === 'd/g') sh(from, `ln -sf ${outside}/g moved/g`)
+      return false
+    }
+    expect(sh(await restored((await save(from, { skip })).tree), 'grep -r . .')).toBe('./d/f:inside\n')
+  })
+})
+
+test('a restore replaces symlinks instead of following them', async () => {
+  const outside = directory('echo safe > f')
+  const { tree } = await save(directory('mkdir d; echo new > d/f; echo new > f'))
+  const to = await restored(tree, directory(`ln -s ${outside} d; ln -s ${outside}/f f`))
+  expect([sh(outside, 'cat f'), sh(to, 'cat f d/f')]).toEqual(['safe\n', 'new\nnew\n'])
+})
+
+test('a corrupt pack fails the read and is repaired from the other replica', async () => {
+  const { tree } = await save(directory(`echo ${randomBytes(8).toString('hex')} > a; echo b > b`))
+  const { blobs, data } = rig.agent('a')
+  await replicateTree(tree, { blobs, key: 'k', patienceMs: 5000, signal })
+  const [[pack] = ['']] = await gather(blobsOfTree(blobs, tree))
+  sh(data, `printf X | dd conv=notrunc status=none of=blobs/${pack.slice(0, 2)}/${pack}`)
+  const read = async () => buffer(tarOf(await TreeView.open(blobs, tree), ''))
+  await expect(read()).rejects.toThrow(/corrupt|does not match its checksum/)
+  await expect
+    .poll(
+      () =>
+        read().then(
+          () => true,
+          () => false,
+        ),
+      { timeout: 20_000 },
+    )
+    .toBe(true)
+})
+
+test('GNU tar unpacks an archive to the same directory, and ranges of it add up', async () => {
+  const long = 'n'.repeat(200)
+  const from = directory(
+    `mkdir -p d/empty d/${long}; echo x > d/${long}/$'\\xff\\n'; ln -s ${long} d/link; head -c 2M /dev/urandom > d/模型; chmod 750 d/模型`,
+  )
+  const view = await TreeView.open(rig.agent('b').blobs, (await save(from)).tree)
+  const whole = await buffer(tarOf(view, 'd'))
+  expect(whole.length).toBe(await tarSize(view, 'd'))
+  const cuts = [0, 700, MiB + 3, whole.length]
+  const parts = await Promise.all(
+    cuts.slice(1).map((end, at) => buffer(tarOf(view, 'd', { start: cuts[at] ?? 0, end: end - 1 }))),
+  )
+  expect(Buffer.concat(parts).equals(whole)).toBe(true)
+  const to = directory()
+  execFileSync('tar', ['-xp'], { cwd: to, input: whole })
+  expect(described(to, '%Ts')).toEqual(described(from, '%Ts'))
+})
+
+describe('the view of outputs', () => {
+  const listed = async (view: TreeView, at: string, childrenOnly = false) =>
+    (await gather(view.list(at, { childrenOnly }))).map(({ entry }) => entry.path)
+
+  test('shows /code and /output together, and follows symlinks only inside the tree', async () => {
+    const from =
+      directory(`mkdir -p code/{logs,ckpt/7} output/logs; echo c > code/logs/a; echo o > output/logs/a; echo m > code/ckpt/7/m
+      ln -s /code/ckpt/7 output/latest; ln -s ../../../../etc/passwd output/up; ln -s loop output/loop; ln -s /etc/passwd output/abs`)
+    const view = await TreeView.ofOutputs(rig.agent('a').blobs, (await save(from)).tree)
+    expect(await listed(view, '', true)).toEqual(['ckpt', 'logs~code', 'abs', 'latest', 'logs', 'loop', 'up'])
+    expect(await listed(view, 'latest')).toEqual(['latest/m'])
+    const digests = await Promise.all(
+      ['logs/a', 'logs~code/a', 'latest/m', 'up', 'loop', 'abs'].map(
+        async (at) => (await view.find(at))?.sha256,
+      ),
+    )
+    expect(digests).toEqual([
+      ...['o\n', 'c\n', 'm\n'].map((text) => hash('sha256', text)),
+      undefined,
+      undefined,
+      undefined,
+    ])
+  })
+
+  test('finds one of 10,000 files by reading a small part of the manifest', async () => {
+    const { blobs } = rig.agent('a')
+    const files = Object.fromEntries(Array.from({ length: 10_000 }, (_, n) => [`d${n % 7}/f${n}`, '']))
+    const entries = entriesOf(files, 'output/', () => ({ sha256: hash('sha256', ''), bytes: 0 }))
+    const manifest = await blobs.put(Readable.from([manifestOf(entries)]))
+    const tree = { ...manifest, holders: [] }
+    expect(await listed(await TreeView.ofOutputs(blobs, tree), '', true)).toHaveLength(7)
+    const open = vi.spyOn(blobs, 'open')
+    expect(await (await TreeView.ofOutputs(blobs, tree)).find('d3/f9999')).toBeDefined()
+    const read = open.mock.calls.reduce(
+      (sum, [, , range]) => sum + (range ? range.end - range.start : Infinity),
+      0,
+    )
+    open.mockRestore()
+    expect(read).toBeLessThan(manifest.bytes / 5)
+  })
+})
+
+const file = { type: 'file', mode: 0o644, mtime_us: 0, bytes: 0, sha256: '0'.repeat(64) }
+const link = { type: 'symlink', mode: 0o777, mtime_us: 0, bytes: 0, target: '/etc' }
+test.each([
+  [[{ ...file, path: '../a' }], /relative path/],
+  [[{ ...file, path: 'a/b' }], /parent directory/],
+  [
+    [
+      { ...link, path: 'a' },
+      { ...file, path: 'a/passwd' },
+    ],
+    /parent directory/,
+  ],
+  [
+    [
+      { ...file, path: 'a' },
+      { ...file, path: 'a' },
+    ],
+    /not in order/,
+  ],
+  [[{ ...file, path: 'a%00' }], /not escaped/],
+  [[{ ...file, path: 'n'.repeat(256) }], /longer than 255/],
+  [[{ ...file, path: 'a', type: 'deleted' }], /\/type/],
+  [[{ ...file, path: 'a', bytes: 5, parts: [[file.sha256, 0, 4]] }], /do not add up/],
+  [[{ ...file, path: 'a', bytes: 2 ** 50 }], /at most/],
+])('an uploaded manifest is refused: %j', async (entries, problem) => {
+  await expect(validateManifest(Readable.from([Buffer.from(manifestOf(entries))]))).rejects.toThrow(problem)
+})

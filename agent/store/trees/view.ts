@@ -1,0 +1,84 @@
+import type { TreeEntry } from '../../../contract/trees/entry.ts'
+import type { Blobs } from '../store.ts'
+import { TreeContent } from './content.ts'
+import type { TreeRef } from './manifest.ts'
+import { type Position, TreeReader } from './reader.ts'
+
+/** Marks a name in /code that also exists in /output. */
+const codeSuffix = '~code'
+
+export interface ListOptions {
+  readonly childrenOnly?: boolean
+  readonly from?: Position | undefined
+}
+
+/**
+ * A tree as users see it. A task's tree has the directories `output` and `code`, and its view shows the contents of both
+ * at the top level, so that `model.pt` has the same path wherever the program wrote it.
+ */
+export class TreeView {
+  readonly content: TreeContent
+  readonly #reader: TreeReader
+  readonly #isOutputs: boolean
+
+  private constructor(blobs: Pick<Blobs, 'open'>, reader: TreeReader, isOutputs: boolean) {
+    this.content = new TreeContent(blobs, reader.tree.holders)
+    this.#reader = reader
+    this.#isOutputs = isOutputs
+  }
+
+  static async open(blobs: Pick<Blobs, 'open'>, tree: TreeRef): Promise<TreeView> {
+    return new TreeView(blobs, await TreeReader.open(blobs, tree), false)
+  }
+
+  static async ofOutputs(blobs: Pick<Blobs, 'open'>, tree: TreeRef): Promise<TreeView> {
+    return new TreeView(blobs, await TreeReader.open(blobs, tree), true)
+  }
+
+  get tree(): TreeRef {
+    return this.#reader.tree
+  }
+
+  /** Returns the file or directory at a path, following symlinks that stay in the tree. */
+  async find(path: string): Promise<TreeEntry | undefined> {
+    const entry = await this.#resolve(path)
+    return entry && { ...entry, path }
+  }
+
+  /** Yields what is inside a directory ("" is the top level), or the file at that path. Parents come first. */
+  async *list(
+    path: string,
+    options: ListOptions = {},
+  ): AsyncGenerator<{ entry: TreeEntry; position: Position }> {
+    if (path === '')
+      return yield* this.#isOutputs ? this.#listOutputs(options) : this.#reader.below('', options)
+    const found = await this.#resolve(path)
+    if (found?.type === 'file') yield { entry: { ...found, path }, position: [0, 0] }
+    else if (found)
+      for await (const { entry, position } of this.#reader.below(found.path, options))
+        yield { entry: { ...entry, path: path + entry.path.slice(found.path.length) }, position }
+  }
+
+  async #resolve(path: string): Promise<TreeEntry | undefined> {
+    if (!this.#isOutputs) return this.#reader.resolve(path)
+    const [top = ''] = path.split('/', 1)
+    for (const root of ['output', 'code'])
+      if (await this.#reader.get(`${root}/${top}`)) return this.#reader.resolve(`${root}/${path}`)
+    if (!top.endsWith(codeSuffix)) return undefined
+    return this.#reader.resolve(`code/${top.slice(0, -codeSuffix.length)}${path.slice(top.length)}`)
+  }
+
+  async *#listOutputs(options: ListOptions): AsyncGenerator<{ entry: TreeEntry; position: Position }> {
+    for (const root of ['code', 'output']) {
+      let [top, suffix] = ['', '']
+      for await (const { entry, position } of this.#reader.below(root, options)) {
+        const path = entry.path.slice(root.length + 1)
+        const [name = ''] = path.split('/', 1)
+        if (name !== top && root === 'code')
+          suffix = (await this.#reader.get(`output/${name}`)) ? codeSuffix : ''
+        top = name
+        yield { entry: { ...entry, path: top + suffix + path.slice(top.length) }, position }
+      }
+    }
+  }
+}
