@@ -31,7 +31,11 @@ export async function provideInputs(
       await attempt.save({ inputs: [...binds] })
       await trees.fill(view, inside, source, signal)
       const kind = (await stat(cached)).isDirectory() ? 'directory' : 'file'
-      await makeMountPoint({ codeFolder: code, outputFolder: output }, input.target, runtime.name === 'docker' ? kind : { linkTo: cached })
+      await makeMountPoint(
+        { codeFolder: code, outputFolder: output },
+        input.target,
+        runtime.name === 'docker' ? kind : { linkTo: cached },
+      )
     } catch (error) {
       signal.throwIfAborted()
       const text = message('start.input', { input: formatInput(input), cause: (error as Error).message })
