@@ -44,6 +44,7 @@ export function taskView(state: State, row: TaskRow): Task {
     gpus: [...row.gpus],
     image_id: row.image_id ?? null,
     exit_code: row.exit_code,
+    ...(row.oom_killed ? { oom_killed: true } : {}),
     started_at: row.started_at,
     finished_at: row.finished_at,
     artifacts: artifacts && {

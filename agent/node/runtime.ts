@@ -15,6 +15,8 @@ export interface Runtime {
   list(): Promise<Found[]>
   /** Resolves when it has ended, or when nothing is left of it (`failure`). */
   wait(found: Found, signal: AbortSignal): Promise<Exit>
+  /** Resolves when a process of a running attempt has been killed for lack of memory. Throws if it cannot tell now. */
+  untilOom?(found: Found, signal: AbortSignal): Promise<void>
   /** What is wrong with the devices that a running attempt sees; absent where nothing keeps it from all of them. */
   wrongDevices?(found: Found, gpus: readonly string[]): Promise<StoredReason | undefined>
   /** What a running attempt has used since it began, and takes now; undefined when it has just ended. */
@@ -103,7 +105,16 @@ export interface Launch {
   readonly attempt: number
   readonly workload: string
   readonly image: string | null
+  /** Empty to run the image's CMD. */
   readonly command: readonly string[]
+  /** Replaces the image's ENTRYPOINT. An empty list removes it. */
+  readonly entrypoint?: readonly string[] | undefined
+  /** Absolute, or relative to /code. */
+  readonly workdir?: string | undefined
+  /** No code was uploaded, so the image's WORKDIR applies. */
+  readonly withoutCode?: boolean
+  /** Called before the command starts, with warnings for the beginning of its log. */
+  readonly onNotes?: (notes: readonly string[]) => Promise<void>
   /** SUBMARINE_OUTPUT and SUBMARINE_CA are added by the runtime: it knows where the task sees them. */
   readonly env: Readonly<Record<string, string>>
   readonly resources: Resources

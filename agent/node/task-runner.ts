@@ -11,6 +11,7 @@ import { launched, Unwanted } from './task/launch.ts'
 import { deviceVariables } from './task/visible.ts'
 import { LogCollector } from './task/log-collector.ts'
 import { appendNotes } from './task/notes.ts'
+import { noteOom, watchOom } from './task/oom.ts'
 import { beganAt, type StopOrder, stopWhenDue } from './task/stopper.ts'
 import { keepSynced } from './task/sync.ts'
 import { keepUse } from './task/use.ts'
@@ -111,6 +112,7 @@ export class TaskRunner {
     if (!found.exit) {
       side.push(stopWhenDue(attempt, found, this.#context, this.#stop.signal, watching))
       side.push(endOnWrongDevices(attempt, found, this.#context, watching))
+      side.push(watchOom(attempt, found, this.#context, watching))
       side.push(renewTickets(attempt, this.#context, watching))
       side.push(keepSynced(attempt, this.#context, watching))
       side.push(keepUse(attempt, found, this.#context, watching))
@@ -140,6 +142,7 @@ export class TaskRunner {
     this.#exited.resolve()
     if (attempt.found) await (this.#following ??= this.#followLog(attempt.found, signal))
     signal.throwIfAborted()
+    if (attempt.record.exit?.oomKilled) await noteOom(attempt, this.#context)
     // After a disk violation, each try would fill the disk again with copies of what was too much already.
     const isUrgent = () => this.#isKilled || attempt.record.violation?.code === 'disk_exceeded'
     const ignored = deviceVariables(attempt.workload.spec.roles[attempt.task.role]?.env ?? {})

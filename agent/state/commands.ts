@@ -156,6 +156,8 @@ export interface TaskReport {
   /** Of its host, told with the announcement. */
   readonly boot_id?: string
   readonly exit_code?: number | null
+  /** A process of the attempt was killed for lack of memory. */
+  readonly oom_killed?: true
   /** Digest of the image it runs, as the engine names it. */
   readonly image_id?: string
   readonly started_at?: string

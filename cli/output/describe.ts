@@ -23,6 +23,19 @@ const stateStyle: Record<RunState, Style> = {
   Stopped: 'yellow',
 }
 
+/** Returns the state, marked if a process was killed for lack of memory. */
+const stateOf = (terminal: Terminal, { state, oom_killed }: Pick<Task, 'state' | 'oom_killed'>): string =>
+  terminal.paint(stateStyle[state], state) + (oom_killed ? terminal.paint('yellow', ' (OOM)') : '')
+
+/** Returns a warning about OOM kills that the experiment's own reason does not mention. */
+export function oomWarning({ tasks }: Experiment): string | undefined {
+  const killed = tasks.filter(({ oom_killed, reason }) => oom_killed && reason?.code !== 'oom_killed')
+  if (!killed.length) return undefined
+  const names =
+    killed.slice(0, 3).map(taskName).join(', ') + (killed.length > 3 ? ` and ${killed.length - 3} more` : '')
+  return `A process of ${names} was killed: out of memory (OOM). The results may be incomplete. Request more memory with --memory.`
+}
+
 const ago = (time: string | null): string =>
   time === null ? '-' : formatDuration(Math.max(0, (Date.now() - Date.parse(time)) / 1000))
 
@@ -64,7 +77,7 @@ export function experimentTable(terminal: Terminal, experiments: readonly Experi
   const columns: Column<ExperimentSummary>[] = [
     { title: 'ID', cell: (e) => e.id },
     { title: 'NAME', cell: (e) => e.name },
-    { title: 'STATE', cell: (e) => terminal.paint(stateStyle[e.state], e.state) },
+    { title: 'STATE', cell: (e) => stateOf(terminal, e) },
     {
       title: 'NODE',
       cell: (e) =>
@@ -123,6 +136,7 @@ function shareOf({ spec }: Experiment, { role }: Task): string {
 }
 
 export function experimentDetails(terminal: Terminal, e: Experiment): string {
+  const oom = oomWarning(e)
   const head = properties([
     ['id', e.id],
     ['name', e.name],
@@ -133,6 +147,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
         (e.stop_requested && !isFinal(e.state) ? ' (stop requested)' : ''),
     ],
     ['reason', reasonOf(e)],
+    ...(oom ? [['warning', terminal.paint('yellow', oom)] as [string, string]] : []),
     ['created', e.created_at],
     ['started', e.started_at ?? '-'],
     ['finished', e.finished_at ?? '-'],
@@ -143,7 +158,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
   ])
   const columns: Column<Task>[] = [
     { title: 'TASK', cell: taskName },
-    { title: 'STATE', cell: (t) => terminal.paint(stateStyle[t.state], t.state) },
+    { title: 'STATE', cell: (t) => stateOf(terminal, t) },
     { title: 'ATTEMPT', cell: (t) => String(t.attempt) },
     { title: 'NODE', cell: (t) => nodeOf(t) ?? '-' },
     { title: 'RUNTIME', cell: runtimeOf },

@@ -5,7 +5,7 @@ import { counted } from '../../contract/grammar/counted.ts'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import { taskName } from '../../contract/workload/tasks.ts'
 import type { Terminal } from '../terminal.ts'
-import { runtimeOf } from './describe.ts'
+import { oomWarning, runtimeOf } from './describe.ts'
 import { ProgressLine } from './progress.ts'
 import { plain } from './table.ts'
 
@@ -125,7 +125,8 @@ export function savedOutputsText({ id, tasks, started_at }: Experiment): string 
 export function stateLine(e: Experiment): string {
   const where = e.tasks.flatMap((t) => (t.node ? [`${t.node_name}, ${runtimeOf(t)}`] : []))
   const place = where.length ? ` on ${[...new Set(where)].join('; ')}` : ''
-  return plain(`${e.id}: ${e.state}${place}${e.reason ? `: ${failedTasksText(e) ?? e.reason.message}` : ''}`)
+  const texts = [e.reason && (failedTasksText(e) ?? e.reason.message), oomWarning(e)].filter(Boolean)
+  return plain(`${e.id}: ${e.state}${place}${texts.length ? `: ${texts.join(' ')}` : ''}`)
 }
 
 /** For a multi-task experiment, names the failed tasks and why the first one failed. */

@@ -23,6 +23,9 @@ interface RunOptions extends CommonOptions, SchedulingOptions {
   name?: string
   image?: string
   environment?: string
+  entrypoint?: string
+  workdir?: string
+  user?: 'root'
   cpu?: number
   memory?: number
   disk?: number
@@ -59,8 +62,8 @@ export function runVerb(program: Command, tool: Tool): void {
     'run',
     'Run a command on the cluster\n\nUploads the working directory, submits the command as an experiment, and streams its logs. Ctrl-C asks whether to stop the experiment or to detach from it.',
   )
-    .argument('<command...>', 'Command to run, with its arguments')
-    .usage('[options] -- CMD [ARG…]')
+    .argument('[command...]', "Command to run, with its arguments (default: the image's CMD)")
+    .usage('[options] [-- CMD [ARG…]]')
     .option('--name <name>', 'Experiment name (default: the name of the working directory)', nameOption)
     .option('--image <image>', 'Container image (default: the image of your default environment)')
     .addOption(
@@ -68,6 +71,14 @@ export function runVerb(program: Command, tool: Tool): void {
         '--environment <name>',
         'Environment to run in, instead of --image (NAME, OWNER/NAME or NAME@VERSION)',
       ).conflicts('image'),
+    )
+    .option('--entrypoint <program>', 'Replace the ENTRYPOINT of the image; "" removes it')
+    .option(
+      '-w, --workdir <directory>',
+      "Working directory (default: /code, or the image's WORKDIR with --no-upload)",
+    )
+    .addOption(
+      new Option('--user <user>', 'Run as root, if the container policy allows it').choices(['root']),
     )
     .option('--cpu <cpus>', 'Number of CPUs, such as 4, 0.5 or 500m (default: 1)', cpuOption)
     .option('--memory <size>', 'Memory, such as 8Gi or 2048M (default: 1Gi)', bytesOption)
@@ -196,10 +207,14 @@ async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): P
 
 function specOf(terminal: Terminal, command: string[], options: RunOptions): ExperimentInput {
   const resources = resourcesOf(options)
+  // A line in quotes is meant for a shell, as in a spec.
+  const isLine = command.length === 1 && /\s/.test(command[0] ?? '') && !options.entrypoint
   return {
     name: options.name ?? nameFrom(terminal.cwd),
-    // A line in quotes is meant for a shell, as in a spec.
-    command: command.length === 1 && /\s/.test(command[0] ?? '') ? (command[0] ?? '') : command,
+    ...(command.length ? { command: isLine ? (command[0] ?? '') : command } : {}),
+    ...(options.entrypoint === undefined ? {} : { entrypoint: options.entrypoint }),
+    ...(options.workdir === undefined ? {} : { workdir: options.workdir }),
+    ...(options.user ? { user: options.user } : {}),
     env: Object.fromEntries((options.env ?? []).map((entry) => readEnv(terminal, entry))),
     ...(options.secret ? { secrets: options.secret.map(readSecret) } : {}),
     ...(options.mount ? { mounts: options.mount } : {}),

@@ -172,6 +172,12 @@ export const Task = z
     gpus: z.array(z.string()),
     image_id: z.string().nullable().optional().describe('Digest of the task’s image, as reported by Docker.'),
     exit_code: z.int().nullable(),
+    oom_killed: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether a process of this attempt was killed for lack of memory. The task may still run or succeed.',
+      ),
     started_at: Time.nullable(),
     finished_at: Time.nullable(),
     artifacts: z
@@ -289,6 +295,10 @@ export const ExperimentSummary = z
       .object({ gpus: z.int(), since: Time })
       .nullable()
       .describe('GPUs that its running tasks hold without using them.'),
+    oom_killed: z
+      .boolean()
+      .optional()
+      .describe('Whether a process of any task was killed for lack of memory.'),
     gpus: z.number().describe('GPUs requested by all tasks together.'),
     nodes: z
       .array(z.object({ id: z.string(), name: z.string(), unreachable: z.boolean() }))

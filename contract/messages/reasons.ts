@@ -67,6 +67,12 @@ export const reasons = templates({
     ({ bytes }) =>
       `内存不足（OOM）：超过 ${formatBytes(bytes)} 的限制而被终止。请申请更多内存，或减少用量（更小的批次、更少的数据加载进程）。`,
   ],
+  'task.oom': [
+    ({ bytes }: { bytes: number }) =>
+      `Out of memory (OOM): a process was killed for exceeding the limit of ${formatBytes(bytes)}. The results may be incomplete. Request more memory with --memory.`,
+    ({ bytes }) =>
+      `内存不足（OOM）：有进程因超过 ${formatBytes(bytes)} 的限制而被终止，结果可能不完整。请用 --memory 申请更多内存。`,
+  ],
   'exit.none': ['Exited without an exit code.', '已退出，没有退出码。'],
   'exit.not_executable': ['Exited with code 126 (command not executable).', '退出码 126（命令不可执行）。'],
   'exit.not_found': ['Exited with code 127 (command not found).', '退出码 127（找不到命令）。'],
@@ -192,6 +198,10 @@ export const reasons = templates({
       `Pulling image ${image}${total ? ` (${formatBytes(bytes)} of ${formatBytes(total)})` : ''}.`,
     ({ image, bytes, total }) =>
       `正在拉取镜像 ${image}${total ? `（${formatBytes(bytes)} / ${formatBytes(total)}）` : ''}。`,
+  ],
+  'start.no_command': [
+    'No command specified, and there is no CMD or ENTRYPOINT of an image to run. Specify a command.',
+    '未指定命令，也没有可运行的镜像 CMD 或 ENTRYPOINT。请指定命令。',
   ],
   'start.no_image': [
     'No image specified, and this node has no default image. Use `--image`, or start the agent with `--default-image`.',

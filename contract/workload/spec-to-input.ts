@@ -49,7 +49,7 @@ export function specToInput(spec: ExperimentSpec): ExperimentInput {
 
 const countOf = ({ replicas }: RoleSpec) => (replicas === 1 ? {} : { replicas })
 
-function roleText({ environment, image, command, resources, gpu, env }: RoleSpec) {
+function roleText({ environment, image, command, entrypoint, workdir, resources, gpu, env }: RoleSpec) {
   const { cpu, memory, disk } = resources
   const { memory: each, share, ...of } = gpu ?? {}
   const gpus = {
@@ -60,7 +60,9 @@ function roleText({ environment, image, command, resources, gpu, env }: RoleSpec
   }
   return {
     ...(image ? { environment: { image } } : environment ? { environment } : {}),
-    command: scriptOf(command) ?? [...command],
+    ...(command.length ? { command: scriptOf(command) ?? [...command] } : {}),
+    ...(entrypoint ? { entrypoint } : {}),
+    ...(workdir ? { workdir } : {}),
     resources: {
       cpu,
       memory: bytesText(memory),

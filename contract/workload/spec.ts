@@ -82,6 +82,19 @@ const Command = z
     'expected at most 128 KiB',
   )
 
+/** As in `docker run --entrypoint`, a string is one program, and an empty one removes the image's entrypoint. */
+const Entrypoint = z.union(
+  [
+    line(1024).transform((program) => (program === '' ? [] : [program])),
+    z
+      .array(text(1024))
+      .max(32)
+      .refine((words) => words[0] !== '', 'the first item must be a program name'),
+  ],
+  { error: 'expected a program, or a list of a program and its arguments' },
+)
+const Workdir = line(1024).min(1, 'expected a directory such as /app')
+
 const Timeout = parsedBy(
   z.union([z.string(), z.number()], { error: 'expected a duration such as 30 mins, 1h30m or 45s' }),
   parseDuration,
@@ -121,6 +134,8 @@ const RoleInput = z.strictObject({
   environment: Environment.optional(),
   resources: ResourceSpec.optional(),
   command: Command.optional(),
+  entrypoint: Entrypoint.optional(),
+  workdir: Workdir.optional(),
   env: Env.optional(),
 })
 
@@ -136,7 +151,13 @@ const SpecInput = z.strictObject({
   ),
   code: Code.optional().describe('Files to place in /code.'),
   command: Command.optional().describe(
-    'Command to run in /code. A string is run by sh, and a list is run directly. Files written to /code and /output are saved.',
+    "Command to run. A string is run by sh, and a list is run directly. Default: the image's CMD. Files written to /code and /output are saved.",
+  ),
+  entrypoint: Entrypoint.optional().describe(
+    "Replaces the image's ENTRYPOINT, which receives the command as its arguments. An empty string removes it.",
+  ),
+  workdir: Workdir.optional().describe(
+    "Working directory, absolute or relative to /code. Default: /code, or the image's WORKDIR if there is no code.",
   ),
   env: Env.default({}).describe('Environment variables.'),
   tags: z
@@ -195,7 +216,9 @@ const Role = z.strictObject({
     .describe('CPU architectures of the imported image. Tasks run only on matching nodes.'),
   resources: Resources,
   gpu: GpuNeed.optional(),
-  command: z.array(z.string()),
+  command: z.array(z.string()).describe("Empty to run the image's CMD."),
+  entrypoint: z.array(z.string()).optional(),
+  workdir: z.string().optional(),
   env: z.record(z.string(), z.string()),
 })
 
@@ -254,6 +277,8 @@ function expandedBytes({
   env,
   resources,
   environment,
+  entrypoint,
+  workdir,
   roles,
   ...rest
 }: z.output<typeof SpecInput>): number {
@@ -261,7 +286,7 @@ function expandedBytes({
   const inheritors = all.filter((role) => !role.command).length
   return (
     jsonBytes([rest, roles]) +
-    all.length * jsonBytes([env, resources, environment]) +
+    all.length * jsonBytes([env, resources, environment, entrypoint, workdir]) +
     inheritors * jsonBytes(command)
   )
 }
@@ -274,7 +299,10 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
   )) {
     const environment = role.environment ?? input.environment
     const command = role.command ?? input.command
-    if (!command)
+    const entrypoint = role.entrypoint ?? input.entrypoint
+    const workdir = role.workdir ?? input.workdir
+    // The CMD of a default image is usually a shell, which would exit at once and hide the mistake.
+    if (!command && !(entrypoint ? entrypoint.length : environment))
       errors.push(
         fieldError(original(input.roles ? `/roles/${name}/command` : '/command', moved), invalid('command')),
       )
@@ -283,6 +311,8 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
       ...(typeof environment === 'string' ? { environment } : environment),
       ...(role.resources ?? input.resources),
       command: command ?? [],
+      ...(entrypoint ? { entrypoint } : {}),
+      ...(workdir ? { workdir } : {}),
       env: { ...input.env, ...role.env },
     }
   }

@@ -38,6 +38,7 @@ export function summarizeTasks(tasks: readonly Task[]) {
       disk: total(pending, 'disk'),
     },
     idle: since ? { since, gpus: idle.reduce((sum, { gpus }) => sum + gpus.length, 0) } : null,
+    ...(tasks.some(({ oom_killed }) => oom_killed) ? { oom_killed: true } : {}),
     gpus: total(tasks, 'gpu'),
     nodes: [...nodes.values()],
     runtimes: [...new Set(tasks.flatMap(({ runtime }) => runtime ?? []))],

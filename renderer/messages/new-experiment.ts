@@ -26,6 +26,16 @@ export const t = texts({
   image: ['Image', '镜像'],
   imageOfEnvironment: ['The environment supplies the image.', '镜像由所选环境提供。'],
   imageHint: ['Leave empty to use the default image.', '留空则使用默认镜像。'],
+  entrypoint: ['Entrypoint', '入口程序'],
+  entrypointHint: [
+    'Replaces the one of the image. Enter [] for none.',
+    '替换镜像的入口程序。输入 [] 表示不使用。',
+  ],
+  workdir: ['Working directory', '工作目录'],
+  workdirHint: [
+    'Default: /code, or the WORKDIR of the image if there is no code.',
+    '默认为 /code；没有代码时为镜像的 WORKDIR。',
+  ],
   command: ['Command', '命令'],
   commandHint: [
     'Runs with sh in /code. Files written to $SUBMARINE_OUTPUT (/output) are saved as artifacts.',

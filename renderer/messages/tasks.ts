@@ -12,6 +12,11 @@ export const t = texts({
   duration: ['Duration', '时长'],
   lastKnownState: ['Showing the last known state', '显示的是最后已知状态'],
   unreachableSince: ['unreachable since {time}', '自 {time} 起不可达'],
+  oom: ['Out of memory', '内存不足'],
+  oomWhy: [
+    'A process was killed for exceeding the memory limit (OOM). The results may be incomplete. Request more memory.',
+    '有进程因超过内存限制（OOM）而被终止，结果可能不完整。请申请更多内存。',
+  ],
   noIsolation: ['no isolation', '无隔离'],
   noIsolationWhy: [
     'Runs as a host process, with no isolation from other tasks or the host',

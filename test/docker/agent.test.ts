@@ -103,6 +103,28 @@ describe('agents on a Docker Engine', needs.engine, () => {
     expect(await lab.ended(nowhere.id)).toMatchObject({ state: 'Failed', reason: { code: 'image_missing' } })
   })
 
+  it('report the OOM kill of a child process while the task runs, and after it has succeeded', async () => {
+    const eat = 'python3 -c "x=bytearray(600*2**20)" 2>&1 | tee log'
+    const resources = 'cpu=0.5, memory=128Mi'
+    const done = await lab.submit({ name: 'done', command: eat, resources })
+    const running = await lab.submit({
+      name: 'running',
+      command: `${eat}; sleep 600`,
+      resources,
+      workdir: '/tmp',
+    })
+    const warning = /^\[submarine\] Out of memory \(OOM\).*128 MiB/
+    expect(await lab.ended(done.id)).toMatchObject({ state: 'Succeeded', oom_killed: true })
+    expect(await lab.logOf(done.id)).toContainEqual(expect.stringMatching(warning))
+    const seen = await lab.until(running.id, ({ oom_killed }) => oom_killed === true)
+    expect(seen).toMatchObject({ state: 'Running', tasks: [{ oom_killed: true }] })
+    await lab.client().call('experiments.stop', { params: { experiment: running.id } })
+    await lab.ended(running.id)
+    const log = await lab.logOf(running.id)
+    expect(log[0]).toMatch(/^\[submarine\] The working directory is \/tmp/)
+    expect(log.filter((line) => warning.test(line))).toHaveLength(1)
+  })
+
   it('stop a container that ignores SIGTERM, after the grace', async () => {
     const { id } = await lab.submit({
       name: 'stubborn',

@@ -220,19 +220,6 @@ describe('containers on a real engine', needs.engine, () => {
     }
   })
 
-  test('an entry point of the image does not come before the command', async () => {
-    await engine.docker
-      .createContainer({ Image: baseImageTag, Cmd: ['true'] })
-      .then((container) => container.commit({ repo: 'with-entry', changes: 'ENTRYPOINT ["echo", "entry"]' }))
-    const runtime = newRuntime()
-    const found = await runtime.start(
-      launch('', { image: 'with-entry:latest', command: ['echo', 'as it is'] }),
-    )
-    await runtime.wait(found, never)
-    expect(lines(await whole(runtime, found))).toEqual(['as it is'])
-    await engine.docker.getImage('with-entry:latest').remove({ force: true })
-  })
-
   test('an image that nobody has is missing, and it is said what to do', async () => {
     const starting = newRuntime().start(launch('true', { image: '127.0.0.1:9/nobody/has:this' }))
     await expect(starting).rejects.toMatchObject({ name: 'StartFailure', code: 'image_missing' })

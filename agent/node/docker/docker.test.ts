@@ -141,7 +141,7 @@ describe('what the engine is told of an attempt', () => {
     expect(made.Env).toContain('HOME=/root')
   })
   test('its environment may set what is a default, but never which GPUs it sees', () => {
-    expect(spec().Env).toEqual([
+    expect(spec().Env?.filter((line) => !/THREADS|CPU_COUNT|GOMAXPROCS/.test(line))).toEqual([
       'PYTHONUNBUFFERED=0',
       'HOME=/home/u20007',
       'USER=u20007',
@@ -160,6 +160,14 @@ describe('what the engine is told of an attempt', () => {
       'SUBMARINE_OUTPUT=/output',
       'SUBMARINE_CA=/run/submarine/ca.pem',
     ])
+  })
+  test('sizes thread pools by the CPU request, unless the user does', () => {
+    const envOf = (cpu: number, env = {}) => spec({ resources: { ...resources, cpu }, env }).Env
+    expect(envOf(0.5)).toEqual(expect.arrayContaining(['OMP_NUM_THREADS=1', 'GOMAXPROCS=1']))
+    expect(envOf(4.5)).toEqual(expect.arrayContaining(['MKL_NUM_THREADS=4', 'PYTHON_CPU_COUNT=4']))
+    // PyTorch prefers MKL_NUM_THREADS, so a default for it would override the user's choice.
+    const chosen = envOf(4, { OMP_NUM_THREADS: '2' })?.filter((line) => /^(OMP|MKL|RAYON)/.test(line))
+    expect(chosen).toEqual(['RAYON_NUM_THREADS=4', 'OMP_NUM_THREADS=2'])
   })
   test('GPUs are asked for by their UUIDs', () => {
     const made = spec({ gpus: ['GPU-a', 'GPU-b'] })

@@ -19,6 +19,7 @@ import {
   StartFailure,
   type TaskCounters,
 } from '../runtime.ts'
+import { createWorkdir } from '../task/workdir.ts'
 import { linkHomeCache } from './cache.ts'
 import { countersOf } from './counters.ts'
 import { deviceGroups, type HostDevices, mismatch } from './devices.ts'
@@ -30,10 +31,13 @@ import { checkGrants } from './grants.ts'
 import { EngineImages } from './image.ts'
 import { withDeferredCommand } from './interactive.ts'
 import { ContainerLogs } from './log.ts'
+import { ImageReaders } from './image-files.ts'
+import { giveDirectories, type ImageSetup, imageSetup } from './image-setup.ts'
 import { isAboutNetwork, networkName, Networks } from './network.ts'
-import { homeOf, makePerson, NamesOfImages, personFiles } from './task-user.ts'
+import { untilOom } from './oom.ts'
+import { homeOf, makePerson, personFiles } from './task-user.ts'
 import { isAboutHolder, isHolder, type Listed, ReadyNetworks } from './ready-networks.ts'
-import { containerName, containerSpec, type Host, labelFilter } from './spec.ts'
+import { containerName, containerSpec, type Host, labelFilter, mountTargets } from './spec.ts'
 import type { Owner } from './owner.ts'
 import { giveTo, openUp } from './workspace.ts'
 
@@ -59,7 +63,7 @@ export class DockerRuntime implements Runtime {
   readonly name = 'docker'
   readonly #options: DockerOptions
   readonly #images: Pick<EngineImages, 'ensure'>
-  readonly #names = new NamesOfImages()
+  readonly #imageFiles: ImageReaders
   readonly #networks: Networks
   readonly #logs: ContainerLogs
   /** Only where they are asked for, by `prepare`. */
@@ -68,6 +72,7 @@ export class DockerRuntime implements Runtime {
   constructor(options: DockerOptions) {
     this.#options = options
     this.#images = options.images ?? new EngineImages({ engine: options.engine })
+    this.#imageFiles = new ImageReaders(options.owner)
     this.#networks = new Networks(options.owner)
     this.#logs = new ContainerLogs(options.engine.socketPath)
   }
@@ -100,9 +105,16 @@ export class DockerRuntime implements Runtime {
     const docker = await this.#options.engine.client()
     this.#logs.prepare()
     // Its name is its own: asking first whether it is there already would cost every start what almost none needs.
-    const { id, isNew } = await this.#create(docker, launch, signal)
-    const begins = isNew || (await docker.getContainer(id).inspect()).State.Status === 'created'
-    if (begins) await this.#logs.capture(id, launch.ownFolder)
+    const { id, isNew, image, setup } = await this.#create(docker, launch, signal)
+    const known = isNew ? undefined : await docker.getContainer(id).inspect()
+    const begins = !known || known.State.Status === 'created'
+    if (begins) {
+      // The name may mean another image by now, and the directories were checked only in that one.
+      const directories = known && known.Image !== image ? [] : setup.directories
+      const refusals = await giveDirectories(docker.getContainer(id), directories, launch.person.uid)
+      await launch.onNotes?.([...setup.notes, ...refusals])
+      await this.#logs.capture(id, launch.ownFolder)
+    }
     // Nobody can be joined just now, so this time it gets a network of its own.
     if (begins && !(await this.#begin(docker, id, launch))) return this.start(launch, signal)
     const found = foundOf(await docker.getContainer(id).inspect())
@@ -138,6 +150,10 @@ export class DockerRuntime implements Runtime {
         await delay(1000, undefined, { signal })
       }
     }
+  }
+
+  async untilOom(found: Found, signal: AbortSignal): Promise<void> {
+    return untilOom(await this.#options.engine.client(), found.handle, signal)
   }
 
   async wrongDevices(found: Found, gpus: readonly string[]): Promise<StoredReason | undefined> {
@@ -202,15 +218,15 @@ export class DockerRuntime implements Runtime {
     docker: Docker,
     launch: Launch,
     signal?: AbortSignal,
-  ): Promise<{ id: string; isNew: boolean }> {
+  ): Promise<{ id: string; isNew: boolean; image: string; setup: ImageSetup }> {
     const image = launch.image ?? this.#options.defaultImage
     if (!image) throw new StartFailure('image_missing', message('start.no_image'))
     const id = await this.#images.ensure(image, { signal, onPull: (now) => launch.onPull?.(image, now) })
     signal?.throwIfAborted()
     await checkGrants(launch.asks)
     const host = await this.#host(docker, launch)
-    const path = await this.#makePerson(docker, launch, id)
-    const cache = await this.#cache(docker, launch, id)
+    const setup = await this.#setUp(docker, launch, id)
+    const cache = await this.#cache(launch, setup)
     await handOver(launch, host)
     const holder = host.tenant && joinsOthers(launch) ? await this.#ready?.take() : undefined
     const joins = holder && { joins: holder.id }
@@ -218,15 +234,16 @@ export class DockerRuntime implements Runtime {
     const spec = containerSpec({ ...launch, cache, binds }, id, this.#options.owner, {
       ...host,
       ...joins,
-      ...(path ? { path } : {}),
+      setup,
     })
     try {
       const container = await docker.createContainer(launch.interactive ? withDeferredCommand(spec) : spec)
       if (holder) this.#ready?.joined(container.id, holder)
-      return { id: container.id, isNew: true }
+      return { id: container.id, isNew: true, image: id, setup }
     } catch (error) {
       if (holder) this.#ready?.notJoined(holder, statusOf(error) !== undefined)
-      if (statusOf(error) === 409) return { id: await this.#ofSameName(docker, launch, error), isNew: false }
+      if (statusOf(error) === 409)
+        return { id: await this.#ofSameName(docker, launch, error), isNew: false, image: id, setup }
       throw refused(error)
     }
   }
@@ -242,23 +259,20 @@ export class DockerRuntime implements Runtime {
     )
   }
 
-  /** Answers where the image has its programs, if it says so. */
-  async #makePerson(
-    docker: Docker,
-    { asks, person, ownFolder }: Launch,
-    image: string,
-  ): Promise<string | undefined> {
-    if (asks.user === 'root') return undefined
-    const names = await this.#names.of(docker, image, this.#options.owner)
-    await makePerson(ownFolder, person, names)
-    return names.path
+  async #setUp(docker: Docker, launch: Launch, image: string): Promise<ImageSetup> {
+    const setup = await this.#imageFiles.read(docker, image, (files) =>
+      imageSetup(launch, files, mountTargets(launch)),
+    )
+    if (launch.asks.user !== 'root') await makePerson(launch.ownFolder, launch.person, setup.names)
+    await createWorkdir(launch, setup.workdir)
+    return setup
   }
 
   /** Returns the host directory to mount as the cache, if any. */
-  async #cache(docker: Docker, launch: Launch, image: string): Promise<string | undefined> {
+  async #cache(launch: Launch, { ownCache }: ImageSetup): Promise<string | undefined> {
     if (launch.asks.user !== 'root')
       await linkHomeCache(launch, homeOf(launch.person), personFiles(launch.ownFolder).home)
-    else if ((await this.#names.of(docker, image, this.#options.owner)).ownCache) return undefined
+    else if (ownCache) return undefined
     return launch.cache
   }
 

@@ -4,8 +4,10 @@ import { cacheEnvironment, cacheTarget } from '../cache/task-view.ts'
 import type { Launch } from '../runtime.ts'
 import { homeOf, personEnvironment, personFiles } from './task-user.ts'
 import { stoppable } from '../task/stoppable.ts'
+import { threadEnvironment } from '../task/threads.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
+import type { ImageSetup } from './image-setup.ts'
 import type { Owner } from './owner.ts'
 
 /** The capabilities of the engine's host that affect containers. */
@@ -23,8 +25,8 @@ export interface Host {
   readonly nvidia?: 'runtime' | 'cdi'
   /** The devices of the attempt, as far as they are known here. */
   readonly gpus?: readonly Gpu[]
-  /** Where the image has its programs. */
-  readonly path?: string
+  /** How the attempt runs in its image. Default: the command as it is, in /code. */
+  readonly setup?: ImageSetup
   /** Groups that own the device files of AMD's GPUs. */
   readonly deviceGroups?: readonly string[]
 }
@@ -97,17 +99,17 @@ export function containerSpec(
   owner: Owner,
   host: Host,
 ): ContainerCreateOptions & { name: string } {
-  const { command, toAll } = stoppable(launch.command)
+  const { command, toAll } = host.setup ?? stoppable(launch.command)
   const [program, ...words] = command
   // The engine's init is tini.
   const env = { ...environment(launch, host), ...(toAll && { TINI_KILL_PROCESS_GROUP: '1' }) }
   return {
     name: containerName(launch.task, launch.attempt),
     Image: image,
-    // The command is run as it is: an entry point of the image must not be put in front of it.
+    // The command already includes the image's entrypoint.
     Entrypoint: program === undefined ? [] : [program],
     Cmd: words,
-    WorkingDir: codeMount,
+    WorkingDir: host.setup?.workdir ?? codeMount,
     // Never the image's own choice, which is root in most.
     User: launch.asks.user === 'root' ? '0:0' : `${launch.person.uid}:${launch.person.uid}`,
     Env: Object.entries(env).map(([key, value]) => `${key}=${value}`),
@@ -118,9 +120,18 @@ export function containerSpec(
       [labels.attempt]: String(launch.attempt),
       [labels.directory]: launch.ownFolder,
     },
-    HostConfig: hostConfig(launch, host),
+    HostConfig: withImage(hostConfig(launch, host), host.setup),
   }
 }
+
+function withImage(config: HostConfig = {}, setup: ImageSetup | undefined): HostConfig {
+  const GroupAdd = [...new Set([...(config.GroupAdd ?? []), ...(setup?.groups ?? [])])]
+  const Mounts = config.Mounts?.filter(({ Target }) => !setup?.ownCode || Target !== codeMount)
+  return { ...config, Mounts, ...(GroupAdd.length ? { GroupAdd } : {}) }
+}
+
+/** Returns the paths in the container at which something is mounted. */
+export const mountTargets = (launch: Launch): string[] => mounts(launch).map(({ Target }) => Target)
 
 function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostConfig'] {
   const memory = Math.max(launch.resources.memory, leastMemory)
@@ -210,10 +221,14 @@ function environment(launch: Launch, host: Host): Record<string, string> {
   )
   return {
     PYTHONUNBUFFERED: '1',
+    ...threadEnvironment(launch.resources.cpu, { ...host.setup?.imageEnv, ...launch.env }),
+    // Many entrypoints start a tini of their own, which warns unless it is process 1 or has this variable.
+    ...(host.setup?.command.some((word) => /(^|\/)tini$/.test(word)) && { TINI_SUBREAPER: '1' }),
     ...(launch.asks.user === 'root'
       ? { HOME: '/root', USER: 'root' }
-      : personEnvironment(launch.person, host.path)),
+      : personEnvironment(launch.person, host.setup?.imageEnv['PATH'])),
     ...(launch.cache ? cacheEnvironment(cacheTarget(launch.asks.user === 'root')) : {}),
+    ...host.setup?.env,
     ...withoutDeviceVariables({ ...launch.env, ...launch.secrets?.env }),
     // After them, so that neither the image nor the workload can ask for GPUs that are another task's.
     ...visible,

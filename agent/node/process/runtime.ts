@@ -23,8 +23,10 @@ import {
 } from '../runtime.ts'
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
 import { stoppable } from '../task/stoppable.ts'
+import { threadEnvironment } from '../task/threads.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { type Vendor, visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
+import { createWorkdir, unsavedWorkdirNote, workdirOf } from '../task/workdir.ts'
 import { groupCounters, groupPids } from './counters.ts'
 import { bootId, isAlive, signalGroup } from './proc.ts'
 
@@ -61,6 +63,8 @@ export class ProcessRuntime implements Runtime {
   }
 
   async start(launch: Launch): Promise<Found> {
+    if (!launch.command.length && !launch.entrypoint?.length)
+      throw new StartFailure('start_failed', message('start.no_command'))
     // What a process is started with is kept in a file.
     if (Object.keys(launch.secrets?.env ?? {}).length)
       throw new StartFailure('secret_refused', message('secret.files_only'))
@@ -71,7 +75,7 @@ export class ProcessRuntime implements Runtime {
     if (launch.cache) await linkCache(homeOf(launch), launch.cache)
     const files = filesIn(handle)
     if (!(await readJson(files.launch)))
-      await writeJson(files.launch, processLaunch(launch, this.#vendorOf(launch)))
+      await writeJson(files.launch, processLaunch(launch, this.#vendorOf(launch), await cwdOf(launch)))
     let found = await observe(handle, launch)
     if (found.startedAt === null && !found.exit) {
       this.#spawnShim(handle)
@@ -160,19 +164,27 @@ const homeOf = ({ ownFolder }: Launch) => path.join(ownFolder, 'home')
 
 const searchPath = () => process.env['PATH'] ?? '/usr/local/bin:/usr/bin:/bin'
 
-function processLaunch(launch: Launch, vendor: Vendor): ProcessLaunch {
+async function cwdOf(launch: Launch): Promise<string> {
+  const workdir = workdirOf(launch) ?? '/code'
+  const saved = await createWorkdir(launch, workdir)
+  if (saved === undefined) await launch.onNotes?.([unsavedWorkdirNote(workdir)])
+  return saved ?? workdir
+}
+
+function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaunch {
   const { task, attempt, command, codeFolder, outputFolder, caFile, gpus, secrets } = launch
   return {
     task,
     attempt,
-    command: stoppable(command).command,
-    cwd: codeFolder,
+    command: [...(launch.entrypoint ?? []), ...stoppable(command).command],
+    cwd,
     env: {
       PATH: searchPath(),
       HOME: homeOf(launch),
       ...(launch.cache ? cacheEnvironment(launch.cache) : {}),
       LANG: 'C.UTF-8',
       PYTHONUNBUFFERED: '1',
+      ...threadEnvironment(launch.resources.cpu, launch.env),
       ...withoutDeviceVariables(launch.env),
       // Nothing keeps a process from another task's GPUs, but programs that mean well look here.
       ...visibleDevices(gpus, vendor),

@@ -97,6 +97,7 @@ export class Attempt {
       attempt: this.task.attempt,
       node: this.task.node ?? '',
       state,
+      ...(this.#record.oomKilled ? { oom_killed: true } : {}),
       ...(startedAt ? { started_at: milliseconds(startedAt) } : {}),
     }
   }
@@ -111,7 +112,7 @@ export class Attempt {
     // The violation may have been amended after the exit, with the files that were deleted.
     const exit = violation ? { ...this.#record.exit, failure: violation } : this.#record.exit
     const { rescued, artifacts, log, metrics } = finished
-    const outcome = outcomeOf(exit, stopped, {
+    const outcome = outcomeOf({ ...exit, oomKilled: exit.oomKilled || !!this.#record.oomKilled }, stopped, {
       resources: this.task.resources,
       timeoutSeconds: this.limitSeconds(),
     })

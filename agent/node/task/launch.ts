@@ -20,6 +20,7 @@ import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { taskEnvironment, tokenDigest } from './environment.ts'
 import { prepareFiles } from './files.ts'
+import { appendNotes } from './notes.ts'
 import { withHostAccess } from './host-access.ts'
 import { secretsOf } from './secrets.ts'
 import { pullProgressReporter } from './pull-progress.ts'
@@ -181,6 +182,13 @@ function checkPolicy({ workload }: Attempt, { cluster }: RunnerContext): void {
 const worksTogether = ({ roles, array }: WorkloadSpec): boolean =>
   !array && Object.values(roles).reduce((sum, { replicas }) => sum + replicas, 0) > 1
 
+/** A start is repeated after an error or a restart of the agent. */
+async function noteOnce(attempt: Attempt, context: RunnerContext, notes: readonly string[]): Promise<void> {
+  if (!notes.length || attempt.record.hasStartNotes) return
+  await attempt.remember({ hasStartNotes: true })
+  await appendNotes(context, attempt.task.id, attempt.task.attempt, notes)
+}
+
 function launchOf(attempt: Attempt, context: RunnerContext): Launch {
   const { task, workload, record } = attempt
   const { api, folders, cluster } = context
@@ -193,6 +201,10 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     workload: task.workload,
     image: imageOf(role),
     command: role?.command ?? [],
+    entrypoint: role?.entrypoint,
+    workdir: role?.workdir,
+    withoutCode: !workload.spec.code,
+    onNotes: (notes) => noteOnce(attempt, context, notes),
     env: taskEnvironment(task, workload, { url: api.url, token: record.token }),
     resources: task.resources,
     gpus: task.gpus,

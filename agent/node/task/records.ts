@@ -50,6 +50,10 @@ export interface AttemptRecord {
   readonly inputs?: readonly Bind[]
   /** The name of its owner's cache on this node. */
   readonly cache?: string
+  /** The warnings about the image and the working directory are in the log. */
+  readonly hasStartNotes?: true
+  /** One of its processes was killed for lack of memory, and the log says so. */
+  readonly oomKilled?: true
   readonly exit: Exit | null
   readonly report: TaskReport | null
 }

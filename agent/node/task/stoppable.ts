@@ -58,3 +58,16 @@ export function stoppable(command: readonly string[]): Stoppable {
   const before = toAll ? "trap 'wait; exit 143' TERM; " : 'exec '
   return { command: [program, option, before + script, ...words], toAll }
 }
+
+/** `kill -0 -1` succeeds while the container has a process other than its init and this shell. */
+const untilAllHaveEnded = `trap 'stopping=1' TERM; "$@"; code=$?
+while [ -n "$stopping" ] && kill -0 -1 2>/dev/null; do sleep 0.1; done; exit $code`
+
+/**
+ * For an entrypoint that starts the command as its child and dies on SIGTERM. The signal goes to all processes, and
+ * the container lives until those that the entrypoint left behind have ended.
+ */
+export const outlastWrapper = (command: readonly string[]): Stoppable => ({
+  command: ['/bin/sh', '-c', untilAllHaveEnded, 'sh', ...command],
+  toAll: true,
+})

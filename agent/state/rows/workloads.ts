@@ -111,6 +111,8 @@ export interface TaskRow extends Versioned {
   readonly idle_seconds?: number
   /** The start of the current idle period, or null if the task is busy. */
   readonly idle_since?: string | null
+  /** A process of the newest attempt was killed for lack of memory. */
+  readonly oom_killed?: boolean
   /** Failures that were tried again so far. */
   readonly retried?: number
   /** Not placed before: the pause after a failure. */

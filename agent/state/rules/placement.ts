@@ -172,6 +172,7 @@ function start(
     not_before: null,
     idle_seconds: 0,
     idle_since: null,
+    ...(task.oom_killed ? { oom_killed: false } : {}),
   })
   tx.event(
     'task.placed',

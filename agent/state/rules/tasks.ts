@@ -48,6 +48,8 @@ export function report(tx: Transaction, command: TaskReport): void {
   }
   if (state !== task.state) taskEvent(tx, task, state, reason)
   else if (state === 'Running' && reason && reason.code !== task.reason?.code) troubled(tx, task, reason)
+  if (seen.oom_killed && !task.oom_killed)
+    troubled(tx, task, { code: 'oom_killed', text: message('task.oom', { bytes: task.resources.memory }) })
   tx.put('tasks', task.id, { ...seen, state, reason })
   failGang(tx, task.workload)
 }
@@ -103,6 +105,7 @@ function merge(task: TaskRow, command: TaskReport): TaskRow {
     boot_id: command.boot_id ?? task.boot_id ?? null,
     exit_code: command.exit_code ?? task.exit_code,
     ...(command.image_id === undefined ? {} : { image_id: command.image_id }),
+    ...(command.oom_killed ? { oom_killed: true } : {}),
     started_at: command.started_at ?? task.started_at,
     log: command.log ?? task.log,
     metrics: command.metrics ?? task.metrics,

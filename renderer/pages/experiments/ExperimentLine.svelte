@@ -8,6 +8,7 @@
   import RichText from '../../ui/RichText.svelte'
   import Time from '../../ui/Time.svelte'
   import { nodesOf } from './experiments.ts'
+  import OomBadge from './OomBadge.svelte'
   import Tags from './Tags.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()
@@ -51,6 +52,7 @@
       </RichText>
     </li>
   {/if}
+  {#if experiment.oom_killed}<li><OomBadge of={experiment} /></li>{/if}
   {#if experiment.spec.tags.length}<li><Tags tags={experiment.spec.tags} most={6} /></li>{/if}
 </ul>
 

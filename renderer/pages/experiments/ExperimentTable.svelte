@@ -12,6 +12,7 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
+  import OomBadge from './OomBadge.svelte'
   import { nodesOf, resultOf, stateOrder } from './experiments.ts'
   import Tags from './Tags.svelte'
 
@@ -58,7 +59,7 @@
   })
 </script>
 
-{#snippet state(row: ExperimentSummary)}<Status state={row.state} />{/snippet}
+{#snippet state(row: ExperimentSummary)}<Status state={row.state} /> <OomBadge of={row} />{/snippet}
 {#snippet name(row: ExperimentSummary)}{row.name}{/snippet}
 {#snippet tags(row: ExperimentSummary)}<Tags tags={tagsOf(row)} />{/snippet}
 {#snippet owner(row: ExperimentSummary)}{row.owner}{/snippet}

@@ -12,7 +12,16 @@
   /** The advanced fields. They are collapsed unless one has a value or an error. */
   const { form }: { form: NewExperiment } = $props()
   const { api } = getConsole()
-  const names = ['replicas', 'array', 'queue', 'priority', 'retries', 'restart'] as const
+  const names = [
+    'entrypoint',
+    'workdir',
+    'replicas',
+    'array',
+    'queue',
+    'priority',
+    'retries',
+    'restart',
+  ] as const
   const usual = emptyForm()
   const fields = $derived(form.errors.fields)
   const isSaid = $derived(names.some((name) => form.values[name] !== usual[name] || fields[name]))
@@ -28,6 +37,16 @@
   <summary><ChevronRight size={14} />{t.more}<span>{t.moreHint}</span></summary>
   <div class="grid">
     {#if !form.values.roles}
+      <Field label={t.entrypoint} optional error={fields.entrypoint} hint={t.entrypointHint}>
+        {#snippet children(control)}
+          <input {...control} bind:value={form.values.entrypoint} autocomplete="off" spellcheck="false" />
+        {/snippet}
+      </Field>
+      <Field label={t.workdir} optional error={fields.workdir} hint={t.workdirHint}>
+        {#snippet children(control)}
+          <input {...control} bind:value={form.values.workdir} autocomplete="off" spellcheck="false" />
+        {/snippet}
+      </Field>
       <Field label={t.replicas} error={fields.replicas} hint={t.replicasHint}>
         {#snippet children(control)}
           <input {...control} bind:value={form.values.replicas} inputmode="numeric" autocomplete="off" />

@@ -17,6 +17,7 @@
   import Time from '../../ui/Time.svelte'
   import { explainExit } from './explain.ts'
   import { gpusOfTask } from './experiments.ts'
+  import OomBadge from './OomBadge.svelte'
   import { localized } from '../../messages/localized.ts'
 
   interface Props {
@@ -53,7 +54,8 @@
 {/snippet}
 {#snippet state(task: Task)}<span title={task.reason && localized(task.reason)}
     ><Status state={task.state} /></span
-  >{/snippet}
+  >
+  <OomBadge of={task} />{/snippet}
 {#snippet node(task: Task)}
   {#if task.node}<a href={href('node', { name: cluster.nodeName(task.node) ?? task.node })}
       >{cluster.nodeName(task.node)}</a

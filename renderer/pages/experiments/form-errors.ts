@@ -16,6 +16,8 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/name/, 'name'],
   [/^(\/roles\/worker)?\/environment/, 'image'],
   [/^(\/roles\/worker)?\/command/, 'command'],
+  [/^(\/roles\/worker)?\/entrypoint/, 'entrypoint'],
+  [/^(\/roles\/worker)?\/workdir/, 'workdir'],
   [/^(\/roles\/worker)?\/resources\/memory/, 'memory'],
   [/^(\/roles\/worker)?\/resources\/gpu[./]model/, 'gpuModel'],
   [/^(\/roles\/worker)?\/resources\/gpu[./]memory/, 'gpuMemory'],

@@ -22,6 +22,9 @@ export interface FormValues {
   environment: string
   image: string
   command: string
+  /** A program, or a JSON list as in a Dockerfile. Empty: the image's. */
+  entrypoint: string
+  workdir: string
   cpu: string
   memory: string
   gpus: string
@@ -58,6 +61,8 @@ export const emptyForm = (): FormValues => ({
   environment: '',
   image: '',
   command: '',
+  entrypoint: '',
+  workdir: '',
   cpu: '1',
   memory: '1Gi',
   gpus: '0',
@@ -114,6 +119,30 @@ function schedulingOf({
   })
 }
 
+function commandOf({
+  command,
+  entrypoint,
+  workdir,
+  image,
+  environment,
+}: FormValues): Partial<ExperimentInput> {
+  const program = entrypoint.trim()
+  const hasDefault = program || image.trim() || environment
+  return {
+    ...(hasDefault && !command.trim() ? {} : { command }),
+    ...(program ? { entrypoint: jsonList(program) ?? program } : {}),
+    ...given({ workdir: workdir.trim() }),
+  }
+}
+
+function jsonList(text: string): string[] | undefined {
+  try {
+    return text.startsWith('[') ? (JSON.parse(text) as string[]) : undefined
+  } catch {
+    return undefined
+  }
+}
+
 export function toInput(values: FormValues, upload?: string): ExperimentInput {
   const code = upload ? { upload } : values.code
   const tags = values.tags
@@ -132,7 +161,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
       : {
           ...(values.image.trim() ? { environment: { image: values.image.trim() } } : {}),
           ...(values.environment ? { environment: values.environment } : {}),
-          command: values.command,
+          ...commandOf(values),
           resources: resourcesOf(values),
           ...(Object.keys(env).length ? { env } : {}),
           ...(replicas === 1 || replicas === ''
@@ -165,6 +194,8 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   name: ['name'],
   environment: ['environment', 'image'],
   command: ['command'],
+  entrypoint: ['entrypoint'],
+  workdir: ['workdir'],
   resources: ['cpu', 'memory', 'gpus', 'gpuModel', 'gpuMemory', 'beside'],
   timeout: ['timeout'],
   restart: ['restart'],
@@ -237,6 +268,8 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     environment: role.image ? '' : (role.environment ?? ''),
     image: role.image ?? '',
     command: commandText(role.command),
+    entrypoint: role.entrypoint ? JSON.stringify(role.entrypoint) : '',
+    workdir: role.workdir ?? '',
     cpu: String(role.resources.cpu),
     memory: bytesText(role.resources.memory),
     gpus: String(role.resources.gpu),

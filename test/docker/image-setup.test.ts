@@ -1,0 +1,194 @@
+// An image's ENTRYPOINT, CMD, WORKDIR, USER and VOLUMEs on a real engine.
+import { mkdir, mkdtemp, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.ts'
+import { DockerEngine } from '../../agent/node/docker/engine.ts'
+import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
+import type { Launch } from '../../agent/node/runtime.ts'
+import { saver } from '../../agent/node/testing/saver.ts'
+import { needs } from '../setup/needs.ts'
+import { type Engine, startEngine } from './engine.ts'
+
+const never = new AbortController().signal
+const sh = (script: string) => ['/bin/sh', '-c', script]
+
+/** The files of all images in this test. The images differ in their configuration. */
+const files = String.raw`
+script() { mkdir -p "$(dirname "$1")"; printf '#!/bin/sh\n%s\n' "$2" > "$1"; chmod 755 "$1"; }
+script /opt/env/bin/tool 'echo "tool $*"'
+script /activate.sh 'export PATH=/opt/env/bin:$PATH; exec "$@"'
+script /parent.sh '"$@"'
+script /as-root.sh 'chown 1000 /opt; exec "$@"'
+script /root/conda/bin/python3 'echo conda'; chmod 700 /root
+script /app/train.sh 'echo trained > logs/last && cat logs/last'; mkdir /app/logs
+script /app/start.sh 'echo started; exec "$@"'
+script /home/jovyan/.local/bin/mine 'echo mine'; chmod 700 /home/jovyan /home/jovyan/.local
+echo 'jovyan:x:1000:100::/home/jovyan:/bin/sh' >> /etc/passwd; chown -R 1000:100 /home/jovyan
+mkdir -p /opt/shared /store/db; chown 1000:100 /opt/shared; chmod 770 /opt/shared
+ln -s /app /link`
+
+describe('the set-up of an image', needs.engine, () => {
+  let root: string
+  let engine: Engine
+  let runtime: DockerRuntime
+  let number = 0
+  const images = new Map<string, string>()
+
+  beforeAll(async () => {
+    root = await mkdtemp('/tmp/image-setup-')
+    engine = await startEngine({ root: path.join(root, 'engine') })
+    await loadBaseImage(engine.docker)
+    const owner = { cluster: 'cluster-1', node: 'node-1' }
+    runtime = new DockerRuntime({
+      engine: new DockerEngine(engine.socket),
+      owner,
+      defaultImage: null,
+      network: 'host',
+    })
+    const HostConfig = { NetworkMode: 'none' }
+    const container = await engine.docker.createContainer({
+      Image: baseImageTag,
+      Cmd: ['/bin/sh', '-ec', files],
+      HostConfig,
+    })
+    await container.start()
+    expect(await container.wait()).toMatchObject({ StatusCode: 0 })
+    const configs = {
+      activate: ['ENTRYPOINT ["/activate.sh"]', 'CMD ["tool", "default"]', 'ENV OMP_NUM_THREADS=7'],
+      parent: ['ENTRYPOINT ["/parent.sh"]'],
+      'as-root': ['ENTRYPOINT ["/as-root.sh"]'],
+      conda: ['ENV PATH=/root/conda/bin:/usr/bin:/bin'],
+      app: ['WORKDIR /app', 'ENTRYPOINT ["./start.sh"]', 'VOLUME /store'],
+      jovyan: ['USER jovyan'],
+    }
+    for (const [repo, changes] of Object.entries(configs)) {
+      await container.commit({ repo, changes: changes.join('\n') })
+      images.set(repo, `${repo}:latest`)
+    }
+  })
+  afterAll(async () => {
+    await engine.stop()
+    await rm(root, { recursive: true })
+  })
+
+  async function start(image: string, change: Partial<Launch>, prepare?: (code: string) => Promise<void>) {
+    const at = (name: string) => path.join(root, `attempt-${number}`, name)
+    number++
+    for (const name of ['code', 'output']) await mkdir(at(name), { recursive: true })
+    await prepare?.(at('code'))
+    const notes: string[] = []
+    const found = await runtime.start({
+      task: `exp-1-worker-${number}`,
+      attempt: 1,
+      workload: 'exp-1',
+      image: images.get(image) ?? image,
+      command: [],
+      env: {},
+      resources: { cpu: 1, memory: 64 * 1024 ** 2, gpu: 0, disk: 0 },
+      gpus: [],
+      person: { name: 'ana', uid: 20_007 },
+      asks: {},
+      codeFolder: at('code'),
+      outputFolder: at('output'),
+      ownFolder: at('own'),
+      caFile: null,
+      onNotes: async (more) => void notes.push(...more),
+      ...change,
+    })
+    return { found, notes }
+  }
+
+  async function run(...args: Parameters<typeof start>) {
+    const { found, notes } = await start(...args)
+    await runtime.wait(found, never)
+    return { lines: (await Array.fromAsync(runtime.log(found, null, never))).map(({ l }) => l), notes }
+  }
+
+  test('an ordinary image runs in /code without notes, with threads for its CPUs', async () => {
+    const command = sh('echo "$PWD $HOME $OMP_NUM_THREADS"')
+    expect(await run(baseImageTag, { command, withoutCode: true })).toEqual({
+      lines: ['/code /home/u20007 1'],
+      notes: [],
+    })
+  })
+
+  test('the ENTRYPOINT runs before the command or the CMD, unless it is replaced', async () => {
+    expect(await run('activate', { command: sh('tool $OMP_NUM_THREADS') })).toEqual({
+      lines: ['tool 7'],
+      notes: [],
+    })
+    expect((await run('activate', {})).lines).toEqual(['tool default'])
+    expect((await run('activate', { entrypoint: ['echo', 'other'] })).lines).toEqual(['other'])
+    expect(
+      (await run('activate', { entrypoint: [], command: sh('command -v tool || echo none') })).lines,
+    ).toEqual(['none'])
+  })
+
+  test.each(['activate', 'parent'])(
+    'a program behind the entrypoint %s has its grace period',
+    async (image) => {
+      const { found } = await start(image, { command: sh(saver.scripts[0] ?? ''), env: saver.env })
+      const lines = []
+      for await (const { l } of runtime.log(found, null, never)) {
+        lines.push(l)
+        if (l === 'up') await runtime.stop(found, 600)
+      }
+      expect(lines.filter((line) => line !== 'Terminated')).toEqual(['up', 'saved'])
+    },
+  )
+
+  test('an ENTRYPOINT that needs root is named, with a remedy that works', async () => {
+    const { notes } = await run('as-root', { command: ['true'] })
+    expect(notes).toEqual([expect.stringMatching(/as-root\.sh\) runs chown, which needs root.*--user root/)])
+    expect(await run('as-root', { command: ['echo', 'ok'], asks: { user: 'root' } })).toEqual({
+      lines: ['ok'],
+      notes: [],
+    })
+  })
+
+  test('an environment below /root is used', async () => {
+    const command = sh('python3; touch ~/new && echo "$HOME $(id -u)"')
+    expect(await run('conda', { command })).toEqual({ lines: ['conda', '/root 20007'], notes: [] })
+  })
+
+  test('without code, the WORKDIR is used; it and the VOLUMEs are writable', async () => {
+    expect(await run('app', { command: sh('sh train.sh && touch /store/db/x'), withoutCode: true })).toEqual({
+      lines: ['started', 'trained'],
+      notes: [expect.stringMatching(/working directory is \/app\. Files written there are not saved/)],
+    })
+  })
+
+  test("with code, /code is used, and a script that only the image's WORKDIR has is named", async () => {
+    const command = ['sh', 'train.sh']
+    expect((await run('app', { command })).notes).toEqual([
+      expect.stringMatching(/^train\.sh is in.*--workdir \/app/),
+    ])
+    const upload = (code: string) => writeFile(path.join(code, 'train.sh'), 'pwd; touch file')
+    expect(await run('app', { command }, upload)).toEqual({ lines: ['started', '/code'], notes: [] })
+    const elsewhere = await run('app', { command: sh('touch file && pwd'), workdir: '/output/a/b' })
+    expect(elsewhere).toEqual({ lines: ['started', '/output/a/b'], notes: [] })
+  })
+
+  test("the task has the home and the groups of the image's USER", async () => {
+    const command = sh('mine; touch ~/.local/new /opt/shared/new && echo "$HOME $(id -u)"')
+    expect(await run('jovyan', { command })).toEqual({ lines: ['mine', '/home/jovyan 20007'], notes: [] })
+  })
+
+  test('an image gains no access to a host path through its groups or its symlinks', async () => {
+    const host = path.join(root, 'host')
+    await mkdir(host, { mode: 0o750 })
+    const mountedAt = (target: string) => ({ mounts: [{ path: host, target, read_only: false }] })
+    expect(await run('jovyan', { command: ['id', '-G'], asks: mountedAt('/data') })).toEqual({
+      lines: ['20007'],
+      notes: [expect.stringMatching(/not in the groups of the image's user jovyan/)],
+    })
+    const inApp = { entrypoint: [], command: ['true'], workdir: '/app' }
+    const byImage = await run('app', { ...inApp, asks: mountedAt('/link/logs') })
+    const link = (code: string) => symlink('/app/logs', path.join(code, 'link'))
+    const byCode = await run('app', { ...inApp, asks: mountedAt('/code/link') }, link)
+    for (const { notes } of [byImage, byCode])
+      expect(notes.at(-1)).toMatch(/access to \/app \(not writable\), \/root \(not readable\).*--user root/)
+    expect(await stat(host)).toMatchObject({ uid: 0, mode: 0o40750 })
+  })
+})
