@@ -15,17 +15,21 @@ const sh = (script: string) => ['/bin/sh', '-c', script]
 
 /** The files of all images in this test. The images differ in their configuration. */
 const files = String.raw`
-script() { mkdir -p "$(dirname "$1")"; printf '#!/bin/sh\n%s\n' "$2" > "$1"; chmod 755 "$1"; }
+chmod() { python3 -c 'import os, sys; [os.chmod(at, int(sys.argv[1], 8)) for at in sys.argv[2:]]' "$@"; }
+give() { python3 -c 'import os, sys; [os.chown(at, 1000, 100) for at in sys.argv[1:]]' "$@"; }
+umask 022
+script() { mkdir -p "${'$'}{1%/*}/"; printf '#!/bin/sh\n%s\n' "$2" > "$1"; chmod 755 "$1"; }
 script /opt/env/bin/tool 'echo "tool $*"'
 script /activate.sh 'export PATH=/opt/env/bin:$PATH; exec "$@"'
 script /parent.sh '"$@"'
+script /usr/local/bin/chown '[ "$(id -u)" = 0 ] || echo denied'
 script /as-root.sh 'chown 1000 /opt; exec "$@"'
 script /root/conda/bin/python3 'echo conda'; chmod 700 /root
 script /app/train.sh 'echo trained > logs/last && cat logs/last'; mkdir /app/logs
 script /app/start.sh 'echo started; exec "$@"'
 script /home/jovyan/.local/bin/mine 'echo mine'; chmod 700 /home/jovyan /home/jovyan/.local
-echo 'jovyan:x:1000:100::/home/jovyan:/bin/sh' >> /etc/passwd; chown -R 1000:100 /home/jovyan
-mkdir -p /opt/shared /store/db; chown 1000:100 /opt/shared; chmod 770 /opt/shared
+echo 'jovyan:x:1000:100::/home/jovyan:/bin/sh' >> /etc/passwd; give $(find /home/jovyan)
+mkdir -p /opt/shared /store/db; give /opt/shared; chmod 770 /opt/shared
 ln -s /app /link`
 
 describe('the set-up of an image', needs.engine, () => {

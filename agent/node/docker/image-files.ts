@@ -4,7 +4,7 @@ import path from 'node:path'
 import type { Readable } from 'node:stream'
 import type Docker from 'dockerode'
 import type { ReadEntry } from 'tar'
-import { readTar } from '../../store/tar.ts'
+import { isUnreadable, readTar } from '../../store/tar.ts'
 import { gone, statusOf } from './engine.ts'
 import { helperLimits } from './helper-limits.ts'
 import type { Owner } from './owner.ts'
@@ -196,7 +196,7 @@ export class ImageFiles {
         await ended
       })
     } catch (error) {
-      if (error !== tooSlow) throw error
+      if (error !== tooSlow && !isUnreadable(error)) throw error
     } finally {
       clearTimeout(timer)
       archive.destroy()
