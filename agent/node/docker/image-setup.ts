@@ -213,15 +213,14 @@ async function accessTo(
  */
 async function ambiguousMount(launch: Launch, files: ImageFiles, mounted: readonly string[]) {
   const home = homeOf(launch.person)
-  const shared = [
-    ...(launch.asks.mounts ?? []),
-    // What is mounted in the home belongs to the user already.
-    ...(launch.binds ?? []).filter(({ target }) => !isWithin(target, home)),
-  ].map(({ target }) => target)
-  if (!shared.length) return undefined
-  const nested = shared.find((target) => mounted.some((other) => other !== target && isWithin(target, other)))
-  if (nested) return nested
-  for (const target of [...mounted, ...Object.keys((await files.config()).Volumes ?? {}).slice(0, 64)]) {
+  const isOwn = ({ target }: { target: string }) => target === home || target === `${home}/.cache`
+  if (!launch.asks.mounts && (launch.binds ?? []).every(isOwn)) return undefined
+  const all = [...mounted, ...Object.keys((await files.config()).Volumes ?? {}).map((at) => path.posix.resolve('/', at))]
+  // A temporary home is new, so it holds no symlink.
+  const parents = mounted.filter((target) => target !== home || launch.interactive)
+  const nested = all.find((target) => parents.some((other) => other !== target && isWithin(target, other)))
+  if (nested ?? all[128]) return nested ?? all[128]
+  for (const target of all) {
     const { path: real, passed, isComplete } = await files.resolve(target)
     if (!isComplete || real !== target || !passed.every((one) => isWithin(target, one.path))) return target
   }
