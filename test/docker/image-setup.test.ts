@@ -182,15 +182,15 @@ describe('the set-up of an image', needs.engine, () => {
   test('an image gains no access to a host path through its groups or its symlinks', async () => {
     const host = path.join(root, 'host')
     await mkdir(host, { mode: 0o750 })
-    const mountedAt = (target: string) => ({ mounts: [{ path: host, target, read_only: false }] })
-    expect(await run('jovyan', { command: ['id', '-G'], asks: mountedAt('/data') })).toEqual({
+    const mountedAt = (target: string) => [{ source: host, target, readOnly: false }]
+    expect(await run('jovyan', { command: ['id', '-G'], binds: mountedAt('/data') })).toEqual({
       lines: ['20007'],
       notes: [expect.stringMatching(/not in the groups of the image's user jovyan/)],
     })
     const inApp = { entrypoint: [], command: ['true'], workdir: '/app' }
-    const byImage = await run('app', { ...inApp, asks: mountedAt('/link/logs') })
+    const byImage = await run('app', { ...inApp, binds: mountedAt('/link/logs') })
     const link = (code: string) => symlink('/app/logs', path.join(code, 'link'))
-    const byCode = await run('app', { ...inApp, asks: mountedAt('/code/link') }, link)
+    const byCode = await run('app', { ...inApp, binds: mountedAt('/code/link') }, link)
     for (const { notes } of [byImage, byCode])
       expect(notes.at(-1)).toMatch(/access to \/app \(not writable\), \/root \(not readable\).*--user root/)
     expect(await stat(host)).toMatchObject({ uid: 0, mode: 0o40750 })

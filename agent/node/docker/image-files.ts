@@ -51,7 +51,7 @@ const mostDirectories = 1000
 const treeDepth = 4
 const treeMs = 60_000
 const clutter =
-  /^\.(bashrc|bash_logout|bash_profile|profile|cshrc|tcshrc|\w+_history|wget-hsts|viminfo|rnd|conda\/environments\.txt)$|^\.(cache\/(pip|uv|conda|fontconfig|go-build)|npm|gnupg|cmake|launchpadlib)\//
+  /^\.(bashrc|bash_logout|bash_profile|profile|cshrc|tcshrc|\w+_history|wget-hsts|viminfo|rnd|conda\/environments\.txt)$|^\.(cache\/(pip|uv|conda|fontconfig|go-build)|npm|gnupg|cmake|launchpadlib|pyenv\/versions)\//
 /** Bits of Go's `fs.FileMode`, in which the engine reports a file's type. */
 const goMode = { directory: 2 ** 31, symlink: 2 ** 27 }
 

@@ -1,9 +1,12 @@
 // Adapts an image to the task's user, who is never the image's USER (docs/decisions/0012).
+import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import type Docker from 'dockerode'
 import { Header } from 'tar'
+import { isWithin } from '../../../contract/index.ts'
 import type { Launch } from '../runtime.ts'
-import { isWithin, unsavedWorkdirNote } from '../task/workdir.ts'
+import { unsavedWorkdirNote } from '../task/workdir.ts'
+import { hasOwnCache } from './cache.ts'
 import { statusOf } from './engine.ts'
 import { type ImageCommand, imageCommand } from './image-command.ts'
 import { type ImageFile, type ImageFiles, type ImageTree, isOpen } from './image-files.ts'
@@ -22,6 +25,8 @@ export interface ImageSetup extends Pick<ImageCommand, 'command' | 'toAll' | 'wo
   readonly directories: readonly ImageFile[]
   /** The image has files in /code and nothing was uploaded, so nothing is mounted there. */
   readonly ownCode: boolean
+  /** Root's cache comes with the image, and the user's cache must not hide it. */
+  readonly ownCache?: boolean
 }
 
 const asRoot = 'Use --user root if the container policy allows it'
@@ -49,54 +54,57 @@ export async function imageSetup(
   const notes = [...command.notes, ...(isSaved ? [] : [unsavedWorkdirNote(command.workdir)])]
   const common = { ...command, names, imageEnv, ownCode }
   const user = userOf(config.User ?? '', names)
-  if (launch.asks.user === 'root')
-    return { ...common, notes, env: { HOME: imageEnv['HOME'] ?? user.home }, groups: [], directories: [] }
+  if (launch.asks.user !== 'root') {
+    const adapted = await forTaskUser(launch, files, { ...common, user, mounted })
+    return { ...common, ...adapted, notes: [...notes, ...adapted.notes] }
+  }
+  const [env, ownCache] = [{ HOME: imageEnv['HOME'] ?? user.home }, await hasOwnCache(files, imageEnv)]
+  return { ...common, notes, env, ownCache, groups: [], directories: [] }
+}
 
+interface Facts extends ImageCommand, Pick<ImageSetup, 'imageEnv'> {
+  readonly user: ImageUser
+  readonly mounted: readonly string[]
+}
+
+/** Gives the task's user what the image's USER has, and explains what it cannot give. */
+async function forTaskUser(
+  launch: Launch,
+  files: ImageFiles,
+  { imageEnv, user, mounted, ...command }: Facts,
+): Promise<Pick<ImageSetup, 'env' | 'groups' | 'directories' | 'notes'>> {
+  const searchPath = imageEnv['PATH'] ?? usualPath
+  const volumes = Object.keys((await files.config()).Volumes ?? {}).map((at) => path.posix.resolve('/', at))
   const home = await homeSetup(files, imageEnv['HOME'] ?? user.home, imageEnv, mounted)
   const variables = Object.entries(imageEnv).filter(([name]) => writableVariable.test(name))
   const access = await accessTo(files, mounted, {
     read: [...searchPath.split(':').slice(0, 32), ...command.programs],
-    write: [
-      command.workdir,
-      home?.path ?? '',
-      ...Object.keys(config.Volumes ?? {}),
-      ...variables.map(([, at]) => at),
-    ],
+    write: [command.workdir, home?.path ?? '', ...volumes, ...variables.map(([, at]) => at)],
   })
-  const blocker = access.directories.length ? await ambiguousMount(launch, files, mounted) : undefined
-  const usesHome = home && !blocker && !launch.interactive
+  const blocker = access.directories.length
+    ? await ambiguousMount(launch, files, mounted, volumes)
+    : undefined
   const groups = groupsFor(launch, user)
-  return {
-    ...common,
-    env: {
-      ...(usesHome && homeEnvironment(home, searchPath)),
-      ...(!blocker && Object.fromEntries(variables)),
-    },
-    groups: groups.given,
-    directories: blocker ? [] : access.directories,
-    notes: [
-      ...notes,
-      ...groups.notes,
-      ...(blocker
-        ? [
-            deniedNote(
-              access.directories,
-              `the mount at ${blocker} is inside another mount or behind a symlink`,
-            ),
-          ]
-        : []),
-      ...(home && !blocker && !usesHome && !launch.env['HOME']
-        ? [
-            `HOME is your home volume, so the image's settings in ${home.path} do not apply. Use --env HOME=${home.path} to apply them.`,
-          ]
-        : []),
-      ...(access.unreadable
-        ? [
-            `The task runs as your own user, who may be unable to read some files of the image, such as ${access.unreadable}. ${asRoot}, or run "chmod -R a+rX" on them in the Dockerfile.`,
-          ]
-        : []),
-    ],
+  const notes = [...groups.notes]
+  if (access.unreadable)
+    notes.push(
+      `The task runs as your own user, who may be unable to read some files of the image, such as ${access.unreadable}. ${asRoot}, or run "chmod -R a+rX" on them in the Dockerfile.`,
+    )
+  if (blocker) {
+    notes.push(
+      deniedNote(access.directories, `the mount at ${blocker} is inside another mount or behind a symlink`),
+    )
+    return { env: {}, groups: groups.given, directories: [], notes }
   }
+  if (home && launch.interactive && !launch.env['HOME'])
+    notes.push(
+      `HOME is your home volume, so the image's settings in ${home.path} do not apply. Use --env HOME=${home.path} to apply them.`,
+    )
+  const env = {
+    ...(home && !launch.interactive && homeEnvironment(home, searchPath)),
+    ...Object.fromEntries(variables),
+  }
+  return { env, groups: groups.given, directories: access.directories, notes }
 }
 
 function deniedNote(directories: readonly ImageFile[], why: string): string {
@@ -133,10 +141,9 @@ function userOf(text: string, { passwd, group }: ImageNames): ImageUser {
 }
 
 /** Whoever builds an image chooses its GIDs, so they must never apply to files or devices of the host. */
-function groupsFor({ asks, binds = [], interactive, person }: Launch, user: ImageUser) {
-  const hasVolume = binds.some(({ readOnly, target }) => !readOnly && !isWithin(target, homeOf(person)))
-  if (!asks.mounts && !asks.devices && !interactive && !hasVolume) return { given: user.groups, notes: [] }
-  const note = `The task is not in the groups of the image's user ${user.name}, because it has host paths, volumes or devices. Files of the image that need these groups are not accessible. ${asRoot}.`
+function groupsFor({ asks, binds = [], interactive }: Launch, user: ImageUser) {
+  if (!binds.length && !asks.devices && !interactive) return { given: user.groups, notes: [] }
+  const note = `The task is not in the groups of the image's user ${user.name}, because it has mounts, inputs, volumes or devices. Files of the image that need these groups are not accessible. ${asRoot}.`
   return { given: [], notes: user.sharesGroups ? [note] : [] }
 }
 
@@ -211,20 +218,29 @@ async function accessTo(
  * The engine writes into a container with its mounts in place. A symlink could move a host directory to a path that
  * is about to change its owner. Returns a mount point that makes this possible, if there is one.
  */
-async function ambiguousMount(launch: Launch, files: ImageFiles, mounted: readonly string[]) {
-  const home = homeOf(launch.person)
-  const isOwn = ({ target }: { target: string }) => target === home || target === `${home}/.cache`
-  if (!launch.asks.mounts && (launch.binds ?? []).every(isOwn)) return undefined
-  const all = [...mounted, ...Object.keys((await files.config()).Volumes ?? {}).map((at) => path.posix.resolve('/', at))]
-  // A temporary home is new, so it holds no symlink.
-  const parents = mounted.filter((target) => target !== home || launch.interactive)
-  const nested = all.find((target) => parents.some((other) => other !== target && isWithin(target, other)))
-  if (nested ?? all[128]) return nested ?? all[128]
-  for (const target of all) {
+async function ambiguousMount(
+  launch: Launch,
+  files: ImageFiles,
+  mounted: readonly string[],
+  volumes: readonly string[],
+): Promise<string | undefined> {
+  // The other mounts belong to the user already.
+  if ((launch.binds ?? []).every(({ target }) => target === homeOf(launch.person))) return undefined
+  for (const [at, target] of [...mounted, ...volumes].entries()) {
+    const parents = mounted.filter((other) => other !== target && isWithin(target, other))
+    if (at > 200 || (parents.length && (parents.length > 1 || !(await isPlainInCode(launch, target)))))
+      return target
     const { path: real, passed, isComplete } = await files.resolve(target)
     if (!isComplete || real !== target || !passed.every((one) => isWithin(target, one.path))) return target
   }
   return undefined
+}
+
+/** Whether a path inside /code exists and has no symlink. Nothing changes /code before the task starts. */
+async function isPlainInCode({ codeFolder }: Launch, target: string): Promise<boolean> {
+  if (!isWithin(target, '/code')) return false
+  const onHost = path.join(await realpath(codeFolder), path.posix.relative('/code', target))
+  return (await realpath(onHost).catch(() => undefined)) === onHost
 }
 
 /**

@@ -2,10 +2,6 @@ import { lstat, mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import type { Launch } from '../runtime.ts'
 
-/** Whether `file` is `directory` or is inside it. Both are normalized absolute paths. */
-export const isWithin = (file: string, directory: string): boolean =>
-  file === directory || file.startsWith(directory === '/' ? '/' : `${directory}/`)
-
 /** Returns the absolute path of the working directory that the spec sets, as a container sees it. */
 export const workdirOf = ({ workdir }: Launch): string | undefined =>
   workdir === undefined ? undefined : path.posix.resolve('/code', workdir)
