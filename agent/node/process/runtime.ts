@@ -172,7 +172,7 @@ async function cwdOf(launch: Launch): Promise<string> {
 }
 
 function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaunch {
-  const { task, attempt, command, codeFolder, outputFolder, caFile, gpus, secrets } = launch
+  const { task, attempt, command, outputFolder, caFile, gpus, secrets } = launch
   return {
     task,
     attempt,
