@@ -48,7 +48,7 @@ export async function imageCommand(
   const wrapper = await wrapperOf(entrypoint, files, searchPath, workdir)
   const missing = lost.find((word) => command.includes(word) || scriptWords(command).includes(word))
   return {
-    ...combined(entrypoint, command, wrapper.script),
+    ...combined(entrypoint, command, wrapper.script, launch),
     workdir,
     programs: [wrapper.file ?? '', ...entrypoint, ...command.slice(0, 2)]
       .filter((word) => word.startsWith('/'))
@@ -118,7 +118,12 @@ async function wrapperOf(
   return { script: '' }
 }
 
-function combined(entrypoint: readonly string[], command: readonly string[], script: string): Stoppable {
+function combined(
+  entrypoint: readonly string[],
+  command: readonly string[],
+  script: string,
+  { interactive }: Launch,
+): Stoppable {
   const [program = '', ...options] = entrypoint
   if (!entrypoint.length) return stoppable(command)
   // After `bash -c`, a command line is the script itself.
@@ -134,7 +139,8 @@ function combined(entrypoint: readonly string[], command: readonly string[], scr
   const isCondaRun = /(^|\/)(conda|mamba)$/.test(program) && options[0] === 'run'
   const staysParent =
     isCondaRun || (script !== '' && !execsArguments.test(script) && !/\btrap\b/.test(script))
-  return staysParent ? outlastWrapper(whole) : { ...inner, command: whole }
+  // An interactive container signals all its processes itself.
+  return staysParent && !interactive ? outlastWrapper(whole) : { ...inner, command: whole }
 }
 
 function entrypointNotes({ asks, command }: Launch, config: ImageConfig, wrapper: Wrapper): string[] {
