@@ -1,6 +1,7 @@
 import { restartWithLowMemory } from '../cli/low-memory.ts'
 import { misused, readArguments } from '../test/setup/arguments.ts'
 import { compare } from './raft/compare.ts'
+import { compareFiles, filesGoals, largeFiles } from './files.ts'
 import { images, imagesGoals } from './images.ts'
 import { soakCluster } from './placements/soak.ts'
 import { placements, usualPlacements } from './placements/placements.ts'
@@ -15,6 +16,10 @@ const usage = `Usage: npm run bench -- NAME [options]
 
     raft --vs etcd [--quick] [--json FILE] [--only TEXT]
       Compare the Raft library with etcd
+  files --vs rsync [--quick] [--json FILE]
+      Compare uploads and downloads of 10,000 files with rsync over SSH (requires root on Debian)
+  files --large [--quick] [--json FILE]
+      Upload, save and download a 5 GB file and 100,000 files, and track the agents' memory (needs 50 GB of disk)
   images [--megabytes 300] [--rate 10] [--nodes 3]
       Measure image replication over links limited to --rate MB/s (requires root on Debian)
   start --vs swarm [--quick] [--json FILE] [--only TEXT]
@@ -37,6 +42,7 @@ async function main(): Promise<number> {
     vs: { type: 'string' },
     only: { type: 'string' },
     quick: { type: 'boolean', default: false },
+    large: { type: 'boolean', default: false },
     pending: { type: 'string', default: String(usualSchedule.pending) },
     minutes: { type: 'string', default: '60' },
     rate: { type: 'string' },
@@ -53,6 +59,13 @@ async function main(): Promise<number> {
       misused(`--vs must be etcd, not ${values.vs}.`, usage)
     const only = values.only === undefined ? {} : { only: values.only }
     await report(await compare({ quick: values.quick, ...only }), values.json)
+    return 0
+  }
+  if (positionals[0] === 'files') {
+    if (values.vs !== undefined && values.vs !== 'rsync')
+      misused(`--vs must be rsync, not ${values.vs}.`, usage)
+    const rows = await (values.large ? largeFiles : compareFiles)({ quick: values.quick })
+    await report(rows, values.json, 'rsync', filesGoals)
     return 0
   }
   if (positionals[0] === 'images') {

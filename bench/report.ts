@@ -13,7 +13,9 @@ export interface Row {
 }
 
 /** What a figure should be. The key is a part of the row's name, since some tell a size too. */
-export type Goals = Readonly<Record<string, { readonly most: number } | { readonly least: number }>>
+export type Goals = Readonly<
+  Record<string, { readonly most: number } | { readonly least: number } | { readonly leastRatio: number }>
+>
 
 const round = (n: number) => Number(n.toPrecision(4))
 
@@ -38,9 +40,11 @@ export function row(
 }
 
 /** The goal of a row and whether it is reached: a miss is to be seen, whatever the machine. */
-function judged({ name, ours }: Row, goals: Goals): [string, string] {
+function judged({ name, ours, ratio }: Row, goals: Goals): [string, string] {
   const goal = Object.entries(goals).find(([part]) => name.includes(part))?.[1]
   if (!goal) return ['–', '']
+  if ('leastRatio' in goal)
+    return [`≥ ${goal.leastRatio}×`, (ratio ?? 0) >= goal.leastRatio ? 'reached' : 'MISSED']
   const [text, isReached] =
     'most' in goal ? [`≤ ${goal.most}`, ours <= goal.most] : [`≥ ${goal.least}`, ours >= goal.least]
   return [text, isReached ? 'reached' : 'MISSED']

@@ -425,7 +425,8 @@ describe('following', () => {
       command: ['python', 'train.py', '--lr', '1'],
       env: { A: '1' },
     })
-    expect([...at.cluster.blobs.keys()]).toEqual([made.spec.code?.upload])
+    expect([...at.cluster.trees.keys()]).toEqual([made.spec.code?.upload])
+    expect([...at.cluster.blobs.values()].map(String)).toEqual(['print(1)'])
     const create = first().requests.find((r) => r.id === 'experiments.create')
     expect(create?.headers['idempotency-key']).toBeTruthy()
   })

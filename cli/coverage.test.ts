@@ -20,8 +20,8 @@ const forOthers: Partial<Record<RouteId, string>> = {
 it('every route of the API has a verb, or a reason to have none', async () => {
   const names = await readdir(import.meta.dirname, { recursive: true })
   const files = names.filter((name) => /\.ts$/.test(name) && !/\.test\.ts$|^testing/.test(name))
-  // `experiment exec` asks by way of the client that the console has, too.
-  const texts = [...files, '../contract/api/shell-client.ts'].map((name) =>
+  // Shells and uploads use code that the console shares.
+  const texts = [...files, '../contract/api/shell-client.ts', '../contract/trees/upload.ts'].map((name) =>
     readFile(path.join(import.meta.dirname, name), 'utf8'),
   )
   const source = (await Promise.all(texts)).join('\n')

@@ -1,7 +1,18 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
+import { isBelow } from '../../contract/trees/path.ts'
+import { holdsKey } from '../../contract/workload/upload-rules.ts'
 
 const exec = promisify(execFile)
+
+const largestDiff = 1024 ** 2
+/** Windows limits a command line to 32,767 characters. */
+const mostPathCharacters = 24_000
+/** The user's configuration must not run a diff program, expand submodules or change the format. */
+const plainDiff = [
+  ...['diff', '--relative', '--no-renames', '--no-ext-diff', '--no-textconv', '--no-color'],
+  ...['--submodule=short', '--src-prefix=a/', '--dst-prefix=b/'],
+]
 
 export interface GitState {
   commit: string
@@ -9,25 +20,65 @@ export interface GitState {
   dirty: boolean
 }
 
+/** Returns the output as bytes, or undefined if git fails or is not installed. */
+async function git(cwd: string, ...args: string[]): Promise<Buffer<ArrayBuffer> | undefined> {
+  const options = { cwd, timeout: 10_000, maxBuffer: 64 * 1024 ** 2, encoding: 'buffer' } as const
+  return (await exec('git', ['--literal-pathspecs', ...args], options).catch(() => undefined))?.stdout
+}
+
+const fieldsOf = (output: Buffer | undefined) => output?.toString().split('\0').filter(Boolean) ?? []
+
 /** Returns a directory's git commit, or undefined outside a repository, before the first commit, or without git. */
-export async function readGitState(folder: string): Promise<GitState | undefined> {
-  const git = async (...args: string[]) =>
-    (await exec('git', args, { cwd: folder, timeout: 10_000, maxBuffer: 64 * 1024 ** 2 })).stdout.trim()
-  try {
-    const commit = await git('rev-parse', 'HEAD')
-    const branch = await git('rev-parse', '--abbrev-ref', 'HEAD')
-    const dirty = (await git('status', '--porcelain', '--', '.')) !== ''
-    return { commit, ...(branch && branch !== 'HEAD' ? { branch } : {}), dirty }
-  } catch {
-    return undefined
-  }
+export async function readGitState(directory: string): Promise<GitState | undefined> {
+  const lines = fieldsOf(await git(directory, 'status', '--porcelain=v2', '--branch', '-z', '--', '.'))
+  const header = (name: string) => lines.find((line) => line.startsWith(`# branch.${name} `))?.split(' ')[2]
+  const [commit, branch] = [header('oid'), header('head')]
+  if (!commit || commit === '(initial)') return undefined
+  const dirty = lines.some((line) => !line.startsWith('# '))
+  return { commit, ...(branch && branch !== '(detached)' ? { branch: branch.slice(0, 256) } : {}), dirty }
 }
 
 /** Files below a directory that git tracks although an ignore file matches them. Empty outside a repository. */
-export async function trackedButIgnored(folder: string): Promise<string[]> {
-  const args = ['ls-files', '-z', '--cached', '--ignored', '--exclude-standard']
-  const listed = await exec('git', args, { cwd: folder, timeout: 10_000, maxBuffer: 64 * 1024 ** 2 }).catch(
-    () => undefined,
-  )
-  return listed?.stdout.split('\0').filter(Boolean) ?? []
+export async function trackedButIgnored(directory: string): Promise<string[]> {
+  return fieldsOf(await git(directory, 'ls-files', '-z', '--cached', '--ignored', '--exclude-standard'))
 }
+
+/**
+ * Returns the changes of tracked files since `commit` as a patch of at most about 1 MiB, or undefined if there are
+ * none. Covers only the paths that `mayShow` accepts, and no file that held a private key.
+ */
+export async function readGitDiff(
+  directory: string,
+  commit: string,
+  mayShow: (path: string) => boolean,
+): Promise<Buffer<ArrayBuffer> | undefined> {
+  const changed = fieldsOf(await git(directory, ...plainDiff, '--name-only', '-z', commit, '--'))
+  const hidden = new Set(changed.filter((path) => !mayShow(path)))
+  const paths: string[] = []
+  let characters = 0
+  for (const path of changed) {
+    if (hidden.has(path) || characters + path.length > mostPathCharacters) continue
+    // A path also selects everything below it, which matters if a file has replaced a directory.
+    if (hidden.values().some((other) => isBelow(other, path))) continue
+    paths.push(path)
+    characters += path.length + 3
+  }
+  if (paths.length === 0) return undefined
+  // Latin-1 preserves the bytes of files in any encoding.
+  const patch = (await git(directory, ...plainDiff, commit, '--', ...paths))?.toString('latin1')
+  let text = ''
+  let omitted = changed.length - (patch === undefined ? 0 : paths.length)
+  for (const section of patch?.split(/^(?=diff --git )(?<![^\n])/m) ?? []) {
+    if (text.length + section.length > largestDiff || holdsKey(oldText(section))) omitted++
+    else text += section
+  }
+  const note = omitted ? `# Changed files left out (not uploaded, secret or too large): ${omitted}\n` : ''
+  return note + text ? Buffer.from(note + text, 'latin1') : undefined
+}
+
+/** Returns the lines of a file's patch that are in the commit. */
+const oldText = (section: string) =>
+  section
+    .split('\n')
+    .flatMap((line) => (/^[- ]/.test(line) ? line.slice(1) : []))
+    .join('\n')

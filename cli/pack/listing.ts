@@ -1,33 +1,41 @@
-import { existsSync } from 'node:fs'
-import { lstat, readdir, readFile, readlink, realpath, stat } from 'node:fs/promises'
+import { type Dirent, existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs'
+import { realpath, stat } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
-import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { counted } from '../../contract/grammar/counted.ts'
 import { holdsKey, largestKeyFile, UploadRules } from '../../contract/workload/upload-rules.ts'
 import { configPath } from '../connection/config.ts'
 import { UsageError } from '../failure.ts'
+import { ProgressLine } from '../output/progress.ts'
 import type { Terminal } from '../terminal.ts'
-import { trackedButIgnored } from './git.ts'
+import { type LocalEntry, reading, scanDirectory, type ScanFilter } from '../transfer/scan.ts'
+import { unchanged, UploadCache } from '../transfer/upload-cache.ts'
+import { type GitState, readGitState, trackedButIgnored } from './git.ts'
 
-const largest = 1024 ** 3
 /** Entries of an ignored directory that are looked at to estimate its size. */
 const mostSampled = 2000
+const gitignore = Buffer.from('.gitignore')
 
-/** The files that an upload of a directory sends and leaves out. Paths are relative to it, with "/" between parts. */
-export interface Listing {
-  /** Files, links and directories, sorted. */
-  paths: string[]
-  /** Size in bytes of each file; 0 for a link. */
-  sizes: Map<string, number>
-  bytes: number
-  /** Links that leave the directory, sockets and devices, each with its reason. */
-  skipped: string[]
+/** The paths that an upload leaves out. They are relative to the directory, with "/" between parts. */
+export interface Exclusions {
+  /** Sockets, pipes and devices. */
+  readonly special: string[]
   /** Private keys and the CLI's login file. */
-  keys: string[]
+  readonly keys: string[]
   /** `.env` files and the like. */
-  credentials: string[]
+  readonly credentials: string[]
   /** Ignored bytes by directory. `isSample`: there is more than was counted. */
-  ignored: Map<string, { bytes: number; isSample: boolean }>
+  readonly ignored: Map<string, { bytes: number; isSample: boolean }>
+}
+
+/** The files that an upload of a directory sends and leaves out. */
+export interface Listing extends Exclusions {
+  readonly root: string
+  readonly entries: readonly LocalEntry[]
+  readonly git: GitState | undefined
+  readonly cache: UploadCache
+  /** Whether the rules exclude a file that git tracks. */
+  readonly isExcluded: (path: string) => boolean
 }
 
 interface Walk {
@@ -38,12 +46,12 @@ interface Walk {
   readonly tracked: ReadonlySet<string>
   /** The rules without any `.gitignore`. */
   readonly ownRules: UploadRules
-  readonly loginFile: string
-  readonly listing: Listing
+  readonly exclusions: Exclusions
 }
 
 /** Lists what would be uploaded. Throws UsageError for a home directory or one of its parents unless `force` is set. */
-export async function listDirectory(given: string, env: Terminal['env'], force = false): Promise<Listing> {
+export async function listDirectory(terminal: Terminal, given: string, force = false): Promise<Listing> {
+  const { env } = terminal
   const found = await stat(given).catch(() => undefined)
   if (!found?.isDirectory()) throw new UsageError(`Directory ${given} not found.`)
   const root = await realpath(given)
@@ -53,36 +61,45 @@ export async function listDirectory(given: string, env: Terminal['env'], force =
       `Refusing to upload ${root}: it ${homes.includes(root) ? 'is' : 'contains'} your home directory.`,
       'Run the command in your project directory. `submarine run --no-upload` sends no files, and --force-upload sends this directory anyway.',
     )
-  const listing: Listing = {
-    paths: [],
-    sizes: new Map(),
-    bytes: 0,
-    skipped: [],
-    keys: [],
-    credentials: [],
-    ignored: new Map(),
+  // Git runs in the background during the scan.
+  const git = readGitState(root)
+  const cache = new UploadCache(env, `code ${root}`)
+  const [tracked, cached] = await Promise.all([trackedButIgnored(root), cache.latest()])
+  const loginFile = Buffer.from(await resolved(configPath(env)))
+  const { base, rules, ownRules } = rulesAround(root, homes)
+  const exclusions: Exclusions = { special: [], keys: [], credentials: [], ignored: new Map() }
+  const walk = { root, base, tracked: new Set(tracked.flatMap(withParents)), ownRules, exclusions }
+  const entries: LocalEntry[] = []
+  const progress = new ProgressLine(terminal, 'Scanning')
+  try {
+    for (const entry of scanDirectory(root, filterOf(rules, '', walk))) {
+      // A file that was uploaded before has been searched for keys already.
+      const isKey = entry.location.equals(loginFile) || (!unchanged(cached, entry) && isKeyFile(entry))
+      if (isKey) exclusions.keys.push(entry.path)
+      else if (entries.push(entry) % 100 === 0) progress.status(counted(entries.length, 'file'))
+    }
+  } finally {
+    progress.clear()
   }
-  const { base, rules, ownRules } = await rulesAround(root, homes)
-  const tracked = new Set((await trackedButIgnored(root)).flatMap(withParents))
-  await listBelow('', rules, {
-    root,
-    base,
-    tracked,
-    ownRules,
-    loginFile: await resolved(configPath(env)),
-    listing,
-  })
-  if (listing.bytes > largest)
-    throw new UsageError(
-      `The directory is too large to upload: ${formatBytes(listing.bytes)} (limit: ${formatBytes(largest)}).`,
-      'List data and results in .submarineignore (same syntax as .gitignore), or use --no-upload.',
-    )
-  return listing
+  const isExcluded = (at: string) => ownRules.exclusion(base + at, false) !== undefined
+  return { ...exclusions, root, entries, git: await git, cache, isExcluded }
 }
+
+const isKeyFile = ({ type, bytes, path: at, location }: LocalEntry) =>
+  type === 'file' && bytes <= largestKeyFile && holdsKey(reading(at, () => readFileSync(location, 'latin1')))
 
 const withParents = (file: string) => file.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
 const resolved = (file: string) => realpath(file).catch(() => path.resolve(file))
-const textOf = (...parts: string[]) => readFile(path.join(...parts), 'utf8').catch(() => '')
+
+function orElse<T>(fallback: T, read: () => T): T {
+  try {
+    return read()
+  } catch {
+    return fallback
+  }
+}
+
+const textOf = (...parts: string[]) => orElse('', () => readFileSync(path.join(...parts), 'utf8'))
 
 /** Whether `file` is `folder` or lies below it. */
 function isInside(folder: string, file: string): boolean {
@@ -91,10 +108,10 @@ function isInside(folder: string, file: string): boolean {
 }
 
 /** The rules of the git repository around `root`. A repository of dotfiles in the home directory does not count. */
-async function rulesAround(
+function rulesAround(
   root: string,
   homes: readonly string[],
-): Promise<{ base: string; rules: UploadRules; ownRules: UploadRules }> {
+): { base: string; rules: UploadRules; ownRules: UploadRules } {
   let top = root
   while (!existsSync(path.join(top, '.git')) && path.dirname(top) !== top) top = path.dirname(top)
   if (!existsSync(path.join(top, '.git')) || homes.includes(top)) top = root
@@ -105,70 +122,50 @@ async function rulesAround(
       .map((part) => `${part}/`)
       .join('')
   const base = folderOf(parts.length)
-  const ownRules = new UploadRules(base, await textOf(root, '.submarineignore'))
-  let rules = ownRules.withGitignore('', await textOf(top, '.git/info/exclude'))
+  const ownRules = new UploadRules(base, textOf(root, '.submarineignore'))
+  let rules = ownRules.withGitignore('', textOf(top, '.git/info/exclude'))
   for (const folder of parts.map((_, depth) => folderOf(depth)))
-    rules = rules.withGitignore(folder, await textOf(top, folder, '.gitignore'))
+    rules = rules.withGitignore(folder, textOf(top, folder, '.gitignore'))
   return { base, rules, ownRules }
 }
 
-/** `folder` is "" or ends in "/". */
-async function listBelow(folder: string, outer: UploadRules, walk: Walk): Promise<void> {
-  const { root, base, listing } = walk
-  const entries = await readdir(path.join(root, folder), { withFileTypes: true })
-  const hasRules = entries.some(({ name }) => name === '.gitignore')
-  const rules = hasRules
-    ? outer.withGitignore(base + folder, await textOf(root, folder, '.gitignore'))
-    : outer
-  for (const entry of entries.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
-    const at = folder + entry.name
-    const shown = entry.isDirectory() ? `${at}/` : at
-    const exclusion = (walk.tracked.has(at) ? walk.ownRules : rules).exclusion(base + at, entry.isDirectory())
-    if (exclusion === 'key') listing.keys.push(shown)
-    else if (exclusion === 'credentials') listing.credentials.push(shown)
-    else if (exclusion === 'ignored')
-      await addIgnored(at, entry.isDirectory() || !folder ? shown : folder, walk)
-    if (exclusion) continue
-    if (entry.isDirectory()) {
-      listing.paths.push(at)
-      await listBelow(shown, rules, walk)
-    } else if (entry.isFile()) await addFile(at, walk)
-    else if (entry.isSymbolicLink() && (await staysInside(root, at))) {
-      listing.paths.push(at)
-      listing.sizes.set(at, 0)
-    } else
-      listing.skipped.push(
-        `${at} (${entry.isSymbolicLink() ? 'symlink to outside the directory' : 'not a regular file'})`,
-      )
+/** `directory` is "" or ends in "/". */
+function filterOf(rules: UploadRules, directory: string, walk: Walk): ScanFilter {
+  const { root, base, tracked, ownRules, exclusions } = walk
+  return {
+    enter(inner, children) {
+      const hasRules = children.some(({ name }) => name.equals(gitignore))
+      const within = hasRules ? rules.withGitignore(base + inner, textOf(root, inner, '.gitignore')) : rules
+      return filterOf(within, inner, walk)
+    },
+    accepts(at, child) {
+      const isDirectory = child.isDirectory()
+      const shown = isDirectory ? `${at}/` : at
+      const exclusion = (tracked.has(at) ? ownRules : rules).exclusion(base + at, isDirectory)
+      if (exclusion === 'key') exclusions.keys.push(shown)
+      else if (exclusion === 'credentials') exclusions.credentials.push(shown)
+      else if (exclusion === 'ignored') addIgnored(at, isDirectory || !directory ? shown : directory, walk)
+      else if (!exclusion && isSpecial(child)) exclusions.special.push(at)
+      return !exclusion
+    },
   }
 }
 
-async function addFile(at: string, { root, loginFile, listing }: Walk): Promise<void> {
-  const file = path.join(root, at)
-  const { size } = await lstat(file)
-  if (file === loginFile || (size <= largestKeyFile && holdsKey(await textOf(file))))
-    return void listing.keys.push(at)
-  listing.paths.push(at)
-  listing.sizes.set(at, size)
-  listing.bytes += size
-}
+const isSpecial = (child: Dirent<Buffer>) =>
+  !child.isFile() && !child.isDirectory() && !child.isSymbolicLink()
 
 /** Adds an ignored path's size to `group`. A data set may have millions of files, so only the first are counted. */
-async function addIgnored(at: string, group: string, { root, listing }: Walk): Promise<void> {
-  const sum = listing.ignored.get(group) ?? { bytes: 0, isSample: false }
-  listing.ignored.set(group, sum)
-  const left = [path.join(root, at)]
-  for (let seen = 0, file = left.pop(); file !== undefined; file = left.pop()) {
+function addIgnored(at: string, group: string, { root, exclusions }: Walk): void {
+  const sum = exclusions.ignored.get(group) ?? { bytes: 0, isSample: false }
+  exclusions.ignored.set(group, sum)
+  const files = [path.join(root, at)]
+  for (let seen = 0, file = files.pop(); file !== undefined; file = files.pop()) {
     if (++seen > mostSampled) return void (sum.isSample = true)
-    const found = await lstat(file).catch(() => undefined)
+    const current = file
+    const found = orElse(undefined, () => lstatSync(current))
     if (!found?.isDirectory()) sum.bytes += found?.size ?? 0
     else
-      for (const name of (await readdir(file).catch(() => [])).slice(0, mostSampled))
-        left.push(path.join(file, name))
+      for (const name of orElse([], () => readdirSync(current)).slice(0, mostSampled))
+        files.push(path.join(file, name))
   }
-}
-
-async function staysInside(root: string, at: string): Promise<boolean> {
-  const target = await readlink(path.join(root, at))
-  return !path.isAbsolute(target) && isInside(root, path.resolve(root, path.dirname(at), target))
 }

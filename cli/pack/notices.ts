@@ -1,11 +1,16 @@
+import path from 'node:path'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
+import { parentOf } from '../../contract/trees/path.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
+import type { LocalEntry } from '../transfer/scan.ts'
 import type { Listing } from './listing.ts'
 
 /** An ignored directory of at least this many bytes is named, because it may be data that the run needs. */
 const large = 1024 ** 2
+/** An upload of at least this many bytes or entries is explained, because it may include data by mistake. */
+const largeUpload = { bytes: 512 * 1024 ** 2, entries: 50_000 }
 const mostNamed = 5
 
 /** Says what an upload leaves out. A dry run also lists every file, on stdout unless that carries JSON or YAML. */
@@ -14,12 +19,12 @@ export function showListing(
   listing: Listing,
   { dryRun, output }: { dryRun?: boolean; output: string },
 ): void {
-  if (dryRun) (output === 'table' ? terminal.out : terminal.err)(uploadPreview(listing))
-  terminal.err(exclusionNotices(listing))
+  if (dryRun) (output === 'table' ? terminal.out : terminal.err)(uploadPreview(listing.entries))
+  terminal.err(exclusionNotices(listing) + linkNotice(listing.entries) + sizeNotice(listing.entries))
 }
 
 /** One line for each kind of file that an upload leaves out. */
-function exclusionNotices({ skipped, keys, credentials, ignored }: Listing): string {
+function exclusionNotices({ special, keys, credentials, ignored }: Listing): string {
   const big = [...ignored]
     .filter(([, { bytes, isSample }]) => isSample || bytes >= large)
     .toSorted(([, a], [, b]) => b.bytes - a.bytes)
@@ -34,17 +39,52 @@ function exclusionNotices({ skipped, keys, credentials, ignored }: Listing): str
       sized,
       `To upload it, add a line such as "!${plain(big[0]?.[0] ?? '')}" to .submarineignore.`,
     ),
-    notice('special files', skipped, ''),
+    notice('special files', special, ''),
   ].join('')
 }
 
 function notice(why: string, names: readonly string[], advice: string): string {
-  if (!names.length) return ''
-  const more = names.length > mostNamed ? ` and ${names.length - mostNamed} more` : ''
-  return `${`Not uploaded (${why}): ${plain(names.slice(0, mostNamed).join(', '))}${more}. ${advice}`.trim()}\n`
+  return names.length ? `${`Not uploaded (${why}): ${firstOf(names)}. ${advice}`.trim()}\n` : ''
 }
 
-function uploadPreview({ sizes, bytes }: Listing): string {
-  const lines = [...sizes].map(([at, size]) => `  ${formatBytes(size).padStart(10)}  ${plain(at)}\n`)
-  return `Would upload ${counted(sizes.size, 'file')}, ${formatBytes(bytes)}:\n${lines.join('')}`
+function firstOf(names: readonly string[]): string {
+  const more = names.length > mostNamed ? ` and ${names.length - mostNamed} more` : ''
+  return plain(names.slice(0, mostNamed).join(', ')) + more
+}
+
+/** Names the symlinks whose targets are not uploaded. */
+function linkNotice(entries: readonly LocalEntry[]): string {
+  const links = entries.filter(({ type }) => type === 'symlink')
+  if (links.length === 0) return ''
+  const types = new Map(entries.map((entry) => [entry.path, entry.type]))
+  const viaLink = (at: string): boolean => at !== '' && (types.get(at) === 'symlink' || viaLink(parentOf(at)))
+  const dangling = links.filter(({ path: at, target = '' }) => {
+    const resolved = path.posix.join(parentOf(at), target, '.').replace(/\/$/, '')
+    return target.startsWith('/') || !(resolved === '.' || types.has(resolved) || viaLink(resolved))
+  })
+  if (dangling.length === 0) return ''
+  const names = firstOf(dangling.map(({ path: at, target }) => `${at} -> ${target}`))
+  return `Symlinks are uploaded without their targets: ${names}. They work only if the task has the target, for example through --mount.\n`
+}
+
+/** Names the top-level files and directories that make an upload large. */
+function sizeNotice(entries: readonly LocalEntry[]): string {
+  const total = bytesOf(entries)
+  const isHeavy = total >= largeUpload.bytes
+  if (!isHeavy && entries.length < largeUpload.entries) return ''
+  const largest = [...Map.groupBy(entries, (entry) => entry.path.replace(/\/.*/s, '/'))]
+    .map(([name, group]) => ({ name, bytes: bytesOf(group), files: group.filter(isNotDirectory).length }))
+    .toSorted((a, b) => (isHeavy ? b.bytes - a.bytes : b.files - a.files))
+    .filter(({ bytes, files }, at) => at === 0 || bytes >= total / 20 || files >= entries.length / 20)
+    .map(({ name, bytes, files }) => `${name} (${formatBytes(bytes)}${files > 1 ? `, ${files} files` : ''})`)
+  return `Large upload (${formatBytes(total)}): ${firstOf(largest)}. List data and results in .submarineignore to leave them out.\n`
+}
+
+const bytesOf = (entries: readonly LocalEntry[]) => entries.reduce((sum, { bytes }) => sum + bytes, 0)
+const isNotDirectory = ({ type }: LocalEntry) => type !== 'directory'
+
+function uploadPreview(entries: readonly LocalEntry[]): string {
+  const files = entries.filter(isNotDirectory)
+  const lines = files.map(({ path: at, bytes }) => `  ${formatBytes(bytes).padStart(10)}  ${plain(at)}\n`)
+  return `Would upload ${counted(files.length, 'file')}, ${formatBytes(bytesOf(files))}:\n${lines.join('')}`
 }

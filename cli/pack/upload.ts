@@ -1,29 +1,45 @@
-import { counted } from '../../contract/grammar/counted.ts'
-import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { lstatSync } from 'node:fs'
+import path from 'node:path'
+import { gitDiffPath } from '../../contract/trees/entry.ts'
+import { encodeName } from '../../contract/trees/path.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import type { Connection } from '../connection/open.ts'
 import type { Terminal } from '../terminal.ts'
-import { packDirectory } from './archive.ts'
-import { readGitState } from './git.ts'
+import type { LocalEntry } from '../transfer/scan.ts'
+import { uploadEntries } from '../transfer/upload.ts'
+import { readGitDiff } from './git.ts'
 import type { Listing } from './listing.ts'
 
-/** Packs and uploads a directory, and returns the spec's `code` field. The cluster verifies the digest. */
+/** Uploads a listed directory with its uncommitted git changes, and returns the spec's `code` field. */
 export async function uploadDirectory(
   terminal: Terminal,
-  { client }: Connection,
-  folder: string,
+  connection: Connection,
   listing: Listing,
 ): Promise<NonNullable<ExperimentInput['code']>> {
-  const packed = await packDirectory(folder, listing)
+  const { git, entries, cache } = listing
+  const diff = git?.dirty ? await diffEntry(listing, git.commit) : []
+  const tree = await uploadEntries(terminal, connection, [...entries, ...diff], cache)
+  return { upload: tree.sha256, ...(git ? { git } : {}) }
+}
+
+async function diffEntry({ root, entries, isExcluded }: Listing, commit: string): Promise<LocalEntry[]> {
+  const uploaded = new Set(entries.map((entry) => entry.path))
+  // Git also reports a file as deleted that is only untracked now, often because it was a secret.
+  const mayShow = (at: string) =>
+    uploaded.has(encodeName(at)) || (!isExcluded(at) && !exists(path.join(root, at)))
+  const content = await readGitDiff(root, commit, mayShow)
+  if (!content) return []
+  const location = Buffer.alloc(0)
+  return [
+    { path: gitDiffPath, type: 'file', mode: 0o644, mtime_us: 0, bytes: content.length, location, content },
+  ]
+}
+
+function exists(file: string): boolean {
   try {
-    terminal.err(
-      `Uploading ${counted(listing.sizes.size, 'file')}, ${formatBytes(listing.bytes)} (${formatBytes(packed.bytes)} compressed) …\n`,
-    )
-    await client.raw('blobs.create', { query: { sha256: packed.sha256 } }, packed.blob)
-    const git = await readGitState(folder)
-    return { upload: packed.sha256, ...(git ? { git } : {}) }
-  } finally {
-    await packed.remove()
+    return Boolean(lstatSync(file))
+  } catch (error) {
+    return !['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')
   }
 }
 

@@ -251,13 +251,18 @@ export class DoubleAgent {
         return (c.find(params.experiment), c.experiments.delete(params.experiment ?? ''), [204, undefined])
       case 'experiments.artifacts':
         return page(c.artifacts.map(({ data: _, ...artifact }) => artifact))
-      case 'experiments.artifact': {
-        const data = c.artifacts.find((a) => a.path === params.path)?.data ?? Buffer.alloc(0)
-        const from = Number(/^bytes=(\d+)-/.exec(headers.range ?? '')?.[1] ?? 0)
-        return from
-          ? [206, data.subarray(from), { 'content-range': `bytes ${from}-${data.length - 1}/${data.length}` }]
-          : [200, data]
+      case 'experiments.artifact_batch': {
+        const files = json().files as { path: string; sha256: string }[]
+        return [200, Buffer.concat(files.map(({ path, sha256 }) => c.contentOf(path, sha256)))]
       }
+      case 'experiments.artifact':
+        return ranged(c.contentOf(params.path, query.get('sha256')), headers.range)
+      case 'experiments.archive':
+        return ranged(c.archive, headers.range)
+      case 'blobs.missing':
+        return [200, { sha256s: (json().sha256s as string[]).filter((sha256) => !c.blobs.has(sha256)) }]
+      case 'trees.create':
+        return [201, c.addTree(body)]
       case 'blobs.create': {
         const sha256 = createHash('sha256').update(body).digest('hex')
         c.blobs.set(sha256, body)
@@ -267,6 +272,18 @@ export class DoubleAgent {
         throw new ProblemError('unsupported' satisfies ProblemCode, id)
     }
   }
+}
+
+function ranged(data: Buffer, range = ''): [number, Buffer, Record<string, string>] {
+  const etag = `"${createHash('sha256').update(data).digest('hex')}"`
+  const [, from, to] = /^bytes=(\d+)-(\d+)?/.exec(range) ?? []
+  if (from === undefined) return [200, data, { etag }]
+  const last = Number(to ?? data.length - 1)
+  return [
+    206,
+    data.subarray(Number(from), last + 1),
+    { etag, 'content-range': `bytes ${from}-${last}/${data.length}` },
+  ]
 }
 
 function match(method = 'GET', path: string): Pick<Asked, 'id' | 'params'> {

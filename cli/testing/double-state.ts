@@ -1,6 +1,8 @@
+import { hash } from 'node:crypto'
 import { EventEmitter } from 'node:events'
 import type { Artifact, Experiment, LogLine } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { partsOf, type Tree, type TreeEntry, UploadedEntry } from '../../contract/trees/entry.ts'
 import { parseSpec } from '../../contract/workload/spec.ts'
 import { summarizeTasks } from '../../contract/workload/tasks.ts'
 import type { RunState } from '../../contract/workload/states.ts'
@@ -13,6 +15,8 @@ export class DoubleState {
   readonly logs: LogLine[] = []
   readonly artifacts: (Artifact & { data: Buffer })[] = []
   readonly blobs = new Map<string, Buffer>()
+  readonly trees = new Map<string, TreeEntry[]>()
+  archive = Buffer.alloc(0)
   readonly byKey = new Map<string, Experiment>()
   readonly tokens = new Set(['known-token'])
   readonly authority: TestAuthority | undefined
@@ -82,6 +86,28 @@ export class DoubleState {
     const tasks = e.tasks.map((t) => ({ ...t, ...ended, exit_code: exit }))
     this.experiments.set(id, { ...e, ...ended, tasks })
     this.changed.emit('change')
+  }
+
+  /** Returns the content of an artifact, or throws `conflict` if that version is gone. */
+  contentOf(path: string | undefined, sha256: string | null): Buffer {
+    const found = this.artifacts.find((one) => one.path === path && one.sha256 === (sha256 ?? one.sha256))
+    if (!found) throw new ProblemError('conflict')
+    return found.data
+  }
+
+  addTree(manifest: Buffer): Tree {
+    const lines = manifest.toString().split('\n').filter(Boolean)
+    const entries = lines.map((line) => UploadedEntry.parse(JSON.parse(line)))
+    if (entries.flatMap(partsOf).some(([blob]) => !this.blobs.has(blob))) throw new ProblemError('not_found')
+    const sha256 = hash('sha256', manifest)
+    this.trees.set(sha256, entries)
+    return { sha256, files: entries.length, bytes: entries.reduce((sum, { bytes }) => sum + bytes, 0) }
+  }
+
+  /** Returns the content of a file of an uploaded tree. */
+  read(entry: TreeEntry): Buffer {
+    const pieces = partsOf(entry).map(([blob, at, length]) => this.blobs.get(blob)?.subarray(at, at + length))
+    return Buffer.concat(pieces.filter((piece) => piece !== undefined))
   }
 
   find(id = ''): Experiment {

@@ -96,7 +96,7 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
   const spec = await readSpecFile(terminal, options.file)
   const folder = options.code === undefined ? undefined : path.resolve(terminal.cwd, options.code)
   const listing =
-    folder === undefined ? undefined : await listDirectory(folder, terminal.env, options.forceUpload)
+    folder === undefined ? undefined : await listDirectory(terminal, folder, options.forceUpload)
   if (listing) showListing(terminal, listing, options)
   await connected(tool, options, async (connection) => {
     const create = (body: ExperimentInput, query: { dry_run?: '1' } = {}) =>
@@ -111,10 +111,10 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
       return show(checked, () => `${checked.name} is valid.\n${plan}`)
     }
     let { input } = spec
-    if (folder && listing) {
+    if (listing) {
       // Validate first, so that an invalid spec does not cost an upload.
       await create(input, { dry_run: '1' })
-      input = withCode(input, await uploadDirectory(terminal, connection, folder, listing))
+      input = withCode(input, await uploadDirectory(terminal, connection, listing))
     }
     const created = await create(input)
     terminal.err(unpinnedImagesNote(created))

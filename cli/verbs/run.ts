@@ -141,15 +141,15 @@ async function run(tool: Tool, command: string[], options: RunOptions): Promise<
   const spec = specOf(terminal, command, options)
   refuseBadSpec(spec)
   const listing = options.upload
-    ? await listDirectory(terminal.cwd, terminal.env, options.forceUpload)
+    ? await listDirectory(terminal, terminal.cwd, options.forceUpload)
     : undefined
   if (listing) showListing(terminal, listing, options)
   if (options.dryRun) return dryRun(tool, spec, options)
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
-    if (listing?.paths.length) {
+    if (listing?.entries.length) {
       // Validate first, so that an invalid spec does not cost an upload.
       await connection.client.call('experiments.create', { query: { dry_run: '1' }, body: spec })
-      spec.code = await uploadDirectory(terminal, connection, terminal.cwd, listing)
+      spec.code = await uploadDirectory(terminal, connection, listing)
     }
     const experiment = await connection.client.call('experiments.create', { body: spec })
     await follow(terminal, connection, experiment, options)

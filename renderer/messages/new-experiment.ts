@@ -66,6 +66,11 @@ export const t = texts({
       `: ${count(files, 'file')}, ${size}${skipped ? `, ${skipped} excluded` : ''}`,
     (files, size, skipped) => `：${files} 个文件，${size}${skipped ? `，已排除 ${skipped} 个` : ''}`,
   ],
+  fileChanged: [
+    (path: string) => `Cannot read ${path}. The file has changed since you chose the directory.`,
+    (path) => `无法读取 ${path}。选择目录后该文件已被修改。`,
+  ],
+  fileChangedHint: ['Choose the directory again.', '请重新选择目录。'],
   uploadedBefore: ['Previous upload:', '之前已上传：'],
   none: ['none', '无'],
   noCode: ['Remove code', '移除代码'],

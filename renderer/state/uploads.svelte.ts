@@ -12,6 +12,13 @@ export interface Upload {
   readonly stop: () => void
 }
 
+/** Lets an upload that consists of several requests report its own progress. */
+export interface UploadTools {
+  /** Returns a client that reports the bytes sent of each request, and stops when the user cancels. */
+  readonly clientFor: (onSent: (bytes: number) => void) => Client
+  readonly report: (bytes: number) => void
+}
+
 /** Runs uploads in the background until they finish, the user cancels them or the window closes. */
 export class Uploads {
   #items = $state<Upload[]>([])
@@ -21,15 +28,23 @@ export class Uploads {
   }
 
   /** Calls `send` with a client that reports progress. Resolves to undefined if the user cancels the upload. */
-  async run<T>(name: string, size: number, send: (client: Client) => Promise<T>): Promise<T | undefined> {
+  async run<T>(
+    name: string,
+    size: number,
+    send: (client: Client, tools: UploadTools) => Promise<T>,
+  ): Promise<T | undefined> {
     const stopped = new AbortController()
     this.#items.push({ name, size, sent: 0, stop: () => stopped.abort() })
     // As the state has it: what is changed in the object itself, nobody sees.
     const upload = this.#items.at(-1) as Upload
-    const sending = sendWithProgress((bytes) => (upload.sent = Math.min(bytes, size)))
-    const client = createClient((path, init) => sending(path, { ...init, signal: stopped.signal }))
+    const report = (bytes: number) => void (upload.sent = Math.min(bytes, size))
+    const clientFor: UploadTools['clientFor'] = (onSent) =>
+      createClient(async (path, init) => {
+        stopped.signal.throwIfAborted()
+        return sendWithProgress(onSent)(path, { ...init, signal: stopped.signal })
+      })
     try {
-      return await askBeforeLeaving(send(client))
+      return await askBeforeLeaving(send(clientFor(report), { clientFor, report }))
     } catch (error) {
       if (stopped.signal.aborted) return undefined
       throw error

@@ -249,9 +249,14 @@ const handlers: Record<string, Handler> = {
     ),
   'GET mounts': () => ({ items: [{ path: '/data', read_only: true, nodes: ['gpu-1'] }] }),
   'GET image-policy': () => ({ engine_unused_seconds: 28 * 86_400, cluster_unused_seconds: null }),
-  'POST blobs': ({ body, response }) => {
+  'POST blobs': ({ parts, body, response }) => {
+    if (parts[1] === 'missing') return body
     response.statusCode = 201
     return { sha256: createHash('sha256').update(body).digest('hex'), bytes: body.length, copies: 2 }
+  },
+  'POST trees': ({ body, response }) => {
+    response.statusCode = 201
+    return { sha256: createHash('sha256').update(body).digest('hex'), files: 0, bytes: 0 }
   },
   'GET watch': ({ query, response }) => {
     const after = Number(query.get('resource_version') ?? world.version)

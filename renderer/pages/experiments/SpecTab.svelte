@@ -4,6 +4,7 @@
   import { t } from '../../messages/experiments.ts'
   import Card from '../../ui/Card.svelte'
   import Choice from '../../ui/Choice.svelte'
+  import CodeChanges from './CodeChanges.svelte'
   import SpecText from './SpecText.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()
@@ -14,9 +15,20 @@
   let format = $state<'yaml' | 'json'>('yaml')
 </script>
 
-<Card title={t.storedSpec}>
-  {#snippet aside()}
-    <Choice label={t.format} options={formats} current={format} select={(key) => (format = key)} />
-  {/snippet}
-  <SpecText value={specToInput(experiment.spec)} {format} />
-</Card>
+<div class="tab">
+  <Card title={t.storedSpec}>
+    {#snippet aside()}
+      <Choice label={t.format} options={formats} current={format} select={(key) => (format = key)} />
+    {/snippet}
+    <SpecText value={specToInput(experiment.spec)} {format} />
+  </Card>
+  <CodeChanges {experiment} />
+</div>
+
+<style>
+  .tab {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--gap);
+  }
+</style>

@@ -1,10 +1,16 @@
 import { holdsKey, largestKeyFile, UploadRules } from '../../../contract/workload/upload-rules.ts'
 import { t } from '../../messages/new-experiment.ts'
-import type { TarEntry } from './tar.ts'
+
+export interface PickedEntry {
+  readonly path: string
+  readonly file: Blob
+  /** The modification time, in milliseconds since 1970. */
+  readonly modified: number
+}
 
 export interface PickedFolder {
   readonly name: string
-  readonly entries: readonly TarEntry[]
+  readonly entries: readonly PickedEntry[]
   readonly bytes: number
   readonly skipped: number
   /** The files that are left out, by their top-level directory if they are in one. */
@@ -28,7 +34,7 @@ export async function folderOf(files: readonly PickedFile[]): Promise<PickedFold
     files.map((file) => [file.webkitRelativePath.slice(name.length + 1) || file.name, file]),
   )
   const rules = await rulesOf(byPath)
-  const entries: TarEntry[] = []
+  const entries: PickedEntry[] = []
   const skippedNames = new Set<string>()
   for (const [path, file] of byPath) {
     const isLeftOut =

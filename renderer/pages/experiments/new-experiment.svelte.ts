@@ -12,7 +12,7 @@ import type { PickedFolder } from './folder.ts'
 import { emptyForm, type FormValues, fromInput, fromPartial, toInput } from './form.ts'
 import { type PlacedErrors, placeErrors } from './form-errors.ts'
 import { patched, readSpec } from './spec-text.ts'
-import { packTar } from './tar.ts'
+import { uploadCode } from './upload-code.ts'
 
 /** Stands for the digest of a folder that is sent on submit. */
 const notYetUploaded = '0'.repeat(64)
@@ -289,13 +289,9 @@ export class NewExperiment {
     return this.written.input as ExperimentInput
   }
 
-  async #upload({ name, entries }: PickedFolder): Promise<string | undefined> {
+  async #upload({ name, entries, bytes }: PickedFolder): Promise<string | undefined> {
     this.#busy = 'upload'
-    const packed = packTar(entries)
-    const sha256 = await this.#uploads.run(name, packed.size, async (client) => {
-      const response = await client.raw('blobs.create', {}, packed)
-      return ((await response.json()) as { sha256: string }).sha256
-    })
+    const sha256 = await this.#uploads.run(name, bytes, (_, tools) => uploadCode(entries, tools))
     this.#busy = 'submit'
     return sha256
   }

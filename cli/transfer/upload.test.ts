@@ -1,0 +1,212 @@
+import { execFileSync } from 'node:child_process'
+import { createCipheriv, generateKeyPairSync, hash } from 'node:crypto'
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import path from 'node:path'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { limits } from '../../contract/api/limits.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import { gitDiffPath } from '../../contract/trees/entry.ts'
+import { needs } from '../../test/setup/needs.ts'
+import { runCli, signedInCluster } from '../testing/run-cli.ts'
+
+const MiB = 1024 ** 2
+let at: Awaited<ReturnType<typeof signedInCluster>>
+let root: string
+beforeEach(async () => {
+  at = await signedInCluster()
+  root = path.join(at.folder, 'project')
+  fs.mkdirSync(root)
+})
+afterEach(async () => {
+  vi.restoreAllMocks()
+  syncBuiltinESMExports()
+  await at.remove()
+})
+
+const inRoot = (name: string) => path.join(root, name)
+const agent = () => at.cluster.agents[0] ?? expect.unreachable()
+const noise = (seed: number, bytes: number) =>
+  createCipheriv('aes-128-ctr', Buffer.alloc(16, seed), Buffer.alloc(16)).update(Buffer.alloc(bytes))
+const forgetCache = () => fs.rmSync(path.join(at.folder, '.cache'), { recursive: true })
+const run = (...options: string[]) =>
+  runCli(['run', '--detach', ...options, '--', 'true'], { env: { ...at.env, HOME: at.folder }, cwd: root })
+
+function write(files: Record<string, string | Buffer>): void {
+  for (const [name, content] of Object.entries(files)) {
+    fs.mkdirSync(path.dirname(inRoot(name)), { recursive: true })
+    fs.writeFileSync(inRoot(name), content)
+  }
+}
+
+const writeMany = (count: number, bytes: number) =>
+  write(Object.fromEntries(Array.from({ length: count }, (_, n) => [`src/${n}.py`, noise(n, bytes)])))
+
+/** Runs the CLI, checks the digests of the uploaded tree, and returns it with the blobs that were sent. */
+async function upload() {
+  agent().requests.length = 0
+  const { code, stdout, stderr } = await run()
+  expect(code, stderr).toBe(0)
+  const spec = at.cluster.find(stdout.trim()).spec
+  const entries = at.cluster.trees.get(spec.code?.upload ?? '') ?? []
+  for (const entry of entries.filter(({ type }) => type === 'file'))
+    expect(hash('sha256', at.cluster.read(entry)), entry.path).toBe(entry.sha256)
+  const sent = agent().requests.flatMap(({ id, body }) => (id === 'blobs.create' ? [body] : []))
+  const text = (name: string) => {
+    const entry = entries.find((one) => one.path === name)
+    return entry && at.cluster.read(entry).toString()
+  }
+  return { entries, sent, text, stderr, git: spec.code?.git }
+}
+
+describe('uploading a directory', () => {
+  it('preserves any name, modes, times, empty directories and symlinks', async () => {
+    write({ 'a/run.sh': 'echo', 'a.b': '', 'new\nline\\%41%0A': 'x', 'node_modules/x.js': '' })
+    fs.writeFileSync(Buffer.concat([Buffer.from(inRoot('caf')), Buffer.of(0xe9)]), 'latin')
+    fs.chmodSync(inRoot('a/run.sh'), 0o750)
+    fs.utimesSync(inRoot('a/run.sh'), 1000.25, 1000.25)
+    fs.mkdirSync(inRoot('empty'))
+    fs.symlinkSync('../a.b', inRoot('a/inside'))
+    fs.symlinkSync('/datasets/x', inRoot('data'))
+    execFileSync('mkfifo', [inRoot('pipe')])
+    const { entries, text, stderr } = await upload()
+    expect(entries).toMatchObject([
+      { path: 'a', type: 'directory' },
+      { path: 'a/inside', type: 'symlink', target: '../a.b' },
+      { path: 'a/run.sh', mode: 0o750, mtime_us: 1000_250_000 },
+      { path: 'a.b', bytes: 0 },
+      { path: 'caf%E9' },
+      { path: 'data', target: '/datasets/x' },
+      { path: 'empty', type: 'directory' },
+      { path: 'new%0Aline%5C%41%250A' },
+    ])
+    expect(text('caf%E9')).toBe('latin')
+    expect(stderr).toContain('without their targets: data -> /datasets/x. ')
+    expect(stderr).toContain('Not uploaded (special files): pipe.')
+  })
+
+  it('reads and sends only the edited file, and finds moved files by content', async () => {
+    writeMany(20, 100_000)
+    write({ 'train.py': 'lr = 1' })
+    const now = Date.now.bind(Date)
+    vi.spyOn(Date, 'now').mockImplementation(() => now() + 5000)
+    await upload()
+    write({ 'train.py': 'lr = 0.1' })
+    fs.renameSync(inRoot('src/3.py'), inRoot('moved.py'))
+    const opened = vi.spyOn(fs, 'openSync')
+    syncBuiltinESMExports()
+    expect((await upload()).sent.map(String)).toEqual(['lr = 0.1'])
+    const names = opened.mock.calls.map(([file]) => path.relative(root, String(file)))
+    expect(new Set(names.filter((name) => !name.startsWith('..')))).toEqual(new Set(['moved.py', 'train.py']))
+    const cache = path.join(at.folder, '.cache/submarine/uploads')
+    expect(fs.readdirSync(cache).map((name) => fs.statSync(path.join(cache, name)).mode & 0o777)).toEqual([
+      0o600,
+    ])
+  })
+
+  it('notices an edit that leaves the size and the timestamps as they were', async () => {
+    write({ 'train.py': 'lr = 1' })
+    const frozen = fs.lstatSync(inRoot('train.py'))
+    const { fstatSync, lstatSync } = fs
+    const freeze = (stats?: fs.Stats) => (stats?.ino === frozen.ino ? frozen : stats)
+    vi.spyOn(Date, 'now').mockReturnValue(Math.ceil(frozen.ctimeMs))
+    vi.spyOn(fs, 'fstatSync').mockImplementation(((fd: number) => freeze(fstatSync(fd))) as never)
+    vi.spyOn(fs, 'lstatSync').mockImplementation(((file: string) =>
+      freeze(lstatSync(file, { throwIfNoEntry: false }))) as never)
+    syncBuiltinESMExports()
+    await upload()
+    write({ 'train.py': 'lr = 2' })
+    expect((await upload()).text('train.py')).toBe('lr = 2')
+  })
+
+  it('resumes a failed upload, and sends one pack after an edit without the cache', async () => {
+    writeMany(60, MiB / 2)
+    write({ 'weights.bin': noise(99, 33 * MiB) })
+    agent().beforeAnswer = ({ id }) => {
+      if (id === 'trees.create') throw new ProblemError('internal')
+    }
+    expect((await run()).code).toBe(1)
+    expect(at.cluster.blobs.size).toBeGreaterThan(3)
+    expect(Math.max(...at.cluster.blobs.values().map(({ length }) => length))).toBe(32 * MiB)
+    agent().beforeAnswer = () => undefined
+    expect((await upload()).sent).toEqual([])
+    forgetCache()
+    fs.appendFileSync(inRoot('src/0.py'), 'one more line\n')
+    expect((await upload()).sent).toHaveLength(1)
+  })
+
+  it('sends content again, and says so, if a blob expires during the upload', async () => {
+    write({ 'train.py': 'print()' })
+    await upload()
+    agent().beforeAnswer = ({ id }) => void (id === 'blobs.missing' && at.cluster.blobs.clear())
+    const { sent, stderr } = await upload()
+    expect(sent.map(String)).toEqual(['print()'])
+    expect(stderr).toContain('Retrying.')
+  })
+
+  it('packs small blobs together after many edits', async () => {
+    let most = 0
+    for (let edit = 0; edit < 70; edit++) {
+      write({ [`${edit}.py`]: `edit ${edit}` })
+      const { entries } = await upload()
+      most = Math.max(most, new Set(entries.flatMap(({ parts = [] }) => parts.map(([blob]) => blob))).size)
+    }
+    expect(most).toBe(65)
+  })
+
+  it.each([
+    [1, 0, 'Uploaded 1 file'],
+    [Infinity, 1, 'log.txt keeps changing during the upload'],
+  ])('reads a file again that changes %d times while it is read', async (changes, code, said) => {
+    write({ 'log.txt': 'x'.repeat(100_000) })
+    const { readSync } = fs
+    vi.spyOn(fs, 'readSync').mockImplementation((...args: Parameters<typeof readSync>) => {
+      if (args[1].byteLength >= 100_000 && changes-- > 0) fs.appendFileSync(inRoot('log.txt'), 'more')
+      return readSync(...args)
+    })
+    syncBuiltinESMExports()
+    expect(await run()).toMatchObject({ code, stderr: expect.stringContaining(said) })
+    expect([...at.cluster.blobs.values()].map(({ length }) => length)).toEqual(code ? [] : [100_004])
+  })
+
+  it('names what makes an upload large, and refuses only more than the limit', async () => {
+    write({ 'data/images.bin': '', 'train.py': 'print()' })
+    fs.truncateSync(inRoot('data/images.bin'), limits.treeBytes + 1)
+    const { code, stderr } = await run()
+    expect(stderr).toContain('Large upload (256 GiB): data/ (256 GiB). ')
+    expect(stderr).toContain('too large to upload (limit: 256 GiB)')
+    expect(code).toBe(1)
+  })
+})
+
+describe('the git diff', needs.git, () => {
+  const git = (line: string) =>
+    execFileSync('sh', ['-ec', `alias git='git -c user.name=a -c user.email=a@b'\n${line}`], {
+      cwd: root,
+    }).toString()
+
+  it('has the changes of uploaded and deleted files, and no secrets', async () => {
+    const key = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
+    const secrets = ['.env', 'old.env', 'untracked.yaml', 'private.txt', 'conf/.env']
+    write({ 'train.py': 'lr = 1\n', 'gone.py': 'old\n', 'deleted-key': key, 'emptied-key': key, big: '' })
+    write(Object.fromEntries(secrets.map((name) => [name, 'SECRET=1\n'])))
+    git('git init -qb main; git add -A; git commit -qm first')
+    const clean = await upload()
+    expect(clean.git).toEqual({ commit: git('git rev-parse HEAD').trim(), branch: 'main', dirty: false })
+    expect(clean.text(gitDiffPath)).toBeUndefined()
+
+    git('git rm -qr gone.py old.env deleted-key conf; git rm -q --cached untracked.yaml')
+    write({ 'train.py': 'lr = 2\n', '.env': 'SECRET=2\n', 'private.txt': 'SECRET=2\n', 'emptied-key': '' })
+    write({ conf: 'now a file\n', big: 'line\n'.repeat(300_000) })
+    write({ '.gitignore': 'untracked.yaml', '.submarineignore': 'private.txt' })
+    git('git add conf; git config diff.external "touch ran"; git config diff.noprefix true')
+    const diff = (await upload()).text(gitDiffPath) ?? ''
+    expect(diff.match(/^diff .*/gm)).toEqual([
+      'diff --git a/gone.py b/gone.py',
+      'diff --git a/train.py b/train.py',
+    ])
+    expect(diff).toMatch(/^# Changed files left out .*: 9\n/)
+    expect(fs.existsSync(inRoot('ran'))).toBe(false)
+    execFileSync('git', ['apply', '--check', '--reverse'], { cwd: root, input: diff })
+  })
+})

@@ -1,0 +1,140 @@
+import { type Command, Option } from 'commander'
+import type { Client } from '../../contract/api/client.ts'
+import type { Artifact, Experiment } from '../../contract/api/objects.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { isFinal } from '../../contract/workload/states.ts'
+import { taskName } from '../../contract/workload/tasks.ts'
+import type { Connection } from '../connection/open.ts'
+import { print } from '../output/print.ts'
+import { plain, table } from '../output/table.ts'
+import type { Terminal } from '../terminal.ts'
+import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
+import { downloadArchive } from '../transfer/archive.ts'
+import { downloadOutputs } from '../transfer/download.ts'
+import { collect } from './pages.ts'
+import { findExperiment, findTask } from './resolve.ts'
+
+interface ArtifactOptions extends CommonOptions {
+  download?: string
+  archive?: string
+  task?: string
+}
+
+const artifactExamples = `
+Examples:
+  submarine experiment artifacts train
+  submarine experiment artifacts train --download results
+  submarine experiment artifacts train checkpoints --archive checkpoints.tar`
+
+/** Adds `experiment artifacts` and `experiment diff`. */
+export function experimentFileVerbs(experiment: Command, tool: Tool): void {
+  const { terminal } = tool
+  verb(
+    experiment,
+    'artifacts <id>',
+    "List or download an experiment's outputs\n\nOutputs are everything under /output, and every file that a task creates or changes below /code. While a task runs, its last sync is shown. An interrupted download resumes when you run the command again.",
+  )
+    .argument('[path]', 'File or directory of the outputs (default: all)')
+    .option('--download <dir>', 'Download the files to this directory')
+    .addOption(
+      new Option('--archive <file>', "Download one task's files as a tar file").conflicts('download'),
+    )
+    .option('--task <task>', 'Include only this task, such as worker-0')
+    .addHelpText('after', artifactExamples)
+    .action((id: string, path: string | undefined, options: ArtifactOptions) =>
+      connected(tool, options, async (connection) => {
+        const found = await findExperiment(connection.client, id)
+        await artifacts(
+          terminal,
+          connection,
+          found,
+          path?.replace(/^(\.\/)+|\/+$|^\.$/g, '') || undefined,
+          options,
+        )
+      }),
+    )
+  verb(
+    experiment,
+    'diff <id>',
+    "Show the uncommitted git changes in an experiment's code\n\nShows the changes of tracked files since the recorded commit. Requires permission to run the experiment.",
+  ).action((id: string, options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      const found = await findExperiment(client, id)
+      const git = found.spec.code?.git
+      const diff = git?.dirty ? await readDiff(client, found.id) : ''
+      if (!git) terminal.err(`The code of ${found.id} was not uploaded from a git repository.\n`)
+      else terminal.err(`Commit ${plain(git.commit)}${diff ? '' : ', with no recorded changes'}\n`)
+      print(terminal, options.output, { git: git ?? null, diff }, () => diff)
+    }),
+  )
+}
+
+async function readDiff(client: Client, experiment: string): Promise<string> {
+  try {
+    return await (await client.raw('experiments.code_diff', { params: { experiment } })).text()
+  } catch (error) {
+    if (error instanceof ProblemError && error.code === 'not_found') return ''
+    throw error
+  }
+}
+
+async function artifacts(
+  terminal: Terminal,
+  connection: Connection,
+  found: Experiment,
+  path: string | undefined,
+  { download, archive, output, ...options }: ArtifactOptions,
+): Promise<void> {
+  const experiment = found.id
+  const task = options.task === undefined ? undefined : findTask(found, options.task).id
+  const taskNames = new Map(found.tasks.map((one) => [one.id, taskName(one)]))
+  if (archive !== undefined) {
+    if (task === undefined && found.tasks.length > 1)
+      terminal.err('The archive has only the outputs of the first task. Choose another with --task.\n')
+    await downloadArchive(terminal, connection, { experiment, task, path, file: archive })
+    return print(terminal, output, { archive }, () => '')
+  }
+  const { items } =
+    download === undefined
+      ? await collect((page) =>
+          connection.client.call('experiments.artifacts', {
+            params: { experiment },
+            query: { ...page, task, path },
+          }),
+        )
+      : {
+          items: await downloadOutputs(terminal, connection, {
+            experiment,
+            task,
+            path,
+            taskNames,
+            destination: download,
+          }),
+        }
+  if (items.length === 0 && path !== undefined)
+    throw new ProblemError('not_found', `The outputs of ${experiment} have no files at ${plain(path)}.`, {
+      hint: `See \`submarine experiment artifacts ${experiment}\`.`,
+    })
+  if (items.length === 0) terminal.err(`${noFiles(found)}\n`)
+  print(terminal, output, { items, next_page_token: null, resource_version: found.resource_version }, () =>
+    items.length && download === undefined ? artifactTable(taskNames, items) : '',
+  )
+}
+
+const noFiles = ({ id, state }: Experiment): string =>
+  isFinal(state)
+    ? `${id} has no artifacts. Everything under /output is saved, and every file that a task creates or changes below /code.`
+    : `${id} has no artifacts yet. Files are saved at an interval while a task runs, and when it finishes.`
+
+const artifactTable = (taskNames: ReadonlyMap<string, string>, items: readonly Artifact[]): string =>
+  table<Artifact>(
+    [
+      { title: 'TASK', cell: (a) => taskNames.get(a.task) ?? plain(a.task) },
+      { title: 'PATH', cell: (a) => plain(a.path) },
+      { title: 'SIZE', cell: (a) => formatBytes(a.bytes) },
+      { title: 'REPLICAS', cell: (a) => String(a.copies) },
+      { title: 'SHA256', cell: (a) => a.sha256 ?? '-' },
+    ],
+    items,
+  )

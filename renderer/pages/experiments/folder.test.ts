@@ -1,0 +1,37 @@
+import { describe, expect, test } from 'vitest'
+import { folderOf } from './folder.ts'
+
+describe('a picked folder', () => {
+  const file = (webkitRelativePath: string, size = 3) =>
+    Object.assign(new Blob(['x'.repeat(size)]), {
+      name: webkitRelativePath.split('/').at(-1) ?? '',
+      lastModified: 0,
+      webkitRelativePath,
+    })
+
+  test('loses its own name and what never belongs to code', async () => {
+    const folder = await folderOf([
+      file('proj/b/util.py'),
+      file('proj/a.py', 10),
+      file('proj/.git/HEAD'),
+      file('proj/web/node_modules/x/index.js'),
+    ])
+    expect(folder).toMatchObject({ name: 'proj', bytes: 13, skipped: 2 })
+    expect(folder?.entries.map(({ path }) => path)).toEqual(['a.py', 'b/util.py'])
+  })
+
+  test('leaves out ignored files, .env files and private keys', async () => {
+    const text = (path: string, content: string) =>
+      Object.assign(new Blob([content]), { name: '', lastModified: 0, webkitRelativePath: path })
+    const folder = await folderOf([
+      text('proj/src/.gitignore', '*.npy'),
+      text('proj/deploy', `-----BEGIN PRIVATE KEY-----\n${'A'.repeat(64)}\n`),
+      ...['src/x.npy', 'y.npy', '.env', '.ssh/config'].map((path) => file(`proj/${path}`)),
+    ])
+    expect(folder?.entries.map(({ path }) => path)).toEqual(['src/.gitignore', 'y.npy'])
+  })
+
+  test('no files are no folder', async () => {
+    expect(await folderOf([])).toBeUndefined()
+  })
+})

@@ -1,0 +1,55 @@
+import { ProblemError } from '../../../contract/api/problem.ts'
+import type { TreeEntry } from '../../../contract/trees/entry.ts'
+import { encodeName } from '../../../contract/trees/path.ts'
+import { t } from '../../messages/new-experiment.ts'
+import type { UploadTools } from '../../state/uploads.svelte.ts'
+import type { PickedEntry } from './folder.ts'
+
+type BrowserEntry = TreeEntry & { readonly file: Blob }
+
+/** Uploads picked files as a tree and returns its digest. Browsers do not report modes, symlinks or empty directories. */
+export async function uploadCode(
+  picked: readonly PickedEntry[],
+  { clientFor, report }: UploadTools,
+): Promise<string> {
+  // WebCrypto cannot hash a file in pieces, and exists only on HTTPS and loopback pages.
+  const [{ sha256 }, { bytesToHex }, { uploadTree }] = await Promise.all([
+    import('@noble/hashes/sha2.js'),
+    import('@noble/hashes/utils.js'),
+    import('../../../contract/trees/upload.ts'),
+  ])
+  const tree = await uploadTree<BrowserEntry>({
+    client: clientFor(() => undefined),
+    entries: picked.map(({ path, file, modified }) => ({
+      path: encodeName(path),
+      type: 'file',
+      // As in `docker build` on Windows, every file is executable, so that scripts can run.
+      mode: 0o755,
+      mtime_us: Math.floor(modified * 1000),
+      bytes: file.size,
+      file,
+    })),
+    createHash: () => {
+      const hash = sha256.create()
+      return { update: (bytes) => hash.update(bytes), digest: () => bytesToHex(hash.digest()) }
+    },
+    read: readPieces,
+    sendBlob: (digest, body, onSent) =>
+      clientFor(onSent).raw('blobs.create', { query: { sha256: digest } }, body),
+    onProgress: report,
+  })
+  return tree.sha256
+}
+
+async function* readPieces({ path, file }: BrowserEntry, pieceBytes: number) {
+  for (let at = 0; at < file.size; at += pieceBytes) {
+    // Browsers refuse to read a file that has changed since it was picked.
+    const piece = await file
+      .slice(at, at + pieceBytes)
+      .arrayBuffer()
+      .catch((cause: unknown) => {
+        throw new ProblemError('conflict', t.fileChanged(path), { hint: t.fileChangedHint, cause })
+      })
+    yield new Uint8Array(piece)
+  }
+}
