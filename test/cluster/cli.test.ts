@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -6,6 +6,8 @@ import { fileURLToPath } from 'node:url'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findNode } from '../../cli/node24.js'
+import { runCli } from '../../cli/testing/run-cli.ts'
+import { needs } from '../setup/needs.ts'
 import { type Agent, eventually, Lab, password } from './lab.ts'
 
 const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
@@ -25,7 +27,12 @@ describe('the submarine command on a real cluster', () => {
   afterAll(() => lab.stop())
 
   function start(args: string[]): ChildProcess {
-    const env = { ...process.env, SUBMARINE_CONFIG: join(lab.folder, 'config.json'), NO_COLOR: '1' }
+    const env = {
+      ...process.env,
+      SUBMARINE_CONFIG: join(lab.folder, 'config.json'),
+      XDG_CACHE_HOME: lab.folder,
+      NO_COLOR: '1',
+    }
     return spawn(findNode(), [entry, ...args], { cwd: folder, env, stdio: ['pipe', 'pipe', 'pipe'] })
   }
 
@@ -114,6 +121,41 @@ describe('the submarine command on a real cluster', () => {
       1,
     )
   })
+
+  it(
+    'sends only an edited file, records the diff, and downloads an identical directory',
+    needs.git,
+    async () => {
+      const cwd = join(lab.folder, 'round-trip')
+      await mkdir(cwd)
+      const sh = (script: string) => execFileSync('sh', ['-ec', script], { cwd, encoding: 'latin1' })
+      const env = {
+        SUBMARINE_ADDRESS: lab.agents[0]?.url ?? '',
+        SUBMARINE_TOKEN: lab.token,
+        XDG_CACHE_HOME: lab.folder,
+      }
+      const cli = (...args: string[]) => runCli(args, { cwd, env })
+      const submit = () =>
+        cli('run', '-d', '--cpu', '0.5', '--memory', '64Mi', '--', 'cp -a src "$SUBMARINE_OUTPUT"')
+      sh(`echo 'lr = 1' > train.py; git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm first
+      mkdir -p src/empty src/a; cd src; head -c 35000000 /dev/urandom > weights; echo x > "$(printf 'a/caf\\351\\n%%0A')"
+      ln -s a latest; ln -s /datasets/x data; echo true > run.sh; chmod 750 run.sh a`)
+      await lab.ended((await submit()).stdout.trim())
+      sh(`echo 'lr = 2' > train.py`)
+      const second = await submit()
+      const id = (await lab.ended(second.stdout.trim())).id
+      expect(second.stderr).toMatch(/Uploaded 4 files, 33.4 MiB \(\d+ B sent\)/)
+      expect((await cli('experiment', 'diff', id)).stdout).toContain('-lr = 1\n+lr = 2\n')
+
+      expect((await cli('experiment', 'artifacts', id, '--download', '../downloaded')).code).toBe(0)
+      expect((await cli('experiment', 'artifacts', id, '--archive', '../unpacked/all.tar')).code).toBe(0)
+      sh('cd ../unpacked; tar xf all.tar')
+      const listing = (at: string) =>
+        sh(`cd ${at}/src; find . -mindepth 1 -printf '%p %y %m %Ts %l\\n' | sort`)
+      expect(listing('../downloaded')).toBe(listing('.'))
+      sh('for copy in downloaded unpacked; do diff -r --no-dereference src ../$copy/src; done')
+    },
+  )
 
   it('brings the files back as they were', async () => {
     const { id } = await lab.submit({

@@ -1,8 +1,14 @@
 // The console in a real browser, served by real agents: what a person does with it, and what it does by itself.
+import { createHash } from 'node:crypto'
+import { mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import type { Browser, Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { verifyBackup } from '../../agent/recovery/verify.ts'
 import { releaseBundle } from '../../agent/api/testing/releases.ts'
+import { gitDiffPath } from '../../contract/trees/entry.ts'
+import { uploadTree } from '../../contract/trees/upload.ts'
 import { type Lab, password } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
 import { launch, notLoggedIn, Visit, type VisitOptions } from './browser.ts'
@@ -141,6 +147,46 @@ describe('the console', needs.chromium, () => {
       expect(widths).toHaveLength(3)
       await expect.poll(async () => (await nodes.bars(name)).widths, soon).not.toEqual(widths)
     }
+  })
+
+  it('uploads a directory from the form, and sends no content the second time', async () => {
+    const project = join(lab.folder, 'project')
+    await mkdir(join(project, 'lib'), { recursive: true })
+    await writeFile(join(project, 'lib/größe %0A.txt'), 'from the browser\n')
+    await writeFile(join(project, 'empty'), '')
+    const sent: number[] = []
+    for (const name of ['first', 'second']) {
+      const { page } = await at('/experiments/new')
+      let blobs = 0
+      page.on('request', (request) => void (blobs += Number(request.url().includes('/blobs?'))))
+      const form = new NewExperimentPage(page)
+      await form.fill({ Name: name, Command: 'cat empty lib/*%0A.txt', CPU: '0.5', Memory: '64Mi' })
+      await page.locator('input[webkitdirectory]').setInputFiles(project)
+      await page.locator('main b').getByText('project').waitFor()
+      await form.submit()
+      const { id } = await lab.ended(page.url().split('/').at(-1) ?? '')
+      expect(await lab.logOf(id)).toContainEqual(expect.stringContaining('from the browser'))
+      sent.push(blobs)
+    }
+    expect(sent).toEqual([1, 0])
+  })
+
+  it('shows the git commit and the uncommitted changes of the code', async () => {
+    const client = lab.client()
+    const diff = Buffer.from('-lr = 1\n+lr = 2\n')
+    const { sha256: upload } = await uploadTree({
+      client,
+      entries: [{ path: gitDiffPath, type: 'file', mode: 0o644, mtime_us: 0, bytes: diff.length }],
+      read: () => Readable.from([diff]),
+      createHash: () => createHash('sha256'),
+      sendBlob: (_, body) => client.raw('blobs.create', {}, body),
+      onProgress: () => undefined,
+    })
+    const code = { upload, git: { commit: 'c0ffee', dirty: true } }
+    const { id } = await lab.submit({ ...long('changed'), command: 'true', code })
+    const { page } = await at(`/experiments/${id}?tab=spec`)
+    await page.getByText('Git commit c0ffee').waitFor()
+    await page.getByText('+lr = 2').waitFor()
   })
 
   it('runs the demo from the form to its files', async () => {
