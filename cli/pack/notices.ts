@@ -75,7 +75,7 @@ function sizeNotice(entries: readonly LocalEntry[]): string {
   const largest = [...Map.groupBy(entries, (entry) => entry.path.replace(/\/.*/s, '/'))]
     .map(([name, group]) => ({ name, bytes: bytesOf(group), files: group.filter(isNotDirectory).length }))
     .toSorted((a, b) => (isHeavy ? b.bytes - a.bytes : b.files - a.files))
-    .filter(({ bytes, files }, at) => at === 0 || bytes >= total / 20 || files >= entries.length / 20)
+    .filter(({ bytes, files }, at) => at === 0 || (isHeavy ? bytes / total : files / entries.length) >= 0.05)
     .map(({ name, bytes, files }) => `${name} (${formatBytes(bytes)}${files > 1 ? `, ${files} files` : ''})`)
   return `Large upload (${formatBytes(total)}): ${firstOf(largest)}. List data and results in .submarineignore to leave them out.\n`
 }

@@ -54,7 +54,11 @@ export async function uploadEntries(
 }
 
 /** Reads the file as it is now, which may differ from the scan, and updates its entry. */
-async function* readPieces(file: LocalEntry, pieceBytes: number, signal: AbortSignal) {
+async function* readPieces(
+  file: LocalEntry,
+  pieceBytes: number,
+  signal: AbortSignal,
+): AsyncGenerator<Buffer<ArrayBuffer>, void, void> {
   if (file.content) return yield file.content
   // A file that was replaced by a symlink must not be followed, and one replaced by a FIFO must not block.
   const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK

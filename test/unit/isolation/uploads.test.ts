@@ -3,9 +3,10 @@ import { generateKeyPairSync } from 'node:crypto'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
+import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { readTar } from '../../../agent/store/tar.ts'
 import { runCli } from '../../../cli/testing/run-cli.ts'
+import type { TreeEntry } from '../../../contract/trees/entry.ts'
 import { needs } from '../../setup/needs.ts'
 import { withMembers } from './members.ts'
 
@@ -45,11 +46,11 @@ const run = (cwd: string, ...options: string[]) =>
 async function uploaded(): Promise<string[]> {
   const { world } = lab.served
   const names: string[] = []
-  for (const sha256 of world.log.state.blobs.keys())
-    await readTar(world.blobs.read(sha256), async (entry) => {
-      if (entry.type === 'File') names.push(path.normalize(entry.path))
-      entry.resume()
-    })
+  for (const [sha256, { tree }] of world.log.state.blobs) {
+    const lines = tree ? (await text(world.blobs.read(sha256))).trimEnd().split('\n') : []
+    const entries = lines.map((line) => JSON.parse(line) as TreeEntry)
+    names.push(...entries.flatMap((entry) => (entry.type === 'file' ? [entry.path] : [])))
+  }
   return names
 }
 
