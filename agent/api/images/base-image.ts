@@ -39,8 +39,12 @@ const commands = `
   .trim()
   .split(/\s+/)
 
-/** Loaded by libc on demand, so that ldd does not name them. */
-const libcCompanions = ['libgcc_s.so.1', 'libnss_dns.so.2', 'libnss_files.so.2', 'libresolv.so.2']
+/** Libraries that ldd does not name: libc loads some on demand, and programs built for glibc before 2.34 link the others. */
+const libcCompanions = `
+  libgcc_s.so.1 libnss_dns.so.2 libnss_files.so.2 libresolv.so.2 libdl.so.2 libpthread.so.0 librt.so.1 libutil.so.1
+`
+  .trim()
+  .split(/\s+/)
 
 /** Parts of Python's standard library that no job on a cluster uses, and files made again at need. */
 const pythonLeftOut =
