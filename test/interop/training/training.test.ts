@@ -53,7 +53,7 @@ describe('PyTorch training', allOf(needs.engine, outside(!!pytorch, 'micromamba 
       })
       onTestFinished(() => cli.kill())
       await cli.saw('threads: ')
-      expect(cli.said()).toContain('threads: 1\n')
+      expect.soft(cli.said()).toContain('threads: 1\n')
       // tqdm writes a newline only when its epoch is complete, so an unfinished bar arrived without one.
       const lastBar = () =>
         cli
