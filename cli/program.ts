@@ -19,6 +19,7 @@ import { registryVerbs } from './verbs/registry.ts'
 import { queueVerbs } from './verbs/queue.ts'
 import { quotaVerbs } from './verbs/quota.ts'
 import { reservationVerbs } from './verbs/reservation.ts'
+import { storageVerbs } from './verbs/storage.ts'
 import { teamVerbs } from './verbs/team.ts'
 import { tokenVerbs } from './verbs/token.ts'
 import { upgradeVerbs } from './verbs/upgrade.ts'
@@ -91,6 +92,7 @@ export function createProgram(tool: Tool, version: string): Command {
   quotaVerbs(program, tool)
   reservationVerbs(program, tool)
   usageVerbs(program, tool)
+  storageVerbs(program, tool)
   program.commandsGroup('Access commands:')
   userVerbs(program, tool)
   teamVerbs(program, tool)

@@ -8,6 +8,7 @@ import {
   ProblemError,
   type Tree,
 } from '../../contract/index.ts'
+import { checkStorage } from '../state/rules/storage.ts'
 import { Provisional } from '../store/provisional.ts'
 import { waitForSpace } from '../store/space.ts'
 import { validateManifest } from '../store/trees/validate.ts'
@@ -41,7 +42,7 @@ export function createBlobs(deps: ServiceDeps): BlobService {
 
   async function store(actor: Actor, body: Readable, { sha256: promised }: Upload): Promise<Blob> {
     const { sha256, bytes } = await blobs.put(
-      limited(body, maxUpload),
+      limited(body, maxUpload, (bytes) => checkQuota(deps, actor, { sha256: promised, bytes })),
       promised === undefined ? {} : { sha256: promised },
     )
     const holders = await copied(deps, sha256, bytes)
@@ -56,6 +57,7 @@ export function createBlobs(deps: ServiceDeps): BlobService {
       checkDailyUploads(deps, actor)
       return slots.run(actor, async () => {
         await waitForSpace(space, spacePatienceMs)
+        await admit(deps, actor, upload)
         return store(actor, body, upload)
       })
     },
@@ -69,6 +71,7 @@ export function createBlobs(deps: ServiceDeps): BlobService {
       checkDailyUploads(deps, actor)
       return slots.run(actor, async () => {
         await waitForSpace(space, spacePatienceMs)
+        await admit(deps, actor, {})
         return storeTree(deps, actor, limited(manifest, limits.manifestBytes))
       })
     },
@@ -103,6 +106,22 @@ async function storeTree(deps: ServiceDeps, actor: Actor, manifest: Readable): P
   } catch (error) {
     added.undo()
     throw error
+  }
+}
+
+/** Refuses an upload before its bytes are stored. `apply` checks the quota again, for uploads that run at the same time. */
+function checkQuota({ cluster }: ServiceDeps, actor: Actor, { sha256 = '', bytes }: Upload): void {
+  const state = cluster.state()
+  if (actor.kind === 'user' && !hasUploaded(state, actor, sha256)) checkStorage(state, actor.name, bytes)
+}
+
+async function admit(deps: ServiceDeps, actor: Actor, upload: Upload): Promise<void> {
+  try {
+    checkQuota(deps, actor, upload)
+  } catch {
+    // The user may have freed space through another agent a moment ago.
+    await deps.cluster.barrier()
+    checkQuota(deps, actor, upload)
   }
 }
 
@@ -164,14 +183,20 @@ async function replicated(
   return holders
 }
 
-export function limited(body: Readable, most: number): Readable {
+/** Limits a body to `most` bytes. `check` gets the size so far, and ends the body by throwing. */
+export function limited(body: Readable, most: number, check?: (bytes: number) => void): Readable {
   let size = 0
   const counter = new Transform({
     transform(chunk: Buffer, _encoding, done) {
       idle.refresh()
       size += chunk.length
-      if (size > most) done(tooLarge(most))
-      else done(null, chunk)
+      try {
+        if (size > most) throw tooLarge(most)
+        check?.(size)
+      } catch (error) {
+        return done(error as Error)
+      }
+      done(null, chunk)
     },
   })
   const idle = setTimeout(() => counter.destroy(new ProblemError('too_slow')), idleMs).unref()

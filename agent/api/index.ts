@@ -28,6 +28,7 @@ import { createPolicy, type PolicyService } from './cluster/policy.ts'
 import { createRegistries, type RegistryService } from './images/registries.ts'
 import { createShells, type ShellService } from './shells/shells.ts'
 import { createSharing, type SharingService } from './workloads/sharing.ts'
+import { createStorage, type StorageService } from './storage.ts'
 import { createTeams, type TeamService } from './users/teams.ts'
 import { TokenUse } from './access/token-use.ts'
 import { createTokens, type TokenService } from './users/tokens.ts'
@@ -69,6 +70,7 @@ export interface Services {
   readonly shells: ShellService
   readonly queues: QueueService
   readonly usage: UsageService
+  readonly storage: StorageService
   readonly upgrade: UpgradeService
   readonly watch: WatchService
   close(): Promise<void>
@@ -114,6 +116,7 @@ export function createServices(deps: ServiceDeps): Services {
     queues: createQueues(deps),
     upgrade: createUpgrade(deps),
     usage: createUsage(deps),
+    storage: createStorage(deps),
     watch,
     close: async () => {
       await shells.stop()

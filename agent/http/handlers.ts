@@ -166,7 +166,7 @@ function shellHandlers({ shells }: Services): Pick<Handlers, keyof typeof shellR
 }
 
 type QueueRoute = keyof typeof queueRoutes
-function queueHandlers({ queues, usage }: Services): Pick<Handlers, QueueRoute> {
+function queueHandlers({ queues, usage, storage }: Services): Pick<Handlers, QueueRoute> {
   return {
     'queues.list': ({ actor, query }) => queues.queues(actor, query),
     'queues.put': ({ actor, params, body, request }) =>
@@ -181,6 +181,9 @@ function queueHandlers({ queues, usage }: Services): Pick<Handlers, QueueRoute> 
     'reservations.delete': ({ actor, params }) => queues.unreserve(actor, params.reservation),
     'prices.get': ({ actor, query }) => queues.prices(actor, query),
     'prices.put': ({ actor, body }) => queues.putPrices(actor, body),
+    'storage.list': ({ actor, query }) => storage.list(actor, query),
+    'storage.get': ({ actor, params }) => storage.report(actor, params.user),
+    'storage.prune': ({ actor, params }) => storage.prune(actor, params.user),
     'usage.get': ({ actor, query }) => usage.report(actor, query),
     'usage.csv': async ({ actor, query }) => {
       const { name, text } = await usage.csv(actor, query)

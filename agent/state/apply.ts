@@ -33,6 +33,7 @@ import * as tasks from './rules/tasks.ts'
 import * as teams from './rules/teams.ts'
 import * as tokens from './rules/tokens.ts'
 import * as upgrade from './rules/upgrade.ts'
+import { release } from './rules/upload-release.ts'
 import * as users from './rules/users.ts'
 import type { State } from './state.ts'
 import { Transaction } from './transaction.ts'
@@ -101,6 +102,7 @@ const rules: Rules = {
   'events.day': nextDay,
   'blob.create': blobs.create,
   'blobs.forget': blobs.forget,
+  'blobs.release': release,
   'monitorToken.create': monitoring.createMonitorToken,
   'monitorTokens.revoke': monitoring.revokeMonitorTokens,
   'image.import': images.importImage,

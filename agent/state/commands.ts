@@ -117,6 +117,8 @@ export type Command =
     }
   /** Deletes the uploads that are unreferenced and were not used since `unused_since`. */
   | { type: 'blobs.forget'; sha256s: readonly string[]; unused_since: string }
+  /** Stops charging a user for uploads. `heir` is another user whose workload, possibly archived, uses the upload. */
+  | { type: 'blobs.release'; user: string; uploads: readonly { sha256: string; heir: string | null }[] }
   /** Publishes a sync of a running attempt's outputs, in place of the tree `replaces`. */
   | {
       type: 'task.synced'

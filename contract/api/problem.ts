@@ -26,7 +26,7 @@ export const problems = {
   storage_quota_exceeded: [
     403,
     'Storage quota exceeded',
-    'Run `submarine storage usage` to see what you can delete, or ask an admin to raise the quota.',
+    'Delete experiments or volumes, run `submarine storage prune`, or ask an admin to raise the quota. `submarine storage usage` shows what takes the space.',
   ],
   not_found: [404, 'Not found', 'Check the name or ID. The object may have been deleted.'],
   too_slow: [408, 'Request timed out', 'Try again, or use a faster connection.'],

@@ -79,7 +79,7 @@ export const routes = {
     method: 'POST', path: '/experiments', summary: 'Submit an experiment', access: 'experiment:create', idempotent: true,
     query: z.object({ dry_run: flag }),
     body: ExperimentInput, status: 201, reply: Experiment,
-    problems: ['invalid_spec', 'never_fits', 'rate_limited', 'too_large', 'idempotency_mismatch', 'disk_low', 'busy', 'outcome_unknown'],
+    problems: ['storage_quota_exceeded', 'invalid_spec', 'never_fits', 'rate_limited', 'too_large', 'idempotency_mismatch', 'disk_low', 'busy', 'outcome_unknown'],
   },
   'demo.run': {
     method: 'POST', path: '/demo', summary: 'Submit a demo experiment that needs no network; its image is built from the node’s own files', access: 'experiment:create', idempotent: true,

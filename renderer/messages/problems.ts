@@ -26,7 +26,10 @@ const chinese: Readonly<Record<ProblemCode, readonly [title: string, hint: strin
   too_large: ['请求过大', '请减少单次发送的内容。'],
   idempotency_mismatch: ['该幂等键已用于另一个请求', '新的请求请使用新的 Idempotency-Key。'],
   never_fits: ['无法调度', '请减少所需资源；“节点”页面列出了每个节点的资源。'],
-  storage_quota_exceeded: ['已超出存储配额', '请在“存储”页面查看可删除的内容，或请管理员提高配额。'],
+  storage_quota_exceeded: [
+    '已超出存储配额',
+    '请在“队列”页面的“存储”标签页查看可删除的内容，或请管理员提高配额。',
+  ],
   limit_exceeded: ['已达到每用户上限', '请等待先前的工作完成，或删除不再需要的内容。'],
   rate_limited: ['请求过于频繁', '请稍候再试。'],
   provider_failed: ['身份提供方出错', '集群管理员可在“安全”页面测试它，找出原因。'],

@@ -38,6 +38,7 @@ const pages: Record<string, string> = {
   queues: '/queue?tab=queues',
   quotas: '/queue?tab=quotas',
   usage: '/queue?tab=usage',
+  storage: '/queue?tab=storage',
   secrets: '/secrets',
   users: '/users',
   teams: '/users?tab=teams',

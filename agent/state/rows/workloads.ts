@@ -186,6 +186,8 @@ export interface BlobRow extends Versioned {
   readonly used_at?: string
   /** Who uploaded it, and may use it by its digest. Absent on those of before: admins may. */
   readonly uploaders?: readonly string[]
+  /** The user who is charged for it after every uploader has released it. This grants no access. */
+  readonly heir?: string
   /** Set if the blob is a valid manifest: the total size of its files, and the uploads that hold their content. */
   readonly tree?: { readonly bytes: number; readonly blobs: readonly string[] }
 }

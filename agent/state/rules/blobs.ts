@@ -3,6 +3,7 @@ import type { Command } from '../commands.ts'
 import { isReferenced } from '../references.ts'
 import type { BlobRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
+import { checkStorage } from './storage.ts'
 import { manifestOf } from './upgrade.ts'
 
 /** Registers an upload, or adds replicas to a known one. */
@@ -14,6 +15,8 @@ export function create(
   if (expired)
     throw new ProblemError('not_found', `Blob ${expired} has expired.`, { hint: 'Upload it again.' })
   const row = tx.get('blobs', sha256)
+  if (by?.startsWith('user:') && !row?.uploaders?.includes(by))
+    checkStorage(tx.state, by.slice('user:'.length), bytes)
   const known = row?.holders ?? []
   tx.put('blobs', sha256, {
     bytes,
@@ -22,6 +25,7 @@ export function create(
     // A further copy alone is no use of it.
     used_at: by === undefined && row ? usedAt(row) : tx.at,
     ...uploadersOf(row, by),
+    ...(by === undefined && row?.heir !== undefined && { heir: row.heir }),
     ...(tree ? { tree } : row?.tree && { tree: row.tree }),
   })
 }

@@ -75,12 +75,12 @@ export function updateOutputTotals(before: State, after: State, id: string): voi
   else if (owner !== undefined) outputTotals.set(after.tasks, plus(known, owner, added))
 }
 
-/** Every uploader is charged in full, so that one user's usage reveals nothing about another user's files. */
-function withUpload(totals: Totals, row: BlobRow | undefined, sign: 1 | -1): Totals {
-  const charge = (sum: Totals, uploader: string) =>
-    plus(sum, uploader.replace(/^user:/, ''), sign * (row?.bytes ?? 0))
-  return (row?.uploaders ?? []).reduce(charge, totals)
-}
+/** Returns the users who are charged for an upload. Each pays in full, so usage reveals nothing about other users' files. */
+export const payersOf = ({ uploaders = [], heir }: BlobRow): string[] =>
+  heir === undefined ? uploaders.map((uploader) => uploader.replace(/^user:/, '')) : [heir]
+
+const withUpload = (totals: Totals, row: BlobRow | undefined, sign: 1 | -1): Totals =>
+  row ? payersOf(row).reduce((sum, user) => plus(sum, user, sign * row.bytes), totals) : totals
 
 const plus = (totals: Totals, user: string, bytes: number): Totals =>
   bytes === 0 ? totals : totals.set(user, totals.get(user, 0) + bytes)

@@ -9,6 +9,7 @@ import {
   UsageQuery,
   UsageReport,
 } from '../../cluster/queues.ts'
+import { PruneResult, StorageReport, StorageUsage } from '../../cluster/storage.ts'
 import { consistency, page, pageOf, type Route } from '../route.ts'
 import { Queue, Reservation } from '../../workload/scheduling.ts'
 
@@ -31,4 +32,8 @@ export const queueRoutes = {
   'prices.put': { method: 'PUT', path: '/prices', summary: 'Update the hourly resource prices; omitted fields are unchanged', access: 'quota:admin', body: PricesInput, status: 200, reply: Prices, problems: ['outcome_unknown'] },
   'usage.get': { method: 'GET', path: '/usage', summary: 'Get a report of resource usage and cost', access: 'usage:read', query: UsageQuery, status: 200, reply: UsageReport, problems: [] },
   'usage.csv': { method: 'GET', path: '/usage.csv', summary: 'Download the usage report as CSV', access: 'usage:read', query: UsageQuery, status: 200, stream: 'bytes', problems: [] },
+
+  'storage.list': { method: 'GET', path: '/storage', summary: 'List storage usage by user; only admins see other users', access: 'usage:read', query: list, status: 200, reply: pageOf(StorageUsage), problems: [] },
+  'storage.get': { method: 'GET', path: '/storage/{user}', summary: 'Get the storage usage and the largest experiments of a user', access: 'usage:read', status: 200, reply: StorageReport, problems: ['not_found'] },
+  'storage.prune': { method: 'POST', path: '/storage/{user}/prune', summary: 'Delete the uploads of a user that none of their experiments or resources uses', access: 'blob:create', status: 200, reply: PruneResult, problems: ['not_found', 'outcome_unknown'] },
 } as const satisfies Record<string, Route> // prettier-ignore

@@ -5,6 +5,7 @@ import { t as experiments } from '../../messages/experiments.ts'
 import { registries, t as images } from '../../messages/images.ts'
 import { t } from '../../messages/palette.ts'
 import { t as users } from '../../messages/users.ts'
+import { t as storage } from '../../messages/storage.ts'
 import { t as queue } from '../../messages/queue.ts'
 import { t as resources } from '../../messages/resources.ts'
 import { kindPageNames } from '../../kinds/index.ts'
@@ -41,6 +42,7 @@ const parts: readonly Part[] = [
   },
   { page: 'queue', tab: 'usage', title: queue.usageTab },
   { page: 'queue', tab: 'usage', title: queue.prices, action: 'prices', needs: 'prices.put' },
+  { page: 'queue', tab: 'storage', title: storage.storage },
   { page: 'images', title: images.importImage, action: 'import', needs: 'images.import' },
   { page: 'images', title: images.pullImage, action: 'pull', needs: 'images.pull' },
   { page: 'images', tab: 'registries', title: images.registries },

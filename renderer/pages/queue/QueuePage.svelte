@@ -1,11 +1,13 @@
 <script lang="ts">
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/queue.ts'
+  import { t as storage } from '../../messages/storage.ts'
   import PageHead from '../../ui/PageHead.svelte'
   import Tabs from '../../ui/Tabs.svelte'
   import QueueTable from './QueueTable.svelte'
   import Quotas from './Quotas.svelte'
   import Reservations from './Reservations.svelte'
+  import Storage from './Storage.svelte'
   import Usage from './Usage.svelte'
   import PendingJobs from './PendingJobs.svelte'
   import { pendingOf } from './queue.ts'
@@ -18,6 +20,7 @@
     { key: 'quotas', title: t.quotas },
     { key: 'reservations', title: t.reservations },
     { key: 'usage', title: t.usageTab },
+    { key: 'storage', title: storage.storage },
   ] as const)
   const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? 'waiting')
   const panels = {
@@ -26,6 +29,7 @@
     quotas: Quotas,
     reservations: Reservations,
     usage: Usage,
+    storage: Storage,
   }
   const Panel = $derived(panels[current])
 </script>

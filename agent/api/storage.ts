@@ -1,0 +1,106 @@
+import type { PruneResult, StorageReport, StorageUsage } from '../../contract/cluster/storage.ts'
+import { type Actor, limits, permits, ProblemError } from '../../contract/index.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { storedBytesOf } from '../state/rules/archive.ts'
+import { payersOf, storageOf, storageParts } from '../state/rules/storage.ts'
+import { usersOfUploads } from '../state/rules/upload-release.ts'
+import type { Archived, State } from '../state/state.ts'
+import { authorize, tasksOf } from './access/authorize.ts'
+import { UserSlots } from './access/user-slots.ts'
+import { awaitConsistency, type Consistency, type ServiceDeps } from './context.ts'
+import { type Page, pageOf, type PageQuery } from './paging.ts'
+
+/** Reports and frees the storage of users. Only admins have access to that of other users. */
+export interface StorageService {
+  list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<StorageUsage>>
+  report(actor: Actor, user: string): Promise<StorageReport>
+  /** Releases the uploads that none of the user's workloads and resources uses. */
+  prune(actor: Actor, user: string): Promise<PruneResult>
+}
+
+const mostLargest = 20
+const uploadsPerCommand = 2000
+
+export function createStorage({ cluster }: ServiceDeps): StorageService {
+  // A report or a prune reads the whole archive.
+  const scans = new UserSlots(1, 'storage requests in progress on one agent', limits.requestsPerUser)
+  async function scan<T>(actor: Actor, user: string, work: () => Promise<T>): Promise<T> {
+    if (!isSelf(actor, user)) authorize(actor, 'quota:admin')
+    await cluster.barrier()
+    if (!cluster.state().users.has(user)) throw new ProblemError('not_found', `User ${user} not found.`)
+    return scans.run(actor, work)
+  }
+  return {
+    async list(actor, query) {
+      authorize(actor, 'usage:read')
+      await awaitConsistency(cluster, query.consistency)
+      const state = cluster.state()
+      const users = [...state.users.keys()].filter(
+        (user) => isSelf(actor, user) || permits(actor, 'quota:admin'),
+      )
+      const view = (user: string) => usageOf(state, user)
+      return pageOf(users.sort(), query, 'ascending', String, view, cluster.status().applied)
+    },
+    async report(actor, user) {
+      authorize(actor, 'usage:read')
+      const largest = await scan(actor, user, () => largestOf(cluster, user))
+      return { ...usageOf(cluster.state(), user), largest }
+    },
+    async prune(actor, user) {
+      authorize(actor, 'blob:create')
+      return scan(actor, user, () => prune(cluster, actor, user))
+    },
+  }
+}
+
+const isSelf = (actor: Actor, user: string) => actor.kind === 'user' && actor.name === user
+
+const usageOf = (state: State, user: string): StorageUsage => ({
+  user,
+  ...storageOf(state, user),
+  ...storageParts(state, user),
+})
+
+/** Yields the workloads in memory and in the archive, as of one moment. */
+async function* allWorkloads(cluster: Cluster): AsyncGenerator<Archived> {
+  const state = cluster.state()
+  yield* cluster.archive().newestFirst()
+  for (const workload of state.workloads.values()) yield { workload, tasks: tasksOf(state, workload) }
+}
+
+async function largestOf(cluster: Cluster, user: string): Promise<StorageReport['largest']> {
+  const largest: StorageReport['largest'] = []
+  for await (const { workload, tasks } of allWorkloads(cluster)) {
+    if (workload.owner !== user || workload.kind !== 'experiment') continue
+    const { id, name, state, created_at, spec } = workload
+    const upload = cluster.state().blobs.get(spec.code?.upload ?? '')
+    const code = upload?.tree?.bytes ?? upload?.bytes ?? 0
+    const outputs = tasks.reduce((sum, task) => sum + storedBytesOf(task), 0)
+    if (code + outputs > 0) largest.push({ id, name, state, created_at, outputs, code })
+    largest.sort((a, b) => b.outputs + b.code - (a.outputs + a.code)).splice(mostLargest)
+  }
+  return largest
+}
+
+async function prune(cluster: Cluster, actor: Actor, user: string): Promise<PruneResult> {
+  const state = cluster.state()
+  const code: [sha256: string, owner: string][] = []
+  for await (const {
+    workload: { spec, owner },
+  } of allWorkloads(cluster))
+    if (spec.code) code.push([spec.code.upload, owner])
+  const users = usersOfUploads(state, code)
+  const unused = [...state.blobs]
+    .filter(([sha256, row]) => payersOf(row).includes(user) && !users.get(sha256)?.has(user))
+    // A tree must be deleted before its parts can be.
+    .sort(([, a], [, b]) => Number(!a.tree) - Number(!b.tree))
+    .map(([sha256]) => ({ sha256, heir: [...(users.get(sha256) ?? [])][0] ?? null }))
+  for (let at = 0; at < unused.length; at += uploadsPerCommand)
+    await cluster.propose(
+      { type: 'blobs.release', user, uploads: unused.slice(at, at + uploadsPerCommand) },
+      actor,
+    )
+  return {
+    freed: Math.max(0, storageParts(state, user).uploads - storageParts(cluster.state(), user).uploads),
+  }
+}

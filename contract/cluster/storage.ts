@@ -1,0 +1,40 @@
+import { z } from 'zod'
+import { runStates } from '../workload/states.ts'
+
+/** The data that a user has stored, in bytes. Replicas count once. */
+export const StorageUsage = z
+  .object({
+    user: z.string(),
+    used: z.int(),
+    limit: z.int().describe('The storage quota that applies to the user.'),
+    uploads: z.int().describe('Uploaded code and files.'),
+    outputs: z.int().describe('Output files, logs and metrics, including those of earlier attempts.'),
+    volumes: z.int(),
+  })
+  .meta({ id: 'StorageUsage' })
+export type StorageUsage = z.infer<typeof StorageUsage>
+
+/** A user's storage usage and largest experiments. */
+export const StorageReport = z
+  .object({
+    ...StorageUsage.shape,
+    largest: z
+      .array(
+        z.object({
+          id: z.string(),
+          name: z.string(),
+          state: z.enum(runStates),
+          created_at: z.string(),
+          outputs: z.int().describe('Bytes of output files, logs and metrics.'),
+          code: z.int().describe('Bytes of uploaded code. Experiments can share these bytes.'),
+        }),
+      )
+      .describe('The 20 largest experiments, the largest first.'),
+  })
+  .meta({ id: 'StorageReport' })
+export type StorageReport = z.infer<typeof StorageReport>
+
+export const PruneResult = z
+  .object({ freed: z.int().describe('Bytes that no longer count against the quota.') })
+  .meta({ id: 'PruneResult' })
+export type PruneResult = z.infer<typeof PruneResult>

@@ -1,0 +1,116 @@
+<script lang="ts">
+  import { untrack } from 'svelte'
+  import type { StorageReport } from '../../../contract/cluster/storage.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { href } from '../../app/routes.ts'
+  import { t } from '../../messages/storage.ts'
+  import { words } from '../../messages/words.ts'
+  import Card from '../../ui/Card.svelte'
+  import ConfirmButton from '../../ui/ConfirmButton.svelte'
+  import Facts from '../../ui/Facts.svelte'
+  import { bytes, share } from '../../ui/format.ts'
+  import Loading from '../../ui/Loading.svelte'
+  import Meter from '../../ui/Meter.svelte'
+  import ProblemView from '../../ui/ProblemView.svelte'
+  import { Reading } from '../../ui/read.svelte.ts'
+  import Status from '../../ui/Status.svelte'
+  import Table from '../../ui/Table.svelte'
+  import type { Column } from '../../ui/table.ts'
+  import Time from '../../ui/Time.svelte'
+  import StorageByUser from './StorageByUser.svelte'
+
+  type Row = StorageReport['largest'][number]
+  const { api, login, notices, router } = getConsole()
+  const user = $derived(router.query('user') || (login.user ?? ''))
+  const reading = new Reading(() => api.call('storage.get', { params: { user } }))
+  const report = $derived(reading.value)
+  $effect(() => {
+    if (user) untrack(() => void reading.refresh())
+  })
+
+  const columns: Column<Row>[] = [
+    { key: 'name', title: words.experiment, cell: name, link: true, grow: true },
+    { key: 'state', title: words.state, cell: state },
+    { key: 'created', title: words.created, cell: created, by: (row) => row.created_at, wideOnly: true },
+    { key: 'outputs', title: t.outputs, cell: size, by: (row) => row.outputs, end: true },
+    { key: 'code', title: t.code, cell: size, by: (row) => row.code, end: true },
+  ]
+
+  async function prune() {
+    await notices.outcome(() => api.call('storage.prune', { params: { user } }), t.pruned, t.notPruned)
+    await reading.refresh()
+  }
+</script>
+
+{#snippet name(row: Row)}{row.name}{/snippet}
+{#snippet state(row: Row)}<Status state={row.state} />{/snippet}
+{#snippet created(row: Row)}<Time at={row.created_at} />{/snippet}
+{#snippet size(row: Row, key: string)}{bytes(row[key as 'outputs' | 'code'])}{/snippet}
+
+<div class="tab">
+  {#if reading.problem}<ProblemView problem={reading.problem} />
+  {:else if !report}<Loading what={t.loading} />
+  {:else}
+    <Card title={t.storageOf(report.user)}>
+      {#snippet aside()}
+        {#if report.uploads && login.may('storage.prune')}
+          <ConfirmButton
+            verb={t.prune}
+            label={t.prune}
+            title="{t.prune}?"
+            effect={t.pruneEffect}
+            act={prune}
+          />
+        {/if}
+      {/snippet}
+      <div class="usage">
+        <Meter
+          scarce
+          label={t.used}
+          value={share(report.used, report.limit) ?? 1}
+          text={t.usedOf(bytes(report.used), bytes(report.limit))}
+        />
+        {#if report.used >= report.limit}<p class="full">{t.full}</p>{/if}
+        <Facts
+          facts={(['uploads', 'outputs', 'volumes'] as const).map((part) => ({
+            name: t[part],
+            value: bytes(report[part]),
+          }))}
+        />
+      </div>
+      <p class="hint">{t.hint}</p>
+    </Card>
+    {#if report.largest.length}
+      <Card title={t.largest} flush>
+        <Table
+          label={t.largest}
+          rows={report.largest}
+          {columns}
+          key={(row) => row.id}
+          href={({ id }) => href('experiment', { id })}
+        />
+      </Card>
+    {/if}
+  {/if}
+  {#if login.may('quotas.put')}<StorageByUser version={report} />{/if}
+</div>
+
+<style>
+  .tab,
+  .usage {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--gap);
+  }
+  .usage {
+    max-width: 40rem;
+  }
+  .full {
+    color: var(--bad);
+  }
+  .hint {
+    margin-top: 0.5rem;
+    font-size: var(--size-s);
+    color: var(--text-3);
+  }
+</style>

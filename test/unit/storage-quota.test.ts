@@ -1,0 +1,178 @@
+import { PassThrough, Readable } from 'node:stream'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { admin } from '../../agent/api/testing/world.ts'
+import { serve, type Served } from '../../agent/http/testing/served.ts'
+import { storageOf } from '../../agent/state/rules/storage.ts'
+import { entriesOf, manifestOf } from '../../agent/store/testing/trees.ts'
+import { runCli } from '../../cli/testing/run-cli.ts'
+import type { Actor } from '../../contract/index.ts'
+import { render } from '../../contract/messages/cluster.ts'
+
+const [ana, ben] = ['ana', 'ben'].map((name) => ({ kind: 'user', name, role: 'member' })) as [Actor, Actor]
+const exceeded = { code: 'storage_quota_exceeded' }
+
+let served: Served
+beforeEach(async () => {
+  served = await serve()
+  for (const name of ['ana', 'ben']) served.world.addUser(name)
+})
+afterEach(() => served.close())
+
+const cli = (user: string, ...args: string[]) =>
+  runCli(args, { env: { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn(user) } })
+const setQuota = (subject: string, storage: number | null) =>
+  served.world.log.propose({ type: 'quota.put', subject, change: { limits: { storage } } }, admin)
+const bodyOf = (content: string) => Readable.from([Buffer.from(content)])
+const upload = (actor: Actor, content: string) => served.services.blobs.create(actor, bodyOf(content), {})
+const archive = (...ids: string[]) =>
+  served.world.log.propose({ type: 'workloads.archive', ids }, { kind: 'system' })
+const submit = (dryRun = false) =>
+  served.services.experiments.create(ana, { name: 'x', command: 'true' }, { dryRun })
+
+/** Returns a user's stored bytes, and checks the running totals against a count from scratch. */
+function used(user: string): number {
+  const { state } = served.world.log
+  const fresh = {
+    ...state,
+    tasks: state.tasks.map((row) => ({ ...row })),
+    blobs: state.blobs.map((row) => ({ ...row })),
+  }
+  expect(storageOf(state, user)).toEqual(storageOf(fresh, user))
+  return storageOf(state, user).used
+}
+
+/** Runs an experiment that stores `bytes` of outputs. */
+function finished(id: string, owner: string, bytes: number, upload?: string): void {
+  const { world } = served
+  const [task = ''] = world.submit(id, { owner, ...(upload && { upload }) })
+  world.run(id)
+  const output = { files: 1, sha256: 'd', holders: ['node-1', 'node-2'] }
+  // The files are sparse, so they store less than their size.
+  const artifacts = { ...output, bytes: 2 ** 40, stored: bytes - 3 }
+  world.finish(task, { artifacts, log: { ...output, bytes: 2 }, metrics: { ...output, bytes: 1 } })
+}
+
+async function uploadTree(actor: Actor, files: Record<string, string>): Promise<string> {
+  for (const content of Object.values(files)) await upload(actor, content)
+  const manifest = manifestOf(entriesOf(files, '', (content) => served.world.blobs.add(content)))
+  return (await served.services.blobs.createTree(actor, bodyOf(manifest))).sha256
+}
+
+describe('storage usage', () => {
+  it('follows uploads and outputs through archiving and deletion', async () => {
+    expect(used('ana')).toBe(0)
+    for (const actor of [ana, ana, ben]) await upload(actor, '12345')
+    finished('small', 'ana', 100)
+    finished('large', 'ana', 2000)
+    finished('other', 'ben', 40)
+    expect([used('ana'), used('ben')]).toEqual([2105, 45])
+    archive('large', 'other')
+    expect([used('ana'), used('ben')]).toEqual([2105, 45])
+    expect((await cli('ana', 'storage', 'usage')).stdout).toMatch(
+      /ana +2.1 KiB +1 TiB +5 B +2.1 KiB +0 B\n[^]*large .* 2 KiB.*\nsmall .* 100 B.*\n\n/,
+    )
+    await served.services.experiments.delete(ana, 'large')
+    expect([used('ana'), used('ben')]).toEqual([105, 45])
+  })
+
+  it('of other users is visible only to admins', async () => {
+    finished('other', 'ben', 40)
+    expect((await cli('admin', 'storage', 'list')).stdout).toMatch(/USER.*\nben +40 B.*\nadmin.*\nana/)
+    expect((await cli('ana', 'storage', 'list')).stdout).toMatch(/USER.*\nana.*\n$/)
+    expect(await cli('ana', 'storage', 'usage', 'ben')).toMatchObject({ code: 4 })
+    expect(await cli('admin', 'storage', 'usage', 'nobody')).toMatchObject({ code: 3 })
+  })
+})
+
+describe('the storage quota', () => {
+  it('is the user’s own, else that of user:*, else 1 TiB', async () => {
+    const limit = () => storageOf(served.world.log.state, 'ana').limit
+    await cli('admin', 'quota', 'set', 'user:ana', '--gpu', '2')
+    expect(limit()).toBe(2 ** 40)
+    await cli('admin', 'quota', 'set', 'user:*', '--storage', '1Gi')
+    expect(limit()).toBe(2 ** 30)
+    expect((await cli('admin', 'quota', 'set', 'user:ana', '--storage', '2Gi')).stdout).toContain('0 B/2 GiB')
+    expect(limit()).toBe(2 ** 31)
+    expect(render(served.world.log.events.at(-1)!.text)).toBe(
+      'admin set the quota of user ana: GPUs 2, storage 2 GiB, guaranteed GPUs 0, fair-share weight 1',
+    )
+    await cli('admin', 'quota', 'set', 'user:ana', '--storage', 'none')
+    expect(limit()).toBe(2 ** 30)
+  })
+
+  it.each(['team:*', 'cluster'])('cannot be set for %s', async (subject) => {
+    const { stderr } = await cli('admin', 'quota', 'set', subject, '--storage', '1Gi')
+    expect(stderr).toContain('storage quotas are supported only for users')
+  })
+
+  it('refuses uploads and submissions once it is reached, until something is deleted', async () => {
+    setQuota('user:*', 100)
+    finished('old', 'ana', 100)
+    await expect(upload(ana, 'x')).rejects.toMatchObject({
+      ...exceeded,
+      message: 'ana uses 100 B of the 100 B storage quota.',
+    })
+    await expect(uploadTree(ana, {})).rejects.toMatchObject(exceeded)
+    for (const dryRun of [true, false]) await expect(submit(dryRun)).rejects.toMatchObject(exceeded)
+    await upload(ben, 'x')
+    await served.services.experiments.delete(ana, 'old')
+    await upload(ana, 'x')
+    await submit()
+  })
+
+  it('ends an upload that does not fit without waiting for the rest of it', async () => {
+    setQuota('user:ana', 100)
+    const { blobs } = served.services
+    await expect(blobs.create(ana, new PassThrough(), { bytes: 101 })).rejects.toMatchObject(exceeded)
+    const endless = new PassThrough()
+    endless.write('x'.repeat(101))
+    await expect(blobs.create(ana, endless, {})).rejects.toMatchObject(exceeded)
+  })
+
+  it('cannot be exceeded by uploads at the same time, and allows repeating an upload', async () => {
+    setQuota('user:ana', 100)
+    const first = await upload(ana, 'x'.repeat(60))
+    await served.services.blobs.create(ana, bodyOf('x'.repeat(60)), first)
+    await Promise.allSettled(['a', 'b', 'c'].map((letter) => upload(ana, letter.repeat(30))))
+    expect(used('ana')).toBe(90)
+  })
+})
+
+describe('pruning', () => {
+  const blobs = () => served.world.log.state.blobs.keySeq().toSet()
+
+  it('deletes unused uploads, and retains those of live and archived experiments', async () => {
+    finished('live', 'ana', 3, await uploadTree(ana, { a: 'live', b: 'shared' }))
+    finished('archived', 'ana', 3, await uploadTree(ana, { a: 'archived' }))
+    archive('archived')
+    const [needed, before] = [blobs(), used('ana')]
+    await uploadTree(ana, { a: 'unused', b: 'shared' })
+    await upload(ana, 'interrupted')
+    const freed = used('ana') - before
+    expect((await cli('ana', 'storage', 'prune')).stdout).toBe(`Freed ${freed} B\n`)
+    expect(blobs().equals(needed)).toBe(true)
+    expect(used('ana')).toBe(before)
+  })
+
+  it('leaves an upload to another user who uploaded the same bytes', async () => {
+    for (const actor of [ana, ben]) await upload(actor, '12345')
+    await served.services.storage.prune(ana, 'ana')
+    expect([used('ana'), used('ben'), blobs().size]).toEqual([0, 5, 1])
+  })
+
+  it.each(['live', 'archived'])(
+    'charges code to the user whose %s experiment still uses it',
+    async (where) => {
+      const { storage, experiments } = served.services
+      finished('rerun', 'ben', 3, await uploadTree(ana, { a: 'code' }))
+      if (where === 'archived') archive('rerun')
+      const { freed } = await storage.prune(ana, 'ana')
+      expect([used('ana'), used('ben'), blobs().size]).toEqual([0, freed + 3, 2])
+      // Paying for a blob grants no access to it: it may hold other files of its uploader.
+      expect(await served.services.blobs.missing(ben, [...blobs()])).toHaveLength(2)
+      await experiments.delete(ben, 'rerun')
+      await storage.prune(ben, 'ben')
+      expect([used('ben'), blobs().size]).toEqual([0, 0])
+    },
+  )
+})
