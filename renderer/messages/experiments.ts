@@ -190,13 +190,17 @@ export const t = texts({
   readingEvents: ['events', '事件'],
   readingExperiments: ['experiments', '实验'],
 
-  file: ['File', '文件'],
-  replicas: ['Replicas', '副本'],
-  digest: ['SHA-256', 'SHA-256'],
-  digestOf: [(file: string) => `SHA-256 of ${file}`, (file) => `${file} 的 SHA-256`],
-  download: ['Download', '下载'],
-  downloadFile: [(file: string) => `Download ${file}`, (file) => `下载 ${file}`],
-  bytes: [(bytes: number) => `${bytes} bytes`, (bytes) => `${bytes} 字节`],
+  fileTotals: [
+    (files: number, size: string) =>
+      `${files.toLocaleString('en')} ${files === 1 ? 'file' : 'files'}, ${size}`,
+    (files, size) => `${files} 个文件，共 ${size}`,
+  ],
+  lastSaved: ['Last saved', '上次保存：'],
+  useAsInput: ['Use as input of another run:', '用作其他实验的输入：'],
+  inputOption: ['option', '选项'],
+  inputs: ['Inputs', '输入'],
+  inputSource: ['Source', '来源'],
+  inputTarget: ['Mounted at (read-only)', '挂载位置（只读）'],
   oneReplica: ['1 replica', '1 个副本'],
   oneReplicaHint: [
     'A second replica is created when another node is available',
@@ -206,10 +210,9 @@ export const t = texts({
   noFiles: ['No artifacts', '没有产物'],
   noFilesYet: ['No artifacts yet', '暂无产物'],
   output: [
-    'Files that a task writes to `$SUBMARINE_OUTPUT` (`/output` in a container) are collected when the task ends.',
-    '任务写入 `$SUBMARINE_OUTPUT`（容器中为 `/output`）的文件会在任务结束时收集。',
+    'Every file that a task writes to `/output` or `/code` is saved. You can browse and download the files while the task runs.',
+    '任务写入 `/output` 或 `/code` 的所有文件都会被保存。任务运行期间即可浏览和下载。',
   ],
-  readingArtifacts: ['artifacts', '产物'],
 })
 
 export const filterNames = texts({

@@ -38,8 +38,8 @@ export const t = texts({
   ],
   command: ['Command', '命令'],
   commandHint: [
-    'Runs with sh in /code. Files written to $SUBMARINE_OUTPUT (/output) are saved as artifacts.',
-    '由 sh 在 /code 中运行。写入 $SUBMARINE_OUTPUT（/output）的文件会保存为产物。',
+    'Runs with sh in /code. Files written to /code or /output are saved as artifacts.',
+    '由 sh 在 /code 中运行。写入 /code 或 /output 的文件会保存为产物。',
   ],
 
   mounts: ['Host paths', '宿主机路径'],
@@ -52,6 +52,17 @@ export const t = texts({
     (readOnly: boolean, nodes: string) =>
       `(${readOnly ? 'read-only' : 'read-write'}) ${nodes ? `on ${nodes}` : 'not found on any node'}`,
     (readOnly, nodes) => `（${readOnly ? '只读' : '读写'}）${nodes ? `位于 ${nodes}` : '所有节点上均不存在'}`,
+  ],
+
+  inputs: ['Inputs', '输入'],
+  inputsHint: [
+    'Mounts the outputs of earlier experiments read-only. One `EXPERIMENT[/PATH]:TARGET` per line.',
+    '以只读方式挂载先前实验的输出。每行一个 `EXPERIMENT[/PATH]:TARGET`。',
+  ],
+  syncInterval: ['Sync interval', '同步间隔'],
+  syncIntervalHint: [
+    'How often outputs are copied to a second node. Default: 10 minutes.',
+    '将输出复制到第二个节点的间隔。默认为 10 分钟。',
   ],
 
   code: ['Code directory', '代码目录'],
@@ -93,8 +104,8 @@ export const t = texts({
   gpuMemoryHint: ['Minimum per GPU: 40Gi', '每个 GPU 的最小显存，例如 40Gi'],
   more: ['Advanced', '高级'],
   moreHint: [
-    'replicas, job array, retries, restart policy, queue, priority',
-    '副本数、作业数组、重试、重启策略、队列、优先级',
+    'replicas, job array, retries, restart policy, queue, priority, sync interval, inputs',
+    '副本数、作业数组、重试、重启策略、队列、优先级、同步间隔、输入',
   ],
   array: ['Job array', '作业数组'],
   arrayHint: [

@@ -172,32 +172,38 @@ const handlers: Record<string, Handler> = {
   },
   'GET experiments events': ({ parts }) => page(events.filter(({ subject }) => subject.id === parts[1])),
   'GET experiments metrics': ({ parts }) => metrics(get(parts[1])),
-  'GET experiments artifacts': ({ parts, response }) => {
+  'GET experiments artifacts': ({ parts, query, response }) => {
     const { tasks, id } = get(parts[1])
     if (parts[3])
       return void response
         .setHeader('content-disposition', 'attachment')
         .end(`${parts.slice(4).join('/')} of ${id}\n`)
-    const one = (path: string, bytes: number, copies: number) => ({
+    const one = (path: string, bytes: number, type = 'file') => ({
       task: tasks[0]?.id,
       attempt: 1,
       path,
-      bytes,
-      sha256: createHash('sha256').update(path).digest('hex'),
-      type: 'file' as const,
+      type,
       mode: 0o644,
-      mtime_us: 0,
-      copies,
+      mtime_us: Date.parse(tasks[0]?.finished_at ?? now()) * 1000,
+      bytes,
+      ...(type === 'file' && { sha256: createHash('sha256').update(path).digest('hex') }),
+      copies: 2,
     })
-    return page(
-      tasks[0]?.artifacts
-        ? [
-            one('model.json', 18_764, 2),
-            one('plots/confusion-matrix.svg', 5211, 2),
-            one('metrics.csv', 1716, 1),
-          ]
-        : [],
+    const all = [
+      one('metrics.csv', 1716),
+      one('model.json', 18_764),
+      one('plots', 0, 'directory'),
+      one('plots/confusion-matrix.svg', 5211),
+    ]
+    const asked = query.get('path') ?? '.'
+    const listed = all.filter(
+      (entry) => path.dirname(entry.path) === asked || (entry.type === 'file' && entry.path === asked),
     )
+    return page(tasks[0]?.artifacts ? listed : [])
+  },
+  'GET storage': ({ parts }) => {
+    const usage = { user: 'admin', used: 3e9, limit: 1024 ** 4, uploads: 1e9, outputs: 2e9, volumes: 0 }
+    return parts[1] ? { ...usage, largest: [] } : page([usage])
   },
   'GET experiments logs': ({ parts, response }) => {
     const { id } = get(parts[1])

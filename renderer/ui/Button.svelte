@@ -12,6 +12,8 @@
     /** The id of the form it sends, when it stands outside. */
     form?: string
     href?: string
+    /** Saves `href` as a file, so that an error response does not replace the console. */
+    download?: boolean
     busy?: boolean
     disabled?: boolean
     pressed?: boolean
@@ -26,6 +28,7 @@
     type = 'button',
     form,
     href,
+    download = false,
     busy = false,
     disabled = false,
     pressed,
@@ -41,7 +44,13 @@
 {/snippet}
 
 {#if href}
-  <a class={['button', kind, { small, bare: !children }]} {href} aria-label={label} title={label}>
+  <a
+    class={['button', kind, { small, bare: !children }]}
+    {href}
+    download={download ? '' : undefined}
+    aria-label={label}
+    title={label}
+  >
     {@render inside()}
   </a>
 {:else}

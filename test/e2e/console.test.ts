@@ -220,11 +220,11 @@ describe('the console', needs.chromium, () => {
 
     const artifacts = await experiment.tab('Artifacts')
     await artifacts.getByRole('link', { name: 'model.json', exact: true }).waitFor()
-    await expect.poll(async () => (await experiment.artifact('model.json')).copies, soon).toBe('2 replicas')
-    const { sha256 } = await experiment.artifact('model.json')
+    await artifacts.getByText('2 replicas').waitFor()
     const kept = await experiment.download('model.json')
     expect(kept.name).toBe('model.json')
-    expect(kept.sha256).toBe(sha256)
+    await experiment.open('model.json')
+    expect(kept.sha256).toBe(await experiment.digest())
     expect(JSON.parse(kept.bytes.toString())).toBeTypeOf('object')
 
     const events = await experiment.tab('Events')

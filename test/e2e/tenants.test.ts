@@ -50,7 +50,15 @@ describe('attack: the console of one person, opened at the work of another', nee
       await ben.page.getByText('Experiment not found').first().waitFor()
       expect(await ben.page.content()).not.toContain('moonshot')
     }
-    for (const path of ['/', '/experiments', '/events', '/queue', '/queue?tab=usage', '/nodes/host-1']) {
+    for (const path of [
+      '/',
+      '/experiments',
+      '/events',
+      '/queue',
+      '/queue?tab=usage',
+      '/queue?tab=storage',
+      '/nodes/host-1',
+    ]) {
       await ben.goto(path)
       await ben.page.getByRole('heading', { level: 1 }).first().waitFor()
       await ben.page.waitForLoadState('load')

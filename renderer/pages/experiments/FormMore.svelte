@@ -21,6 +21,8 @@
     'priority',
     'retries',
     'restart',
+    'syncInterval',
+    'inputs',
   ] as const
   const usual = emptyForm()
   const fields = $derived(form.errors.fields)
@@ -88,6 +90,24 @@
         </select>
       {/snippet}
     </Field>
+    <Field label={t.syncInterval} optional error={fields.syncInterval} hint={t.syncIntervalHint}>
+      {#snippet children(control)}
+        <input {...control} bind:value={form.values.syncInterval} placeholder="10 mins" autocomplete="off" />
+      {/snippet}
+    </Field>
+    <div class="wide">
+      <Field label={t.inputs} optional error={fields.inputs} hint={t.inputsHint}>
+        {#snippet children(control)}
+          <textarea
+            {...control}
+            class="mono"
+            rows="2"
+            bind:value={form.values.inputs}
+            placeholder="my-run/checkpoints:/model"
+            spellcheck="false"></textarea>
+        {/snippet}
+      </Field>
+    </div>
   </div>
 </details>
 
@@ -117,5 +137,8 @@
     grid-template-columns: repeat(auto-fill, minmax(9.5rem, 1fr));
     gap: 1rem;
     margin-top: 0.875rem;
+  }
+  .wide {
+    grid-column: 1 / -1;
   }
 </style>

@@ -14,6 +14,7 @@
   import { chartsOf } from './metrics.ts'
   import { MetricsFeed } from './metrics-feed.svelte.ts'
   import EarlierAttempts from './EarlierAttempts.svelte'
+  import Inputs from './Inputs.svelte'
   import LatestLog from './LatestLog.svelte'
   import TaskTable from './TaskTable.svelte'
   import ResourceUsage from './ResourceUsage.svelte'
@@ -55,6 +56,7 @@
   {#if experiment.state !== 'Failed'}<LatestLog {experiment} />{/if}
   <ResourceUsage {experiment} series={feed.series ?? []} />
   <Card title={t.tasks} flush><TaskTable tasks={experiment.tasks} /></Card>
+  {#if experiment.spec.inputs}<Inputs inputs={experiment.spec.inputs} />{/if}
   <EarlierAttempts {experiment} />
 </div>
 

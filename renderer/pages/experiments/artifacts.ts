@@ -1,22 +1,26 @@
-import type { Artifact } from '../../../contract/api/objects.ts'
+import { urlOf } from '../../../contract/api/client.ts'
+import type { Experiment, Task } from '../../../contract/api/objects.ts'
+import { routes } from '../../../contract/api/routes.ts'
+import { taskName } from '../../../contract/workload/tasks.ts'
 import type { Api } from '../../api/client.ts'
+import type { FileSource } from '../../ui/files/source.ts'
+import { commandText } from './form.ts'
 
-export async function artifactsOf(api: Api, experiment: string): Promise<readonly Artifact[]> {
-  const found: Artifact[] = []
-  let token: string | null = null
-  do {
-    const query: { page_size: number; page_token?: string } = {
-      page_size: 1000,
-      ...(token ? { page_token: token } : {}),
-    }
-    const page: { items: Artifact[]; next_page_token: string | null } = await api.call(
-      'experiments.artifacts',
-      { params: { experiment }, query },
-    )
-    found.push(...page.items)
-    token = page.next_page_token
-  } while (token)
-  return found
+/** Returns the outputs of one task for the file browser. */
+export function artifactSource(api: Api, experiment: string, task: string): FileSource {
+  const params = { experiment }
+  const selection = (path: string) => (path ? { task, path } : { task })
+  return {
+    list: (path, page) =>
+      api.call('experiments.artifacts', { params, query: { ...selection(path), ...page, list: 'children' } }),
+    fileUrl: ({ path, sha256 }) =>
+      urlOf(routes['experiments.artifact'], { params: { experiment, task, path }, query: { sha256 } }),
+    archiveUrl: (path) => urlOf(routes['experiments.archive'], { params, query: selection(path) }),
+  }
 }
 
-export const fileName = (path: string): string => path.split('/').at(-1) ?? path
+/** Returns the `submarine run` option that mounts a path. It is quoted for a shell, because tasks choose file names. */
+export function inputOption({ id, tasks }: Experiment, task: Task, path: string): string {
+  const source = [id, tasks.length > 1 ? taskName(task) : '', path].filter(Boolean).join('/')
+  return commandText(['--input', `${source}:/input`])
+}

@@ -29,6 +29,8 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/restart/, 'restart'],
   [/^\/tags/, 'tags'],
   [/^\/mounts/, 'mounts'],
+  [/^\/inputs/, 'inputs'],
+  [/^\/sync_interval/, 'syncInterval'],
   [/^\/code/, 'code'],
   [/^\/array/, 'array'],
   [/^\/queue/, 'queue'],

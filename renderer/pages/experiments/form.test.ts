@@ -10,6 +10,21 @@ test('host paths go from lines to the spec and back', () => {
   expect(input.mounts).toEqual(['/data/my wiki:data', '/scratch:/s:rw'])
   expect(fromInput(input)?.mounts).toBe('/data/my wiki:/code/data\n/scratch:/s:rw')
 })
+
+test('inputs and the sync interval go to the spec and back, and errors appear at their fields', () => {
+  const input = toInput({ ...filled, inputs: ' base/my model:/model \n\nother:data', syncInterval: '2 mins' })
+  expect(specOf(input).sync_interval_seconds).toBe(120)
+  expect(fromSpec(specOf(input))).toMatchObject({
+    inputs: 'base/my model:/model\nother:/code/data',
+    syncInterval: '2 mins',
+  })
+  expect(Object.keys(errorsOf({ inputs: 'base', syncInterval: 'often' })?.fields ?? {})).toEqual([
+    'inputs',
+    'syncInterval',
+  ])
+  expect(fromPartial({ sync_interval: 'often' }).syncInterval).toBe('often')
+})
+
 const specOf = (input: unknown) => {
   const parsed = parseSpec(input)
   if ('errors' in parsed) throw new Error(JSON.stringify(parsed.errors))

@@ -1,4 +1,5 @@
 import { formatMount } from '../../../contract/cluster/policy.ts'
+import { formatInput } from '../../../contract/workload/inputs.ts'
 import type { RestartPolicy } from '../../../contract/workload/scheduling.ts'
 import {
   arrayText,
@@ -38,6 +39,9 @@ export interface FormValues {
   tags: string
   /** One `PATH[:TARGET[:rw]]` per line. */
   mounts: string
+  /** One `EXPERIMENT[/PATH]:TARGET` per line. */
+  inputs: string
+  syncInterval: string
   replicas: string
   array: string
   queue: string
@@ -72,6 +76,8 @@ export const emptyForm = (): FormValues => ({
   restart: '',
   tags: '',
   mounts: '',
+  inputs: '',
+  syncInterval: '',
   replicas: '1',
   array: '',
   queue: '',
@@ -153,6 +159,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
     values.env.filter(({ name }) => name !== '').map(({ name, value }) => [name, value]),
   )
   const replicas = numeric(values.replicas)
+  const inputs = values.inputs.match(/\S(.*\S)?/g)
   const mounts = values.mounts.match(/\S(.*\S)?/g)
   return {
     name: values.name.trim(),
@@ -171,6 +178,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
     ...(code ? { code } : {}),
     ...(tags.length ? { tags } : {}),
     ...(mounts ? { mounts } : {}),
+    ...given({ inputs: inputs ?? '', sync_interval: values.syncInterval.trim() }),
     ...schedulingOf(values),
   }
 }
@@ -180,10 +188,11 @@ export function fromInput(input: unknown): FormValues | undefined {
   const parsed = parseSpec(input)
   if (!('spec' in parsed)) return undefined
   // A valid spec is an object; how its author wrote the duration is easier to read than seconds.
-  const { timeout, array, roles } = input as ExperimentInput
+  const { timeout, sync_interval, array, roles } = input as ExperimentInput
   return {
     ...fromSpec(parsed.spec),
     ...(typeof timeout === 'string' ? { timeout } : {}),
+    ...(typeof sync_interval === 'string' ? { syncInterval: sync_interval } : {}),
     ...(typeof array === 'string' ? { array } : {}),
     ...(roles && !isCount(roles) ? { roles } : {}),
   }
@@ -201,6 +210,8 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   restart: ['restart'],
   tags: ['tags'],
   mounts: ['mounts'],
+  inputs: ['inputs'],
+  sync_interval: ['syncInterval'],
   env: ['env'],
   code: ['code'],
   array: ['array'],
@@ -217,7 +228,8 @@ export function fromPartial(input: unknown): FormValues {
     const good = fromInput({ name: 'x', command: 'true', [part]: value as unknown })
     const shown = shownIn[part] ?? []
     if (good) for (const field of shown) Object.assign(values, { [field]: good[field] })
-    else if (typeof value !== 'object' && shown.length === 1) Object.assign(values, { [part]: String(value) })
+    else if (typeof value !== 'object' && shown.length === 1)
+      Object.assign(values, { [shown[0]!]: String(value) })
     else if (part === 'resources') Object.assign(values, wrongResources(value as object | null))
   }
   return values
@@ -257,6 +269,8 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     restart: !spec.restart || spec.restart === 'never' ? '' : spec.restart,
     tags: spec.tags.join(', '),
     mounts: (spec.mounts ?? []).map(formatMount).join('\n'),
+    inputs: (spec.inputs ?? []).map(formatInput).join('\n'),
+    syncInterval: spec.sync_interval_seconds ? secondsText(spec.sync_interval_seconds) : '',
     code: spec.code ?? null,
     ...fromScheduling(spec),
   }

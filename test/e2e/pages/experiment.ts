@@ -38,15 +38,19 @@ export class ExperimentPage extends Shell {
     return this.main.getByRole('figure', { name: /^(loss|accuracy)/ })
   }
 
-  /** What the Artifacts tab says of a file. */
-  async artifact(path: string): Promise<{ row: Locator; sha256: string; copies: string }> {
-    const row = this.main
-      .getByRole('row')
-      .filter({ has: this.page.getByRole('link', { name: path, exact: true }) })
-    const columns = await this.main.getByRole('columnheader').allInnerTexts()
-    const copies = row.getByRole('cell').nth(columns.findIndex((title) => title.trim() === 'Replicas'))
-    const sha256 = (await row.locator('code').getAttribute('title')) ?? ''
-    return { row, sha256, copies: (await copies.innerText()).trim() }
+  /** Opens a file or directory in the Artifacts tab. */
+  async open(name: string): Promise<void> {
+    await this.main.getByRole('link', { name, exact: true }).click()
+    await this.main
+      .getByRole('navigation', { name: 'Path' })
+      .locator('b')
+      .getByText(name, { exact: true })
+      .waitFor()
+  }
+
+  /** The SHA-256 of the file that is open in the Artifacts tab. */
+  digest(): Promise<string | null> {
+    return this.main.locator('.facts code').getAttribute('title')
   }
 
   /** Download a file by its link; the bytes' SHA-256 and the name it would be kept under. */

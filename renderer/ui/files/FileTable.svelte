@@ -1,0 +1,76 @@
+<script lang="ts">
+  import Download from '@lucide/svelte/icons/download'
+  import File from '@lucide/svelte/icons/file'
+  import Symlink from '@lucide/svelte/icons/file-symlink'
+  import Directory from '@lucide/svelte/icons/folder'
+  import { t } from '../../messages/files.ts'
+  import { words } from '../../messages/words.ts'
+  import Button from '../Button.svelte'
+  import { bytes } from '../format.ts'
+  import { inOrder } from '../order.ts'
+  import Table from '../Table.svelte'
+  import type { Column } from '../table.ts'
+  import Time from '../Time.svelte'
+  import { baseName, type FileEntry, type FileSource, modifiedAt } from './source.ts'
+
+  interface Props {
+    label: string
+    entries: readonly FileEntry[]
+    source: FileSource
+    hrefOf: (path: string) => string
+    /** False if the entries are one page of several, because sorting only that page would mislead. */
+    sortable: boolean
+  }
+  const { label, entries, source, hrefOf, sortable }: Props = $props()
+  const icons = { file: File, directory: Directory, symlink: Symlink }
+  const group = ({ type }: FileEntry) => (type === 'directory' ? 0 : 1)
+  const rows = $derived(
+    sortable ? entries.toSorted((a, b) => group(a) - group(b) || inOrder(a.path, b.path)) : entries,
+  )
+  const sortBy = (by: (entry: FileEntry) => string | number) => (sortable ? { by } : {})
+  const columns = $derived<Column<FileEntry>[]>([
+    { key: 'name', title: words.name, cell: name, grow: true, ...sortBy((entry) => entry.path) },
+    { key: 'size', title: words.size, cell: size, end: true, ...sortBy((entry) => entry.bytes) },
+    { key: 'time', title: t.modified, cell: time, ...sortBy((entry) => entry.mtime_us) },
+    { key: 'get', title: t.download, cell: download, end: true, quiet: true },
+  ])
+</script>
+
+{#snippet name(entry: FileEntry)}
+  {@const Icon = icons[entry.type]}
+  <span class="icon" role="img" aria-label={t[entry.type]}><Icon size={15} /></span>
+  <a href={hrefOf(entry.path)}>{baseName(entry.path)}</a>
+  {#if entry.target}<small title={entry.target}>→ {entry.target}</small>{/if}
+{/snippet}
+{#snippet size(entry: FileEntry)}
+  {#if entry.type === 'file'}<span title={t.bytes(entry.bytes)}>{bytes(entry.bytes)}</span>{/if}
+{/snippet}
+{#snippet time(entry: FileEntry)}<Time at={modifiedAt(entry)} />{/snippet}
+{#snippet download(entry: FileEntry)}
+  {#if entry.type !== 'symlink'}
+    {@const href = entry.type === 'file' ? source.fileUrl(entry) : source.archiveUrl(entry.path)}
+    <Button
+      small
+      kind="quiet"
+      icon={Download}
+      {href}
+      download
+      label={t.downloadEntry(baseName(entry.path))}
+    />
+  {/if}
+{/snippet}
+
+<Table {label} {rows} {columns} key={(entry) => entry.path} />
+
+<style>
+  a {
+    font-weight: 530;
+    color: var(--text);
+  }
+  .icon {
+    display: inline-block;
+    margin-inline-end: 0.3rem;
+    vertical-align: -2px;
+    color: var(--text-3);
+  }
+</style>

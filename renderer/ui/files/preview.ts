@@ -1,0 +1,48 @@
+import { problemOf, type Send } from '../../../contract/api/client.ts'
+import type { FileEntry } from './source.ts'
+
+/** The most that a preview loads and draws. Sizes are in bytes. */
+export const previewLimits = { text: 256 * 1024, image: 32 * 1024 ** 2, rows: 200, columns: 50 } as const
+
+/** `partial` means that the file has more than the preview shows. */
+export type Preview =
+  | { readonly kind: 'image'; readonly url: string }
+  | { readonly kind: 'text'; readonly text: string; readonly partial: boolean }
+  | { readonly kind: 'table'; readonly rows: readonly (readonly string[])[]; readonly partial: boolean }
+  | { readonly kind: 'empty' | 'binary' }
+
+// SVG and HTML can contain scripts, so they are shown as text.
+const imageName = /\.(png|jpe?g|gif|webp|avif|bmp)$/i
+
+/** Loads the preview of a file. It requests only the first part of a large file. Throws ProblemError. */
+export async function previewOf(file: FileEntry, url: string, send: Send): Promise<Preview> {
+  if (file.bytes === 0) return { kind: 'empty' }
+  if (imageName.test(file.path))
+    return file.bytes <= previewLimits.image ? { kind: 'image', url } : { kind: 'binary' }
+  const response = await send(url, { headers: { range: `bytes=0-${previewLimits.text - 1}` } })
+  if (!response.ok) throw await problemOf(response)
+  const bytes = new Uint8Array(await response.arrayBuffer())
+  if (bytes.includes(0)) return { kind: 'binary' }
+  const partial = file.bytes > bytes.length
+  // With `stream`, a character that the range cuts in two is left out.
+  const text = new TextDecoder().decode(bytes, { stream: partial })
+  const table = /\.[ct]sv$/i.test(file.path) ? await tableOf(text, partial, file.path) : undefined
+  return table ?? { kind: 'text', text, partial }
+}
+
+/** Returns undefined if the text is not a well-formed table. */
+async function tableOf(text: string, cut: boolean, path: string): Promise<Preview | undefined> {
+  const { default: papa } = await import('papaparse')
+  const delimiter = /\.tsv$/i.test(path) ? '\t' : ''
+  const { data, errors } = papa.parse<string[]>(text, { delimiter, skipEmptyLines: true })
+  // The range ends inside the last row, and can leave a quote open there.
+  const whole = cut ? data.slice(0, -1) : data
+  if (!whole.length || errors.some(({ type, row = 0 }) => type === 'Quotes' && (!cut || row < whole.length)))
+    return undefined
+  const rows = whole.slice(0, previewLimits.rows + 1)
+  return {
+    kind: 'table',
+    rows: rows.map((row) => row.slice(0, previewLimits.columns)),
+    partial: cut || rows.length < whole.length || rows.some((row) => row.length > previewLimits.columns),
+  }
+}
