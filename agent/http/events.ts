@@ -47,6 +47,7 @@ export async function sendEvents(
   out.flushHeaders()
   if (!asText) out.write(': events follow\n\n')
   let ended: unknown
+  const batch = new Batch(out)
   const heartbeat = setInterval(() => {
     if (stillAllowed()) {
       if (!asText && !out.writableNeedDrain && !out.destroyed) out.write(': keep-alive\n\n')
@@ -57,21 +58,39 @@ export async function sendEvents(
   }, heartbeatMs)
   try {
     for (let next = first ?? (await events.next()); !next.done; next = await events.next()) {
-      await write(out, asText ? asText(next.value.data) : frame(next.value), abort.signal)
+      batch.write(asText ? asText(next.value.data) : frame(next.value))
+      if (out.writableNeedDrain) await once(out, 'drain', { signal: abort.signal }).catch(() => undefined)
       if (abort.signal.aborted) break
     }
   } catch (error) {
     ended = error
   } finally {
     clearInterval(heartbeat)
+    batch.flush()
     await events.return?.()
   }
   finish(request, out, ended, asText !== undefined)
 }
 
-async function write(out: ServerResponse, text: string, signal: AbortSignal): Promise<void> {
-  if (out.write(text) || signal.aborted) return
-  await once(out, 'drain', { signal }).catch(() => undefined)
+/** Joins the events of one turn of the event loop into one write. A chunk for each line makes a long log slow. */
+class Batch {
+  readonly #out: ServerResponse
+  #text = ''
+
+  constructor(out: ServerResponse) {
+    this.#out = out
+  }
+
+  write(text: string): void {
+    if (!this.#text) setImmediate(this.flush)
+    this.#text += text
+    if (this.#text.length >= 16_384) this.flush()
+  }
+
+  readonly flush = (): void => {
+    if (this.#text) this.#out.write(this.#text)
+    this.#text = ''
+  }
 }
 
 function frame({ id, data }: SentEvent): string {

@@ -178,7 +178,8 @@ export async function* recordsOf(
   for await (const block of body) {
     let start = 0
     for (let end; (end = block.indexOf(newline, start)) !== -1; start = end + 1) {
-      const line = Buffer.concat([...rest, block.subarray(start, end)])
+      const part = block.subarray(start, end)
+      const line = rest.length > 0 ? Buffer.concat([...rest, part]) : part
       rest = []
       // An empty line is a sign of life between agents, never a record.
       if (line.length === 0) continue

@@ -2,7 +2,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { z } from 'zod'
 import { parseSince } from '../../../contract/grammar/since.ts'
 import { type Actor, limits, type LogLine, permits, ProblemError } from '../../../contract/index.ts'
-import type { TaskRow } from '../../state/state.ts'
+import type { State, TaskRow } from '../../state/state.ts'
 import { workloadTarget, experimentFor, taskOf, tasksOf } from '../access/authorize.ts'
 import { asOfNow } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
@@ -58,8 +58,12 @@ export function createLogs({ cluster, streams }: ServiceDeps): LogService {
         ),
       )
       const lines = query.follow ? interleave(sources, signal) : inParts(sources)
+      let checked: State | undefined
       const allowed = () => {
         const now = cluster.state()
+        // A refusal ends the stream, so the answer for an unchanged state was yes.
+        if (now === checked) return true
+        checked = now
         const found = now.workloads.get(row.id)
         return found !== undefined && permits(asOfNow(now, actor), 'log:read', workloadTarget(found))
       }

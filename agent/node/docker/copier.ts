@@ -65,7 +65,7 @@ function claim({ spool }: CopyJob, copier: unknown): boolean {
 async function attach(job: CopyJob, recorder: Recorder, ready: () => void): Promise<boolean> {
   const response = await request(job, 'POST', 'attach?stream=1&stdout=1&stderr=1')
   ready()
-  for await (const { stream, payload } of framesOf(response)) recorder.write(stream, payload)
+  for await (const frames of framesOf(response)) recorder.write(frames)
   return (await stateOf(job)) === 'ended'
 }
 
@@ -81,12 +81,14 @@ async function readEngineLog(job: CopyJob, recorder: Recorder): Promise<void> {
       const since = isExact ? 0 : ((recorder.received.at + 1) / 1000).toFixed(3)
       const unseen = isExact ? skipReceived(recorder.received) : ({ payload }: Frame) => payload
       const query = `stdout=1&stderr=1&follow=${state === 'running'}&since=${since}`
-      for await (const frame of framesOf(await request(job, 'GET', `logs?${query}`))) {
-        const payload = unseen(frame)
-        if (payload.length === 0) continue
+      for await (const frames of framesOf(await request(job, 'GET', `logs?${query}`))) {
+        const fresh = frames
+          .map((frame) => ({ ...frame, payload: unseen(frame) }))
+          .filter(({ payload }) => payload.length > 0)
+        if (fresh.length === 0) continue
         if (!isNoted) recorder.note(fallbackNote + (isExact ? '' : inexactNote))
         isNoted = true
-        recorder.write(frame.stream, payload)
+        recorder.write(fresh)
       }
       if (state === 'ended') return
     } catch {
@@ -104,13 +106,13 @@ async function stateOf(job: CopyJob): Promise<'created' | 'running' | 'ended' | 
   return State.Status === 'created' ? 'created' : State.Running ? 'running' : 'ended'
 }
 
-async function* framesOf(response: IncomingMessage): AsyncGenerator<Frame> {
+async function* framesOf(response: IncomingMessage): AsyncGenerator<Frame[]> {
   if (response.statusCode !== 200) {
     response.destroy()
     throw new Error(`the Docker Engine answered ${response.statusCode}`)
   }
   const parser = new FrameParser()
-  for await (const chunk of response) yield* parser.push(chunk as Buffer)
+  for await (const chunk of response) yield parser.push(chunk as Buffer)
 }
 
 /** The copier does without dockerode, which would triple its start time. */

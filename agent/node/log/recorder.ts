@@ -34,8 +34,14 @@ export class Recorder {
     this.received.o.rest = this.received.e.rest = 0
   }
 
-  write(stream: Stream, bytes: Buffer): void {
+  /** Takes all output that arrived together, and writes at most one entry for it. */
+  write(output: readonly { readonly stream: Stream; readonly payload: Buffer }[]): void {
     const now = Date.now()
+    for (const { stream, payload } of output) this.#receive(stream, payload, now)
+    if (this.#records.length > 0) this.#publish(now)
+  }
+
+  #receive(stream: Stream, bytes: Buffer, now: number): void {
     const received = this.received[stream]
     let start = 0
     for (let end; (end = bytes.indexOf(0x0a, start)) >= 0; start = end + 1) received.lines++
@@ -43,7 +49,6 @@ export class Recorder {
     this.received.bytes += bytes.length
     this.received.at = now
     this.#screens[stream].write(bytes, now)
-    if (this.#records.length > 0) this.#publish(now)
   }
 
   /** Adds a `[submarine]` line. */

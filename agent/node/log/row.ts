@@ -9,7 +9,7 @@ const longestCodes = 128
 /** The characters of a row that are shown while it can still change. */
 const previewLength = 1000
 
-const colorOrCharacter = /\u001b\[[0-9;:]*m|[^]/gu
+const colorOrCharacter = /\u001b\[[0-9;:]{0,64}m|[^]/gu
 
 /** One row of a terminal. It is a plain string until the cursor moves inside it, which most rows never need. */
 export class Row {
@@ -30,6 +30,11 @@ export class Row {
 
   get text(): string {
     return this.#cells ? this.#cells.join('') + this.#codes : this.#text
+  }
+
+  /** Whether the row is too long to be retained for redrawing once the cursor leaves it. */
+  get isLong(): boolean {
+    return (this.#cells ?? this.#text).length > 2 * previewLength
   }
 
   /** The text, shortened if it is very long. */
@@ -103,7 +108,9 @@ export class Row {
 
   #keepsCode(token: string): boolean {
     if (token.length <= 2) return false
-    this.#codes = this.#codes.length + token.length > longestCodes ? token : this.#codes + token
+    // Copied, because a substring would keep its whole chunk of output in memory.
+    const code = Buffer.from(token).toString()
+    this.#codes = this.#codes.length + code.length > longestCodes ? code : this.#codes + code
     return true
   }
 

@@ -55,7 +55,7 @@ export class Screen {
   release(now = Infinity): void {
     for (let top = this.#above[0]; top; top = this.#above[0]) {
       const holdMs = top.isRevisited ? revisitedMs : top.isRedrawn ? redrawnMs : 0
-      const isHeld = holdMs > 0 && now - top.leftAt < holdMs
+      const isHeld = holdMs > 0 && !top.isLong && now - top.leftAt < holdMs
       if (isHeld && this.#above.length + this.#below.length < mostRows) return
       this.#above.shift()
       // Otherwise it only stood in for a row that was finished earlier.
@@ -108,6 +108,7 @@ export class Screen {
 
   /** Rows that are already finished are replaced with empty ones, so that the others stay in their places. */
   #up(count: number): void {
+    if (this.#row.isLong) return
     for (let moved = 0; moved < count && this.#below.length < mostRows - 1; moved++) {
       this.#below.unshift(this.#row)
       this.#row = this.#above.pop() ?? new Row()

@@ -100,7 +100,9 @@ function reasonOf({ code, path = '', message }: NodeJS.ErrnoException): Message 
 }
 
 function keep(stream: Readable, source: 'o' | 'e', log: Recorder): Promise<void> {
-  stream.on('data', (chunk: Buffer) => log.write(source, chunk)).on('error', () => undefined)
+  stream
+    .on('data', (payload: Buffer) => log.write([{ stream: source, payload }]))
+    .on('error', () => undefined)
   return new Promise((resolve) => stream.once('close', resolve))
 }
 

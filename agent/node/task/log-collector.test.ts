@@ -32,7 +32,7 @@ function collect(maxBytes = Infinity): Promise<void> {
 const numbers = (from: number, to: number) =>
   Array.from({ length: to - from + 1 }, (_, at) => String(from + at))
 function print(recorder: Recorder, from: number, to: number): void {
-  for (const line of numbers(from, to)) recorder.write('o', Buffer.from(`${line}\n`))
+  for (const line of numbers(from, to)) recorder.write([{ stream: 'o', payload: Buffer.from(`${line}\n`) }])
 }
 
 test('notes before, during and after a run do not disturb resuming', async () => {
@@ -79,8 +79,8 @@ test('beyond its limit, a log says how many lines were dropped and still has its
 
 test('a finished bar on stderr comes before the next line on stdout', async () => {
   const recorder = new Recorder(directory)
-  recorder.write('e', Buffer.from('\r1/2\r2/2\n'))
-  recorder.write('o', Buffer.from('done\n'))
+  recorder.write([{ stream: 'e', payload: Buffer.from('\r1/2\r2/2\n') }])
+  recorder.write([{ stream: 'o', payload: Buffer.from('done\n') }])
   await recorder.end()
   await collect()
   expect(streams.lines()).toEqual(['2/2', 'done'])
@@ -88,7 +88,7 @@ test('a finished bar on stderr comes before the next line on stdout', async () =
 
 test('the last state of a bar is stored once if its recorder never ends the log', async () => {
   const recorder = new Recorder(directory)
-  recorder.write('o', Buffer.from('start\n\r1/2'))
+  recorder.write([{ stream: 'o', payload: Buffer.from('start\n\r1/2') }])
   await collect()
   await collect()
   expect(streams.lines()).toEqual(['start', '1/2'])
