@@ -7,6 +7,7 @@ import { DockerEngine } from '../../agent/node/docker/engine.ts'
 import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
 import type { Launch } from '../../agent/node/runtime.ts'
 import { saver } from '../../agent/node/testing/saver.ts'
+import { logRecords } from '../../agent/node/testing/log.ts'
 import { needs } from '../setup/needs.ts'
 import { type Engine, startEngine } from './engine.ts'
 
@@ -106,7 +107,7 @@ describe('the set-up of an image', needs.engine, () => {
   async function run(...args: Parameters<typeof start>) {
     const { found, notes } = await start(...args)
     await runtime.wait(found, never)
-    return { lines: (await Array.fromAsync(runtime.log(found, null, never))).map(({ l }) => l), notes }
+    return { lines: (await Array.fromAsync(logRecords(runtime, found))).map(({ l }) => l), notes }
   }
 
   test('an ordinary image runs in /code without notes, with threads for its CPUs', async () => {
@@ -134,7 +135,7 @@ describe('the set-up of an image', needs.engine, () => {
     async (image) => {
       const { found } = await start(image, { command: sh(saver.scripts[0] ?? ''), env: saver.env })
       const lines = []
-      for await (const { l } of runtime.log(found, null, never)) {
+      for await (const { l } of logRecords(runtime, found)) {
         lines.push(l)
         if (l === 'up') await runtime.stop(found, 600)
       }
