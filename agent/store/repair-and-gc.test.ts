@@ -5,9 +5,9 @@ import { buffer } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Map as ImmutableMap } from 'immutable'
 import { pino } from 'pino'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Command } from '../state/commands.ts'
+import type { Applied, Command } from '../state/commands.ts'
 import type {
   Archived,
   BlobRow,
@@ -33,6 +33,7 @@ class StateDouble {
   behind = false
   readonly proposed: Command[] = []
   readonly archived: Archived[] = []
+  readonly listeners: ((applied: Applied) => void)[] = []
 
   nodes(...ids: string[]) {
     this.state = { ...this.state, nodes: ImmutableMap(ids.map((id) => [id, {} as NodeRow])) }
@@ -81,7 +82,10 @@ class StateDouble {
 
   as(node: string): Pick<Cluster, 'self' | 'state' | 'archive' | 'propose' | 'barrier' | 'onApplied'> {
     return {
-      onApplied: () => () => undefined,
+      onApplied: (listener) => {
+        this.listeners.push(listener)
+        return () => undefined
+      },
       self: { node, member: 1 },
       state: () => this.state,
       archive: () => archiveDouble(this.archived),
@@ -471,4 +475,25 @@ test('frees what nobody needs although no other host takes the copies that are l
   repairAndGc.start()
   await until(async () => (await blobs.size(unused)) === undefined)
   await repairAndGc.stop()
+})
+
+test('a large checkpoint that newer syncs have replaced is freed within a minute, and the previous sync stays', async () => {
+  rig = await Rig.start('a')
+  const gc = repairAndGcOf('a')
+  const { blobs } = rig.agent('a')
+  const noted = vi.spyOn(blobs.local, 'touchedAt')
+  const checkpoints: string[] = []
+  let previous: StoredOutput | undefined
+  for (const content of ['one', 'two', 'three']) {
+    const { kept, files } = await collected('a', content)
+    const tree = { ...kept, stored: 2 ** 30 }
+    cluster.task({ state: 'Running', artifacts: { ...tree, ...(previous && { previous }) } })
+    for (const listener of cluster.listeners) listener({ index: 1, events: [], changed: new Map([['tasks', new Set(['t'])]]) })
+    await until(() => noted.mock.calls.some(([sha256]) => sha256 === files[0]))
+    checkpoints.push(...files)
+    previous = tree
+  }
+  now = Date.now() + 60_000
+  await gc.collect()
+  expect(await Promise.all(checkpoints.map((sha256) => blobs.size(sha256)))).toEqual([undefined, 3, 5])
 })

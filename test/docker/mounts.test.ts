@@ -63,6 +63,22 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect((await run('--mount', '/srv/other')).stderr).toMatch(/--mount: .*does not allow ana/)
   })
 
+  it('saves a checkpoint that the disk cannot hold twice', async () => {
+    const { id } = await site.submit('ana', 'fallocate -l 1200M model.pt')
+    const { state, tasks } = await site.lab.ended(id)
+    expect([state, tasks[0]?.artifacts?.bytes]).toEqual(['Succeeded', 1200 * 1024 ** 2])
+    await site.as('ana').call('experiments.delete', { params: { experiment: id } })
+    const blobs = path.join(site.disks[0] ?? '', 'data', 'blobs')
+    await exec('find', [blobs, '-size', '+1000M', '-delete'])
+  })
+
+  it('mounts the outputs of an earlier run read-only', async () => {
+    await output('mkdir -m 700 best; echo weights > best/model; echo 0.9 > /output/score', { name: 'earlier' })
+    const inputs = ['earlier:/all', 'earlier/best:model', 'earlier/score:/in/score']
+    const script = 'cat /all/best/model model/model /in/score; { echo x > model/model; } 2>/dev/null || echo read-only'
+    expect(await output(script, { inputs })).toEqual(['weights', 'weights', '0.9', 'read-only'])
+  })
+
   it('mounts subdirectories and files, also below /code, and leaves no pin behind', async () => {
     const mounts = [
       `${at('data/wiki')}:sets/wiki`,

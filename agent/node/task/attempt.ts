@@ -1,12 +1,11 @@
 import os from 'node:os'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { TaskReport } from '../../state/commands.ts'
-import type { WorkloadRow, TaskRow } from '../../state/state.ts'
+import type { StoredOutput, WorkloadRow, TaskRow } from '../../state/state.ts'
 import { sinceBoot } from '../lease/deadlines.ts'
 import { milliseconds } from '../log/time.ts'
 import { bootId } from '../process/proc.ts'
 import type { Exit, Found } from '../runtime.ts'
-import type { Finished } from './finish.ts'
 import { outcomeOf } from './outcome.ts'
 import type { AttemptRecord, AttemptRecords } from './records.ts'
 
@@ -18,6 +17,15 @@ export interface Taken {
   readonly found: Found | undefined
   /** From its start, by its spec or its queue; null: no bound. It may be raised while it runs. */
   readonly limitSeconds: () => number | null
+}
+
+/** What was saved of an ended attempt. */
+export interface Finished {
+  readonly artifacts: StoredOutput | null
+  readonly log: StoredOutput | null
+  readonly metrics: StoredOutput | null
+  /** Set when the outputs could not be saved: where they are on this host, and why. */
+  readonly rescued: { readonly folder: string; readonly why: string } | null
 }
 
 /** A clock that was not set is off by less. */

@@ -2,19 +2,11 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { StoredOutput } from '../../state/state.ts'
 import type { StreamKey } from '../../store/store.ts'
 import { timeLimited } from '../../time-limit.ts'
-import type { Attempt } from './attempt.ts'
+import type { Attempt, Finished } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { lastMetrics } from './last-metrics.ts'
 import { appendNotes } from './notes.ts'
 import { collectOutputs, hasOutputs } from './outputs.ts'
-
-export interface Finished {
-  readonly artifacts: StoredOutput | null
-  readonly log: StoredOutput | null
-  readonly metrics: StoredOutput | null
-  /** Set when the outputs could not be saved: where they are on this host, and why. */
-  readonly rescued: { readonly folder: string; readonly why: string } | null
-}
 
 export interface FinishOptions {
   /** Shortens the retries to a thirtieth when it returns true. */

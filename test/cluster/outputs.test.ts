@@ -1,0 +1,118 @@
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { runCli } from '../../cli/testing/run-cli.ts'
+import type { ExperimentInput } from '../../contract/index.ts'
+import type { Lab } from './lab.ts'
+import { sharedLab } from './shared-lab.ts'
+
+const job = (name: string, command: string, more: Partial<ExperimentInput> = {}): ExperimentInput => ({
+  name,
+  command,
+  resources: 'cpu=0.5, memory=128Mi',
+  grace: 1,
+  ...more,
+})
+
+async function filesOf(lab: Lab, experiment: string): Promise<string[]> {
+  const { items } = await lab.client().call('experiments.artifacts', { params: { experiment } })
+  return items.map((item) => item.path)
+}
+
+const read = async (lab: Lab, experiment: string, file: string) =>
+  (await lab.client().raw('experiments.artifact', { params: { experiment, task: 'worker-0', path: file } })).text()
+
+/** Submits `sh train.sh` from a directory with these files, as a user does. */
+async function run(lab: Lab, files: Record<string, string>, ...options: string[]): Promise<string> {
+  const home = await mkdtemp(path.join(tmpdir(), 'outputs-'))
+  onTestFinished(() => rm(home, { recursive: true }))
+  const cwd = path.join(home, 'project')
+  for (const [name, text] of Object.entries(files)) {
+    await mkdir(path.dirname(path.join(cwd, name)), { recursive: true })
+    await writeFile(path.join(cwd, name), text)
+  }
+  const env = { HOME: home, SUBMARINE_ADDRESS: lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: lab.token }
+  const ended = await runCli(['run', '-d', '--memory', '128Mi', ...options, '--', 'sh', 'train.sh'], { env, cwd })
+  expect(ended).toMatchObject({ code: 0 })
+  return ended.stdout.trim()
+}
+
+describe('the outputs of a task', () => {
+  const cluster = sharedLab()
+
+  it('include what it creates or changes in its code directory, without caches and credentials', async () => {
+    const lab = await cluster()
+    const script = `echo weights > model.pt; echo more >> config.yaml; echo score > $SUBMARINE_OUTPUT/result.txt
+      mkdir -p src/__pycache__ env/lib .cache; touch src/__pycache__/a.pyc env/pyvenv.cfg env/lib/b.py .cache/c
+      echo KEY=1 > .env; truncate -s 1T sparse.bin`
+    const id = await run(lab, { 'train.sh': script, '.gitignore': '*.pt', 'config.yaml': 'lr\n', 'src/net.py': '' })
+    const { state, tasks } = await lab.ended(id)
+    expect([state, tasks[0]?.artifacts]).toMatchObject(['Succeeded', { files: 3, copies: 2 }])
+    expect(await filesOf(lab, id)).toEqual(['config.yaml', 'model.pt', 'result.txt'])
+    expect(await read(lab, id, 'model.pt')).toBe('weights\n')
+    expect((await lab.logOf(id)).filter((line) => line.includes('Not saved')).sort()).toEqual([
+      '[submarine] Not saved: /code/.env (may hold credentials)',
+      '[submarine] Not saved: /code/env (virtual environment)',
+      '[submarine] Not saved: /code/sparse.bin (sparse file of 1 TiB)',
+    ])
+  })
+
+  it('are restored exactly for a retry', async () => {
+    const lab = await cluster()
+    const script = `list() { find . $SUBMARINE_OUTPUT -mindepth 1 -printf '%P %y %m %.17T@ %l\\n' | sort; }
+      if [ $SUBMARINE_ATTEMPT = 1 ]; then
+        rm -r old; echo changed > src/net.py
+        for dir in . $SUBMARINE_OUTPUT; do
+          for step in 800 900 1000 1100; do echo $step > $dir/step_$step; touch -d @1700000$step $dir/step_$step; done
+          ln -s step_1100 $dir/latest; mkdir $dir/empty; touch $dir/tool; chmod 750 $dir/tool
+        done
+      fi
+      list; [ $SUBMARINE_ATTEMPT = 3 ]`
+    const id = await run(lab, { 'train.sh': script, 'old/a': '', 'src/net.py': '' }, '--retries', '2')
+    expect((await lab.ended(id)).state).toBe('Succeeded')
+    const first = await lab.logOf(id, { attempt: 1 })
+    expect(first).toContainEqual(expect.stringMatching(/^latest l 777 \S+ step_1100$/))
+    expect(await lab.logOf(id, { attempt: 3 })).toEqual(first)
+    expect(await read(lab, id, 'latest')).toBe('1100\n')
+  })
+
+  it('can be read while it runs, without waiting for the interval', async () => {
+    const lab = await cluster()
+    const { id } = await lab.submit(job('live', 'echo early > early.txt; exec sleep 600', { sync_interval: '10m' }))
+    await expect.poll(() => filesOf(lab, id), { timeout: 60_000, interval: 500 }).toEqual(['early.txt'])
+    expect(await read(lab, id, 'early.txt')).toBe('early\n')
+    expect((await lab.get(id)).tasks[0]).toMatchObject({ state: 'Running', artifacts: { copies: 2 } })
+  })
+
+  it('survive the loss of its node as they were at the last sync, and serve as an input', async () => {
+    const lab = await cluster()
+    const leader = await lab.leader()
+    const doomed = lab.agents.findLast((agent) => agent !== leader)
+    const script = `if [ -f ckpt/step ]; then echo resumed from $(cat ckpt/step); exit; fi
+      mkdir ckpt; head -c 3000000 /dev/urandom > ckpt/big; echo 41 > ckpt/step; exec sleep 600`
+    const more = { sync_interval: 1, loss_policy: 'replace-now', affinities: [`node = ${doomed?.name} weight 100`] }
+    const { id } = await lab.submit(job('trainer', script, more))
+    const synced = await lab.until(id, ({ tasks }) => tasks[0]?.artifacts?.files === 2)
+    expect(synced.tasks[0]).toMatchObject({ node: doomed?.node, artifacts: { copies: 2 } })
+    await doomed?.kill()
+    expect((await lab.ended(id)).state).toBe('Succeeded')
+    expect(await lab.logOf(id)).toEqual(['resumed from 41'])
+
+    const reader = await lab.submit(job('reader', 'cat model/step; wc -c < model/big', { inputs: ['trainer/ckpt:model'] }))
+    expect(reader.spec.inputs).toEqual([{ experiment: id, path: 'ckpt', target: '/code/model' }])
+    await lab.ended(reader.id)
+    expect([await lab.logOf(reader.id), await filesOf(lab, reader.id)]).toEqual([['41', '3000000'], []])
+  })
+
+  it('are saved up to twice the storage quota, and the rest is named', async () => {
+    const lab = await cluster()
+    const params = { subject: 'user:admin' }
+    await lab.client().call('quotas.put', { params, body: { limits: { storage: '20Mi' } } })
+    onTestFinished(() => lab.client().call('quotas.delete', { params }))
+    const { id } = await lab.submit(job('large', 'truncate -s 25M a; truncate -s 30M b; echo small > c'))
+    expect((await lab.ended(id)).state).toBe('Succeeded')
+    expect(await filesOf(lab, id)).toEqual(['a', 'c'])
+    expect(await lab.logOf(id)).toEqual(['[submarine] Not saved: /code/b (30 MiB, over the storage quota)'])
+  })
+})

@@ -1,0 +1,95 @@
+import { Readable } from 'node:stream'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { type Served, serve } from '../../../agent/http/testing/serve.ts'
+import { unusedUploads } from '../../../agent/state/rules/blobs.ts'
+import { manifestOf } from '../../../agent/store/testing/trees.ts'
+import type { Actor, ExperimentInput } from '../../../contract/index.ts'
+
+const [ana, mallory] = ['ana', 'mallory'].map((name): Actor => ({ kind: 'user', name, role: 'member' })) as [Actor, Actor]
+const stream = (text: string) => Readable.from([Buffer.from(text)])
+let served: Served
+
+beforeEach(async () => {
+  served = await serve({ nodes: 2 })
+  for (const name of ['ana', 'mallory']) served.world.addUser(name)
+})
+afterEach(() => served.close())
+
+const submit = (actor: Actor, more: Partial<ExperimentInput>) =>
+  served.services.experiments.create(actor, { name: 'x', command: 'true', ...more }, { dryRun: false })
+
+describe('an uploaded tree', () => {
+  async function upload() {
+    const { sha256 } = await served.services.blobs.create(ana, stream('private'), {})
+    const manifest = manifestOf([{ path: 'f', type: 'file', mode: 0o644, mtime_us: 0, bytes: 7, sha256 }])
+    return { blob: sha256, manifest, tree: (await served.services.blobs.createTree(ana, stream(manifest))).sha256 }
+  }
+
+  test('gives nothing to a user who knows its digests and its manifest', async () => {
+    const { blobs } = served.services
+    const { blob, manifest, tree } = await upload()
+    expect([await blobs.missing(ana, [blob]), await blobs.missing(mallory, [blob])]).toEqual([[], [blob]])
+    await expect(blobs.createTree(mallory, stream(manifest))).rejects.toMatchObject({ code: 'not_found' })
+    await blobs.create(mallory, stream(manifest), {})
+    for (const upload of [tree, blob])
+      await expect(submit(mallory, { code: { upload } })).rejects.toMatchObject({ code: 'invalid_spec' })
+    await submit(ana, { code: { upload: tree } })
+  })
+
+  test('retains its blobs', async () => {
+    const { tree } = await upload()
+    expect(unusedUploads(served.world.log.state, '9999')).toEqual([tree])
+  })
+})
+
+describe('outputs', () => {
+  let task: string
+  beforeEach(() => {
+    task = served.world.submit('exp-a', { owner: 'ana', name: 'trained' })[0] ?? ''
+    served.world.run('exp-a')
+  })
+  const sync = (files: Record<string, string>, more: object = {}) => {
+    const { log } = served.world
+    const replaces = log.state.tasks.get(task)?.artifacts?.sha256 ?? null
+    const outputs = served.world.keep(files)
+    log.propose({ type: 'task.synced', task, attempt: 1, node: 'node-1', outputs, replaces, ...more }, { kind: 'system' })
+    return outputs.sha256
+  }
+
+  test('are an input only for users who may read them, and only if the path exists', async () => {
+    sync({ 'ckpt/model': 'weights' })
+    const refusal = (message: RegExp) => ({ errors: [{ pointer: '/inputs/0', message: expect.stringMatching(message) }] })
+    await expect(submit(mallory, { inputs: ['exp-a:/in'] })).rejects.toMatchObject(refusal(/exp-a not found/))
+    await expect(submit(ana, { inputs: ['trained/nope:/in'] })).rejects.toMatchObject(refusal(/no saved output nope yet/))
+    for (const bad of ['trained', 'trained/../x:/in', 'trained:/etc/x', 'trained:/in:rw'])
+      await expect(submit(ana, { inputs: [bad] })).rejects.toMatchObject(refusal(/./))
+    const { spec } = await submit(ana, { inputs: ['trained/ckpt/:/in'] })
+    expect(spec.inputs).toEqual([{ experiment: 'exp-a', path: 'ckpt', target: '/in' }])
+  })
+
+  test('of the previous sync stay readable, and older ones are a conflict', async () => {
+    const { artifacts } = served.services
+    sync({ model: 'one' })
+    const [{ sha256 } = {}] = (await artifacts.list(ana, 'exp-a', { page_size: 10 })).items
+    sync({ model: 'second' })
+    expect((await artifacts.file(ana, 'exp-a', task, 'model', sha256)).bytes).toBe(3)
+    sync({ model: 'third' })
+    await expect(artifacts.file(ana, 'exp-a', task, 'model', sha256)).rejects.toMatchObject({ code: 'conflict' })
+  })
+
+  test('are not replaced by a delayed sync or by another attempt', () => {
+    const current = sync({ model: 'new' })
+    for (const stale of [{ replaces: null }, { attempt: 0 }, { node: 'node-2' }])
+      expect(() => sync({ model: 'old' }, stale)).toThrow()
+    expect(served.world.log.state.tasks.get(task)?.artifacts?.sha256).toBe(current)
+  })
+
+  test.each([
+    [['node-1'], true],
+    [['node-1', 'node-2'], false],
+  ])('that end on the nodes %j retain the last sync: %s', (holders, isRetained) => {
+    const last = sync({ model: 'synced' })
+    served.world.finish(task, { artifacts: { ...served.world.keep({ model: 'final' }), holders } })
+    expect(served.world.log.state.tasks.get(task)?.artifacts?.previous?.sha256 === last).toBe(isRetained)
+  })
+})
