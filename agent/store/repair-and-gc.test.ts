@@ -488,7 +488,8 @@ test('a large checkpoint that newer syncs have replaced is freed within a minute
     const { kept, files } = await collected('a', content)
     const tree = { ...kept, stored: 2 ** 30 }
     cluster.task({ state: 'Running', artifacts: { ...tree, ...(previous && { previous }) } })
-    for (const listener of cluster.listeners) listener({ index: 1, events: [], changed: new Map([['tasks', new Set(['t'])]]) })
+    for (const listener of cluster.listeners)
+      listener({ index: 1, events: [], changed: new Map([['tasks', new Set(['t'])]]) })
     await until(() => noted.mock.calls.some(([sha256]) => sha256 === files[0]))
     checkpoints.push(...files)
     previous = tree

@@ -21,7 +21,9 @@ async function filesOf(lab: Lab, experiment: string): Promise<string[]> {
 }
 
 const read = async (lab: Lab, experiment: string, file: string) =>
-  (await lab.client().raw('experiments.artifact', { params: { experiment, task: 'worker-0', path: file } })).text()
+  (
+    await lab.client().raw('experiments.artifact', { params: { experiment, task: 'worker-0', path: file } })
+  ).text()
 
 /** Submits `sh train.sh` from a directory with these files, as a user does. */
 async function run(lab: Lab, files: Record<string, string>, ...options: string[]): Promise<string> {
@@ -33,7 +35,10 @@ async function run(lab: Lab, files: Record<string, string>, ...options: string[]
     await writeFile(path.join(cwd, name), text)
   }
   const env = { HOME: home, SUBMARINE_ADDRESS: lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: lab.token }
-  const ended = await runCli(['run', '-d', '--memory', '128Mi', ...options, '--', 'sh', 'train.sh'], { env, cwd })
+  const ended = await runCli(['run', '-d', '--memory', '128Mi', ...options, '--', 'sh', 'train.sh'], {
+    env,
+    cwd,
+  })
   expect(ended).toMatchObject({ code: 0 })
   return ended.stdout.trim()
 }
@@ -46,7 +51,12 @@ describe('the outputs of a task', () => {
     const script = `echo weights > model.pt; echo more >> config.yaml; echo score > $SUBMARINE_OUTPUT/result.txt
       mkdir -p src/__pycache__ env/lib .cache; touch src/__pycache__/a.pyc env/pyvenv.cfg env/lib/b.py .cache/c
       echo KEY=1 > .env; truncate -s 1T sparse.bin`
-    const id = await run(lab, { 'train.sh': script, '.gitignore': '*.pt', 'config.yaml': 'lr\n', 'src/net.py': '' })
+    const id = await run(lab, {
+      'train.sh': script,
+      '.gitignore': '*.pt',
+      'config.yaml': 'lr\n',
+      'src/net.py': '',
+    })
     const { state, tasks } = await lab.ended(id)
     expect([state, tasks[0]?.artifacts]).toMatchObject(['Succeeded', { files: 3, copies: 2 }])
     expect(await filesOf(lab, id)).toEqual(['config.yaml', 'model.pt', 'result.txt'])
@@ -79,7 +89,9 @@ describe('the outputs of a task', () => {
 
   it('can be read while it runs, without waiting for the interval', async () => {
     const lab = await cluster()
-    const { id } = await lab.submit(job('live', 'echo early > early.txt; exec sleep 600', { sync_interval: '10m' }))
+    const { id } = await lab.submit(
+      job('live', 'echo early > early.txt; exec sleep 600', { sync_interval: '10m' }),
+    )
     await expect.poll(() => filesOf(lab, id), { timeout: 60_000, interval: 500 }).toEqual(['early.txt'])
     expect(await read(lab, id, 'early.txt')).toBe('early\n')
     expect((await lab.get(id)).tasks[0]).toMatchObject({ state: 'Running', artifacts: { copies: 2 } })
@@ -91,7 +103,11 @@ describe('the outputs of a task', () => {
     const doomed = lab.agents.findLast((agent) => agent !== leader)
     const script = `if [ -f ckpt/step ]; then echo resumed from $(cat ckpt/step); exit; fi
       mkdir ckpt; head -c 3000000 /dev/urandom > ckpt/big; echo 41 > ckpt/step; exec sleep 600`
-    const more = { sync_interval: 1, loss_policy: 'replace-now', affinities: [`node = ${doomed?.name} weight 100`] }
+    const more = {
+      sync_interval: 1,
+      loss_policy: 'replace-now',
+      affinities: [`node = ${doomed?.name} weight 100`],
+    }
     const { id } = await lab.submit(job('trainer', script, more))
     const synced = await lab.until(id, ({ tasks }) => tasks[0]?.artifacts?.files === 2)
     expect(synced.tasks[0]).toMatchObject({ node: doomed?.node, artifacts: { copies: 2 } })
@@ -99,7 +115,9 @@ describe('the outputs of a task', () => {
     expect((await lab.ended(id)).state).toBe('Succeeded')
     expect(await lab.logOf(id)).toEqual(['resumed from 41'])
 
-    const reader = await lab.submit(job('reader', 'cat model/step; wc -c < model/big', { inputs: ['trainer/ckpt:model'] }))
+    const reader = await lab.submit(
+      job('reader', 'cat model/step; wc -c < model/big', { inputs: ['trainer/ckpt:model'] }),
+    )
     expect(reader.spec.inputs).toEqual([{ experiment: id, path: 'ckpt', target: '/code/model' }])
     await lab.ended(reader.id)
     expect([await lab.logOf(reader.id), await filesOf(lab, reader.id)]).toEqual([['41', '3000000'], []])

@@ -73,9 +73,12 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
   })
 
   it('mounts the outputs of an earlier run read-only', async () => {
-    await output('mkdir -m 700 best; echo weights > best/model; echo 0.9 > /output/score', { name: 'earlier' })
+    await output('mkdir -m 700 best; echo weights > best/model; echo 0.9 > /output/score', {
+      name: 'earlier',
+    })
     const inputs = ['earlier:/all', 'earlier/best:model', 'earlier/score:/in/score']
-    const script = 'cat /all/best/model model/model /in/score; { echo x > model/model; } 2>/dev/null || echo read-only'
+    const script =
+      'cat /all/best/model model/model /in/score; { echo x > model/model; } 2>/dev/null || echo read-only'
     expect(await output(script, { inputs })).toEqual(['weights', 'weights', '0.9', 'read-only'])
   })
 

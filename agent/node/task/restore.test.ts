@@ -20,7 +20,12 @@ test('an interrupted download continues with the file that failed', async () => 
     return store.open(sha256, ...rest)
   }
   const source = { blobs: { open }, space: new DoubleSpace(), retryMs: 1 }
-  await fetchTree({ ...store.add(manifestOf(entries)), holders: [] }, directory, source, new AbortController().signal)
+  await fetchTree(
+    { ...store.add(manifestOf(entries)), holders: [] },
+    directory,
+    source,
+    new AbortController().signal,
+  )
   expect(opened).toEqual(['a', 'b', 'b'])
   expect((await readFile(path.join(directory, 'b'), 'utf8')) === files.b).toBe(true)
 })

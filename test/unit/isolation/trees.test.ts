@@ -5,7 +5,10 @@ import { unusedUploads } from '../../../agent/state/rules/blobs.ts'
 import { manifestOf } from '../../../agent/store/testing/trees.ts'
 import type { Actor, ExperimentInput } from '../../../contract/index.ts'
 
-const [ana, mallory] = ['ana', 'mallory'].map((name): Actor => ({ kind: 'user', name, role: 'member' })) as [Actor, Actor]
+const [ana, mallory] = ['ana', 'mallory'].map((name): Actor => ({ kind: 'user', name, role: 'member' })) as [
+  Actor,
+  Actor,
+]
 const stream = (text: string) => Readable.from([Buffer.from(text)])
 let served: Served
 
@@ -22,7 +25,11 @@ describe('an uploaded tree', () => {
   async function upload() {
     const { sha256 } = await served.services.blobs.create(ana, stream('private'), {})
     const manifest = manifestOf([{ path: 'f', type: 'file', mode: 0o644, mtime_us: 0, bytes: 7, sha256 }])
-    return { blob: sha256, manifest, tree: (await served.services.blobs.createTree(ana, stream(manifest))).sha256 }
+    return {
+      blob: sha256,
+      manifest,
+      tree: (await served.services.blobs.createTree(ana, stream(manifest))).sha256,
+    }
   }
 
   test('gives nothing to a user who knows its digests and its manifest', async () => {
@@ -52,15 +59,22 @@ describe('outputs', () => {
     const { log } = served.world
     const replaces = log.state.tasks.get(task)?.artifacts?.sha256 ?? null
     const outputs = served.world.keep(files)
-    log.propose({ type: 'task.synced', task, attempt: 1, node: 'node-1', outputs, replaces, ...more }, { kind: 'system' })
+    log.propose(
+      { type: 'task.synced', task, attempt: 1, node: 'node-1', outputs, replaces, ...more },
+      { kind: 'system' },
+    )
     return outputs.sha256
   }
 
   test('are an input only for users who may read them, and only if the path exists', async () => {
     sync({ 'ckpt/model': 'weights' })
-    const refusal = (message: RegExp) => ({ errors: [{ pointer: '/inputs/0', message: expect.stringMatching(message) }] })
+    const refusal = (message: RegExp) => ({
+      errors: [{ pointer: '/inputs/0', message: expect.stringMatching(message) }],
+    })
     await expect(submit(mallory, { inputs: ['exp-a:/in'] })).rejects.toMatchObject(refusal(/exp-a not found/))
-    await expect(submit(ana, { inputs: ['trained/nope:/in'] })).rejects.toMatchObject(refusal(/no saved output nope yet/))
+    await expect(submit(ana, { inputs: ['trained/nope:/in'] })).rejects.toMatchObject(
+      refusal(/no saved output nope yet/),
+    )
     for (const bad of ['trained', 'trained/../x:/in', 'trained:/etc/x', 'trained:/in:rw'])
       await expect(submit(ana, { inputs: [bad] })).rejects.toMatchObject(refusal(/./))
     const { spec } = await submit(ana, { inputs: ['trained/ckpt/:/in'] })
@@ -74,7 +88,9 @@ describe('outputs', () => {
     sync({ model: 'second' })
     expect((await artifacts.file(ana, 'exp-a', task, 'model', sha256)).bytes).toBe(3)
     sync({ model: 'third' })
-    await expect(artifacts.file(ana, 'exp-a', task, 'model', sha256)).rejects.toMatchObject({ code: 'conflict' })
+    await expect(artifacts.file(ana, 'exp-a', task, 'model', sha256)).rejects.toMatchObject({
+      code: 'conflict',
+    })
   })
 
   test('are not replaced by a delayed sync or by another attempt', () => {
