@@ -261,6 +261,31 @@ test('an attempt goes on with what the last one that ran left, whatever became o
   expect(await readFile(path.join(outputFolder, 'last/model.pt'), 'utf8')).toBe('step 900')
 })
 
+test('an attempt starts from the previous sync if the newest outputs are lost, and says so', async () => {
+  const file = await blobs.put(Readable.from(['step 800']))
+  const manifest = manifestOf(entriesOf({ 'model.pt': '' }, 'code/', () => file))
+  const previous = { ...(await blobs.put(Readable.from([manifest]))), files: 1, holders: ['node-1'] }
+  const artifacts = { files: 1, bytes: 1, sha256: 'f'.repeat(64), holders: ['node-2'], previous }
+  const times = { started_at: '2026-01-01T00:00:00Z', finished_at: '2026-01-03T00:00:00Z' }
+  const before = {
+    attempt: 1,
+    node: 'node-2',
+    gpus: [],
+    reason: null,
+    exit_code: null,
+    log: null,
+    artifacts,
+    ...times,
+  }
+  cluster = new DoubleCluster(workloadRow(), taskRow({ attempt: 2, past: [before] }))
+  await agent()
+  await isRunning()
+  expect(await readFile(path.join(runtime.started[0]?.codeFolder ?? '', 'model.pt'), 'utf8')).toBe('step 800')
+  expect((await streams.last({ task, attempt: 2, kind: 'log' }))?.value).toMatchObject({
+    l: expect.stringContaining('Restored the sync of'),
+  })
+})
+
 test('a request to stop ends the task with its grace, and what it left is kept', async () => {
   await agent()
   await isRunning()
@@ -654,7 +679,7 @@ test('a log that cannot be written for a moment has no gap and no repeat', async
   expect(streams.lines()).toEqual(['one', 'two', 'three'])
 })
 
-test('output that cannot be kept is laid aside, and where is said', async () => {
+test('outputs that cannot be saved stay on the node until the task is deleted', async () => {
   await agent()
   await isRunning()
   await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'model.bin'), 'weights')
@@ -665,6 +690,8 @@ test('output that cannot be kept is laid aside, and where is said', async () => 
   const folder =
     /The files are in (\S+) on/.exec(reasonView(cluster.task()?.reason)?.message ?? '')?.[1] ?? ''
   expect(await readFile(path.join(folder, 'output', 'model.bin'), 'utf8')).toBe('weights')
+  cluster.change({ deletedTask: task })
+  await until(async () => (await readdir(path.dirname(folder))).length === 0)
 })
 
 test('letting go of the tasks stops none of them', async () => {

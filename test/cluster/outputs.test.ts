@@ -26,7 +26,7 @@ const read = async (lab: Lab, experiment: string, file: string) =>
   ).text()
 
 /** Submits `sh train.sh` from a directory with these files, as a user does. */
-async function run(lab: Lab, files: Record<string, string>, ...options: string[]): Promise<string> {
+async function run(lab: Lab, files: Record<string, string>): Promise<string> {
   const home = await mkdtemp(path.join(tmpdir(), 'outputs-'))
   onTestFinished(() => rm(home, { recursive: true }))
   const cwd = path.join(home, 'project')
@@ -35,7 +35,7 @@ async function run(lab: Lab, files: Record<string, string>, ...options: string[]
     await writeFile(path.join(cwd, name), text)
   }
   const env = { HOME: home, SUBMARINE_ADDRESS: lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: lab.token }
-  const ended = await runCli(['run', '-d', '--memory', '128Mi', ...options, '--', 'sh', 'train.sh'], {
+  const ended = await runCli(['run', '-d', '--memory', '128Mi', '--', 'sh', 'train.sh'], {
     env,
     cwd,
   })
@@ -74,12 +74,13 @@ describe('the outputs of a task', () => {
       if [ $SUBMARINE_ATTEMPT = 1 ]; then
         rm -r old; echo changed > src/net.py
         for dir in . $SUBMARINE_OUTPUT; do
-          for step in 800 900 1000 1100; do echo $step > $dir/step_$step; touch -d @1700000$step $dir/step_$step; done
+          for step in 800 900 1000 1100; do echo $step > $dir/step_$step; touch -d @$((1700000000 + step)) $dir/step_$step; done
           ln -s step_1100 $dir/latest; mkdir $dir/empty; touch $dir/tool; chmod 750 $dir/tool
         done
       fi
       list; [ $SUBMARINE_ATTEMPT = 3 ]`
-    const id = await run(lab, { 'train.sh': script, 'old/a': '', 'src/net.py': '' }, '--retries', '2')
+    const { code } = (await lab.get(await run(lab, { 'train.sh': '', 'old/a': '', 'src/net.py': '' }))).spec
+    const { id } = await lab.submit(job('retried', script, { code, retries: { limit: 2, backoff: 0 } }))
     expect((await lab.ended(id)).state).toBe('Succeeded')
     const first = await lab.logOf(id, { attempt: 1 })
     expect(first).toContainEqual(expect.stringMatching(/^latest l 777 \S+ step_1100$/))
