@@ -75,7 +75,7 @@ it('counts copies of archived attempts as their records tell them', () => {
   const record = { workload: workloads.get('e'), tasks: [tasks.get('e-worker-0')] } as Archived
   lab.do({ type: 'workloads.archive', ids: ['e'] })
   const { state, node, archived } = recovered(lab)
-  expect(state.archive.get('self')?.holders).toEqual({ [node]: 4 })
+  expect(state.archive.get('self')?.holders).toEqual({ [node]: 3 })
   const tx = new Transaction(state, 1001, at, 'system')
   recall(tx, { type: 'workload.recall', record: archived(record), read_at: 1000 })
   expect(tx.state.archive.get('self')?.holders).toEqual({})

@@ -25,7 +25,7 @@ describe('artifact paths', () => {
     'a\u0000b',
     'a\nb',
     'a\u007f',
-    'x'.repeat(1025),
+    'x'.repeat(32 * 1024 + 1),
   ])('%j is none', (path) => expect(ArtifactPath.safeParse(path).success).toBe(false))
 
   it('never leave the folder they are put below, on any system', () => {

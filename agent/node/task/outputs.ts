@@ -56,7 +56,7 @@ async function* readBaseline(folder: AttemptFolder): AsyncGenerator<TreeEntry> {
 export async function syncOutputs(
   attempt: Attempt,
   context: RunnerContext,
-  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'signal'>,
+  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'signal'>,
 ): Promise<SavedOutputs> {
   return replicated(await save(attempt, context, options), attempt, context, options.signal)
 }
@@ -121,7 +121,7 @@ async function stage(attempt: Attempt, context: RunnerContext, staging: string, 
 async function save(
   attempt: Attempt,
   { blobs, cluster, folders, space, scratch }: RunnerContext,
-  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'linkInto' | 'signal'>,
+  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'signal'>,
 ): Promise<SavedOutputs> {
   const { task, workload, record } = attempt
   const folder = folders.of(task.id, task.attempt)

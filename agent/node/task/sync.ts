@@ -7,6 +7,8 @@ import { type SavedOutputs, syncOutputs } from './outputs.ts'
 
 /** A file is synced when it has not changed for this many ms, or for a quarter of a short interval. */
 const longestStableMs = 5000
+/** A new directory waits for its last file for up to this many ms. */
+const longestFillMs = 120_000
 /** Files that were still changing get a second try after this many ms. */
 const followUpMs = 30_000
 /** Syncs that users ask for by listing the files take at most a fifth of the time. */
@@ -89,7 +91,12 @@ class Syncer {
     const { id: task, attempt } = this.#attempt.task
     if (reports.current(task, attempt)?.state !== 'Running') return undefined
     const stableMs = Math.min(longestStableMs, this.#intervalMs / 4)
-    const options = { stableMs, retainMs: Math.max(this.#intervalMs, 2 * followUpMs), signal: this.#signal }
+    const options = {
+      stableMs,
+      fillMs: Math.min(longestFillMs, this.#intervalMs),
+      retainMs: Math.max(this.#intervalMs, 2 * followUpMs),
+      signal: this.#signal,
+    }
     const saved = await syncOutputs(this.#attempt, this.#context, options)
     const [{ tree }, known] = [saved, reports.current(task, attempt)?.artifacts]
     await this.note(saved.notes)

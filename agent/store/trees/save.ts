@@ -25,6 +25,8 @@ export interface SaveOptions extends CaptureOptions, WalkOptions {
    * checkpoint then always has one in the tree. Infinity retains them in any case.
    */
   readonly retainMs?: number
+  /** A directory that is younger than this many ms is left out as a whole while a file in it is still changing. */
+  readonly fillMs?: number
   /** Returns true to leave out a small file because of its content. */
   readonly skipContent?: (path: string, content: Buffer) => boolean
 }
@@ -85,6 +87,10 @@ class Pass {
   /** The last path whose contents are not walked, and whether their previous versions stay. */
   #closed = { path: '/', keeps: false }
 
+  /** The last new directory that is left out as a whole, and the last one that was found complete. */
+  #withheld = '/'
+  #complete = '/'
+
   constructor(options: SaveOptions) {
     this.#options = options
     this.#total = options.previous?.bytes ?? 0
@@ -131,6 +137,11 @@ class Pass {
       return this.#queue(one.why === 'skipped' ? undefined : this.#omit(path, one.why, before))
     }
     const { entry } = one
+    if (isBelow(path, this.#withheld)) return
+    if (entry.type === 'directory' && !before && !base && (await this.#isBeingFilled(one))) {
+      this.#withheld = path
+      return this.#queue(this.#omit(path, 'changed', undefined))
+    }
     if (entry.type !== 'directory' || this.#writer.isFull) this.#closed = { path, keeps: false }
     if (this.#writer.isFull) return this.#queue(this.#omit(path, { problem: 'too many files' }, undefined))
     if (entry.type === 'file') return this.#visitFile(one, before, base)
@@ -138,6 +149,21 @@ class Pass {
     const isSameDirectory = base?.type === 'directory' && (base.mode === entry.mode || !path.includes('/'))
     if (entry.type === 'directory') this.#queue({ entry, isImplied: isSameDirectory })
     else if (!base || !sameStat(entry, base)) this.#queue({ entry })
+  }
+
+  /** A checkpoint often is a new directory of several files, and is useless until it has them all. */
+  async #isBeingFilled({ entry, at, stats }: Found): Promise<boolean> {
+    const { stableMs, fillMs = 0, signal } = this.#options
+    if (Date.now() - Number(stats.birthtimeMs) >= fillMs || isBelow(entry.path, this.#complete)) return false
+    try {
+      for await (const batch of walk(at, { signal }))
+        if (batch.some((one) => 'stats' in one && Date.now() - Number(one.stats.ctimeMs) < stableMs))
+          return true
+    } catch {
+      return true
+    }
+    this.#complete = entry.path
+    return false
   }
 
   async #visitFile(found: Found, before: TreeEntry | undefined, base: TreeEntry | undefined): Promise<void> {

@@ -7,7 +7,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import fc from 'fast-check'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { decodeName, encodeName } from '../../../contract/trees/path.ts'
 import type { StoredTree } from '../../state/state.ts'
 import { removeTree } from '../disk.ts'
@@ -234,6 +234,18 @@ describe('while a program writes', () => {
     await tick()
     const after = await save(from, { previous: during.tree, stableMs: 10, retainMs: 60_000 })
     expect(await pathsOf(after.tree)).toEqual(['log', 'step2'])
+  })
+
+  test('a new directory is taken as a whole or not at all', async () => {
+    const from = directory('mkdir step1 step2; echo > step1/config; echo > step2/config')
+    const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60_000)
+    onTestFinished(() => now.mockRestore())
+    await tick()
+    sh(from, 'echo > step2/weights')
+    const stableMs = Date.now() - fs.statSync(path.join(from, 'step2/weights')).ctimeMs + 2
+    const during = await save(from, { stableMs, fillMs: 120_000 })
+    expect([await pathsOf(during.tree), during.changing]).toEqual([['step1', 'step1/config'], ['step2']])
+    expect(await pathsOf((await save(from, { stableMs, fillMs: 1000 })).tree)).toContain('step2/config')
   })
 
   test('a file that changes during the copy is not taken', async () => {

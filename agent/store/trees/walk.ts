@@ -41,7 +41,10 @@ interface Level {
 const batchSize = 32
 
 /** Yields everything below a directory in tree order, in batches of siblings. It never follows a symlink. */
-export async function* walk(root: string, options: WalkOptions): AsyncGenerator<(Found | Omitted)[]> {
+export async function* walk(
+  root: Buffer | string,
+  options: WalkOptions,
+): AsyncGenerator<(Found | Omitted)[]> {
   const stack: Level[] = []
   let left: number = limits.treeEntries
   const enter = async (at: Buffer | string, found?: Found): Promise<Omitted['why'] | undefined> => {
