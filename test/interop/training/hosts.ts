@@ -1,5 +1,5 @@
 // A cluster on separate hosts: each has its own network namespace, Docker Engine and agent.
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, existsSync, openSync } from 'node:fs'
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
@@ -75,6 +75,9 @@ export class Hosts {
     await host.unplug()
     if (agent?.kill('SIGKILL')) await once(agent, 'exit')
     await engine.stop()
+    // The agent's helper processes, such as the lease watchdog, are made to outlive it.
+    const left = execFileSync('ip', ['netns', 'pids', host.name], { encoding: 'utf8' }).match(/\d+/g)
+    if (left) spawnSync('kill', ['-KILL', ...left])
     await rm(path.join(this.directory, name), { recursive: true, force: true, maxRetries: 10 })
   }
 
