@@ -26,13 +26,26 @@ const days = (seconds: number | null, unit: string, forever: string) =>
   seconds === null ? forever : `${seconds / 86_400} ${unit}`
 
 const limitName = lookup({
-  gpu: 'GPUs', cpu: 'CPUs', running: 'running jobs', gpu_hours_month: 'GPU-hours per month',
-  money_month: 'cost per month', guaranteed_gpu: 'guaranteed GPUs', weight: 'fair-share weight',
-}) // prettier-ignore
+  gpu: 'GPUs',
+  cpu: 'CPUs',
+  running: 'running jobs',
+  gpu_hours_month: 'GPU-hours per month',
+  money_month: 'cost per month',
+  guaranteed_gpu: 'guaranteed GPUs',
+  weight: 'fair-share weight',
+})
 const limitNameZh = lookup({
-  gpu: 'GPU', cpu: 'CPU', memory: '内存', disk: '磁盘', storage: '存储', running: '运行中的作业',
-  gpu_hours_month: '每月 GPU 小时', money_month: '每月费用', guaranteed_gpu: '保障 GPU', weight: '公平份额权重',
-}) // prettier-ignore
+  gpu: 'GPU',
+  cpu: 'CPU',
+  memory: '内存',
+  disk: '磁盘',
+  storage: '存储',
+  running: '运行中的作业',
+  gpu_hours_month: '每月 GPU 小时',
+  money_month: '每月费用',
+  guaranteed_gpu: '保障 GPU',
+  weight: '公平份额权重',
+})
 const withSizes = (limits: Pairs): Pairs =>
   limits.map(([name = null, value = null]) => [
     name,

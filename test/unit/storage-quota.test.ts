@@ -1,3 +1,7 @@
+import { randomBytes } from 'node:crypto'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { admin } from '../../agent/api/testing/world.ts'
@@ -127,6 +131,16 @@ describe('the storage quota', () => {
     const endless = new PassThrough()
     endless.write('x'.repeat(101))
     await expect(blobs.create(ana, endless, {})).rejects.toMatchObject(exceeded)
+  })
+
+  it('is reported by `run` with the figures and the remedy', async () => {
+    setQuota('user:ana', 1024 ** 2)
+    const cwd = await mkdtemp(join(tmpdir(), 'submarine-quota-'))
+    await writeFile(join(cwd, 'data.bin'), randomBytes(8 * 1024 ** 2))
+    const env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn('ana') }
+    const { stderr } = await runCli(['run', '--', 'true'], { env, cwd })
+    await rm(cwd, { recursive: true })
+    expect(stderr).toMatch(/ana uses 0 B of the 1 MiB storage quota[^]*submarine storage prune/)
   })
 
   it('cannot be exceeded by uploads at the same time, and allows repeating an upload', async () => {

@@ -1,8 +1,9 @@
 import { isFinal, ProblemError } from '../../../contract/index.ts'
 import type { Command } from '../commands.ts'
-import type { Archived, ArchiveRow, State, TaskRow } from '../state.ts'
+import type { Archived, ArchiveRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { tasksOf } from './status.ts'
+import { storedBytesOf } from './storage.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -66,14 +67,6 @@ function count(tx: Transaction, records: readonly Archived[], sign: 1 | -1): voi
     images: sign < 0 ? before.images : usedImages(tx.state, before.images, records),
     stored: [...stored].filter(([, bytes]) => bytes > 0),
   })
-}
-
-/** Returns the bytes that the outputs, logs and metrics of a task and its earlier attempts take in the store. */
-export function storedBytesOf(task: TaskRow): number {
-  let sum = 0
-  for (const { artifacts, log, metrics } of [task, ...(task.past ?? [])])
-    sum += (artifacts?.stored ?? artifacts?.bytes ?? 0) + (log?.bytes ?? 0) + (metrics?.bytes ?? 0)
-  return sum
 }
 
 /** Returns, for each stored output of a workload, the comma-separated IDs of the nodes that have a replica. */

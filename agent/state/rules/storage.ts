@@ -2,7 +2,6 @@ import { Map as ImmutableMap } from 'immutable'
 import { formatBytes, limits, ProblemError } from '../../../contract/index.ts'
 import { derived } from '../derived.ts'
 import type { BlobRow, State, TaskRow } from '../state.ts'
-import { archiveOf, storedBytesOf } from './archive.ts'
 
 /** Bytes by user name. */
 type Totals = ImmutableMap<string, number>
@@ -21,7 +20,7 @@ export function storageOf(state: State, user: string): { used: number; limit: nu
 
 /** Returns a user's stored bytes by kind. Outputs include logs and metrics, also of archived workloads. */
 export function storageParts(state: State, user: string): Record<'uploads' | 'outputs' | 'volumes', number> {
-  const archived = archiveOf(state).stored.find(([owner]) => owner === user)?.[1] ?? 0
+  const archived = state.archive.first()?.stored.find(([owner]) => owner === user)?.[1] ?? 0
   return {
     uploads: uploadsByUser(state).get(user, 0),
     outputs: outputsByUser(state).get(user, 0) + archived,
@@ -40,6 +39,14 @@ export function checkStorage(state: State, user: string, added = 0): void {
       ? `${usage}, and the upload needs more than the ${formatBytes(limit - used)} left.`
       : `${usage}.`,
   )
+}
+
+/** Returns the bytes that the outputs, logs and metrics of a task and its earlier attempts take in the store. */
+export function storedBytesOf(task: TaskRow): number {
+  let sum = 0
+  for (const { artifacts, log, metrics } of [task, ...(task.past ?? [])])
+    sum += (artifacts?.stored ?? artifacts?.bytes ?? 0) + (log?.bytes ?? 0) + (metrics?.bytes ?? 0)
+  return sum
 }
 
 function uploadsByUser({ blobs }: State): Totals {
