@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import type { Experiment, Task } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { type Connection, learnMembers } from '../connection/open.ts'
+import { copySavedOutputs } from '../copy/saved-outputs.ts'
 import { Tally } from '../copy/tally.ts'
 import { meansContents, TaskFiles } from '../copy/task-files.ts'
 import { UsageError } from '../failure.ts'
@@ -99,7 +100,8 @@ async function download(
       if (!(error instanceof ProblemError) || !['forbidden', 'unsupported'].includes(error.code)) throw error
       terminal.err(`${error.message}\nCopying from the saved outputs instead, which may be out of date.\n`)
     }
-  throw new UsageError('SAVED')
+  const task = options.task === undefined ? undefined : tasks[0]?.id
+  await copySavedOutputs(terminal, connection, { experiment: found, task, path: from.path }, destination)
 }
 
 const taskOf = (found: Experiment, { task }: CpOptions): Task =>

@@ -74,6 +74,10 @@ export const t = texts({
   noOutput: ['No log output.', '没有日志输出。'],
   startOfLog: ['No earlier lines.', '没有更早的日志。'],
   noMatchingLines: ['No lines match the filter.', '没有符合筛选条件的行。'],
+  interactiveLog: [
+    'This experiment is interactive. Its output goes to the user’s terminal and is not saved.',
+    '这是交互式实验，其输出显示在用户的终端中，不会保存。',
+  ],
   noOutputYet: ['No log output yet.', '暂无日志输出。'],
 })
 

@@ -235,12 +235,22 @@ describe('a shell in a running task', needs.engine, () => {
     screen.type(ctrlC)
     await eventually('it sleeps no more', async () => !(await processes(shell)).includes('sleep 503'))
     expect((await cli('ps', '-q')).stdout).toContain(shell.id)
-    screen.type('echo weights > /output/model.pt; exit 9\r')
+    screen.type('mkdir v1; echo weights > v1/model.pt; ln -s v1 latest; exit 9\r')
     expect(await screen.ended).toBe(9)
     expect(screen.shown()).toContain(`Saved 1 output file (8 B). To download: submarine cp ${shell.id}:. `)
     expect((await get('shell')).tasks).toMatchObject([{ state: 'Failed', exit_code: 9 }])
     expect((await cli('ps', '-q')).stdout).not.toContain(shell.id)
     expect((await cli('ps', '-aq')).stdout).toContain(shell.id)
+
+    for (const [source, destination, file] of [
+      ['.', 'all', 'all/v1/model.pt'],
+      ['latest', 'new/', 'new/latest/model.pt'],
+      ['/code/latest/model.pt', 'best.pt', 'best.pt'],
+    ] as const) {
+      expect(await cli('cp', `shell:${source}`, destination)).toMatchObject({ code: 0 })
+      expect(await readFile(`${root}/${file}`, 'utf8')).toBe('weights\n')
+    }
+    expect(await cli('cp', 'shell:/etc/passwd', '.')).toMatchObject({ code: 3 })
   })
 
   it('run -i: passes piped input', async () => {
@@ -300,5 +310,27 @@ describe('a shell in a running task', needs.engine, () => {
     expect(denied).toMatchObject({ code: 1, stderr: expect.stringContaining('Permission denied') })
     const missing = await cli('cp', 'copy:/no/such', '.')
     expect(missing).toMatchObject({ code: 1, stderr: expect.stringContaining('No such file or directory') })
+  })
+
+  it('cp: gives a user with read access the saved outputs, and nothing else', async () => {
+    const client = lab.client()
+    await client.call('users.create', { body: { name: 'noa', password: 'a password of noa' } })
+    await submarine(
+      config('noa'),
+      ['login', lab.agents[0]?.url ?? '', '--user', 'noa', '--password-stdin'],
+      'a password of noa',
+    )
+    await client.call('experiments.share', {
+      params: { experiment: experiment.id },
+      body: { visibility: 'private', shares: [{ with: 'user:noa', level: 'read' }] },
+    })
+    const cp = (...args: string[]) =>
+      runCli(['cp', ...args], { env: { SUBMARINE_CONFIG: config('noa') }, cwd: root })
+    const outside = await cp(`${experiment.id}:/etc/passwd`, '.')
+    expect(outside).toMatchObject({
+      code: 3,
+      stderr: expect.stringContaining('not found in the saved outputs'),
+    })
+    expect(await cp(config('noa'), `${experiment.id}:/output`)).toMatchObject({ code: 4 })
   })
 })

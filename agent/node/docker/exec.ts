@@ -29,12 +29,11 @@ for i in 1 2 3 4 5 6 7 8 9 10; do [ -z "$(all "$1")" ] && exit; sleep 0.2; done
 for p in $(all "$1"); do kill -KILL "$p"; done 2>/dev/null`
 
 /** Runs a command in a container, with the same user, limits and environment as its main command. */
-export async function execIn(docker: Docker, handle: string, asked: ExecRequest): Promise<Execution> {
+export async function execIn(container: Docker.Container, asked: ExecRequest): Promise<Execution> {
   const { id, program, window, term } = asked
-  const container = docker.getContainer(handle)
   const Tty = window !== null
   const exec = await container.exec({
-    Cmd: await commandOf(docker, container, asked),
+    Cmd: await commandOf(container, asked),
     AttachStdin: true,
     AttachStdout: true,
     AttachStderr: true,
@@ -75,8 +74,8 @@ export async function execIn(docker: Docker, handle: string, asked: ExecRequest)
   }
 }
 
-async function commandOf(docker: Docker, container: Docker.Container, { program, command }: ExecRequest) {
-  if (program === 'main') return deferredCommand(docker, container)
+async function commandOf(container: Docker.Container, { program, command }: ExecRequest) {
+  if (program === 'main') return deferredCommand(container)
   if (program === 'tar') return [...(await tarCommand(container)), ...command]
   return command.length ? [...command] : shell
 }

@@ -13,27 +13,21 @@ const waiter = `trap 'signalled=1; kill -TERM -1 2>/dev/null || exit 143' TERM
 while signalled=; read -r word code || [ "$signalled" ]; do [ "$word" = exit ] && exit "$code"; done
 exit 129`
 
-type Command = Pick<Docker.ContainerCreateOptions, 'Entrypoint' | 'Cmd'>
-
 /** Replaces a container's command with one that waits, and saves the original in a label. */
 export function withDeferredCommand<T extends Docker.ContainerCreateOptions>(spec: T): T {
-  const { Entrypoint, Cmd } = spec
+  const command = [spec.Entrypoint ?? [], spec.Cmd ?? []].flat()
   return {
     ...spec,
     Entrypoint: ['/bin/sh', '-c', waiter],
     Cmd: [],
     OpenStdin: true,
-    Labels: { ...spec.Labels, [commandLabel]: JSON.stringify({ Entrypoint, Cmd }) },
+    Labels: { ...spec.Labels, [commandLabel]: JSON.stringify(command) },
   }
 }
 
-/** Returns the command that `withDeferredCommand` saved, preceded by its entry point. */
-export async function deferredCommand(docker: Docker, container: Docker.Container): Promise<string[]> {
-  const { Config, Image } = await container.inspect()
-  const { Entrypoint, Cmd = [] } = JSON.parse(Config.Labels[commandLabel] ?? '') as Command
-  const entrypoint = Entrypoint ?? (await docker.getImage(Image).inspect()).Config.Entrypoint ?? []
-  // For the engine, an empty string means "no entry point".
-  return [...[entrypoint].flat().filter((word, at) => at > 0 || word !== ''), ...Cmd]
+/** Returns the command that `withDeferredCommand` saved. It includes the image's entrypoint. */
+export async function deferredCommand(container: Docker.Container): Promise<string[]> {
+  return JSON.parse((await container.inspect()).Config.Labels[commandLabel] ?? '') as string[]
 }
 
 /** Makes the container exit with a code, or else kills it. Never throws. */

@@ -162,7 +162,7 @@ export class DockerRuntime implements Runtime {
   }
 
   async exec(found: Found, asked: ExecRequest): Promise<Execution> {
-    return execIn(await this.#options.engine.client(), found.handle, asked)
+    return execIn((await this.#options.engine.client()).getContainer(found.handle), asked)
   }
 
   async counters(found: Found): Promise<TaskCounters | undefined> {

@@ -44,7 +44,7 @@
 {#if canExtend(shell.login, experiment)}
   <Button icon={ClockPlus} onclick={() => (extending = true)}>{t.extend}</Button>
 {/if}
-{#if isFinal(experiment.state) && shell.login.may('experiments.create')}
+{#if isFinal(experiment.state) && !experiment.spec.interactive && shell.login.may('experiments.create')}
   <Button icon={RotateCw} busy={again} onclick={() => void repeat()}>{t.runAgain}</Button>
 {/if}
 {#if shell.login.may('experiments.create')}

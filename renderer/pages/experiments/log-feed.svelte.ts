@@ -52,7 +52,8 @@ export class LogFeed {
   get waiting(): string {
     if (this.isEarlier && this.#status === 'ended') return t.startOfLog
     if ((this.filter.since ?? this.filter.search) && this.model.read) return t.noMatchingLines
-    const { state, started_at } = this.#experiment()
+    const { state, started_at, spec } = this.#experiment()
+    if (spec.interactive) return t.interactiveLog
     if (!started_at && !isFinal(state)) return t.logBegins
     if (isFinal(state)) return this.#status === 'ended' ? t.noOutput : t.readingLog
     return this.model.read ? t.noOutputYet : t.readingLog

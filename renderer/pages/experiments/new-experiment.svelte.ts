@@ -191,7 +191,9 @@ export class NewExperiment {
   async fillFrom(experiment: string): Promise<void> {
     try {
       const { value } = await this.#api.read('experiments.get', { params: { experiment } })
-      this.beginWith(specToInput(value.spec))
+      // Only the CLI can attach to an interactive experiment.
+      const { interactive: _, ...spec } = value.spec
+      this.beginWith(specToInput(spec))
     } catch (error) {
       this.#problem = problemFrom(error)
     }

@@ -1,0 +1,75 @@
+import path from 'node:path'
+import type { Client } from '../../contract/api/client.ts'
+import type { Experiment } from '../../contract/api/objects.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import { encodeName, parentOf } from '../../contract/trees/path.ts'
+import { taskName } from '../../contract/workload/tasks.ts'
+import type { Connection } from '../connection/open.ts'
+import type { Terminal } from '../terminal.ts'
+import { downloadOutputs } from '../transfer/download.ts'
+
+const mostLinks = 8
+
+/** A path as a task saw it. Without `task`, which is an ID, all tasks are meant. */
+export interface SavedSource {
+  readonly experiment: Experiment
+  readonly task: string | undefined
+  readonly path: string
+}
+
+/** Downloads a file or directory of the saved outputs to exactly `destination`. Throws ProblemError `not_found`. */
+export async function copySavedOutputs(
+  terminal: Terminal,
+  connection: Connection,
+  source: SavedSource,
+  destination: string,
+): Promise<void> {
+  const { experiment, task } = source
+  const found = await resolve(connection.client, source)
+  if (!found)
+    throw new ProblemError(
+      'not_found',
+      `${source.path} not found in the saved outputs of ${experiment.id}.`,
+      {
+        hint: `Only files that a task writes to /output or /code are saved. See \`submarine experiment artifacts ${experiment.id}\`.`,
+      },
+    )
+  await downloadOutputs(terminal, connection, {
+    experiment: experiment.id,
+    task,
+    taskNames: new Map(experiment.tasks.map((one) => [one.id, taskName(one)])),
+    path: found.path,
+    destination: found.isFile ? path.dirname(destination) : destination,
+    saveAs: found.isFile ? encodeName(path.basename(destination)) : '',
+  })
+}
+
+/** Returns the name that a task's path has in its outputs, or undefined if that directory is not saved. */
+function outputPath(at: string): string | undefined {
+  const whole = path.posix.join(at.startsWith('/') ? '/' : '/code', at, '.')
+  return /^\/(?:(?:output|code)(?:\/|$)|$)(.*?)\/?$/s.exec(whole)?.[1]
+}
+
+/** Finds a path in the outputs, following symlinks as the task would. */
+async function resolve(client: Client, { experiment, task, path: given }: SavedSource) {
+  const firstAt = async (at: string) => {
+    const query = { list: 'all', page_size: 1, task, path: at || undefined } as const
+    return (await client.call('experiments.artifacts', { params: { experiment: experiment.id }, query }))
+      .items[0]
+  }
+  let wanted = outputPath(encodeName(given))
+  for (let links = 0; wanted !== undefined && links <= mostLinks; links++) {
+    let at = wanted
+    let entry = await firstAt(at)
+    while (!entry && parentOf(at)) entry = await firstAt((at = parentOf(at)))
+    const target = entry?.path === at ? entry.target : undefined
+    if (target === undefined)
+      return entry && at === wanted
+        ? { path: at, isFile: entry.path === at && entry.type === 'file' }
+        : undefined
+    wanted = outputPath(
+      path.posix.join(target.startsWith('/') ? '/' : parentOf(at), target, wanted.slice(at.length)),
+    )
+  }
+  return undefined
+}
