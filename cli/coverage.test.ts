@@ -9,6 +9,7 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'openapi.get': 'a document for programs',
   'cli.commands': 'the console shows them to users who have no CLI yet',
   'cli.file': 'the installers download them',
+  'images.import': 'the CLI sends archives in parts',
   'cluster.join': 'agents ask it',
   'identityProviders.public': 'the buttons of the sign-in page',
   'login.begin': 'browsers are sent there',
@@ -21,9 +22,12 @@ it('every route of the API has a verb, or a reason to have none', async () => {
   const names = await readdir(import.meta.dirname, { recursive: true })
   const files = names.filter((name) => /\.ts$/.test(name) && !/\.test\.ts$|^testing/.test(name))
   // Shells and uploads use code that the console shares.
-  const texts = [...files, '../contract/api/shell-client.ts', '../contract/trees/upload.ts'].map((name) =>
-    readFile(path.join(import.meta.dirname, name), 'utf8'),
-  )
+  const texts = [
+    ...files,
+    '../contract/api/shell-client.ts',
+    '../contract/trees/upload.ts',
+    '../contract/api/image-upload.ts',
+  ].map((name) => readFile(path.join(import.meta.dirname, name), 'utf8'))
   const source = (await Promise.all(texts)).join('\n')
   // Every kind of resource gets all verbs but `set` from verbs/resources.ts.
   const isGeneric = (id: string) => id in resourceRoutes && !id.endsWith('.put')

@@ -62,6 +62,8 @@ export interface ServiceDeps {
   readonly digestNow?: (image: string) => Promise<string | undefined>
   /** Builds an image from this host's own files, so that the demo needs no registry. */
   readonly openBaseImage: typeof openBaseImage
+  /** The directory for image archives that are being uploaded in parts. It need not exist. */
+  readonly uploadDirectory: string
   readonly version: string
   readonly demo: boolean
   /** Returns the wall-clock time in ms, for timestamps that users see. */

@@ -25,6 +25,7 @@ import { ResourceService } from './resources.ts'
 import type { KindName } from '../../contract/kinds/index.ts'
 import { createKerberos, type KerberosService } from './cluster/kerberos.ts'
 import { createPolicy, type PolicyService } from './cluster/policy.ts'
+import { ImageUploads } from './images/uploads.ts'
 import { createRegistries, type RegistryService } from './images/registries.ts'
 import { createShells, type ShellService } from './shells/shells.ts'
 import { createSharing, type SharingService } from './workloads/sharing.ts'
@@ -62,6 +63,7 @@ export interface Services {
   readonly monitoring: MonitoringService
   readonly blobs: BlobService
   readonly images: ImageService
+  readonly imageUploads: ImageUploads
   readonly registries: RegistryService
   readonly policy: PolicyService
   readonly kerberos: KerberosService
@@ -85,6 +87,7 @@ export function createServices(deps: ServiceDeps): Services {
   const secrets = new ProviderSecrets(deps)
   const clients = new OidcClients(deps.now ?? Date.now)
   const [images, blobs, experiments] = [createImages(deps), createBlobs(deps), createExperiments(deps)]
+  const imageUploads = new ImageUploads(deps, images)
   return {
     account: createAccount(deps, use, createDirectories(deps, secrets)),
     identityProviders: createIdentityProviders(deps, secrets, clients),
@@ -107,6 +110,7 @@ export function createServices(deps: ServiceDeps): Services {
     monitoring: createMonitoring(deps),
     blobs,
     images,
+    imageUploads,
     registries: createRegistries(deps),
     policy: createPolicy(deps),
     kerberos: createKerberos(deps),
@@ -122,6 +126,7 @@ export function createServices(deps: ServiceDeps): Services {
       await shells.stop()
       watch.close()
       use.close()
+      imageUploads.close()
       audit.close()
     },
   }

@@ -87,6 +87,7 @@ export async function openApi(
     anonymousDenials: (note) => anonymousDenials.add(note),
     syncNow,
     openBaseImage,
+    uploadDirectory: join(folder.folders.blobs, 'image-uploads'),
     ...(images ? { digestNow: images.digestNow } : {}),
     version: agentVersion,
     demo: demoFile !== undefined,

@@ -111,6 +111,11 @@ export function createHandlers(services: Services): Handlers {
     'monitorTokens.revoke': ({ actor }) => monitoring.revokeTokens(actor),
     'images.import': ({ actor, query, request }) =>
       images.import(actor, request.raw, { ...query, bytes: Number(request.headers['content-length'] ?? 0) }),
+    'imageUploads.get': ({ actor, params }) => services.imageUploads.get(actor, params.upload),
+    'imageUploads.write': ({ actor, params, query, request }) =>
+      services.imageUploads.write(actor, params.upload, query.offset, request.raw),
+    'imageUploads.import': ({ actor, params, body, signal }) =>
+      services.imageUploads.import(actor, params.upload, body, signal),
     'images.list': ({ actor, query }) => images.list(actor, query),
     'images.get': ({ actor, params, query }) => images.get(actor, params.image, query),
     'images.remove': ({ actor, params }) => images.remove(actor, params.image),

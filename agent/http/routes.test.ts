@@ -59,6 +59,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
     key: 'A'.repeat(43),
     kdf: { name: 'argon2id', salt: 'A'.repeat(22), memory: 8192, passes: 1, parallelism: 1 },
   },
+  'imageUploads.import': { bytes: 1000 },
   'experiments.create': { name: 'x', command: 'true' },
   'experiments.edit': { description: 'as sent', tags: { seed: '7', gone: null } },
   'experiments.extend': { by: '2h' },
@@ -128,6 +129,7 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     asset: 'install.sh',
     release: '9.0.0',
     file: 'agent-x64.tar.gz',
+    upload: 'upload-1',
     shell: '0b8f6a9e-2f6c-4c47-8d5a-5f2f0e1c9a11',
   }
   const bytes =

@@ -1,4 +1,7 @@
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { createClient } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { DoubleAgent, DoubleCluster } from '../testing/double-agent.ts'
@@ -59,4 +62,21 @@ it('has more patience with agents that answered before', async () => {
   refuse('an election')
   await client.call('nodes.list', {})
   expect(told).toHaveBeenCalledOnce()
+})
+
+it('says so when it sends a large upload again', async () => {
+  cluster.agents[0]?.kill()
+  const onWait = vi.fn()
+  const body = new Blob([Buffer.alloc(9 * 1024 ** 2)])
+  const server = createServer((request, response) => request.resume().on('end', () => response.end('{}')))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  const addresses = [
+    cluster.agents[0]?.origin ?? '',
+    `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+  ]
+  await clientWith({ onWait, addresses }).raw('releases.import', {}, body)
+  expect(onWait).toHaveBeenCalledWith(
+    expect.stringMatching(/^The upload failed \(http.*again from the start/),
+  )
 })

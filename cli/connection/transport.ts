@@ -3,6 +3,7 @@ import { hostname } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Agent, fetch } from 'undici'
 import type { Send } from '../../contract/api/client.ts'
+import { imagePartBytes } from '../../contract/api/image-upload.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 
 export interface TransportOptions {
@@ -13,7 +14,7 @@ export interface TransportOptions {
   patienceMs?: number | undefined
   /** Retry timeout in milliseconds once an agent has responded, so that following survives restarts. */
   laterPatienceMs?: number | undefined
-  /** Called with a status message, at most once per request that has to wait. */
+  /** Called with a status message, once per request that has to wait, and whenever a large upload restarts. */
   onWait?: (reason: string) => void
 }
 
@@ -77,6 +78,19 @@ export class Transport {
     if (ca) this.#dispatcher = pinnedAgent(ca)
   }
 
+  /** Returns a `Send` without failover, for work that only one agent can continue. */
+  sendTo(origin: string, waitMs: number, { quiet = false } = {}): Send {
+    const { patienceMs = waitMs, onWait } = this.#options
+    const one = new Transport({
+      token: this.#options.token,
+      addresses: [origin],
+      patienceMs: quiet ? waitMs : patienceMs,
+      ...(onWait && !quiet ? { onWait } : {}),
+    })
+    one.#dispatcher = this.#dispatcher
+    return one.send
+  }
+
   close(): Promise<void> {
     return this.#dispatcher.destroy()
   }
@@ -100,6 +114,8 @@ export class Transport {
     let last: Response | undefined
     for (let tries = 1, waits = 0; ; tries++) {
       const at = this.#at
+      if (tries > 1 && isLarge(init.body))
+        this.#options.onWait?.(`The upload failed (${whyOf(failures)}). Sending it again from the start.`)
       const answer = await this.#attempt(at, path, init, deadline, failures)
       if (answer && tries > 1 && init.method === 'DELETE' && answer.response.status === 404)
         return new Response(null, { status: 204 })
@@ -157,6 +173,14 @@ interface Failures {
   readonly untrusted: Set<string>
 }
 
+const isLarge = (body: RequestInit['body']) => body instanceof Blob && body.size > imagePartBytes
+
+/** An agent responds to an upload only after it has replicated it, which can take many minutes. */
+const withLongWait = (agent: Agent) =>
+  agent.compose(
+    (dispatch) => (options, handler) => dispatch({ ...options, headersTimeout: 3600_000 }, handler),
+  )
+
 /** A fetch whose headers, and whose whole body if it is JSON, arrive in time. */
 async function fetchInTime(
   url: string,
@@ -175,7 +199,8 @@ async function fetchInTime(
       : setTimeout(() => late.abort(new Error(`timed out after ${Math.round(limit / 1000)} s`)), limit)
   const signal = AbortSignal.any(init.signal ? [late.signal, init.signal] : [late.signal])
   try {
-    const response = await fetch(url, { ...(init as object), dispatcher, redirect: 'error', signal })
+    const via = isLarge(init.body) ? withLongWait(dispatcher) : dispatcher
+    const response = await fetch(url, { ...(init as object), dispatcher: via, redirect: 'error', signal })
     return await buffered(response)
   } finally {
     clearTimeout(timer)

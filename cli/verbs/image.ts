@@ -1,16 +1,16 @@
 import type { Command } from 'commander'
-import { openAsBlob } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import path from 'node:path'
 import type { CallOutput, Client } from '../../contract/api/client.ts'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import type { Image } from '../../contract/cluster/images.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { importImageFile } from '../connection/image-upload.ts'
 import { learnMembers } from '../connection/open.ts'
-import { withReadProgress } from '../connection/read-progress.ts'
 import { UsageError } from '../failure.ts'
 import { imageDetails, imageTable } from '../output/images.ts'
 import { print } from '../output/print.ts'
+import { ProgressLine } from '../output/progress.ts'
 import { plain, properties, table } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
@@ -28,13 +28,17 @@ export function imageVerbs(program: Command, tool: Tool): void {
   policyVerb(image, tool)
   describeArguments(image, {
     name: 'Image name or digest',
-    file: 'Archive from `docker save`, or an OCI layout (.tar or .tar.gz)',
+    file: 'Archive from `docker save`, or an OCI layout (plain, gzip, bzip2, xz or zstd)',
   })
 }
 
 function importVerb(image: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(image, 'import <file>', 'Import an image archive, so that nodes can use it without a registry')
+  verb(
+    image,
+    'import <file>',
+    'Import an image archive, so that nodes can use it without a registry\n\nIf the upload is interrupted, run the command again to resume it.',
+  )
     .option(
       '--name <name>',
       'Name of the image; members must use USER/NAME or TEAM/NAME (default: the names in the file)',
@@ -46,13 +50,7 @@ function importVerb(image: Command, tool: Tool): void {
       if (!found.isFile()) throw new UsageError(`${given} is not a regular file.`, notAFile)
       await connected(tool, options, async (connection) => {
         await learnMembers(connection)
-        const meter = new Meter(terminal, 'uploaded', found.size)
-        const body = withReadProgress(await openAsBlob(file), (bytes) => meter.show(bytes))
-        const query = options.name === undefined ? {} : { name: options.name }
-        const response = await connection.client
-          .raw('images.import', { query }, body)
-          .finally(() => meter.end())
-        const made = (await response.json()) as CallOutput<'images.import'>
+        const made = { items: await importImageFile(terminal, connection.transport, file, options.name) }
         print(terminal, options.output, made, () => made.items.map(importedLine).join(''))
       })
     })
@@ -62,34 +60,7 @@ const notAFile =
   'Create an archive with `docker save IMAGE -o FILE`, or from an OCI layout with `tar -cf FILE -C DIR .`'
 
 const importedLine = ({ names, id, bytes, layers, copies }: Image): string =>
-  `${plain(names.join(', '))}  ${id.slice(0, 19)}  ${formatBytes(bytes)} in ${layers ?? 0} ${layers === 1 ? 'layer' : 'layers'} on ${copies} ${copies === 1 ? 'node' : 'nodes'}\n`
-
-/** A one-line progress meter. It prints nothing unless stderr is a terminal. */
-class Meter {
-  readonly #terminal: Terminal
-  readonly #what: string
-  readonly #total: number
-  #shown = -1
-
-  constructor(terminal: Terminal, what: string, total: number) {
-    this.#terminal = terminal
-    this.#what = what
-    this.#total = total
-  }
-
-  show(bytes: number): void {
-    const percent = this.#total === 0 ? 100 : Math.min(100, Math.floor((bytes / this.#total) * 100))
-    if (!this.#terminal.interactive || percent === this.#shown) return
-    this.#shown = percent
-    this.#terminal.err(
-      `\r${formatBytes(bytes)} of ${formatBytes(this.#total)} ${this.#what} (${percent} %)   `,
-    )
-  }
-
-  end(): void {
-    if (this.#shown >= 0) this.#terminal.err('\n')
-  }
-}
+  `${names.length ? `${plain(names.join(', '))}  ${id.slice(0, 19)}` : id}  ${formatBytes(bytes)} in ${layers ?? 0} ${layers === 1 ? 'layer' : 'layers'} on ${copies} ${copies === 1 ? 'node' : 'nodes'}\n`
 
 function listVerbs(image: Command, tool: Tool): void {
   readVerb(
@@ -146,7 +117,7 @@ const jobOf = (image: string, { node }: OnNodes) => ({ image, ...(node ? { nodes
 
 /** Waits until every node has the image. Throws UsageError with the reason of the first node that fails. */
 async function waitForPull(terminal: Terminal, client: Client, name: string, nodes: string[]): Promise<void> {
-  let meter: Meter | undefined
+  const progress = new ProgressLine(terminal, 'Pulling')
   try {
     for (;;) {
       const found = await findImage(client, name)
@@ -156,11 +127,11 @@ async function waitForPull(terminal: Terminal, client: Client, name: string, nod
         throw new UsageError(`Pull failed on ${failed.name}: ${failed.job.reason.message}`)
       if (asked.length === nodes.length && asked.every((one) => one.engine && !one.job)) return
       const [bytes, total] = sums(asked.map(({ pull }) => pull))
-      if (total > 0) (meter ??= new Meter(terminal, 'pulled', total)).show(bytes)
+      if (total > 0) progress.update(bytes, total)
       await new Promise((resolve) => setTimeout(resolve, 1000))
     }
   } finally {
-    meter?.end()
+    progress.clear()
   }
 }
 

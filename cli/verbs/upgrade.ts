@@ -9,7 +9,9 @@ import type { Release, Upgrade } from '../../contract/cluster/upgrade.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { Exit, exitCode, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
+import { ProgressLine } from '../output/progress.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
+import { withReadProgress } from '../connection/read-progress.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { download } from './upgrade-file.ts'
@@ -89,7 +91,9 @@ function importVerb(upgrade: Command, tool: Tool): void {
       if (!(await stat(file).catch(() => undefined))?.isFile())
         throw new UsageError(`File ${given} not found.`)
       await connected(tool, options, async ({ client }) => {
-        const response = await client.raw('releases.import', {}, await openAsBlob(file))
+        const [blob, progress] = [await openAsBlob(file), new ProgressLine(terminal, 'Uploading')]
+        const body = withReadProgress(blob, (bytes) => progress.update(bytes, blob.size))
+        const response = await client.raw('releases.import', {}, body).finally(() => progress.clear())
         const made = (await response.json()) as CallOutput<'releases.import'>
         print(
           terminal,

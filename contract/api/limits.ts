@@ -57,6 +57,8 @@ export const limits = {
   shellsPerUser: 32,
   /** Images in one archive, platforms in one index, and names of one image. */
   imageParts: 64,
+  /** One part of a resumable image upload. */
+  imagePartBytes: 64 * MiB,
   /** Layers of one image, over all its platforms. */
   imageLayers: 512,
   /** Images that one member has imported. */

@@ -97,3 +97,14 @@ it('spells sizes and durations exactly and short', () => {
   expect([2 ** 31, 512 * 2 ** 20, 1000].map(bytesText)).toEqual(['2Gi', '512Mi', '1000'])
   expect([600, 60, 90, 0].map(secondsText)).toEqual(['10 mins', '1 min', '90s', '0'])
 })
+
+it("keeps an entrypoint, a working directory and the use of the image's CMD", () => {
+  const roles = { worker: { entrypoint: '', command: 'true' }, ps: {} }
+  const parsed = parseSpec({ name: 'x', environment: { image: 'tool' }, workdir: '/app', roles })
+  if (!('spec' in parsed)) throw new Error(JSON.stringify(parsed))
+  expect(parsed.spec.roles).toMatchObject({
+    worker: { entrypoint: [] },
+    ps: { command: [], workdir: '/app' },
+  })
+  expect(parseSpec(specToInput(parsed.spec))).toEqual(parsed)
+})

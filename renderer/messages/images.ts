@@ -61,9 +61,13 @@ export const t = texts({
   pullToAll: ['Pull to all nodes', '拉取到所有节点'],
   done: ['Done', '完成'],
 
+  uploadRestarted: [
+    'The node has lost the upload. Sending it again.',
+    '节点丢失了已上传的数据，正在重新发送。',
+  ],
   fileHint: [
-    'An archive from `docker save IMAGE -o FILE`, or an OCI image layout (.tar or .tar.gz).',
-    '`docker save IMAGE -o FILE` 生成的归档，或 OCI 镜像布局（.tar 或 .tar.gz）。',
+    'An archive from `docker save IMAGE -o FILE`, or an OCI image layout (plain or compressed). To resume an interrupted upload, choose the same file.',
+    '`docker save IMAGE -o FILE` 生成的归档，或 OCI 镜像布局（可压缩）。如需继续中断的上传，请选择同一文件。',
   ],
   nameHint: [
     'Overrides the names in the archive. Members must prefix it with their user or team name.',

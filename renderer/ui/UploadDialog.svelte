@@ -6,6 +6,7 @@
   import { getConsole } from '../app/context.ts'
   import { t } from '../messages/ui.ts'
   import { words } from '../messages/words.ts'
+  import type { UploadTools } from '../state/uploads.svelte.ts'
   import Button from './Button.svelte'
   import Dialog from './Dialog.svelte'
   import Field from './Field.svelte'
@@ -23,7 +24,7 @@
     /** Something else is missing or wrong yet. */
     lacking?: boolean
     /** Uploads the file, and resolves to the success message. */
-    send: (client: Client, file: File) => Promise<string>
+    send: (client: Client, file: File, tools: UploadTools) => Promise<string>
     close: () => void
   }
   const { title, hint, accept, more, lacking = false, send, close }: Props = $props()
@@ -41,7 +42,7 @@
     running = true
     problem = undefined
     try {
-      const done = await uploads.run(given.name, given.size, (client) => send(client, given))
+      const done = await uploads.run(given.name, given.size, (client, tools) => send(client, given, tools))
       if (done !== undefined) notices.good(done)
       if (done !== undefined && !closed) close()
     } catch (error) {

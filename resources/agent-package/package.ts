@@ -212,7 +212,7 @@ Architecture: ${debian}
 Maintainer: submarine-docker-cluster <root@localhost>
 Installed-Size: ${kib}
 Depends: libc6 (>= 2.28), libstdc++6, libgcc-s1
-Recommends: git
+Recommends: git, bzip2, xz-utils, zstd
 Suggests: docker.io | docker-ce
 Section: science
 Priority: optional

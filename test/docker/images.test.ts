@@ -2,15 +2,17 @@
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { openAsBlob } from 'node:fs'
+import { appendFile, mkdtemp, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer, text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { idleImage } from '../../agent/node/docker/idle-image.ts'
-import { layerOf, savedArchive } from '../../agent/api/testing/image-archives.ts'
+import { layerOf, savedArchive, tarOf } from '../../agent/api/testing/image-archives.ts'
 import { findNode } from '../../cli/node24.js'
 import { makeAuthority } from '../../cli/testing/certificates.ts'
+import { imageUploadId } from '../../contract/api/image-upload.ts'
 import { type Image, isFinal, pinnedImage } from '../../contract/index.ts'
 import { buildBaseImage } from '../../agent/api/images/base-image.ts'
 import { eventually, freePorts, Lab } from '../cluster/lab.ts'
@@ -54,7 +56,8 @@ describe('images without a registry', needs.engine, () => {
     return ((await response.json()) as { items: Image[] }).items
   }
   /** The command as people type it; answers what it printed. */
-  async function cli(...args: string[]): Promise<string> {
+  const cli = async (...args: string[]) => (await cliOutput(...args)).stdout
+  async function cliOutput(...args: string[]) {
     const env = {
       ...process.env,
       SUBMARINE_ADDRESS: lab.agents[0]?.url,
@@ -64,7 +67,7 @@ describe('images without a registry', needs.engine, () => {
     const child = spawn(findNode(), ['cli/index.ts', ...args], { env, stdio: ['ignore', 'pipe', 'pipe'] })
     const [out, err] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
     expect(child.exitCode, err).toBe(0)
-    return out
+    return { stdout: out, stderr: err }
   }
   const archive = (name: string, layers: Buffer[]) =>
     new Blob([new Uint8Array(savedArchive([{ layers, names: [name] }]))])
@@ -87,6 +90,32 @@ describe('images without a registry', needs.engine, () => {
       if (imported) await client.call('images.remove', { params: { image: id } })
     await eventually('no image is known', async () => !(await client.call('images.list', {})).items.length)
   }
+
+  it('resume an interrupted import on the agent that has it, and run by digest without a name', async () => {
+    await clear()
+    const file = path.join(root, 'untagged.tar')
+    await buildBaseImage({ out: file })
+    // The second manifest.json replaces the first.
+    await truncate(file, (await stat(file)).size - 1024)
+    await appendFile(file, tarOf({ 'manifest.json': '[{"Config":"config.json","Layers":["layer.tar"]}]' }))
+    const blob = await openAsBlob(file)
+    const params = { upload: await imageUploadId(blob, (await stat(file)).mtimeMs) }
+    const holder = lab.agents.at(-1)!
+    await lab.client(holder).raw('imageUploads.write', { params }, blob.slice(0, 5 * 1024 ** 2))
+    await holder.kill()
+    await holder.start()
+    await lab.ready()
+    const { stdout, stderr } = await cliOutput('image', 'import', file)
+    expect(stderr).toMatch(/^Resuming the upload at 5 MiB of /m)
+    const { id } = await lab.submit({
+      name: 'untagged',
+      command: 'echo by digest',
+      environment: { image: stdout.split(' ')[0] ?? '' },
+      resources: 'cpu=0.1, memory=64Mi',
+    })
+    expect((await lab.ended(id)).state).toBe('Succeeded')
+    expect(await lab.logOf(id)).toContain('by digest')
+  })
 
   it('are imported once and run on every node, from the same digest', async () => {
     await clear()

@@ -153,7 +153,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
   it('say what is wrong with a file, and why a node could not get one', async () => {
     const main = await open()
     await button('Import image', main).click()
-    visit.expect(/status of 400.*\/api\/v2\/images/)
+    visit.expect(/status of 400.*\/api\/v2\/image-uploads/)
     const file = path.join(root, 'no-image.tar')
     await writeFile(file, 'hello '.repeat(1000))
     await dialog().getByLabel('File').setInputFiles(file)

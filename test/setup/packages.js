@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 /** The packages of the system tier. Each interop suite lists its own in suite.json. */
 export const systemPackages = [
   ...['docker.io', 'iptables'], // private Docker Engines (test/docker/engine.ts)
+  ...['bzip2', 'xz-utils', 'zstd'], // compressed image archives
   ...['iproute2', 'util-linux', 'procps'], // hosts in network namespaces (test/docker/lan.ts)
   ...['debootstrap', 'openssh-client'], // bare hosts with an SSH server (test/onboarding)
   ...['chromium', 'libnss3-tools'], // the browser and its certificate store

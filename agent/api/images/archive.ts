@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import type { ReadEntry } from 'tar'
-import { ProblemError } from '../../../contract/index.ts'
 import type { Blobs } from '../../store/store.ts'
 import { isUnreadable, readTar } from '../../store/tar.ts'
 import { tooLarge } from '../blobs.ts'
+import { decompressed, notAnArchive } from './decompress.ts'
 
 export interface StoredFile {
   readonly sha256: string
@@ -13,14 +13,18 @@ export interface StoredFile {
 }
 
 /** An archive whose files are in the blob store, by path. */
-export type Stored = ReadonlyMap<string, StoredFile>
+export interface Stored {
+  readonly size: number
+  /** Returns the file at a path, following the archive's links. */
+  get(at: string): StoredFile | undefined
+}
 
 const mostEntries = 20_000
 /** Unpacked: a file of a few MB can hold terabytes of zeros. */
 const mostUnpacked = 64 * 1024 ** 3
 
 /**
- * Streams every file of a tar archive (plain, gzip or zstd) into the blob store, and returns the archive's digest.
+ * Streams every file of a tar archive (plain or compressed) into the blob store, and returns the archive's digest.
  * Layers can precede the manifest, so all files are stored, and unreferenced ones are collected later. On failure the
  * source stays open, so that the caller can still send a response.
  */
@@ -31,22 +35,24 @@ export async function storeArchive(
 ): Promise<{ files: Stored; sha256: string }> {
   const taker = new EntryTaker(blobs, most)
   const hash = createHash('sha256')
+  source.on('error', () => undefined)
+  const plain = Readable.from(
+    decompressed(source, (chunk) => hash.update(chunk)),
+    { objectMode: false },
+  )
   try {
-    await readTar(
-      source,
-      (entry) => taker.take(entry),
-      (chunk) => hash.update(chunk),
-    )
+    await readTar(plain, (entry) => taker.take(entry))
   } catch (error) {
     throw isUnreadable(error) ? notAnArchive(`not a valid tar file (${error.message})`) : error
+  } finally {
+    plain.destroy()
   }
-  return { files: resolveLinks(taker.files, taker.links), sha256: hash.digest('hex') }
+  const { files, links } = taker
+  return {
+    files: { size: files.size, get: (at) => files.get(resolved(at, links)) },
+    sha256: hash.digest('hex'),
+  }
 }
-
-export const notAnArchive = (why: string): ProblemError =>
-  new ProblemError('invalid_request', `Invalid image archive: ${why}.`, {
-    hint: 'Use the output of `docker save IMAGE`, or a tar file of an OCI image layout. It can be compressed with gzip.',
-  })
 
 /** Stores the files of an archive, and remembers its links. */
 class EntryTaker {
@@ -62,16 +68,18 @@ class EntryTaker {
   }
 
   async take(entry: ReadEntry): Promise<void> {
-    const at = path.posix.normalize(entry.path)
+    const at = path.posix.resolve('/', entry.path)
     if (this.files.size + this.links.size >= mostEntries)
       throw notAnArchive(`it contains more than ${mostEntries} files`)
+    if (at.length + (entry.linkpath?.length ?? 0) > 8192) throw notAnArchive('a file name is too long')
     this.#bytes += entry.size
     // Before any of it is written.
     if (this.#bytes > this.#most) throw tooLarge(this.#most)
     if (entry.type === 'SymbolicLink' || entry.type === 'Link') {
       const target = entry.linkpath ?? ''
-      this.links.set(at, entry.type === 'Link' ? target : path.posix.join(path.posix.dirname(at), target))
+      this.links.set(at, path.posix.resolve(entry.type === 'Link' ? '/' : path.posix.dirname(at), target))
     } else if (entry.type !== 'Directory') {
+      this.links.delete(at)
       this.files.set(at, await this.#blobs.put(Readable.from(entry, { objectMode: false })))
       return
     }
@@ -79,13 +87,14 @@ class EntryTaker {
   }
 }
 
-/** Older engines write a layer that two images share once, and links to it. */
-function resolveLinks(files: Map<string, StoredFile>, links: ReadonlyMap<string, string>): Stored {
-  for (const [at, target] of links) {
-    let end = path.posix.normalize(target)
-    for (let hops = 0; links.has(end) && hops < 40; hops++) end = path.posix.normalize(links.get(end) ?? '')
-    const file = files.get(end)
-    if (file) files.set(at, file)
+/** Follows the links in a path. Older engines write a layer that two images share once, and link to it. */
+function resolved(at: string, links: ReadonlyMap<string, string>): string {
+  let file = path.posix.resolve('/', at)
+  for (let hops = 0; hops < 10; hops++) {
+    const parts = file.split('/', 16)
+    const link = parts.map((_, end) => parts.slice(0, end + 1).join('/')).find((one) => links.has(one))
+    if (link === undefined) break
+    file = path.posix.join(links.get(link) ?? '', file.slice(link.length))
   }
-  return files
+  return file
 }

@@ -144,7 +144,6 @@ describe('importing', () => {
       }),
       /lists 0 layers, but the manifest has 1/,
     ],
-    ['one without a name', savedArchive([{ layers: [base] }]), /has no name in the archive/],
   ] as const)('refuses %s', async (_, archive, why) => {
     await expect(send(archive as Buffer)).rejects.toMatchObject({
       code: 'invalid_request',

@@ -14,8 +14,10 @@ import { Provisional } from '../../store/provisional.ts'
 import { authorize, authorizeOwn } from '../access/authorize.ts'
 import { copiedTogether, limited, tooLarge, type Upload } from '../blobs.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
-import { notAnArchive, storeArchive } from './archive.ts'
-import { checkManifests, contents, type Contained, withNames } from './contents.ts'
+import { storeArchive } from './archive.ts'
+import type { Contained } from './archive-reader.ts'
+import { checkManifests, contents, withNames } from './contents.ts'
+import { notAnArchive } from './decompress.ts'
 import { controlsName, mayName, namesakesOf, neededBy, ownerOf, ownsImage } from './names.ts'
 import { checkPrefix } from './prefixes.ts'
 import { imageViews, importedView, keyOf } from './views.ts'
@@ -182,7 +184,7 @@ async function read(
   const stored = await storeArchive(body, blobs, most)
   if (sha256 !== undefined && sha256 !== stored.sha256)
     throw notAnArchive(`its SHA-256 is ${stored.sha256}, expected ${sha256}`)
-  return withNames(await contents(stored.files, blobs), name)
+  return withNames(await contents(stored.files, blobs, most), name)
 }
 
 /** All of it goes to the same second node, which can then stand in for this one. */

@@ -11,7 +11,7 @@ import {
 import { idsOf, isWanted } from '../../state/images.ts'
 import type { ImageRow, State } from '../../state/state.ts'
 import { mayRead } from '../access/authorize.ts'
-import type { Contained } from './contents.ts'
+import type { Contained } from './archive-reader.ts'
 import { checkPrefix, controlsPrefix } from './prefixes.ts'
 
 export const ownerOf = ({ imported_by }: ImageRow): string => imported_by.replace(/^user:/, '')

@@ -1,3 +1,6 @@
+import { rm } from 'node:fs/promises'
+import os from 'node:os'
+import path from 'node:path'
 import { Readable } from 'node:stream'
 import { entriesOf, manifestOf } from '../../store/testing/trees.ts'
 import {
@@ -59,6 +62,7 @@ export interface Report extends Partial<Inventory> {
 
 /** A cluster of doubles with an admin, as tests of services and of HTTP use it. */
 export class World {
+  readonly uploadDirectory = path.join(os.tmpdir(), `image-uploads-${crypto.randomUUID()}`)
   readonly log = new LogDouble()
   readonly blobs: BlobsDouble
   readonly streams = new StreamsDouble()
@@ -139,6 +143,7 @@ export class World {
         language: 'node',
         archive: Readable.from([savedArchive([{ layers: [layerOf('node')] }])]),
       }),
+      uploadDirectory: this.uploadDirectory,
       version: '0.1.0',
       demo: false,
       now: () => this.now,
@@ -295,7 +300,8 @@ export class World {
     return manifest.sha256
   }
 
-  close(): Promise<void> {
-    return this.log.close()
+  async close(): Promise<void> {
+    await this.log.close()
+    await rm(this.uploadDirectory, { recursive: true, force: true })
   }
 }

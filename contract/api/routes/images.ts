@@ -5,14 +5,30 @@ import { Sha256 } from '../../grammar/text.ts'
 
 const Started = z.object({ image: z.string(), nodes: z.array(z.string()) })
 
+const Received = z.object({ bytes: z.int().describe('Bytes of the upload that this agent has.') })
+
 export const imageRoutes = {
   'images.import': {
-    method: 'POST', path: '/images', summary: 'Import an image archive (docker save or OCI layout, plain or gzip); returns when it is stored on two nodes', access: 'image:create', upload: 'bytes',
+    method: 'POST', path: '/images', summary: 'Import an image archive (docker save or OCI layout, plain or compressed) in one request; returns when it is stored on two nodes', access: 'image:create', upload: 'bytes',
     query: z.object({
       name: ImageName.optional().describe('Replaces the names in the archive. Members must use their own or their team’s prefix, such as ana/tool:v1.'),
       sha256: Sha256.optional().describe('Expected digest of the archive. The import is rejected if it does not match.'),
     }),
-    status: 201, reply: z.object({ items: z.array(Image) }), problems: ['too_large', 'conflict', 'disk_low', 'busy', 'node_unreachable', 'outcome_unknown'],
+    status: 201, reply: z.object({ items: z.array(Image) }), problems: ['too_large', 'unsupported', 'conflict', 'disk_low', 'busy', 'node_unreachable', 'outcome_unknown'],
+  },
+  'imageUploads.get': { method: 'GET', path: '/image-uploads/{upload}', summary: 'Get the size of a resumable image upload on this agent; the client chooses the ID', access: 'image:create', status: 200, reply: Received, problems: [] },
+  'imageUploads.write': {
+    method: 'PUT', path: '/image-uploads/{upload}', summary: 'Send a part of a resumable image upload; a part that would leave a gap is ignored', access: 'image:create', upload: 'bytes',
+    query: z.object({ offset: z.coerce.number().int().min(0).default(0).describe('Position of the part in the archive, in bytes.') }),
+    status: 200, reply: Received, problems: ['too_large', 'disk_low'],
+  },
+  'imageUploads.import': {
+    method: 'POST', path: '/image-uploads/{upload}/import', summary: 'Import a resumable image upload once it is complete; repeat the request until `items` is set', access: 'image:create',
+    body: z.strictObject({
+      bytes: z.int().min(1).describe('Size of the whole archive.'),
+      name: ImageName.optional().describe('Replaces the names in the archive.'),
+    }),
+    status: 200, reply: Received.extend({ items: z.array(Image).nullable() }), problems: ['too_large', 'unsupported', 'conflict', 'disk_low', 'busy', 'node_unreachable', 'outcome_unknown'],
   },
   'images.list': {
     method: 'GET', path: '/images', summary: 'List images and the nodes that have them', access: 'image:read',

@@ -1,25 +1,36 @@
 <script lang="ts">
-  import type { CallOutput, Client } from '../../../contract/api/client.ts'
+  import type { Client } from '../../../contract/api/client.ts'
+  import { imageUploadId, uploadImage } from '../../../contract/api/image-upload.ts'
   import { ImageName } from '../../../contract/cluster/images.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/images.ts'
   import { words } from '../../messages/words.ts'
+  import type { UploadTools } from '../../state/uploads.svelte.ts'
   import Field from '../../ui/Field.svelte'
   import UploadDialog from '../../ui/UploadDialog.svelte'
   import { nameOf } from './images.ts'
 
   const { close }: { close: () => void } = $props()
-  const { login } = getConsole()
+  const { login, notices } = getConsole()
   let name = $state('')
   const wrong = $derived.by(() => {
     const checked = name.trim() === '' ? undefined : ImageName.safeParse(name.trim())
     return checked && !checked.success ? checked.error.issues[0]?.message : undefined
   })
 
-  async function send(client: Client, file: File): Promise<string> {
-    const query = name.trim() ? { name: name.trim() } : {}
-    const response = await client.raw('images.import', { query }, file)
-    const { items } = (await response.json()) as CallOutput<'images.import'>
+  async function send(_: Client, file: File, { clientFor, report }: UploadTools): Promise<string> {
+    const id = await imageUploadId(file, file.lastModified)
+    let received = 0
+    const items = await uploadImage(
+      clientFor((bytes) => report(received + bytes)),
+      file,
+      {
+        id,
+        name: name.trim() || undefined,
+        onProgress: (bytes) => report((received = bytes)),
+        onRestart: () => notices.good(t.uploadRestarted),
+      },
+    )
     return t.imported(items.map(nameOf).join(', '))
   }
 </script>
@@ -27,7 +38,7 @@
 <UploadDialog
   title={t.importImage}
   hint={t.fileHint}
-  accept=".tar,.gz,.tgz,.zst"
+  accept=".tar,.gz,.tgz,.bz2,.xz,.zst"
   lacking={wrong !== undefined}
   {send}
   {close}

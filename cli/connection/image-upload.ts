@@ -1,0 +1,74 @@
+import { openAsBlob } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import { createClient } from '../../contract/api/client.ts'
+import { imagePartBytes, imageUploadId, uploadImage } from '../../contract/api/image-upload.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import type { Image } from '../../contract/cluster/images.ts'
+import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { ProgressLine } from '../output/progress.ts'
+import type { Terminal } from '../terminal.ts'
+import type { Transport } from './transport.ts'
+
+/** How long the agent that has the upload is waited for, in ms. */
+const patienceMs = 60_000
+const probeMs = 3000
+
+/** Imports an archive through one agent, continuing an earlier upload of the same file. Shows progress on stderr. */
+export async function importImageFile(
+  terminal: Terminal,
+  transport: Transport,
+  path: string,
+  name: string | undefined,
+): Promise<Image[]> {
+  const file = await openAsBlob(path)
+  const id = await imageUploadId(file, (await stat(path)).mtimeMs)
+  let line = new ProgressLine(terminal, 'Uploading')
+  const say = (text: string) => {
+    line.clear()
+    terminal.err(`${text}\n`)
+    line = new ProgressLine(terminal, 'Uploading')
+  }
+  let isSent = false
+  const onProgress = (bytes: number) => {
+    if (bytes < file.size) line.update(bytes, file.size)
+    else if (!isSent) say('Upload complete. Unpacking the image and storing a replica …')
+    isSent = bytes >= file.size
+  }
+  const onRestart = () => say('The agent has lost the upload. Sending it again.')
+  const options = { id, name, onProgress, onRestart }
+  // A small file is not worth looking for on other agents.
+  if (file.size <= imagePartBytes) return uploadImage(createClient(transport.send), file, options)
+  try {
+    for (let lost: string | undefined; ;) {
+      const { origin, bytes } = await agentWithMost(transport, id)
+      if (lost && !bytes) say(`${lost} is not responding. Starting the upload again on ${origin}.`)
+      if (bytes) say(`Resuming the upload at ${formatBytes(bytes)} of ${formatBytes(file.size)}.`)
+      try {
+        return await uploadImage(createClient(transport.sendTo(origin, patienceMs)), file, options)
+      } catch (error) {
+        if (!(error instanceof ProblemError) || error.code !== 'no_leader') throw error
+        const hint = 'Run the command again to resume the upload.'
+        if (lost) throw new ProblemError(error.code, error.message, { hint })
+        lost = origin
+      }
+    }
+  } finally {
+    line.clear()
+  }
+}
+
+/** Returns the responding agent that has the largest part of an upload. */
+async function agentWithMost(
+  transport: Transport,
+  upload: string,
+): Promise<{ origin: string; bytes: number }> {
+  const ask = async (origin: string) => {
+    const client = createClient(transport.sendTo(origin, probeMs, { quiet: true }))
+    return { origin, ...(await client.call('imageUploads.get', { params: { upload } })) }
+  }
+  const first = transport.answering ?? ''
+  const results = await Promise.allSettled([...new Set([first, ...transport.addresses])].map(ask))
+  const found = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []))
+  // If none responds, the upload itself reports why.
+  return found.toSorted((a, b) => b.bytes - a.bytes)[0] ?? { origin: first, bytes: 0 }
+}
