@@ -6,6 +6,7 @@ import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.t
 import { DockerEngine } from '../../agent/node/docker/engine.ts'
 import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
 import type { Launch } from '../../agent/node/runtime.ts'
+import { logRecords } from '../../agent/node/testing/log.ts'
 import { saver } from '../../agent/node/testing/saver.ts'
 import { logRecords } from '../../agent/node/testing/log.ts'
 import { needs } from '../setup/needs.ts'
@@ -38,7 +39,6 @@ describe('the set-up of an image', needs.engine, () => {
   let engine: Engine
   let runtime: DockerRuntime
   let number = 0
-  const images = new Map<string, string>()
 
   beforeAll(async () => {
     root = await mkdtemp('/tmp/image-setup-')
@@ -69,7 +69,6 @@ describe('the set-up of an image', needs.engine, () => {
     }
     for (const [repo, changes] of Object.entries(configs)) {
       await container.commit({ repo, changes: changes.join('\n') })
-      images.set(repo, `${repo}:latest`)
     }
   })
   afterAll(async () => {
@@ -87,7 +86,7 @@ describe('the set-up of an image', needs.engine, () => {
       task: `exp-1-worker-${number}`,
       attempt: 1,
       workload: 'exp-1',
-      image: images.get(image) ?? image,
+      image,
       command: [],
       env: {},
       resources: { cpu: 1, memory: 64 * 1024 ** 2, gpu: 0, disk: 0 },

@@ -24,7 +24,7 @@ afterEach(async () => {
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
 const archive = savedArchive([{ layers: [layerOf('x')], names: ['tool:v1'] }])
 const bytes = archive.length
-const write = async (id: string, offset: number, part: Buffer, actor = ana) =>
+const write = async (id: string, offset: number, part: Buffer, actor: Actor = ana) =>
   (await uploads.write(actor, id, offset, Readable.from([part]))).bytes
 const stored = () => readdir(world.uploadDirectory)
 
