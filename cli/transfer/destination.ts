@@ -8,6 +8,7 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
+  unlinkSync,
 } from 'node:fs'
 import path from 'node:path'
 import { isInside } from '../../contract/grammar/text.ts'
@@ -84,8 +85,9 @@ export class Destination {
     const name = `${prefix}${entry.sha256?.slice(0, 12) ?? 'link'}.part`
     const part = sibling(name)
     for (const old of this.#partsIn(directory, sibling('x').subarray(0, -1)))
-      if (old.startsWith(prefix) && (old !== name || !statOf(part)?.isFile()))
-        rmSync(sibling(old), { force: true })
+      if (old.startsWith(prefix) && old !== name && statOf(sibling(old))) unlinkSync(sibling(old))
+    // An earlier download may have planted a symlink here, and Windows has no O_NOFOLLOW.
+    if (statOf(part)?.isFile() === false) unlinkSync(part)
     return part
   }
 

@@ -2,6 +2,7 @@ import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import { getSystemErrorMessage } from 'node:util'
 import type { Client } from '../../contract/api/client.ts'
+import type { Artifact } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
@@ -47,12 +48,13 @@ export async function downloadOutputs(
   terminal: Terminal,
   connection: Connection,
   selection: OutputSelection,
-): Promise<Output[]> {
+): Promise<Artifact[]> {
   await learnMembers(connection)
-  return orInterrupt(
+  const outputs = await orInterrupt(
     (signal) => new Download(terminal, connection.client, selection, signal).run(),
     'Download interrupted. Run the same command to resume.',
   )
+  return outputs.map(({ source, ...artifact }) => ({ ...artifact, path: source }))
 }
 
 class Download {

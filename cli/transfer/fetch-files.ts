@@ -98,6 +98,7 @@ function saveSmallFile(file: Output, pieces: readonly Uint8Array[], context: Fet
     const path = context.destination.partOf(file)
     const part = new PartFile(path, 0o600)
     try {
+      part.restart()
       for (const piece of pieces) part.append(piece)
     } finally {
       part.close()
