@@ -1,3 +1,5 @@
+import fc from 'fast-check'
+import ignore from 'ignore'
 import { describe, expect, it } from 'vitest'
 import { UploadRules } from '../../contract/workload/upload-rules.ts'
 
@@ -25,6 +27,19 @@ describe('ignore rules', () => {
     ['*\n!keep.me', 'keep.me', false],
   ])('%j on %j: %s', (rules, name, ignored) => {
     expect(readIgnores(rules)(name, false)).toBe(ignored)
+  })
+
+  it('exclude what the pattern matcher alone excludes', () => {
+    const text = (...units: string[]) =>
+      fc.string({ unit: fc.constantFrom(...units), minLength: 1, maxLength: 4 })
+    const pattern = text('a', 'b', 'a.', '/', '*', '**', '?', '[ab]', '[!a]', '[', '\\*', '+', ' ')
+    const path = fc.array(text('a', 'b', 'a.', '+', '*', ' '), { minLength: 1, maxLength: 3 })
+    const agrees = fc.property(pattern, fc.array(path, { minLength: 10 }), (glob, paths) => {
+      const [ours, plain] = [readIgnores(`/a/${glob}`), ignore({ ignorecase: false }).add(`/a/${glob}`)]
+      for (const at of paths.map((names) => `a/${names.join('/')}`))
+        expect(ours(at, false)).toBe(plain.ignores(at))
+    })
+    fc.assert(agrees, { numRuns: 1000, seed: 1 })
   })
 
   it('means folders alone by a slash at the end', () => {

@@ -35,8 +35,8 @@ export async function uploadEntries(
       previous: [...cached.values()],
       createHash: () => createHash('sha256'),
       read: (file, pieceBytes) => readPieces(file, pieceBytes, signal),
-      sendBlob: (sha256, body, onSent) =>
-        client.raw('blobs.create', { query: { sha256 }, signal }, reporting(body, onSent)),
+      sendBlob: ({ sha256, pieces }, onSent) =>
+        client.raw('blobs.create', { query: { sha256 }, signal }, new ReportingBlob(pieces, onSent)),
       onProgress: (bytes, total) => progress.update(bytes, total),
       onRetry: ({ message }) => {
         progress.clear()
@@ -93,13 +93,26 @@ function fill(fd: number, buffer: Buffer, position: number): boolean {
   return true
 }
 
-/** Makes a blob stream in slices and report them, so that progress moves on a slow link. */
-function reporting(body: Blob, onSent: (bytes: number) => void): Blob {
-  async function* slices() {
-    for (let at = 0; at < body.size; at += sliceBytes) {
-      onSent(at)
-      yield new Uint8Array(await body.slice(at, at + sliceBytes).arrayBuffer())
+/** A request body that can be sent again and reports its progress. A real Blob would copy the content several times. */
+class ReportingBlob extends Blob {
+  readonly #content: Uint8Array<ArrayBuffer>
+  readonly #onSent: (bytes: number) => void
+
+  constructor(pieces: readonly Uint8Array<ArrayBuffer>[], onSent: (bytes: number) => void) {
+    super([])
+    this.#content = pieces.length === 1 && pieces[0] ? pieces[0] : Buffer.concat(pieces)
+    this.#onSent = onSent
+    Object.defineProperty(this, 'size', { value: this.#content.length })
+  }
+
+  override stream(): ReturnType<Blob['stream']> {
+    return ReadableStream.from(this.#slices())
+  }
+
+  *#slices() {
+    for (let at = 0; at < this.#content.length; at += sliceBytes) {
+      this.#onSent(at)
+      yield this.#content.subarray(at, at + sliceBytes)
     }
   }
-  return Object.assign(body, { stream: () => ReadableStream.from(slices()) })
 }

@@ -124,7 +124,7 @@ async function artifacts(
 
 const noFiles = ({ id, state }: Experiment): string =>
   isFinal(state)
-    ? `${id} has no artifacts. Everything under /output is saved, and every file that a task creates or changes below /code.`
+    ? `${id} has no artifacts. Everything under /output ($SUBMARINE_OUTPUT) is saved, and every file that a task creates or changes below /code.`
     : `${id} has no artifacts yet. Files are saved at an interval while a task runs, and when it finishes.`
 
 const artifactTable = (taskNames: ReadonlyMap<string, string>, items: readonly Artifact[]): string =>

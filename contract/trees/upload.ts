@@ -20,7 +20,7 @@ export interface TreeUpload<Entry extends TreeEntry> extends ContentSource<Entry
   /** The files of an earlier upload. Their content is not sent again while the cluster has it. */
   readonly previous?: readonly Pick<TreeEntry, 'sha256' | 'parts'>[]
   /** Calls `blobs.create`, and reports the bytes sent so far. */
-  readonly sendBlob: (sha256: string, body: Blob, onSent: (bytes: number) => void) => Promise<unknown>
+  readonly sendBlob: (blob: BlobContent, onSent: (bytes: number) => void) => Promise<unknown>
   /** Reports the bytes that are done, of those that have to be read. */
   readonly onProgress: (bytes: number, total: number) => void
   /** Reports an error after which the upload tries again. */
@@ -77,15 +77,15 @@ async function sendContent<Entry extends TreeEntry>(
   const total = bytesOf(pending)
   let [done, sent] = [0, 0]
   const advance = (bytes: number) => upload.onProgress(Math.min((done += bytes), total), total)
-  const send = async ({ sha256, pieces, bytes }: BlobContent) => {
+  const send = async (blob: BlobContent) => {
+    const { sha256, bytes } = blob
     let counted = 0
     const onSent = (now: number) => {
       advance(now - counted)
       counted = now
     }
     if ((await missingOf(upload, [sha256])).size > 0) {
-      const body = new Blob(pieces.splice(0))
-      await retrying(upload, () => upload.sendBlob(sha256, body, onSent))
+      await retrying(upload, () => upload.sendBlob(blob, onSent))
       sent += bytes
     }
     onSent(bytes)

@@ -43,6 +43,9 @@ export class UploadRules {
   readonly #own: string
   readonly #git: readonly string[]
   readonly #rules: Ignore
+  readonly #fragments = new Set<string>()
+  /** Matches every ignored path and few others. One test is much faster than trying each pattern. */
+  #candidates: RegExp | undefined
 
   /** `base` is the uploaded directory, "" or ending in "/". `own` is the text of its `.submarineignore`. */
   constructor(base: string, own: string, git: readonly string[] = []) {
@@ -51,8 +54,8 @@ export class UploadRules {
     this.#git = git
     // The directory itself is uploaded even if the repository around it ignores it.
     const opened = parentsOf(base).map((folder) => `!/${escaped(folder)}`)
-    this.#rules = ignore({ ignorecase: false, allowRelativePaths: true }).add([...git, ...opened])
-    this.#rules.add(patternsIn(base, credentialFiles))
+    this.#rules = ignore({ ignorecase: false, allowRelativePaths: true })
+    this.#add([...git, ...opened, ...patternsIn(base, credentialFiles)])
     for (const pattern of patternsIn(base, own)) this.#addOwn(pattern)
   }
 
@@ -67,7 +70,8 @@ export class UploadRules {
     if (parts.some((part) => toolFolders.includes(part))) return 'tool'
     if (parts.some((part) => keyFolders.includes(part))) return 'key'
     const end = isFolder ? '/' : ''
-    if (!this.#rules.ignores(path + end)) return undefined
+    this.#candidates ??= new RegExp([...this.#fragments].join('|'))
+    if (!this.#candidates.test(path) || !this.#rules.ignores(path + end)) return undefined
     return credentials.ignores(`_/${inside}${end}`) ? 'credentials' : 'ignored'
   }
 
@@ -75,11 +79,30 @@ export class UploadRules {
   #addOwn(pattern: string): void {
     const literal = /^!\/([^*?[\\]*\/)./.exec(pattern)?.[1] ?? ''
     for (const folder of parentsOf(literal))
-      if (this.#rules.ignores(folder)) this.#rules.add([`!/${folder}`, `/${folder}*`])
-    this.#rules.add(pattern)
+      if (this.#rules.ignores(folder)) this.#add([`!/${folder}`, `/${folder}*`])
+    this.#add([pattern])
     // `!data/**` is meant for the data, so a credential file needs a pattern that names it.
-    if (/^!.*\/\*+$/.test(pattern)) this.#rules.add(patternsIn(this.#base, credentialFiles))
+    if (/^!.*\/\*+$/.test(pattern)) this.#add(patternsIn(this.#base, credentialFiles))
   }
+
+  #add(patterns: readonly string[]): void {
+    this.#rules.add(patterns)
+    for (const pattern of patterns) if (!pattern.startsWith('!')) this.#fragments.add(fragmentOf(pattern))
+  }
+}
+
+/** Returns a regular expression that occurs in every path that the pattern excludes. It is "" for an unusual pattern. */
+function fragmentOf(pattern: string): string {
+  const simple = pattern.trimEnd().replaceAll(/\[[!^]?[\w-]+\]/g, '?')
+  if (/[[\\]/.test(simple)) return ''
+  const pieces =
+    simple
+      .split('/')
+      .findLast((name) => /[^*]/.test(name))
+      ?.split('*') ?? []
+  const longest = pieces.reduce((a, b) => (b.length >= a.length ? b : a), '')
+  const source = longest.replaceAll(/[$()+.\]^{|}]/g, '\\$&').replaceAll('?', '[^/]')
+  return longest === pieces.at(-1) ? `${source}(?:/|$)` : source
 }
 
 /** `a/b/` gives `a/` and `a/b/`. */

@@ -179,7 +179,7 @@ describe('the console', needs.chromium, () => {
       entries: [{ path: gitDiffPath, type: 'file', mode: 0o644, mtime_us: 0, bytes: diff.length }],
       read: () => Readable.from([diff]),
       createHash: () => createHash('sha256'),
-      sendBlob: (_, body) => client.raw('blobs.create', {}, body),
+      sendBlob: ({ pieces }) => client.raw('blobs.create', {}, new Blob(pieces)),
       onProgress: () => undefined,
     })
     const code = { upload, git: { commit: 'c0ffee', dirty: true } }

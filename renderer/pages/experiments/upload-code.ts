@@ -34,8 +34,8 @@ export async function uploadCode(
       return { update: (bytes) => hash.update(bytes), digest: () => bytesToHex(hash.digest()) }
     },
     read: readPieces,
-    sendBlob: (digest, body, onSent) =>
-      clientFor(onSent).raw('blobs.create', { query: { sha256: digest } }, body),
+    sendBlob: ({ sha256: digest, pieces }, onSent) =>
+      clientFor(onSent).raw('blobs.create', { query: { sha256: digest } }, new Blob(pieces)),
     onProgress: report,
   })
   return tree.sha256
