@@ -12,7 +12,7 @@ const largeBytes = 16 * 1024 ** 2
 const graceMs = 30_000
 
 /**
- * Notices when large outputs are replaced by a newer sync or deleted, so that their blobs are freed within a minute. A
+ * Notices when uploads or large outputs are deleted or replaced by a newer sync, so that their blobs are freed within a minute. A
  * task that rewrites a large checkpoint would otherwise fill the disks with old versions.
  */
 export class SupersededOutputs {
@@ -20,7 +20,7 @@ export class SupersededOutputs {
   readonly #blobs: ReplicatedBlobs
   readonly #now: () => number
   readonly #treesByTask = new Map<string, readonly string[]>()
-  /** Blobs of large outputs, with their time of last use when the state referred to them. */
+  /** Blobs of uploads and large outputs, with their time of last use when the state referred to them. */
   readonly #touched = new Map<string, number>()
   #dueAt: number[] = []
 
@@ -39,10 +39,12 @@ export class SupersededOutputs {
       const [before = [], after] = [this.#treesByTask.get(id), trees.map(({ sha256 }) => sha256)]
       if (after.length) this.#treesByTask.set(id, after)
       else this.#treesByTask.delete(id)
-      if (before.some((sha256) => !after.includes(sha256)))
-        this.#dueAt = [this.#dueAt[0] ?? this.#now() + graceMs, this.#now() + graceMs]
+      if (before.some((sha256) => !after.includes(sha256))) this.#schedule()
       added.push(...trees.filter(({ sha256 }) => !before.includes(sha256)))
     }
+    for (const sha256 of changed.get('blobs') ?? [])
+      if (this.#cluster.state().blobs.has(sha256)) this.#noteBlob(sha256)
+      else this.#schedule()
     for (const tree of added) await this.#note(tree).catch(() => undefined)
   }
 
@@ -54,7 +56,7 @@ export class SupersededOutputs {
     return isDue
   }
 
-  /** Whether a blob that nothing refers to belonged to such outputs, and has not been used since. */
+  /** Whether a blob that nothing refers to belonged to an upload or to such outputs, and has not been used since. */
   maySweep({ sha256, touched }: HeldBlob): boolean {
     return this.#touched.get(sha256) === touched && this.#now() - touched >= graceMs
   }
@@ -63,12 +65,21 @@ export class SupersededOutputs {
     this.#touched.delete(sha256)
   }
 
+  /** Remembers the first and the last time at which a collection is due. */
+  #schedule(): void {
+    const at = this.#now() + graceMs
+    this.#dueAt = [this.#dueAt[0] ?? at, at]
+  }
+
   async #note(tree: StoredOutput): Promise<void> {
-    const note = (sha256: string) => {
-      const touched = this.#blobs.local.touchedAt(sha256)
-      if (touched !== undefined) this.#touched.set(sha256, touched)
-      return touched !== undefined
-    }
-    if (note(tree.sha256)) for await (const [blob] of blobsOfTree(this.#blobs, tree)) note(blob)
+    if (this.#noteBlob(tree.sha256))
+      for await (const [blob] of blobsOfTree(this.#blobs, tree)) this.#noteBlob(blob)
+  }
+
+  /** Returns whether the blob is on this node. */
+  #noteBlob(sha256: string): boolean {
+    const touched = this.#blobs.local.touchedAt(sha256)
+    if (touched !== undefined) this.#touched.set(sha256, touched)
+    return touched !== undefined
   }
 }
