@@ -6,7 +6,6 @@ import { baseImageTag, loadBaseImage } from '../../agent/api/images/base-image.t
 import { DockerEngine } from '../../agent/node/docker/engine.ts'
 import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
 import type { Launch } from '../../agent/node/runtime.ts'
-import { logRecords } from '../../agent/node/testing/log.ts'
 import { saver } from '../../agent/node/testing/saver.ts'
 import { logRecords } from '../../agent/node/testing/log.ts'
 import { needs } from '../setup/needs.ts'
