@@ -5,7 +5,7 @@ import { SkipReport } from './test/setup/skips.ts'
 const extended = [
   'test/{bench,chaos,onboarding}/**/*.test.ts',
   'test/cluster/recovery.test.ts',
-  'test/docker/{abandoned,base-image,engine,usual-images}.test.ts',
+  'test/docker/{abandoned,base-image,engine,usual-images,volumes}.test.ts',
   'test/e2e/{accessibility,images}.test.ts',
   'test/e2e/desktop/{accessibility,around,double,first-minutes}.test.ts',
   'test/packaging/upgrade.test.ts',

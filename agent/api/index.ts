@@ -21,6 +21,7 @@ import { createNodes, type NodeService } from './cluster/nodes.ts'
 import { createQueues, type QueueService } from './cluster/queues.ts'
 import { createAccount, type AccountService } from './users/account.ts'
 import { createEnvironmentDefaults, type EnvironmentDefaultService } from '../kinds/environment/api.ts'
+import { VolumeService } from '../kinds/volume/api.ts'
 import { ResourceService } from './resources.ts'
 import type { KindName } from '../../contract/kinds/index.ts'
 import { createKerberos, type KerberosService } from './cluster/kerberos.ts'
@@ -68,6 +69,7 @@ export interface Services {
   readonly policy: PolicyService
   readonly kerberos: KerberosService
   readonly environmentDefaults: EnvironmentDefaultService
+  readonly volumes: VolumeService
   resources<K extends KindName>(kind: K): ResourceService<K>
   readonly shells: ShellService
   readonly queues: QueueService
@@ -115,6 +117,7 @@ export function createServices(deps: ServiceDeps): Services {
     policy: createPolicy(deps),
     kerberos: createKerberos(deps),
     environmentDefaults: createEnvironmentDefaults(deps),
+    volumes: new VolumeService(deps),
     resources: (kind) => new ResourceService(deps, kind),
     shells,
     queues: createQueues(deps),

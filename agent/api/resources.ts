@@ -216,6 +216,7 @@ export function resourceView<K extends KindName>(
   return {
     ...{ id, name: id.slice(owner.length + 1), owner, team, description, version },
     ...row.spec,
+    ...tableOf(row.kind).status?.view(state, row),
     ...{ sharing, created_at, updated_at, updated_by },
     used_by: users.map(({ id: workload, name }) => named({ workload, name })),
     resource_version: row.resource_version,

@@ -3,6 +3,7 @@ import type { Logger } from 'pino'
 import type { RuntimeName } from '../../contract/index.ts'
 import { isLoopback } from '../address.ts'
 import { drainController } from '../controllers/drains.ts'
+import { volumeController } from '../kinds/volume/controller.ts'
 import { ControllerRunner } from '../controllers/runner.ts'
 import { upgradeController } from '../upgrade/coordinator.ts'
 import { Archivist } from '../controllers/archivist.ts'
@@ -70,7 +71,7 @@ export async function start(
     (it) => it.stop(),
   )
   started.add(new LivenessLog(cluster, log), (it) => it.stop())
-  const controllers = [drainController, upgradeController(cluster, log)]
+  const controllers = [drainController, volumeController, upgradeController(cluster, log)]
   started.add(new ControllerRunner({ cluster, controllers, log }), (it) => it.stop())
   started.add(new Archivist({ cluster, log }), (it) => it.stop())
   const sinceRenewed = (node: string) => renewals.sinceRenewed(node)

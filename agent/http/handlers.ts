@@ -7,6 +7,7 @@ import type { Services } from '../api/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import type { FileReply } from './files.ts'
 import { fileHandlers } from './file-handlers.ts'
+import { volumeHandlers } from './volume-handlers.ts'
 import { resourceHandlers } from './resource-handlers.ts'
 import { auditHandlers } from './audit.ts'
 import { cliHandlers } from './cli-handlers.ts'
@@ -131,6 +132,7 @@ export function createHandlers(services: Services): Handlers {
     'mounts.list': ({ actor, query }) => services.policy.mounts(actor, query),
     'policy.get': ({ actor, query }) => services.policy.get(actor, query),
     ...resourceHandlers(services),
+    ...volumeHandlers(services),
     'environmentDefaults.get': ({ actor, query }) => services.environmentDefaults.get(actor, query),
     'environmentDefaults.set_user': ({ actor, body }) =>
       services.environmentDefaults.set(actor, 'user', body.environment),

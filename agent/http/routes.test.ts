@@ -94,6 +94,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   ...exampleBodies,
   'environmentDefaults.set_user': { environment: 'example' },
   'environmentDefaults.set_cluster': { environment: null },
+  'volumeStorage.set': { shared_path: null },
   'policy.set': { mounts: [{ path: '/data', for: ['team:vision'] }], root: ['user:bea'] },
   'kerberos.set': {
     realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc.lab.example:88'], domains: ['.lab.example'] }],
@@ -124,6 +125,7 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     user: id === 'users.delete' ? 'gone' : 'bea',
     team: id === 'teams.delete' ? 'old' : 'vision',
     token: 'tok-1',
+    conflict: '1',
     ...exampleParams(id.endsWith('.delete') ? 'old' : 'example'),
     provider: id === 'identityProviders.delete' ? 'former' : 'lab',
     asset: 'install.sh',
@@ -188,6 +190,11 @@ describe('every route of the table', () => {
     }
     if (route.access === 'experiment:exec') {
       expect(await codeOf(response)).toBe(codeOfShells(id))
+      return
+    }
+    if (id === 'volumes.download' || id === 'volumes.delete_conflict') {
+      // No task has used the example.
+      expect(await codeOf(response)).toBe('conflict')
       return
     }
     if (id === 'experiments.extend') {

@@ -2,11 +2,13 @@ import type { KindName } from '../../contract/kinds/index.ts'
 import { environmentTable } from './environment/state.ts'
 import { secretTable } from './secret/state.ts'
 import type { KindTable } from './table.ts'
+import { volumeTable } from './volume/state.ts'
 
 /** The table definition of every kind. The compiler reports a kind that is missing. */
 export const kindTables: { readonly [K in KindName]: KindTable<K> } = {
   environment: environmentTable,
   secret: secretTable,
+  volume: volumeTable,
 }
 
 /** Returns a kind's table for code that handles all kinds alike. */

@@ -1,6 +1,6 @@
-import type { MetadataInput } from '../../contract/kinds/define.ts'
-import type { InputOf, KindName, SpecOf } from '../../contract/kinds/index.ts'
-import type { Ref, ResourceRow } from '../state/state.ts'
+import type { MetadataInput, ResourceMetadata } from '../../contract/kinds/define.ts'
+import type { InputOf, KindName, ResourceOf, SpecOf } from '../../contract/kinds/index.ts'
+import type { Ref, ResourceRow, State } from '../state/state.ts'
 import type { Transaction } from '../state/transaction.ts'
 
 /** The agent's part of a kind of resource. Every function must be pure. */
@@ -17,4 +17,11 @@ export interface KindTable<K extends KindName> {
   ): { spec: SpecOf<K>; seal?: string }
   /** Throws ProblemError to refuse a change of an existing resource. `after` is undefined for a deletion. */
   checkChange?(tx: Transaction, before: ResourceRow, after: Pick<ResourceRow, 'sharing'> | undefined): void
+  /** Throws ProblemError to refuse a request to delete a resource. Deleting its owner deletes it in any case. */
+  checkDelete?(tx: Transaction, row: ResourceRow): void
+  /** For a kind with `status` fields: the stored status of a new resource, and the fields that the API shows. */
+  readonly status?: {
+    initial(state: State): object
+    view(state: State, row: ResourceRow): Omit<ResourceOf<K>, keyof ResourceMetadata | keyof SpecOf<K>>
+  }
 }

@@ -34,6 +34,7 @@ import { AttemptFolders } from './task/folders.ts'
 import { AttemptRecords, bootOf, newRecord } from './task/records.ts'
 import { TreeCache } from './task/tree-cache.ts'
 import { Reports } from './task/reports.ts'
+import { Volumes } from './volumes/volumes.ts'
 
 export interface ReconcilerOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'barrier' | 'onApplied' | 'onStatus'> &
@@ -86,6 +87,7 @@ export class NodeReconciler {
   readonly #trees: TreeCache
   readonly #diskGuard: DiskGuard
   readonly #caches: Caches
+  readonly #volumes: Volumes
   readonly #paths: PathResolver
   readonly #pathReporter: PathReporter
   readonly #runners = new Map<string, Running>()
@@ -125,6 +127,8 @@ export class NodeReconciler {
     this.#paths = new PathResolver(dataDir)
     this.#pathReporter = new PathReporter({ cluster, resolver: this.#paths, log })
     const [records, folders] = [this.#records, this.#folders]
+    const host = { node: options.nodeId, tasks: folders.root, scratch: this.#scratch, timing: this.#timing }
+    this.#volumes = new Volumes({ ...options, ...host, records, diskGuard: this.#diskGuard })
     const onEnded = () => void this.#wake()
     this.#sweeper = new Sweeper({ runtimes: options.runtimes, records, folders, onEnded, log })
   }
@@ -145,7 +149,9 @@ export class NodeReconciler {
       this.#sweepDue = true
       void this.#wake()
       void this.#caches.tidy()
+      this.#volumes.reconcile()
     }, periodMs)
+    this.#volumes.reconcile()
     await this.#wake()
   }
 
@@ -161,6 +167,7 @@ export class NodeReconciler {
     await this.#pathReporter.stop()
     await this.#diskGuard.idle()
     await this.#caches.stop()
+    await this.#volumes.stop()
     await this.#sweeper.settled()
     await this.#freeing
   }
@@ -210,6 +217,7 @@ export class NodeReconciler {
     for (const id of applied.changed.get('workloads') ?? [])
       ours ||= workloads.get(id)?.tasks.some((task) => this.#mine.has(task)) ?? false
     if (ours) void this.#wake()
+    if (applied.changed.has('resources')) this.#volumes.reconcile()
   }
 
   #lookAtAll(): void {
@@ -363,6 +371,7 @@ export class NodeReconciler {
         trees: this.#trees,
         diskGuard: this.#diskGuard,
         caches: this.#caches,
+        volumes: this.#volumes,
         paths: this.#paths,
         node: nodeId,
         scratch: this.#scratch,

@@ -23,6 +23,8 @@ export interface Runtime {
   counters?(found: Found): Promise<TaskCounters | undefined>
   /** Where an attempt can hold disk space outside its own directory. */
   footprint?(found: Found, signal: AbortSignal): Promise<Footprint>
+  /** Whether the agent can give files to a task's user: it is root, and tasks have the host's UIDs. */
+  hasHostUsers?(): Promise<boolean>
   /** The host directory that holds the containers' writable layers, if it is known. */
   layers?(): Promise<string | undefined>
   /** SIGTERM, then SIGKILL after the grace; resolves when it has ended. */

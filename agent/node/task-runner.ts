@@ -109,6 +109,7 @@ export class TaskRunner {
     this.#context.leases?.holds(attempt.task)
     this.#following ??= this.#followLog(found, signal)
     const side: Promise<unknown>[] = [watchDisk(attempt, found, this.#context, watching)]
+    const checkVolumes = this.#context.volumes.watch(attempt, found, runtime, watching)
     if (!found.exit) {
       side.push(stopWhenDue(attempt, found, this.#context, this.#stop.signal, watching))
       side.push(endOnWrongDevices(attempt, found, this.#context, watching))
@@ -127,6 +128,7 @@ export class TaskRunner {
       this.#exited.resolve()
       // A task can fill the disk and exit between two readings.
       await this.#context.diskGuard.check()
+      await checkVolumes()
       const { id, attempt: number } = attempt.task
       if (!attempt.record.stopped && this.#context.leases?.endedByKeeper(id, number))
         await attempt.save({ stopped: 'lease' })

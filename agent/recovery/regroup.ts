@@ -4,6 +4,7 @@ import type { Message } from '../../contract/messages/catalog.ts'
 import { archiveOf, theArchive } from '../state/rules/archive.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { failGang, taskEvent } from '../state/rules/status.ts'
+import { replaceVolumeNodes } from '../state/rules/volume-use.ts'
 import {
   type Archived,
   type StoredOutput,
@@ -63,6 +64,7 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   keepEngine(tx, here)
   keepReservations(tx, here)
   keepArchive(tx, here)
+  replaceVolumeNodes(tx, (was) => here.holders([was])[0] ?? null, lostNodes)
   const failedTasks = failLost(tx, group, node)
   const { state: next, events } = tx.end()
   const stored = events.map((event) => {

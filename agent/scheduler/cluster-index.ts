@@ -1,5 +1,6 @@
 import { holdsResources } from '../../contract/index.ts'
 import type { Applied } from '../state/commands.ts'
+import { workloadRefs } from '../state/references.ts'
 import type { State, TaskRow } from '../state/state.ts'
 import { type Workload, workloadOf } from '../state/workloads.ts'
 import { CapacityView } from './capacity-view.ts'
@@ -69,6 +70,9 @@ export class ClusterIndex {
         const workload = state.tasks.get(id)?.workload
         if (workload !== undefined) workloads.add(workload)
       }
+      for (const key of changed.get('resources') ?? [])
+        if (key.startsWith('volume:'))
+          for (const { id } of workloadRefs.find(state.workloads, key)) workloads.add(id)
       // What a queue adds is part of the workloads in it.
       if (changed.has('queues')) for (const id of state.workloads.keys()) workloads.add(id)
     }

@@ -15,6 +15,7 @@ import { meets } from '../state/rules/constraints.ts'
 import { nothingUsed } from '../state/rules/allocations.ts'
 import { askOf, overLimits } from '../state/rules/quota.ts'
 import type { NodeRow, State } from '../state/state.ts'
+import { isVolumeConstraint } from '../state/volumes.ts'
 import { queueOf, workloadOf } from '../state/workloads.ts'
 import { ClusterIndex } from './cluster-index.ts'
 import { runtimeFor, whyNoRuntime } from './fit.ts'
@@ -45,7 +46,12 @@ export function checkFeasible(state: State, spec: WorkloadSpec, owner: string, n
   if (!index) return
   // A host path can appear later, so a missing one is a pending reason and not an error.
   const asked = withSubmission({ ...state, ...nothingRuns }, 'asked', { ...spec, mounts: [] }, owner, now)
-  const workload = workloadOf(asked, 'asked')
+  const pinned = workloadOf(asked, 'asked')
+  // A volume can move later.
+  const workload = pinned && {
+    ...pinned,
+    constraints: pinned.constraints.filter((one) => !isVolumeConstraint(one)),
+  }
   const gang = workload && waitingGangs(workload, [...asked.tasks.values()], index.shapes)[0]
   if (!gang) return
   const quota = overLimits(state, gang.workload, askOf(state, gang.tasks, true), () => nothingUsed)
@@ -268,7 +274,7 @@ function tooMany(index: ClusterIndex, gang: Gang): ProblemError {
   )
   const why = parts.length
     ? `the cluster is too small (${parts.join('; ')})`
-    : 'they do not all fit on the current nodes'
+    : `they do not all fit on ${gang.workload.volumes ? 'one node, as tasks that share a volume must' : 'the current nodes'}`
   let room = gang.tasks.length - 1
   while (room > 0 && !fits(index, gangOf(gang.workload, gang.tasks.slice(0, room), index.shapes))) room--
   const hint = room > 0 ? { hint: `At most ${room} of them fit at once.` } : {}

@@ -46,7 +46,7 @@ export function gangOf(workload: Workload, tasks: readonly TaskRow[], shapes: Sh
   if (parts.length > 1) parts.sort((a, b) => demand(b.shape, a.shape))
   const counts = parts.map(({ shape, tasks: of }) => `${shape.id}x${of.length}`).join('+')
   const gpus = parts.reduce((sum, { shape, tasks: of }) => sum + of.length * gpusOf(shape), 0)
-  const family = `${counts}${workload.placement === 'spread' ? ' spread' : ''}${workload.even ? ' even' : ''}`
+  const family = `${counts}${workload.placement === 'spread' ? ' spread' : ''}${workload.even ? ' even' : ''}${needsOneNode({ workload, tasks }) ? ' together' : ''}`
   const notBefore = Math.max(...tasks.map((task) => (task.not_before ? Date.parse(task.not_before) : 0)))
   return { workload, tasks, parts, family, gpus, notBefore }
 }
@@ -56,8 +56,13 @@ export const gpusOf = (shape: Shape): number => shape.gpu || (shape.need?.share 
 export const hasGpus = ({ roles }: Workload): boolean =>
   Object.values(roles).some(({ resources, gpu }) => resources.gpu > 0 || gpu?.share)
 
-/** Returns whether a gang fits as soon as the total capacity suffices: its tasks are equal and need no even spread. */
-export const liesAnywhere = ({ parts, workload }: Gang): boolean => parts.length === 1 && !workload.even
+/** Returns whether several tasks must run on one node, because they share a volume. */
+export const needsOneNode = ({ workload, tasks }: Pick<Gang, 'workload' | 'tasks'>): boolean =>
+  workload.volumes !== undefined && tasks.length > 1
+
+/** Returns whether a gang fits as soon as the total capacity suffices: its tasks are equal and can go anywhere. */
+export const liesAnywhere = (gang: Gang): boolean =>
+  gang.parts.length === 1 && !gang.workload.even && !needsOneNode(gang)
 
 /** Returns the fewest GPUs that a node needs for any task of the gang. */
 export const leastGpus = ({ parts }: Gang): number =>

@@ -72,6 +72,8 @@ export class Pass {
   readonly #quotas: QuotaCheck
   readonly #reasonUpdates: ReasonUpdates
   readonly #noRoom = new Map<string, Verdict>()
+  /** The IDs of the volumes that got a node in this pass. */
+  readonly #attached = new Set<string>()
   readonly #leaving: Leaving
   readonly #heads: Heads
   /** Where a family found no room beside what is kept from so many ms on; whoever runs longer finds none either. */
@@ -206,6 +208,8 @@ export class Pass {
         rest ??= [gang, verdicts.notBefore(gang.notBefore)]
         continue
       }
+      // The next pass, which that placement triggers, knows the volume's node.
+      if (gang.workload.volumes?.some(({ id }) => this.#attached.has(id))) break
       const verdict = this.#try(gang, head.running + placed === 0)
       if (verdict) {
         if (verdict.first && this.#heads.mayBe(gang)) return { entry: head, gang, verdict }
@@ -298,6 +302,7 @@ export class Pass {
 
   #take(gang: Gang, takes: readonly Take[], end: number, first: boolean): null {
     const { workload } = gang
+    for (const { id, isPinned } of workload.volumes ?? []) if (!isPinned) this.#attached.add(id)
     this.#takes.push(...takes)
     this.#placed.push({ takes, end })
     this.#held.placed(workload, end, takes)

@@ -4,10 +4,11 @@ import type { Message } from '../../contract/messages/catalog.ts'
 import { isPathConstraint, pathStatusOn, whyNoPath } from '../state/host-paths.ts'
 import { publicName } from '../state/public-name.ts'
 import { meets, usableGpu } from '../state/rules/constraints.ts'
+import { isVolumeConstraint } from '../state/volumes.ts'
 import type { Workload } from '../state/workloads.ts'
 import type { CapacityView } from './capacity-view.ts'
 import { runtimeFor, whyNoRuntime } from './fit.ts'
-import { type Gang, gpusOf } from './gang.ts'
+import { type Gang, gpusOf, needsOneNode } from './gang.ts'
 import { beginsOf, type Blockers } from './holds.ts'
 import type { Hold } from './hold.ts'
 import { type Entry, nextInLine } from './lanes.ts'
@@ -135,6 +136,13 @@ function noRoomText(view: CapacityView, gang: Gang): Message {
   const part =
     gang.parts.find(({ shape, tasks }) => view.capacity(shape).total < tasks.length) ?? gang.parts[0]
   if (!part) return message('pending.no_room', { nodes: [], more: 0 })
+  const [node = '', name = ''] = part.shape.constraints.find(isVolumeConstraint)?.values ?? []
+  const pinned = view.nodeCap(node)
+  if (pinned) {
+    const causes = reasonsOn(view, part.shape, pinned).map(({ text }) => text)
+    return message('volume.pending', { name, node: pinned.row.name, causes })
+  }
+  if (needsOneNode(gang)) return message('volume.pending_gang', { tasks: gang.tasks.length })
   const { total, of } = view.capacity(part.shape)
   const lacking = view.nodeCaps.filter((nodeCap) => of[nodeCap.index] === 0)
   const nodes = likeliest(view, part.shape, lacking).map((nodeCap) =>
@@ -163,10 +171,12 @@ function likeliest(view: CapacityView, shape: Shape, nodeCaps: readonly NodeCapa
   return [...could, ...others].slice(0, mostNodes)
 }
 
-const unmetWords = (constraint: Constraint): Message =>
-  constraint.attribute === 'kerberos' && constraint.operator === 'exists'
+function unmetWords(constraint: Constraint): Message {
+  if (isVolumeConstraint(constraint)) return message('volume.elsewhere', { name: constraint.values[1] ?? '' })
+  return constraint.attribute === 'kerberos' && constraint.operator === 'exists'
     ? message('fit.no_kinit')
     : message('fit.constraint', { constraint: formatConstraint(constraint) })
+}
 
 /**
  * Returns every rule that keeps a task of the shape off a node, most important first. With `total`, shortages are

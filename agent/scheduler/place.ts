@@ -1,7 +1,7 @@
 import { continuedFrom } from '../state/rules/attempts.ts'
 import { meets } from '../state/rules/constraints.ts'
 import type { CapacityView, Take } from './capacity-view.ts'
-import { type Gang, gpusOf, type Part } from './gang.ts'
+import { type Gang, gpusOf, needsOneNode, type Part } from './gang.ts'
 import type { Shape } from './shape.ts'
 import type { Bound, NodeCapacity } from './node-capacity.ts'
 import type { Surroundings } from './surroundings.ts'
@@ -24,6 +24,31 @@ const mostTries = 200
 export function placeGang(context: PlaceContext, gang: Gang, bounds: Bounds = noBounds): Take[] | undefined {
   if (!hasRoom(context.view, gang, bounds)) return undefined
   const wishes = { ...context, gang, failed: failedOn(gang), data: dataOf(gang, context.upload) }
+  if (!gang.workload.volumes) return placeAll(wishes, bounds)
+  // A volume moves only if the gang does not fit on its current node.
+  const current = gang.workload.volumes.flatMap(({ node }) => context.view.nodeCap(node ?? '') ?? [])
+  for (const only of new Set([
+    ...current,
+    ...(needsOneNode(gang) ? bestFirst(wishes, bounds) : [undefined]),
+  ])) {
+    const takes = placeAll({ ...wishes, only }, bounds)
+    if (takes) return takes
+  }
+  return undefined
+}
+
+/** Returns the nodes that can take the first part of a gang. */
+function bestFirst(wishes: Wishes, bounds: Bounds): NodeCapacity[] {
+  const [part] = wishes.gang.parts
+  const rooms: Room[] = []
+  if (part)
+    eachRoom(wishes, part.shape, bounds, (nodeCap, count, score) => rooms.push({ nodeCap, count, score }))
+  const enough = rooms.filter(({ count }) => count >= (part?.tasks.length ?? 0))
+  return enough.toSorted((a, b) => b.score - a.score).map(({ nodeCap }) => nodeCap)
+}
+
+function placeAll(wishes: Wishes, bounds: Bounds): Take[] | undefined {
+  const { gang } = wishes
   if (gang.tasks.length === 1) return placeOne(wishes, bounds)
   const search: Search = { ...wishes, bounds: new Map(bounds), tries: mostTries, taken: new Map() }
   if (!placePart(search, 0)) return undefined
@@ -55,6 +80,8 @@ interface Wishes extends PlaceContext {
   readonly gang: Gang
   readonly failed: ReadonlySet<string>
   readonly data: ReadonlyMap<string, number>
+  /** Restricts the gang to one node. */
+  readonly only?: NodeCapacity | undefined
 }
 
 interface Search extends Wishes {
@@ -169,13 +196,13 @@ function eachRoom(
   bounds: Bounds,
   found: (nodeCap: NodeCapacity, count: number, score: number) => void,
 ): void {
-  const { view, data } = wishes
+  const { view, data, only } = wishes
   const { of, suits } = view.capacity(shape)
   const isNear = shape.imageName !== undefined || data.size > 0
   for (let index = 0; index < of.length; index++) {
     const known = of[index] ?? 0
     const nodeCap = known > 0 ? view.nodeCaps[index] : undefined
-    if (!nodeCap) continue
+    if (!nodeCap || (only && nodeCap !== only)) continue
     const bound = bounds.size ? bounds.get(index) : undefined
     const count = bound ? view.capacityWithin(shape, nodeCap, bound) : known
     if (count === 0) continue

@@ -3,6 +3,7 @@ import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { isPathConstraint } from '../state/host-paths.ts'
 import { imageFor } from '../state/images.ts'
+import { isVolumeConstraint } from '../state/volumes.ts'
 import { teamsOf } from '../state/user-ids.ts'
 import { nothingUsed } from '../state/rules/allocations.ts'
 import { askOf, overLimits } from '../state/rules/quota.ts'
@@ -157,7 +158,7 @@ function without(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean)
   const same = (task: TaskRow) => task
   const help: Message[] = []
   const { constraints } = gang.workload
-  for (const one of constraints.filter((each) => !isPathConstraint(each)))
+  for (const one of constraints.filter((each) => !isPathConstraint(each) && !isVolumeConstraint(each)))
     if (fits(changed(index, gang, same, { constraints: constraints.filter((other) => other !== one) })))
       help.push(message('help.constraint', { constraint: formatConstraint(one) }))
   const model = gang.tasks.find(({ gpu }) => gpu?.model)?.gpu?.model

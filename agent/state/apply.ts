@@ -35,6 +35,7 @@ import * as tokens from './rules/tokens.ts'
 import * as upgrade from './rules/upgrade.ts'
 import { release } from './rules/upload-release.ts'
 import * as users from './rules/users.ts'
+import * as volumes from './rules/volumes.ts'
 import type { State } from './state.ts'
 import { Transaction } from './transaction.ts'
 
@@ -123,6 +124,14 @@ const rules: Rules = {
   'resource.put': resources.put,
   'resource.delete': resources.remove,
   'resource.share': resources.share,
+  'volume.usage': volumes.usage,
+  'volume.sync': volumes.sync,
+  'volume.conflict': volumes.conflict,
+  'volume.copied': volumes.copied,
+  'volume.delete_conflict': volumes.deleteConflict,
+  'volumes.fence': volumes.fence,
+  'volumes.storage': volumes.setStorage,
+  'volumes.purged': volumes.purged,
   'registry.put': images.putRegistry,
   'registry.remove': images.removeRegistry,
   'release.import': upgrade.importRelease,

@@ -26,6 +26,7 @@ import type { UserCommand } from './commands/users.ts'
 import type { PolicyCommand } from './commands/policy.ts'
 import type { Idempotency, ResourceCommand, SelectEnvironment } from './commands/resources.ts'
 import type { UpgradeCommand } from './commands/upgrade.ts'
+import type { VolumeCommand } from './commands/volumes.ts'
 import type { Archived, BlobRow, EventRow, StoredOutput, TableName } from './state.ts'
 
 /**
@@ -106,6 +107,7 @@ export type Command =
   | ResourceCommand
   | SelectEnvironment
   | UpgradeCommand
+  | VolumeCommand
   /** `by`: who uploaded it. */
   | {
       type: 'blob.create'

@@ -1,6 +1,7 @@
 import { isFinal, type AccessTarget } from '../../contract/index.ts'
 import { resourceId } from '../../contract/kinds/define.ts'
 import type { KindName, SpecOf } from '../../contract/kinds/index.ts'
+import { volumeUses } from '../../contract/kinds/volume.ts'
 import type { Ref, ResourceRow, State, WorkloadRow } from './state.ts'
 import { TableIndex } from './table-index.ts'
 
@@ -11,6 +12,7 @@ export const workloadRefs = new TableIndex<WorkloadRow>(({ parent, owner, state,
   if (spec.code) refs.push(`blob:${spec.code.upload}`)
   if (isFinal(state)) return refs
   for (const { name } of spec.secrets ?? []) refs.push(`secret:${resourceId(owner, name)}`)
+  for (const { name } of volumeUses(spec)) refs.push(`volume:${owner}/${name}`)
   for (const { environment } of Object.values(spec.roles))
     if (environment) refs.push(`environment:${environment.replace(/@\d+$/, '')}`)
   return refs

@@ -12,9 +12,11 @@ import type {
   Visibility,
   WorkloadKind,
 } from '../../contract/index.ts'
+import { volumeUses } from '../../contract/kinds/volume.ts'
 import { derived } from './derived.ts'
 import { pathConstraint, pathKeysOf } from './host-paths.ts'
 import { sharingOf } from './visibility.ts'
+import { isPinned, volumeConstraint, type VolumeRow, volumesOf } from './volumes.ts'
 import type { WorkloadRow, QueueRow, State, TaskRow } from './state.ts'
 
 /** The image and resources of each task of a role. */
@@ -59,6 +61,12 @@ export interface Workload {
   readonly roles: Readonly<Record<string, WorkloadRole>>
   /** Digest of the uploaded file with its code. */
   readonly code: string | null
+  /** Its volumes that are stored on nodes, the largest first. If it has any, all its tasks run on one node. */
+  readonly volumes?: readonly {
+    readonly id: string
+    readonly node: string | null
+    readonly isPinned: boolean
+  }[]
   /** Ids of its tasks, in rank order. */
   readonly tasks: readonly string[]
 }
@@ -89,13 +97,27 @@ export function workloadOf(state: State, id: string): Workload | undefined {
   return row && fromRow(state, row)
 }
 
-const known = derived<WorkloadRow, { queues: State['queues']; made: Workload }>()
+const known = derived<
+  WorkloadRow,
+  { queues: State['queues']; resources?: State['resources']; made: Workload }
+>()
 function fromRow(state: State, row: WorkloadRow): Workload {
+  const { queues, resources } = state
   const before = known.get(row)
-  if (before?.queues === state.queues) return before.made
-  const made = make(row, queueOf(state, row.spec.queue ?? defaultQueue))
-  known.set(row, { queues: state.queues, made })
+  if (before?.queues === queues && (before.resources ?? resources) === resources) return before.made
+  const volumes = volumesOf(state, row).flatMap((use) => (use.row.status.shared_root ? [] : [use.row]))
+  const made = withVolumes(make(row, queueOf(state, row.spec.queue ?? defaultQueue)), volumes)
+  known.set(row, { queues, made, ...(volumeUses(row.spec).length ? { resources } : {}) })
   return made
+}
+
+function withVolumes(workload: Workload, rows: readonly VolumeRow[]): Workload {
+  if (!rows.length) return workload
+  const pins = rows.filter(({ status }) => isPinned(status)).map(volumeConstraint)
+  const volumes = rows
+    .toSorted((a, b) => b.status.bytes - a.status.bytes)
+    .map(({ id, status }) => ({ id, node: status.node, isPinned: isPinned(status) }))
+  return { ...workload, volumes, constraints: [...workload.constraints, ...pins] }
 }
 
 /** Returns the time limit of each task in seconds, or null if there is none. */

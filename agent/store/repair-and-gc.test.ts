@@ -328,6 +328,26 @@ describe('collect', () => {
     expect(await rig.agent('a').streams.size({ ...log, task: 'lost' })).toBeUndefined()
   })
 
+  test("replicates and retains a volume's sync and conflict copy until the volume is deleted", async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    const [sync, conflict] = [await collected('a', 'x'), await collected('a', 'y')]
+    const status = { tree: sync.kept, fallback: null, conflicts: [{ tree: conflict.kept }] }
+    const row = { kind: 'volume', id: 'ana/v', refs: [], past: [], status }
+    const before = cluster.state
+    cluster.state = { ...before, resources: before.resources.set('volume:ana/v', row as never) }
+    const repairAndGc = repairAndGcOf('a')
+    await repairAndGc.repair()
+    expect(cluster.proposed).toMatchObject(Array(2).fill({ type: 'volume.copied', holders: ['a', 'b'] }))
+    const files = [...sync.files, ...conflict.files]
+    now += 2 * grace.unknown
+    await repairAndGc.collect()
+    expect([await kept('a', files), await kept('b', files)].flat()).toEqual([true, true, true, true])
+    cluster.state = before
+    await repairAndGc.collect()
+    expect(await kept('a', files)).toEqual([false, false])
+  })
+
   test('keeps what is on its way when the clock is set ahead, for as long as it might be', async () => {
     rig = await Rig.start('a')
     cluster.nodes('a')

@@ -4,6 +4,7 @@ import { archivedTask } from './archive.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { blobsOf, hexOf } from '../state/images.ts'
 import type { ImageRow } from '../state/state.ts'
+import { allVolumes, volumeKey } from '../state/volumes.ts'
 import { timeLimited } from '../time-limit.ts'
 import type { HeldBlob } from './blobs.ts'
 import { ClockJumps } from './clock-jumps.ts'
@@ -16,6 +17,7 @@ import {
   isUselessStream,
   lonelyImages,
   lonelyUploads,
+  lonelyVolumeTrees,
   manifestsOf,
   mayBeSwept,
   type Repair,
@@ -128,6 +130,14 @@ export class RepairAndGc {
         if (holders.length > 1) await this.#propose({ type: 'blob.create', sha256, bytes, holders })
       })
     }
+    for (const { row, tree } of lonelyVolumeTrees(cluster.state(), this.#self)) {
+      if (this.#stopped.signal.aborted) return
+      await this.#quietly(`failed to replicate volume ${row.id}`, async () => {
+        const holders = await this.#copyFiles(tree, volumeKey(row))
+        if (holders.length > 1)
+          await this.#propose({ type: 'volume.copied', id: row.id, sha256: tree.sha256, holders })
+      })
+    }
     for (const row of lonelyImages(cluster.state(), this.#self)) {
       if (this.#stopped.signal.aborted) return
       await this.#quietly(`failed to replicate image ${row.names[0] ?? row.digest}`, () =>
@@ -139,7 +149,9 @@ export class RepairAndGc {
   async #repair(repair: Repair): Promise<void> {
     const { task, attempt, kind } = repair
     const holders =
-      kind === 'artifacts' ? await this.#copyFiles(repair) : await this.#copyStream(repair, kind)
+      kind === 'artifacts'
+        ? await this.#copyFiles(repair, `${task}/${attempt}`)
+        : await this.#copyStream(repair, kind)
     if (holders.length > 1) await this.#propose({ type: 'task.copied', task, attempt, kind, holders })
   }
 
@@ -168,12 +180,12 @@ export class RepairAndGc {
   }
 
   /** The manifest and every file in it, to one and the same node; answers only who has them all. */
-  async #copyFiles({ task, attempt, sha256, holders }: Repair): Promise<string[]> {
+  async #copyFiles({ sha256, holders }: Pick<Repair, 'sha256' | 'holders'>, key: string): Promise<string[]> {
     const { blobs } = this.#options
     let common: string[] | undefined
     const copy = async (file: string) => {
       await blobs.fetch(file, holders)
-      const now = await this.#replicate(file, `${task}/${attempt}`)
+      const now = await this.#replicate(file, key)
       common = (common ?? now).filter((node) => now.includes(node))
     }
     await copy(sha256)
@@ -287,7 +299,9 @@ export class RepairAndGc {
       await readAll([...manifestsOf(tasks)].filter(([, holders]) => holders.includes(this.#self)))
     await readAll(before)
     const next = () =>
-      [...manifestsOf(cluster.state().tasks.values())].filter(([sha256]) => !read.has(sha256))
+      [...manifestsOf(cluster.state().tasks.values(), allVolumes(cluster.state()))].filter(
+        ([sha256]) => !read.has(sha256),
+      )
     for (let todo = next(); todo.length > 0; todo = next()) await readAll(todo)
     return read
   }

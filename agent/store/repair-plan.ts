@@ -1,6 +1,7 @@
 import { isFinal } from '../../contract/index.ts'
 import { blobsOf, hexOf } from '../state/images.ts'
-import type { ImageRow, State, StoredOutput, TaskRow } from '../state/state.ts'
+import type { ImageRow, State, StoredOutput, StoredTree, TaskRow } from '../state/state.ts'
+import { allVolumes, treesOfVolume, type VolumeRow } from '../state/volumes.ts'
 import type { HeldBlob } from './blobs.ts'
 import type { StreamKey } from './store.ts'
 import type { HeldStream } from './streams.ts'
@@ -89,6 +90,15 @@ export function lonelyUploads(state: State, self: string): { sha256: string; byt
     .map(([sha256, row]) => ({ sha256, bytes: row.bytes }))
 }
 
+/** Returns the trees of volumes of which this agent has the only replica. */
+export function lonelyVolumeTrees(state: State, self: string): { row: VolumeRow; tree: StoredTree }[] {
+  return allVolumes(state).flatMap((row) =>
+    treesOfVolume(row)
+      .filter((tree) => isLastHolder(state, self, present(state, tree.holders)))
+      .map((tree) => ({ row, tree })),
+  )
+}
+
 /** Returns the imported images of which this agent has the only replica. */
 export function lonelyImages(state: State, self: string): ImageRow[] {
   return [...state.images.values()].filter((row) => isLastHolder(state, self, present(state, row.holders)))
@@ -145,15 +155,19 @@ export function isNamed(state: State, manifests: ReadonlySet<string>, sha256: st
 export const outputTreesOf = (task: TaskRow): StoredOutput[] =>
   [task, ...(task.past ?? [])].flatMap(({ artifacts }) => [artifacts ?? [], artifacts?.previous ?? []].flat())
 
-/** Returns each artifact manifest with its replica nodes. */
-export function manifestsOf(tasks: Iterable<TaskRow>): Map<string, readonly string[]> {
+/** Returns the manifest of each output and volume tree with its replica nodes. */
+export function manifestsOf(
+  tasks: Iterable<TaskRow>,
+  volumes: readonly VolumeRow[] = [],
+): Map<string, readonly string[]> {
   const manifests = new Map<string, readonly string[]>()
-  for (const row of tasks)
-    for (const { sha256, holders } of outputTreesOf(row))
-      manifests.set(sha256, [
-        ...(manifests.get(sha256) ?? []).filter((node) => !holders.includes(node)),
-        ...holders,
-      ])
+  const add = ({ sha256, holders }: Pick<StoredOutput, 'sha256' | 'holders'>) =>
+    manifests.set(sha256, [
+      ...(manifests.get(sha256) ?? []).filter((node) => !holders.includes(node)),
+      ...holders,
+    ])
+  for (const row of tasks) outputTreesOf(row).forEach(add)
+  volumes.flatMap(treesOfVolume).forEach(add)
   return manifests
 }
 

@@ -1,6 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Applied } from '../state/commands.ts'
 import type { StoredOutput } from '../state/state.ts'
+import { treesOfVolume, type VolumeRow } from '../state/volumes.ts'
 import type { HeldBlob } from './blobs.ts'
 import { outputTreesOf } from './repair-plan.ts'
 import type { ReplicatedBlobs } from './replicated-blobs.ts'
@@ -12,14 +13,14 @@ const largeBytes = 16 * 1024 ** 2
 const graceMs = 30_000
 
 /**
- * Notices when uploads or large outputs are deleted or replaced by a newer sync, so that their blobs are freed within a minute. A
+ * Notices when uploads, large outputs or volumes are deleted or replaced, so that their blobs are freed within a minute. A
  * task that rewrites a large checkpoint would otherwise fill the disks with old versions.
  */
 export class SupersededOutputs {
   readonly #cluster: Pick<Cluster, 'state'>
   readonly #blobs: ReplicatedBlobs
   readonly #now: () => number
-  readonly #treesByTask = new Map<string, readonly string[]>()
+  readonly #treesByRow = new Map<string, readonly string[]>()
   /** Blobs of uploads and large outputs, with their time of last use when the state referred to them. */
   readonly #touched = new Map<string, number>()
   #dueAt: number[] = []
@@ -33,12 +34,11 @@ export class SupersededOutputs {
   /** Resolves when the new outputs of these changes have been read. Never rejects. */
   async notice({ changed }: Pick<Applied, 'changed'>): Promise<void> {
     const added: StoredOutput[] = []
-    for (const id of changed.get('tasks') ?? []) {
-      const task = this.#cluster.state().tasks.get(id)
-      const trees = (task ? outputTreesOf(task) : []).filter(({ stored = 0 }) => stored >= largeBytes)
-      const [before = [], after] = [this.#treesByTask.get(id), trees.map(({ sha256 }) => sha256)]
-      if (after.length) this.#treesByTask.set(id, after)
-      else this.#treesByTask.delete(id)
+    for (const id of [...(changed.get('tasks') ?? []), ...(changed.get('resources') ?? [])]) {
+      const trees = this.#treesOf(id).filter(({ stored = 0 }) => stored >= largeBytes)
+      const [before = [], after] = [this.#treesByRow.get(id), trees.map(({ sha256 }) => sha256)]
+      if (after.length) this.#treesByRow.set(id, after)
+      else this.#treesByRow.delete(id)
       if (before.some((sha256) => !after.includes(sha256))) this.#schedule()
       added.push(...trees.filter(({ sha256 }) => !before.includes(sha256)))
     }
@@ -69,6 +69,14 @@ export class SupersededOutputs {
   #schedule(): void {
     const at = this.#now() + graceMs
     this.#dueAt = [this.#dueAt[0] ?? at, at]
+  }
+
+  /** `id` is the key of a task or a resource. */
+  #treesOf(id: string): StoredOutput[] {
+    const { tasks, resources } = this.#cluster.state()
+    const [task, resource] = [tasks.get(id), resources.get(id)]
+    if (resource?.kind === 'volume') return treesOfVolume(resource as VolumeRow)
+    return task ? outputTreesOf(task) : []
   }
 
   async #note(tree: StoredOutput): Promise<void> {

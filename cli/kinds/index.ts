@@ -2,9 +2,11 @@ import type { KindName } from '../../contract/kinds/index.ts'
 import { environmentCommand } from './environment.ts'
 import type { KindCommand } from './kind-command.ts'
 import { secretCommand } from './secret.ts'
+import { volumeCommand } from './volume.ts'
 
 /** The command of every kind. The compiler reports a kind that is missing. */
 export const kindCommands: { readonly [K in KindName]: KindCommand<K> } = {
   environment: environmentCommand,
   secret: secretCommand,
+  volume: volumeCommand,
 }

@@ -5,6 +5,7 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { type ExperimentInput, parseSpec } from '../../contract/workload/spec.ts'
 import type { Connection } from '../connection/open.ts'
 import { Exit, UsageError } from '../failure.ts'
+import { volumeOption } from '../kinds/volume.ts'
 import { experimentDetails } from '../output/describe.ts'
 import { explanationText } from '../output/explain.ts'
 import { print } from '../output/print.ts'
@@ -39,6 +40,8 @@ interface RunOptions extends CommonOptions, SchedulingOptions {
   mount?: string[]
   input?: string[]
   syncInterval?: number
+  volume?: string[]
+  home?: boolean
   timeout?: number
   tag?: string[]
   upload: boolean
@@ -103,6 +106,9 @@ export function runVerb(program: Command, tool: Tool): void {
       'Mount a host path, read-only by default; a relative target is below the working directory (repeatable)',
       mountOption,
     )
+    .option('--volume <name:target[:ro]>', 'Mount one of your volumes (repeatable)', volumeOption)
+    .option('--home', 'Mount your home volume at the home directory (default with --interactive)')
+    .option('--no-home', 'Use a temporary home directory')
     .option(
       '--input <experiment[/path]:target>',
       "Mount an earlier experiment's outputs read-only; a relative target is below /code (repeatable)",
@@ -218,6 +224,8 @@ function specOf(terminal: Terminal, command: string[], options: RunOptions): Exp
     env: Object.fromEntries((options.env ?? []).map((entry) => readEnv(terminal, entry))),
     ...(options.secret ? { secrets: options.secret.map(readSecret) } : {}),
     ...(options.mount ? { mounts: options.mount } : {}),
+    ...(options.volume ? { volumes: options.volume } : {}),
+    ...(options.home === undefined ? {} : { home: options.home }),
     ...(options.image ? { environment: { image: options.image } } : {}),
     ...(options.environment ? { environment: options.environment } : {}),
     ...(Object.keys(resources).length ? { resources } : {}),

@@ -114,7 +114,7 @@ function disableAndDelete(user: Command, tool: Tool): void {
   verb(
     user,
     'delete <name>',
-    "Delete a user\n\nAlso deletes the user's tokens, team memberships, and personal secrets and environments. The user's experiments are not deleted.",
+    "Delete a user\n\nAlso deletes the user's tokens, team memberships, and personal secrets, environments and volumes. The user's experiments are not deleted.",
   )
     .option('--yes', 'Skip the confirmation prompt')
     .action((name: string, options: CommonOptions & { yes?: boolean }) =>

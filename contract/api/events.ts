@@ -17,6 +17,7 @@ export const eventCodes = {
   'cluster.ca_retired': { subject: 'cluster', meaning: 'The old CA is no longer trusted.' },
   'cluster.recovered': { subject: 'cluster', meaning: 'The cluster was recovered from one node after losing its majority.' },
   'cluster.default_environment_set': { subject: 'cluster', meaning: "An admin set or removed the cluster's default environment." },
+  'cluster.volume_storage_set': { subject: 'cluster', meaning: 'An admin changed where new volumes are stored.' },
   'cluster.restored': { subject: 'cluster', meaning: 'The cluster was restored from a backup.' },
 
   'release.imported': { subject: 'cluster', meaning: 'A release was imported.' },
@@ -44,7 +45,7 @@ export const eventCodes = {
   'node.cordoned': { subject: 'node', meaning: 'The node accepts no new tasks. Running tasks continue.' },
   'node.uncordoned': { subject: 'node', meaning: 'The node accepts new tasks again.' },
   'node.draining': { subject: 'node', meaning: 'A drain started. Tasks that are still running at the deadline are stopped and requeued.' },
-  'node.drained': { subject: 'node', meaning: 'The last task left the drained node.' },
+  'node.drained': { subject: 'node', meaning: 'The last task left the drained node, and its volumes are synced.' },
   'node.reboot_notice': { subject: 'node', meaning: 'A reboot was announced. The node is drained, and uncordoned after the reboot.' },
   'node.rebooted': { subject: 'node', meaning: 'The node was rebooted. Its running tasks were lost.' },
   'node.labelled': { subject: 'node', meaning: 'The labels of the node were changed.' },
@@ -72,6 +73,13 @@ export const eventCodes = {
   'kerberos.changed': { subject: 'cluster', meaning: 'The Kerberos realms were changed.' },
 
   'policy.changed': { subject: 'cluster', meaning: 'The container policy was changed.' },
+
+  'volume.moved': { subject: 'volume', meaning: 'The volume moved to another node, with all its files.' },
+  'volume.failed_over': { subject: 'volume', meaning: 'The volume moved away from a lost node, and continues from its last sync.' },
+  'volume.conflict_saved': { subject: 'volume', meaning: 'A lost node returned with newer files, which were saved as a conflict copy.' },
+  'volume.conflict_deleted': { subject: 'volume', meaning: 'A conflict copy was deleted.' },
+  'volume.sync_incomplete': { subject: 'volume', meaning: 'Some files could not be synced, so the volume cannot move.' },
+  'volume.data_lost': { subject: 'volume', meaning: 'Files that had no replica were lost with a node or its disk.' },
 
   'queue.created': { subject: 'queue', meaning: 'A queue was created.' },
   'queue.changed': { subject: 'queue', meaning: 'The settings of a queue were changed.' },

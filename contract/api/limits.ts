@@ -53,6 +53,8 @@ export const limits = {
   cacheDiskShare: 0.25,
   /** Supplementary groups of one user. */
   groupsPerUser: 64,
+  /** Named volumes that one workload mounts. */
+  volumesPerWorkload: 16,
   /** Shells that one user has open on one node. */
   shellsPerUser: 32,
   /** Images in one archive, platforms in one index, and names of one image. */

@@ -33,6 +33,7 @@ import { userRoutes } from './routes/users.ts'
 import { kerberosRoutes } from './routes/kerberos.ts'
 import { policyRoutes } from './routes/policy.ts'
 import { environmentRoutes } from './routes/environments.ts'
+import { volumeRoutes } from './routes/volumes.ts'
 import { resourceRoutes } from './routes/resources.ts'
 import { queueRoutes } from './routes/queues.ts'
 import { shellRoutes } from './routes/shells.ts'
@@ -142,6 +143,7 @@ export const routes = {
   ...kerberosRoutes,
   ...resourceRoutes,
   ...environmentRoutes,
+  ...volumeRoutes,
   ...upgradeRoutes,
 } as const satisfies Record<string, Route> // prettier-ignore
 

@@ -141,7 +141,7 @@ const taken = ['/code', '/output', '/home', '/root', '/tmp', '/var']
 const withoutEndSlash = (path: string) => path.replace(/(?<=[^/])\/$/, '')
 
 /** Normalizes and validates a mount. A relative target is below /code. */
-function readMount(path: string, target: string, read_only: boolean): Mount | Invalid {
+export function readMount(path: string, target: string, read_only: boolean): Mount | Invalid {
   const absolute = target.startsWith('/') ? target : `/code/${target.replace(/^\.(\/|$)/, '')}`
   const read = Mount.safeParse({ path: withoutEndSlash(path), target: withoutEndSlash(absolute), read_only })
   if (!read.success) return { error: read.error.issues[0]?.message ?? 'expected an absolute path' }

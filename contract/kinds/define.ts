@@ -46,7 +46,14 @@ export type ResourceMetadata = z.output<z.ZodObject<typeof metadata>>
 /** The fields that the body of a PUT has for every kind. */
 export type MetadataInput = z.output<z.ZodObject<typeof metadataInput>>
 
-interface KindDefinition<Kind, Plural, Spec extends z.ZodRawShape, Input extends z.ZodRawShape, Versioned> {
+interface KindDefinition<
+  Kind,
+  Plural,
+  Spec extends z.ZodRawShape,
+  Input extends z.ZodRawShape,
+  Status,
+  Versioned,
+> {
   /** The singular noun, in lower case. It names the permissions, the event codes and the CLI command. */
   readonly kind: Kind
   /** Names the routes and the console page. */
@@ -55,6 +62,8 @@ interface KindDefinition<Kind, Plural, Spec extends z.ZodRawShape, Input extends
   readonly spec: Spec
   /** The fields of a PUT, if they are not those of `spec`. */
   readonly input?: Input
+  /** Read-only fields that the cluster maintains. The API returns them next to the spec. */
+  readonly status?: Status
   /** Whether earlier versions are retained and can be read as `NAME@VERSION`. */
   readonly versioned: Versioned
   /** The access levels that the CLI and the console offer. The first is the default. */
@@ -73,12 +82,17 @@ export function defineKind<
   const Versioned extends boolean,
   Spec extends z.ZodRawShape,
   Input extends z.ZodRawShape = Spec,
->({ spec, input, ...definition }: KindDefinition<Kind, Plural, Spec, Input, Versioned>) {
+  Status extends z.ZodRawShape = Record<never, never>,
+>({ spec, input, status, ...definition }: KindDefinition<Kind, Plural, Spec, Input, Status, Versioned>) {
   const id = definition.kind.replace(/^./, (first) => first.toUpperCase())
   return {
     ...definition,
     spec: z.object(spec),
-    resource: z.object(metadata).extend(spec).meta({ id }),
+    resource: z
+      .object(metadata)
+      .extend(spec)
+      .extend((status ?? {}) as Status)
+      .meta({ id }),
     input: z
       .strictObject(metadataInput)
       .extend((input ?? spec) as Input)

@@ -1,11 +1,13 @@
 import type { z } from 'zod'
 import { environmentKind } from './environment.ts'
 import { secretKind } from './secret.ts'
+import { volumeKind } from './volume.ts'
 
 /** Every kind of resource, by name. CONTRIBUTING.md shows how to add one. */
 export const kinds = {
   environment: environmentKind,
   secret: secretKind,
+  volume: volumeKind,
 }
 
 export type KindName = keyof typeof kinds

@@ -5,6 +5,7 @@ import { events } from './events.ts'
 import { mounts } from './mounts.ts'
 import { reasons } from './reasons.ts'
 import { scheduler } from './scheduler.ts'
+import { volumes } from './volumes.ts'
 import { warnings } from './warnings.ts'
 
 /** Creates and renders what a cluster says: events, reasons and warnings. One catalog lets them nest. */
@@ -13,6 +14,7 @@ export const { message, render } = catalog({
   ...reasons,
   ...scheduler,
   ...devices,
+  ...volumes,
   ...mounts,
   ...warnings,
 })

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { formatBytes } from '../grammar/bytes.ts'
 import { parseDuration } from '../grammar/duration.ts'
 import { faultsOfSecrets, secretsFields, secretsInput, secretUses } from '../kinds/secret.ts'
+import { faultsOfVolumes, volumeFieldsOf, volumesFields, volumesInput } from '../kinds/volume.ts'
 import { containerAsks, containerFields, containerInput } from '../cluster/policy.ts'
 import {
   type ResourceRequest,
@@ -177,6 +178,7 @@ const SpecInput = z.strictObject({
   ...containerInput,
   ...outputsInput,
   ...secretsInput,
+  ...volumesInput,
   roles: z
     .record(z.string().regex(/^[a-z][a-z0-9]{0,19}$/, invalid('role')), RoleInput)
     .refine((roles) => Object.keys(roles).length > 0, 'expected at least one role')
@@ -236,6 +238,7 @@ export const ExperimentSpec = z
     ...containerFields,
     ...outputsFields,
     ...secretsFields,
+    ...volumesFields,
     roles: z.record(z.string(), Role),
   })
   .meta({ id: 'ExperimentSpec' })
@@ -322,6 +325,7 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
     ...faultsOfInteractive(input),
     ...faultsOfSecrets(input.secrets),
     ...faultsOfInputs(input.inputs, input.mounts),
+    ...faultsOfVolumes(input),
   )
   if (errors.length) return { errors }
   const { name, description, type, code, tags, timeout } = input
@@ -339,6 +343,7 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
       ...(input.inputs?.length ? { inputs: input.inputs } : {}),
       ...(input.sync_interval ? { sync_interval_seconds: input.sync_interval } : {}),
       ...secretUses(input.secrets),
+      ...volumeFieldsOf(input),
       roles,
     },
   }

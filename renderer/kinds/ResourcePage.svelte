@@ -34,10 +34,12 @@
     columns: readonly Column<ResourceOf<K>>[]
     /** The dialog that edits a resource, or creates one if it is given none. */
     form: Snippet<[resource: ResourceOf<K> | undefined, close: () => void]>
+    /** Whether to read the list again every five seconds, for status fields that change without an event. */
+    live?: boolean
     /** Shown above the list. */
     children?: Snippet<[resources: readonly ResourceOf<K>[]]>
   }
-  const { kind, icon, texts, columns, form, children }: Props = $props()
+  const { kind, icon, texts, columns, form, live = false, children }: Props = $props()
   const { api, notices, login } = getConsole()
   const definition = $derived(kinds[kind])
   const client = $derived(resourceClient<K>(api, definition))
@@ -45,6 +47,12 @@
   const reading = new Reading(async () => (await client.list({ page_size: 1000 })).items)
   let opened = $state.raw<{ dialog: 'edit' | 'share' | 'delete' | 'versions'; resource?: Resource }>()
   onUrlAction({ new: () => (opened = { dialog: 'edit' }) })
+
+  $effect(() => {
+    if (!live) return
+    const timer = setInterval(() => document.hidden || void reading.refresh(), 5000)
+    return () => clearInterval(timer)
+  })
 
   const may = (verb: 'create' | 'edit' | 'share' | 'delete', resource?: Resource) =>
     !!login.actor &&

@@ -5,11 +5,13 @@ import { texts } from '../messages/language.ts'
 export const kindPages = {
   environments: 'environment',
   secrets: 'secret',
+  volumes: 'volume',
 } as const satisfies { [K in KindName as Kind<K>['plural']]: K }
 
 export const kindTitles: Readonly<Record<KindPage, string>> = texts({
   environments: ['Environments', '环境'],
   secrets: ['Secrets', '机密'],
+  volumes: ['Volumes', '存储卷'],
 })
 
 export type KindPage = keyof typeof kindPages

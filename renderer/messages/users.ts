@@ -72,8 +72,8 @@ export const t = texts({
   enable: ['Enable', '启用'],
   deleteTitle: [(user: string) => `Delete user ${user}?`, (user) => `删除用户 ${user}？`],
   deleteEffect: [
-    'The user’s tokens, team memberships, and personal secrets and environments are deleted. Their experiments are retained. The user name cannot be reused.',
-    '该用户的令牌、团队成员身份以及个人的机密和环境会被删除，实验会保留。用户名不可重复使用。',
+    'The user’s tokens, team memberships, and personal secrets, environments and volumes are deleted. Their experiments are retained. The user name cannot be reused.',
+    '该用户的令牌、团队成员身份以及个人的机密、环境和存储卷会被删除，实验会保留。用户名不可重复使用。',
   ],
 
   members: ['Members', '成员'],

@@ -232,6 +232,7 @@ const handlers: Record<string, Handler> = {
   'DELETE experiments tasks': ({ parts }) => endShell(parts[5] ?? ''),
   'GET images': () => page(images([...nodes.values()])),
   'GET environments': () => page([]),
+  'GET volumes': () => page([]),
   'GET registries': () => page([]),
   'GET nodes load': ({ query }) => load(query.get('span') ?? '1h'),
   'GET nodes log': () => ({

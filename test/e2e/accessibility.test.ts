@@ -38,6 +38,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/queue?tab=usage', 'Queue', 'GPU-hours'],
   ['/queue?tab=storage', 'Queue', 'Largest experiments'],
   ['/environments', 'Environments', 'No environments'],
+  ['/volumes', 'Volumes', 'No volumes'],
   ['/secrets', 'Secrets', 'No secrets'],
   ['/users', 'Users', 'New user'],
   ['/users?tab=teams', 'Users', 'No teams'],

@@ -276,6 +276,26 @@ describe('people in the console', needs.chromium, () => {
     await expect.poll(() => page.getByRole('textbox', { name: /image/i }).isDisabled()).toBe(true)
   })
 
+  it('create a volume, and browse the files that a task left in it', async () => {
+    visits.push(await Visit.open(browser, lab.agents[0]?.url ?? '', { token: lab.token }))
+    const { page } = visits[0] as Visit
+    await visits[0]?.goto('/volumes')
+    await press(page, 'New volume')
+    await page.getByRole('dialog').getByLabel('Name').fill('home')
+    await page.getByRole('dialog').getByLabel('Size limit').fill('2Gi')
+    await press(page, 'Save')
+    await row(page, 'admin/home').getByText('0 B / 2 GiB').waitFor()
+    const command = 'mkdir ~/notes; echo remember > ~/notes/todo.txt'
+    await lab.ended(
+      (await lab.submit({ name: 'w', command, home: true, resources: 'cpu=0.1, memory=64Mi' })).id,
+    )
+    await row(page, 'admin/home').filter({ hasText: 'host-1' }).getByText('Idle').waitFor()
+    await page.getByRole('link', { name: 'Browse admin/home' }).click()
+    await page.getByRole('link', { name: 'notes', exact: true }).click()
+    await page.getByRole('link', { name: 'todo.txt', exact: true }).click()
+    await page.getByText('remember').waitFor()
+  })
+
   it('share an experiment with who is to see it', async () => {
     await lab.client().call('users.create', { body: { name: 'kim' } })
     const { id } = await lab.submit({

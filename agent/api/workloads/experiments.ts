@@ -28,7 +28,8 @@ import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
 import { checkSecrets, placedSecrets } from '../../state/secret-access.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { workloadVersion } from '../../state/rules/status.ts'
-import { checkStorage } from '../../state/rules/storage.ts'
+import { authorizeVolumes } from '../../kinds/volume/api.ts'
+import { checkSubmission } from '../../state/rules/storage.ts'
 import { waitForSpace } from '../../store/space.ts'
 import {
   authorize,
@@ -161,6 +162,7 @@ async function create(
     return viewOf(await stateWith(cluster, [earlier.made]), earlier.made)
   }
   await checkTeam(cluster, actor, asked)
+  await authorizeVolumes(cluster, actor, asked)
   const withImages = await pinned(cluster, await withEnvironments(cluster, actor, asked))
   const spec = await withSecrets(cluster, actor, await withInputs(deps, actor, withImages))
   if (dryRun) {
@@ -168,7 +170,7 @@ async function create(
     await cluster.barrier()
     checkQueue(cluster.state(), spec)
     checkActive(cluster.state(), owner, sizeOfSpec(spec))
-    checkStorage(cluster.state(), owner)
+    checkSubmission(cluster.state(), owner, spec)
     checkContainer(cluster.state(), spec, owner)
     submitter.validate(spec, owner)
     return {

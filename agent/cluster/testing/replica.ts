@@ -28,8 +28,8 @@ export class Replica {
     return new Date(this.now).toISOString()
   }
 
-  do(command: Command): unknown {
-    const entry = { v: 1 as const, at: this.at, actor: admin, command }
+  do(command: Command, actor: Actor = admin): unknown {
+    const entry = { v: 1 as const, at: this.at, actor, command }
     const { state, events, outcome } = apply(this.state, ++this.index, entry)
     this.state = state
     this.events.push(...events.map(({ code }) => code))

@@ -174,6 +174,10 @@ export class DockerRuntime implements Runtime {
     return footprintOf((await this.#options.engine.client()).getContainer(found.handle), signal)
   }
 
+  async hasHostUsers(): Promise<boolean> {
+    return process.getuid?.() === 0 && !hasOwnUsers(await this.#options.engine.facts())
+  }
+
   async layers(): Promise<string | undefined> {
     return (await this.#options.engine.facts()).DockerRootDir
   }
@@ -324,7 +328,7 @@ export class DockerRuntime implements Runtime {
       cpuQuota: info.CpuCfsQuota,
       network: bridged ? 'bridge' : 'host',
       ...(tenant ? { tenant } : {}),
-      ownUsers: info.SecurityOptions?.some((option) => /^name=(userns|rootless)/.test(option)) ?? false,
+      ownUsers: hasOwnUsers(info),
       nvidia: cdi ? 'cdi' : 'runtime',
       gpus,
       deviceGroups: gpus.some(({ vendor }) => vendor === 'amd') ? await deviceGroups(gpus) : [],
@@ -339,6 +343,9 @@ export class DockerRuntime implements Runtime {
     return this.#options.devices?.() ?? { gpus: [], minors: new Map() }
   }
 }
+
+const hasOwnUsers = ({ SecurityOptions }: EngineFacts): boolean =>
+  SecurityOptions?.some((option) => /^name=(userns|rootless)/.test(option)) ?? false
 
 /** It can leave nothing behind in a network: root could write to its lists of hosts and name servers. */
 const joinsOthers = ({ gang, asks }: Launch) => !gang && asks.user !== 'root' && !asks.network

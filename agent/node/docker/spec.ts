@@ -197,6 +197,7 @@ function mounts(launch: Launch) {
     ReadOnly,
   })
   const { home, passwd, group } = personFiles(launch.ownFolder)
+  const hasHomeVolume = launch.binds?.some(({ target }) => target === homeOf(launch.person))
   return [
     bind(launch.codeFolder, codeMount, false),
     bind(launch.outputFolder, outputMount, false),
@@ -204,12 +205,16 @@ function mounts(launch: Launch) {
     ...(launch.asks.user === 'root'
       ? []
       : [
-          bind(home, homeOf(launch.person), false),
+          ...(hasHomeVolume ? [] : [bind(home, homeOf(launch.person), false)]),
           bind(passwd, '/etc/passwd', true),
           bind(group, '/etc/group', true),
         ]),
     ...(launch.secrets ? [bind(launch.secrets.folder, secretsMount, true)] : []),
     ...(launch.cache ? [bind(launch.cache, cacheTarget(launch.asks.user === 'root'), false)] : []),
+    // The home volume's .cache may be a symlink to where other users than root have their cache.
+    ...(launch.cache && hasHomeVolume && launch.asks.user === 'root'
+      ? [bind(launch.cache, cacheTarget(false), false)]
+      : []),
     ...(launch.binds ?? []).map(({ source, target, readOnly }) => bind(source, target, readOnly)),
   ]
 }

@@ -1,14 +1,14 @@
 import type { Logger } from 'pino'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskSecret } from '../../state/secret-access.ts'
-import type { TaskRow } from '../../state/state.ts'
+import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import type { Blobs, Space, Streams } from '../../store/store.ts'
 import type { Caches } from '../cache/caches.ts'
 import type { DiskGuard } from '../disk/guard.ts'
 import type { PathResolver } from '../mounts/resolver.ts'
-import type { Runtime } from '../runtime.ts'
+import type { Found, Runtime } from '../runtime.ts'
 import type { AttemptFolders } from './folders.ts'
-import type { AttemptRecords } from './records.ts'
+import type { AttemptRecord, AttemptRecords } from './records.ts'
 import type { Reports } from './reports.ts'
 import type { TreeCache } from './tree-cache.ts'
 
@@ -39,6 +39,7 @@ export interface RunnerContext {
   readonly diskGuard: DiskGuard
   readonly caches: Caches
   readonly paths: Pick<PathResolver, 'resolve'>
+  readonly volumes: AttemptVolumes
   readonly runtime: Runtime
   /** How a task of this runtime reaches its agent. */
   readonly api: { readonly url: string; readonly caFile: string | undefined }
@@ -60,6 +61,22 @@ export interface RunnerContext {
   readonly scratch: string
   readonly log: Logger
   readonly timing: RunnerTiming
+}
+
+/** The part of an Attempt that volumes need. */
+export interface VolumeAttempt {
+  readonly task: TaskRow
+  readonly workload: WorkloadRow
+  readonly record: AttemptRecord
+  save(change: Partial<AttemptRecord>): Promise<void>
+  remember(change: Partial<AttemptRecord>): Promise<void>
+}
+
+export interface AttemptVolumes {
+  /** Copies an attempt's volumes to this node if needed, and adds them to its record. Throws StartFailure. */
+  open(attempt: VolumeAttempt, runtime: Runtime, signal: AbortSignal): Promise<void>
+  /** Enforces the sizes of an attempt's volumes until `signal` aborts. Returns a function that checks them now. */
+  watch(attempt: VolumeAttempt, found: Found, runtime: Runtime, signal: AbortSignal): () => Promise<unknown>
 }
 
 export interface Leases {

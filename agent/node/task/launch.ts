@@ -16,6 +16,7 @@ import { baselineOf } from '../disk/usage.ts'
 import { NoTicket } from '../kerberos/failure.ts'
 import { bootId } from '../process/proc.ts'
 import { type Found, type Launch, type Runtime, StartFailure } from '../runtime.ts'
+import { withVolumes } from '../volumes/volumes.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { taskEnvironment, tokenDigest } from './environment.ts'
@@ -60,6 +61,7 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
   const levels = context.diskGuard.levels()
   if (attempt.record.phase !== 'preparing') await attempt.save({ phase: 'preparing' })
   const restored = await prepareFiles(attempt, context, signal)
+  await context.volumes.open(attempt, context.runtime, signal)
   await announce(attempt, context, signal)
   signal.throwIfAborted()
   const cache = cacheOf(attempt, context)
@@ -123,7 +125,11 @@ async function start(
     tellPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
   const cache = attempt.record.cache && (await context.caches.open(attempt.record.cache, either))
-  const launch = { ...(await withHostAccess(launchOf(attempt, context), context, either)), cache, onPull }
+  const launch = {
+    ...(await withHostAccess(await withVolumes(launchOf(attempt, context), attempt), context, either)),
+    cache,
+    onPull,
+  }
   let secrets: Launch['secrets']
   let awaited: string | undefined
   for (;;) {

@@ -54,8 +54,23 @@ export interface AttemptRecord {
   readonly hasStartNotes?: true
   /** One of its processes was killed for lack of memory, and the log says so. */
   readonly oomKilled?: true
+  readonly volumes?: readonly MountedVolume[]
   readonly exit: Exit | null
   readonly report: TaskReport | null
+}
+
+/** A volume that an attempt mounts. */
+export interface MountedVolume {
+  /** `OWNER/NAME`. */
+  readonly id: string
+  readonly name: string
+  /** Its directory on this host, and where the task sees it. A target of null is the home directory. */
+  readonly source: string
+  readonly target: string | null
+  readonly readOnly: boolean
+  readonly isOnTaskDisk: boolean
+  /** Its usage when it was last within its limits. Absent if it is read-only. */
+  readonly baseline?: Baseline
 }
 
 /**

@@ -24,6 +24,10 @@ export interface ClusterRow extends Versioned {
   readonly leader?: string
   /** ID of the environment for users who have no default of their own. */
   readonly default_environment?: string | null
+  /** The directory, shared by all nodes, in which new volumes are stored. */
+  readonly volume_path?: string | null
+  /** The directories of deleted volumes that are still on shared storage. */
+  readonly volume_trash?: readonly string[]
 }
 
 /** A single-use join token. The key is the SHA-256 of its secret. */

@@ -4,6 +4,7 @@ import type { Transaction } from '../transaction.ts'
 import { accountFor } from './accounting.ts'
 import { noticeDrained } from './drained.ts'
 import { failGang, taskEvent } from './status.ts'
+import { detachVolumes } from './volume-use.ts'
 
 /** So many earlier attempts of a task are remembered. */
 const mostPast = 20
@@ -94,5 +95,7 @@ function pastOf(task: TaskRow & { finished_at: string }): PastAttempt {
 /** Every end of every attempt comes by here, with its row as it was when it ended. */
 function attemptEnded(tx: Transaction, task: TaskRow): void {
   accountFor(tx, task)
-  if (task.node !== null) noticeDrained(tx, task.node)
+  if (task.node === null) return
+  detachVolumes(tx, task)
+  noticeDrained(tx, task.node)
 }

@@ -1,6 +1,7 @@
 import { type Constraint, type Gpu, type GpuNeed, parseBytes } from '../../../contract/index.ts'
 import { isPathConstraint, pathStatusOn } from '../host-paths.ts'
 import type { NodeRow } from '../state.ts'
+import { isVolumeConstraint } from '../volumes.ts'
 import { isKind } from './capacity.ts'
 
 /**
@@ -8,6 +9,7 @@ import { isKind } from './capacity.ts'
  * selects.
  */
 export function meets(node: NodeRow, constraint: Constraint): boolean {
+  if (isVolumeConstraint(constraint)) return node.id === constraint.values[0]
   if (isPathConstraint(constraint)) return pathStatusOn(node, constraint) === 'found'
   if (!constraint.attribute.startsWith('gpu.'))
     return holds(constraint, attributeOf(node, constraint.attribute))

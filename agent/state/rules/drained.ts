@@ -1,13 +1,15 @@
 import { holdsResources } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Transaction } from '../transaction.ts'
+import { isSyncing } from './volume-use.ts'
 
-/** Records an event if the last task has left a node that is being drained. */
+/** Records an event if the last task has left a node that is being drained, and its volumes are synced. */
 export function noticeDrained(tx: Transaction, id: string): void {
   const node = tx.get('nodes', id)
   const drain = node?.cordon?.drain
   if (!node || !drain) return
   if (tx.state.tasks.some((task) => task.node === id && holdsResources(task.state))) return
+  if (isSyncing(tx.state, id)) return
   const next = drain.reboot ? 'reboot' : drain.power_off ? 'power-off' : 'maintenance'
   tx.event('node.drained', { kind: 'node', id }, message('node.drained', { name: node.name, next }))
 }

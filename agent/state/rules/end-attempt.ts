@@ -8,7 +8,7 @@ import { evictPeers } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 
 /** A next attempt would end the same way: what filled the disk comes back into its /output. */
-const notRetried = new Set(['timeout', 'code_invalid', 'idle', 'disk_exceeded'])
+const notRetried = new Set(['timeout', 'code_invalid', 'idle', 'disk_exceeded', 'volume_full'])
 
 /** Handles the end of an attempt: the task finishes, or is queued again with its gang. */
 export function endAttempt(tx: Transaction, task: TaskRow, end: End): void {

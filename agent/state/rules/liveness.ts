@@ -2,10 +2,11 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { Command } from '../commands.ts'
 import { theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
+import { unfenceVolumesOn } from './volume-use.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
-/** Records that the leader found a node unreachable, or reachable again. This is for display only. */
+/** Records that the leader found a node unreachable, or reachable again. No task is restarted because of it. */
 export function liveness(tx: Transaction, { node, unreachable, silent_ms }: Of<'node.liveness'>): void {
   const row = tx.getOrThrow('nodes', node, 'node')
   const since = row.unreachable_since ?? null
@@ -17,6 +18,7 @@ export function liveness(tx: Transaction, { node, unreachable, silent_ms }: Of<'
     return tx.event('node.unreachable', subject, message('node.unreachable', { name: row.name, since: from }))
   }
   tx.put('nodes', node, { ...row, unreachable_since: null })
+  unfenceVolumesOn(tx, node)
   const away = Math.max(0, Date.parse(tx.at) - Date.parse(since ?? tx.at)) / 1000
   tx.event('node.returned', subject, message('node.returned', { name: row.name, seconds: away }))
 }

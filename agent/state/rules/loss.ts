@@ -6,6 +6,7 @@ import type { Transaction } from '../transaction.ts'
 import { finish } from './attempts.ts'
 import { endAttempt, requeueGang, retryOrFail } from './end-attempt.ts'
 import { workloadFor } from './gangs.ts'
+import { fenceVolumesOf } from './volume-use.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -23,6 +24,7 @@ export function taskLost(tx: Transaction, command: Of<'task.lost'>): void {
   if (command.unstarted && hasBegun(task))
     throw new ProblemError('conflict', `${task.id} has started on its node in the meantime.`)
   lose(tx, task, command.reason)
+  if (hasBegun(task)) fenceVolumesOf(tx, task)
 }
 
 /** Returns whether a task may have started. A node announces each start through the log first. */

@@ -5,6 +5,7 @@ import type { Cordon, NodeRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { noticeDrained } from './drained.ts'
 import { loseAllOn } from './loss.ts'
+import { fenceVolumesOn } from './volume-use.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -111,6 +112,7 @@ export function confirmDown(tx: Transaction, { node: id }: Of<'node.confirm_down
   const text = message('node.confirmed_down', { who: tx.who, name: node.name })
   tx.event('node.confirmed_down', subject(node), text)
   loseAllOn(tx, id, { code: 'node_down', text })
+  fenceVolumesOn(tx, id)
 }
 
 /** Returns the node's row after a reboot. An announced reboot uncordons the node. */

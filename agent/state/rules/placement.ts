@@ -12,6 +12,7 @@ import { leftBesideNominations } from './nominations.ts'
 import { checkQuota, reservedOn } from './admission.ts'
 import { wholeGpus } from './prices.ts'
 import { failGang } from './status.ts'
+import { attachVolumes } from './volume-use.ts'
 
 /** Places whole gangs, or nothing. Throws ProblemError if any task does not fit or breaks a rule. */
 export function place(
@@ -42,6 +43,7 @@ export function place(
     free.set(node, take(task, node, placement, free.get(node)))
     start(tx, task, placement, node.name)
   }
+  attachVolumes(tx, row, placements)
   tx.put('workloads', id, {
     ...row,
     reason: null,

@@ -9,6 +9,7 @@ import { workloadFor } from './gangs.ts'
 import { forgetNode } from './images.ts'
 import { loseAllOn } from './loss.ts'
 import { reservationsOf } from './reserved.ts'
+import { replaceVolumeNodes, volumeNeeding } from './volume-use.ts'
 
 /** Removes a node permanently. The leader then removes its member from the Raft group. */
 export function removeNode(
@@ -33,6 +34,7 @@ export function removeNode(
   leaveReservations(tx, node)
   tx.delete('nodes', id)
   forgetNode(tx, id)
+  replaceVolumeNodes(tx, (one) => (tx.get('nodes', one) ? one : null), [node.name])
   tx.event(
     'node.removed',
     { kind: 'node', id },
@@ -69,6 +71,11 @@ function checkDispensable(tx: Transaction, { id, name }: NodeRow, running: reado
   if (reserved)
     throw new ProblemError('conflict', `${name} is reserved (${reserved.name}) until ${reserved.ends_at}.`, {
       hint: 'Delete the reservation first, or use --force to remove the node from it.',
+    })
+  const volume = volumeNeeding(tx.state, id)
+  if (volume)
+    throw new ProblemError('conflict', `${name} holds the only copy of files of the volume ${volume.id}.`, {
+      hint: 'While its agent is running, they are synced to another node. Use --force to discard them.',
     })
   const isAlone = (kept: { readonly holders: readonly string[] } | null) =>
     !!kept?.holders.includes(id) && kept.holders.every((holder) => holder === id || !tx.get('nodes', holder))

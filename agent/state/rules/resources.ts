@@ -63,7 +63,8 @@ function created(tx: Transaction, { kind, id, team }: Of<'resource.put'>) {
       },
     )
   const sharing: ResourceRow['sharing'] = { visibility: team === null ? 'private' : 'team', shares: [] }
-  return { kind, id, owner, team, sharing, created_at: tx.at }
+  const status = tableOf(kind).status?.initial(tx.state)
+  return { kind, id, owner, team, sharing, created_at: tx.at, ...(status && { status }) }
 }
 
 function versionOf({
@@ -92,9 +93,10 @@ export function share(tx: Transaction, command: Of<'resource.share'>): void {
   record(tx, row, 'shared')
 }
 
-/** Throws ProblemError `conflict` while another resource refers to this one. Workloads never prevent a deletion. */
+/** Throws ProblemError `conflict` while another resource refers to this one, or if its kind refuses. */
 export function remove(tx: Transaction, command: Of<'resource.delete'>): void {
   const row = current(tx, command)
+  tableOf(row.kind).checkDelete?.(tx, row)
   const users = resourceRefs.find(tx.state.resources, resourceKey(row))
   // The names of other users' resources may be private.
   const names = users.map(({ kind, id, owner }) =>

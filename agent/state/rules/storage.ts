@@ -1,7 +1,9 @@
 import { Map as ImmutableMap } from 'immutable'
-import { formatBytes, limits, ProblemError } from '../../../contract/index.ts'
+import { formatBytes, limits, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import { volumeUses } from '../../../contract/kinds/volume.ts'
 import { derived } from '../derived.ts'
 import type { BlobRow, State, TaskRow } from '../state.ts'
+import { volumeBytesOf } from '../volumes.ts'
 
 /** Bytes by user name. */
 type Totals = ImmutableMap<string, number>
@@ -24,7 +26,7 @@ export function storageParts(state: State, user: string): Record<'uploads' | 'ou
   return {
     uploads: uploadsByUser(state).get(user, 0),
     outputs: outputsByUser(state).get(user, 0) + archived,
-    volumes: 0,
+    volumes: volumeBytesOf(state, user),
   }
 }
 
@@ -47,6 +49,11 @@ export function storedBytesOf(task: TaskRow): number {
   for (const { artifacts, log, metrics } of [task, ...(task.past ?? [])])
     sum += (artifacts?.stored ?? artifacts?.bytes ?? 0) + (log?.bytes ?? 0) + (metrics?.bytes ?? 0)
   return sum
+}
+
+/** Like `checkStorage`, but allows an interactive workload with a volume, in which the user can delete files. */
+export function checkSubmission(state: State, user: string, spec: WorkloadSpec): void {
+  if (!spec.interactive || !volumeUses(spec).length) checkStorage(state, user)
 }
 
 function uploadsByUser({ blobs }: State): Totals {

@@ -15,6 +15,7 @@ import { noteUse } from './images.ts'
 import { lose, lossOf } from './loss.ts'
 import { withOutputs, withoutPrevious } from './outputs.ts'
 import { failGang, taskEvent } from './status.ts'
+import { beginWriting } from './volume-use.ts'
 
 /** Applies a node's report about an attempt. States only move forward, so duplicate and late reports have no effect. */
 export function report(tx: Transaction, command: TaskReport): void {
@@ -46,6 +47,7 @@ export function report(tx: Transaction, command: TaskReport): void {
     const loss = lossOf(tx, command)
     return loss ? lose(tx, ended, loss) : endAttempt(tx, ended, { state, reason })
   }
+  if (task.token_sha256 === null && seen.token_sha256 !== null) beginWriting(tx, task)
   if (state !== task.state) taskEvent(tx, task, state, reason)
   else if (state === 'Running' && reason && reason.code !== task.reason?.code) troubled(tx, task, reason)
   if (seen.oom_killed && !task.oom_killed)

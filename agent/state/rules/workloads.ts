@@ -21,11 +21,12 @@ import { checkQueue } from './admission.ts'
 import { checkSecrets } from '../secret-access.ts'
 import { defaultQueue, queueOf } from '../workloads.ts'
 import { checkContainer } from './policy.ts'
-import { checkStorage } from './storage.ts'
+import { checkSubmission } from './storage.ts'
 import { checkOwnTeam } from './teams.ts'
 import { ensureUid } from './uids.ts'
 import { workloadVersion, updateStatus, requestStop, tasksOf, workloadEvent } from './status.ts'
 import { checkVersion } from './versions.ts'
+import { checkVolumes, ensureHome } from './volume-use.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -40,12 +41,14 @@ export function create(
   checkQueue(tx.state, spec)
   if (tx.actor.startsWith('user:')) {
     checkActive(tx.state, owner, sizeOfSpec(spec))
-    checkStorage(tx.state, owner)
+    checkSubmission(tx.state, owner, spec)
   }
   checkOwnTeam(tx, owner, spec.team)
   checkContainer(tx.state, spec, owner)
   checkSecrets(tx.state, spec.secrets, owner)
   if (spec.code?.upload) useUpload(tx, spec.code.upload)
+  checkVolumes(tx.state, spec, owner)
+  ensureHome(tx, spec, owner)
   ensureUid(tx, owner)
   const tasks = tasksOfSpec(spec).map((task) => addTask(tx, id, task))
   const usual = queueOf(tx.state, spec.queue ?? defaultQueue).default_runtime_seconds

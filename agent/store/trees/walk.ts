@@ -26,6 +26,8 @@ export interface Omitted {
 
 export interface WalkOptions {
   readonly skip?: ((found: Found) => boolean) | undefined
+  /** Leaves out sockets, pipes and devices without reporting them. */
+  readonly skipSpecial?: boolean
   readonly signal: AbortSignal
 }
 
@@ -99,14 +101,14 @@ async function nextBatch(level: Level, options: WalkOptions): Promise<(Found | O
 async function examine(
   { directory, prefix }: Level,
   name: string,
-  { skip }: WalkOptions,
+  { skip, skipSpecial }: WalkOptions,
 ): Promise<Found | Omitted> {
   const [path, at] = [prefix + name, directory.at(name)]
   if (path.length > limits.treePath) return { path, why: { problem: 'the path is too long' } }
   try {
     const stats = await lstat(at, { bigint: true })
     const entry = entryOf(path, stats)
-    if (!entry) return { path, why: { problem: 'not a regular file' } }
+    if (!entry) return { path, why: skipSpecial ? 'skipped' : { problem: 'not a regular file' } }
     if (entry.type === 'symlink') entry.target = encodeName(await readlink(at, 'buffer'))
     const found = { entry, at, stats }
     return entry.type !== 'directory' && skip?.(found) ? { path, why: 'skipped' } : found

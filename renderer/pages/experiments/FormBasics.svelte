@@ -1,5 +1,6 @@
 <script lang="ts">
   import EnvironmentField from '../../kinds/environment/EnvironmentField.svelte'
+  import VolumesField from '../../kinds/volume/VolumesField.svelte'
   import { t } from '../../messages/new-experiment.ts'
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
@@ -63,6 +64,7 @@
   {/if}
   <CodeField {form} error={fields.code} />
   <MountsField bind:value={form.values.mounts} error={fields.mounts} />
+  <VolumesField bind:value={form.values.volumes} error={fields.volumes} />
   {#if !form.values.roles}<EnvField
       bind:env={form.values.env}
       error={fields.env}

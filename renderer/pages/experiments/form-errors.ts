@@ -31,6 +31,7 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/mounts/, 'mounts'],
   [/^\/inputs/, 'inputs'],
   [/^\/sync_interval/, 'syncInterval'],
+  [/^\/volumes/, 'volumes'],
   [/^\/code/, 'code'],
   [/^\/array/, 'array'],
   [/^\/queue/, 'queue'],

@@ -1,5 +1,6 @@
 import { formatMount } from '../../../contract/cluster/policy.ts'
 import { formatInput } from '../../../contract/workload/inputs.ts'
+import { formatVolumeMount } from '../../../contract/kinds/volume.ts'
 import type { RestartPolicy } from '../../../contract/workload/scheduling.ts'
 import {
   arrayText,
@@ -42,6 +43,8 @@ export interface FormValues {
   /** One `EXPERIMENT[/PATH]:TARGET` per line. */
   inputs: string
   syncInterval: string
+  /** One `NAME:TARGET[:ro]` per line. */
+  volumes: string
   replicas: string
   array: string
   queue: string
@@ -78,6 +81,7 @@ export const emptyForm = (): FormValues => ({
   mounts: '',
   inputs: '',
   syncInterval: '',
+  volumes: '',
   replicas: '1',
   array: '',
   queue: '',
@@ -160,6 +164,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
   )
   const replicas = numeric(values.replicas)
   const inputs = values.inputs.match(/\S(.*\S)?/g)
+  const volumes = values.volumes.match(/\S(.*\S)?/g)
   const mounts = values.mounts.match(/\S(.*\S)?/g)
   return {
     name: values.name.trim(),
@@ -179,6 +184,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
     ...(tags.length ? { tags } : {}),
     ...(mounts ? { mounts } : {}),
     ...given({ inputs: inputs ?? '', sync_interval: values.syncInterval.trim() }),
+    ...(volumes ? { volumes } : {}),
     ...schedulingOf(values),
   }
 }
@@ -212,6 +218,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   mounts: ['mounts'],
   inputs: ['inputs'],
   sync_interval: ['syncInterval'],
+  volumes: ['volumes'],
   env: ['env'],
   code: ['code'],
   array: ['array'],
@@ -271,6 +278,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     mounts: (spec.mounts ?? []).map(formatMount).join('\n'),
     inputs: (spec.inputs ?? []).map(formatInput).join('\n'),
     syncInterval: spec.sync_interval_seconds ? secondsText(spec.sync_interval_seconds) : '',
+    volumes: (spec.volumes ?? []).map(formatVolumeMount).join('\n'),
     code: spec.code ?? null,
     ...fromScheduling(spec),
   }

@@ -92,6 +92,8 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   ...Object.fromEntries(Object.entries(exampleBodies).map(([name, body]) => [name, () => ({ body })])),
   'environmentDefaults.set_user': () => ({ body: { environment: 'ana/example' } }),
   'environmentDefaults.set_cluster': () => ({ body: { environment: null } }),
+  'volumes.delete_conflict': () => ({ params: { conflict: '1' } }),
+  'volumeStorage.set': () => ({ body: { shared_path: null } }),
   'shells.open': () => ({ body: {} }),
   'shells.input': () => ({ body: { sequence: 1, data: 'bHM=' } }),
   'policy.set': () => ({ body: { root: ['team:bio'] } }),

@@ -225,6 +225,16 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'secrets.put': '401 401 403 404 404 +   404 +   403 403',
   'secrets.delete': '401 401 404 404 404 +   404 +   403 403',
   'secrets.share': '401 401 404 404 404 +   404 +   403 403',
+  'volumes.list': '401 401 +   +   +   +   +   +   403 403',
+  'volumes.get': '401 401 404 404 404 +   404 +   403 403',
+  'volumes.put': '401 401 403 404 404 +   404 +   403 403',
+  'volumes.delete': '401 401 404 404 404 +   404 +   403 403',
+  'volumes.share': '401 401 404 404 404 +   404 +   403 403',
+  'volumes.files': '401 401 404 404 404 +   404 +   403 403',
+  'volumes.download': '401 401 404 404 404 +   404 +   403 403',
+  'volumes.delete_conflict': '401 401 404 404 404 +   404 +   403 403',
+  'volumeStorage.get': '401 401 +   +   +   +   +   +   403 403',
+  'volumeStorage.set': '401 401 403 403 403 403 403 +   403 403',
   'shells.open': {
     own:    '401 401 404 404 404 +   404 +   403 403',
     team:   '401 401 403 404 403 +   +   +   403 404',
@@ -308,5 +318,6 @@ export const alsoNeeded: Partial<Record<RouteName, readonly Action[]>> = {
   // One that is there is replaced.
   'secrets.put': ['secret:edit'],
   'environments.put': ['environment:edit'],
+  'volumes.put': ['volume:edit'],
   'environmentDefaults.set_user': ['environment:edit'],
 }

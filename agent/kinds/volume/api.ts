@@ -1,0 +1,144 @@
+import { z } from 'zod'
+import { type Actor, type ExperimentSpec, permits, ProblemError, Sha256 } from '../../../contract/index.ts'
+import { type VolumeFile, type VolumeStorage, volumeUses } from '../../../contract/kinds/volume.ts'
+import { nameOf } from '../../../contract/trees/path.ts'
+import { authorize, authorizeOwn, ownTarget } from '../../api/access/authorize.ts'
+import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
+import { type Page, type PageQuery, readToken, writeToken } from '../../api/paging.ts'
+import { findResource } from '../../api/resources.ts'
+import {
+  archiveDownload,
+  type Download,
+  fileDownload,
+  pageOfTree,
+  type TreeQuery,
+} from '../../api/tree-files.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { resourceTarget } from '../../state/references.ts'
+import { checkVolumes } from '../../state/rules/volume-use.ts'
+import { theCluster } from '../../state/state.ts'
+import { volumeName, type VolumeRow } from '../../state/volumes.ts'
+import { TreeView } from '../../store/trees/view.ts'
+
+interface Selection extends TreeQuery {
+  /** The ID of a conflict copy. The default is the last sync. */
+  readonly conflict?: number | undefined
+}
+
+/** Where the next page begins. */
+const Cursor = z.strictObject({ tree: Sha256, position: z.tuple([z.int().min(0), z.int().min(0)]) })
+
+/** What volumes have besides the verbs of every kind. `ref` is `NAME` or `OWNER/NAME`. */
+export class VolumeService {
+  readonly #deps: ServiceDeps
+
+  constructor(deps: ServiceDeps) {
+    this.#deps = deps
+  }
+
+  async files(actor: Actor, ref: string, query: PageQuery & Selection): Promise<Page<VolumeFile>> {
+    const { view } = await this.#open(actor, ref, query)
+    const from = readToken(Cursor, query.page_token)
+    if (from && from.tree !== view?.tree.sha256)
+      throw new ProblemError('conflict', 'A newer sync has replaced these files.', {
+        hint: 'List the files again from the first page.',
+      })
+    const { entries, next } = view
+      ? await pageOfTree(view, query, query.page_size, from?.position)
+      : { entries: [] }
+    return {
+      items: entries,
+      next_page_token: next ? writeToken({ tree: view?.tree.sha256, position: next }) : null,
+      resource_version: this.#deps.cluster.status().applied,
+    }
+  }
+
+  /** Returns a file, or a directory as a tar file. */
+  async download(actor: Actor, ref: string, query: Selection): Promise<Download> {
+    const { row, view, entry } = await this.#open(actor, ref, query)
+    if (!view) throw new ProblemError('conflict', `Volume ${row.id} has not been synced yet.`)
+    if (entry?.type === 'file') return fileDownload(view, entry)
+    return archiveDownload(view, query.path ?? '', nameOf(query.path ?? '') || volumeName(row))
+  }
+
+  async deleteConflict(actor: Actor, ref: string, conflict: string): Promise<void> {
+    if (!permits(actor, 'volume:delete', ownTarget(actor))) authorizeOwn(actor, 'volume:read')
+    const row = await this.#find(actor, ref)
+    authorize(actor, 'volume:delete', resourceTarget(row))
+    if (!/^\d{1,15}$/.test(conflict))
+      throw new ProblemError('conflict', `Volume ${row.id} has no such conflict copy.`)
+    await this.#deps.cluster.propose(
+      { type: 'volume.delete_conflict', id: row.id, generation: Number(conflict) },
+      actor,
+    )
+  }
+
+  async storage(actor: Actor, { consistency }: { consistency: Consistency }): Promise<VolumeStorage> {
+    const { cluster } = this.#deps
+    authorizeOwn(actor, 'volume:read')
+    await awaitConsistency(cluster, consistency)
+    return { shared_path: cluster.state().cluster.get(theCluster)?.volume_path ?? null }
+  }
+
+  async setStorage(actor: Actor, storage: VolumeStorage): Promise<VolumeStorage> {
+    authorize(actor, 'cluster:admin')
+    await this.#deps.cluster.propose({ type: 'volumes.storage', ...storage }, actor)
+    return storage
+  }
+
+  /** Opens the selected tree, if the volume has one. Throws ProblemError `not_found` if the path is not in it. */
+  async #open(actor: Actor, ref: string, { conflict, path }: Selection) {
+    authorizeOwn(actor, 'volume:read')
+    const row = await this.#find(actor, ref)
+    authorize(actor, 'volume:read', resourceTarget(row))
+    const tree = treeOf(row, conflict)
+    const view = tree && (await TreeView.open(this.#deps.blobs, tree))
+    const entry = path ? await view?.find(path) : undefined
+    if (path && !entry)
+      throw new ProblemError('not_found', `${path.slice(0, 200)} not found in volume ${row.id}.`)
+    return { row, view, entry }
+  }
+
+  async #find(actor: Actor, ref: string): Promise<VolumeRow> {
+    await this.#deps.cluster.barrier()
+    return findResource(actor, this.#deps.cluster.state(), 'volume', ref) as VolumeRow
+  }
+}
+
+function treeOf({ id, status }: VolumeRow, conflict: number | undefined) {
+  if (status.shared_root)
+    throw new ProblemError(
+      'conflict',
+      `Volume ${id} is on shared storage, so its files can only be read in a task.`,
+      {
+        hint: 'Mount it with `submarine run --volume`.',
+      },
+    )
+  if (conflict === undefined) return status.tree
+  const copy = status.conflicts.find(({ generation }) => generation === conflict)
+  if (!copy) throw new ProblemError('not_found', `Volume ${id} has no conflict copy ${conflict}.`)
+  if (!copy.tree)
+    throw new ProblemError(
+      'conflict',
+      `Conflict copy ${conflict} is saved only when ${copy.node_name} has returned.`,
+    )
+  return copy.tree
+}
+
+/**
+ * Throws ProblemError `forbidden` if the actor's token may not read or change the volumes that a spec mounts, and
+ * `invalid_spec` if one does not exist.
+ */
+export async function authorizeVolumes(cluster: Cluster, actor: Actor, spec: ExperimentSpec): Promise<void> {
+  const uses = volumeUses(spec)
+  if (!uses.length) return
+  authorizeOwn(actor, 'volume:read')
+  if (uses.some(({ read_only }) => !read_only)) authorizeOwn(actor, 'volume:edit')
+  await cluster.barrier()
+  const owner = actor.kind === 'user' ? actor.name : actor.kind
+  checkVolumes(cluster.state(), spec, owner)
+  // A volume of a team is closed to a creator who has left it.
+  for (const { name } of uses)
+    if (cluster.state().resources.has(`volume:${owner}/${name}`))
+      findResource(actor, cluster.state(), 'volume', name)
+}

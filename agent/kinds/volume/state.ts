@@ -1,0 +1,80 @@
+import { ProblemError } from '../../../contract/index.ts'
+import { defaultVolumeBytes, type Volume } from '../../../contract/kinds/volume.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import { reasonView } from '../../../contract/messages/cluster.ts'
+import { resourceKey, workloadRefs } from '../../state/references.ts'
+import { type State, theCluster, type VolumeStatus } from '../../state/state.ts'
+import { isDirty, needsNode, sharedPathOf, type VolumeRow } from '../../state/volumes.ts'
+import type { KindTable } from '../table.ts'
+
+export const volumeTable: KindTable<'volume'> = {
+  refs: () => [],
+  fromInput: ({ size }, before) => ({ spec: { size: size ?? before?.size ?? defaultVolumeBytes } }),
+
+  checkDelete(tx, row) {
+    const users = workloadRefs.find(tx.state.workloads, resourceKey(row))
+    if (users.length)
+      throw new ProblemError('conflict', `Volume ${row.id} is in use by ${users[0]?.id}.`, {
+        hint: 'Stop the experiments that mount it first.',
+      })
+  },
+
+  /** Nodes clean their own disks. On shared storage they delete only what is listed, because other data may be there. */
+  checkChange(tx, row, after) {
+    const directory = sharedPathOf(row as VolumeRow)
+    if (after || directory === null || (row as VolumeRow).status.generation === 0) return
+    const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
+    tx.put('cluster', theCluster, { ...cluster, volume_trash: [...(cluster.volume_trash ?? []), directory] })
+  },
+
+  status: {
+    initial: ({ cluster }): VolumeStatus => ({
+      shared_root: cluster.get(theCluster)?.volume_path ?? null,
+      node: null,
+      generation: 0,
+      in_use: false,
+      writers: 0,
+      synced_writers: 0,
+      syncs: 0,
+      fenced: false,
+      bytes: 0,
+      tree: null,
+      fallback: null,
+      warning: null,
+      conflicts: [],
+    }),
+    view: (state, row) => statusView(state, row as VolumeRow),
+  },
+}
+
+const warningView = (text: Message | null) => reasonView(text && { code: 'sync_incomplete', text })
+
+function statusView(state: State, row: VolumeRow) {
+  const { node, bytes, tree, warning, conflicts } = row.status
+  return {
+    state: stateOf(state, row),
+    used_bytes: bytes,
+    node: state.nodes.get(node ?? '')?.name ?? null,
+    shared_path: sharedPathOf(row),
+    synced_at: tree?.as_of ?? null,
+    replicas: tree?.holders.length ?? 0,
+    warning: warningView(warning),
+    conflicts: conflicts.map((one) => ({
+      id: one.generation,
+      node: one.node_name,
+      created_at: one.created_at,
+      files: one.tree?.files ?? null,
+      bytes: one.tree?.bytes ?? null,
+      warning: warningView(one.warning),
+    })),
+  }
+}
+
+function stateOf({ nodes, workloads }: State, row: VolumeRow): Volume['state'] {
+  const { status } = row
+  if (status.shared_root) return workloadRefs.has(workloads, resourceKey(row)) ? 'in_use' : 'idle'
+  if (needsNode(status) && nodes.get(status.node ?? '')?.unreachable_since) return 'unreachable'
+  if (status.in_use) return 'in_use'
+  if (!isDirty(status)) return 'idle'
+  return status.warning ? 'unsynced' : 'syncing'
+}

@@ -1,0 +1,108 @@
+import {
+  chmod,
+  chown,
+  lstat,
+  mkdir,
+  readdir,
+  readFile,
+  realpath,
+  rename,
+  rm,
+  writeFile,
+} from 'node:fs/promises'
+import path from 'node:path'
+import { volumeKey, type VolumeRow } from '../../state/volumes.ts'
+import { ask } from '../detect/tool.ts'
+import { giveTo } from '../docker/workspace.ts'
+import { absent } from '../files.ts'
+
+const hourMs = 3_600_000
+
+/** Returns the name of a volume's copy on a node. Each generation has its own, so an old copy is never used again. */
+export const copyName = (row: VolumeRow, generation = row.status.generation): string =>
+  `${volumeKey(row)}@${generation}`
+
+/** Unlike Node's rm, rm(1) cannot be redirected by a task that swaps a directory for a symlink meanwhile. */
+export async function removeVolumeDirectory(directory: string): Promise<void> {
+  await ask('rm', ['-rf', '--one-file-system', '--', directory], hourMs)
+}
+
+/** The copies of volumes on this node: `tasks/.volumes/KEY@GENERATION/data`. They are on the disk that the guard watches. */
+export class VolumeDirectories {
+  readonly #root: string
+
+  constructor(tasks: string) {
+    this.#root = path.join(tasks, '.volumes')
+  }
+
+  /** Returns the directory that tasks see. They cannot replace it, but everything in it is theirs. */
+  data(copy: string): string {
+    return path.join(this.#root, copy, 'data')
+  }
+
+  async all(): Promise<string[]> {
+    return (await readdir(this.#root).catch(absent)) ?? []
+  }
+
+  async exists(copy: string): Promise<boolean> {
+    return (await lstat(this.data(copy)).catch(absent)) !== undefined
+  }
+
+  /** Creates a copy atomically. `fill` writes its files into a directory. */
+  async create(copy: string, fill: ((directory: string) => Promise<void>) | undefined): Promise<void> {
+    const partial = path.join(this.#root, copy, 'partial')
+    await this.remove(copy)
+    await mkdir(partial, { recursive: true, mode: 0o700 })
+    try {
+      await fill?.(partial)
+      // After a power failure, truncated files would be synced over the good ones.
+      if (fill) await ask('sync', ['--file-system', partial], hourMs)
+    } catch (error) {
+      await this.remove(copy)
+      throw error
+    }
+    await rename(partial, this.data(copy))
+  }
+
+  /** Whether all files are known to belong to the UID. Changing owners needlessly would make a sync read every file. */
+  async isOwnedBy(copy: string, uid: number): Promise<boolean> {
+    return (await readFile(this.#ownerFile(copy), 'utf8').catch(absent)) === String(uid)
+  }
+
+  /** Gives the files to a user. No task may be able to change them. */
+  async giveTo(copy: string, uid: number): Promise<void> {
+    await giveTo(this.data(copy), uid)
+    await writeFile(this.#ownerFile(copy), String(uid))
+  }
+
+  /** Records that files may get another owner. */
+  async forgetOwner(copy: string): Promise<void> {
+    await rm(this.#ownerFile(copy), { force: true })
+  }
+
+  async remove(copy: string): Promise<void> {
+    await removeVolumeDirectory(path.join(this.#root, copy))
+  }
+
+  #ownerFile(copy: string): string {
+    return path.join(this.#root, copy, 'owner')
+  }
+}
+
+/** Whether the root of shared storage is there, and only the agent can create or replace entries in it. */
+export async function isSafeRoot(root: string): Promise<boolean> {
+  const [stats, real] = await Promise.all([lstat(root).catch(absent), realpath(root).catch(absent)])
+  return real === root && !!stats?.isDirectory() && stats.uid === process.getuid?.() && !(stats.mode & 0o022)
+}
+
+/** Prepares a volume's directory on shared storage, and returns whether it can be mounted. `uid` null means any user. */
+export async function openShared(directory: string, isNew: boolean, uid: number | null): Promise<boolean> {
+  if (!(await isSafeRoot(path.dirname(directory)))) return false
+  // If the directory of a used volume is missing, the file system is not mounted here.
+  if (isNew) await mkdir(directory, { recursive: true, mode: 0o700 })
+  const stats = await lstat(directory).catch(absent)
+  if (!stats?.isDirectory()) return false
+  if (uid === null) await chmod(directory, 0o777)
+  else if (stats.uid !== uid) await chown(directory, uid, uid)
+  return true
+}

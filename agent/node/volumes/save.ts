@@ -1,0 +1,86 @@
+import { createHash } from 'node:crypto'
+import { ProblemError } from '../../../contract/index.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import { storageOf } from '../../state/rules/storage.ts'
+import type { State, StoredTree } from '../../state/state.ts'
+import { chargedBytes, volumeKey, type VolumeRow } from '../../state/volumes.ts'
+import type { Blobs, Space } from '../../store/store.ts'
+import { readManifest } from '../../store/trees/manifest.ts'
+import { replicateTree } from '../../store/trees/replicate.ts'
+import { saveTree } from '../../store/trees/save.ts'
+import type { RunnerTiming } from '../task/context.ts'
+
+export interface SaveContext {
+  readonly cluster: { state(): State }
+  readonly blobs: Blobs
+  readonly space: Space
+  readonly scratch: string
+  readonly timing: Pick<RunnerTiming, 'copyPatience'>
+}
+
+export interface SaveRequest {
+  readonly row: VolumeRow
+  readonly directory: string
+  readonly previous: StoredTree | null
+  /** See `saveTree`. */
+  readonly stableMs: number
+  readonly budget: number
+  readonly signal: AbortSignal
+}
+
+/** Returns the bytes that a volume may hold: its size, or less if the rest of its owner's quota is smaller. */
+export function allowedBytes(state: State, row: VolumeRow): number {
+  const { used, limit } = storageOf(state, row.owner)
+  return Math.min(row.spec.size, Math.max(0, limit - used + chargedBytes(row.status)))
+}
+
+/** Saves a copy of a volume as a tree, on two nodes if possible. `warning` names the files that it lacks. */
+export async function saveVolume(
+  { blobs, space, scratch, timing }: SaveContext,
+  { row, directory, previous, stableMs, budget, signal }: SaveRequest,
+): Promise<{ tree: StoredTree; warning: Message | null }> {
+  // A socket that a shell left behind must not keep the volume on its node.
+  const options = {
+    blobs,
+    space,
+    scratch,
+    signal,
+    budget,
+    stableMs,
+    skipSpecial: true,
+    retainMs: stableMs && 60_000,
+  }
+  const saved = await saveTree(directory, { ...options, previous: previous ?? undefined }).catch(
+    (error: unknown) => {
+      // The earlier tree only saves work, and its nodes may be gone.
+      if (!previous || !isUnavailable(error)) throw error
+      return saveTree(directory, options)
+    },
+  )
+  const holders = await replicateTree(saved.tree, {
+    blobs,
+    key: volumeKey(row),
+    patienceMs: timing.copyPatience,
+    signal,
+  })
+  const warning = saved.unsaved
+    ? message('volume.unsaved', { count: saved.unsaved, files: saved.notes.slice(0, 3) })
+    : null
+  return { tree: { ...saved.tree, holders }, warning }
+}
+
+const isUnavailable = (error: unknown) =>
+  error instanceof ProblemError && ['not_found', 'node_unreachable'].includes(error.code)
+
+/** Returns whether two trees are known to have the same names, modes and content. null is an empty tree. */
+export async function haveSameFiles(blobs: Blobs, a: StoredTree, b: StoredTree | null): Promise<boolean> {
+  const digestOf = async (tree: StoredTree | null) => {
+    const digest = createHash('sha256')
+    if (tree)
+      for await (const { path, type, mode, sha256, target } of readManifest(blobs, tree))
+        digest.update(JSON.stringify([path, type, mode, sha256, target]))
+    return digest.digest('hex')
+  }
+  return (await digestOf(a)) === (await digestOf(b).catch(() => undefined))
+}

@@ -1,0 +1,187 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import type { StoredReason } from '../../../contract/index.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { volumeKey, volumeOf, type VolumeRow } from '../../state/volumes.ts'
+import { ask } from '../detect/tool.ts'
+import type { DiskGuard, Writer } from '../disk/guard.ts'
+import { type Baseline, baselineOf, type DiskUsage, measureUsage } from '../disk/usage.ts'
+import type { MountedVolume } from '../task/records.ts'
+import { allowedBytes } from './save.ts'
+
+/** A running attempt that may write to a volume. */
+export interface VolumeTask {
+  stop(graceSeconds: number): Promise<void>
+  /** Records why it was stopped. */
+  blame(reason: StoredReason): Promise<void>
+  rememberBaseline(baseline: Baseline): Promise<void>
+}
+
+export interface SizeContext {
+  readonly cluster: Pick<Cluster, 'state' | 'propose'>
+  readonly diskGuard: Pick<DiskGuard, 'levels' | 'watch'>
+  readonly node: string
+  /** `disk` is the longest time between two measurements, in ms. */
+  readonly timing: { readonly disk: number }
+}
+
+/** A full volume may still grow by this many bytes, so that a shell can start and write its history. */
+const slackBytes = 1024 ** 2
+/** Bytes per millisecond. A volume is measured before a writer of this speed could fill it. */
+const fastWrite = 1024 ** 2
+/** Seconds. A task goes on writing during its grace period. */
+const graceSeconds = 5
+
+export const measureVolume = (directory: string, signal: AbortSignal): Promise<DiskUsage> =>
+  measureUsage(directory, { folders: [], bytes: 0, mounts: [], pids: [] }, { allThreads: false, signal })
+
+/** Enforces the size of a volume while tasks write to it. The disk guard sees it as one writer, however many they are. */
+export class SizeWatch implements Writer {
+  readonly requested = 0
+  readonly owner: string
+  readonly #volume: MountedVolume
+  readonly #context: SizeContext
+  readonly #tasks = new Set<VolumeTask>()
+  readonly #over = new AbortController()
+  #baseline: Baseline
+  /** The smallest usage since the first task started. A volume that was full by then may only shrink. */
+  #lowest: number
+  #stopping: Promise<void> | undefined
+  #checking: Promise<unknown> = Promise.resolve()
+  #next: Promise<number> | undefined
+
+  constructor(volume: MountedVolume, baseline: Baseline, context: SizeContext) {
+    this.owner = volume.id.split('/')[0] ?? ''
+    this.#volume = volume
+    this.#context = context
+    this.#baseline = baseline
+    this.#lowest = baseline.files
+    if (volume.isOnTaskDisk) context.diskGuard.watch(this, this.#over.signal)
+    this.#poll().catch(() => undefined)
+  }
+
+  /** Whether further tasks need a new watch. */
+  get isOver(): boolean {
+    return this.#over.signal.aborted || this.#stopping !== undefined
+  }
+
+  add(task: VolumeTask, signal: AbortSignal): void {
+    this.#tasks.add(task)
+    const release = () => this.#tasks.delete(task) && !this.#tasks.size && this.#over.abort()
+    if (signal.aborted) release()
+    else signal.addEventListener('abort', release, { once: true })
+  }
+
+  baseline(): Baseline {
+    return this.#baseline
+  }
+
+  measure(signal: AbortSignal): Promise<DiskUsage> {
+    return measureVolume(this.#volume.source, signal)
+  }
+
+  async evict({ grown, discard }: { grown: number; discard: boolean }): Promise<void> {
+    const text = message('volume.node_full', { name: this.#volume.name, bytes: grown })
+    await this.#stopAll({ code: 'disk_exceeded', text }, 0, async () => !discard || this.#hasFreeSpace(1))
+  }
+
+  /** Measures the volume, and stops its tasks if it is too large. Returns the bytes that it may still grow by. Never throws. */
+  check(): Promise<number> {
+    // Callers who arrive during a measurement share the next one, which sees what they wrote.
+    this.#next ??= this.#checking.then(() => {
+      this.#next = undefined
+      return this.#check().catch(() => 0)
+    })
+    return (this.#checking = this.#next)
+  }
+
+  async #check(): Promise<number> {
+    const at = Date.now()
+    const usage = this.#stopping ? undefined : await this.measure(this.#over.signal).catch(() => undefined)
+    if (!usage || this.#stopping) return this.#stopping?.then(() => 0) ?? 0
+    const row = volumeOf(this.#context.cluster.state(), this.#volume.id)
+    const allowed = row ? allowedBytes(this.#context.cluster.state(), row) : 0
+    if (row) this.#report(row, usage.files)
+    this.#lowest = Math.min(this.#lowest, usage.files)
+    const ceiling = this.#lowest < allowed ? allowed : this.#lowest + slackBytes
+    if (usage.files > ceiling) await this.#stopFull(row, usage.files, allowed)
+    else if (this.#hasFreeSpace(1.5)) {
+      this.#baseline = baselineOf(usage, at, this.#context.diskGuard.levels())
+      for (const task of this.#tasks) await task.rememberBaseline(this.#baseline)
+    }
+    return Math.max(0, ceiling - usage.files)
+  }
+
+  async #poll(): Promise<void> {
+    const { disk } = this.#context.timing
+    for (let pause = disk / 32; !this.#stopping;) {
+      await delay(pause, undefined, { signal: this.#over.signal })
+      const began = performance.now()
+      const spare = await this.check()
+      // Measuring many files is slow, so it gets a twentieth of the time at most.
+      pause = Math.max(disk / 32, Math.min(disk, spare / fastWrite), 20 * (performance.now() - began))
+    }
+  }
+
+  #report(row: VolumeRow, bytes: number): void {
+    const { cluster, node } = this.#context
+    const { generation, bytes: known } = row.status
+    if (Math.abs(bytes - known) <= known / 10) return
+    const command = { type: 'volume.usage', id: row.id, key: volumeKey(row), generation, bytes } as const
+    cluster.propose(command, { kind: 'node', node }).catch(() => undefined)
+  }
+
+  async #stopFull(row: VolumeRow | undefined, used: number, allowed: number): Promise<void> {
+    const { name, isOnTaskDisk } = this.#volume
+    const text =
+      row && allowed < row.spec.size
+        ? message('volume.over_quota', { name, used })
+        : message('volume.full', { name, used, size: allowed })
+    // Files are normally retained. Without this bound, one short task after another could fill the disk.
+    const most =
+      this.#lowest < allowed ? Infinity : Math.max(2 * allowed + 1024 ** 3, this.#lowest + slackBytes)
+    const isSmall = async () =>
+      !isOnTaskDisk || most === Infinity || (await this.measure(this.#over.signal)).files <= most
+    await this.#stopAll({ code: 'volume_full', text }, graceSeconds, isSmall)
+  }
+
+  /** Stops the tasks, and then deletes files that changed since the baseline until `isEnough`. */
+  #stopAll(reason: StoredReason, grace: number, isEnough: () => Promise<boolean>): Promise<void> {
+    const tasks = [...this.#tasks]
+    const stop = async () => {
+      await Promise.all(tasks.map((task) => task.blame(reason).then(() => task.stop(grace))))
+      const deleted = await this.#trim(isEnough)
+      const text = message('sentences', { all: [reason.text, ...deleted] })
+      if (deleted.length) for (const task of tasks) await task.blame({ ...reason, text })
+    }
+    return (this.#stopping ??= stop().catch((error: unknown) => {
+      // The engine is down. The next measurement tries again.
+      this.#stopping = undefined
+      throw error
+    }))
+  }
+
+  /** Large files that were written go first. A task can fake modification times, but not change times. */
+  async #trim(isEnough: () => Promise<boolean>): Promise<Message[]> {
+    const since = `@${this.#baseline.at / 1000}`
+    const large = ['-type', 'f', '-size', '+1024k']
+    const names: string[] = []
+    let count = 0
+    for (const tests of [[...large, '-newermt', since], large, []]) {
+      if (await isEnough()) break
+      const words = [this.#volume.source, '-xdev', '-mindepth', '1', '-newerct', since, ...tests, '-delete']
+      const printed = await ask('find', [...words, '-printf', '%.100P\\0'], 600_000).catch(
+        (error: unknown) => ((error as Error).cause as { readonly stdout?: string }).stdout,
+      )
+      const deleted = printed?.split('\0').slice(0, -1) ?? []
+      count += deleted.length
+      names.push(...deleted.slice(0, 5 - names.length).map((name) => JSON.stringify(name)))
+    }
+    return count ? [message('volume.trimmed', { names, more: count - names.length })] : []
+  }
+
+  #hasFreeSpace(floors: number): boolean {
+    return Object.values(this.#context.diskGuard.levels()).every(({ free, floor }) => free >= floors * floor)
+  }
+}

@@ -1,0 +1,234 @@
+import path from 'node:path'
+import type { Logger } from 'pino'
+import { message } from '../../../contract/messages/cluster.ts'
+import { defaultSyncSeconds } from '../../../contract/workload/inputs.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import type { VolumeCommand } from '../../state/commands/volumes.ts'
+import { usersOf } from '../../state/rules/volume-use.ts'
+import { theCluster, type VolumeConflict } from '../../state/state.ts'
+import { allVolumes, isDirty, volumeKey, type VolumeRow } from '../../state/volumes.ts'
+import { du } from '../disk/usage.ts'
+import type { AttemptRecords } from '../task/records.ts'
+import { copyName, isSafeRoot, removeVolumeDirectory, type VolumeDirectories } from './directories.ts'
+import { allowedBytes, haveSameFiles, type SaveContext, saveVolume } from './save.ts'
+
+export interface SyncContext extends SaveContext {
+  readonly cluster: Pick<Cluster, 'state' | 'propose' | 'barrier'>
+  readonly directories: VolumeDirectories
+  readonly records: Pick<AttemptRecords, 'all'>
+  readonly node: string
+  readonly log: Pick<Logger, 'warn'>
+}
+
+interface Job {
+  /** It assumes that nothing changes the files, so it must end before a task may write. */
+  readonly isExclusive: boolean
+  readonly stop: AbortController
+  readonly done: Promise<void>
+}
+
+const mostJobs = 4
+/** A file is synced when it has not changed for this many ms, or for a quarter of a short interval. */
+const longestStableMs = 5000
+const shortestRetryMs = 2000
+
+/** Returns whether an attempt on this node may still have a directory mounted. The state forgets lost attempts earlier. */
+export async function isMounted(
+  records: SyncContext['records'],
+  directory: string,
+  writable = false,
+): Promise<boolean> {
+  const live = (await records.all()).filter(({ phase }) => phase !== 'ended' && phase !== 'collected')
+  return live.some(({ volumes }) =>
+    volumes?.some((one) => one.source === directory && !(writable && one.readOnly)),
+  )
+}
+
+/** Syncs this node's volumes to a second node, saves conflict copies, and deletes the copies that are no longer needed. */
+export class VolumeSync {
+  readonly #context: SyncContext
+  /** By the name of the copy, as are the other maps. */
+  readonly #jobs = new Map<string, Job>()
+  /** When the last sync began, or the first writer was seen, in ms of `performance.now()`. */
+  readonly #syncedAt = new Map<string, number>()
+  /** When a job may run again. A change of `cause` ends the wait. */
+  readonly #resting = new Map<string, { until: number; cause: string }>()
+  #timer: NodeJS.Timeout | undefined
+  #isStopped = false
+
+  constructor(context: SyncContext) {
+    this.#context = context
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    clearTimeout(this.#timer)
+    for (const { stop } of this.#jobs.values()) stop.abort()
+    await Promise.all([...this.#jobs.values()].map(({ done }) => done))
+  }
+
+  /** Resolves when the files of a copy may be changed. */
+  async interrupt(copy: string): Promise<void> {
+    const job = this.#jobs.get(copy)
+    if (!job?.isExclusive) return
+    job.stop.abort()
+    await job.done
+  }
+
+  /** Starts the work that is due. Never throws. */
+  reconcile(): void {
+    if (this.#isStopped) return
+    const { cluster, node } = this.#context
+    const wanted = new Set<string>()
+    let next = Infinity
+    for (const row of allVolumes(cluster.state())) {
+      if (row.status.node === node && isDirty(row.status)) {
+        wanted.add(copyName(row))
+        next = Math.min(next, this.#syncIfDue(row))
+      }
+      for (const conflict of row.status.conflicts.filter((one) => one.node === node && !one.tree)) {
+        const copy = copyName(row, conflict.generation)
+        wanted.add(copy)
+        next = Math.min(
+          next,
+          this.#run(copy, '', false, (signal) => this.#saveConflict(row, conflict, signal)),
+        )
+      }
+    }
+    for (const map of [this.#syncedAt, this.#resting])
+      for (const copy of map.keys()) if (!wanted.has(copy)) map.delete(copy)
+    for (const [copy, { stop }] of this.#jobs) if (!wanted.has(copy)) stop.abort()
+    clearTimeout(this.#timer)
+    if (next < Infinity) this.#timer = setTimeout(() => this.reconcile(), next - performance.now()).unref()
+  }
+
+  /** Returns when to look at the volume again. */
+  #syncIfDue(row: VolumeRow): number {
+    const copy = copyName(row)
+    const writers = usersOf(this.#context.cluster.state(), row).filter(({ read_only }) => !read_only)
+    const cause = `${row.status.writers} ${writers.length > 0} ${row.spec.size}`
+    const seconds = writers.map(({ workload }) => workload.spec.sync_interval_seconds ?? defaultSyncSeconds)
+    const intervalMs = seconds.length ? 1000 * Math.min(...seconds) : 0
+    const last = this.#syncedAt.get(copy) ?? performance.now()
+    this.#syncedAt.set(copy, last)
+    if (performance.now() < last + intervalMs) return last + intervalMs
+    return this.#run(copy, cause, !writers.length, async (signal) => {
+      const began = performance.now()
+      const restMs = await this.#sync(row, Math.min(longestStableMs, intervalMs / 4), signal)
+      this.#syncedAt.set(copy, began)
+      return restMs
+    })
+  }
+
+  /** Starts a job unless it must wait, and returns when to try again. The job returns how long to rest, in ms. */
+  #run(
+    copy: string,
+    cause: string,
+    isExclusive: boolean,
+    work: (signal: AbortSignal) => Promise<number>,
+  ): number {
+    const resting = this.#resting.get(copy)
+    const began = performance.now()
+    if (resting?.cause === cause && began < resting.until) return resting.until
+    if (this.#jobs.has(copy) || this.#jobs.size >= mostJobs) return Infinity
+    const stop = new AbortController()
+    const done = work(stop.signal)
+      .catch((err: unknown) => {
+        if (!stop.signal.aborted) this.#context.log.warn({ err, copy }, 'failed to sync a volume; retrying')
+        return Math.max(shortestRetryMs, stop.signal.aborted ? 0 : performance.now() - began)
+      })
+      .then((restMs) => {
+        this.#resting.set(copy, { until: performance.now() + restMs, cause })
+        this.#jobs.delete(copy)
+        this.reconcile()
+      })
+    this.#jobs.set(copy, { isExclusive, stop, done })
+    return Infinity
+  }
+
+  /** `stableMs` is 0 for the sync after the last writer. */
+  async #sync(row: VolumeRow, stableMs: number, signal: AbortSignal): Promise<number> {
+    const { cluster, directories, records } = this.#context
+    const { generation, syncs, writers, tree: previous } = row.status
+    const directory = directories.data(copyName(row))
+    if (!stableMs && (await isMounted(records, directory, true))) return shortestRetryMs
+    const report = { id: row.id, key: volumeKey(row), generation, syncs, writers: stableMs ? null : writers }
+    if (!(await directories.exists(copyName(row)))) {
+      if (!stableMs)
+        await this.#propose({ type: 'volume.sync', ...report, tree: null, bytes: 0, warning: null })
+      return shortestRetryMs
+    }
+    // A volume that is somewhat over its size is still protected.
+    const budget = 2 * allowedBytes(cluster.state(), row)
+    const saved = await saveVolume(this.#context, {
+      row,
+      directory,
+      previous,
+      stableMs,
+      budget,
+      signal,
+    }).catch((error: unknown) => {
+      signal.throwIfAborted()
+      return { tree: null, warning: message('verbatim', { text: (error as Error).message.slice(0, 300) }) }
+    })
+    const bytes = 1024 * (await du('-k', [directory], signal))
+    await this.#propose({ type: 'volume.sync', ...report, ...saved, bytes })
+    if (!saved.warning) return stableMs
+    return saved.tree && !stableMs ? 1000 * defaultSyncSeconds : 30_000
+  }
+
+  async #saveConflict(
+    row: VolumeRow,
+    { generation, base }: VolumeConflict,
+    signal: AbortSignal,
+  ): Promise<number> {
+    const { directories, records, blobs } = this.#context
+    const copy = copyName(row, generation)
+    const directory = directories.data(copy)
+    if (await isMounted(records, directory, true)) return shortestRetryMs
+    // The quota must not keep the only copy of these files from being saved.
+    const request = { row, directory, previous: base, stableMs: 0, budget: 2 * row.spec.size, signal }
+    const saved = (await directories.exists(copy)) && (await saveVolume(this.#context, request))
+    const isNewer = saved && (saved.warning || !(await haveSameFiles(blobs, saved.tree, base)))
+    const report = { id: row.id, key: volumeKey(row), generation }
+    await this.#propose({
+      type: 'volume.conflict',
+      ...report,
+      ...(isNewer ? saved : { tree: null, warning: null }),
+    })
+    return shortestRetryMs
+  }
+
+  /** Deletes the copies of volumes that have moved or were deleted, and deleted volumes on shared storage. */
+  async sweep(): Promise<void> {
+    const { cluster, directories, records } = this.#context
+    const trash = () => cluster.state().cluster.get(theCluster)?.volume_trash ?? []
+    const copies = await directories.all()
+    if (!this.#unneeded(copies).length && !trash().length) return
+    // A replica that lags, or is being rebuilt, lacks rows.
+    await cluster.barrier()
+    for (const copy of this.#unneeded(copies))
+      if (!this.#jobs.has(copy) && !(await isMounted(records, directories.data(copy))))
+        await directories.remove(copy)
+    for (const directory of trash()) {
+      if (!(await isSafeRoot(path.dirname(directory)))) continue
+      await removeVolumeDirectory(directory)
+      await this.#propose({ type: 'volumes.purged', directories: [directory] })
+    }
+  }
+
+  #unneeded(copies: readonly string[]): string[] {
+    const { cluster, node } = this.#context
+    const needed = new Set<string>()
+    for (const row of copies.length ? allVolumes(cluster.state()) : []) {
+      if (row.status.node === node) needed.add(copyName(row))
+      for (const { generation, tree, warning } of row.status.conflicts)
+        if (!tree || warning) needed.add(copyName(row, generation))
+    }
+    return copies.filter((copy) => !needed.has(copy))
+  }
+
+  async #propose(command: VolumeCommand): Promise<void> {
+    await this.#context.cluster.propose(command, { kind: 'node', node: this.#context.node })
+  }
+}

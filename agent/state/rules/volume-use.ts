@@ -1,0 +1,204 @@
+// How workloads and nodes change a volume. See docs/decisions/0017-volumes.md.
+import { ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import { defaultVolumeBytes, homeVolume, volumeUses } from '../../../contract/kinds/volume.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { Placement } from '../commands.ts'
+import { resourceKey } from '../references.ts'
+import type { State, TaskRow, VolumeStatus, WorkloadRow } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import {
+  allVolumes,
+  isDirty,
+  needsNode,
+  survivingTree,
+  volumeOf,
+  type VolumeRow,
+  volumesOf,
+} from '../volumes.ts'
+import { occupantsOf } from './allocations.ts'
+import { put } from './resources.ts'
+
+export function setStatus(tx: Transaction, row: VolumeRow, change: Partial<VolumeStatus>): void {
+  const entries = Object.entries(change) as [keyof VolumeStatus, unknown][]
+  if (entries.some(([field, value]) => row.status[field] !== value))
+    tx.put('resources', resourceKey(row), { ...row, status: { ...row.status, ...change } })
+}
+
+export const subjectOf = ({ id }: VolumeRow) => ({ kind: 'volume', id }) as const
+
+/** Throws ProblemError `invalid_spec` if a spec mounts a volume that its owner does not have. */
+export function checkVolumes(state: State, { volumes = [] }: WorkloadSpec, owner: string): void {
+  for (const [at, { name }] of volumes.entries())
+    if (name !== homeVolume && !volumeOf(state, `${owner}/${name}`))
+      throw new ProblemError('invalid_spec', `Volume ${name} not found.`, {
+        errors: [{ pointer: `/volumes/${at}`, message: `you have no volume named ${name}` }],
+        hint: `Create it with \`submarine volume set ${name} --size 10Gi\`.`,
+      })
+}
+
+/** Creates a user's home volume on first use. */
+export function ensureHome(tx: Transaction, spec: WorkloadSpec, owner: string): void {
+  const id = `${owner}/${homeVolume}`
+  if (volumeOf(tx.state, id) || !volumeUses(spec).some(({ name }) => name === homeVolume)) return
+  const content = { team: null, description: '', spec: { size: defaultVolumeBytes } }
+  put(tx, { type: 'resource.put', kind: 'volume', id, version: 1, ...content })
+}
+
+/** Returns the tasks on a volume's node that mount it. */
+export function usersOf(state: State, { id, status }: VolumeRow) {
+  return occupantsOf(state, status.node ?? '').flatMap((task) => {
+    const workload = state.workloads.get(task.workload)
+    const use = workload && volumesOf(state, workload).find(({ row }) => row.id === id)
+    return use ? [{ task, workload, read_only: use.read_only }] : []
+  })
+}
+
+/** Moves a workload's volumes to the node of its tasks. A constraint has already kept them on the node of a pinned one. */
+export function attachVolumes(
+  tx: Transaction,
+  workload: WorkloadRow,
+  placements: readonly Placement[],
+): void {
+  for (const { row } of volumesOf(tx.state, workload)) {
+    const node = placements[0]?.node ?? ''
+    if (row.status.shared_root) setStatus(tx, row, { generation: 1 })
+    else if (placements.some((one) => one.node !== node))
+      throw new ProblemError('conflict', `The tasks that mount the volume ${row.id} must run on one node.`)
+    else
+      setStatus(tx, row, {
+        ...(row.status.node !== node && moved(tx, row, node)),
+        in_use: true,
+        fenced: false,
+      })
+  }
+}
+
+function moved(tx: Transaction, row: VolumeRow, node: string): Partial<VolumeStatus> {
+  const { status } = row
+  const next = { node, generation: status.generation + 1, synced_writers: status.writers, warning: null }
+  const before = tx.get('nodes', status.node ?? '')
+  if (!before) return next
+  const names = { name: row.id, from: before.name, to: tx.get('nodes', node)?.name ?? node }
+  if (!needsNode(status)) {
+    tx.event('volume.moved', subjectOf(row), message('volume.moved', names))
+    return next
+  }
+  const base = survivingTree(status) ?? null
+  tx.event(
+    'volume.failed_over',
+    subjectOf(row),
+    message('volume.failed_over', { ...names, at: base?.as_of ?? null }),
+  )
+  const { generation } = status
+  const conflict = { generation, node: before.id, node_name: before.name, created_at: tx.at, base }
+  const conflicts = [...status.conflicts, { ...conflict, tree: null, warning: null }]
+  return { ...next, tree: base, fallback: null, bytes: base?.bytes ?? 0, conflicts }
+}
+
+const mountedBy = (tx: Transaction, task: TaskRow) =>
+  volumesOf(tx.state, tx.getOrThrow('workloads', task.workload, 'workload'))
+
+/** Records that an attempt may write from now on. Its node announces this through the log before it starts. */
+export function beginWriting(tx: Transaction, task: TaskRow): void {
+  for (const { row, read_only } of mountedBy(tx, task))
+    if (!read_only) setStatus(tx, row, { writers: row.status.writers + 1 })
+}
+
+/** Called after an attempt has ended. */
+export function detachVolumes(tx: Transaction, task: TaskRow): void {
+  for (const { row } of mountedBy(tx, task))
+    if (row.status.in_use) setStatus(tx, row, { in_use: usersOf(tx.state, row).length > 0 })
+}
+
+/** Called after a writer was lost with its node. Its volumes may move as soon as the task itself may. */
+export function fenceVolumesOf(tx: Transaction, task: TaskRow): void {
+  for (const { row, read_only } of mountedBy(tx, task))
+    if (!read_only && row.status.node === task.node && mayBeFenced(row.status))
+      setStatus(tx, row, { fenced: true })
+}
+
+export const mayBeFenced = (status: VolumeStatus): boolean =>
+  !status.in_use && !status.fenced && needsNode(status)
+
+const volumesOn = (state: State, node: string) =>
+  allVolumes(state).filter(({ status }) => status.node === node)
+
+/** Lets the unused volumes of a lost node move without their newest files. */
+export function fenceVolumesOn(tx: Transaction, node: string): void {
+  for (const row of volumesOn(tx.state, node))
+    if (mayBeFenced(row.status)) setStatus(tx, row, { fenced: true })
+}
+
+/** A volume that has not moved by the time its node returns waits for the sync, and loses nothing. */
+export function unfenceVolumesOn(tx: Transaction, node: string): void {
+  for (const row of volumesOn(tx.state, node)) setStatus(tx, row, { fenced: false })
+}
+
+/** Whether a node has yet to sync a volume. A sync that has failed is not waited for. */
+export const isSyncing = (state: State, node: string): boolean =>
+  volumesOn(state, node).some(({ status }) => isDirty(status) && !status.warning && !status.fenced)
+
+/** Returns a volume that would lose files if the node were removed. */
+export function volumeNeeding(state: State, node: string): VolumeRow | undefined {
+  const isAlone = (holders: readonly string[] = []) => holders.length === 1 && holders[0] === node
+  return allVolumes(state).find(
+    ({ status }) =>
+      (status.node === node && isDirty(status)) ||
+      isAlone(status.tree?.holders) ||
+      status.conflicts.some(
+        (one) => (one.node === node && (!one.tree || one.warning)) || isAlone(one.tree?.holders),
+      ),
+  )
+}
+
+/**
+ * Updates all volumes after nodes were removed or got new IDs. `idNow` returns a node's new ID, or null if it is gone.
+ * `gone` names the removed nodes in the events about lost files.
+ */
+export function replaceVolumeNodes(
+  tx: Transaction,
+  idNow: (node: string) => string | null,
+  gone: readonly string[],
+): void {
+  const kept = (tree: VolumeStatus['tree']) => {
+    const holders = tree?.holders.flatMap((holder) => idNow(holder) ?? []) ?? []
+    return tree && holders.length ? { ...tree, holders } : null
+  }
+  for (const row of allVolumes(tx.state)) {
+    const { status } = row
+    if (status.shared_root || status.generation === 0) continue
+    const node = status.node && idNow(status.node)
+    const [newest, fallback] = [kept(status.tree), kept(status.fallback)]
+    const tree = newest ?? fallback
+    const isTreeLost = status.tree !== null && newest === null
+    if (!node && (isTreeLost || isDirty(status))) {
+      const names = { name: row.id, node: gone.join(', ') }
+      tx.event(
+        'volume.data_lost',
+        subjectOf(row),
+        message('volume.data_lost', { ...names, at: tree?.as_of ?? null }),
+      )
+    }
+    const conflicts = status.conflicts.flatMap((one) => {
+      const now = { ...one, node: idNow(one.node) ?? one.node, tree: kept(one.tree) }
+      if (one.tree ? now.tree : idNow(one.node)) return [now]
+      tx.event(
+        'volume.data_lost',
+        subjectOf(row),
+        message('volume.conflict_lost', { name: row.id, node: one.node_name }),
+      )
+      return []
+    })
+    // A node that still has the directory syncs it again.
+    const here = node
+      ? { writers: status.writers + Number(isTreeLost) }
+      : {
+          in_use: false,
+          fenced: false,
+          warning: null,
+          synced_writers: status.writers,
+          bytes: tree?.bytes ?? 0,
+        }
+    setStatus(tx, row, { ...here, node, tree, fallback: newest && fallback, conflicts })
+  }
+}

@@ -1,0 +1,81 @@
+import { hash } from 'node:crypto'
+import type { Constraint } from '../../contract/index.ts'
+import { type VolumeUse, volumeUses } from '../../contract/kinds/volume.ts'
+import { resourceOf, resourceRefs } from './references.ts'
+import type { ResourceRow, State, StoredTree, VolumeStatus, WorkloadRow } from './state.ts'
+
+export type VolumeRow = ResourceRow<{ size: number }> & { readonly status: VolumeStatus }
+type Resources = Pick<State, 'resources'>
+
+export const volumeOf = (state: Resources, id: string) =>
+  resourceOf(state, 'volume', id) as VolumeRow | undefined
+
+export const allVolumes = (state: Resources) =>
+  resourceRefs.find(state.resources, 'kind:volume') as VolumeRow[]
+
+export const volumeName = ({ id, owner }: VolumeRow): string => id.slice(owner.length + 1)
+
+/** Returns a file name for a volume. A later volume of the same name gets another one. */
+export const volumeKey = ({ id, created_at }: ResourceRow): string =>
+  `${id.replace('/', '.')}.${hash('sha256', `${id} ${created_at}`).slice(0, 10)}`
+
+/** Returns the directory of a volume on shared storage, or null if the volume is on a node. */
+export const sharedPathOf = (row: VolumeRow): string | null =>
+  row.status.shared_root && `${row.status.shared_root}/${volumeKey(row)}`
+
+/** Returns the volumes that a workload mounts, without those that were deleted with their owner. */
+export function volumesOf(
+  state: Resources,
+  { owner, spec }: Pick<WorkloadRow, 'owner' | 'spec'>,
+): (VolumeUse & { row: VolumeRow })[] {
+  return volumeUses(spec).flatMap((use) => {
+    const row = volumeOf(state, `${owner}/${use.name}`)
+    return row ? [{ ...use, row }] : []
+  })
+}
+
+/** Whether the volume's node may have files that are newer than its tree. */
+export const isDirty = ({ node, writers, synced_writers }: VolumeStatus): boolean =>
+  node !== null && writers > synced_writers
+
+/** Returns the newest tree that survives the loss of the volume's node: null if there never was one, otherwise undefined. */
+export function survivingTree({ node, tree, fallback }: VolumeStatus): StoredTree | null | undefined {
+  return tree && [tree, fallback].find((one) => one?.holders.some((holder) => holder !== node))
+}
+
+/** Whether the volume's node has files that no other node has. */
+export const needsNode = (status: VolumeStatus): boolean =>
+  isDirty(status) || survivingTree(status) !== status.tree
+
+/** Whether tasks that mount the volume must run on its current node. */
+export function isPinned(status: VolumeStatus): boolean {
+  if (status.in_use) return true
+  return status.fenced ? survivingTree(status) === undefined : needsNode(status)
+}
+
+/** Returns the constraint that a task runs on a volume's node. Users cannot write it themselves. */
+export const volumeConstraint = (row: VolumeRow): Constraint => ({
+  attribute: 'volume',
+  operator: '=',
+  values: [row.status.node ?? '', volumeName(row)],
+})
+
+export const isVolumeConstraint = ({ attribute }: Constraint): boolean => attribute === 'volume'
+
+/** Returns the trees that must be retained for a volume. */
+export const treesOfVolume = ({ status }: VolumeRow): StoredTree[] =>
+  [status.tree, status.fallback, ...status.conflicts.map(({ tree }) => tree)].filter((tree) => tree !== null)
+
+/** Returns the bytes that a volume's files count against its owner's quota. A tree stores holes and hard links in full. */
+export const chargedBytes = ({ bytes, tree }: VolumeStatus): number => Math.max(bytes, tree?.bytes ?? 0)
+
+/** Returns the bytes of a user's volumes, including conflict copies. */
+export function volumeBytesOf({ resources }: Resources, owner: string): number {
+  let sum = 0
+  for (const row of resourceRefs.find(resources, `owner:${owner}`)) {
+    if (row.kind !== 'volume') continue
+    const { status } = row as VolumeRow
+    sum += status.conflicts.reduce((bytes, { tree }) => bytes + (tree?.bytes ?? 0), chargedBytes(status))
+  }
+  return sum
+}

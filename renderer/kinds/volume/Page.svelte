@@ -1,0 +1,59 @@
+<script lang="ts">
+  import type { Volume } from '../../../contract/kinds/volume.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { href } from '../../app/routes.ts'
+  import { t } from '../../messages/volumes.ts'
+  import Badge from '../../ui/Badge.svelte'
+  import Button from '../../ui/Button.svelte'
+  import { bytes, unknown } from '../../ui/format.ts'
+  import ResourcePage from '../ResourcePage.svelte'
+  import { icon } from './icon.ts'
+  import StorageDialog from './StorageDialog.svelte'
+  import VolumeDialog from './VolumeDialog.svelte'
+  import VolumeFiles from './VolumeFiles.svelte'
+
+  const { router, login } = getConsole()
+  const id = $derived(router.query('volume'))
+  let editsStorage = $state(false)
+  const tones = {
+    idle: 'neutral',
+    in_use: 'good',
+    syncing: 'accent',
+    unsynced: 'warn',
+    unreachable: 'bad',
+  } as const
+  const columns = $derived([
+    { key: 'bytes', title: t.used, cell: used, by: (one: Volume) => one.used_bytes },
+    { key: 'state', title: t.state, cell: status },
+    { key: 'location', title: t.location, cell: location },
+    { key: 'files', title: t.files, cell: files },
+  ])
+</script>
+
+{#snippet used(one: Volume)}{bytes(one.used_bytes)} / {bytes(one.size)}{/snippet}
+{#snippet status({ state, conflicts }: Volume)}
+  <Badge tone={tones[state]}>{t[state]}</Badge>
+  {#if conflicts.length}<Badge tone="warn">{t.conflicts(conflicts.length)}</Badge>{/if}
+{/snippet}
+{#snippet location(one: Volume)}{one.shared_path ? t.shared : (one.node ?? unknown)}{/snippet}
+{#snippet files(one: Volume)}
+  <a href={href('volumes', undefined, { volume: one.id })} aria-label={t.browseOne(one.id)}>{t.browse}</a>
+{/snippet}
+
+{#if id}
+  {#key id}<VolumeFiles {id} />{/key}
+{:else}
+  <ResourcePage kind="volume" {icon} texts={t} {columns} live>
+    {#snippet form(volume, close)}<VolumeDialog {volume} {close} />{/snippet}
+  </ResourcePage>
+  {#if login.may('volumeStorage.set')}
+    <p><Button small onclick={() => (editsStorage = true)}>{t.editStorage}</Button></p>
+    {#if editsStorage}<StorageDialog close={() => (editsStorage = false)} />{/if}
+  {/if}
+{/if}
+
+<style>
+  p {
+    margin-top: 1rem;
+  }
+</style>

@@ -1,0 +1,74 @@
+import { texts } from './language.ts'
+
+export const t = texts({
+  create: ['New volume', '新建存储卷'],
+  empty: ['No volumes', '没有存储卷'],
+  hint: [
+    'A volume is a directory that outlives experiments and is synced to a second node. Your home volume is created on first use.',
+    '存储卷是在实验结束后仍然保留的目录，并会同步到第二个节点。您的 home 卷会在首次使用时创建。',
+  ],
+  deleteEffect: [
+    'All its files and conflict copies are deleted. This cannot be undone.',
+    '将删除其中的所有文件和冲突副本，且无法恢复。',
+  ],
+  size: ['Size limit', '容量上限'],
+  sizeHint: [
+    'Only the space that is used counts against your storage quota.',
+    '只有已用空间计入您的存储配额。',
+  ],
+  used: ['Used', '已用'],
+  state: ['State', '状态'],
+  idle: ['Idle', '空闲'],
+  in_use: ['In use', '使用中'],
+  syncing: ['Syncing', '同步中'],
+  unsynced: ['Sync incomplete', '同步不完整'],
+  unreachable: ['Node unreachable', '节点不可达'],
+  location: ['Location', '位置'],
+  shared: ['Shared storage', '共享存储'],
+  files: ['Files', '文件'],
+  browse: ['Browse', '浏览'],
+  browseOne: [(id: string) => `Browse ${id}`, (id) => `浏览 ${id}`],
+  syncedAt: ['These are the files of the last sync, {time}.', '以下是上次同步（{time}）时的文件。'],
+  noFiles: ['No files have been synced', '尚未同步任何文件'],
+  sharedFiles: [
+    'This volume is on shared storage. Mount it in an experiment to see its files.',
+    '此存储卷位于共享存储上。请在实验中挂载后查看其文件。',
+  ],
+
+  conflicts: [
+    (count: number) => (count === 1 ? '1 conflict copy' : `${count} conflict copies`),
+    (count) => `${count} 个冲突副本`,
+  ],
+  conflict: [(id: number) => `Conflict copy ${id}`, (id) => `冲突副本 ${id}`],
+  conflictSaved: [
+    (node: string) => `${node} had newer files when the volume moved away. Download the ones that you need.`,
+    (node) => `存储卷迁出时，${node} 上有较新的文件。请下载您需要的文件。`,
+  ],
+  conflictAwaited: [
+    (node: string) => `${node} may have newer files. They are saved here if the node returns.`,
+    (node) => `${node} 上可能有较新的文件。节点恢复后，它们会保存在这里。`,
+  ],
+  deleteConflict: [(id: number) => `Delete conflict copy ${id}`, (id) => `删除冲突副本 ${id}`],
+  deleteConflictEffect: [
+    'Its files are deleted. The volume does not change.',
+    '将删除其中的文件，存储卷本身不受影响。',
+  ],
+  conflictDeleted: ['Deleted the conflict copy', '已删除冲突副本'],
+  conflictNotDeleted: ['Could not delete the conflict copy', '无法删除冲突副本'],
+
+  storage: ['Storage of new volumes', '新存储卷的存储位置'],
+  editStorage: ['Set shared storage', '设置共享存储'],
+  sharedPath: ['Shared directory', '共享目录'],
+  sharedPathHint: [
+    "A directory that all nodes share, such as one on NFS, and that only root can write to. Leave it empty to use the nodes' disks. Existing volumes stay where they are.",
+    '所有节点共享（如位于 NFS 上）且仅 root 可写的目录。留空则使用节点磁盘。现有存储卷的位置不变。',
+  ],
+  storageSaved: ['Saved the storage of new volumes', '已保存新存储卷的存储位置'],
+
+  mounts: ['Volumes', '存储卷'],
+  mountsHint: [
+    (names: string) =>
+      `One \`NAME:TARGET[:ro]\` per line. A relative target is below /code. Your volumes: ${names}.`,
+    (names) => `每行一个 \`NAME:TARGET[:ro]\`。相对目标路径位于 /code 之下。您的存储卷：${names}。`,
+  ],
+})

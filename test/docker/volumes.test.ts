@@ -1,0 +1,161 @@
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { loadBaseImage } from '../../agent/api/images/base-image.ts'
+import { runCli } from '../../cli/testing/run-cli.ts'
+import type { ExperimentInput } from '../../contract/index.ts'
+import type { Volume } from '../../contract/kinds/volume.ts'
+import { type Agent, eventually, Lab } from '../cluster/lab.ts'
+import { needs } from '../setup/needs.ts'
+import { type Engine, startEngine } from './engine.ts'
+
+describe('volumes', needs.engine, () => {
+  let root: string
+  let engine: Engine
+  let lab: Lab
+
+  beforeAll(async () => {
+    // An engine's sockets need a short path.
+    root = await mkdtemp('/tmp/e-')
+    engine = await startEngine({ root })
+    const { tag } = await loadBaseImage(engine.docker)
+    lab = await Lab.start({ docker: { socket: engine.socket, image: tag } })
+  })
+  afterAll(async () => {
+    await lab?.stop()
+    await engine?.stop()
+    await rm(root, { recursive: true, force: true, maxRetries: 10 })
+  })
+
+  async function cli(...args: string[]): Promise<string> {
+    const env = {
+      SUBMARINE_API: lab.agents.find(({ running }) => running)?.url ?? '',
+      SUBMARINE_TOKEN: lab.token,
+    }
+    const { code, stdout, stderr } = await runCli(args, { cwd: root, env })
+    expect(code, stderr).toBe(0)
+    return stdout
+  }
+  const submit = (command: string, spec: Partial<ExperimentInput>) =>
+    lab.submit({ name: 'job', command, resources: 'cpu=0.5, memory=64Mi', ...spec })
+  const on = (host: number) => ({ constraints: [`node = host-${host}`] })
+
+  /** Runs a command that must succeed, and returns its node and its own output. */
+  async function run(command: string, spec: Partial<ExperimentInput>) {
+    const { id, state, reason, tasks } = await lab.ended((await submit(command, spec)).id)
+    const log = await lab.logOf(id)
+    expect(state, `${reason?.message}\n${log.join('\n')}`).toBe('Succeeded')
+    return { node: tasks[0]?.node_name, log: log.filter((line) => !line.startsWith('[submarine]')) }
+  }
+  const get = (volume: string) => lab.client().call('volumes.get', { params: { volume } })
+  const until = (volume: string, is: (volume: Volume) => unknown) =>
+    eventually(`${volume}: ${String(is)}`, async () => is(await get(volume)))
+  const copiesOn = async ({ data }: Agent, volume: string) =>
+    (await readdir(path.join(data, 'tasks/.volumes')).catch(() => [])).filter((name) =>
+      name.includes(`.${volume}.`),
+    )
+
+  it('are reused on their node, move with their links and modes, and free the disk when deleted', async () => {
+    await cli('volume', 'set', 'data', '--size', '100Mi')
+    const volumes = ['data:/data']
+    await run('cd /data; mkdir empty; mkfifo pipe; umask 027; echo one > run; ln -s run latest', {
+      volumes,
+      ...on(2),
+    })
+    expect(
+      await run('cat /data/latest; touch /data/x || echo refused', { volumes: ['data:/data:ro'] }),
+    ).toMatchObject({
+      node: 'host-2',
+      log: expect.arrayContaining(['one', 'refused']),
+    })
+    const moved = await run('cd data; cat latest; stat -c %a run; rmdir empty && echo two > more', {
+      volumes: ['data:data'],
+      ...on(3),
+    })
+    expect(moved.log).toEqual(['one', '640'])
+    await until(
+      'data',
+      ({ state, node, replicas }) => state === 'idle' && node === 'host-3' && replicas === 2,
+    )
+    expect(await cli('volume', 'files', 'data')).toMatch(/latest -> run.*\nmore +4 B\nrun /)
+    await eventually(
+      'the old copy is deleted',
+      async () => !(await copiesOn(lab.agentOf('node-2'), 'data')).length,
+    )
+    expect(await copiesOn(lab.agentOf('node-3'), 'data')).toHaveLength(1)
+    await cli('volume', 'delete', 'data', '--yes')
+    await eventually(
+      'the copy is deleted',
+      async () => !(await copiesOn(lab.agentOf('node-3'), 'data')).length,
+    )
+  })
+
+  it('include a home, which batch jobs get only on request, and which does not hold the cache', async () => {
+    await run('echo mine > ~/notes; echo big > ~/.cache/model', { home: true, ...on(1) })
+    expect((await run('ls ~', {})).log).toEqual([])
+    expect((await run('cat ~/notes; ls ~/.cache/', { home: true, ...on(2) })).log).toEqual(['mine'])
+    await lab.client().call('policy.set', { body: { root: ['*'] } })
+    await run('mkdir ~/by-root; touch ~/.cache/other', { home: true, user: 'root' })
+    await run('touch ~/by-root/file', { home: true })
+  })
+
+  it('stop a task that exceeds their size, and can then be mounted to delete files', async () => {
+    await cli('volume', 'set', 'small', '--size', '2Mi')
+    const volumes = ['small:/data']
+    const { id } = await submit('head -c 5000000 /dev/urandom > /data/big; sleep 600', {
+      volumes,
+      retries: 3,
+    })
+    expect(await lab.ended(id)).toMatchObject({
+      state: 'Failed',
+      tasks: [{ attempt: 1, reason: { code: 'volume_full', message: expect.stringContaining('of 2 MiB') } }],
+    })
+    await run('rm /data/big', { volumes })
+    await until('small', ({ state, used_bytes }) => state === 'idle' && used_bytes < 100_000)
+  })
+
+  it('continue from the last sync when their node is lost, and keep its newer files as a conflict copy', async () => {
+    await cli('volume', 'set', 'work')
+    const command = 'cat /work/step && exit; echo synced > /work/step; sleep 600'
+    const spec = { volumes: ['work:/work'], sync_interval: '1s', retries: 1, affinities: ['node = host-3'] }
+    const { id } = await submit(command, spec)
+    const files = () => lab.client().call('volumes.files', { params: { volume: 'work' } })
+    await eventually('the running task is synced', async () => (await files()).items[0]?.bytes)
+    const lost = lab.agentOf('node-3')
+    await lost.kill()
+    const [copy = ''] = await copiesOn(lost, 'work')
+    await writeFile(path.join(lost.data, 'tasks/.volumes', copy, 'data/step'), 'newer\n')
+    await until('work', ({ state }) => state === 'unreachable')
+    expect((await lab.get(id)).tasks[0]?.attempt).toBe(1)
+    await lab.client().call('nodes.confirm_down', { params: { node: lost.name } })
+    expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 2 }] })
+    expect(await lab.logOf(id)).toContain('synced')
+
+    await lost.start()
+    await until('work', ({ conflicts }) => conflicts[0]?.files)
+    expect(await cli('volume', 'conflicts', 'work')).toMatch(/\n1 +host-3 .* saved/)
+    await cli('volume', 'download', 'work', 'step', '--conflict', '1', '--to', 'theirs')
+    await cli('volume', 'download', 'work', 'step')
+    const read = (name: string) => readFile(path.join(root, name), 'utf8')
+    expect([await read('theirs'), await read('step')]).toEqual(['newer\n', 'synced\n'])
+    await eventually('the old copy is deleted', async () => !(await copiesOn(lost, 'work')).length)
+    await cli('volume', 'delete-conflict', 'work', '1', '--yes')
+    expect((await get('work')).conflicts).toEqual([])
+  })
+
+  it('on shared storage are used by several nodes at once', async () => {
+    const shared = path.join(root, 'nfs')
+    await cli('volume', 'storage', shared)
+    await cli('volume', 'set', 'common')
+    const volumes = ['common:/common']
+    const unmounted = await lab.ended((await submit('true', { volumes })).id)
+    expect(unmounted.reason?.message).toMatch(/is missing on this node/)
+    await mkdir(shared, { mode: 0o700 })
+    const meet = (own: number, other: number) =>
+      run(`touch /common/${own}; until [ -e /common/${other} ]; do sleep 0.1; done`, { volumes, ...on(own) })
+    await Promise.all([meet(1, 2), meet(2, 1)])
+    expect(await readdir((await get('common')).shared_path ?? '')).toEqual(['1', '2'])
+    await cli('volume', 'delete', 'common', '--yes')
+    await eventually('the directory is deleted', async () => !(await readdir(shared)).length)
+  })
+})
