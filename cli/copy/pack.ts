@@ -34,7 +34,7 @@ async function* walk(file: string, name: string, skip: Counter['skip']): AsyncGe
   }
 }
 
-async function* packOne({ file, name, stats }: Found, tally: Counter): AsyncGenerator<Buffer> {
+async function* packOne({ file, name, stats }: Found, tally: Counter): AsyncGenerator<Buffer, void, void> {
   // Windows has no execute bits, and a directory without them could not be entered.
   const mode = process.platform === 'win32' ? 0o755 : stats.mode & 0o777
   const entry = { name, mode, mtime: stats.mtime, size: 0, link: '' }

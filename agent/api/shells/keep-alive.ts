@@ -30,7 +30,7 @@ export class KeepAlives {
   async renew(id: string): Promise<void> {
     const { leader, isLeader } = this.#cluster.status()
     if (isLeader || leader === null) return this.#record(id)
-    await discard(await this.#cluster.peers.request(leader, { method: 'POST', path: prefix + id }))
+    discard(await this.#cluster.peers.request(leader, { method: 'POST', path: prefix + id }))
   }
 
   /** Counts one period, and stops the workloads whose grace period is over. Never throws. */

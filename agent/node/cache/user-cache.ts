@@ -158,6 +158,6 @@ export class UserCache {
 
 /** Most caches are empty, and this is much cheaper than running du. */
 async function isEmpty(directory: string): Promise<boolean> {
-  const entries = await opendir(directory).catch(absent)
-  return !(await entries?.read().finally(() => entries.close()))
+  for await (const _ of (await opendir(directory).catch(absent)) ?? []) return false
+  return true
 }

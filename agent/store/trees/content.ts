@@ -45,7 +45,7 @@ export class TreeContent {
     if (held) yield held
   }
 
-  async *#chunks(parts: readonly Part[], from: number, to: number): AsyncGenerator<Buffer> {
+  async *#chunks(parts: readonly Part[], from: number, to: number): AsyncGenerator<Buffer, void> {
     let at = 0
     for (const [blob, offset, length] of parts) {
       const [start, end] = [offset + Math.max(0, from - at), offset + Math.min(length, to - at)]

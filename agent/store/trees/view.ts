@@ -50,9 +50,8 @@ export class TreeView {
     path: string,
     options: ListOptions = {},
   ): AsyncGenerator<{ entry: TreeEntry; position: Position }> {
-    if (path === '')
-      return yield* this.#isOutputs ? this.#listOutputs(options) : this.#reader.below('', options)
-    const found = await this.#resolve(path)
+    if (path === '') yield* this.#isOutputs ? this.#listOutputs(options) : this.#reader.below('', options)
+    const found = path === '' ? undefined : await this.#resolve(path)
     if (found?.type === 'file') yield { entry: { ...found, path }, position: [0, 0] }
     else if (found)
       for await (const { entry, position } of this.#reader.below(found.path, options))
