@@ -19,7 +19,9 @@ export class OutputRules {
   readonly #mountPoints: ReadonlySet<string>
 
   constructor(spec: WorkloadSpec) {
-    const targets = [...(spec.mounts ?? []), ...(spec.inputs ?? [])].map(({ target }) => target)
+    const targets = [...(spec.mounts ?? []), ...(spec.inputs ?? []), ...(spec.volumes ?? [])].map(
+      ({ target }) => target,
+    )
     this.#mountPoints = new Set(targets.map((target) => encodeName(target.slice(1))))
   }
 

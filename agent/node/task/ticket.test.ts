@@ -38,7 +38,12 @@ beforeEach(async () => {
   const kerberos = Rows([
     ['self', { resource_version: 1, realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc'], domains: [] }] }],
   ])
-  const secret = { id: 'ana/hdfs', spec: { principal: 'ana@LAB.EXAMPLE' } } as ResourceRow
+  const secret = {
+    id: 'ana/hdfs',
+    spec: { principal: 'ana@LAB.EXAMPLE' },
+    refs: [],
+    past: [],
+  } as unknown as ResourceRow
   cluster.change({ state: { kerberos, resources: Rows([['secret:ana/hdfs', secret]]) } })
   runtime = new DoubleRuntime()
   allowed = true

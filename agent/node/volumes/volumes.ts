@@ -1,13 +1,10 @@
 import { stat } from 'node:fs/promises'
-import { setTimeout as delay } from 'node:timers/promises'
 import { formatBytes, ProblemError } from '../../../contract/index.ts'
 import { type VolumeUse, volumeUses } from '../../../contract/kinds/volume.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { sharedPathOf, volumeOf, type VolumeRow } from '../../state/volumes.ts'
 import type { Streams } from '../../store/store.ts'
-import { readManifest } from '../../store/trees/manifest.ts'
-import { restoreTree } from '../../store/trees/restore.ts'
 import { within } from '../deadline.ts'
 import { type Baseline, baselineOf } from '../disk/usage.ts'
 import { homeOf } from '../docker/task-user.ts'
@@ -17,6 +14,7 @@ import { type Found, type Launch, type Runtime, StartFailure } from '../runtime.
 import type { AttemptVolumes, RunnerTiming, VolumeAttempt } from '../task/context.ts'
 import { appendNotes } from '../task/notes.ts'
 import type { MountedVolume } from '../task/records.ts'
+import { fetchTree } from '../task/restore.ts'
 import { copyName, openShared, VolumeDirectories } from './directories.ts'
 import { measureVolume, type SizeContext, SizeWatch, type VolumeTask } from './size-watch.ts'
 import { isMounted, type SyncContext, VolumeSync } from './sync.ts'
@@ -158,23 +156,13 @@ export class Volumes implements AttemptVolumes {
     if (!tree) return this.#directories.create(copyName(row), undefined)
     const note = `Copying volume ${name} (${formatBytes(tree.bytes)}, synced at ${tree.as_of}) to this node.`
     await appendNotes(this.#options, attempt.task.id, attempt.task.attempt, [note])
-    await this.#directories.create(copyName(row), async (directory) => {
-      for (let deadline = Infinity; ; await delay(timing.retry, undefined, { signal }))
-        try {
-          return await restoreTree(readManifest(blobs, tree), directory, {
-            blobs,
-            holders: tree.holders,
-            space,
-            signal,
-          })
-        } catch (error) {
-          signal.throwIfAborted()
-          deadline = Math.min(deadline, performance.now() + timing.startPatience)
-          const isFinal = error instanceof ProblemError && ['disk_low', 'not_found'].includes(error.code)
-          if (isFinal || performance.now() > deadline)
-            throw unavailable(message('volume.not_restored', { name, cause: (error as Error).message }))
-        }
-    })
+    const source = { blobs, space, patienceMs: timing.startPatience, retryMs: timing.retry }
+    await this.#directories
+      .create(copyName(row), (directory) => fetchTree(tree, directory, source, signal))
+      .catch((error: Error) => {
+        signal.throwIfAborted()
+        throw unavailable(message('volume.not_restored', { name, cause: error.message }))
+      })
   }
 }
 
