@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { type FileHandle, open, rename, rm } from 'node:fs/promises'
+import { type FileHandle, open, rename, unlink } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { ProblemError } from '../../contract/index.ts'
@@ -75,12 +75,21 @@ export class SparseWriter {
   }
 }
 
-/** Deletes what a task wrote. Node's `rm` fails on paths longer than PATH_MAX and on read-only directories. */
+/**
+ * Deletes what a task wrote. It uses rm(1), because Node's `rm` fails on paths longer than PATH_MAX, and follows a
+ * symlink that replaces a directory meanwhile. A task can pass an open directory to another one that outlives it.
+ */
 export async function removeTree(directory: string): Promise<void> {
+  const isGone = await unlink(directory).then(
+    () => true,
+    (error: unknown) => hasCode(error, 'ENOENT', 'ENOTDIR'),
+  )
+  if (isGone) return
   const run = promisify(execFile)
-  await rm(directory, { recursive: true, force: true }).catch(async () => {
+  const remove = () => run('rm', ['-rf', '--one-file-system', '--', directory])
+  await remove().catch(async () => {
     if (process.getuid?.() !== 0) await run('chmod', ['-R', 'u+rwX', '--', directory]).catch(() => undefined)
-    await run('rm', ['-rf', '--one-file-system', '--', directory])
+    await remove()
   })
 }
 

@@ -497,7 +497,7 @@ test('frees what nobody needs although no other host takes the copies that are l
   await repairAndGc.stop()
 })
 
-test('a large checkpoint that newer syncs have replaced is freed within a minute, and the previous sync stays', async () => {
+test('a checkpoint that newer syncs have replaced is freed within a minute, and the previous sync stays', async () => {
   rig = await Rig.start('a')
   const gc = repairAndGcOf('a')
   const { blobs } = rig.agent('a')
@@ -506,11 +506,14 @@ test('a large checkpoint that newer syncs have replaced is freed within a minute
   let previous: StoredOutput | undefined
   for (const content of ['one', 'two', 'three']) {
     const { kept, files } = await collected('a', content)
-    const tree = { ...kept, stored: 2 ** 30 }
+    const tree = { ...kept, stored: 100 }
     cluster.task({ state: 'Running', artifacts: { ...tree, ...(previous && { previous }) } })
     for (const listener of cluster.listeners)
       listener({ index: 1, events: [], changed: new Map([['tasks', new Set(['t'])]]) })
     await until(() => noted.mock.calls.some(([sha256]) => sha256 === files[0]))
+    // A sync that finds no changes touches the blobs and publishes nothing.
+    await new Promise((resolve) => setTimeout(resolve, 5))
+    blobs.local.touch(files[0] ?? '')
     checkpoints.push(...files)
     previous = tree
   }

@@ -7,13 +7,13 @@ import { outputTreesOf } from './repair-plan.ts'
 import type { ReplicatedBlobs } from './replicated-blobs.ts'
 import { blobsOfTree } from './trees/manifest.ts'
 
-/** Smaller trees can wait for the regular collection. */
+/** The smaller outputs of ended tasks can wait for the regular collection. */
 const largeBytes = 16 * 1024 ** 2
 /** Lets a download of a replaced checkpoint begin, in ms. */
 const graceMs = 30_000
 
 /**
- * Notices when uploads, large outputs or volumes are deleted or replaced, so that their blobs are freed within a minute. A
+ * Notices when uploads, outputs or volumes are deleted or replaced, so that their blobs are freed within a minute. A
  * task that rewrites a large checkpoint would otherwise fill the disks with old versions.
  */
 export class SupersededOutputs {
@@ -35,12 +35,14 @@ export class SupersededOutputs {
   async notice({ changed }: Pick<Applied, 'changed'>): Promise<void> {
     const added: StoredOutput[] = []
     for (const id of [...(changed.get('tasks') ?? []), ...(changed.get('resources') ?? [])]) {
-      const trees = this.#treesOf(id).filter(({ stored = 0 }) => stored >= largeBytes)
+      const trees = this.#treesOf(id)
       const [before = [], after] = [this.#treesByRow.get(id), trees.map(({ sha256 }) => sha256)]
       if (after.length) this.#treesByRow.set(id, after)
       else this.#treesByRow.delete(id)
       if (before.some((sha256) => !after.includes(sha256))) this.#schedule()
-      added.push(...trees.filter(({ sha256 }) => !before.includes(sha256)))
+      // A sync that finds no changes touches the blobs, so those of the earlier trees are noted again.
+      const isSynced = changed.get('resources')?.has(id) || after.some((sha256) => !before.includes(sha256))
+      if (isSynced) added.push(...trees)
     }
     for (const sha256 of changed.get('blobs') ?? [])
       if (this.#cluster.state().blobs.has(sha256)) this.#noteBlob(sha256)
@@ -76,7 +78,8 @@ export class SupersededOutputs {
     const { tasks, resources } = this.#cluster.state()
     const [task, resource] = [tasks.get(id), resources.get(id)]
     if (resource?.kind === 'volume') return treesOfVolume(resource as VolumeRow)
-    return task ? outputTreesOf(task) : []
+    const trees = task ? outputTreesOf(task) : []
+    return task?.state === 'Running' ? trees : trees.filter(({ stored = 0 }) => stored >= largeBytes)
   }
 
   async #note(tree: StoredOutput): Promise<void> {

@@ -128,6 +128,34 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await site.lab.logOf(id)).toEqual(expect.arrayContaining(['of the lab', `g4242:x:4242:u${uid}`]))
   })
 
+  it('does not reach a closed directory through the working directory', async () => {
+    await exec('sh', [
+      '-c',
+      'mkdir -m 700 "$0"; mkdir -m 755 "$0/open"; echo secret > "$0/open/page"',
+      at('nfs/closed'),
+    ])
+    const mounts = [`${at('data')}:/data`]
+    await expect(output('cat page', { mounts, workdir: '/data/closed/open' })).rejects.toThrow('Failed')
+    const { id } = await site.submit('ana', 'sleep 600', undefined, { mounts, workdir: '/data/wiki' })
+    await containerOf(id)
+    const env = { SUBMARINE_ADDRESS: site.lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: site.tokens.ana }
+    expect((await runCli(['exec', id, '--', 'sh', '-c', '[ -f page ]'], { env })).code).toBe(0)
+    await site.as('ana').call('experiments.stop', { params: { experiment: id } })
+    await site.lab.ended(id)
+  })
+
+  it('refuses code that would use up the inodes of the disk', async () => {
+    const link = { type: 'symlink', target: 'x', mode: 0o777, mtime_us: 0, bytes: 0 }
+    const lines = Array.from(
+      { length: 45_000 },
+      (_, n) => `${JSON.stringify({ path: `${1e5 + n}`, ...link })}\n`,
+    )
+    const created = await site.as('ana').raw('trees.create', {}, new TextEncoder().encode(lines.join('')))
+    const { sha256: upload } = (await created.json()) as { sha256: string }
+    const { id } = await site.submit('ana', 'true', undefined, { code: { upload } })
+    expect((await site.lab.ended(id)).tasks[0]?.reason?.message).toContain('inodes are free')
+  })
+
   it("keeps a user's cache between tasks, apart from other users and from root's", async () => {
     const script = 'cat "$XDG_CACHE_HOME/wheel" 2>/dev/null || echo empty; echo cached > ~/.cache/wheel'
     expect(await output(script)).toEqual(['empty'])

@@ -5,6 +5,7 @@ import type Docker from 'dockerode'
 import { within } from '../deadline.ts'
 import type { ExecRequest, Execution } from '../runtime.ts'
 import { gone } from './engine.ts'
+import { inWorkdir } from './enter-workdir.ts'
 import { FrameParser } from './frames.ts'
 import { tarCommand, tarEnvironment } from './host-tar.ts'
 import { deferredCommand, exitWith } from './interactive.ts'
@@ -76,8 +77,8 @@ export async function execIn(container: Docker.Container, asked: ExecRequest): P
 
 async function commandOf(container: Docker.Container, { program, command }: ExecRequest) {
   if (program === 'main') return deferredCommand(container)
-  if (program === 'tar') return [...(await tarCommand(container)), ...command]
-  return command.length ? [...command] : shell
+  if (program === 'tar') return inWorkdir(container, [...(await tarCommand(container)), ...command])
+  return inWorkdir(container, command.length ? [...command] : shell)
 }
 
 async function* plainOutput(stream: Duplex) {

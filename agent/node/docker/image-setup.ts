@@ -8,6 +8,7 @@ import type { Launch } from '../runtime.ts'
 import { unsavedWorkdirNote } from '../task/workdir.ts'
 import { hasOwnCache } from './cache.ts'
 import { statusOf } from './engine.ts'
+import { mayLeadToHost } from './enter-workdir.ts'
 import { type ImageCommand, imageCommand } from './image-command.ts'
 import { type ImageFile, type ImageFiles, type ImageTree, isOpen } from './image-files.ts'
 import { homeOf, type ImageNames, usualPath } from './task-user.ts'
@@ -27,6 +28,8 @@ export interface ImageSetup extends Pick<ImageCommand, 'command' | 'toAll' | 'wo
   readonly ownCode: boolean
   /** Root's cache comes with the image, and the user's cache must not hide it. */
   readonly ownCache?: boolean
+  /** The task's user must enter the working directory, instead of the engine. */
+  readonly entersWorkdir?: boolean
 }
 
 const asRoot = 'Use --user root if the container policy allows it'
@@ -56,7 +59,8 @@ export async function imageSetup(
   const user = userOf(config.User ?? '', names)
   if (launch.asks.user !== 'root') {
     const adapted = await forTaskUser(launch, files, { ...common, user, mounted })
-    return { ...common, ...adapted, notes: [...notes, ...adapted.notes] }
+    const entersWorkdir = await mayLeadToHost(launch, files, command.workdir)
+    return { ...common, ...adapted, entersWorkdir, notes: [...notes, ...adapted.notes] }
   }
   const [env, ownCache] = [{ HOME: imageEnv['HOME'] ?? user.home }, await hasOwnCache(files, imageEnv)]
   return { ...common, notes, env, ownCache, groups: [], directories: [] }

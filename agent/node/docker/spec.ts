@@ -7,6 +7,7 @@ import { stoppable } from '../task/stoppable.ts'
 import { threadEnvironment } from '../task/threads.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
+import { enteredByUser } from './enter-workdir.ts'
 import type { ImageSetup } from './image-setup.ts'
 import type { Owner } from './owner.ts'
 
@@ -103,7 +104,7 @@ export function containerSpec(
   const [program, ...words] = command
   // The engine's init is tini.
   const env = { ...environment(launch, host), ...(toAll && { TINI_KILL_PROCESS_GROUP: '1' }) }
-  return {
+  const spec = {
     name: containerName(launch.task, launch.attempt),
     Image: image,
     // The command already includes the image's entrypoint.
@@ -122,6 +123,7 @@ export function containerSpec(
     },
     HostConfig: withImage(hostConfig(launch, host), host.setup),
   }
+  return host.setup?.entersWorkdir ? enteredByUser(spec) : spec
 }
 
 function withImage(config: HostConfig = {}, setup: ImageSetup | undefined): HostConfig {

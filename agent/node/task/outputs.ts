@@ -73,12 +73,16 @@ export async function collectOutputs(
   const { blobs, folders } = context
   const staging = path.join(folders.of(attempt.task.id, attempt.task.attempt).root, 'staging')
   const result = path.join(staging, 'saved.json')
+  const mayBeOpen = await mayStillBeOpen(attempt, context)
   // A file that enters the store gets a new owner and time, so the result is recorded first.
   const saved =
-    ((await readJson(result)) as SavedOutputs | undefined) ?? (await stage(attempt, context, staging, signal))
+    ((await readJson(result)) as SavedOutputs | undefined) ??
+    (await stage(attempt, context, { linkInto: staging, mayBeOpen, signal }))
   const linked = ((await readdir(staging).catch(absent)) ?? []).filter((name) => /^[0-9a-f]{64}$/.test(name))
   if (linked.length) await writeJson(result, saved)
   for (const sha256 of linked) {
+    // Other users' trees and images may depend on the stored blob.
+    if (mayBeOpen && (await blobs.size(sha256)) !== undefined) continue
     const file = path.join(staging, sha256)
     if (process.getuid?.() === 0) await lchown(file, 0, 0)
     await chmod(file, 0o600)
@@ -110,18 +114,33 @@ export async function hasOutputs(
   return false
 }
 
-async function stage(attempt: Attempt, context: RunnerContext, staging: string, signal: AbortSignal) {
-  await removeTree(staging)
-  await mkdir(staging, { mode: 0o700 })
+/**
+ * Whether a process may still have the files of an ended attempt open. A task can pass descriptors through a Unix socket
+ * in its owner's cache or volumes, in a host directory, or in the host's network.
+ */
+async function mayStillBeOpen({ workload: { owner, spec } }: Attempt, { records }: RunnerContext) {
+  if (spec.mounts?.length || spec.network) return true
+  return (await records.all()).some(
+    (one) => one.owner === owner && ['starting', 'running'].includes(one.phase),
+  )
+}
+
+async function stage(
+  attempt: Attempt,
+  context: RunnerContext,
+  options: { linkInto: string; mayBeOpen: boolean; signal: AbortSignal },
+) {
+  await removeTree(options.linkInto)
+  await mkdir(options.linkInto, { mode: 0o700 })
   // The disk guard may have deleted files that were synced earlier.
   const retainMs = attempt.record.violation?.code === 'disk_exceeded' ? Infinity : 0
-  return save(attempt, context, { stableMs: 0, retainMs, linkInto: staging, signal })
+  return save(attempt, context, { ...options, stableMs: 0, retainMs })
 }
 
 async function save(
   attempt: Attempt,
   { blobs, cluster, folders, space, scratch }: RunnerContext,
-  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'signal'>,
+  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayBeOpen' | 'signal'>,
 ): Promise<SavedOutputs> {
   const { task, workload, record } = attempt
   const folder = folders.of(task.id, task.attempt)

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
 import { type BigIntStats, constants } from 'node:fs'
-import { type FileHandle, link, open } from 'node:fs/promises'
+import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
+import { ProblemError } from '../../../contract/index.ts'
 import { largestPackedFile } from '../../../contract/trees/entry.ts'
 import { hasCode, readBlocks } from '../disk.ts'
 import type { Blobs, Space } from '../store.ts'
@@ -11,8 +12,10 @@ import type { Found } from './walk.ts'
 export interface CaptureOptions {
   readonly blobs: Pick<Blobs, 'put' | 'device'>
   readonly space: Pick<Space, 'check'>
-  /** A directory in which to hard-link large files instead of copying them. Nothing may write to them any more. */
+  /** A directory in which to hard-link large files instead of copying them. Their task must have ended. */
   readonly linkInto?: string | undefined
+  /** Another process may have the files open and change them later, so one is linked only if its copy does not fit. */
+  readonly mayBeOpen?: boolean
   readonly signal: AbortSignal
 }
 
@@ -34,11 +37,21 @@ export async function capture(found: Found, options: CaptureOptions): Promise<Bu
   try {
     if (bytes <= largestPackedFile) return await readSmall(file, found)
     await checkUnchanged(file, found.stats)
-    const linked = await linkLarge(file, found, options)
-    return linked ?? (await options.blobs.put(Readable.from(copyOf(file, found, options)))).sha256
+    return await storeLarge(file, found, options)
   } finally {
     await file.close()
   }
+}
+
+async function storeLarge(file: FileHandle, found: Found, options: CaptureOptions): Promise<string> {
+  const copy = async () => (await options.blobs.put(Readable.from(copyOf(file, found, options)))).sha256
+  if (!options.mayBeOpen) return (await linkLarge(file, found, options)) ?? copy()
+  return copy().catch(async (error: unknown) => {
+    const isDiskLow = error instanceof ProblemError && error.code === 'disk_low'
+    const linked = isDiskLow ? await linkLarge(file, found, options) : undefined
+    if (linked === undefined) throw error
+    return linked
+  })
 }
 
 async function checkUnchanged(file: FileHandle, before: BigIntStats): Promise<void> {
@@ -84,10 +97,14 @@ async function linkLarge(file: FileHandle, { at, entry, stats }: Found, options:
   await file.sync()
   await checkUnchanged(file, stats)
   const sha256 = hash.digest('hex')
+  const staged = path.join(linkInto, sha256)
   try {
-    await link(at, path.join(linkInto, sha256))
+    await link(at, staged)
   } catch (error) {
-    if (!hasCode(error, 'EEXIST')) return undefined
+    return hasCode(error, 'EEXIST') ? sha256 : undefined
   }
-  return sha256
+  // The link is made by name, and the name may be a symlink to a host file by now.
+  if ((await lstat(staged, { bigint: true })).ino === stats.ino) return sha256
+  await unlink(staged)
+  throw new Changed()
 }

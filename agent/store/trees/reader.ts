@@ -1,4 +1,5 @@
 import { buffer } from 'node:stream/consumers'
+import { setImmediate as immediate } from 'node:timers/promises'
 import type { TreeEntry } from '../../../contract/trees/entry.ts'
 import { comparePaths, isBelow } from '../../../contract/trees/path.ts'
 import { newline } from '../disk.ts'
@@ -19,6 +20,8 @@ export type Position = readonly [block: number, line: number]
 
 const blockBytes = 64 * 1024
 const cachedIndexes = 32
+/** The most names that are looked up to resolve one path with symlinks. */
+const mostLookups = 128
 
 /** A digest always has the same index, whichever store it was read from. */
 const indexes = new Map<string, readonly Block[]>()
@@ -40,12 +43,10 @@ async function buildIndex(blobs: Source, { sha256, holders }: TreeRef): Promise<
     for (let at = 0, end = 0; at < lines.length; at = end + 1) {
       end = lines.indexOf(newline, at)
       if (offset + at < due) continue
-      starts.push({
-        first: (JSON.parse(lines.toString('utf8', at, end)) as TreeEntry).path,
-        start: offset + at,
-      })
+      const first = (JSON.parse(lines.toString('utf8', at, end)) as TreeEntry).path
+      starts.push({ first, start: offset + at })
       // Long paths get larger blocks, which bounds the size of the index.
-      due = offset + at + Math.max(blockBytes, 64 * (end - at))
+      due = offset + at + Math.max(blockBytes, 64 * first.length)
     }
   return starts.map((block, at) => ({ ...block, end: starts[at + 1]?.start ?? bytes }))
 }
@@ -91,14 +92,15 @@ export class TreeReader {
     if (direct && direct.type !== 'symlink') return direct
     const todo = path.split('/').reverse()
     const done: TreeEntry[] = []
-    for (let links = 0, name = todo.pop(); name !== undefined; name = todo.pop()) {
+    for (let lookups = 0, name = todo.pop(); name !== undefined; name = todo.pop()) {
       if (name === '..' && !done.pop()) return undefined
       if (name === '' || name === '.' || name === '..') continue
       const entry = await this.get(done.length ? `${done.at(-1)?.path}/${name}` : name)
-      if (!entry || links > 40) return undefined
+      if (!entry || ++lookups > mostLookups) return undefined
       if (entry.target === undefined) done.push(entry)
       else {
-        links++
+        // Cached blocks need no I/O, so a request for many such paths would block the event loop.
+        await immediate()
         if (entry.target.startsWith('/')) done.length = 0
         todo.push(...entry.target.split('/').reverse())
       }

@@ -1,9 +1,11 @@
 import { randomUUID } from 'node:crypto'
-import { lstat, lutimes, mkdir, open, rename, symlink } from 'node:fs/promises'
+import { lstat, lutimes, mkdir, open, rename, statfs, symlink } from 'node:fs/promises'
 import path from 'node:path'
+import { ProblemError } from '../../../contract/index.ts'
 import { largestPackedFile, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { decodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import { diskProblem, hasCode, removeTree, SparseWriter, whenAbsent } from '../disk.ts'
+import { floorOf } from '../space.ts'
 import type { Blobs, Space } from '../store.ts'
 import { TreeContent } from './content.ts'
 import { Directory } from './directory.ts'
@@ -21,6 +23,8 @@ export interface RestoreOptions {
 
 /** Small files that are written at a time. */
 const batchSize = 32
+/** Entries between two checks of the free inodes. */
+const inodesEvery = 256
 
 /**
  * Writes entries, in tree order, over the contents of an existing directory that nothing else is changing. It never
@@ -53,6 +57,13 @@ async function isWritten({ bytes, mtime_us }: TreeEntry, at: Buffer): Promise<bo
   )
 }
 
+/** Empty files take no bytes, and the disk guard does not watch a task before it has started. */
+async function checkInodes(at: Buffer): Promise<void> {
+  const { files, ffree, blocks, bsize } = await statfs(at)
+  if (ffree < files * Math.min(0.25, floorOf(blocks * bsize) / (blocks * bsize)))
+    throw new ProblemError('disk_low', `Not enough disk space: only ${ffree} inodes are free.`)
+}
+
 class Restorer {
   readonly #options: RestoreOptions
   readonly #content: TreeContent
@@ -60,6 +71,7 @@ class Restorer {
   readonly #trash: string
   readonly #stack: { readonly entry: TreeEntry; readonly directory: Directory }[] = []
   #writing: Promise<void>[] = []
+  #added = 0
 
   constructor(root: Directory, trash: string, options: RestoreOptions) {
     this.#root = root
@@ -71,6 +83,7 @@ class Restorer {
   async add(entry: TreeEntry): Promise<void> {
     this.#options.signal.throwIfAborted()
     this.#options.space.check()
+    if (++this.#added % inodesEvery === 0) await checkInodes(this.#root.at(''))
     await this.leaveTo(parentOf(entry.path))
     const at = (this.#stack.at(-1)?.directory ?? this.#root).at(nameOf(entry.path))
     if (entry.type === 'deleted') return this.#remove(at)

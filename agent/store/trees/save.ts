@@ -43,7 +43,7 @@ export interface Saved {
 }
 
 const mostNamed = 20
-/** Holes are read, sent and counted like data, so a file that consists mostly of them is refused. */
+/** Holes are read, sent and counted like data, so a file may have this many bytes of them, and a save twice as many. */
 const mostHoleBytes = 16 * 1024 ** 3
 /** File times lag the clock by up to a scheduler tick. */
 const tickMs = 20
@@ -84,6 +84,7 @@ class Pass {
   #baseline = new Cursor()
   /** The total size of the files, if the rest of the previous tree is unchanged. */
   #total: number
+  #holes = 0
   /** The last path whose contents are not walked, and whether their previous versions stay. */
   #closed = { path: '/', keeps: false }
 
@@ -179,8 +180,10 @@ class Pass {
       this.#omit(entry.path, why, before?.type === 'directory' ? undefined : before)
     if (Math.abs(Date.now() - changedAt) < stableMs) return this.#queue(omit('changed'))
     const size = formatBytes(entry.bytes)
-    if (entry.bytes - Number(stats.blocks) * 512 > mostHoleBytes)
-      return this.#queue(omit({ problem: `sparse file of ${size}` }))
+    if (!this.#admitHoles(found))
+      return this.#queue(
+        omit({ problem: `${stats.nlink > 1n ? 'sparse or hard-linked' : 'sparse'} file of ${size}` }),
+      )
     const growth = entry.bytes - (before?.bytes ?? 0)
     if (growth > 0 && this.#total + growth > budget)
       return this.#queue(omit({ problem: `${size}, over the storage quota` }))
@@ -194,6 +197,17 @@ class Pass {
     })
     this.#queue(step)
     if (entry.bytes > largestPackedFile) await this.#write()
+  }
+
+  /** Many sparse files, or many links to one file, cost a task nothing and would take hours to read. */
+  #admitHoles({ entry: { bytes }, stats }: Found): boolean {
+    const allocated = Number(stats.blocks) * 512
+    if (bytes - allocated > mostHoleBytes) return false
+    // Compression and a few links are normal.
+    if (allocated / Number(stats.nlink) >= bytes / 16) return true
+    if (this.#holes + bytes > 2 * mostHoleBytes) return false
+    this.#holes += bytes
+    return true
   }
 
   async #read(found: Found): Promise<Step | undefined> {

@@ -1,5 +1,6 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { hash, randomBytes } from 'node:crypto'
+import { once } from 'node:events'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -14,12 +15,14 @@ import { removeTree } from '../disk.ts'
 import { gather, Rig } from '../testing/rig.ts'
 import { entriesOf, manifestOf } from '../testing/trees.ts'
 import { tarOf, tarSize } from './archive.ts'
+import { capture, Changed } from './capture.ts'
 import { blobsOfTree, readManifest } from './manifest.ts'
 import { replicateTree } from './replicate.ts'
 import { restoreTree } from './restore.ts'
 import { type SaveOptions, saveTree } from './save.ts'
 import { validateManifest } from './validate.ts'
 import { TreeView } from './view.ts'
+import { type Found, walk } from './walk.ts'
 
 const MiB = 1024 ** 2
 const signal = new AbortController().signal
@@ -203,6 +206,49 @@ test('a copy that would fill the disk is named, and a file that has stopped chan
   expect(fs.statSync(path.join(linkInto, sha256)).ino).toBe(fs.statSync(path.join(from, 'big')).ino)
 })
 
+test('a file that another process may have open is copied, unless the copy does not fit', async () => {
+  const [from, linkInto] = [directory('head -c 3M /dev/urandom > big'), directory()]
+  expect((await save(from, { linkInto, mayBeOpen: true })).tree.files).toBe(1)
+  expect(fs.readdirSync(linkInto)).toEqual([])
+  const space = { check: () => rig.agent('b').space.check() }
+  rig.agent('b').space.full = true
+  const { tree } = await save(from, { space, linkInto, mayBeOpen: true })
+  rig.agent('b').space.full = false
+  expect([tree.files, fs.readdirSync(linkInto).length]).toEqual([1, 1])
+})
+
+test('a name that has become a symlink is not linked into the store', async () => {
+  const [from, linkInto] = [directory('head -c 3M /dev/urandom > big; ln -s /etc/passwd link'), directory()]
+  const [big] = (await gather(walk(from, { signal }))).flat() as Found[]
+  // The name leads to the file when it is opened, and to the symlink when it is linked.
+  const names = ['big', 'link'].map((one) => Buffer.from(path.join(from, one)))
+  const found = Object.defineProperty({ ...big }, 'at', { get: () => names.shift() }) as Found
+  await expect(capture(found, { ...rig.agent('a'), linkInto, signal })).rejects.toThrow(Changed)
+  expect(fs.readdirSync(linkInto)).toEqual([])
+})
+
+test('many sparse files are read only up to a limit', async () => {
+  const from = directory('truncate -s 15G a b c; truncate -s 3G d; echo weights > model')
+  const { notes, tree } = await save(from, { budget: 1000 })
+  expect(tree.files).toBe(1)
+  expect(notes.slice(2)).toEqual(['c (sparse file of 15 GiB)', 'd (sparse file of 3 GiB)'])
+})
+
+test('a deletion does not follow a symlink that replaces a directory meanwhile', async () => {
+  const fill = 'seq 3000 | xargs touch'
+  const [outside, from] = [
+    directory(fill),
+    directory(`mkdir d; cd d; touch -d @5 ../old; ${fill}; touch -d @5 .`),
+  ]
+  const script = `echo; until [ d -nt old ] || [ ! -e d ]; do :; done; mv d moved && ln -s ${outside} d`
+  const swapper = spawn('bash', ['-c', script], { cwd: from })
+  const swapped = once(swapper, 'exit')
+  await once(swapper.stdout, 'data')
+  await removeTree(path.join(from, 'd')).catch(() => undefined)
+  await swapped
+  expect(fs.readdirSync(outside)).toHaveLength(3000)
+})
+
 /** File times advance in ticks, so a change counts as earlier than a save only after a moment. */
 const tick = () => delay(50)
 
@@ -334,6 +380,13 @@ describe('the view of outputs', () => {
       undefined,
       undefined,
     ])
+  })
+
+  test('gives up on a symlink that takes too many steps', async () => {
+    const from = directory(`mkdir -p output/a; cd output; touch f; ln -s ${'a/../'.repeat(20)}f near
+      ln -s ${'a/../'.repeat(800)}f far`)
+    const view = await TreeView.ofOutputs(rig.agent('a').blobs, (await save(from)).tree)
+    expect([(await view.find('near'))?.type, await view.find('far')]).toEqual(['file', undefined])
   })
 
   test('finds one of 10,000 files by reading a small part of the manifest', async () => {
