@@ -98,6 +98,19 @@ describe('the outputs of a task', () => {
     expect((await lab.get(id)).tasks[0]).toMatchObject({ state: 'Running', artifacts: { copies: 2 } })
   })
 
+  it('are named in the log if they change too often for a sync, also with a short interval', async () => {
+    const lab = await cluster()
+    const script = 'while :; do echo step >> train.log; sleep 0.02; done'
+    const { id } = await lab.submit(job('busy', script, { sync_interval: 1 }))
+    onTestFinished(async () => {
+      await lab.client().call('experiments.stop', { params: { experiment: id } })
+      await lab.ended(id)
+    })
+    await expect
+      .poll(() => lab.logOf(id), { timeout: 60_000, interval: 500 })
+      .toEqual(['[submarine] /code/train.log changes constantly, so it is saved only when the task ends'])
+  })
+
   it('survive the loss of its node as they were at the last sync, and serve as an input', async () => {
     const lab = await cluster()
     const leader = await lab.leader()

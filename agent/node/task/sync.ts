@@ -28,13 +28,10 @@ export async function keepSynced(
     for (let due = performance.now() + intervalMs; ;) {
       await delay(Math.max(intervalMs / 10, due - performance.now()), undefined, { signal })
       due = performance.now() + intervalMs
-      const first = await syncer.sync()
+      const first = await syncer.syncOnSchedule()
       if (!first?.unstable || intervalMs <= 2 * followUpMs) continue
       await delay(followUpMs, undefined, { signal })
-      const again = (await syncer.sync())?.changing.filter((path) => first.changing.includes(path)) ?? []
-      await syncer.note(
-        again.map((path) => `/${path} changes constantly, so it is saved only when the task ends`),
-      )
+      await syncer.syncOnSchedule()
     }
   } finally {
     if (context.syncRequests?.get(attempt.task.id) === request) context.syncRequests.delete(attempt.task.id)
@@ -50,6 +47,8 @@ class Syncer {
   readonly #signal: AbortSignal
   readonly #noted = new Set<string>()
   #restUntil = 0
+  /** The time since which every scheduled sync has found a file changing, by path. */
+  #changingSince = new Map<string, number>()
 
   constructor(attempt: Attempt, context: RunnerContext, intervalMs: number, signal: AbortSignal) {
     this.#attempt = attempt
@@ -60,6 +59,17 @@ class Syncer {
 
   async request(): Promise<void> {
     await (performance.now() < this.#restUntil ? this.running : this.sync())
+  }
+
+  /** Syncs, and names in the task's log the files that several syncs in a row could not take. */
+  async syncOnSchedule(): Promise<SavedOutputs | undefined> {
+    const saved = await this.sync()
+    const [changing, now] = [saved?.changing ?? [], performance.now()]
+    const since = (path: string) => this.#changingSince.get(path) ?? now
+    const busy = changing.filter((path) => now - since(path) >= Math.min(followUpMs, 5 * this.#intervalMs))
+    this.#changingSince = new Map(changing.map((path) => [path, since(path)]))
+    await this.note(busy.map((path) => `/${path} changes constantly, so it is saved only when the task ends`))
+    return saved
   }
 
   /** Starts a sync, or joins the one in progress. Resolves to undefined if it failed. */
