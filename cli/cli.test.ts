@@ -270,6 +270,19 @@ describe('exit codes and output', () => {
     expect((await cli('experiment', 'artifacts', 'exp-1')).stderr).toContain('$SUBMARINE_OUTPUT')
   })
 
+  it('warns that the outputs of a running task may be incomplete', async () => {
+    at.cluster.add(spec)
+    expect((await cli('experiment', 'artifacts', 'exp-1')).stderr).toContain('may be missing or out of date')
+    at.cluster.finish('exp-1', 'Succeeded')
+    expect((await cli('experiment', 'artifacts', 'exp-1')).stderr).not.toContain('may be missing')
+  })
+
+  it('does not copy to or from a directory named ~', async () => {
+    const refused = { code: 2, stderr: expect.stringContaining('"~" is not expanded') }
+    expect(await cli('cp', '.', 'exp-1:~/')).toMatchObject(refused)
+    expect(await cli('cp', 'exp-1:~/notes.txt', '.')).toMatchObject(refused)
+  })
+
   it('prints tables without colour into a pipe', async () => {
     at.cluster.add(spec)
     const { stdout } = await cli('experiment', 'list')

@@ -8,6 +8,7 @@ const exec = promisify(execFile)
 const largestDiff = 1024 ** 2
 /** Windows limits a command line to 32,767 characters. */
 const mostPathCharacters = 24_000
+const failedNote = '# The changes were not recorded: `git diff` failed, timed out or was too large.\n'
 /** The user's configuration must not run a diff program, expand submodules or change the format. */
 const plainDiff = [
   ...['diff', '--relative', '--no-renames', '--no-ext-diff', '--no-textconv', '--no-color'],
@@ -45,14 +46,17 @@ export async function trackedButIgnored(directory: string): Promise<string[]> {
 
 /**
  * Returns the changes of tracked files since `commit` as a patch of at most about 1 MiB, or undefined if there are
- * none. Covers only the paths that `mayShow` accepts, and no file that held a private key.
+ * none. Covers only the paths that `mayShow` accepts, and no file that held a private key. If git fails, the patch
+ * is a comment that says so.
  */
 export async function readGitDiff(
   directory: string,
   commit: string,
   mayShow: (path: string) => boolean,
 ): Promise<Buffer<ArrayBuffer> | undefined> {
-  const changed = fieldsOf(await git(directory, ...plainDiff, '--name-only', '-z', commit, '--'))
+  const names = await git(directory, ...plainDiff, '--name-only', '-z', commit, '--')
+  if (!names) return Buffer.from(failedNote)
+  const changed = fieldsOf(names)
   const hidden = new Set(changed.filter((path) => !mayShow(path)))
   const paths: string[] = []
   let characters = 0
@@ -66,9 +70,10 @@ export async function readGitDiff(
   if (paths.length === 0) return undefined
   // Latin-1 preserves the bytes of files in any encoding.
   const patch = (await git(directory, ...plainDiff, commit, '--', ...paths))?.toString('latin1')
+  if (patch === undefined) return Buffer.from(failedNote)
   let text = ''
-  let omitted = changed.length - (patch === undefined ? 0 : paths.length)
-  for (const section of patch?.split(/^(?=diff --git )(?<![^\n])/m) ?? []) {
+  let omitted = changed.length - paths.length
+  for (const section of patch.split(/^(?=diff --git )(?<![^\n])/m)) {
     if (text.length + section.length > largestDiff || holdsKey(oldText(section))) omitted++
     else text += section
   }

@@ -54,6 +54,7 @@ describe('downloading outputs', () => {
     output('step_1100', '', { type: 'directory', mode: 0o555, mtime_us: 5_000_000 })
     output('step_1100/run', 'echo', { mode: 0o4755, mtime_us: 1_700_000_000_123_457 })
     output('unused', '', { type: 'directory', mode: 0o755 })
+    at.cluster.finish('exp-1', 'Succeeded')
     expect(await download()).toMatchObject({ code: 0, stderr: 'Downloaded 4 files, 8 MiB, to results.\n' })
     expect(fs.readdirSync(local(), 'latin1')).toEqual([
       'café\n',

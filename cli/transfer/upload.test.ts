@@ -209,4 +209,15 @@ describe('the git diff', needs.git, () => {
     expect(fs.existsSync(inRoot('ran'))).toBe(false)
     execFileSync('git', ['apply', '--check', '--reverse'], { cwd: root, input: diff })
   })
+
+  it('says so if git cannot produce it', async () => {
+    write({ 'train.py': 'lr = 1\n' })
+    git('git init -qb main; git add -A; git commit -qm first')
+    // As in a partial clone without a network, the old content is missing.
+    const blob = git('git rev-parse HEAD:train.py').trim()
+    fs.rmSync(inRoot(`.git/objects/${blob.slice(0, 2)}/${blob.slice(2)}`))
+    write({ 'train.py': 'lr = 2\n' })
+    git('touch -t 202001010000 train.py')
+    expect((await upload()).text(gitDiffPath)).toMatch(/^# The changes were not recorded/)
+  })
 })

@@ -46,6 +46,7 @@ export function cpVerb(program: Command, tool: Tool): void {
     .action((source: string, destination: string, options: CpOptions) => {
       const [from, to] = [remoteOf(source), remoteOf(destination)]
       const { terminal } = tool
+      refuseTilde(from ?? to)
       if (from && !to)
         return connected(tool, options, (via) => download(terminal, via, from, destination, options))
       if (to && !from) return connected(tool, options, (via) => upload(terminal, via, source, to, options))
@@ -61,6 +62,15 @@ export function remoteOf(given: string, platform = process.platform): Remote | u
   const [, experiment, rest = ''] = /^([A-Za-z0-9][\w.-]*):(.*)$/s.exec(given) ?? []
   const isDrive = experiment?.length === 1 && (platform === 'win32' || rest.startsWith('\\'))
   return experiment === undefined || isDrive ? undefined : { experiment, path: rest || '.' }
+}
+
+/** No shell expands the path. A directory named `~` would invite `rm -r ~`, which deletes the home volume's files. */
+function refuseTilde(remote: Remote | undefined): void {
+  if (!remote || !/^~(\/|$)/.test(remote.path)) return
+  throw new UsageError(
+    `Cannot copy ${remote.experiment}:${remote.path}: "~" is not expanded in an experiment.`,
+    `Use an absolute path. To show the home directory, run \`submarine exec ${remote.experiment} -- printenv HOME\`.`,
+  )
 }
 
 async function upload(

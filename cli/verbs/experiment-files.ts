@@ -89,6 +89,10 @@ async function artifacts(
   const experiment = found.id
   const task = options.task === undefined ? undefined : findTask(found, options.task).id
   const taskNames = new Map(found.tasks.map((one) => [one.id, taskName(one)]))
+  if (found.tasks.some((one) => one.state === 'Running' && (task ?? one.id) === one.id))
+    terminal.err(
+      `${experiment} is running, so files that are still changing may be missing or out of date. Use \`submarine cp\` to get their current content.\n`,
+    )
   if (archive !== undefined) {
     if (task === undefined && found.tasks.length > 1)
       terminal.err('The archive has only the outputs of the first task. Choose another with --task.\n')

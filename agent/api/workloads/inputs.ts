@@ -17,7 +17,7 @@ export async function withInputs(
     const refuse = (message: string) =>
       new ProblemError('invalid_spec', undefined, {
         errors: [{ pointer: `/inputs/${at}`, message }],
-        hint: 'Run `submarine experiment artifacts EXPERIMENT` to list its saved files.',
+        hint: 'A name means your newest experiment with that name. For an earlier one, use its ID from `submarine ps -a`. To list the saved files, run `submarine experiment artifacts ID`.',
       })
     const { row, state } = await findExperiment(
       deps.cluster,
