@@ -25,6 +25,8 @@ export interface Runtime {
   footprint?(found: Found, signal: AbortSignal): Promise<Footprint>
   /** Whether the agent can give files to a task's user: it is root, and tasks have the host's UIDs. */
   hasHostUsers?(): Promise<boolean>
+  /** The host directory with the files that an attempt has written to its container, if it is known. */
+  layerOf?(found: Found): Promise<string | undefined>
   /** The host directory that holds the containers' writable layers, if it is known. */
   layers?(): Promise<string | undefined>
   /** SIGTERM, then SIGKILL after the grace; resolves when it has ended. */

@@ -14,6 +14,7 @@ import { appendNotes } from './task/notes.ts'
 import { noteOom, watchOom } from './task/oom.ts'
 import { beganAt, type StopOrder, stopWhenDue } from './task/stopper.ts'
 import { keepSynced } from './task/sync.ts'
+import { unsavedNotes } from './task/unsaved.ts'
 import { keepUse } from './task/use.ts'
 
 /**
@@ -151,6 +152,7 @@ export class TaskRunner {
     const notes = ignored.map(
       (name) => `${name} in the spec was ignored: a task sees exactly the GPUs that are allocated to it`,
     )
+    notes.push(...(await unsavedNotes(attempt, this.#context, signal)))
     const finished = await finish(attempt, this.#context, { isUrgent, notes }, signal)
     await attempt.save({ phase: 'collected', report: attempt.finalReport(finished) })
   }

@@ -114,7 +114,8 @@ describe('a shell in a running task', needs.engine, () => {
     screen.type('stty size\r')
     await screen.sees('30 100')
     await screen.resize(120, 40)
-    screen.type('stty size; echo "kind: $TERM"\r')
+    // The new size travels separately from the keys, and may arrive after them.
+    screen.type('while [ "$(stty size)" = "30 100" ]; do sleep 0.1; done; stty size; echo "kind: $TERM"\r')
     await screen.sees('40 120')
     await screen.sees('kind: xterm-256color')
     screen.type('sleep 500; echo not reached\r')

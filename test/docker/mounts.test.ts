@@ -72,6 +72,14 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     await exec('find', [blobs, '-size', '+1000M', '-delete'])
   })
 
+  it('lets a script create ../data, and names results outside the saved directories', async () => {
+    const script =
+      'mkdir ../data; fallocate -l 2M ../data/model.pt; fallocate -l 1M ~/best.pt; fallocate -l 3M ~/.hidden'
+    expect(await output(script)).toEqual([
+      '[submarine] Not saved: /data/model.pt (2 MiB) and 1 more. Only files below /code and /output are saved.',
+    ])
+  })
+
   it('mounts the outputs of an earlier run read-only', async () => {
     await output('mkdir -m 700 best; echo weights > best/model; echo 0.9 > /output/score', {
       name: 'earlier',

@@ -678,7 +678,7 @@ print('x' * 300000)`
     const third = await agent()
     await cluster.untilTask((row) => isFinal(row.state))
     expect(cluster.task()).toMatchObject({ state: 'Failed', exit_code: 6, reason: { code: 'exit_code' } })
-    expect(cluster.task()?.artifacts).toMatchObject({ files: 1, bytes: 5 })
+    expect(cluster.task()?.artifacts).toMatchObject({ files: 2, bytes: 5 })
     expect(blobs.held.has(createHash('sha256').update('kept\n').digest('hex'))).toBe(true)
     const told = streams.lines()
     expect(told).toEqual([...told.slice(0, -1).map((_, i) => String(i)), 'last'])

@@ -175,6 +175,12 @@ function ofOneName(actor: Actor, action: Action, rows: readonly WorkloadRow[]): 
   return live.length ? live : found.slice(0, 1)
 }
 
+/** Returns the experiments with this name or ID that the actor may see, newest first, and a state that contains them. */
+export async function experimentsNamed(cluster: Cluster, actor: Actor, ref: string) {
+  const { rows, state } = await lookUp(cluster, actor, ref)
+  return { rows: rows.sort((a, b) => (a.created_at < b.created_at ? 1 : -1)), state }
+}
+
 /** Anonymous callers and users with a one-time password get that error, whatever they request. */
 function checkPresent(actor: Actor): void {
   if (actor.kind !== 'system' && actor.kind !== 'node') authorize(actor, 'self:read')

@@ -1,7 +1,8 @@
 import { type Actor, type ExperimentSpec, isFinal, ProblemError } from '../../../contract/index.ts'
 import type { Input } from '../../../contract/workload/inputs.ts'
+import type { State, WorkloadRow } from '../../state/state.ts'
 import { locateInput } from '../../store/trees/inputs.ts'
-import { findExperiment, tasksOf } from '../access/authorize.ts'
+import { experimentsNamed, findExperiment, tasksOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 
 /** Replaces the experiment names of a spec's inputs by IDs. Throws ProblemError `invalid_spec` for one that the actor cannot read. */
@@ -19,7 +20,7 @@ export async function withInputs(
         errors: [{ pointer: `/inputs/${at}`, message }],
         hint: 'A name means your newest experiment with that name. For an earlier one, use its ID from `submarine ps -a`. To list the saved files, run `submarine experiment artifacts ID`.',
       })
-    const { row, state } = await findExperiment(
+    const { row: newest, state } = await findExperiment(
       deps.cluster,
       actor,
       'artifact:read',
@@ -29,11 +30,26 @@ export async function withInputs(
       const isMissing = error instanceof ProblemError && error.code === 'not_found'
       throw isMissing ? refuse(`experiment ${input.experiment} not found`) : error
     })
-    if (!(await locateInput(deps.blobs, tasksOf(state, row), input))) {
+    const { row, isFound } = await sourceOf(deps, actor, newest, state, input)
+    if (!isFound) {
       const what = input.path === undefined ? 'has no saved outputs' : `has no saved output ${input.path}`
       throw refuse(`experiment ${row.name} (${row.id}) ${what}${isFinal(row.state) ? '' : ' yet'}`)
     }
     inputs.push({ ...input, experiment: row.id })
   }
   return { ...spec, inputs }
+}
+
+/**
+ * Runs from one directory share a name, so the newest is often an evaluation of the training that the user means. If it
+ * lacks the path, the experiment of the same name that it read from is used.
+ */
+async function sourceOf(deps: ServiceDeps, actor: Actor, newest: WorkloadRow, state: State, input: Input) {
+  if (await locateInput(deps.blobs, tasksOf(state, newest), input)) return { row: newest, isFound: true }
+  const named = await experimentsNamed(deps.cluster, actor, input.experiment)
+  for (const row of named.rows.filter(({ id }) =>
+    newest.spec.inputs?.some(({ experiment }) => experiment === id),
+  ))
+    if (await locateInput(deps.blobs, tasksOf(named.state, row), input)) return { row, isFound: true }
+  return { row: newest, isFound: false }
 }

@@ -33,6 +33,7 @@ import { withDeferredCommand } from './interactive.ts'
 import { ContainerLogs } from './log.ts'
 import { ImageReaders } from './image-files.ts'
 import { giveDirectories, type ImageSetup, imageSetup } from './image-setup.ts'
+import { layerOf, openRoot } from './layer.ts'
 import { isAboutNetwork, networkName, Networks } from './network.ts'
 import { untilOom } from './oom.ts'
 import { homeOf, makePerson, personFiles } from './task-user.ts'
@@ -101,7 +102,7 @@ export class DockerRuntime implements Runtime {
     await within(5000, closing(), 'the Docker Engine').catch(() => undefined)
   }
 
-  async start(launch: Launch, signal?: AbortSignal): Promise<Found> {
+  async start(launch: Launch, signal?: AbortSignal, repeats = 0): Promise<Found> {
     const docker = await this.#options.engine.client()
     this.#logs.prepare()
     // Its name is its own: asking first whether it is there already would cost every start what almost none needs.
@@ -112,11 +113,12 @@ export class DockerRuntime implements Runtime {
       // The name may mean another image by now, and the directories were checked only in that one.
       const directories = known && known.Image !== image ? [] : setup.directories
       const refusals = await giveDirectories(docker.getContainer(id), directories, launch.person.uid)
+      if (launch.asks.user !== 'root') await openRoot(docker.getContainer(id))
       await launch.onNotes?.([...setup.notes, ...refusals])
       await this.#logs.capture(id, launch.ownFolder)
     }
-    // Nobody can be joined just now, so this time it gets a network of its own.
-    if (begins && !(await this.#begin(docker, id, launch))) return this.start(launch, signal)
+    if (begins && !(await this.#begin(docker, id, repeats > 1)))
+      return this.start(launch, signal, repeats + 1)
     const found = foundOf(await docker.getContainer(id).inspect())
     if (!found) throw new Error(`container ${id} not found after it was created`)
     void this.#ready?.fill(docker, networkName(this.#options.owner, undefined))
@@ -176,6 +178,10 @@ export class DockerRuntime implements Runtime {
 
   async hasHostUsers(): Promise<boolean> {
     return process.getuid?.() === 0 && !hasOwnUsers(await this.#options.engine.facts())
+  }
+
+  async layerOf(found: Found): Promise<string | undefined> {
+    return layerOf(await (await this.#options.engine.client()).getContainer(found.handle).inspect())
   }
 
   async layers(): Promise<string | undefined> {
@@ -280,10 +286,10 @@ export class DockerRuntime implements Runtime {
     return launch.cache
   }
 
-  /** False when it was to join one that is not there any more, and is gone itself. */
-  async #begin(docker: Docker, id: string, launch: Launch): Promise<boolean> {
+  /** Returns false, after removing the container, if its network is gone. A failed start also ends its log capture. */
+  async #begin(docker: Docker, id: string, isLastTry: boolean): Promise<boolean> {
     try {
-      await this.#startIn(docker, id, launch)
+      await docker.getContainer(id).start()
       return true
     } catch (error) {
       if (statusOf(error) === 304) return true
@@ -298,22 +304,10 @@ export class DockerRuntime implements Runtime {
           () => false,
         )
       this.#ready?.left(id)
-      if (!removed || !isAboutHolder(error, id)) throw failure
-      await this.#ready?.forget(docker)
+      if (removed && isAboutHolder(error, id)) await this.#ready?.forget(docker)
+      else if (removed && isAboutNetwork(error) && !isLastTry) this.#networks.forget()
+      else throw failure
       return false
-    }
-  }
-
-  /** Starts it; should the network that it was made for not be there any more, in one that is looked for anew. */
-  async #startIn(docker: Docker, id: string, launch: Launch): Promise<void> {
-    const container = docker.getContainer(id)
-    try {
-      await container.start()
-    } catch (error) {
-      if (!isAboutNetwork(error)) throw error
-      this.#networks.forget()
-      await this.#networks.of(docker, personOf(launch))
-      await container.start()
     }
   }
 

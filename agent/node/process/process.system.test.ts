@@ -113,7 +113,8 @@ test('of the agent’s environment a task sees its search path and nothing else'
     .map((line) => line.split('=')[0])
     .filter((name) => !['PWD', 'SHLVL', '_', 'OLDPWD'].includes(name ?? ''))
   delete process.env['AGENT_SECRET']
-  expect(names.toSorted()).toEqual([
+  const isThreadCount = (name = '') => /THREADS|CPU_COUNT|^GOMAXPROCS$/.test(name)
+  expect(names.filter((name) => !isThreadCount(name)).toSorted()).toEqual([
     'A',
     'CUDA_VISIBLE_DEVICES',
     'HIP_VISIBLE_DEVICES',

@@ -81,6 +81,13 @@ describe('outputs', () => {
     expect(spec.inputs).toEqual([{ experiment: 'exp-a', path: 'ckpt', target: '/in' }])
   })
 
+  test('are found by name although a later evaluation has the same name', async () => {
+    sync({ model: 'weights' })
+    const evaluation = { name: 'trained', inputs: ['trained/model:model'] }
+    for (const _ of [1, 2, 3])
+      expect((await submit(ana, evaluation)).spec.inputs?.[0]?.experiment).toBe('exp-a')
+  })
+
   test('of the previous sync stay readable, and older ones are a conflict', async () => {
     const { artifacts } = served.services
     sync({ model: 'one' })
