@@ -89,7 +89,7 @@ print(getpass.getuser())
 `
     expect(await told({ 'caches.py': script }, ['python3', 'caches.py'])).toEqual({
       exitCode: 0,
-      lines: ['/tmp', 'u20007'],
+      lines: ['/root/tmp', 'u20007'],
     })
   })
 
@@ -111,7 +111,7 @@ with zipfile.ZipFile('lab_hello-1.0-py3-none-any.whl', 'w') as wheel:
       const { stdout } = await exec('python3', ['-c', 'import pip; print(pip.__path__[0])'])
       await cp(stdout.trim(), path.join(code, 'host/pip'), { recursive: true })
     })
-    expect(lines.at(-1)).toBe('hello from /home/u20007/.local')
+    expect(lines.at(-1)).toBe('hello from /root/.local')
     expect(exitCode).toBe(0)
   })
 
