@@ -32,10 +32,16 @@ export function decodeName(text: string): Uint8Array {
   )
 }
 
+const slash = 0x2f
+
 /** Orders paths by UTF-16 code units, with "/" lowest. A directory is then followed directly by its contents. */
 export function comparePaths(a: string, b: string): number {
-  const [left, right] = [a.replaceAll('/', '\0'), b.replaceAll('/', '\0')]
-  return left < right ? -1 : left > right ? 1 : 0
+  for (let at = 0, end = Math.min(a.length, b.length); at < end; at++) {
+    const left = a.charCodeAt(at)
+    const right = b.charCodeAt(at)
+    if (left !== right) return left === slash ? -1 : right === slash ? 1 : Math.sign(left - right)
+  }
+  return Math.sign(a.length - b.length)
 }
 
 /** Whether `path` is inside `directory`. The root is "". */

@@ -61,6 +61,7 @@ function parseLine(line: string, number: number): Entry {
 }
 
 function isName(text: string, mostBytes: number): boolean {
+  if (/^[\w .+=,-]*$/.test(text)) return text.length <= mostBytes
   const bytes = decodeName(text)
   return bytes.length <= mostBytes && !bytes.includes(0) && encodeName(bytes) === text
 }
