@@ -4,7 +4,7 @@ import type { Download } from '../api/tree-files.ts'
 import type { Handlers } from './call.ts'
 import type { FileReply } from './files.ts'
 
-/** What a task wrote must never run in the console's origin, whatever its name is. */
+/** Files from tasks are always attachments, so that they cannot run in the console's origin. */
 const inert = { type: 'application/octet-stream', attachment: true }
 
 export const attachment = (download: Download): FileReply => ({ ...download, ...inert })

@@ -61,7 +61,7 @@ export interface Workload {
   readonly roles: Readonly<Record<string, WorkloadRole>>
   /** Digest of the uploaded file with its code. */
   readonly code: string | null
-  /** Its volumes that are stored on nodes, the largest first. If it has any, all its tasks run on one node. */
+  /** The workload's node-local volumes, largest first. They restrict all of its tasks to one node. */
   readonly volumes?: readonly {
     readonly id: string
     readonly node: string | null

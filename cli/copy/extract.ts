@@ -91,7 +91,7 @@ class Extractor {
   #pathOf(name: string): string {
     const slash = name.lastIndexOf('/')
     const [parent, own] = [this.#directories.get(name.slice(0, Math.max(0, slash))), name.slice(slash + 1)]
-    if (parent === undefined) throw new Error('It is not in a directory that was copied.')
+    if (parent === undefined) throw new Error('The path is outside the copied directories.')
     if (!isPlainName(own)) throw new Error('The name is not allowed on this system.')
     return path.join(parent, own)
   }
@@ -112,7 +112,8 @@ class Extractor {
     if (entry.type === 'Link') {
       const original = toBytes(this.#pathOf(entry.link))
       // On macOS, a hard link to a symlink is a link to the file behind it.
-      if (!(await lstat(original)).isFile()) throw new Error('It is a hard link, but not to a file.')
+      if (!(await lstat(original)).isFile())
+        throw new Error('The hard link does not point to a regular file.')
       return link(original, at)
     }
     if (entry.type !== 'File') throw new Error('It is not a file, directory or link.')

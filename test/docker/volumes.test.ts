@@ -116,8 +116,13 @@ describe('volumes', needs.engine, () => {
 
   it('continue from the last sync when their node is lost, and keep its newer files as a conflict copy', async () => {
     await cli('volume', 'set', 'work')
-    const command = 'cat /work/step && exit; echo synced > /work/step; sleep 600'
-    const spec = { volumes: ['work:/work'], sync_interval: '1s', retries: 1, affinities: ['node = host-3'] }
+    const command = 'cat /project/step && exit; echo synced > /project/step; sleep 600'
+    const spec = {
+      volumes: ['work:/project'],
+      sync_interval: '1s',
+      retries: 1,
+      affinities: ['node = host-3'],
+    }
     const { id } = await submit(command, spec)
     const files = () => lab.client().call('volumes.files', { params: { volume: 'work' } })
     await eventually('the running task is synced', async () => (await files()).items[0]?.bytes)

@@ -28,7 +28,7 @@ interface Selection extends TreeQuery {
 /** Where the next page begins. */
 const Cursor = z.strictObject({ tree: Sha256, position: z.tuple([z.int().min(0), z.int().min(0)]) })
 
-/** What volumes have besides the verbs of every kind. `ref` is `NAME` or `OWNER/NAME`. */
+/** The volume operations that the generic resource service lacks. `ref` is `NAME` or `OWNER/NAME`. */
 export class VolumeService {
   readonly #deps: ServiceDeps
 

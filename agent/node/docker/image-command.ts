@@ -7,7 +7,7 @@ import { outlastWrapper, type Stoppable, stoppable } from '../task/stoppable.ts'
 import { workdirOf } from '../task/workdir.ts'
 import { type ImageConfig, type ImageFiles, isOpen } from './image-files.ts'
 
-/** What a container runs, and where. */
+/** A container's command and working directory. */
 export interface ImageCommand extends Stoppable {
   readonly workdir: string
   /** The absolute paths of the programs and scripts that it names. */

@@ -27,7 +27,7 @@ export interface ImageFile {
   readonly size?: number
 }
 
-/** What an image has below a directory, without package caches and the default files of a home. */
+/** A summary of an image's directory, without package caches and the default files of a home. */
 export interface ImageTree {
   /** Those near the top, and those that only their owner can enter. */
   readonly directories: readonly ImageFile[]

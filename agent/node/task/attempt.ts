@@ -19,7 +19,7 @@ export interface Taken {
   readonly limitSeconds: () => number | null
 }
 
-/** What was saved of an ended attempt. */
+/** The saved outputs, log and metrics of an ended attempt. */
 export interface Finished {
   readonly artifacts: StoredOutput | null
   readonly log: StoredOutput | null

@@ -26,7 +26,7 @@ export interface ResourceRow<Spec = object> extends ResourceVersion<Spec>, Versi
   readonly created_at: string
   /** Confidential content, encrypted with the cluster key. It is never returned, and key rotation re-wraps it. */
   readonly sealed?: string
-  /** What the cluster maintains for a kind with status fields. A PUT does not change it. */
+  /** The status fields, which the cluster maintains. A PUT does not change them. */
   readonly status?: object
   /** Earlier versions of a versioned kind, newest first. They retain no sealed content. */
   readonly past: readonly ResourceVersion<Spec>[]

@@ -64,11 +64,11 @@ export interface StoredOutput {
   readonly holders: readonly string[]
   /** Of metrics: the last value of each that its command logged. */
   readonly last?: Readonly<Record<string, number>>
-  /** Of a tree: the bytes that its blobs take in the store. */
+  /** For trees: the total size of the blobs, in bytes. */
   readonly stored?: number
-  /** Of a tree: it has every change up to this time, by the clock of the node that saved it. */
+  /** For trees: all changes up to this time are included, by the clock of the saving node. */
   readonly as_of?: string
-  /** Of a tree: an earlier one, retained while the task runs or this one has a single replica. */
+  /** For trees: the previous sync, retained while the task runs or this tree has a single replica. */
   readonly previous?: StoredOutput
 }
 
