@@ -3,6 +3,7 @@ import { endpointTable } from './endpoint/state.ts'
 import { environmentTable } from './environment/state.ts'
 import { modelTable } from './model/state.ts'
 import { notebookTable } from './notebook/state.ts'
+import { projectTable } from './project/state.ts'
 import { secretTable } from './secret/state.ts'
 import type { KindTable } from './table.ts'
 import { volumeTable } from './volume/state.ts'
@@ -13,6 +14,7 @@ export const kindTables: { readonly [K in KindName]: KindTable<K> } = {
   environment: environmentTable,
   notebook: notebookTable,
   model: modelTable,
+  project: projectTable,
   secret: secretTable,
   volume: volumeTable,
 }

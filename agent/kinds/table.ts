@@ -25,7 +25,7 @@ export interface KindTable<K extends KindName> {
   checkDelete?(tx: Transaction, row: ResourceRow): void
   /** For a kind with `status` fields: the stored status of a new resource, and the fields that the API shows. */
   readonly status?: {
-    initial(state: State): object
+    initial(state: State, logIndex: number): object
     view(state: State, row: ResourceRow): Omit<ResourceOf<K>, keyof ResourceMetadata | keyof SpecOf<K>>
   }
 }

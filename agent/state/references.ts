@@ -35,6 +35,7 @@ export const workloadRefs = new TableIndex<WorkloadRow>(
 export const resourceRefs = new TableIndex<ResourceRow>((row) => [
   `kind:${row.kind}`,
   `owner:${row.owner}`,
+  ...(row.kind === 'project' ? [`project-number:${(row.status as { number: number }).number}`] : []),
   ...[row, ...row.past].flatMap(({ refs }) => refs),
 ])
 

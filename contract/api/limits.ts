@@ -80,6 +80,13 @@ export const limits = {
   /** Browser origins for sessions. A user needs one, and one more for each name of a shared session. */
   sessionOrigins: 1000,
   sessionOriginsPerUser: 20,
+  /** The tags of a project, as JSON. */
+  projectTagBytes: 16 * KiB,
+  /** The parameters, tags, inputs and metric names of one run, and its files. */
+  runBytes: 8 * MiB,
+  runFiles: 100_000,
+  /** One user's runs and points, which every node stores. A point takes 24 bytes. */
+  trackingBytes: 8192 * MiB,
   /** Models that one workload mounts. */
   modelsPerWorkload: 16,
   /** Versions and aliases of one model, tags of a model or a version, and characters in a model card. */

@@ -94,6 +94,7 @@ const needs = {
   'token:create': 'logged-in',
   'token:delete': 'logged-in',
   'secret:use': 'run',
+  'project:log': 'run',
   'endpoint:call': 'read',
   'workspace:sync': 'cluster-admin',
   'policy:read': 'logged-in',

@@ -31,6 +31,7 @@ import { nodeRoutes } from './routes/nodes.ts'
 import { notebookRoutes } from './routes/notebooks.ts'
 import { planRoutes } from './routes/plan.ts'
 import { User } from '../cluster/users.ts'
+import { runRoutes } from './routes/runs.ts'
 import { userRoutes } from './routes/users.ts'
 import { kerberosRoutes } from './routes/kerberos.ts'
 import { policyRoutes } from './routes/policy.ts'
@@ -127,6 +128,7 @@ export const routes = {
   'experiments.log_metrics': { method: 'POST', path: '/experiments/{experiment}/metrics', summary: 'Log metric points; returns when they are stored on two nodes', access: 'metric:write', body: MetricBatch, status: 200, reply: z.object({ accepted: z.int(), copies: z.int() }), problems: ['not_found', 'conflict', 'stale_attempt', 'node_unreachable', 'disk_low'] },
 
   ...fileRoutes,
+  ...runRoutes,
   ...shellRoutes,
   ...gatewayRoutes,
   ...planRoutes,

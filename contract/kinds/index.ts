@@ -3,11 +3,13 @@ import { endpointKind } from './endpoint.ts'
 import { environmentKind } from './environment.ts'
 import { modelKind } from './model.ts'
 import { notebookKind } from './notebook.ts'
+import { projectKind } from './project.ts'
 import { secretKind } from './secret.ts'
 import { volumeKind } from './volume.ts'
 
 /** Every kind of resource, by name. CONTRIBUTING.md shows how to add one. */
 export const kinds = {
+  project: projectKind,
   notebook: notebookKind,
   model: modelKind,
   endpoint: endpointKind,

@@ -60,6 +60,13 @@ export const ModelSource = z
       models: z.array(z.string()).describe('The models that it mounted, as OWNER/NAME@VERSION.'),
     }),
     z.object({
+      kind: z.literal('run'),
+      run: z.string().nullable().describe('ID of the run. null: a model that was logged outside a run.'),
+      name: z.string(),
+      logged_model: z.string().nullable().describe("ID of MLflow's logged model."),
+      path: z.string().nullable().describe('null: all of its files.'),
+    }),
+    z.object({
       kind: z.literal('hub'),
       repository: z.string(),
       commit: z.string(),
@@ -138,8 +145,12 @@ export const ModelRegistration = ModelVersionFields.extend({
         experiment: Name,
         path: ArtifactPath.optional().describe('A file or directory. Default: all outputs.'),
       }),
+      z.strictObject({
+        run: Name.describe("ID of a run or of MLflow's logged model. In a task, `self` is its own run."),
+        path: ArtifactPath.optional().describe('A file, a directory or the name of a logged model.'),
+      }),
     ],
-    { error: 'expected {upload: …} or {experiment: …, path: …}' },
+    { error: 'expected {upload: …}, {experiment: …, path: …} or {run: …, path: …}' },
   ),
 }).meta({ id: 'ModelRegistration' })
 export type ModelRegistration = z.output<typeof ModelRegistration>

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { quote } from '../grammar/bytes.ts'
 import { checkAffinity, checkConstraint, parseAffinity, parseConstraint } from '../grammar/constraint.ts'
 import { parseDuration } from '../grammar/duration.ts'
+import { refPattern } from '../kinds/define.ts'
 import type { Retries } from './scheduling.ts'
 import { Affinity, Constraint, LossPolicy, PriorityClass, restartPolicies, TaskArray } from './scheduling.ts'
 import { Name } from '../grammar/text.ts'
@@ -110,6 +111,11 @@ function checkArray(array: TaskArray): TaskArray | Invalid {
 /** The scheduling fields as users write them. Each is parsed into the matching field of `schedulingFields`. */
 export const schedulingInput = {
   team: Name.optional().describe('Team whose quota is used. Its members can see the experiment.'),
+  project: z
+    .string()
+    .regex(refPattern, 'expected NAME or OWNER/NAME')
+    .optional()
+    .describe('Project for its runs. Your own is created if needed.'),
   queue: Name.optional().describe('Queue to submit to. Default: the default queue.'),
   priority: PriorityClass.optional().describe(
     'Priority: low, normal or high. Default: the queue’s priority.',

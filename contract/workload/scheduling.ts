@@ -82,6 +82,7 @@ export type TaskArray = z.infer<typeof TaskArray>
 /** The scheduling fields of a stored spec. Absent fields use the queue's setting or the default stated here. */
 export const schedulingFields = {
   team: Name.optional(),
+  project: z.string().optional(),
   queue: Name.optional().describe('Default: the default queue.'),
   priority: PriorityClass.optional().describe('Default: the queue’s priority.'),
   preemptible: z.boolean().optional().describe('Default: true only for low priority.'),

@@ -69,7 +69,7 @@ function created(tx: Transaction, { kind, id, team }: Of<'resource.put'>) {
       },
     )
   const sharing: ResourceRow['sharing'] = { visibility: team === null ? 'private' : 'team', shares: [] }
-  const status = tableOf(kind).status?.initial(tx.state)
+  const status = tableOf(kind).status?.initial(tx.state, tx.index)
   return { kind, id, owner, team, sharing, created_at: tx.at, ...(status && { status }) }
 }
 

@@ -1,0 +1,181 @@
+// Runs follow MLflow's data model (https://mlflow.org/docs/latest/api_reference/rest-api.html), and share its limits.
+import { z } from 'zod'
+import { MetricValue } from '../api/objects.ts'
+import { Reason } from '../api/reason.ts'
+import { Resources } from '../grammar/resources.ts'
+import { line } from '../grammar/text.ts'
+
+export const runStatuses = ['RUNNING', 'SCHEDULED', 'FINISHED', 'FAILED', 'KILLED'] as const
+export type RunStatus = (typeof runStatuses)[number]
+
+/** The tag that holds the ID of a nested run's parent. */
+export const parentTag = 'mlflow.parentRunId'
+
+const Key = line(250).min(1, 'expected a key')
+const Millis = z.int().describe('Milliseconds since 1970.')
+const atMost100 = [(all: object) => Object.keys(all).length <= 100, 'expected at most 100 entries'] as const
+
+export const MetricSummary = z
+  .object({
+    last: MetricValue.describe('The value with the highest step, and then the latest time.'),
+    step: z.int(),
+    time: Millis,
+    min: MetricValue.describe('NaN only if every value is NaN.'),
+    max: MetricValue,
+    count: z.int(),
+  })
+  .meta({ id: 'MetricSummary' })
+export type MetricSummary = z.output<typeof MetricSummary>
+
+/** The task that logged a run. It is a copy, so it outlives the experiment. */
+export const RunJob = z
+  .object({
+    experiment: z.string().describe('ID of the experiment or session.'),
+    name: z.string(),
+    task: z.string(),
+    command: z.array(z.string()).describe('Cut off after about 4,000 characters.'),
+    environment: z.string().nullable().describe('Its environment, or else its image.'),
+    git: z.object({ commit: z.string(), branch: z.string().optional(), dirty: z.boolean() }).nullable(),
+    inputs: z
+      .array(z.string())
+      .describe('Outputs as EXPERIMENT_ID[/PATH], and models as OWNER/NAME@VERSION.'),
+    resources: Resources,
+  })
+  .meta({ id: 'RunJob' })
+export type RunJob = z.output<typeof RunJob>
+
+export const Run = z
+  .object({
+    id: z.string(),
+    project: z.string().describe('OWNER/NAME.'),
+    name: z.string(),
+    owner: z.string(),
+    status: z.enum(runStatuses),
+    reason: Reason.nullable().describe('Why its task failed or was stopped.'),
+    deleted: z.boolean().describe('A deleted run can be restored for 30 days.'),
+    start_time: Millis,
+    end_time: Millis.nullable(),
+    job: RunJob.nullable().describe('null: the run was logged from outside the cluster.'),
+    params: z.record(z.string(), z.string()),
+    tags: z.record(z.string(), z.string()),
+    metrics: z.record(z.string(), MetricSummary),
+    datasets: z.array(z.object({ name: z.string(), digest: z.string(), context: z.string().nullable() })),
+    models: z
+      .array(z.object({ id: z.string(), name: z.string() }))
+      .describe("The models that MLflow logged. Their IDs work in the routes for a run's files."),
+  })
+  .meta({ id: 'Run' })
+export type Run = z.output<typeof Run>
+
+export const RunData = z
+  .strictObject({
+    metrics: z
+      .array(z.strictObject({ key: Key, value: MetricValue, step: z.int().default(0), time: Millis }))
+      .max(1000)
+      .optional()
+      .describe(
+        'A point with the same key, value, step and time is stored once, so a request can be retried.',
+      ),
+    params: z
+      .record(Key, z.string().max(6000))
+      .refine(...atMost100)
+      .optional()
+      .describe('The value of a parameter cannot be changed.'),
+    tags: z
+      .record(Key, z.string().max(8000).nullable())
+      .refine(...atMost100)
+      .optional()
+      .describe('null removes a tag.'),
+  })
+  .meta({ id: 'RunData' })
+export type RunData = z.output<typeof RunData>
+
+export const RunInput = z
+  .strictObject({
+    project: line(500)
+      .min(1)
+      .optional()
+      .describe(
+        "NAME or OWNER/NAME. Your own is created if needed. Default: the task's project, or `default`.",
+      ),
+    name: line(500).optional(),
+    start_time: Millis.optional(),
+    tags: RunData.shape.tags,
+  })
+  .meta({ id: 'RunInput' })
+export type RunInput = z.output<typeof RunInput>
+
+export const RunPatch = z
+  .strictObject({
+    name: line(500).min(1),
+    status: z.enum(runStatuses),
+    end_time: Millis,
+    deleted: z.boolean(),
+  })
+  .partial()
+  .meta({ id: 'RunPatch' })
+export type RunPatch = z.output<typeof RunPatch>
+
+export const RunSearch = z
+  .strictObject({
+    projects: z.array(line(500)).max(100).optional().describe('Default: all that you can read.'),
+    experiment: line(200).optional().describe('Only the runs that the experiment with this ID logged.'),
+    filter: z
+      .string()
+      .max(8000)
+      .default('')
+      .describe(
+        "MLflow's syntax, such as `metrics.loss < 0.1 AND params.lr = '0.01'`. `min.KEY` and `max.KEY` are a metric's extremes, and `command` and `reason` are further attributes.",
+      ),
+    order_by: z
+      .array(line(300))
+      .max(8)
+      .default([])
+      .describe(
+        'Such as `min.loss ASC`. Parameters that are numbers sort as numbers. Default: newest first.',
+      ),
+    keys: z.array(Key).max(200).optional().describe('Return only these parameters, metrics and tags.'),
+    deleted: z.boolean().default(false).describe('Search the deleted runs instead.'),
+    page_size: z.int().min(1).max(1000).default(100),
+    page_token: z.string().max(500).optional(),
+  })
+  .meta({ id: 'RunSearch' })
+export type RunSearch = z.output<typeof RunSearch>
+
+export const SeriesRequest = z
+  .strictObject({
+    runs: z.array(line(200)).min(1).max(100),
+    key: Key,
+    x: z
+      .enum(['step', 'time', 'elapsed'])
+      .default('step')
+      .describe(
+        "The axis of `from`, `to` and the order. `elapsed` is milliseconds since the series' first point.",
+      ),
+    from: z.number().optional(),
+    to: z.number().optional(),
+    max_points: z
+      .int()
+      .min(2)
+      .max(10_000)
+      .default(1000)
+      .describe('Longer series are downsampled. Both ends and the extremes of each interval are retained.'),
+  })
+  .meta({ id: 'SeriesRequest' })
+export type SeriesRequest = z.output<typeof SeriesRequest>
+
+export const RunSeries = z
+  .object({
+    run: z.string(),
+    key: z.string(),
+    count: z.int().describe('Points in the whole series.'),
+    start_time: Millis.describe('The time of its first point, in milliseconds since 1970.'),
+    points: z.array(z.tuple([z.int(), MetricValue, Millis])).describe('[step, value, time]'),
+  })
+  .meta({ id: 'RunSeries' })
+export type RunSeries = z.output<typeof RunSeries>
+
+export const RunFile = z
+  .object({ path: z.string(), type: z.enum(['file', 'directory']), bytes: z.int() })
+  .meta({ id: 'RunFile' })
+export type RunFile = z.output<typeof RunFile>
