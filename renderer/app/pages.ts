@@ -16,6 +16,7 @@ const loaders: Record<PageName, Loader> = {
   newExperiment: () => import('../pages/experiments/NewExperiment.svelte'),
   compare: () => import('../pages/compare/ComparePage.svelte'),
   experiment: () => import('../pages/experiments/ExperimentDetail.svelte'),
+  run: () => import('../pages/runs/RunPage.svelte'),
   nodes: () => import('../pages/nodes/NodeList.svelte'),
   node: () => import('../pages/nodes/NodeDetail.svelte'),
   addHosts: () => import('../pages/hosts/AddHosts.svelte'),

@@ -7,6 +7,7 @@ export const paths = {
   newExperiment: '/experiments/new',
   compare: '/experiments/compare',
   experiment: '/experiments/{id}',
+  run: '/runs/{id}',
   nodes: '/nodes',
   node: '/nodes/{name}',
   addHosts: '/add-hosts',
@@ -96,6 +97,10 @@ export function searchOf(query: Query): string {
   for (const [key, value] of Object.entries(query)) if (value) search.set(key, value)
   return search.size ? `?${search.toString()}` : ''
 }
+
+/** The address of a project's run table. `project` is `OWNER/NAME`. */
+export const projectHref = (project: string, query?: Query): string =>
+  href('projects', undefined, { project, ...query })
 
 /** The address of a model's page. `ref` is `OWNER/NAME`, optionally with `@VERSION` or `@ALIAS`. */
 export function modelHref(ref: string): string {

@@ -3,6 +3,7 @@ import { texts } from '../messages/language.ts'
 
 /** The kind that each page lists. The directory named after the kind holds its `Page.svelte` and `icon.ts`. */
 export const kindPages = {
+  projects: 'project',
   notebooks: 'notebook',
   models: 'model',
   endpoints: 'endpoint',
@@ -12,6 +13,7 @@ export const kindPages = {
 } as const satisfies { [K in KindName as Kind<K>['plural']]: K }
 
 export const kindTitles: Readonly<Record<KindPage, string>> = texts({
+  projects: ['Projects', '项目'],
   notebooks: ['Notebooks', '笔记本'],
   models: ['Models', '模型'],
   endpoints: ['Endpoints', '服务端点'],

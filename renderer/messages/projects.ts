@@ -1,0 +1,23 @@
+import { texts } from './language.ts'
+
+export const t = texts({
+  create: ['New project', '新建项目'],
+  empty: ['No projects', '没有项目'],
+  hint: [
+    'A project groups runs with their parameters, metrics and files. MLflow calls it an experiment.',
+    '项目是一组运行及其参数、指标和文件，相当于 MLflow 中的 experiment。',
+  ],
+  deleteEffect: [
+    'All of its runs, metrics and files are deleted. This cannot be undone.',
+    '将删除其所有运行、指标和文件，且无法撤销。',
+  ],
+  runs: ['Runs', '运行'],
+  lastRun: ['Last run', '最近运行'],
+  archived: ['Archived', '已归档'],
+  archive: ['Archived (accepts no new runs)', '已归档（不接受新的运行）'],
+  notFound: [
+    (number: string) => `MLflow experiment ${number} not found.`,
+    (number) => `MLflow 实验 ${number} 不存在。`,
+  ],
+  notFoundHint: ['The project was deleted, or is not shared with you.', '该项目已被删除，或未与你共享。'],
+})
