@@ -12,6 +12,8 @@ export const shippedFiles = {
   pythonServer: here('../resources/serving/model_server.py'),
   /** The scripts that every container gets. */
   tools: here('../resources/tools'),
+  /** The directory that contains the Python package `submarine`. */
+  pythonSdk: here('../sdk/python'),
   /** Only a packaged agent has it. Otherwise builds use the micromamba on the host's PATH. */
   micromamba: here('../dist/micromamba'),
   /** The demo experiment and its data. */

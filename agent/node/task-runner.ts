@@ -12,6 +12,7 @@ import { lastLogLine } from './task/server.ts'
 import { renewTickets } from './task/ticket.ts'
 import { launched, Unwanted } from './task/launch.ts'
 import { deviceVariables } from './task/visible.ts'
+import { withConsoleLinks } from './task/tracking.ts'
 import { LogCollector } from './task/log-collector.ts'
 import { appendNotes } from './task/notes.ts'
 import { noteOom, watchOom } from './task/oom.ts'
@@ -182,10 +183,12 @@ export class TaskRunner {
 
   /** Resolves when the whole log is stored, or when no more of it could be read for a while after the task ended. */
   async #followLog(found: Found, signal: AbortSignal): Promise<void> {
-    const { timing } = this.#context
+    const { timing, api, cluster, node } = this.#context
+    const address = cluster.state().nodes.get(node)?.address
+    const rewrite = (line: string) => withConsoleLinks(line, api.url, address)
     let progressed = false
     const onProgress = () => (progressed = true)
-    const collector = new LogCollector({ ...this.#context, retryMs: timing.retry, onProgress })
+    const collector = new LogCollector({ ...this.#context, retryMs: timing.retry, onProgress, rewrite })
     const over = new AbortController()
     const either = AbortSignal.any([signal, over.signal])
     const tooLate = async () => {

@@ -86,6 +86,10 @@ async function stageCommon(tree: string, version: string, releaseKey: string): P
     await copyFile(path.join(root, 'resources/cli-installer', name), path.join(lib, 'cli', name))
   await copyFile(path.join(root, 'resources/serving/model_server.py'), path.join(lib, 'model_server.py'))
   await cp(path.join(root, 'resources/tools'), path.join(lib, 'tools'), { recursive: true })
+  await cp(path.join(root, 'sdk/python/submarine'), path.join(lib, 'python/submarine'), {
+    recursive: true,
+    filter: (from) => !from.endsWith('__pycache__'),
+  })
   await mkdir(path.join(lib, 'demo'))
   for (const name of demoFiles)
     await copyFile(path.join(root, 'resources/demo', name), path.join(lib, 'demo', name))

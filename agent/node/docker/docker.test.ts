@@ -159,6 +159,7 @@ describe('what the engine is told of an attempt', () => {
       'ROCR_VISIBLE_DEVICES=',
       'SUBMARINE_OUTPUT=/output',
       'SUBMARINE_CA=/run/submarine/ca.pem',
+      'PYTHONPATH=/run/submarine/tools/python',
     ])
   })
   test('sizes thread pools by the CPU request, unless the user does', () => {

@@ -1,5 +1,6 @@
 import type { ContainerCreateOptions, HostConfig } from 'dockerode'
 import type { Gpu } from '../../../contract/index.ts'
+import { toolsPath } from '../../../contract/kernels/kernel.ts'
 import { cacheEnvironment, cacheTarget } from '../cache/task-view.ts'
 import type { Launch } from '../runtime.ts'
 import { firstBootstrap, kernelsLabel } from './bootstrap.ts'
@@ -7,6 +8,7 @@ import { homeOf, personEnvironment, personFiles } from './task-user.ts'
 import { stoppable } from '../task/stoppable.ts'
 import { threadEnvironment } from '../task/threads.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
+import { withTracking } from '../task/tracking.ts'
 import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
 import { enteredByUser } from './enter-workdir.ts'
 import type { ImageSetup } from './image-setup.ts'
@@ -228,7 +230,7 @@ function environment(launch: Launch, host: Host): Record<string, string> {
     launch.gpus,
     vendorOf(host),
   )
-  return {
+  const env = {
     PYTHONUNBUFFERED: '1',
     ...threadEnvironment(launch.resources.cpu, { ...host.setup?.imageEnv, ...launch.env }),
     // Many entrypoints start a tini of their own, which warns unless it is process 1 or has this variable.
@@ -248,4 +250,5 @@ function environment(launch: Launch, host: Host): Record<string, string> {
     SUBMARINE_OUTPUT: outputMount,
     ...(launch.caFile ? { SUBMARINE_CA: caMount } : {}),
   }
+  return withTracking(env, `${toolsPath}/python`, host.setup?.imageEnv)
 }

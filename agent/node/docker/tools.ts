@@ -1,4 +1,4 @@
-// Every container gets a read-only directory with our scripts, and with some of the host's programs and their libraries.
+// Every container gets a read-only directory with our scripts, the Python SDK, and some of the host's programs.
 // Copying files then works as the task's user in any image, whereas the engine's archive API would act as root.
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -27,18 +27,21 @@ export async function installTools(
   directory: string,
   onMissing: (program: string, error: unknown) => void,
 ): Promise<Bind> {
-  for (const one of [directory, path.join(directory, 'host')]) {
+  for (const one of ['', 'host', 'python', 'python/submarine'].map((name) => path.join(directory, name))) {
     await mkdir(one, { recursive: true, mode: 0o700 })
     await chmod(one, 0o755)
   }
-  for (const entry of await readdir(shippedFiles.tools, { withFileTypes: true }))
-    if (entry.isFile())
-      await install(path.join(directory, entry.name), (to) =>
-        copyFile(path.join(entry.parentPath, entry.name), to),
-      )
+  await installFiles(shippedFiles.tools, directory)
+  await installFiles(path.join(shippedFiles.pythonSdk, 'submarine'), path.join(directory, 'python/submarine'))
   for (const program of hostPrograms)
     await installProgram(directory, program).catch((error: unknown) => onMissing(program, error))
   return { source: directory, target: toolsPath, readOnly: true }
+}
+
+async function installFiles(source: string, directory: string): Promise<void> {
+  for (const entry of await readdir(source, { withFileTypes: true }))
+    if (entry.isFile())
+      await install(path.join(directory, entry.name), (to) => copyFile(path.join(source, entry.name), to))
 }
 
 async function installProgram(directory: string, program: string): Promise<void> {

@@ -122,6 +122,7 @@ test('of the agent’s environment a task sees its search path and nothing else'
     'LANG',
     'NVIDIA_VISIBLE_DEVICES',
     'PATH',
+    'PYTHONPATH',
     'PYTHONUNBUFFERED',
     'ROCR_VISIBLE_DEVICES',
     'SUBMARINE_CA',

@@ -25,6 +25,7 @@ import {
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
 import { stoppable } from '../task/stoppable.ts'
 import { threadEnvironment } from '../task/threads.ts'
+import { withTracking } from '../task/tracking.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { type Vendor, visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
 import { createWorkdir, unsavedWorkdirNote, workdirOf } from '../task/workdir.ts'
@@ -180,26 +181,27 @@ async function cwdOf(launch: Launch): Promise<string> {
 
 function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaunch {
   const { task, attempt, command, outputFolder, caFile, gpus, secrets } = launch
+  const env = {
+    PATH: searchPath(),
+    HOME: homeOf(launch),
+    ...(launch.cache ? cacheEnvironment(launch.cache) : {}),
+    LANG: 'C.UTF-8',
+    PYTHONUNBUFFERED: '1',
+    ...threadEnvironment(launch.resources.cpu, launch.env),
+    ...withoutDeviceVariables(launch.env),
+    // Nothing keeps a process from another task's GPUs, but programs that mean well look here.
+    ...visibleDevices(gpus, vendor),
+    SUBMARINE_OUTPUT: outputFolder,
+    ...(secrets ? { SUBMARINE_SECRETS: secrets.folder } : {}),
+    ...(secrets?.ticket ? ticketEnvironment(secrets.folder) : {}),
+    ...(caFile ? { SUBMARINE_CA: caFile } : {}),
+  }
   return {
     task,
     attempt,
     command: [...(launch.entrypoint ?? []), ...stoppable(command).command],
     cwd,
-    env: {
-      PATH: searchPath(),
-      HOME: homeOf(launch),
-      ...(launch.cache ? cacheEnvironment(launch.cache) : {}),
-      LANG: 'C.UTF-8',
-      PYTHONUNBUFFERED: '1',
-      ...threadEnvironment(launch.resources.cpu, launch.env),
-      ...withoutDeviceVariables(launch.env),
-      // Nothing keeps a process from another task's GPUs, but programs that mean well look here.
-      ...visibleDevices(gpus, vendor),
-      SUBMARINE_OUTPUT: outputFolder,
-      ...(secrets ? { SUBMARINE_SECRETS: secrets.folder } : {}),
-      ...(secrets?.ticket ? ticketEnvironment(secrets.folder) : {}),
-      ...(caFile ? { SUBMARINE_CA: caFile } : {}),
-    },
+    env: withTracking(env, shippedFiles.pythonSdk),
   }
 }
 

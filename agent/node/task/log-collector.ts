@@ -14,6 +14,8 @@ export interface LogCollectorOptions {
   /** The limit of one attempt's stored log. */
   readonly maxBytes?: number
   readonly retryMs?: number
+  /** Changes the text of a line before it is stored. */
+  readonly rewrite?: (line: string) => string
   /** Called whenever output was read. */
   readonly onProgress?: () => void
 }
@@ -45,7 +47,7 @@ export class LogCollector {
   }
 
   async #copy(found: Found, signal: AbortSignal): Promise<void> {
-    const { runtime, streams, onProgress, maxBytes = limits.logBytes } = this.#options
+    const { runtime, streams, onProgress, rewrite, maxBytes = limits.logBytes } = this.#options
     const key: StreamKey = { task: found.task, attempt: found.attempt, kind: 'log' }
     const limit = `the log reached its limit of ${formatBytes(maxBytes)}`
     let stored = await this.#lastStored(key)
@@ -54,10 +56,11 @@ export class LogCollector {
     let last: LogRecord[] = []
     for await (const batch of runtime.log(found, stored, signal)) {
       count = batch.count
-      if (size >= maxBytes) last = [...last, ...batch.records].slice(-lastLines)
-      else if (batch.records.length > 0) {
-        size = (await streams.append(key, withGaps(batch.records, stored, backlog), 1)).size
-        stored = batch.records.findLast(({ n }) => n)?.n ?? stored
+      const records = rewrite ? batch.records.map((one) => ({ ...one, l: rewrite(one.l) })) : batch.records
+      if (size >= maxBytes) last = [...last, ...records].slice(-lastLines)
+      else if (records.length > 0) {
+        size = (await streams.append(key, withGaps(records, stored, backlog), 1)).size
+        stored = records.findLast(({ n }) => n)?.n ?? stored
         const warning = `Only the last ${lastLines} lines of further output are saved, because ${limit}.`
         if (size >= maxBytes) await streams.append(key, [noteRecord(warning)], 1)
       }

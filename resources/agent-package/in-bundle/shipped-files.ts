@@ -11,6 +11,7 @@ export const shippedFiles = {
   pathWalker: path.join(lib, 'path-walker.js'),
   pythonServer: path.join(lib, 'model_server.py'),
   tools: path.join(lib, 'tools'),
+  pythonSdk: path.join(lib, 'python'),
   micromamba: path.join(lib, 'micromamba'),
   demo: path.join(lib, 'demo'),
   cli: path.join(lib, 'cli/submarine.mjs'),
