@@ -1,4 +1,5 @@
 // The real clients that the tracking tests and the benchmark run. Each function returns undefined if its installation fails.
+import { spawnSync } from 'node:child_process'
 import { condaEnvironment } from '../../setup/conda.ts'
 import { pythonEnvironment } from '../../setup/python.ts'
 
@@ -10,11 +11,11 @@ export const mlflow2Bin = (): string | undefined =>
   pythonEnvironment('mlflow-skinny==2.22.5', 'pandas==2.2.3', 'scikit-learn==1.6.1')
 
 /** Returns the prefix that has `bin/python` with PyTorch, Lightning, Transformers and MLflow's client. */
-export const trainersPrefix = (): string | undefined =>
-  condaEnvironment(
-    'pytorch-cpu=2.14.1',
-    'lightning=2.6.6',
-    'transformers=5.17.0',
-    'accelerate=1.13.0',
-    'mlflow-skinny=3.10.1',
-  )
+export function trainersPrefix(): string | undefined {
+  // PyPI's PyTorch includes gigabytes of CUDA libraries, so only the packages on top of it come from there.
+  const prefix = condaEnvironment('pytorch-cpu=2.14.1', 'pip')
+  if (!prefix) return undefined
+  const packages = ['lightning==2.6.6', 'transformers==5.27.1', 'accelerate==1.13.0', 'mlflow-skinny==3.18.2']
+  const args = ['-m', 'pip', 'install', '--quiet', '--root-user-action=ignore', ...packages]
+  return spawnSync(`${prefix}/bin/python`, args, { stdio: 'inherit' }).status === 0 ? prefix : undefined
+}
