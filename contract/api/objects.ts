@@ -278,6 +278,7 @@ export const ExperimentSummary = z
     spec: z.object(
       ExperimentSpec.pick({ type: true, tags: true, team: true, queue: true, priority: true }).shape,
     ),
+    command: z.string().optional().describe('The command of its first role, cut off after 200 characters.'),
     state: State,
     reason: Reason.nullable(),
     stop_requested: z.boolean(),
@@ -313,14 +314,16 @@ export const ExperimentSummary = z
   .meta({ id: 'ExperimentSummary' })
 export type ExperimentSummary = z.infer<typeof ExperimentSummary>
 
-export const Experiment = ExperimentSummary.extend({
-  description: z.string().describe('Starts as the description in the spec, and can be edited.'),
-  spec: ExperimentSpec,
-  tasks: z.array(Task),
-  plan: Explanation.optional().describe(
-    'For a dry run: where the experiment would be placed, or why it would be pending.',
-  ),
-}).meta({ id: 'Experiment' })
+export const Experiment = ExperimentSummary.omit({ command: true })
+  .extend({
+    description: z.string().describe('Starts as the description in the spec, and can be edited.'),
+    spec: ExperimentSpec,
+    tasks: z.array(Task),
+    plan: Explanation.optional().describe(
+      'For a dry run: where the experiment would be placed, or why it would be pending.',
+    ),
+  })
+  .meta({ id: 'Experiment' })
 export type Experiment = z.infer<typeof Experiment>
 
 export const Event = z

@@ -1,4 +1,5 @@
 import { formatConstraint, parseConstraint } from '../grammar/constraint.ts'
+import { scriptOf } from './command-text.ts'
 import { parseArray } from './scheduling-input.ts'
 import type { Constraint, TaskArray } from './scheduling.ts'
 import type { ExperimentInput, ExperimentSpec } from './spec.ts'
@@ -84,10 +85,6 @@ function roleText({
     ...(Object.keys(env).length ? { env } : {}),
   }
 }
-
-/** Returns the script of an `sh -c` command, or undefined for other commands. */
-export const scriptOf = ([shell, option, script, ...more]: readonly string[]): string | undefined =>
-  shell === '/bin/sh' && option === '-c' && !more.length ? script : undefined
 
 /** Values may have brackets and commas, which the text has not. */
 function constraintText(constraint: Constraint): string | Constraint {

@@ -1,4 +1,5 @@
 import type { Experiment, ExperimentSummary, Task } from '../api/objects.ts'
+import { commandText } from './command-text.ts'
 
 /** Returns a task's name within its experiment, such as `worker-0`. */
 export const taskName = (task: Pick<Task, 'role' | 'index'>): string => `${task.role}-${task.index}`
@@ -58,8 +59,11 @@ export function summaryOf({
   ...summary
 }: Experiment): ExperimentSummary {
   const { type, tags, team, queue, priority } = spec
+  const { entrypoint = [], command = [] } = Object.values(spec.roles)[0] ?? {}
+  const text = commandText([...entrypoint, ...command])
   return {
     ...summary,
+    command: text.length > 200 ? `${text.slice(0, 200).toWellFormed()}…` : text,
     spec: { type, tags, ...(team && { team }), ...(queue && { queue }), ...(priority && { priority }) },
   }
 }

@@ -30,6 +30,8 @@ export const t = texts({
     'An experiment runs a command in a container. The cluster schedules it on a node and stores its logs, metrics and artifacts.',
     '实验是在容器中运行的一条命令。集群会将其调度到节点上，并保存日志、指标和产物。',
   ],
+  command: ['Command', '命令'],
+  project: ['Project', '项目'],
   tags: ['Tags', '标签'],
   gpus: ['GPUs', 'GPU'],
   metric: ['Metric', '指标'],

@@ -102,10 +102,18 @@ export const t = texts({
   gpuModelHint: ['Part of the model name: A100', '型号名称的一部分，例如 A100'],
   gpuMemory: ['GPU memory', '显存'],
   gpuMemoryHint: ['Minimum per GPU: 40Gi', '每个 GPU 的最小显存，例如 40Gi'],
+  project: ['Project', '项目'],
+  projectHint: [
+    'Groups runs so that you can compare them. Created if it does not exist.',
+    '用于归类和比较运行。不存在时会自动创建。',
+  ],
+  tensorboard: ['TensorBoard', 'TensorBoard'],
+  onDemand: ['Start on demand', '按需启动'],
+  withExperiment: ['Start with the job', '随作业启动'],
   more: ['Advanced', '高级'],
   moreHint: [
-    'replicas, job array, retries, restart policy, queue, priority, sync interval, inputs',
-    '副本数、作业数组、重试、重启策略、队列、优先级、同步间隔、输入',
+    'replicas, job array, retries, restart policy, queue, priority, TensorBoard, inputs',
+    '副本数、作业数组、重试、重启策略、队列、优先级、TensorBoard、输入',
   ],
   array: ['Job array', '作业数组'],
   arrayHint: [

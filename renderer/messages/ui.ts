@@ -5,6 +5,7 @@ export const t = texts({
   attempt: [(number: number) => `Attempt ${number}`, (number) => `第 ${number} 次尝试`],
   breadcrumb: ['Breadcrumb', '当前位置'],
   copied: [(what: string) => `${what} copied`, (what) => `已复制${what}`],
+  code: ['code', '代码'],
   copy: [(what: string) => `Copy ${what}`, (what) => `复制${what}`],
   error: ['error details', '错误信息'],
   dismiss: ['Dismiss', '关闭提示'],

@@ -1,7 +1,7 @@
 import { lstat } from 'node:fs/promises'
 import path from 'node:path'
 import { message } from '../../../contract/messages/cluster.ts'
-import { scriptOf } from '../../../contract/workload/spec-to-input.ts'
+import { scriptOf } from '../../../contract/workload/command-text.ts'
 import { type Launch, StartFailure } from '../runtime.ts'
 import { outlastWrapper, type Stoppable, stoppable } from '../task/stoppable.ts'
 import { workdirOf } from '../task/workdir.ts'

@@ -1,6 +1,6 @@
 import { Deployment, type Endpoint, type EndpointInput } from '../../../contract/kinds/endpoint.ts'
 import { t } from '../../messages/endpoints.ts'
-import { commandText } from '../../pages/experiments/form.ts'
+import { commandText } from '../../../contract/workload/command-text.ts'
 
 export const scaleFields = { min_replicas: { label: t.min, hint: t.minHint }, max_replicas: { label: t.max } }
 

@@ -4,6 +4,7 @@
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
+  import { localized } from '../../messages/localized.ts'
   import { words } from '../../messages/words.ts'
   import { clock } from '../../state/clock.svelte.ts'
   import Duration from '../../ui/Duration.svelte'
@@ -38,7 +39,8 @@
 
   const full: Column<ExperimentSummary>[] = [
     { key: 'state', title: words.state, cell: state, by: (row) => stateOrder(row.state) },
-    { key: 'name', title: words.name, cell: name, by: (row) => row.name, link: true, grow: true },
+    { key: 'name', title: words.name, cell: name, by: (row) => row.name, link: true },
+    { key: 'command', title: t.command, cell: command, by: (row) => row.command ?? null, grow: true },
     { key: 'tags', title: t.tags, cell: tags, wideOnly: true },
     { key: 'owner', title: words.owner, cell: owner, by: (row) => row.owner, wideOnly: true },
     { key: 'node', title: words.node, cell: node, by: (row) => nodeNames(row) || null },
@@ -60,7 +62,11 @@
 </script>
 
 {#snippet state(row: ExperimentSummary)}<Status state={row.state} /> <OomBadge of={row} />{/snippet}
-{#snippet name(row: ExperimentSummary)}{row.name}{/snippet}
+{#snippet name(row: ExperimentSummary)}<div class="name" title={row.name}>{row.name}</div>{/snippet}
+{#snippet command(row: ExperimentSummary)}
+  <div class="command"><code>{row.command || unknown}</code></div>
+  {#if row.state === 'Failed' && row.reason}<div class="reason">{localized(row.reason)}</div>{/if}
+{/snippet}
 {#snippet tags(row: ExperimentSummary)}<Tags tags={tagsOf(row)} />{/snippet}
 {#snippet owner(row: ExperimentSummary)}{row.owner}{/snippet}
 {#snippet node(row: ExperimentSummary)}{nodeNames(row) || unknown}{/snippet}
@@ -80,3 +86,21 @@
   href={(row) => href('experiment', { id: row.id })}
   {...selected && select ? { selected, select } : {}}
 />
+
+<style>
+  div {
+    overflow: hidden;
+    text-overflow: ellipsis;
+  }
+  .name {
+    max-width: 16rem;
+  }
+  .command,
+  .reason {
+    font-size: var(--size-s);
+    color: var(--text-2);
+  }
+  .reason {
+    color: var(--bad);
+  }
+</style>

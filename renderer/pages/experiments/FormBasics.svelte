@@ -26,6 +26,11 @@
       />
     {/snippet}
   </Field>
+  <Field label={t.project} optional error={fields.project} hint={t.projectHint}>
+    {#snippet children(control)}
+      <input {...control} bind:value={form.values.project} placeholder="default" spellcheck="false" />
+    {/snippet}
+  </Field>
   {#if form.values.roles}
     <p class="roles">
       {t.ownRoles(Object.keys(form.values.roles).join(', '))}

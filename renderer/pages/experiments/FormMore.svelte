@@ -24,6 +24,7 @@
     'retries',
     'restart',
     'syncInterval',
+    'tensorboard',
     'inputs',
     'models',
   ] as const
@@ -102,6 +103,14 @@
     <Field label={t.syncInterval} optional error={fields.syncInterval} hint={t.syncIntervalHint}>
       {#snippet children(control)}
         <input {...control} bind:value={form.values.syncInterval} placeholder="10 mins" autocomplete="off" />
+      {/snippet}
+    </Field>
+    <Field label={t.tensorboard} error={fields.tensorboard}>
+      {#snippet children(control)}
+        <select {...control} bind:value={form.values.tensorboard}>
+          <option value="">{t.onDemand}</option>
+          <option value="enabled">{t.withExperiment}</option>
+        </select>
       {/snippet}
     </Field>
     <div class="wide"><TextFields bind:form={form.values} fields={{ models: modelsField }} /></div>

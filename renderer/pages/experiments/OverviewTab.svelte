@@ -16,6 +16,7 @@
   import { MetricsFeed } from './metrics-feed.svelte.ts'
   import EarlierAttempts from './EarlierAttempts.svelte'
   import Inputs from './Inputs.svelte'
+  import ExperimentSummary from './ExperimentSummary.svelte'
   import LatestLog from './LatestLog.svelte'
   import TaskTable from './TaskTable.svelte'
   import ResourceUsage from './ResourceUsage.svelte'
@@ -54,6 +55,7 @@
 </script>
 
 <div class="tab">
+  <ExperimentSummary {experiment} series={feed.series ?? []} />
   {#if isWaiting(experiment)}<PendingReason {experiment} />{/if}
   {#if experiment.state === 'Failed'}<LatestLog {experiment} />{/if}
   <Card title={t.metrics}>

@@ -4,7 +4,7 @@ import { routes } from '../../../contract/api/routes.ts'
 import { taskName } from '../../../contract/workload/tasks.ts'
 import type { Api } from '../../api/client.ts'
 import type { FileSource } from '../../ui/files/source.ts'
-import { commandText } from './form.ts'
+import { commandText } from '../../../contract/workload/command-text.ts'
 
 /** Returns the outputs of one task for the file browser. */
 export function artifactSource(api: Api, experiment: string, task: string): FileSource {

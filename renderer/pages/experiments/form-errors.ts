@@ -14,6 +14,8 @@ export interface PlacedErrors {
 /** First match wins, so longer pointers stand first. */
 const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/name/, 'name'],
+  [/^\/project/, 'project'],
+  [/^\/tensorboard/, 'tensorboard'],
   [/^(\/roles\/worker)?\/environment/, 'image'],
   [/^(\/roles\/worker)?\/command/, 'command'],
   [/^(\/roles\/worker)?\/entrypoint/, 'entrypoint'],

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { type ExperimentInput, parseSpec } from '../../../contract/workload/spec.ts'
-import { commandText, emptyForm, fromInput, fromPartial, fromSpec, toInput } from './form.ts'
+import { commandText } from '../../../contract/workload/command-text.ts'
+import { emptyForm, fromInput, fromPartial, fromSpec, toInput } from './form.ts'
 import { placeErrors } from './form-errors.ts'
 
 const filled = { ...emptyForm(), name: 'a', command: 'true' }

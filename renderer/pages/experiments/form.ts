@@ -1,15 +1,10 @@
 import { formatMount } from '../../../contract/cluster/policy.ts'
+import { commandText } from '../../../contract/workload/command-text.ts'
 import { formatInput } from '../../../contract/workload/inputs.ts'
 import { formatModelMount } from '../../../contract/kinds/model.ts'
 import { formatVolumeMount } from '../../../contract/kinds/volume.ts'
 import type { RestartPolicy } from '../../../contract/workload/scheduling.ts'
-import {
-  arrayText,
-  bytesText,
-  specToInput,
-  scriptOf,
-  secondsText,
-} from '../../../contract/workload/spec-to-input.ts'
+import { arrayText, bytesText, specToInput, secondsText } from '../../../contract/workload/spec-to-input.ts'
 import { defaultBackoff } from '../../../contract/workload/scheduling-input.ts'
 import {
   type ExperimentInput,
@@ -21,6 +16,8 @@ import {
 /** The form's values, as typed. */
 export interface FormValues {
   name: string
+  project: string
+  tensorboard: 'enabled' | ''
   /** A reference to an environment. If it is set, `image` is ignored. */
   environment: string
   image: string
@@ -68,6 +65,8 @@ export interface FormValues {
 
 export const emptyForm = (): FormValues => ({
   name: '',
+  project: '',
+  tensorboard: '',
   environment: '',
   image: '',
   command: '',
@@ -184,6 +183,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
             ? {}
             : { roles: { worker: { replicas: replicas as number } } }),
         }),
+    ...given({ project: values.project.trim(), tensorboard: values.tensorboard }),
     ...(code ? { code } : {}),
     ...(tags.length ? { tags } : {}),
     ...(mounts ? { mounts } : {}),
@@ -212,6 +212,8 @@ export function fromInput(input: unknown): FormValues | undefined {
 /** Where the form shows each part of a spec. */
 const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   name: ['name'],
+  project: ['project'],
+  tensorboard: ['tensorboard'],
   environment: ['environment', 'image'],
   command: ['command'],
   entrypoint: ['entrypoint'],
@@ -278,6 +280,8 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
   const common: FormValues = {
     ...emptyForm(),
     name: spec.name,
+    project: spec.project ?? '',
+    tensorboard: spec.tensorboard ?? '',
     timeout: spec.timeout_seconds === undefined ? '' : secondsText(spec.timeout_seconds),
     restart: !spec.restart || spec.restart === 'never' ? '' : spec.restart,
     tags: spec.tags.join(', '),
@@ -331,13 +335,4 @@ function besideResources({ resources: { disk }, gpu }: RoleSpec): FormValues['be
     ...(mig ? { gpu: { mig } } : {}),
     ...(share ? { gpu: { share: bytesText(share) } } : {}),
   }
-}
-
-/** Formats a command for editing: a script unchanged, and an argument list with shell quoting. */
-export function commandText(words: readonly string[]): string {
-  const script = scriptOf(words)
-  if (script !== undefined) return script
-  return words
-    .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
-    .join(' ')
 }
