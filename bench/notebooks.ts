@@ -7,7 +7,7 @@ import { type Client, type ExperimentInput, isFinal } from '../contract/index.ts
 import { kernelPath } from '../contract/kernels/kernel.ts'
 import { freePorts, Lab } from '../test/cluster/lab.ts'
 import { startEngine } from '../test/docker/engine.ts'
-import { labPack } from '../test/interop/environments/packs.ts'
+import { presetPack } from '../test/interop/environments/packs.ts'
 import { buildPythonImage, pythonImage as image } from '../test/interop/serving/programs.ts'
 import { alternate, type Goals, type Row, row } from './report.ts'
 
@@ -90,7 +90,7 @@ export async function compareNotebooks({ quick }: { quick: boolean }): Promise<R
     await buildPythonImage(docker, '/usr/bin')
     const lab = started.add(await Lab.start({ docker: { socket }, memory: 4 * 1024 ** 3 }), (it) => it.stop())
     const env = { SUBMARINE_ADDRESS: lab.agentOf('node-1').url, SUBMARINE_TOKEN: lab.token }
-    const { code, stderr } = await runCli(['environment', 'import', await labPack()], { env })
+    const { code, stderr } = await runCli(['environment', 'import', await presetPack('jupyterlab')], { env })
     if (code) throw new Error(stderr)
     const client = lab.client()
     await client.call('environmentSettings.set', { body: { jupyterlab: 'admin/jupyterlab' } })

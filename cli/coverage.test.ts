@@ -21,6 +21,8 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'workspace.read': 'sessions call it',
   'workspace.save': 'sessions call it',
   'workspace.move': 'sessions call it',
+  'workspace.event_files': 'sessions call it',
+  'workspace.event_file': 'sessions call it',
   'workspace.idle': 'sessions call it',
 }
 

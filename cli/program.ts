@@ -7,6 +7,7 @@ import { clusterVerbs, eventVerbs, nodeVerbs } from './verbs/cluster.ts'
 import { completionVerb } from './verbs/completion.ts'
 import { cpVerb } from './verbs/cp.ts'
 import { kernelVerbs } from './verbs/kernel.ts'
+import { tensorBoardVerb } from './verbs/tensorboard.ts'
 import { portForwardVerb } from './verbs/port-forward.ts'
 import { experimentVerbs, shortcutVerbs } from './verbs/experiment.ts'
 import { helpVerb, summaryOf } from './verbs/help.ts'
@@ -90,6 +91,7 @@ export function createProgram(tool: Tool, version: string): Command {
   cpVerb(program, tool)
   portForwardVerb(program, tool)
   sshVerb(program, tool)
+  tensorBoardVerb(program, tool)
   demoVerb(program, tool)
   experimentVerbs(program, tool)
   imageVerbs(program, tool)

@@ -18,6 +18,7 @@ import type { Blobs, MetricRecord, Space, Streams } from '../store/store.ts'
 import type { openBaseImage } from './images/base-image.ts'
 import type { RunIn } from './shells/sessions.ts'
 import type { Submitter } from '../submitters/submitter.ts'
+import type { LiveEventFiles } from '../node/tfevents/live.ts'
 
 /** The dependencies of the services. Tests pass doubles. */
 export interface ServiceDeps {
@@ -65,6 +66,7 @@ export interface ServiceDeps {
   readonly runIn: RunIn
   /** Asks a running task's node to sync its outputs, and waits briefly for the result. Never rejects. */
   readonly syncNow?: (task: TaskRow) => Promise<void>
+  readonly liveEventFiles?: Pick<LiveEventFiles, 'list' | 'read'>
   /** Resolves an image name to its current digest, if the registry responds quickly. */
   readonly digestNow?: (image: string) => Promise<string | undefined>
   /** Builds an image from this host's own files, so that the demo needs no registry. */

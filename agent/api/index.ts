@@ -1,6 +1,8 @@
 import { BuildService } from '../kinds/environment/builds.ts'
 import { NotebookService } from '../kinds/notebook/api.ts'
 import { SessionService } from './sessions/sessions.ts'
+import { EventFileService } from './sessions/event-files.ts'
+import { TensorBoardService } from './sessions/tensorboard.ts'
 import { createWorkspace } from './sessions/workspace.ts'
 import { type ArtifactService, createArtifacts } from './workloads/artifacts.ts'
 import { type AuditService, createAudit } from './cluster/audit.ts'
@@ -83,6 +85,8 @@ export interface Services {
   readonly builds: BuildService
   readonly notebooks: NotebookService
   readonly sessions: SessionService
+  readonly tensorBoards: TensorBoardService
+  readonly eventFiles: EventFileService
   readonly workspace: ReturnType<typeof createWorkspace>
   readonly models: ModelService
   readonly hubImports: HubImports
@@ -144,6 +148,8 @@ export function createServices(deps: ServiceDeps): Services {
     builds: new BuildService(deps),
     notebooks,
     sessions: new SessionService(deps, audit),
+    tensorBoards: new TensorBoardService(deps),
+    eventFiles: new EventFileService(deps),
     workspace: createWorkspace(deps, blobs),
     models: new ModelService(deps),
     hubImports,

@@ -49,7 +49,7 @@ export async function openApi(
   wire: Wire,
   { cluster, admission, backups, sealer, rotation, authority, demand }: Core,
   kept: BlobStores,
-  { runtimes, load, results, images, syncNow, connect }: Host,
+  { runtimes, load, results, images, syncNow, liveEventFiles, connect }: Host,
   monitor: Monitor,
   meter: UsageMeter,
 ): Promise<string | undefined> {
@@ -88,6 +88,7 @@ export async function openApi(
     runIn: (where, asked) => runIn(runtimes, where, asked),
     anonymousDenials: (note) => anonymousDenials.add(note),
     syncNow,
+    liveEventFiles,
     openBaseImage,
     uploadDirectory: join(folder.folders.blobs, 'image-uploads'),
     ...(images ? { digestNow: images.digestNow } : {}),

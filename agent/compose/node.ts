@@ -25,6 +25,7 @@ import { ProcessRuntime } from '../node/process/runtime.ts'
 import type { NodeReconciler } from '../node/reconcile.ts'
 import type { Runtime } from '../node/runtime.ts'
 import { LiveResults } from '../node/task/live-results.ts'
+import { LiveEventFiles } from '../node/tfevents/live.ts'
 import { serveSyncRequests } from '../node/sync-requests.ts'
 import type { SyncRequests, TaskUses } from '../node/task/context.ts'
 import type { AgentOptions } from '../options.ts'
@@ -189,6 +190,7 @@ export async function openHost(
     host,
     uses,
     syncRequests,
+    liveEventFiles: new LiveEventFiles(cluster),
     syncNow: serveSyncRequests(cluster, syncRequests),
     results,
     gpuUse,

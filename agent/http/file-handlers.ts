@@ -5,7 +5,7 @@ import type { Handlers } from './call.ts'
 import type { FileReply } from './files.ts'
 
 /** Files from tasks are always attachments, so that they cannot run in the console's origin. */
-const inert = { type: 'application/octet-stream', attachment: true }
+export const inert = { type: 'application/octet-stream', attachment: true }
 
 export const attachment = (download: Download): FileReply => ({ ...download, ...inert })
 

@@ -2,11 +2,11 @@ import type { notebookRoutes } from '../../contract/api/routes/notebooks.ts'
 import type { Services } from '../api/index.ts'
 import type { SessionGateway } from '../gateway/sessions/gateway.ts'
 import type { Handlers } from './call.ts'
-import { attachment } from './file-handlers.ts'
+import { attachment, inert } from './file-handlers.ts'
 import { requestOrigin } from './guard.ts'
 
 export const notebookHandlers = (
-  { notebooks, sessions, workspace }: Services,
+  { notebooks, sessions, workspace, tensorBoards, eventFiles }: Services,
   gateway: SessionGateway,
 ): Pick<Handlers, keyof typeof notebookRoutes> => ({
   'notebooks.content': async ({ actor, params }) =>
@@ -17,6 +17,12 @@ export const notebookHandlers = (
   'sessions.open': async ({ actor, params, body, credential, request, encrypted }) => {
     const { row, page } = await sessions.open(actor, params.session, body.notebook)
     return { url: await gateway.link(row, page, credential?.token ?? '', requestOrigin(request, encrypted)) }
+  },
+  'tensorboards.create': ({ actor, body }) => tensorBoards.create(actor, body),
+  'workspace.event_files': ({ actor }) => eventFiles.list(actor),
+  'workspace.event_file': async ({ actor, query }) => {
+    const content = await eventFiles.read(actor, query)
+    return { ...inert, name: 'events', open: async () => content }
   },
   'workspace.list': ({ actor }) => workspace.list(actor),
   'workspace.read': ({ actor, query }) => attachment(workspace.read(actor, query.path)),

@@ -102,6 +102,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'environmentSettings.set': { pip_index: 'https://mirror.lab/simple' },
   'sessions.create': { environment: { image: 'python:3.12' } },
   'sessions.open': {},
+  'tensorboards.create': { experiments: ['exp-done'] },
   'workspace.move': { from: 'a.ipynb', to: null },
   'workspace.idle': { stops_in_seconds: 0 },
   'models.register': { from: { experiment: 'exp-done' }, aliases: ['newest'] },
@@ -171,8 +172,8 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
       query:
         id === 'experiments.create'
           ? { dry_run: 1 }
-          : /^workspace.(read|save)/.test(id)
-            ? { path: 'a.ipynb' }
+          : /^workspace.(read|save|event_file$)/.test(id)
+            ? { path: 'a.ipynb', experiment: 'a', task: 'b' }
             : {},
     }),
     {

@@ -56,6 +56,7 @@ export interface ReconcilerOptions {
   readonly leases?: Leases
   readonly secretFor?: RunnerContext['secretFor']
   readonly syncRequests?: RunnerContext['syncRequests']
+  readonly tracking?: RunnerContext['tracking']
   readonly ports?: RunnerContext['ports']
   readonly uses?: RunnerContext['uses']
   readonly gpuUse?: RunnerContext['gpuUse']

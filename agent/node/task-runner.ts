@@ -20,6 +20,7 @@ import { beganAt, type StopOrder, stopWhenDue } from './task/stopper.ts'
 import { keepSynced } from './task/sync.ts'
 import { unsavedNotes } from './task/unsaved.ts'
 import { keepUse } from './task/use.ts'
+import { ScalarCollector } from './tfevents/collector.ts'
 
 /**
  * Runs one attempt from its placement to its final report. Each step is recorded before it is taken, so a new runner
@@ -33,7 +34,8 @@ export class TaskRunner {
   readonly #stop = new AbortController()
   /** Aborts when the task must end without waiting for its connections. */
   readonly #skipDrain = new AbortController()
-  #isKilled = false
+  readonly #killed = new AbortController()
+  readonly #scalars: ScalarCollector | undefined
   #following: Promise<void> | undefined
   /** Resolves when it has ended. */
   readonly #exited = Promise.withResolvers<void>()
@@ -42,6 +44,9 @@ export class TaskRunner {
     this.#attempt = new Attempt(context.records, taken)
     this.#log = context.log.child({ task: taken.task.id, attempt: taken.task.attempt })
     this.#context = { ...context, log: this.#log }
+    const { kind, session } = taken.workload
+    if (context.tracking && (kind === 'experiment' || (session && !session.tensorboard)))
+      this.#scalars = new ScalarCollector(this.#attempt, this.#context, context.tracking)
   }
 
   /** Its end is known and will be told: it must not be given up for a change of the cluster's state. */
@@ -59,7 +64,7 @@ export class TaskRunner {
   /** Ends the grace period of a task that is being stopped. The reconciler repeats the call if it fails. */
   kill(): void {
     const { found } = this.#attempt
-    this.#isKilled = true
+    this.#killed.abort()
     this.#skipDrain.abort()
     if (found && !this.ending) this.#context.runtime.stop(found, 0).catch(() => undefined)
   }
@@ -125,6 +130,7 @@ export class TaskRunner {
       side.push(watchOom(attempt, found, this.#context, watching))
       side.push(renewTickets(attempt, this.#context, watching))
       if (attempt.savesOutputs) side.push(keepSynced(attempt, this.#context, watching))
+      if (this.#scalars) side.push(this.#scalars.follow(watching))
       side.push(keepUse(attempt, found, this.#context, watching))
       // Sent along the way: a final report does not wait for it.
       if (attempt.task.state !== 'Running') side.push(reports.send(attempt.runningReport(found), watching))
@@ -170,14 +176,17 @@ export class TaskRunner {
     signal.throwIfAborted()
     if (attempt.record.exit?.oomKilled) await noteOom(attempt, this.#context)
     // After a disk violation, each try would fill the disk again with copies of what was too much already.
-    const isUrgent = () => this.#isKilled || attempt.record.violation?.code === 'disk_exceeded'
+    const isUrgent = () => this.#killed.signal.aborted || attempt.record.violation?.code === 'disk_exceeded'
     const ignored = deviceVariables(attempt.workload.spec.roles[attempt.task.role]?.env ?? {})
     const notes = ignored.map(
       (name) => `${name} in the spec was ignored: a task sees exactly the GPUs that are allocated to it`,
     )
     if (attempt.savesOutputs) notes.push(...(await unsavedNotes(attempt, this.#context, signal)))
     const lastLine = await lastLogLine(attempt, this.#context).catch(() => undefined)
-    const finished = await finish(attempt, this.#context, { isUrgent, notes }, signal)
+    const pending = attempt.record.startedAt
+      ? this.#scalars?.finish(AbortSignal.any([signal, this.#killed.signal]))
+      : undefined
+    const finished = await finish(attempt, this.#context, { isUrgent, notes, pending }, signal)
     await attempt.save({ phase: 'collected', report: attempt.finalReport(finished, lastLine) })
   }
 

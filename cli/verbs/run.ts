@@ -30,6 +30,7 @@ export interface RunOptions extends CommonOptions, TaskOptions, KernelOptions, S
   input?: string[]
   model?: string[]
   syncInterval?: number
+  tensorboard?: boolean
   volume?: string[]
   home?: boolean
   timeout?: number
@@ -88,6 +89,7 @@ export function runOptions(command: Command): Command {
       'Mount a model read-only, by default at /models/NAME; an alias can replace the version (repeatable)',
       modelOption,
     )
+    .option('--tensorboard', 'Start TensorBoard when the experiment starts to run')
     .option(
       '--sync-interval <duration>',
       'How often to copy the outputs to a second node while the task runs (default: 10m)',
@@ -204,6 +206,7 @@ function specOf(terminal: Terminal, command: string[], options: RunOptions): Exp
     ...(options.timeout ? { timeout: options.timeout } : {}),
     ...(options.model ? { models: options.model } : {}),
     ...(options.input ? { inputs: options.input } : {}),
+    ...(options.tensorboard ? { tensorboard: true } : {}),
     ...(options.syncInterval ? { sync_interval: options.syncInterval } : {}),
     ...(options.tag ? { tags: options.tag } : {}),
     ...(options.interactive || options.tty ? { interactive: true } : {}),

@@ -27,7 +27,7 @@ import { queueOptions, schedulingOf, type SchedulingOptions } from './scheduling
 import { type ShareOptions, sharingChange, sharingText } from './share.ts'
 import { taskFieldsOf, type TaskOptions, taskOptions } from './task-options.ts'
 
-interface OpenOptions extends CommonOptions {
+export interface OpenOptions extends CommonOptions {
   browser: boolean
   notebook?: string
 }
@@ -107,7 +107,7 @@ export function sessionVerbs(group: Command, tool: Tool): void {
     'Stop a session; its saved notebooks and your home volume are retained',
     async ({ client }, session, options) => {
       await requestStop(client, session.id)
-      if (session.workspace !== 'home') terminal.err(savedEdits(session))
+      if (session.workspace !== 'home' && !session.tensorboard) terminal.err(savedEdits(session))
       print(
         terminal,
         options.output,
@@ -172,12 +172,22 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
     if (earlier?.workspace === session.workspace && earlier.workspace !== 'home' && earlier.node)
       terminal.err(savedEdits(earlier))
     if (options.detach) return print(terminal, options.output, session, () => `${session.id}\n`)
-    if (session.reason?.code === 'kernel_building') {
-      const workload = await findExperiment(connection.client, session.id)
-      await orInterrupt((signal) => followBuilds(terminal, connection, workload, signal), detached(session))
-    }
-    await open(terminal, connection, session, options)
+    await openNewSession(terminal, connection, session, options)
   })
+}
+
+/** Shows the progress of a session's builds and of its start, and then opens it. */
+export async function openNewSession(
+  terminal: Terminal,
+  connection: Connection,
+  session: Session,
+  options: OpenOptions,
+): Promise<void> {
+  if (session.reason?.code === 'kernel_building') {
+    const workload = await findExperiment(connection.client, session.id)
+    await orInterrupt((signal) => followBuilds(terminal, connection, workload, signal), detached(session))
+  }
+  await open(terminal, connection, session, options)
 }
 
 const savedEdits = ({ id }: Session) =>
@@ -212,7 +222,7 @@ async function open(
     )
   const { url } = await client.call('sessions.open', { params, body: { notebook: options.notebook } })
   terminal.err(
-    `Session ${session.name} is ready. This link works once; \`submarine notebook open\` creates another.\n`,
+    `Session ${session.name} is ready. This link works once; \`submarine notebook open ${session.name}\` creates another.\n`,
   )
   print(terminal, options.output, { ...session, url }, () => `${url}\n`)
   if (options.browser && terminal.interactive) openBrowser(terminal, url)

@@ -18,6 +18,12 @@ export const presets = {
     // Runs cells on the server, so that their output is saved while no browser is open.
     { pip: ['jupyter-server-nbmodel==0.2.9'] },
   ]),
+  tensorboard: preset('tensorboard', 'TensorBoard, for viewing experiments', [
+    'python=3.13',
+    'tensorboard=2.20',
+    // This TensorBoard imports pkg_resources.
+    'setuptools<81',
+  ]),
   'pytorch-cpu': preset('pytorch-cpu', 'PyTorch for CPUs', ['pytorch-cpu=2', 'numpy', 'ipykernel', 'pip']),
   'llama.cpp': preset('llama.cpp', 'The llama.cpp server for CPUs', ['llama.cpp=*=cpu*']),
 }

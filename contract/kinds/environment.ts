@@ -82,6 +82,9 @@ export const EnvironmentSettings = z
     jupyterlab: FullId.describe(
       'The environment that supplies JupyterLab. Default: it is built for each user and image.',
     ),
+    tensorboard: FullId.describe(
+      'The environment that TensorBoard runs in. Default: it is built for each user.',
+    ),
     session_url: line(250)
       .regex(
         /^https:\/\/\*(\.[a-z0-9-]+)+(:[1-9]\d{0,3}|:[1-5]\d{4})?$/,

@@ -52,7 +52,7 @@ export const SessionInput = z
   .meta({ id: 'SessionInput' })
 export type SessionInput = z.output<typeof SessionInput>
 
-/** A running JupyterLab. */
+/** A running JupyterLab or TensorBoard. */
 export const Session = z
   .object({
     id: z.string().describe("Works like an experiment's ID for logs, shells, files, sharing and stopping."),
@@ -60,6 +60,10 @@ export const Session = z
     owner: z.string(),
     shared: z.boolean(),
     workspace: z.string().describe('Where it works: home, or /code as code:NAME or shared:NAME.'),
+    tensorboard: z
+      .array(z.string())
+      .optional()
+      .describe('For TensorBoard: the IDs of the experiments that it shows.'),
     sharing: Sharing,
     state: z.enum(['pending', 'starting', 'ready', 'stopping', 'stopped', 'failed']),
     reason: Reason.nullable(),

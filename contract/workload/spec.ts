@@ -181,6 +181,10 @@ const SpecInput = z.strictObject({
     .boolean()
     .optional()
     .describe('Run the command on a terminal, with your home volume. `submarine run -it` sets this.'),
+  tensorboard: z
+    .literal(['enabled', 'disabled', true, false], 'expected enabled or disabled')
+    .optional()
+    .describe('Start TensorBoard when the experiment starts to run.'),
   ...notebookInput,
   ...schedulingInput,
   ...containerInput,
@@ -246,6 +250,7 @@ export const ExperimentSpec = z
     tags: z.array(z.string()),
     timeout_seconds: z.int().optional(),
     interactive: z.literal(true).optional(),
+    tensorboard: z.literal('enabled').optional(),
     ...notebookInput,
     notebook_content: Sha256.optional().describe('The content of a stored notebook at submission.'),
     ...schedulingFields,
@@ -358,6 +363,7 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
       tags,
       ...(timeout ? { timeout_seconds: timeout } : {}),
       ...(input.interactive ? { interactive: true } : {}),
+      ...(input.tensorboard && input.tensorboard !== 'disabled' ? { tensorboard: 'enabled' } : {}),
       ...scheduling(input),
       ...containerAsks(input),
       ...(input.inputs?.length ? { inputs: input.inputs } : {}),

@@ -39,6 +39,7 @@ export const t = texts({
   credentials: ['Secret with a netrc file', '包含 netrc 文件的机密'],
   approved: ['Approved images', '已批准的镜像'],
   approvedHint: ['If you list any, members can use only these.', '填写后，成员只能使用这些镜像。'],
+  tensorboard: ['Environment that supplies TensorBoard', '提供 TensorBoard 的环境'],
   jupyterlab: ['Environment that supplies JupyterLab', '提供 JupyterLab 的环境'],
   sessionUrl: ['Wildcard URL for sessions', '会话的通配符 URL'],
 

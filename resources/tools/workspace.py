@@ -20,19 +20,23 @@ _tls.verify_flags &= ~ssl.VERIFY_X509_STRICT
 _opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=_tls))
 
 
-def call(method, route, body=None, **query):
-    """Sends bytes or JSON to the agent, and returns the response's bytes. Raises OSError."""
+def request(method, route, body=None, **query):
+    """Sends bytes or JSON to the agent, and returns the open response. Raises OSError."""
     is_json = isinstance(body, dict)
     url = urllib.parse.urljoin(os.environ["SUBMARINE_API"], f"/api/v2/workspace/{route}?{urllib.parse.urlencode(query)}")
     headers = {"authorization": "Bearer " + os.environ["SUBMARINE_TOKEN"]}
     headers["content-type"] = "application/json" if is_json else "application/octet-stream"
-    request = urllib.request.Request(url, json.dumps(body).encode() if is_json else body, headers, method=method)
+    outgoing = urllib.request.Request(url, json.dumps(body).encode() if is_json else body, headers, method=method)
     try:
-        with _opener.open(request, timeout=90) as response:
-            return response.read()
+        return _opener.open(outgoing, timeout=90)
     except urllib.error.HTTPError as error:
         problem = json.load(error)
         raise OSError(f"{problem.get('detail') or problem['title']} {problem.get('hint', '')}") from None
+
+
+def call(method, route, body=None, **query):
+    with request(method, route, body, **query) as response:
+        return response.read()
 
 
 def digest(content):

@@ -12,7 +12,7 @@ import { findResource } from '../resources.ts'
 import { newId } from '../workloads/experiments.ts'
 import { sessionSpec } from './spec.ts'
 
-const userOf = (actor: Actor) => (actor.kind === 'user' ? actor.name : actor.kind)
+export const userOf = (actor: Actor) => (actor.kind === 'user' ? actor.name : actor.kind)
 
 /** A private session opens only for its owner, also if the actor is an admin. */
 export const mayOpen = (actor: Actor, row: SessionRow): boolean =>
@@ -68,13 +68,14 @@ export class SessionService {
       throw new ProblemError('conflict', `Session ${name} is not running.`, {
         hint: 'Start it with `submarine notebook start`.',
       })
-    if (notebook) {
+    if (notebook && !row.session.tensorboard) {
       authorizeOwn(actor, 'notebook:edit')
       findResource(actor, cluster.state(), 'notebook', notebook)
       await cluster.propose({ type: 'session.attach', id, notebook }, actor)
     }
     const text = message('audit.session_link', { name })
     await this.#audit.note(actor, { action: 'session.open', object: { kind: 'session', id }, text })
+    if (row.session.tensorboard) return { row, page: '' }
     const [path] =
       [...notebooksIn(cluster.state(), row)].find(([, one]) => one.id === `${owner}/${notebook ?? name}`) ??
       []
@@ -105,7 +106,7 @@ export class SessionService {
   }
 }
 
-function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
+export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
   const { id, name, owner, created_at, session } = row
   const task = tasks.get(row.tasks[0] ?? '') as TaskRow
   const { environment, image = null, resources } = row.spec.roles[task.role] as RoleSpec
@@ -121,6 +122,7 @@ function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
     ...{ id, name, owner, state, resources, created_at },
     shared: session.shared,
     workspace: session.workspace,
+    ...(session.tensorboard && { tensorboard: [...session.tensorboard] }),
     sharing: sharingOf(row),
     reason: reasonView(reason),
     node: node?.name ?? null,

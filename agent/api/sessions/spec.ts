@@ -13,14 +13,13 @@ import { present } from '../present.ts'
 import { readSpec, resolveSpec } from '../workloads/experiments.ts'
 
 /** Returns the workload of a session, and starts the builds that it needs. Throws what a submission throws. */
-export async function sessionSpec(
+export function sessionSpec(
   deps: ServiceDeps,
   actor: Actor,
   { id, owner }: { id: string; owner: string },
   { size, shared, idle_seconds, ...input }: SessionInput,
 ): Promise<WorkloadSpec> {
-  const { cluster, submitter } = deps
-  const asked = present({
+  const fields = {
     ...input,
     resources: { ...sessionSizes[size], ...input.resources },
     command: [
@@ -30,11 +29,25 @@ export async function sessionSpec(
       String(idle_seconds),
       shared ? 'shared' : input.code ? 'code' : 'home',
     ],
-    entrypoint: [],
-    workdir: '/code',
     home: !shared,
     sync_interval: 60,
     grace: 30,
+  }
+  return serverSpec(deps, actor, { id, owner, shared, role: 'lab' }, fields)
+}
+
+/** Like `sessionSpec`, for any program that answers at /sessions/ID/api. `input` has the fields of an experiment. */
+export async function serverSpec(
+  deps: ServiceDeps,
+  actor: Actor,
+  { id, owner, shared, role }: { id: string; owner: string; shared: boolean; role: string },
+  input: Record<string, unknown> & Pick<SessionInput, 'queue'>,
+): Promise<WorkloadSpec> {
+  const { cluster, submitter } = deps
+  const asked = present({
+    ...input,
+    entrypoint: [],
+    workdir: '/code',
     timeout: queueOf(cluster.state(), input.queue ?? defaultQueue).max_runtime_seconds ?? undefined,
   })
   const resolved = await resolveSpec(deps, actor, await readSpec(cluster, actor, asked))
@@ -43,7 +56,7 @@ export async function sessionSpec(
   checkContainer(cluster.state(), resolved, owner)
   submitter.validate(resolved, owner)
   const server = { health_path: `/sessions/${id}/api`, start_seconds: 600, drain_seconds: 0 }
-  const roles = { lab: { ...(resolved.roles['worker'] as RoleSpec), server } }
+  const roles = { [role]: { ...(resolved.roles['worker'] as RoleSpec), server } }
   return withKernels(deps, actor, { ...resolved, roles, loss_policy: { kind: 'lease', seconds: 120 } }, owner)
 }
 

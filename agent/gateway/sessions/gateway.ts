@@ -17,7 +17,8 @@ export type SessionGatewayDeps = Pick<GatewayDeps, 'cluster' | 'identify' | 'con
   Pick<ServiceDeps, 'seal' | 'open'>
 
 const cookieName = 'submarine_session'
-const howToOpen = 'Open the session from the console, or with "submarine notebook open".'
+const howToOpen =
+  'Open the session from the console, or with "submarine notebook open" or "submarine tensorboard".'
 
 /** Serves the pages of sessions. See docs/decisions/0022-sessions.md. */
 export class SessionGateway {
@@ -61,7 +62,7 @@ export class SessionGateway {
         sendPage(
           response,
           503,
-          'The session is starting, or is not responding. This page reloads by itself.',
+          'The session is starting, or is not responding. The first start can take a few minutes. This page reloads by itself.',
           ['refresh', '2'],
         )
     })
@@ -86,7 +87,7 @@ export class SessionGateway {
       httpOnly: true,
       sameSite: 'strict',
     })
-    sendPage(response, 200, 'Opening JupyterLab …', [
+    sendPage(response, 200, 'Opening the session …', [
       'set-cookie',
       cookie,
       'refresh',
@@ -133,7 +134,12 @@ export class SessionGateway {
     if (row?.session?.origin !== origin.number || !mayOpen(actor, row as SessionRow))
       throw new ProblemError('forbidden', 'You have no access to this session.')
     if (isFinal(row.state))
-      throw new ProblemError('not_found', 'This session has ended. Your saved notebooks are retained.')
+      throw new ProblemError(
+        'not_found',
+        row.session.tensorboard
+          ? 'This TensorBoard has stopped.'
+          : 'This session has ended. Your saved notebooks are retained.',
+      )
     return { actor, task: tasks.get(row.tasks[0] ?? '') }
   }
 

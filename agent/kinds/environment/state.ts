@@ -8,6 +8,12 @@ import { theCluster } from '../../state/state.ts'
 import type { Transaction } from '../../state/transaction.ts'
 import type { KindTable } from '../table.ts'
 
+/** The settings that name an environment for all users. */
+const programs = [
+  ['jupyterlab', 'JupyterLab'],
+  ['tensorboard', 'TensorBoard'],
+] as const
+
 export const environmentTable: KindTable<'environment'> = {
   // Images are not references: a node pulls or fetches them by name when a task starts.
   refs: ({ packages }) => (packages ? [`blob:${packages}`] : []),
@@ -18,8 +24,9 @@ export const environmentTable: KindTable<'environment'> = {
     for (const row of allBuilds(tx.state))
       if (row.build.environment === id) tx.put('workloads', row.id, { ...row, sharing })
     const isDefault = tx.get('cluster', theCluster)?.default_environment === id
-    if (!isDefault && environmentSettingsOf(tx.state).jupyterlab !== id) return
-    const what = `the cluster's ${isDefault ? 'default' : 'JupyterLab'} environment`
+    const [setting, program] = programs.find(([key]) => environmentSettingsOf(tx.state)[key] === id) ?? []
+    if (!isDefault && !setting) return
+    const what = `the cluster's ${isDefault ? 'default' : program} environment`
     const user = tx.actor.startsWith('user:') ? tx.get('users', tx.actor.slice('user:'.length)) : undefined
     if (user?.role !== 'admin')
       throw new ProblemError('forbidden', `Only an admin can change ${id}, because it is ${what}.`)
@@ -27,7 +34,7 @@ export const environmentTable: KindTable<'environment'> = {
       throw new ProblemError('conflict', `${id} is ${what}, so it must stay available to all users.`, {
         hint: isDefault
           ? 'First choose another one with `submarine environment default --cluster NAME`, or use --unset.'
-          : 'First run `submarine environment settings --jupyterlab ""`.',
+          : `First run \`submarine environment settings --${setting} ""\`.`,
       })
   },
 }
@@ -49,7 +56,7 @@ export function selectEnvironment(tx: Transaction, { id, for_user: user }: Selec
 }
 
 export function setSettings(tx: Transaction, { settings }: { settings: EnvironmentSettings }): void {
-  if (settings.jupyterlab) publish(tx, settings.jupyterlab, 'JupyterLab')
+  for (const [key, program] of programs) if (settings[key]) publish(tx, settings[key], program)
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, environment_settings: settings })
   const code = 'cluster.environment_settings'

@@ -8,6 +8,8 @@ import type { DiskGuard } from '../disk/guard.ts'
 import type { PathResolver } from '../mounts/resolver.ts'
 import type { TaskPorts } from '../ports/task-ports.ts'
 import type { Found, Runtime } from '../runtime.ts'
+import type { LiveEventFiles } from '../tfevents/live.ts'
+import type { Scalar } from '../tfevents/scalars.ts'
 import type { AttemptFolders } from './folders.ts'
 import type { AttemptRecord, AttemptRecords } from './records.ts'
 import type { Reports } from './reports.ts'
@@ -25,6 +27,14 @@ export type TaskUses = Map<string, TaskUse>
 
 /** Each running task's way to ask for a sync of its outputs. It resolves when that sync has ended. */
 export type SyncRequests = Map<string, () => Promise<void>>
+
+/** Connects the event files of tasks to runs and to TensorBoard. */
+export interface TaskTracking {
+  readonly live: Pick<LiveEventFiles, 'local'>
+  /** Stores points in the task's own run, or in its additional run named `part`. */
+  readonly log: (task: TaskRow, points: Scalar[], part?: string) => Promise<unknown>
+  readonly startTensorBoard: (workload: WorkloadRow) => Promise<void>
+}
 
 export interface GpuUse {
   readonly utilization_percent: number | null
@@ -49,6 +59,7 @@ export interface RunnerContext {
   readonly reports: Reports
   readonly trees: TreeCache
   readonly syncRequests?: SyncRequests | undefined
+  readonly tracking?: TaskTracking | undefined
   readonly ports?: TaskPorts | undefined
   readonly node: string
   /** Opens a secret of a task of this node: base64. */

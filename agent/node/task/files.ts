@@ -7,7 +7,7 @@ import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { provideInputs, provideModels, provideKernels } from './inputs.ts'
 import { appendNotes } from './notes.ts'
-import { writeBaseline } from './outputs.ts'
+import { writeBaseline } from './baseline.ts'
 import { fetchCode, fetchNotebook } from './prepare.ts'
 import { type Inheritance, inheritanceOf, restoreOutputs } from './restore.ts'
 

@@ -13,13 +13,15 @@ export interface FinishOptions {
   readonly isUrgent: () => boolean
   /** Further lines for the end of the log. */
   readonly notes: readonly string[]
+  /** Other work that may still add lines to the log. */
+  readonly pending?: Promise<void> | undefined
 }
 
 /** Saves the files, log and metrics of an ended attempt, on two nodes if possible. */
 export async function finish(
   attempt: Attempt,
   context: RunnerContext,
-  { isUrgent, notes }: FinishOptions,
+  { isUrgent, notes, pending }: FinishOptions,
   signal: AbortSignal,
 ): Promise<Finished> {
   const key = { task: attempt.task.id, attempt: attempt.task.attempt }
@@ -28,7 +30,9 @@ export async function finish(
   const [outputs, metrics] = await Promise.all([
     saveOutputs(attempt, context, isUrgent, signal),
     sealMetrics({ ...key, kind: 'metrics' }, context, signal),
+    pending,
   ])
+  signal.throwIfAborted()
   return { ...outputs, metrics, log: await seal({ ...key, kind: 'log' }, context, signal) }
 }
 

@@ -85,7 +85,7 @@ function cacheOf(
   { workload: { owner, spec, build, session } }: Attempt,
   { cluster, runtime }: RunnerContext,
 ) {
-  if (build || session?.shared) return undefined
+  if (build || session?.shared || session?.tensorboard) return undefined
   const uid = spec.user === 'root' ? 0 : uidOf(cluster.state(), owner)
   return cacheName(owner, runtime.name === 'process' ? 'process' : uid)
 }

@@ -1,20 +1,17 @@
-import { createReadStream, createWriteStream } from 'node:fs'
 import { chmod, lchown, mkdir, readdir } from 'node:fs/promises'
 import path from 'node:path'
-import { pipeline } from 'node:stream/promises'
-import { ProblemError, type TreeEntry } from '../../../contract/index.ts'
+import { ProblemError } from '../../../contract/index.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import type { StoredTree } from '../../state/state.ts'
 import { Provisional } from '../../store/provisional.ts'
-import { parseManifest } from '../../store/trees/manifest.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
 import { type Saved, type SaveOptions, saveTree } from '../../store/trees/save.ts'
-import { listTree, walk } from '../../store/trees/walk.ts'
+import { walk } from '../../store/trees/walk.ts'
 import { absent, readJson, removeTree, writeJson } from '../files.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
-import type { AttemptFolder } from './folders.ts'
+import { readBaseline } from './baseline.ts'
 import { OutputRules } from './output-rules.ts'
 
 export interface SavedOutputs extends Pick<Saved, 'tree' | 'changing' | 'unstable'> {
@@ -24,33 +21,6 @@ export interface SavedOutputs extends Pick<Saved, 'tree' | 'changing' | 'unstabl
 
 /** A task that already runs may save this many times its owner's storage quota, so that its results are not lost. */
 const quotaOverdraft = 2
-
-const baselineOf = ({ root }: AttemptFolder) => path.join(root, 'baseline.jsonl')
-
-/** Lists the uploaded code as it is now. Only the differences from this list are saved later. */
-export async function writeBaseline(folder: AttemptFolder, signal: AbortSignal): Promise<void> {
-  const skip = ({ entry }: { entry: TreeEntry }) => !/^(code(\/|$)|output$)/.test(entry.path)
-  const lines = async function* () {
-    let text = ''
-    for await (const entry of listTree(folder.root, { skip, signal })) {
-      text += `${JSON.stringify(entry)}\n`
-      if (text.length < 64 * 1024) continue
-      yield text
-      text = ''
-    }
-    yield text
-  }
-  await pipeline(lines, createWriteStream(baselineOf(folder), { mode: 0o600 }))
-}
-
-/** A power cut can truncate the list. More files then count as new, which loses nothing. */
-async function* readBaseline(folder: AttemptFolder): AsyncGenerator<TreeEntry> {
-  try {
-    yield* parseManifest(createReadStream(baselineOf(folder)))
-  } catch {
-    return
-  }
-}
 
 /** Saves and replicates the outputs of a running attempt. */
 export async function syncOutputs(

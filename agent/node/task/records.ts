@@ -46,6 +46,8 @@ export interface AttemptRecord {
   readonly owner?: string
   /** The outputs of an earlier attempt that it started with. */
   readonly restored?: StoredTree | undefined
+  /** The directory whose event files go to the task's own run. */
+  readonly eventsDirectory?: string
   /** The mounts of its inputs, which stay cached while the record exists. */
   readonly inputs?: readonly Bind[]
   /** The name of its owner's cache on this node. */

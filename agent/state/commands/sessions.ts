@@ -7,7 +7,14 @@ export interface Sender {
 }
 
 export type SessionCommand =
-  | { type: 'session.create'; id: string; owner: string; spec: WorkloadSpec; shared: boolean }
+  | {
+      type: 'session.create'
+      id: string
+      owner: string
+      spec: WorkloadSpec
+      shared: boolean
+      tensorboard?: string[]
+    }
   /** Puts one of the owner's notebooks into the session's workspace. */
   | { type: 'session.attach'; id: string; notebook: string }
   | (Sender & { type: 'workspace.idle'; stops_in_seconds: number | null })

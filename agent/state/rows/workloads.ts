@@ -66,6 +66,8 @@ export interface SessionOf {
   readonly workspace: string
   /** The number of the browser origin that serves its pages. */
   readonly origin: number
+  /** Set if it runs TensorBoard: the IDs of the experiments that it shows. */
+  readonly tensorboard?: readonly string[]
   /** The idle warning of an attempt. */
   readonly warning?: { readonly attempt: number; readonly stops_at: string } | null
   /** It was stopped for being idle. */

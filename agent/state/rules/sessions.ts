@@ -12,7 +12,13 @@ import { create } from './workloads.ts'
 
 type Of<T extends SessionCommand['type']> = Extract<SessionCommand, { type: T }>
 
-export function createSession(tx: Transaction, { id, owner, spec, shared }: Of<'session.create'>): void {
+/** No session can have this name. */
+const tensorBoardOrigin = ':tensorboard'
+
+export function createSession(
+  tx: Transaction,
+  { id, owner, spec, shared, tensorboard }: Of<'session.create'>,
+): void {
   const { name } = spec
   if (
     sessionsOf(tx.state, 'active').some(
@@ -25,10 +31,13 @@ export function createSession(tx: Transaction, { id, owner, spec, shared }: Of<'
   create(tx, { type: 'workload.create', kind: 'session', id, spec, owner })
   const workspace = shared ? `shared:${name}` : spec.code ? `code:${name}` : 'home'
   // Every user of a shared session can serve pages from it, so it must not have the origin of the owner's other sessions.
-  const session = { shared, workspace, origin: originOf(tx, owner, shared ? name : '') }
+  // The same holds for TensorBoard, which shows the files of other users.
+  const session = tensorboard
+    ? { shared, workspace: `code:${name}`, origin: originOf(tx, owner, tensorBoardOrigin), tensorboard }
+    : { shared, workspace, origin: originOf(tx, owner, shared ? name : '') }
   const sharing = { visibility: 'private' as const, shares: [] }
   tx.put('workloads', id, { ...tx.getOrThrow('workloads', id, 'session'), session, sharing })
-  if (!shared && resourceOf(tx.state, 'notebook', `${owner}/${name}`))
+  if (!shared && !tensorboard && resourceOf(tx.state, 'notebook', `${owner}/${name}`))
     attach(tx, { type: 'session.attach', id, notebook: name })
 }
 
@@ -40,7 +49,7 @@ function originOf(tx: Transaction, owner: string, name: string): number {
   const own = all.filter((one) => one.startsWith(`${owner}/`)).map((one) => one.slice(owner.length + 1))
   if (all.length >= limits.sessionOrigins || (name && own.length >= limits.sessionOriginsPerUser))
     throw new ProblemError('limit_exceeded', 'No browser origin is left for this session.', {
-      hint: `Use the name of one of your earlier shared sessions: ${own.filter(Boolean).join(', ') || 'none'}.`,
+      hint: `Use the name of one of your earlier shared sessions: ${own.filter((one) => one && one !== tensorBoardOrigin).join(', ') || 'none'}.`,
     })
   tx.put('cluster', theCluster, { ...cluster, session_origins: [...all, key] })
   return all.length

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { Name } from '../../grammar/text.ts'
 import { WorkspaceFile, WorkspacePath } from '../../kinds/notebook.ts'
 import { Session, SessionInput } from '../../notebooks/session.ts'
+import { EventFile, EventFileQuery, TensorBoardInput } from '../../tracking/tensorboard.ts'
 import { consistency, type Route } from '../route.ts'
 
 const query = z.object(consistency)
@@ -17,6 +18,9 @@ export const notebookRoutes = {
   'sessions.create': { method: 'POST', path: '/sessions', summary: 'Start a JupyterLab session', access: 'experiment:create', body: SessionInput, status: 201, reply: Session, problems: ['invalid_spec', 'never_fits', 'conflict', 'storage_quota_exceeded', 'outcome_unknown'] },
   'sessions.get': { method: 'GET', path: '/sessions/{session}', summary: 'Get a session by ID, NAME or OWNER/NAME', access: 'experiment:read', query, status: 200, reply: Session, problems: ['not_found'] },
   'sessions.open': { method: 'POST', path: '/sessions/{session}/links', summary: 'Create a link that opens a session in a browser; it works once, within five minutes', access: 'experiment:exec', body: Opening, status: 201, reply: z.object({ url: z.string() }), problems: ['not_found', 'conflict', 'node_unreachable', 'outcome_unknown'] },
+  'tensorboards.create': { method: 'POST', path: '/tensorboards', summary: 'Start a TensorBoard session for experiments, or return the one that you have for them; a fourth one replaces your oldest', access: 'experiment:create', body: TensorBoardInput, status: 200, reply: Session, problems: ['not_found', 'invalid_spec', 'never_fits', 'conflict', 'storage_quota_exceeded', 'outcome_unknown'] },
+  'workspace.event_files': { method: 'GET', path: '/workspace/event-files', summary: 'List the event files for the calling TensorBoard session', access: 'workspace:sync', status: 200, reply: z.object({ items: z.array(EventFile) }), problems: [] },
+  'workspace.event_file': { method: 'GET', path: '/workspace/event-file', summary: 'Download an event file for the calling TensorBoard session', access: 'workspace:sync', query: EventFileQuery, status: 200, stream: 'bytes', problems: ['not_found', 'node_unreachable'] },
   'workspace.list': { method: 'GET', path: '/workspace/notebooks', summary: "List the notebooks of the calling session", access: 'workspace:sync', status: 200, reply: z.object({ items: z.array(WorkspaceFile) }), problems: [] },
   'workspace.read': { method: 'GET', path: '/workspace/notebook', summary: 'Download a notebook of the calling session', access: 'workspace:sync', query: file, status: 200, stream: 'bytes', problems: ['not_found', 'node_unreachable'] },
   'workspace.save': { method: 'PUT', path: '/workspace/notebook', summary: 'Store a file of the calling session as a version of a notebook', access: 'workspace:sync', query: file, upload: 'bytes', status: 204, problems: ['too_large', 'storage_quota_exceeded', 'disk_low', 'node_unreachable', 'stale_attempt', 'outcome_unknown'] },

@@ -13,6 +13,7 @@
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Confirm from '../../ui/Confirm.svelte'
+  import TensorBoardButton from '../runs/TensorBoardButton.svelte'
   import ShareExperiment from '../sharing/ShareExperiment.svelte'
   import { asked, canDelete, canExtend, canStop, deleteAll, stopAll, stopEffect } from './actions.ts'
   import ExtendTime from './ExtendTime.svelte'
@@ -51,6 +52,7 @@
 {#if isJob && shell.login.may('experiments.create')}
   <Button icon={CopyPlus} href={href('newExperiment', undefined, { from: experiment.id })}>{t.clone}</Button>
 {/if}
+{#if isJob && experiment.started_at}<TensorBoardButton experiments={[experiment.id]} />{/if}
 {#if isJob}<ShareExperiment {experiment} />{/if}
 {#if canDelete(shell.login, experiment)}
   <Button kind="danger" icon={Trash2} onclick={() => (asking = 'delete')}>{words.delete}</Button>

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import { runCli } from '../../../cli/testing/run-cli.ts'
-import { presets } from '../../../contract/kernels/presets.ts'
+import { type PresetName, presets } from '../../../contract/kernels/presets.ts'
 import { pythonImage } from '../serving/programs.ts'
 
 const cache = path.join(import.meta.dirname, '../../../node_modules/.cache/packs')
@@ -15,11 +15,11 @@ export async function pack(args: string[], more: Record<string, string> = {}): P
   if (code !== 0) throw new Error(stderr)
 }
 
-/** Returns the path of a cached pack of JupyterLab for `pythonImage`. */
-export async function labPack(): Promise<string> {
-  const file = path.join(cache, `${hash('sha256', JSON.stringify(presets.jupyterlab)).slice(0, 16)}.tar`)
+/** Returns the path of a cached pack of a preset for `pythonImage`. */
+export async function presetPack(name: PresetName): Promise<string> {
+  const file = path.join(cache, `${hash('sha256', JSON.stringify(presets[name])).slice(0, 16)}.tar`)
   await mkdir(cache, { recursive: true })
   if (!existsSync(file))
-    await pack(['--preset', 'jupyterlab', '--image', pythonImage, '--without-image', '--to', file])
+    await pack(['--preset', name, '--image', pythonImage, '--without-image', '--to', file])
   return file
 }

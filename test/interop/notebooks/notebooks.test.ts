@@ -7,7 +7,7 @@ import type { Session } from '../../../contract/notebooks/session.ts'
 import { password } from '../../cluster/lab.ts'
 import { launch } from '../../e2e/browser.ts'
 import { allOf, commands, needs } from '../../setup/needs.ts'
-import { labPack } from '../environments/packs.ts'
+import { presetPack } from '../environments/packs.ts'
 import { nodes, ServingCluster } from '../serving/cluster.ts'
 import { buildPythonImage, pythonImage } from '../serving/programs.ts'
 import { LabPage } from './lab-page.ts'
@@ -54,7 +54,7 @@ describe(
     }
 
     beforeAll(async () => {
-      const pack = await labPack()
+      const pack = await presetPack('jupyterlab')
       cluster = await ServingCluster.start()
       for (const node of nodes) await buildPythonImage(cluster.hosts.machine(node).engine.docker, '/usr/bin')
       // Browsers enter through gpu-1, so that every request crosses to another node.

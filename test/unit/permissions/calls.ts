@@ -96,6 +96,8 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'environmentSettings.set': () => ({ body: {} }),
   'sessions.create': () => ({ body: { environment: { image: 'python:3.12' } } }),
   'sessions.open': () => ({ body: {} }),
+  'tensorboards.create': () => ({ body: { experiments: [idOf('own')] } }),
+  'workspace.event_file': () => ({ query: { experiment: 'a', task: 'b', path: 'c' } }),
   'workspace.read': () => ({ query: { path: 'a.ipynb' } }),
   'workspace.save': () => ({ query: { path: 'a.ipynb' }, bytes: Buffer.from('{}') }),
   'workspace.move': () => ({ body: { from: 'a.ipynb', to: null } }),

@@ -1,0 +1,34 @@
+import { createReadStream, createWriteStream } from 'node:fs'
+import path from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import type { TreeEntry } from '../../../contract/index.ts'
+import { parseManifest } from '../../store/trees/manifest.ts'
+import { listTree } from '../../store/trees/walk.ts'
+import type { AttemptFolder } from './folders.ts'
+
+const baselineOf = ({ root }: AttemptFolder) => path.join(root, 'baseline.jsonl')
+
+/** Lists the uploaded code as it is now. Only the differences from this list are saved later. */
+export async function writeBaseline(folder: AttemptFolder, signal: AbortSignal): Promise<void> {
+  const skip = ({ entry }: { entry: TreeEntry }) => !/^(code(\/|$)|output$)/.test(entry.path)
+  const lines = async function* () {
+    let text = ''
+    for await (const entry of listTree(folder.root, { skip, signal })) {
+      text += `${JSON.stringify(entry)}\n`
+      if (text.length < 64 * 1024) continue
+      yield text
+      text = ''
+    }
+    yield text
+  }
+  await pipeline(lines, createWriteStream(baselineOf(folder), { mode: 0o600 }))
+}
+
+/** A power cut can truncate the list. More files then count as new, which loses nothing. */
+export async function* readBaseline(folder: AttemptFolder): AsyncGenerator<TreeEntry> {
+  try {
+    yield* parseManifest(createReadStream(baselineOf(folder)))
+  } catch {
+    return
+  }
+}

@@ -1,0 +1,152 @@
+import { ProblemError } from '../../../contract/index.ts'
+import { parentOf } from '../../../contract/trees/path.ts'
+import { pause, unlessAborted } from '../../store/peer-io.ts'
+import { timeLimited } from '../../time-limit.ts'
+import { period } from '../../time-scale.ts'
+import type { Attempt } from '../task/attempt.ts'
+import type { RunnerContext, TaskTracking } from '../task/context.ts'
+import { appendNotes } from '../task/notes.ts'
+import { EventFiles, eventFilesPerTask } from './files.ts'
+import { readRecords } from './records.ts'
+import { type Scalar, scalarsOf } from './scalars.ts'
+import { seriesOf } from './series.ts'
+
+const pollMs = period(2000)
+const pointsPerWrite = 1000
+const mostNotes = 10
+
+type Context = Pick<RunnerContext, 'folders' | 'streams' | 'log' | 'timing'>
+
+/** Copies the scalars in an attempt's event files to its runs. After a restart it reads them again, which adds no points. */
+export class ScalarCollector {
+  readonly #attempt: Attempt
+  readonly #context: Context
+  readonly #tracking: TaskTracking
+  readonly #files: EventFiles
+  readonly #positions = new Map<string, { inode: number; offset: number }>()
+  readonly #scalarTags = new Set<string>()
+  readonly #noted = new Set<string>()
+
+  constructor(attempt: Attempt, context: Context, tracking: TaskTracking) {
+    this.#attempt = attempt
+    this.#context = context
+    this.#tracking = tracking
+    this.#files = new EventFiles(
+      context.folders.of(attempt.task.id, attempt.task.attempt),
+      attempt.workload.spec,
+    )
+  }
+
+  /** Follows the files, and offers them to TensorBoard, until `signal` aborts. */
+  async follow(signal: AbortSignal): Promise<void> {
+    const { task, workload } = this.#attempt
+    const { live, startTensorBoard } = this.#tracking
+    if (workload.spec.tensorboard && task.id === workload.tasks[0] && task.state !== 'Running')
+      void startTensorBoard(workload).catch((error: Error) =>
+        this.#note(`Failed to start TensorBoard: ${error.message}`),
+      )
+    live.local.set(task.id, this.#files)
+    await Promise.all([
+      this.#repeat(() => this.#scan(signal), 20, signal),
+      this.#repeat(() => this.#readAll(signal), 1, signal),
+    ])
+    if (live.local.get(task.id) === this.#files) live.local.delete(task.id)
+  }
+
+  /** Reads the rest after the attempt has ended. Gives up after `timing.keepPatience`, or when `signal` aborts. */
+  async finish(signal: AbortSignal): Promise<void> {
+    const { timing, log } = this.#context
+    const limited = timeLimited(signal, timing.keepPatience)
+    await this.#scan(limited).catch((err: unknown) => log.debug({ err }, 'failed to look for event files'))
+    do
+      try {
+        return await this.#readAll(limited)
+      } catch (err) {
+        log.warn({ err }, 'failed to store the scalars of event files')
+      }
+    while (await pause(timing.retry, limited))
+    await this.#note(
+      'Some scalars in the event files could not be stored in time. Open TensorBoard to see them.',
+    )
+  }
+
+  /** Rests `restFactor` times as long as the work took, so that a task with many files cannot keep the agent busy. */
+  async #repeat(work: () => Promise<void>, restFactor: number, signal: AbortSignal): Promise<void> {
+    for (let tookMs = 0; await pause(Math.max(pollMs, restFactor * tookMs), signal);) {
+      const began = performance.now()
+      await work().catch((err: unknown) => this.#context.log.debug({ err }, 'failed to follow event files'))
+      tookMs = performance.now() - began
+    }
+  }
+
+  async #scan(signal: AbortSignal): Promise<void> {
+    if (!(await this.#files.scan(signal)))
+      await this.#note(`The task has more than ${eventFilesPerTask} event files. The others are not read.`)
+  }
+
+  async #readAll(signal: AbortSignal): Promise<void> {
+    for (const path of this.#files.sizes.keys()) while (await this.#readMore(path, signal));
+  }
+
+  /** Stores the next records of a file. Returns whether more may follow. */
+  async #readMore(path: string, signal: AbortSignal): Promise<boolean> {
+    signal.throwIfAborted()
+    const opened = await this.#files.open(path)
+    if (!opened) return false
+    const { file, stats } = opened
+    const known = this.#positions.get(path)
+    const offset = known?.inode === stats.ino && known.offset <= stats.size ? known.offset : 0
+    const { records, next, isCorrupt } = await readRecords(file, offset, stats.size).finally(() =>
+      file.close(),
+    )
+    const { scalars, isMalformed } = this.#decode(records)
+    await this.#store(parentOf(path), scalars, signal)
+    this.#positions.set(path, { inode: stats.ino, offset: next })
+    if (isCorrupt || isMalformed) await this.#note(`/${path} is corrupt. Some of its scalars are not shown.`)
+    return next > offset && next < stats.size
+  }
+
+  #decode(records: readonly Buffer[]) {
+    const scalars: Scalar[] = []
+    try {
+      for (const record of records) for (const one of scalarsOf(record, this.#scalarTags)) scalars.push(one)
+      return { scalars, isMalformed: false }
+    } catch {
+      return { scalars, isMalformed: true }
+    }
+  }
+
+  async #store(directory: string, scalars: readonly Scalar[], signal: AbortSignal): Promise<void> {
+    const attempt = this.#attempt
+    const placed = scalars.map((one) => ({
+      ...one,
+      ...seriesOf(directory, one.key, this.#files.directories),
+    }))
+    // A refusal, such as for an archived project, drops only one batch.
+    for (const [run, all] of Map.groupBy(placed, (one) => one.run)) {
+      if (attempt.record.eventsDirectory === undefined) await attempt.remember({ eventsDirectory: run })
+      const part = run === attempt.record.eventsDirectory ? undefined : printable(run.replace(/^\w+\//, ''))
+      const points = all.map(({ key, value, step, time }) => ({ key: printable(key), value, step, time }))
+      for (let at = 0; at < points.length; at += pointsPerWrite) {
+        const written = this.#tracking.log(attempt.task, points.slice(at, at + pointsPerWrite), part)
+        await unlessAborted(written, signal).catch((error: unknown) => this.#noteRefusal(error))
+        signal.throwIfAborted()
+      }
+    }
+  }
+
+  /** Throws the error again if a retry can help. */
+  async #noteRefusal(error: unknown): Promise<void> {
+    if (!(error instanceof ProblemError) || error.status >= 500 || error.code === 'rate_limited') throw error
+    await this.#note(`Failed to store scalars from the event files: ${error.message}`)
+  }
+
+  async #note(text: string): Promise<void> {
+    if (this.#noted.has(text) || this.#noted.size >= mostNotes) return
+    this.#noted.add(text)
+    await appendNotes(this.#context, this.#attempt.task.id, this.#attempt.task.attempt, [text])
+  }
+}
+
+/** Keys and run names have one line of at most 250 characters. Long ones tend to differ at the end. */
+const printable = (text: string) => text.slice(-250).replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, '_')

@@ -1,0 +1,84 @@
+import { constants, type Stats } from 'node:fs'
+import { type FileHandle, open } from 'node:fs/promises'
+import type { TreeEntry, WorkloadSpec } from '../../../contract/index.ts'
+import { comparePaths, nameOf, parentOf } from '../../../contract/trees/path.ts'
+import { Directory } from '../../store/trees/directory.ts'
+import { listTree } from '../../store/trees/walk.ts'
+import type { AttemptFolder } from '../task/folders.ts'
+import { OutputRules } from '../task/output-rules.ts'
+import { readBaseline } from '../task/baseline.ts'
+
+export const eventFilesPerTask = 1000
+
+export const isEventFile = ({ type, path }: TreeEntry): boolean =>
+  type === 'file' && path.length <= 1024 && /\btfevents(\.\d|$)/.test(nameOf(path))
+
+const createdAt = (path: string) => Number(/tfevents\.(\d{1,15})/.exec(nameOf(path))?.[1] ?? 0)
+
+/** The event files that an attempt has written. Their paths start with code/ or output/. */
+export class EventFiles {
+  /** The last known size of each file in bytes, oldest file first. */
+  readonly sizes = new Map<string, number>()
+  readonly directories = new Set<string>()
+  readonly #folder: AttemptFolder
+  readonly #spec: WorkloadSpec
+  #uploaded: Set<string> | undefined
+
+  constructor(folder: AttemptFolder, spec: WorkloadSpec) {
+    this.#folder = folder
+    this.#spec = spec
+  }
+
+  /** Looks for new files. Returns false if there are too many. */
+  async scan(signal: AbortSignal): Promise<boolean> {
+    const found: TreeEntry[] = []
+    const free = eventFilesPerTask - this.sizes.size
+    for await (const entry of listTree(this.#folder.root, {
+      skip: new OutputRules(this.#spec).skip,
+      signal,
+    })) {
+      if (!isEventFile(entry) || this.sizes.has(entry.path)) continue
+      this.#uploaded ??= await this.#listUploaded()
+      if (!this.#uploaded.has(entry.path) && found.push(entry) > free) break
+    }
+    found.sort((a, b) => createdAt(a.path) - createdAt(b.path) || comparePaths(a.path, b.path))
+    for (const { path, bytes } of found.slice(0, free)) {
+      this.sizes.set(path, bytes)
+      this.directories.add(parentOf(path))
+    }
+    return found.length <= free
+  }
+
+  /** Opens a file that a scan has found. Returns undefined if it is gone, or was replaced with a symlink or a pipe. */
+  async open(path: string): Promise<{ file: FileHandle; stats: Stats } | undefined> {
+    if (!this.sizes.has(path)) return undefined
+    const file = await openBelow(this.#folder.root, path).catch(() => undefined)
+    const stats = await file?.stat().catch(() => undefined)
+    if (!file || !stats?.isFile()) return void (await file?.close())
+    this.sizes.set(path, stats.size)
+    return { file, stats }
+  }
+
+  async #listUploaded(): Promise<Set<string>> {
+    const paths = new Set<string>()
+    for await (const entry of readBaseline(this.#folder)) if (isEventFile(entry)) paths.add(entry.path)
+    return paths
+  }
+}
+
+async function openBelow(root: string, path: string): Promise<FileHandle> {
+  let directory = await Directory.open(root)
+  try {
+    for (const name of parentOf(path).split('/')) {
+      const parent = directory
+      directory = await Directory.open(parent.at(name))
+      await parent.close()
+    }
+    return await open(
+      directory.at(nameOf(path)),
+      constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK,
+    )
+  } finally {
+    await directory.close()
+  }
+}

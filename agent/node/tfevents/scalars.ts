@@ -1,0 +1,97 @@
+// Decodes the scalars of a tensorflow.Event. The field numbers are those of event.proto, summary.proto and tensor.proto
+// in https://github.com/tensorflow/tensorboard/tree/master/tensorboard/compat/proto.
+
+export interface Scalar {
+  readonly key: string
+  readonly value: number
+  readonly step: number
+  /** Milliseconds since 1970. */
+  readonly time: number
+}
+
+const mostTags = 10_000
+const longestTag = 1000
+
+/**
+ * Returns the scalars in one record. A tensor may name its plugin only once, so `scalarTags` remembers the tags of
+ * earlier records. Throws RangeError if the record is malformed.
+ */
+export function scalarsOf(record: Buffer, scalarTags: Set<string>): Scalar[] {
+  const event = messageOf(record)
+  const time = Math.round((event.get(1)?.readDoubleLE() ?? 0) * 1000)
+  const step = integerOf(event.get(2))
+  if (!Number.isSafeInteger(step) || !Number.isSafeInteger(time)) return []
+  const scalars: Scalar[] = []
+  for (const [number, bytes] of fieldsOf(event.get(5))) {
+    const fields = number === 1 && bytes.length ? messageOf(bytes) : undefined
+    const key = fields?.get(1)?.toString('utf8', 0, longestTag)
+    if (!fields || !key) continue
+    const plugin = messageOf(messageOf(fields.get(9)).get(1)).get(1)
+    if (plugin?.toString() === 'scalars' && scalarTags.size < mostTags) scalarTags.add(key)
+    const value =
+      fields.get(2)?.readFloatLE() ?? (scalarTags.has(key) ? tensorValue(fields.get(8)) : undefined)
+    if (value !== undefined) scalars.push({ key, value, step, time })
+  }
+  return scalars
+}
+
+const dataTypes = { float32: 1, float64: 2, int32: 3, int64: 9, bfloat16: 14, float16: 19 }
+
+/** A tensor has its value either as raw bytes, or in the list for its type. An empty list means zero. */
+function tensorValue(bytes: Buffer | undefined): number | undefined {
+  const tensor = messageOf(bytes)
+  const raw = tensor.get(4)
+  const halfBits = () => {
+    const view = new DataView(new ArrayBuffer(4))
+    view.setUint16(0, raw?.readUInt16LE() ?? integerOf(tensor.get(13)))
+    return view
+  }
+  switch (integerOf(tensor.get(1))) {
+    case dataTypes.float32:
+      return (raw ?? tensor.get(5))?.readFloatLE() ?? 0
+    case dataTypes.float64:
+      return (raw ?? tensor.get(6))?.readDoubleLE() ?? 0
+    case dataTypes.int32:
+      return raw?.readInt32LE() ?? integerOf(tensor.get(7))
+    case dataTypes.int64:
+      return raw ? Number(raw.readBigInt64LE()) : integerOf(tensor.get(10))
+    case dataTypes.bfloat16:
+      return halfBits().getFloat32(0)
+    case dataTypes.float16:
+      return halfBits().getFloat16(0)
+    default:
+      return undefined
+  }
+}
+
+const messageOf = (bytes: Buffer | undefined) => new Map(fieldsOf(bytes))
+
+/** Yields the number and the bytes of each field (https://protobuf.dev/programming-guides/encoding/). */
+function* fieldsOf(bytes: Buffer | undefined): Generator<[number, Buffer]> {
+  for (let at = 0; bytes && at < bytes.length;) {
+    const tag = integerOf(bytes, at)
+    const type = tag & 7
+    at = varintEnd(bytes, at)
+    const start = type === 2 ? varintEnd(bytes, at) : at
+    if (type === 0) at = varintEnd(bytes, at)
+    else if (type === 2) at = start + integerOf(bytes, at)
+    else if (type === 1 || type === 5) at += type === 1 ? 8 : 4
+    else throw new RangeError(`unknown wire type ${type}`)
+    if (at < start || at > bytes.length) throw new RangeError('a field exceeds its message')
+    yield [tag >>> 3, bytes.subarray(start, at)]
+  }
+}
+
+function varintEnd(bytes: Buffer, start: number): number {
+  for (let at = start; at < start + 10; at++) if (bytes.readUInt8(at) < 0x80) return at + 1
+  throw new RangeError('a varint has more than 10 bytes')
+}
+
+function integerOf(bytes: Buffer | undefined, start = 0): number {
+  if (!bytes) return 0
+  if (bytes.readUInt8(start) < 0x80) return bytes.readUInt8(start)
+  let value = 0n
+  for (let at = varintEnd(bytes, start) - 1; at >= start; at--)
+    value = (value << 7n) | BigInt(bytes.readUInt8(at) & 0x7f)
+  return Number(BigInt.asIntN(64, value))
+}
