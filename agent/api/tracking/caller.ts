@@ -1,0 +1,54 @@
+import { type Action, type Actor, permits, ProblemError, type UserActor } from '../../../contract/index.ts'
+import { resourceTarget } from '../../state/references.ts'
+import type { ResourceRow, State, TaskRow, WorkloadRow } from '../../state/state.ts'
+import { userActorOf } from '../../state/user-ids.ts'
+import { authorizeOwn } from '../access/authorize.ts'
+
+/** The user for whom a request reads or writes runs and models. A task acts for its owner. */
+export interface Caller {
+  readonly user: UserActor
+  readonly job?: { readonly task: TaskRow; readonly workload: WorkloadRow }
+  /**
+   * Set if other users can get the task's token through a shell, or send it requests. Such a task reaches only its own
+   * workload's runs, and the projects and models of its team.
+   */
+  readonly isConfined: boolean
+}
+
+const taskScopes = ['project:log', ...['read', 'create', 'edit'].flatMap((verb) => [`project:${verb}`, `model:${verb}`])]
+
+/** Returns the caller. Throws ProblemError `forbidden` unless it may perform the action on its own objects. */
+export function callerOf(state: State, actor: Actor, action: Action): Caller {
+  const caller = actor.kind === 'task' ? taskCaller(state, actor) : undefined
+  const user = caller?.user ?? actor
+  authorizeOwn(user, action)
+  if (user.kind !== 'user') throw new ProblemError('forbidden', 'Only users and their tasks have runs.')
+  return caller ?? { user, isConfined: false }
+}
+
+function taskCaller(state: State, actor: Extract<Actor, { kind: 'task' }>): Caller | undefined {
+  const [task, workload] = [state.tasks.get(actor.task), state.workloads.get(actor.workload)]
+  const owner = workload && userActorOf(state, workload.owner)
+  if (!task || !owner || workload.build) return undefined
+  const { spec, sharing, session, replica } = workload
+  const hasGuests = sharing?.shares.some(({ level }) => level === 'write' || level === 'admin')
+  return {
+    // An admin's job runs third-party code like any other, so it gets no access to other users' data.
+    user: { ...owner, role: owner.role === 'admin' ? 'member' : owner.role, scopes: taskScopes },
+    job: { task: { ...task, attempt: actor.attempt }, workload },
+    isConfined: [spec.team, hasGuests, session?.shared, replica].some(Boolean),
+  }
+}
+
+/** Whether a project or model is within a task's reach. The user's own access is checked separately. */
+export const reaches = ({ isConfined, job }: Caller, { team, sharing }: ResourceRow): boolean =>
+  !isConfined || (team === job?.workload.spec.team && sharing.visibility !== 'private')
+
+/** Whether the caller may perform an action on a whole project or model. */
+export const callerMay = (caller: Caller, action: Action, row: ResourceRow): boolean =>
+  reaches(caller, row) && permits(caller.user, action, resourceTarget(row))
+
+export const confinedError = (what: string) =>
+  new ProblemError('forbidden', `Permission denied: a shared or team job cannot access ${what}.`, {
+    hint: "Use a project or model of the job's team, or do this from a private job or your own computer.",
+  })

@@ -1,0 +1,123 @@
+import { Readable } from 'node:stream'
+import { z } from 'zod'
+import { type Actor, limits, ProblemError, type TreeEntry } from '../../../contract/index.ts'
+import type { RunFile } from '../../../contract/tracking/run.ts'
+import { comparePaths, encodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
+import type { VersionContent } from '../../kinds/model/register.ts'
+import { checkStorage } from '../../state/rules/storage.ts'
+import { trackingOf } from '../../state/rules/tracking.ts'
+import type { StoredFile } from '../../state/state.ts'
+import { waitForSpace } from '../../store/space.ts'
+import { UserSlots } from '../access/user-slots.ts'
+import { copied, limited } from '../blobs.ts'
+import { type ServiceDeps, spacePatienceMs } from '../context.ts'
+import { type PageQuery, readToken, writeToken } from '../paging.ts'
+import type { Download } from '../tree-files.ts'
+import type { RunQueries } from './queries.ts'
+import type { RunService } from './runs.ts'
+
+const Cursor = z.strictObject({ after: z.string() })
+
+/** The files of runs and logged models, which MLflow calls artifacts. Paths must be valid for `ArtifactPath`. */
+export class RunFiles {
+  readonly #deps: ServiceDeps
+  readonly #runs: RunService
+  readonly #queries: RunQueries
+  readonly #uploads = new UserSlots(limits.uploadsPerUser, 'uploads in progress on one agent', 256)
+
+  constructor(deps: ServiceDeps, runs: RunService, queries: RunQueries) {
+    this.#deps = deps
+    this.#runs = runs
+    this.#queries = queries
+  }
+
+  /** Lists a directory. The paths are relative to the top of the run. */
+  async list(actor: Actor, ref: string, query: PageQuery & { path?: string | undefined; list: 'children' | 'files' }) {
+    const { path = '', list, page_size } = query
+    const caller = await this.#runs.reader(actor)
+    const { id } = await this.#runs.find(caller, ref, 'read')
+    const after = readToken(Cursor, query.page_token)?.after
+    const found = await this.#queries.read(caller.user, list, id, path, page_size + 1, after)
+    const items = found
+      .slice(0, page_size)
+      .map((one): RunFile => ('type' in one ? one : { path: one.path, type: 'file', bytes: one.bytes }))
+    return { items, next_page_token: found.length > page_size ? writeToken({ after: items.at(-1)?.path }) : null }
+  }
+
+  async download(actor: Actor, ref: string, path: string): Promise<Download> {
+    const { id } = await this.#runs.find(await this.#runs.reader(actor), ref, 'read')
+    const file = await this.#deps.tracking.read('file', id, path)
+    if (!file) throw new ProblemError('not_found', `File ${path} not found in run ${id}.`)
+    const { sha256, bytes, holders } = file
+    const open: Download['open'] = async (range) => (await this.#deps.blobs.open(sha256, holders, range)).body
+    return { name: nameOf(path), bytes, etag: sha256, open }
+  }
+
+  /** Resolves when the file is on two nodes. It counts against the storage quota of the run's owner. */
+  async upload(actor: Actor, ref: string, path: string, body: Readable): Promise<void> {
+    const { blobs, space, maxUpload = 64 * 1024 ** 3 } = this.#deps
+    const caller = this.#runs.writer(actor)
+    const { id, owner } = await this.#runs.find(caller, ref, 'write')
+    await this.#uploads.run(caller.user, async () => {
+      await waitForSpace(space, spacePatienceMs)
+      const { sha256, bytes } = await blobs.put(limited(body, maxUpload, await this.#quotaCheck(owner)))
+      const holders = await copied(this.#deps, sha256, bytes)
+      await this.#runs.write(caller, { type: 'put_file', id, file: { path, sha256, bytes, holders } })
+    })
+  }
+
+  /** Deletes a file or a directory. "" is the top of the run. */
+  async delete(actor: Actor, ref: string, path: string): Promise<void> {
+    const caller = this.#runs.writer(actor)
+    const { id } = await this.#runs.find(caller, ref, 'write')
+    await this.#runs.write(caller, { type: 'delete_files', id, path })
+  }
+
+  /** Returns a run's file, directory or logged model as the content of a model version. No file is copied. */
+  async asVersion(actor: Actor, ref: string, path = ''): Promise<VersionContent> {
+    const { tracking, blobs, cluster } = this.#deps
+    const run = await this.#runs.load(await this.#runs.reader(actor), ref)
+    const model = run.models.findLast(({ name }) => !path || name === path)
+    if (model) return this.asVersion(actor, model.id)
+    const one = await tracking.read('file', run.id, path)
+    const files = one ? [one] : await tracking.read('files', run.id, path, limits.modelEntries + 1)
+    if (!files.length)
+      throw new ProblemError('not_found', `No files found at ${run.id}/${path.slice(0, 200)}.`, {
+        hint: `Run \`submarine runs get ${run.id}\` to see its models, or \`submarine runs files ${run.id}\`.`,
+      })
+    const manifest = await blobs.put(Readable.from([manifestOf(files, one ? parentOf(path) : path)]))
+    await copied(this.#deps, manifest.sha256, manifest.bytes)
+    const common = [...cluster.state().nodes.keys()].filter((node) => files.every(({ holders }) => holders.includes(node)))
+    // If the files are on different nodes, the repair loop collects them on two.
+    const holders = common.length ? common.sort() : [cluster.self.node]
+    const ids = run.kind === 'run' ? { run: run.id, logged_model: null } : { run: run.source_run, logged_model: run.id }
+    return {
+      tree: { sha256: manifest.sha256, holders, stored: files.reduce((sum, { bytes }) => sum + bytes, manifest.bytes) },
+      source: { kind: 'run', ...ids, name: run.name, path: path || null },
+    }
+  }
+
+  /** The usage in the state is a few seconds old, so the check adds what has been stored since. */
+  async #quotaCheck(owner: string): Promise<(bytes: number) => void> {
+    const { cluster, tracking } = this.#deps
+    const current = new Map(await tracking.read('usage')).get(owner) ?? 0
+    return (bytes) => {
+      const published = trackingOf(cluster.state()).usage.find(([user]) => user === owner)?.[1] ?? 0
+      checkStorage(cluster.state(), owner, Math.max(0, current - published) + bytes)
+    }
+  }
+}
+
+function manifestOf(files: readonly StoredFile[], root: string): Buffer {
+  const entries = new Map<string, TreeEntry>()
+  for (const { path: full, bytes, sha256 } of files) {
+    // Registration refuses a tree with too many entries.
+    if (entries.size > limits.modelEntries) break
+    const path = encodeName(full.slice(root ? root.length + 1 : 0))
+    entries.set(path, { path, type: 'file', mode: 0o644, mtime_us: 0, bytes, sha256 })
+    for (let at = parentOf(path); at && !entries.has(at); at = parentOf(at))
+      entries.set(at, { path: at, type: 'directory', mode: 0o755, mtime_us: 0, bytes: 0 })
+  }
+  const sorted = [...entries.values()].sort((a, b) => comparePaths(a.path, b.path))
+  return Buffer.from(sorted.map((entry) => `${JSON.stringify(entry)}\n`).join(''))
+}

@@ -1,0 +1,128 @@
+import { z } from 'zod'
+import { type Actor, limits } from '../../../contract/index.ts'
+import type { RunSearch, RunSeries, SeriesRequest } from '../../../contract/tracking/run.ts'
+import { allProjects, projectByNumber, type ProjectRow } from '../../state/projects.ts'
+import { parseFilter, parseOrdering } from '../../tracking/filter.ts'
+import { jsonValue, type Point } from '../../tracking/points.ts'
+import type { ArgsOf, Operation } from '../../tracking/sqlite/operations.ts'
+import type { Search } from '../../tracking/sqlite/search.ts'
+import { mayKnowResource } from '../access/authorize.ts'
+import { UserSlots } from '../access/user-slots.ts'
+import type { ServiceDeps } from '../context.ts'
+import { readToken, writeToken } from '../paging.ts'
+import { type Caller, callerMay, confinedError, reaches } from './caller.ts'
+import { projectNamed, projectNotFound } from './projects.ts'
+import type { RunService } from './runs.ts'
+import { runView } from './views.ts'
+
+const Cursor = z.strictObject({ offset: z.int().min(0) })
+
+/** Searches runs and reads their points. */
+export class RunQueries {
+  readonly #deps: ServiceDeps
+  readonly #runs: RunService
+  /** All queries share one thread, so users take turns. */
+  readonly #turns = new UserSlots(1, 'run queries in progress on one agent', limits.waitingRequestsPerUser)
+
+  constructor(deps: ServiceDeps, runs: RunService) {
+    this.#deps = deps
+    this.#runs = runs
+  }
+
+  async search(actor: Actor, query: RunSearch) {
+    const caller = await this.#runs.reader(actor)
+    const state = this.#deps.cluster.state()
+    const projects = query.projects?.map((ref) => this.#project(caller, ref)) ?? allProjects(state)
+    const { runs, ...page } = await this.searchIn(caller, projects, {
+      kind: 'run',
+      workload: query.experiment,
+      view: query.deleted ? 'deleted' : 'active',
+      filter: parseFilter(query.filter),
+      order: query.order_by.map(parseOrdering),
+      numericParams: true,
+      keys: query.keys,
+      limit: query.page_size,
+      page_token: query.page_token,
+    })
+    return { items: runs.map((run) => runView(state, run)), ...page }
+  }
+
+  /** Searches those of the projects that the caller may read. A page of large runs can be shorter than `limit`. */
+  async searchIn(
+    caller: Caller,
+    projects: readonly ProjectRow[],
+    query: Omit<Search, 'projects' | 'confined' | 'offset'> & { page_token?: string | undefined },
+  ) {
+    const visible = projects.filter((row) => mayKnowResource(caller.user, row))
+    const numbers = (isReached: boolean) =>
+      visible.filter((row) => reaches(caller, row) === isReached).map(({ status }) => status.number)
+    const confined = caller.job && { projects: numbers(false), workload: caller.job.workload.id }
+    const offset = readToken(Cursor, query.page_token)?.offset ?? 0
+    const { runs, total } = await this.read(caller.user, 'search', { ...query, projects: numbers(true), confined, offset })
+    const next = offset + runs.length
+    return { runs, total, next_page_token: next < total ? writeToken({ offset: next }) : null }
+  }
+
+  async series(actor: Actor, { runs, key, ...window }: SeriesRequest): Promise<{ series: RunSeries[] }> {
+    const caller = await this.#runs.reader(actor)
+    const ids = await Promise.all(runs.map(async (ref) => (await this.#runs.find(caller, ref, 'read')).id))
+    const max_points = Math.min(window.max_points, Math.floor(limits.metricPoints / ids.length))
+    const found = await this.read(caller.user, 'series', ids, key, { ...window, max_points })
+    return {
+      series: found.map((one) => ({
+        ...one,
+        points: one.points.map(([step, value, time]) => [step, jsonValue(value), time]),
+      })),
+    }
+  }
+
+  /** Returns up to `limit` points that follow `after`, ordered by time, step and value. */
+  async history(caller: Caller, ref: string, key: string, limit: number, after?: Point): Promise<Point[]> {
+    const { id } = await this.#runs.find(caller, ref, 'read')
+    return this.read(caller.user, 'history', id, key, limit, after)
+  }
+
+  /** Returns every point of a run, or of one metric, as CSV text (RFC 4180). */
+  async csv(actor: Actor, ref: string, only?: string): Promise<AsyncIterable<string>> {
+    const caller = await this.#runs.reader(actor)
+    const { id, metrics } = await this.#runs.load(caller, ref)
+    return this.#csvLines(caller, id, only === undefined ? metrics.map(([key]) => key) : [only])
+  }
+
+  async keys(actor: Actor, ref: string) {
+    const caller = await this.#runs.reader(actor)
+    const project = this.#project(caller, ref)
+    if (!reaches(caller, project)) throw confinedError(`project ${project.id}`)
+    return this.read(caller.user, 'keys', project.status.number)
+  }
+
+  async counts(actor: Actor) {
+    const caller = await this.#runs.reader(actor)
+    const items = (await this.read(caller.user, 'counts')).flatMap((count) => {
+      const row = projectByNumber(this.#deps.cluster.state(), count.project)
+      return row && callerMay(caller, 'project:read', row) ? [{ ...count, project: row.id }] : []
+    })
+    return { items }
+  }
+
+  /** Runs an authorized query when it is the actor's turn. */
+  read<K extends Operation>(actor: Actor, name: K, ...args: ArgsOf<K>) {
+    return this.#turns.run(actor, () => this.#deps.tracking.read(name, ...args))
+  }
+
+  #project(caller: Caller, ref: string): ProjectRow {
+    const row = projectNamed(this.#deps.cluster.state(), caller, ref)
+    if (!row) throw projectNotFound(ref)
+    return row
+  }
+
+  async *#csvLines(caller: Caller, id: string, keys: readonly string[]): AsyncGenerator<string> {
+    yield 'key,step,time,value\n'
+    for (const key of keys) {
+      // A spreadsheet would run a key that starts like a formula.
+      const cell = `"${key.replace(/^[=+@-]/, "'$&").replaceAll('"', '""')}"`
+      for (let page: Point[] = []; (page = await this.history(caller, id, key, 10_000, page.at(-1))).length; )
+        yield page.map(([step, value, time]) => `${cell},${step},${time},${value}\n`).join('')
+    }
+  }
+}

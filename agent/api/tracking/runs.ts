@@ -1,0 +1,173 @@
+import { hash, randomUUID } from 'node:crypto'
+import { type Actor, isFinal, ProblemError } from '../../../contract/index.ts'
+import type { Run, RunData, RunInput, RunPatch } from '../../../contract/tracking/run.ts'
+import { projectByNumber, type ProjectRow } from '../../state/projects.ts'
+import { resourceTarget } from '../../state/references.ts'
+import type { Field, NewRun, RunChange, TaskRow, TrackingWrite } from '../../state/state.ts'
+import { encodePoints, type Point } from '../../tracking/points.ts'
+import type { RunHeader, StoredRun } from '../../tracking/sqlite/runs.ts'
+import { authorize, mayKnowResource } from '../access/authorize.ts'
+import type { AuditService } from '../cluster/audit.ts'
+import type { ServiceDeps } from '../context.ts'
+import { type Caller, callerOf, reaches } from './caller.ts'
+import { ensureProject } from './projects.ts'
+import { jobOf, runNameOf, runView } from './views.ts'
+
+/** `time` is in milliseconds since 1970. */
+export type LoggedPoint = NonNullable<RunData['metrics']>[number]
+type RunStart = { readonly [K in 'id' | 'kind' | 'name' | 'status' | 'start_time' | 'source_run']?: NewRun[K] | undefined }
+
+const idFrom = (...parts: string[]) => hash('sha256', JSON.stringify(parts)).slice(0, 32)
+const notFound = (id: string) => new ProblemError('not_found', `Run ${id.slice(0, 100)} not found.`)
+const fieldsOf = (kind: Field[0], values: Record<string, string | null> = {}) =>
+  Object.entries(values).map(([key, value]): Field => [kind, key, value])
+
+/**
+ * Creates, reads and changes single runs. The methods that take a `Caller` also work on logged models. A run that the
+ * caller may not see is reported as `not_found`.
+ */
+export class RunService {
+  readonly #deps: ServiceDeps
+  readonly #audit: AuditService
+  readonly #now: () => number
+
+  constructor(deps: ServiceDeps, audit: AuditService) {
+    this.#deps = deps
+    this.#audit = audit
+    this.#now = deps.now ?? Date.now
+  }
+
+  /** Returns a caller who may read runs, after waiting for every acknowledged write. */
+  async reader(actor: Actor): Promise<Caller> {
+    const caller = callerOf(this.#deps.cluster.state(), actor, 'project:read')
+    await this.#deps.cluster.barrier()
+    return caller
+  }
+
+  /** Returns a caller who may log runs. */
+  writer(actor: Actor): Caller {
+    return callerOf(this.#deps.cluster.state(), actor, 'project:log')
+  }
+
+  async create(actor: Actor, { project, tags, ...start }: RunInput, idempotencyKey?: string): Promise<Run> {
+    const caller = this.writer(actor)
+    const id = idempotencyKey && idFrom('key', caller.user.name, caller.job?.task.id ?? '', idempotencyKey)
+    const row = await ensureProject(this.#deps, caller, project)
+    return this.#view(caller, await this.start(caller, row, { ...start, id }, fieldsOf('tag', tags)))
+  }
+
+  async get(actor: Actor, id: string): Promise<Run> {
+    return this.#view(await this.reader(actor), id)
+  }
+
+  async edit(actor: Actor, id: string, patch: RunPatch): Promise<Run> {
+    const caller = this.writer(actor)
+    const ends = patch.status && !['RUNNING', 'SCHEDULED'].includes(patch.status)
+    if (id.startsWith('m-')) throw notFound(id)
+    await this.change(caller, id, { ...(ends && { end_time: this.#now() }), ...patch })
+    return this.#view(caller, id)
+  }
+
+  async log(actor: Actor, id: string, { metrics = [], params, tags }: RunData): Promise<void> {
+    await this.append(this.writer(actor), id, metrics, [...fieldsOf('param', params), ...fieldsOf('tag', tags)])
+  }
+
+  async purge(actor: Actor, ref: string): Promise<void> {
+    const caller = this.writer(actor)
+    if (caller.job) throw new ProblemError('forbidden', 'Permission denied: a task cannot permanently delete runs.')
+    const { id } = await this.find(caller, ref, 'write')
+    await this.write(caller, { type: 'purge', id })
+    await this.#audit.note(actor, { action: 'run.purge', object: { kind: 'run', id }, text: null })
+  }
+
+  /** Logs any number of points to a task's own run, or to its further run named `part`. The run is created if needed. */
+  async logForTask(task: TaskRow, points: readonly LoggedPoint[], part = ''): Promise<void> {
+    const caller = this.writer({ kind: 'task', task: task.id, workload: task.workload, attempt: task.attempt })
+    const id = await this.#ownRun(caller, part)
+    for (let at = 0; at < points.length; at += 1000) await this.append(caller, id, points.slice(at, at + 1000))
+  }
+
+  /** Creates a run or a logged model, and returns its ID. */
+  async start(caller: Caller, project: ProjectRow, start: RunStart, fields: readonly Field[] = []): Promise<string> {
+    const { user, job } = caller
+    const { kind = 'run', status = 'RUNNING', start_time = this.#now(), source_run = null } = start
+    authorize(user, 'project:log', resourceTarget(project))
+    if (project.spec.archived)
+      throw new ProblemError('conflict', `Project ${project.id} is archived.`, {
+        hint: `Restore it with \`submarine project set ${project.id} --no-archived\`.`,
+      })
+    if (source_run) await this.find(caller, source_run, 'write')
+    const id = start.id ?? (kind === 'model' ? 'm-' : '') + idFrom(randomUUID())
+    const name = start.name || (job ? runNameOf(job) : `${kind}-${id.slice(-6)}`)
+    const run = { id, kind, project: project.status.number, owner: user.name, name, status, start_time, source_run }
+    this.#deps.space.check(0.5)
+    await this.write(caller, { type: 'create', run: { ...run, job: job ? jobOf(job) : null }, fields })
+    return id
+  }
+
+  async change(caller: Caller, ref: string, change: RunChange): Promise<void> {
+    const { id } = await this.find(caller, ref, 'write')
+    await this.write(caller, { type: 'edit', id, change })
+    if (change.deleted) await this.#audit.note(caller.user, { action: 'run.delete', object: { kind: 'run', id }, text: null })
+  }
+
+  /** Stores up to 1,000 points and some fields, all or nothing. Throws ProblemError `conflict` for a changed parameter. */
+  async append(caller: Caller, ref: string, points: readonly LoggedPoint[], fields: readonly Field[] = []) {
+    const { id } = await this.find(caller, ref, 'write')
+    this.#deps.space.check(0.5)
+    const series = [...Map.groupBy(points, ({ key }) => key)].map(
+      ([key, some]) => [key, encodePoints(some.map(({ step, value, time }): Point => [step, Number(value), time]))] as const,
+    )
+    await this.write(caller, { type: 'log', id, fields, series })
+  }
+
+  /** Returns a run with its fields and the summaries of its metrics. */
+  async load(caller: Caller, ref: string): Promise<StoredRun> {
+    const run = await this.#deps.tracking.read('run', (await this.find(caller, ref, 'read')).id)
+    if (!run) throw notFound(ref)
+    return run
+  }
+
+  /** Looks up a run and checks the caller's access. Throws ProblemError `not_found` or `forbidden`. */
+  async find(caller: Caller, ref: string, access: 'read' | 'write'): Promise<RunHeader> {
+    const id = ref === 'self' ? await this.#ownRun(caller, '') : ref
+    // Another agent may have just created the run.
+    const found =
+      (await this.#visible(caller, id)) ?? (await this.#deps.cluster.barrier().then(() => this.#visible(caller, id)))
+    if (!found) throw notFound(id)
+    const action = found.run.owner === caller.user.name ? 'project:log' : 'project:edit'
+    if (access === 'write') authorize(caller.user, action, resourceTarget(found.project))
+    return found.run
+  }
+
+  /** Commits an authorized write. It is refused if the caller's attempt has been replaced by then. */
+  write({ job }: Caller, write: TrackingWrite): Promise<void> {
+    const isLateRun = job && write.type === 'create' && isFinal(job.task.state)
+    const sender = job && !isLateRun ? { task: job.task.id, attempt: job.task.attempt } : undefined
+    return this.#deps.tracking.write({ ...write, sender })
+  }
+
+  async #visible(caller: Caller, id: string) {
+    const run = await this.#deps.tracking.read('header', id)
+    const project = run && projectByNumber(this.#deps.cluster.state(), run.project)
+    if (!project || !mayKnowResource(caller.user, project)) return undefined
+    return reaches(caller, project) || run.job?.experiment === caller.job?.workload.id ? { run, project } : undefined
+  }
+
+  /** The ID derives from the task, so all of its processes and attempts continue the same run. */
+  async #ownRun(caller: Caller, part: string): Promise<string> {
+    const { job } = caller
+    if (!job) throw notFound('self')
+    const id = idFrom('task', job.task.id, part)
+    if (await this.#deps.tracking.read('header', id)) return id
+    const name = [runNameOf(job), part.slice(-300)].filter(Boolean).join('/')
+    const start_time = job.task.started_at ? Date.parse(job.task.started_at) : undefined
+    return this.start(caller, await ensureProject(this.#deps, caller), { id, name, start_time })
+  }
+
+  async #view(caller: Caller, id: string): Promise<Run> {
+    const run = await this.load(caller, id)
+    if (run.kind !== 'run') throw notFound(id)
+    return runView(this.#deps.cluster.state(), run)
+  }
+}

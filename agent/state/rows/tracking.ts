@@ -1,0 +1,77 @@
+import type { StoredReason } from '../../../contract/index.ts'
+import type { RunJob } from '../../../contract/tracking/run.ts'
+import type { Versioned } from './versioned.ts'
+
+/** A run, or one of MLflow's logged models, which also has parameters, tags, metrics and files. */
+export interface NewRun {
+  readonly id: string
+  readonly kind: 'run' | 'model'
+  /** The project's number. */
+  readonly project: number
+  readonly owner: string
+  readonly name: string
+  readonly status: string
+  /** Milliseconds since 1970, like all times of runs. */
+  readonly start_time: number
+  readonly job: RunJob | null
+  /** The run that logged a model. */
+  readonly source_run: string | null
+}
+
+/**
+ * A named text of a run. null removes it. A `param` cannot be changed. A `dataset` is JSON with at least `name`, `digest`
+ * and `context`. The key of an `input` or `output` is the ID of a logged model.
+ */
+export type Field = readonly [
+  kind: 'param' | 'tag' | 'dataset' | 'input' | 'output' | 'attribute',
+  key: string,
+  value: string | null,
+]
+
+export interface StoredFile {
+  readonly path: string
+  readonly sha256: string
+  readonly bytes: number
+  readonly holders: readonly string[]
+}
+
+export interface RunChange {
+  readonly name?: string | undefined
+  readonly status?: string | undefined
+  readonly end_time?: number | undefined
+  readonly deleted?: boolean | undefined
+}
+
+/** A change to the run database. Each one is applied completely or not at all, and can be repeated. */
+export type TrackingWrite = (
+  | { type: 'create'; run: NewRun; fields: readonly Field[] }
+  | { type: 'edit'; id: string; change: RunChange }
+  /** `series` has the points of each key, as `encodePoints` returns them. */
+  | { type: 'log'; id: string; fields: readonly Field[]; series: readonly (readonly [string, string])[] }
+  | { type: 'put_file'; id: string; file: StoredFile }
+  | { type: 'delete_files'; id: string; path: string }
+  | { type: 'copied'; sha256: string; holders: readonly string[] }
+  | { type: 'task_ended'; task: string; status: string; reason: StoredReason | null; time: number }
+  | { type: 'purge'; id: string }
+  /** Replaces a write of an attempt that is no longer running. */
+  | { type: 'stale' }
+) & { sender?: { readonly task: string; readonly attempt: number } | undefined }
+
+/** Writes that not every run database has saved yet. The key is the index of their log entry. */
+export interface TrackingBatchRow extends Versioned {
+  /** The index of the batch before this one. */
+  readonly previous: number
+  readonly time: number
+  readonly bytes: number
+  readonly writes: readonly TrackingWrite[]
+}
+
+/** Describes the retained batches. The only row's key is `self`. */
+export interface TrackingRow extends Versioned {
+  readonly last: number
+  /** Batches up to this index exist only in the run databases. */
+  readonly trimmed: number
+  readonly bytes: number
+  /** The bytes of each user's runs and their files, as of a few seconds ago. */
+  readonly usage: readonly (readonly [user: string, bytes: number])[]
+}

@@ -1,0 +1,76 @@
+import type { Logger } from 'pino'
+import { isFinal } from '../../contract/index.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { every } from '../every.ts'
+import { projectByNumber } from '../state/projects.ts'
+import { nodeIdOf } from '../state/rules/nodes.ts'
+import { maxBacklog, trackingOf } from '../state/rules/tracking.ts'
+import { archivedTask } from '../store/archive.ts'
+import type { TrackingStore } from './store.ts'
+
+const system = { kind: 'system' } as const
+const retainedMs = 30 * 24 * 3600_000
+const trimBytes = 256 * 1024
+
+/** Starts the leader's background work on runs. Returns the function that stops it. */
+export function startMaintenance(cluster: Cluster, store: TrackingStore, log: Logger): () => void {
+  const repeat = (ms: number, work: (cluster: Cluster, store: TrackingStore) => Promise<void>) => {
+    let running: Promise<unknown> | undefined
+    return every(ms, () => {
+      if (!store.isUsed || !cluster.status().isLeader) return
+      running ??= work(cluster, store)
+        .catch((err: unknown) => log.warn({ err, step: work.name }, 'run maintenance failed; retrying'))
+        .then(() => (running = undefined))
+    })
+  }
+  const stops = [repeat(1000, trimBatches), repeat(1000, endRuns), repeat(5000, publishUsage), repeat(30_000, purgeRuns)]
+  return () => stops.forEach((stop) => stop())
+}
+
+/**
+ * Removes the batches that the databases have saved. A node that misses a batch must copy a whole database, so a small
+ * backlog waits for all nodes, and a larger one for all that respond. A majority of the voters is always required.
+ */
+export async function trimBatches(cluster: Cluster, store: TrackingStore): Promise<void> {
+  const { bytes, trimmed } = trackingOf(cluster.state())
+  if (bytes < trimBytes) return
+  const needsAll = bytes < maxBacklog / 6
+  const isUnreachable = cluster.state().nodes.some(({ unreachable_since }) => !!unreachable_since)
+  if (needsAll && isUnreachable) return
+  const saved = await store.replica.syncAll()
+  if (needsAll && saved.size < cluster.state().nodes.size) return
+  const voters = cluster.status().voters.map((member) => saved.get(nodeIdOf(member)) ?? 0)
+  const byMajority = voters.sort((a, b) => b - a)[Math.floor(voters.length / 2)] ?? 0
+  const index = Math.min(byMajority, ...(bytes < maxBacklog * 0.75 ? saved.values() : []))
+  if (index > trimmed) await cluster.propose({ type: 'tracking.trim', index }, system)
+}
+
+/** Ends the runs of tasks that have ended, so that a killed script leaves no run that seems to be running. */
+export async function endRuns(cluster: Cluster, store: TrackingStore): Promise<void> {
+  const end = async (task: string) => {
+    // A new leader's database can be ahead of its state.
+    if (!cluster.state().tasks.has(task)) await cluster.barrier()
+    const row = cluster.state().tasks.get(task) ?? (await archivedTask(cluster.archive(), task))
+    if (row && !isFinal(row.state)) return
+    const status = row?.state === 'Succeeded' ? 'FINISHED' : row?.state === 'Failed' ? 'FAILED' : 'KILLED'
+    const time = row?.finished_at ? Date.parse(row.finished_at) : Date.now()
+    await store.write({ type: 'task_ended', task, status, reason: row?.reason ?? null, time })
+  }
+  await Promise.all((await store.read('awaitedTasks')).map(end))
+}
+
+/** Copies each user's usage to the state, where it counts against their storage quota. */
+export async function publishUsage(cluster: Cluster, store: TrackingStore): Promise<void> {
+  const usage = await store.read('usage')
+  if (String(usage) !== String(trackingOf(cluster.state()).usage))
+    await cluster.propose({ type: 'tracking.usage', usage }, system)
+}
+
+/** Purges the runs of deleted projects, and runs that were deleted 30 days before `now` (ms). */
+export async function purgeRuns(cluster: Cluster, store: TrackingStore, now = Date.now()): Promise<void> {
+  const projects = await store.read('projects')
+  await cluster.barrier()
+  const deleted = projects.filter((number) => !projectByNumber(cluster.state(), number))
+  for (let ids; (ids = await store.read('expired', now - retainedMs, deleted)).length; )
+    await Promise.all(ids.map((id) => store.write({ type: 'purge', id })))
+}

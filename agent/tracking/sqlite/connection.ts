@@ -1,0 +1,104 @@
+import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite'
+import { ProblemError } from '../../../contract/api/problem.ts'
+
+/** SQLite stores NaN as NULL. Times are milliseconds since 1970. */
+const schema = `
+  PRAGMA auto_vacuum = FULL;
+  PRAGMA journal_mode = WAL;
+  PRAGMA journal_size_limit = 16000000;
+  PRAGMA synchronous = NORMAL;
+  BEGIN;
+  CREATE TABLE IF NOT EXISTS progress AS SELECT 0 AS applied;
+  CREATE TABLE IF NOT EXISTS usage (owner TEXT PRIMARY KEY, bytes INT, file_bytes INT);
+  CREATE TABLE IF NOT EXISTS runs (
+    n INTEGER PRIMARY KEY, id TEXT UNIQUE, kind TEXT, project INT, owner TEXT, name TEXT, status TEXT,
+    start_time INT, end_time INT, deleted_at INT, source_run TEXT, workload TEXT, task TEXT, awaits_task INT,
+    field_bytes INT DEFAULT 0, data_bytes INT DEFAULT 0, file_bytes INT DEFAULT 0, files INT DEFAULT 0,
+    reason TEXT, job TEXT);
+  CREATE INDEX IF NOT EXISTS runs_by_project ON runs (project, kind, deleted_at, start_time);
+  CREATE INDEX IF NOT EXISTS runs_by_task ON runs (workload, task) WHERE workload NOT NULL;
+  CREATE INDEX IF NOT EXISTS runs_by_source ON runs (source_run) WHERE source_run NOT NULL;
+  CREATE INDEX IF NOT EXISTS runs_awaiting ON runs (task) WHERE awaits_task;
+  CREATE INDEX IF NOT EXISTS runs_deleted ON runs (deleted_at) WHERE deleted_at NOT NULL;
+  CREATE TABLE IF NOT EXISTS fields (
+    run INT REFERENCES runs ON DELETE CASCADE, kind TEXT, key TEXT, number REAL, value TEXT,
+    PRIMARY KEY (run, kind, key)) WITHOUT ROWID;
+  CREATE TABLE IF NOT EXISTS series (
+    n INTEGER PRIMARY KEY, run INT REFERENCES runs ON DELETE CASCADE, key TEXT, count INT,
+    last REAL, step INT, time INT, min REAL, max REAL, min_step INT, min_time INT, max_time INT, UNIQUE (run, key));
+  CREATE TABLE IF NOT EXISTS chunks (
+    n INTEGER PRIMARY KEY, series INT REFERENCES series ON DELETE CASCADE,
+    min_step INT, max_step INT, min_time INT, max_time INT, extremes BLOB, points BLOB);
+  CREATE INDEX IF NOT EXISTS chunks_by_time ON chunks (series, max_time, max_step, min_time, min_step);
+  CREATE TABLE IF NOT EXISTS files (
+    run INT REFERENCES runs ON DELETE CASCADE, path TEXT, sha256 TEXT, bytes INT, holders TEXT,
+    PRIMARY KEY (run, path)) WITHOUT ROWID;
+  CREATE INDEX IF NOT EXISTS files_by_digest ON files (sha256);
+  COMMIT;`
+
+const querySeconds = 10
+
+/** A connection to a run database, with cached statements. */
+export class Connection {
+  readonly #db: DatabaseSync
+  readonly #statements = new Map<string, StatementSync>()
+  #deadline = Infinity
+
+  constructor(file: string, readOnly = false) {
+    this.#db = new DatabaseSync(file, { readOnly, timeout: 5000 })
+    if (!readOnly) this.#db.exec(schema)
+    this.#db.function('check_time', () => this.checkTime())
+  }
+
+  get<Row>(sql: string, ...values: SQLInputValue[]): Row | undefined {
+    return this.#prepared(sql).get(...values) as Row | undefined
+  }
+
+  all<Row>(sql: string, ...values: SQLInputValue[]): Row[] {
+    return this.#prepared(sql).all(...values) as Row[]
+  }
+
+  /** Returns the first column of every row. */
+  column<Value>(sql: string, ...values: SQLInputValue[]): Value[] {
+    return this.all<object>(sql, ...values).map((row) => Object.values(row)[0] as Value)
+  }
+
+  /** Returns the row number that an INSERT has added. */
+  run(sql: string, ...values: SQLInputValue[]): number {
+    return Number(this.#prepared(sql).run(...values).lastInsertRowid)
+  }
+
+  /** Runs `work` on one version of the data, and undoes its changes if it throws. Calls can be nested. */
+  transaction<T>(work: () => T): T {
+    this.#deadline = performance.now() + querySeconds * 1000
+    this.run('SAVEPOINT work')
+    try {
+      const result = work()
+      this.run('RELEASE work')
+      return result
+    } catch (error) {
+      // SQLite rolls back by itself after some disk errors.
+      if (this.#db.isTransaction) this.#db.exec('ROLLBACK TO work; RELEASE work')
+      throw error
+    }
+  }
+
+  /** Ends a query that takes too long. Writes must not call this, because every node must get the same result. */
+  checkTime(): 1 {
+    if (performance.now() < this.#deadline) return 1
+    throw new ProblemError('too_large', `The query took longer than ${querySeconds} seconds.`, {
+      hint: 'Select fewer projects or runs, or use a simpler filter.',
+    })
+  }
+
+  close(): void {
+    this.#db.close()
+  }
+
+  #prepared(sql: string): StatementSync {
+    if (this.#statements.size > 200) this.#statements.clear()
+    let statement = this.#statements.get(sql)
+    if (!statement) this.#statements.set(sql, (statement = this.#db.prepare(sql)))
+    return statement
+  }
+}

@@ -1,0 +1,37 @@
+import type { RunFile } from '../../../contract/tracking/run.ts'
+import type { StoredFile } from '../../state/rows/tracking.ts'
+import type { Connection } from './connection.ts'
+
+/** The bounds of the paths in a directory. "0" is the character after "/", and a blob sorts after every text. */
+const inside = (path: string) => (path ? ([`${path}/`, `${path}0`] as const) : (['', Buffer.alloc(1)] as const))
+
+export function selectFiles(db: Connection, where: string, ...values: (string | number | Buffer)[]) {
+  return db
+    .all<StoredFile & { holders: string }>(`SELECT path, sha256, bytes, holders FROM files WHERE ${where}`, ...values)
+    .map((row): StoredFile => ({ ...row, holders: row.holders.split(',') }))
+}
+
+export const fileOf = (db: Connection, run: number, path: string): StoredFile | undefined =>
+  selectFiles(db, 'run = ? AND path = ?', run, path)[0]
+
+/** Returns the files at every depth of a directory ("" is the top), by path. */
+export const filesIn = (db: Connection, run: number, path: string, limit: number, after = ''): StoredFile[] =>
+  selectFiles(db, 'run = ? AND path > max(?, ?) AND path < ? ORDER BY path LIMIT ?', run, after, ...inside(path), limit)
+
+/** Returns the files and directories in a directory that follow the entry `after`. */
+export function childrenOf(db: Connection, run: number, path: string, limit: number, after = ''): RunFile[] {
+  const [start, end] = inside(path)
+  const children: RunFile[] = []
+  // No path has a control character, so "\x01" gives the first possible path after a file.
+  let from = after && after + (fileOf(db, run, after) ? '\x01' : '0')
+  while (children.length < limit) {
+    const where = 'run = ? AND path >= max(?, ?) AND path < ? ORDER BY path LIMIT 1'
+    const [next] = selectFiles(db, where, run, from, start, end)
+    if (!next) break
+    const slash = next.path.indexOf('/', start.length)
+    const name = slash < 0 ? next.path : next.path.slice(0, slash)
+    children.push({ path: name, type: slash < 0 ? 'file' : 'directory', bytes: slash < 0 ? next.bytes : 0 })
+    from = name + (slash < 0 ? '\x01' : '0')
+  }
+  return children
+}

@@ -1,0 +1,129 @@
+import { ProblemError } from '../../../contract/api/problem.ts'
+import type { Point } from '../points.ts'
+import type { Connection } from './connection.ts'
+import { childrenOf, fileOf, filesIn, selectFiles } from './files.ts'
+import { headerOf, runOf } from './runs.ts'
+import { search } from './search.ts'
+import { pageOfPoints, sample, seriesOf, type SeriesRow, type Window } from './series.ts'
+import { applyBatches } from './writes.ts'
+
+/** Lets an operation take a run's ID instead of its row number. */
+const byId =
+  <Args extends unknown[], Result>(operation: (db: Connection, run: number, ...args: Args) => Result) =>
+  (db: Connection, id: string, ...args: Args): Result =>
+    operation(db, headerOf(db, id)?.n ?? 0, ...args)
+
+const applied = (db: Connection) => db.column<number>('SELECT applied FROM progress')[0] ?? 0
+const taskSeries = `runs JOIN series ON run = runs.n WHERE workload = ? AND kind = 'run' AND deleted_at ISNULL`
+
+/** Everything that can be done with a run database. Arguments and results are copied between threads. */
+const operations = {
+  apply: applyBatches,
+  applied,
+  skipTo: (db: Connection, index: number) => void db.run('UPDATE progress SET applied = ?', index),
+  exportTo: (db: Connection, file: string) => void db.run('VACUUM INTO ?', file),
+  /** Makes everything durable, with one synced commit. Returns the applied index. */
+  sync(db: Connection) {
+    const [version = 0] = db.column<number>('PRAGMA user_version')
+    db.exec(`PRAGMA synchronous = FULL; PRAGMA user_version = ${1 - version}; PRAGMA synchronous = NORMAL`)
+    return applied(db)
+  },
+
+  header: headerOf,
+  run: runOf,
+  search,
+  file: byId(fileOf),
+  files: byId(filesIn),
+  children: byId(childrenOf),
+
+  history: byId((db, run, key: string, limit: number, after?: Point) => {
+    const series = seriesOf(db, run, key)
+    return series ? pageOfPoints(db, series, limit, after) : []
+  }),
+
+  series: (db: Connection, runs: readonly string[], key: string, window: Window) =>
+    runs.flatMap((run) => {
+      const row = byId(seriesOf)(db, run, key)
+      return row ? [{ run, key, count: row.count, start_time: row.min_time, points: sample(db, row, window) }] : []
+    }),
+
+  /** Returns up to 1,000 series. If several runs of a task have a key, the newest one counts. */
+  workloadSeries(db: Connection, workload: string, key: string | null, each: number, total: number) {
+    const rows = db.all<SeriesRow & { task: string }>(
+      `SELECT task, series.*, max(run) FROM ${taskSeries} AND key = coalesce(?, key) AND check_time()
+       GROUP BY task, key ORDER BY series.n LIMIT 1000`,
+      ...[workload, key],
+    )
+    const window = { x: 'step', max_points: Math.min(each, Math.floor(total / rows.length)) } as const
+    return rows.map((row) => ({ task: row.task, key: row.key, points: sample(db, row, window) }))
+  },
+
+  /** Returns the last values of up to 12 metrics of a task, for the list of experiments. */
+  results(db: Connection, workload: string, task: string): Record<string, number> {
+    const rows = db.all<{ key: string; last: number }>(
+      `SELECT key, last FROM ${taskSeries} AND task = ? AND abs(last) < 9e999 AND length(key) <= 100
+       AND key NOT LIKE 'system/%' ORDER BY runs.n DESC, series.n LIMIT 12`,
+      ...[workload, task],
+    )
+    return Object.fromEntries(rows.reverse().map(({ key, last }) => [key, last]))
+  },
+
+  keys(db: Connection, project: number) {
+    const keysIn = (table: string, order: string) =>
+      db.column<string>(
+        `SELECT key FROM ${table} AND check_time() AND run IN
+           (SELECT n FROM (SELECT n, sum(field_bytes) OVER (ORDER BY start_time DESC, n) AS bytes FROM
+             (SELECT * FROM runs WHERE project = ? AND kind = 'run' AND deleted_at ISNULL ORDER BY start_time DESC LIMIT 1000))
+            WHERE bytes < 50e6)
+         GROUP BY key ORDER BY ${order} count(*) DESC, key LIMIT 2000`,
+        project,
+      )
+    return {
+      params: keysIn("fields WHERE kind = 'param'", 'min(value) = max(value),'),
+      metrics: keysIn('series WHERE true', ''),
+      tags: keysIn("fields WHERE kind = 'tag'", ''),
+    }
+  },
+
+  counts: (db: Connection) =>
+    db.all<{ project: number; runs: number; last_start_time: number }>(
+      `SELECT project, count(*) AS runs, max(start_time) AS last_start_time FROM runs
+       WHERE kind = 'run' AND deleted_at ISNULL GROUP BY project`,
+    ),
+
+  usage: (db: Connection) =>
+    db
+      .all<{ owner: string; total: number }>('SELECT owner, bytes + file_bytes AS total FROM usage WHERE total ORDER BY owner')
+      .map(({ owner, total }) => [owner, total] as const),
+
+  hasRuns: (db: Connection, workload: string, task: string) =>
+    !!db.get('SELECT 1 FROM runs WHERE workload = ? AND task = ?', workload, task),
+  awaitedTasks: (db: Connection) => db.column<string>('SELECT DISTINCT task FROM runs WHERE awaits_task'),
+  projects: (db: Connection) => db.column<number>('SELECT DISTINCT project FROM runs'),
+  /** Returns some of the runs that were deleted before a time, or whose project is one of these. */
+  expired: (db: Connection, time: number, projects: readonly number[]) =>
+    db.column<string>(
+      `SELECT id FROM runs WHERE deleted_at < ? UNION ALL
+       SELECT id FROM runs WHERE project IN (SELECT value FROM json_each(?)) LIMIT 100`,
+      ...[time, JSON.stringify(projects)],
+    ),
+  /** Returns one file for each of the next digests. */
+  blobs: (db: Connection, after: string) =>
+    selectFiles(db, 'sha256 > ? GROUP BY sha256 ORDER BY sha256 LIMIT 2000', after),
+}
+
+export type Operation = keyof typeof operations
+export type ArgsOf<K extends Operation> =
+  Parameters<(typeof operations)[K]> extends [Connection, ...infer Args] ? Args : never
+export type ResultOf<K extends Operation> = ReturnType<(typeof operations)[K]>
+
+export function perform(db: Connection, name: Operation, args: unknown[]): unknown {
+  const work = () => (operations[name] as (db: Connection, ...args: unknown[]) => unknown)(db, ...args)
+  return name === 'sync' || name === 'exportTo' ? work() : db.transaction(work)
+}
+
+/** Returns an error in a form that survives being copied between threads. */
+export const failureOf = (error: unknown) =>
+  error instanceof ProblemError
+    ? { problem: error.toProblem() }
+    : { error: String(error), isCorrupt: [11, 26].includes(((error as { errcode?: number }).errcode ?? 0) & 0xff) }

@@ -1,0 +1,127 @@
+import type { SQLInputValue } from 'node:sqlite'
+import { type Column, type Condition, invalidSearch, type Ordering } from '../filter.ts'
+import type { Connection } from './connection.ts'
+import { runOf, type StoredRun } from './runs.ts'
+
+export interface Search {
+  readonly kind: 'run' | 'model'
+  /** Project numbers. */
+  readonly projects: readonly number[]
+  /** Further projects, of which only the runs of one workload are searched. */
+  readonly confined?: { readonly projects: readonly number[]; readonly workload: string } | undefined
+  readonly workload?: string | undefined
+  readonly view: 'active' | 'deleted' | 'all'
+  readonly filter: readonly Condition[]
+  readonly order: readonly Ordering[]
+  /** Compares and sorts parameters that are numbers as numbers. MLflow treats them all as text. */
+  readonly numericParams?: boolean
+  readonly keys?: readonly string[] | undefined
+  readonly offset: number
+  readonly limit: number
+}
+
+type Bind = (value: SQLInputValue) => string
+
+/** A page ends early when its runs take about this many bytes. */
+const pageBytes = 8 << 20
+
+const attributes = new Map(
+  Object.entries({
+    id: ['run_id', 'model_id'],
+    name: ['run_name', 'name', 'run name', 'Run name', 'Run Name'],
+    status: ['status'],
+    owner: ['user_id'],
+    start_time: ['start_time', 'created', 'Created'],
+    end_time: ['end_time'],
+    'end_time - start_time': ['duration'],
+    source_run: ['source_run_id'],
+    "'mlflow-artifacts:/' || project || '/' || id || '/artifacts'": ['artifact_uri'],
+    "(SELECT group_concat(value, ' ') FROM json_each(job, '$.command'))": ['command'],
+    "reason ->> 'code'": ['reason'],
+  }).flatMap(([sql, names]) => names.map((name) => [name, sql] as const)),
+)
+
+/** Returns a page of runs, and the number of all matches. Throws ProblemError `invalid_request` or `too_large`. */
+export function search(db: Connection, query: Search): { runs: StoredRun[]; total: number } {
+  const values: SQLInputValue[] = []
+  const bind: Bind = (value) => `?${values.push(value)}`
+  const { projects, confined, workload, view, numericParams = false } = query
+  const where = [
+    `project IN ${listOf([...projects, ...(confined?.projects ?? [])], bind)} AND kind = ${bind(query.kind)}`,
+    confined && `(project IN ${listOf(projects, bind)} OR workload = ${bind(confined.workload)})`,
+    workload !== undefined && `workload = ${bind(workload)}`,
+    view !== 'all' && `deleted_at ${view === 'active' ? 'ISNULL' : 'NOTNULL'}`,
+    'check_time()',
+    ...query.filter.map((condition) => conditionSql(condition, numericParams, bind)),
+  ]
+  const order = query.order.flatMap((ordering) => orderSql(ordering, numericParams, bind))
+  const rows = db.all<{ id: string; total: number }>(
+    `WITH found AS MATERIALIZED (SELECT n FROM runs WHERE ${where.filter(Boolean).join(' AND ')})
+     SELECT id, (SELECT count(*) FROM found) AS total FROM found CROSS JOIN runs USING (n) WHERE check_time()
+     ORDER BY ${[...order, 'start_time DESC', 'id'].join()} LIMIT ${bind(query.limit)} OFFSET ${bind(query.offset)}`,
+    ...values,
+  )
+  const runs: StoredRun[] = []
+  let bytes = 0
+  for (const { id } of rows) {
+    db.checkTime()
+    const run = runOf(db, id, query.keys) as StoredRun
+    runs.push(run)
+    if ((bytes += JSON.stringify(run).length) > pageBytes) break
+  }
+  return { runs, total: rows[0]?.total ?? 0 }
+}
+
+const listOf = (values: readonly unknown[], bind: Bind) =>
+  `(SELECT value FROM json_each(${bind(JSON.stringify(values))}))`
+
+/** Returns a column's SQL expression, and a function that evaluates an expression on the row that holds it. */
+function locate({ kind, key }: Column, bind: Bind) {
+  const from = (table: string) => (sql: string) => `(SELECT ${sql} FROM ${table} AND run = runs.n)`
+  if (kind === 'attribute') {
+    const value = attributes.get(key)
+    if (value) return { value, isNumber: value.endsWith('_time'), select: (sql: string) => `(${sql})` }
+    throw invalidSearch(
+      `Unknown attribute "${key.slice(0, 100)}". Start the key with metrics., params. or tags., or use run_name, run_id, status, user_id, start_time or end_time.`,
+    )
+  }
+  if (kind === 'dataset') {
+    if (!['name', 'digest', 'context'].includes(key))
+      throw invalidSearch('A dataset can be searched by name, digest or context.')
+    const select = (sql: string) => from("fields WHERE kind = 'dataset'")(`max(${sql})`)
+    return { value: `value ->> '${key}'`, isNumber: false, select }
+  }
+  if (kind === 'param' || kind === 'tag')
+    return { value: 'value', isNumber: false, select: from(`fields WHERE kind = '${kind}' AND key = ${bind(key)}`) }
+  return { value: kind === 'metric' ? 'last' : kind, isNumber: true, select: from(`series WHERE key = ${bind(key)}`) }
+}
+
+function conditionSql(condition: Condition, numericParams: boolean, bind: Bind): string {
+  const { kind, key, operator, value: wanted } = condition
+  const { value, isNumber, select } = locate(condition, bind)
+  const refuse = (rule: string) => invalidSearch(`Invalid filter: ${key.slice(0, 100)} must be compared ${rule}.`)
+  const isComparison = /^[!=<>]/.test(operator)
+  if (numericParams && kind === 'param' && typeof wanted === 'number' && isComparison)
+    return select(`number ${operator} ${bind(wanted)}`)
+  if (isNumber) {
+    if (typeof wanted !== 'number' || !isComparison) throw refuse('with a number, by =, !=, <, <=, > or >=')
+    // NaN differs from every number.
+    return select(`${value} ${operator === '!=' && kind !== 'attribute' ? 'IS NOT' : operator} ${bind(wanted)}`)
+  }
+  if (wanted === null) return `${select(value)} ${operator}`
+  if (Array.isArray(wanted)) return select(`${value} ${operator} ${listOf(wanted, bind)}`)
+  if (typeof wanted !== 'string' || /[<>]/.test(operator))
+    throw refuse('with a quoted string, by =, !=, LIKE or ILIKE')
+  // SQLite's LIKE ignores case, and its GLOB does not.
+  if (operator !== 'LIKE') return select(`${value} ${operator.replace('ILIKE', 'LIKE')} ${bind(wanted)}`)
+  const glob = wanted.replaceAll(/[*?[]/g, '[$&]').replaceAll('%', '*').replaceAll('_', '?')
+  return select(`${value} GLOB ${bind(glob)}`)
+}
+
+/** In both directions, numbers come first, then NaN, then the runs that lack the key. */
+function orderSql(ordering: Ordering, numericParams: boolean, bind: Bind): string[] {
+  const { value, isNumber, select } = locate(ordering, bind)
+  const sorted = numericParams && ordering.kind === 'param' ? 'coalesce(number, value)' : value
+  const main = `${select(sorted)} ${ordering.descending ? 'DESC' : 'ASC'} NULLS LAST`
+  return isNumber && ordering.kind !== 'attribute' ? [main, `${select('1')} NULLS LAST`] : [main]
+}

@@ -1,0 +1,156 @@
+// The points of a series are stored in chunks. Each chunk has its ranges and extremes, so most reads can skip its points.
+import { byStep, byTime, Extremes, packPoints, type Point, pointBytes, unpackPoints } from '../points.ts'
+import type { Connection } from './connection.ts'
+
+export interface SeriesRow {
+  readonly n: number
+  readonly key: string
+  readonly count: number
+  /** The last point, in the order of `byStep`. */
+  readonly last: number | null
+  readonly step: number
+  readonly time: number
+  readonly min: number | null
+  readonly max: number | null
+  readonly min_step: number
+  readonly min_time: number
+  readonly max_time: number
+}
+
+/** Points that arrive one by one fill a chunk up to about one database page. */
+const chunkPoints = 160
+/** Bounds the cost of a write. Points that arrive in order overlap far fewer chunks. */
+const comparedChunks = 32
+
+export const seriesOf = (db: Connection, run: number, key: string) =>
+  db.get<SeriesRow>('SELECT * FROM series WHERE run = ? AND key = ?', run, key)
+
+const pointsIn = (db: Connection, chunk: number): Point[] =>
+  db.column<Uint8Array>('SELECT points FROM chunks WHERE n = ?', chunk).flatMap(unpackPoints)
+
+function boundsOf(points: readonly Point[]) {
+  let [minStep, maxStep, minTime, maxTime, min, max] = [Infinity, -Infinity, Infinity, -Infinity, NaN, NaN]
+  for (const [step, value, time] of points) {
+    minStep = Math.min(minStep, step)
+    maxStep = Math.max(maxStep, step)
+    minTime = Math.min(minTime, time)
+    maxTime = Math.max(maxTime, time)
+    if (value < min || Number.isNaN(min)) min = value
+    if (value > max || Number.isNaN(max)) max = value
+  }
+  return { minStep, maxStep, minTime, maxTime, min, max }
+}
+
+/** Adds the points that the series does not have yet. Returns their number, and whether the series is new. */
+export function appendPoints(db: Connection, run: number, key: string, given: Point[]) {
+  const before = seriesOf(db, run, key)
+  const distinct = given.sort(byStep).filter((point, at) => !at || byStep(point, given[at - 1] as Point))
+  const points = before ? withoutStored(db, before, distinct) : distinct
+  if (!points.length) return { added: 0, isNew: false }
+  const ends: Point[] = before ? [[before.step, before.last ?? NaN, before.time]] : []
+  const [step, last, time] = [...ends, ...points.slice(-1)].sort(byStep).at(-1) as Point
+  const corners: Point[] = before
+    ? [
+        [before.min_step, before.min ?? NaN, before.min_time],
+        [before.step, before.max ?? NaN, before.max_time],
+      ]
+    : []
+  const { min, max, minStep, minTime, maxTime } = boundsOf(corners.concat(points))
+  const n = before?.n ?? db.run('INSERT INTO series (run, key, count) VALUES (?, ?, 0)', run, key)
+  db.run(
+    `UPDATE series SET count = count + ?, last = ?, step = ?, time = ?, min = ?, max = ?,
+     min_step = ?, min_time = ?, max_time = ? WHERE n = ?`,
+    ...[points.length, last, step, time, min, max, minStep, minTime, maxTime, n],
+  )
+  addChunk(db, n, points)
+  return { added: points.length, isNew: !before }
+}
+
+function withoutStored(db: Connection, series: SeriesRow, points: Point[]): Point[] {
+  const { minStep, maxStep, minTime, maxTime } = boundsOf(points)
+  if (minStep > series.step || minTime > series.max_time) return points
+  const chunks = db.column<number>(
+    `SELECT n FROM chunks WHERE series = ? AND max_time >= ? AND min_time <= ? AND max_step >= ? AND min_step <= ?
+     ORDER BY n DESC LIMIT ${comparedChunks}`,
+    ...[series.n, minTime, maxTime, minStep, maxStep],
+  )
+  const steps = new Set(points.map(([step]) => step))
+  const stored = new Set(
+    chunks.flatMap((n) => pointsIn(db, n).filter(([step]) => steps.has(step))).map(String),
+  )
+  return points.filter((point) => !stored.has(String(point)))
+}
+
+function addChunk(db: Connection, series: number, added: Point[]): void {
+  const newest = db.get<{ n: number; bytes: number }>(
+    `SELECT n, length(points) AS bytes FROM chunks WHERE series = ?
+     ORDER BY max_time DESC, max_step DESC, min_time DESC, min_step DESC, n DESC LIMIT 1`,
+    series,
+  )
+  const open = newest && newest.bytes / pointBytes + added.length <= chunkPoints ? newest.n : null
+  const points = open === null ? added : pointsIn(db, open).concat(added)
+  const { minStep, maxStep, minTime, maxTime } = boundsOf(points)
+  const extremes = points.reduce((all, point) => all.add(point), new Extremes()).points()
+  db.run(
+    'REPLACE INTO chunks VALUES (?, ?, ?, ?, ?, ?, ?, ?)',
+    ...[open, series, minStep, maxStep, minTime, maxTime, packPoints(extremes), packPoints(points)],
+  )
+}
+
+/** Returns up to `limit` points that follow `after`, in the order of `byTime`. */
+export function pageOfPoints(db: Connection, series: SeriesRow, limit: number, after?: Point): Point[] {
+  const chunks = db.all<{ n: number; min_time: number; min_step: number }>(
+    `SELECT n, min_time, min_step FROM chunks WHERE series = ? AND (max_time, max_step) >= (?, ?)
+     ORDER BY min_time, min_step`,
+    ...[series.n, after?.[2] ?? -Infinity, after?.[0] ?? 0],
+  )
+  let points: Point[] = []
+  for (const { n, min_time, min_step } of chunks) {
+    db.checkTime()
+    if (points.length >= limit) {
+      points = points.sort(byTime).slice(0, limit)
+      if (byTime(points.at(-1) as Point, [min_step, -Infinity, min_time]) < 0) break
+    }
+    points.push(...pointsIn(db, n).filter((point) => !after || byTime(point, after) > 0))
+  }
+  return points.sort(byTime).slice(0, limit)
+}
+
+export interface Window {
+  readonly x: 'step' | 'time' | 'elapsed'
+  readonly from?: number | undefined
+  readonly to?: number | undefined
+  readonly max_points: number
+}
+
+/** Returns the points in a range. If there are too many, it returns both ends and the `Extremes` of equal intervals. */
+export function sample(db: Connection, series: SeriesRow, window: Window): Point[] {
+  const { x, max_points } = window
+  const [name, axis, order] = x === 'step' ? (['step', 0, byStep] as const) : (['time', 2, byTime] as const)
+  const origin = x === 'elapsed' ? series.min_time : 0
+  const from = Math.max(origin + (window.from ?? -Infinity), series[`min_${name}`])
+  const to = Math.min(origin + (window.to ?? Infinity), x === 'step' ? series.step : series.max_time)
+  const buckets = Array.from({ length: Math.min((max_points - 2) / 3, series.count) }, () => new Extremes())
+  const bucketAt = (at: number) => buckets[Math.floor(((at - from) / (to - from + 1)) * buckets.length)]
+  const chunks = db.all<{ n: number; low: number; high: number; extremes: Uint8Array }>(
+    `SELECT n, min_${name} AS low, max_${name} AS high, extremes FROM chunks
+     WHERE series = ? AND high >= ? AND low <= ?`,
+    ...[series.n, from, to],
+  )
+  const all: Point[] = []
+  let first: Point | undefined
+  let last: Point | undefined
+  for (const { n, low, high, extremes } of chunks) {
+    db.checkTime()
+    const isInside = all.length > max_points && low > from && high < to && bucketAt(low) === bucketAt(high)
+    for (const point of isInside ? unpackPoints(extremes) : pointsIn(db, n)) {
+      if (point[axis] < from || point[axis] > to) continue
+      if (all.length <= max_points) all.push(point)
+      if (!first || order(point, first) < 0) first = point
+      if (!last || order(point, last) > 0) last = point
+      bucketAt(point[axis])?.add(point)
+    }
+  }
+  if (all.length <= max_points || !first || !last) return all.sort(order)
+  return [...new Set([first, ...buckets.flatMap((bucket) => bucket.points()), last])].sort(order)
+}

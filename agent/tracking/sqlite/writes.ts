@@ -1,0 +1,195 @@
+// Every node applies the same writes in the same order, so nothing here may depend on the node or its clock.
+import { limits } from '../../../contract/api/limits.ts'
+import { type ProblemBody, ProblemError } from '../../../contract/api/problem.ts'
+import { parentOf } from '../../../contract/trees/path.ts'
+import type { Field, TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
+import { decodePoints, pointBytes } from '../points.ts'
+import type { Connection } from './connection.ts'
+import { fileOf, filesIn } from './files.ts'
+import { headerOf, type RunHeader } from './runs.ts'
+import { appendPoints } from './series.ts'
+
+type Of<T extends TrackingWrite['type']> = Extract<TrackingWrite, { type: T }>
+type Sizes = Partial<Pick<RunHeader, 'field_bytes' | 'data_bytes' | 'file_bytes' | 'files'>>
+
+/** MLflow keeps this tag equal to the run's name. */
+const nameTag = 'mlflow.runName'
+/** The approximate size in bytes of a row and its index entries, without its texts. */
+const rowBytes = 200
+const sizeOf = (text: string) => rowBytes + Buffer.byteLength(text)
+
+/** Applies batches. Returns the problem of each write, or null if it succeeded. Throws if the disk fails. */
+export function applyBatches(db: Connection, batches: readonly TrackingBatchRow[]): (ProblemBody | null)[][] {
+  return batches.map(({ writes, time, resource_version }) => {
+    db.run('UPDATE progress SET applied = ?', resource_version)
+    return writes.map((write) => {
+      try {
+        const rule = rules[write.type] as (db: Connection, write: TrackingWrite, time: number) => void
+        db.transaction(() => rule(db, write, time))
+        return null
+      } catch (error) {
+        if (isLocalFailure(error)) throw error
+        return (error instanceof ProblemError ? error : new ProblemError('internal', String(error))).toProblem()
+      }
+    })
+  })
+}
+
+/** Other errors repeat on every node and every retry. See https://sqlite.org/rescode.html. */
+function isLocalFailure(error: unknown): boolean {
+  const { errcode = 1 } = error as { errcode?: number }
+  return ![1, 18, 19, 20, 25].includes(errcode & 0xff)
+}
+
+const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time: number) => void } = {
+  create(db, { run, fields }) {
+    const { id, kind, project, owner, name, status, start_time, source_run, job } = run
+    if (headerOf(db, id)) return
+    db.run(
+      `INSERT INTO runs (id, kind, project, owner, name, status, start_time, source_run, workload, task, awaits_task, job)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      ...[id, kind, project, owner, name, status, start_time, source_run],
+      ...[job?.experiment ?? null, job?.task ?? null, Number(!!job && kind === 'run'), JSON.stringify(job)],
+    )
+    const header = existing(db, id)
+    const all = kind === 'run' ? [...fields, ['tag', nameTag, name] as const] : fields
+    charge(db, header, { field_bytes: sizeOf(JSON.stringify(run)) + setFields(db, header, all) })
+  },
+
+  edit(db, { id, change: { name, status, end_time, deleted } }, time) {
+    const run = deleted === undefined ? active(db, id) : existing(db, id)
+    db.run(
+      'UPDATE runs SET status = ?, end_time = ?, deleted_at = ? WHERE n = ?',
+      ...[status ?? run.status, end_time ?? run.end_time, deleted ? time : null, run.n],
+    )
+    if (name) charge(db, run, { field_bytes: setFields(db, run, [['tag', nameTag, name]]) })
+  },
+
+  log(db, { id, fields, series }) {
+    const run = active(db, id)
+    const sizes = { field_bytes: setFields(db, run, fields), data_bytes: 0 }
+    for (const [key, points] of series) {
+      const { added, isNew } = appendPoints(db, run.n, key, decodePoints(points))
+      sizes.data_bytes += added * pointBytes
+      if (isNew) sizes.field_bytes += sizeOf(key)
+    }
+    charge(db, run, sizes)
+  },
+
+  put_file(db, { id, file: { path, sha256, bytes, holders } }) {
+    const run = active(db, id)
+    let other = filesIn(db, run.n, path, 1)[0]
+    for (let at = parentOf(path); at; at = parentOf(at)) other ??= fileOf(db, run.n, at)
+    if (other)
+      throw new ProblemError('conflict', `Cannot store ${path}, because the run has the file ${other.path}.`, {
+        hint: 'A file and a directory cannot have the same name. Choose another path.',
+      })
+    const before = fileOf(db, run.n, path)
+    db.run('REPLACE INTO files VALUES (?, ?, ?, ?, ?)', run.n, path, sha256, bytes, holders.join())
+    const row = before ? {} : { files: 1, data_bytes: sizeOf(path) }
+    charge(db, run, { ...row, file_bytes: bytes - (before?.bytes ?? 0) })
+  },
+
+  delete_files(db, { id, path }) {
+    const run = existing(db, id)
+    const one = fileOf(db, run.n, path)
+    for (const file of one ? [one] : filesIn(db, run.n, path, limits.runFiles)) {
+      db.run('DELETE FROM files WHERE run = ? AND path = ?', run.n, file.path)
+      charge(db, run, { files: -1, data_bytes: -sizeOf(file.path), file_bytes: -file.bytes })
+    }
+  },
+
+  copied(db, { sha256, holders }) {
+    db.run('UPDATE files SET holders = ? WHERE sha256 = ?', holders.join(), sha256)
+  },
+
+  /** MLflow's exit handler reports FINISHED even after an exception, so a task's failure also overrides its last run. */
+  task_ended(db, { task, status, reason, time }) {
+    db.run(
+      `UPDATE runs SET reason = ?2, end_time = coalesce(end_time, max(start_time, ?3)),
+         status = iif(status IN ('FAILED', 'KILLED'), status, ?4)
+       WHERE awaits_task AND task = ?1 AND (status IN ('RUNNING', 'SCHEDULED') OR ?4 = 'FAILED' AND n =
+         (SELECT n FROM runs WHERE awaits_task AND task = ?1 AND workload NOT LIKE 'ses-%' ORDER BY n DESC LIMIT 1))`,
+      ...[task, JSON.stringify(reason), time, status],
+    )
+    db.run('UPDATE runs SET awaits_task = 0 WHERE awaits_task AND task = ?', task)
+  },
+
+  purge(db, { id }) {
+    const purged = db.all<RunHeader>(
+      `DELETE FROM runs WHERE id = ?1 OR source_run = ?1 AND owner = (SELECT owner FROM runs WHERE id = ?1)
+       RETURNING owner, field_bytes, data_bytes, file_bytes`,
+      id,
+    )
+    for (const run of purged) addUsage(db, run.owner, -run.field_bytes - run.data_bytes, -run.file_bytes)
+  },
+
+  stale() {
+    throw new ProblemError('stale_attempt', 'This attempt of the task is no longer running.')
+  },
+}
+
+function existing(db: Connection, id: string): RunHeader {
+  const run = headerOf(db, id)
+  if (!run) throw new ProblemError('not_found', `Run ${id} not found.`)
+  return run
+}
+
+function active(db: Connection, id: string): RunHeader {
+  const run = existing(db, id)
+  if (run.deleted_at === null) return run
+  throw new ProblemError('conflict', `Run ${id} is deleted.`, {
+    hint: `Restore it with \`submarine runs restore ${id}\`.`,
+  })
+}
+
+/** Returns the number of bytes added. */
+function setFields(db: Connection, { n, kind: runKind }: RunHeader, fields: readonly Field[]): number {
+  let added = 0
+  for (const [kind, key, value] of fields) {
+    const [before] = db.column<string>(
+      'DELETE FROM fields WHERE run = ? AND kind = ? AND key = ? RETURNING value',
+      ...[n, kind, key],
+    )
+    if (kind === 'param' && before !== undefined && before !== value?.toWellFormed())
+      throw new ProblemError('conflict', `Parameter ${key} already has the value "${before.slice(0, 100)}".`, {
+        hint: 'Parameters cannot be changed. Start a new run, or use a tag.',
+      })
+    if (before !== undefined) added -= sizeOf(key + before)
+    if (value === null) continue
+    added += sizeOf(key + value)
+    db.run('INSERT INTO fields VALUES (?, ?, ?, ?, ?)', n, kind, key, value.trim() ? Number(value) : null, value)
+    if (runKind === 'run' && kind === 'tag' && key === nameTag)
+      db.run('UPDATE runs SET name = ? WHERE n = ?', value.slice(0, 500), n)
+  }
+  return added
+}
+
+/** Adds to the sizes of a run and to its owner's usage. Throws if a limit is exceeded. */
+function charge(db: Connection, run: RunHeader, sizes: Sizes): void {
+  const { field_bytes = 0, data_bytes = 0, file_bytes = 0, files = 0 } = sizes
+  if (run.field_bytes + field_bytes > limits.runBytes || run.files + files > limits.runFiles)
+    throw new ProblemError(
+      'too_large',
+      `A run can have at most ${limits.runFiles} files, and ${limits.runBytes / 2 ** 20} MiB of parameters, tags and metric names.`,
+      { hint: 'Start a new run. Pass the step as an argument, not as part of the name.' },
+    )
+  db.run(
+    `UPDATE runs SET field_bytes = field_bytes + ?, data_bytes = data_bytes + ?, file_bytes = file_bytes + ?,
+     files = files + ? WHERE n = ?`,
+    ...[field_bytes, data_bytes, file_bytes, files, run.n],
+  )
+  if (addUsage(db, run.owner, field_bytes + data_bytes, file_bytes) > limits.trackingBytes)
+    throw new ProblemError(
+      'storage_quota_exceeded',
+      `The runs and metrics of ${run.owner} have reached the limit of ${limits.trackingBytes / 2 ** 30} GiB.`,
+      { hint: 'Delete old runs with `submarine runs delete --permanent`, or delete a project.' },
+    )
+}
+
+const addUsage = (db: Connection, owner: string, bytes: number, fileBytes: number): number =>
+  db.column<number>(
+    `INSERT INTO usage VALUES (?1, ?2, ?3)
+     ON CONFLICT DO UPDATE SET bytes = bytes + ?2, file_bytes = file_bytes + ?3 RETURNING bytes`,
+    ...[owner, bytes, fileBytes],
+  )[0] ?? 0

@@ -1,0 +1,98 @@
+import type { Readable } from 'node:stream'
+import type { Logger } from 'pino'
+import { ProblemError } from '../../contract/index.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { trackingOf } from '../state/rules/tracking.ts'
+import type { StoredFile, TaskRow, TrackingWrite } from '../state/state.ts'
+import { errorOf, type RunDatabase } from './database.ts'
+import { Replica } from './replica.ts'
+import type { ArgsOf, Operation, ResultOf } from './sqlite/operations.ts'
+
+interface Queued extends PromiseWithResolvers<void> {
+  readonly write: TrackingWrite
+  readonly bytes: number
+}
+
+const batchBytes = 512 * 1024
+
+/** The cluster's runs, metric points and run files. It checks no permissions. */
+export class TrackingStore {
+  readonly replica: Replica
+  readonly #cluster: Cluster
+  readonly #db: RunDatabase
+  readonly #queue: Queued[] = []
+  #isProposing = false
+
+  constructor(cluster: Cluster, db: RunDatabase, log: Logger) {
+    this.#cluster = cluster
+    this.#db = db
+    this.replica = new Replica(cluster, db, log)
+  }
+
+  /** Until the first write, background work leaves the database closed. */
+  get isUsed(): boolean {
+    return trackingOf(this.#cluster.state()).last > 0
+  }
+
+  /** Reads data that is at least as new as this agent's state. Throws ProblemError `busy`. */
+  async read<K extends Operation>(name: K, ...args: ArgsOf<K>): Promise<ResultOf<K>> {
+    await this.replica.caughtUp()
+    return this.#db.call(name, ...args)
+  }
+
+  /**
+   * Resolves when a write is committed and applied here. Concurrent writes share one log entry. Throws the write's
+   * ProblemError, or `no_leader`, `busy` or `outcome_unknown`.
+   */
+  write(write: TrackingWrite): Promise<void> {
+    const queued = { write, bytes: Buffer.byteLength(JSON.stringify(write)), ...Promise.withResolvers<void>() }
+    this.#queue.push(queued)
+    if (!this.#isProposing) void this.#proposeAll()
+    return queued.promise
+  }
+
+  /** Returns the last values of a task's metrics, if it has any. Never rejects. */
+  async resultsOf({ workload, id }: TaskRow): Promise<Record<string, number> | undefined> {
+    const results = this.isUsed ? await this.read('results', workload, id).catch(() => ({})) : {}
+    return Object.keys(results).length ? results : undefined
+  }
+
+  /** Yields one run file for each blob that is in use. */
+  async *blobs(): AsyncGenerator<StoredFile> {
+    for (let after = this.isUsed ? '' : undefined; after !== undefined; ) {
+      const files: StoredFile[] = await this.read('blobs', after)
+      yield* files
+      after = files.at(-1)?.sha256
+    }
+  }
+
+  /** Returns the database as a file, for a backup. */
+  async export(): Promise<Readable | undefined> {
+    if (!this.isUsed) return undefined
+    await this.replica.caughtUp()
+    return this.#db.export()
+  }
+
+  async #proposeAll(): Promise<void> {
+    this.#isProposing = true
+    while (this.#queue.length) {
+      let total = 0
+      const full = this.#queue.findIndex(({ bytes }) => (total += bytes) > batchBytes)
+      const batch = this.#queue.splice(0, full < 0 ? Infinity : Math.max(full, 1))
+      await this.#propose(batch).catch((error: unknown) => batch.forEach(({ reject }) => reject(error)))
+    }
+    this.#isProposing = false
+  }
+
+  async #propose(batch: readonly Queued[]): Promise<void> {
+    const writes = batch.map(({ write }) => write)
+    const bytes = batch.reduce((sum, one) => sum + one.bytes, 0)
+    const { index } = await this.#cluster.propose({ type: 'tracking.append', writes, bytes }, { kind: 'system' })
+    await this.replica.caughtUp().catch(() => undefined)
+    const outcomes = this.replica.outcomesOf(index)
+    if (!outcomes) throw new ProblemError('outcome_unknown')
+    for (const [at, { resolve, reject }] of batch.entries())
+      if (outcomes[at]) reject(errorOf(outcomes[at]))
+      else resolve()
+  }
+}
