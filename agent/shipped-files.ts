@@ -9,6 +9,7 @@ export const shippedFiles = {
   copier: here('./node/docker/copier.ts'),
   shim: here('./node/process/shim.ts'),
   pathWalker: here('./node/mounts/walker.ts'),
+  trackingWorker: here('./tracking/sqlite/worker.ts'),
   pythonServer: here('../resources/serving/model_server.py'),
   /** The scripts that every container gets. */
   tools: here('../resources/tools'),

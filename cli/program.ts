@@ -6,6 +6,7 @@ import { bundleVerbs } from './verbs/bundle.ts'
 import { clusterVerbs, eventVerbs, nodeVerbs } from './verbs/cluster.ts'
 import { completionVerb } from './verbs/completion.ts'
 import { cpVerb } from './verbs/cp.ts'
+import { envVerb } from './verbs/env.ts'
 import { kernelVerbs } from './verbs/kernel.ts'
 import { tensorBoardVerb } from './verbs/tensorboard.ts'
 import { portForwardVerb } from './verbs/port-forward.ts'
@@ -20,6 +21,7 @@ import { mountVerbs } from './verbs/mount.ts'
 import { policyVerbs } from './verbs/policy.ts'
 import { resourceVerbs } from './verbs/resources.ts'
 import { registryVerbs } from './verbs/registry.ts'
+import { runsVerbs } from './verbs/runs.ts'
 import { runtimeVerbs } from './verbs/runtime.ts'
 import { queueVerbs } from './verbs/queue.ts'
 import { quotaVerbs } from './verbs/quota.ts'
@@ -84,6 +86,7 @@ export function createProgram(tool: Tool, version: string): Command {
   program.commandsGroup('Login commands:')
   loginVerbs(program, tool)
   accountVerbs(program, tool)
+  envVerb(program, tool)
   program.commandsGroup('Workload commands:')
   runVerb(program, tool)
   serveVerb(program, tool)
@@ -94,6 +97,7 @@ export function createProgram(tool: Tool, version: string): Command {
   tensorBoardVerb(program, tool)
   demoVerb(program, tool)
   experimentVerbs(program, tool)
+  runsVerbs(program, tool)
   imageVerbs(program, tool)
   registryVerbs(program, tool)
   runtimeVerbs(program, tool)

@@ -14,7 +14,8 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { AuditNote } from '../state/commands/audit.ts'
 import type { TaskRow } from '../state/state.ts'
 import type { Family } from '../monitoring/family.ts'
-import type { Blobs, MetricRecord, Space, Streams } from '../store/store.ts'
+import type { Blobs, Space, Streams } from '../store/store.ts'
+import type { TrackingStore } from '../tracking/store.ts'
 import type { openBaseImage } from './images/base-image.ts'
 import type { RunIn } from './shells/sessions.ts'
 import type { Submitter } from '../submitters/submitter.ts'
@@ -25,6 +26,7 @@ export interface ServiceDeps {
   readonly cluster: Cluster
   readonly blobs: Blobs
   readonly streams: Streams
+  readonly tracking: TrackingStore
   readonly space: Space
   readonly submitter: Submitter
   /** Checks a password. Without a hash (unknown user), it takes the same time and returns false. */
@@ -58,8 +60,6 @@ export interface ServiceDeps {
   readonly anonymousDenials?: (note: AuditNote) => void
   /** Returns the load history of this node. */
   readonly load: (span: LoadSpan) => NodeLoad
-  /** Called with the metric points that tasks on this node log. */
-  readonly logged?: (task: string, attempt: number, points: readonly MetricRecord[]) => void
   /** Returns the recent log lines of this agent. */
   readonly agentLog: (query: AgentLogQuery) => AgentLog
   /** Runs an additional command in a running attempt on this node. */

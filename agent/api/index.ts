@@ -4,6 +4,10 @@ import { SessionService } from './sessions/sessions.ts'
 import { EventFileService } from './sessions/event-files.ts'
 import { TensorBoardService } from './sessions/tensorboard.ts'
 import { createWorkspace } from './sessions/workspace.ts'
+import { recordFailedTasks } from './tracking/failed-tasks.ts'
+import { RunFiles } from './tracking/files.ts'
+import { RunQueries } from './tracking/queries.ts'
+import { RunService } from './tracking/runs.ts'
 import { type ArtifactService, createArtifacts } from './workloads/artifacts.ts'
 import { type AuditService, createAudit } from './cluster/audit.ts'
 import { type BrowserLoginService, createBrowserLogin } from './users/browser-login.ts'
@@ -71,6 +75,9 @@ export interface Services {
   readonly events: EventService
   readonly logs: LogService
   readonly metrics: MetricService
+  readonly runs: RunService
+  readonly runQueries: RunQueries
+  readonly runFiles: RunFiles
   readonly artifacts: ArtifactService
   readonly audit: AuditService
   readonly monitoring: MonitoringService
@@ -116,6 +123,10 @@ export function createServices(deps: ServiceDeps): Services {
   const specialized: Partial<Record<KindName, unknown>> = { endpoint: endpoints, notebook: notebooks }
   const imageUploads = new ImageUploads(deps, images)
   const hubImports = new HubImports(deps, blobs)
+  const runs = new RunService(deps, audit)
+  const runQueries = new RunQueries(deps, runs)
+  const runFiles = new RunFiles(deps, runs, runQueries)
+  const stopRecording = recordFailedTasks(deps, runs)
   return {
     account: createAccount(deps, use, createDirectories(deps, secrets)),
     identityProviders: createIdentityProviders(deps, secrets, clients),
@@ -134,7 +145,10 @@ export function createServices(deps: ServiceDeps): Services {
     explanations: createExplanations(deps),
     events: createEvents(deps),
     logs: createLogs(deps),
-    metrics: createMetrics(deps),
+    metrics: createMetrics(deps, runs, runQueries),
+    runs,
+    runQueries,
+    runFiles,
     artifacts: createArtifacts(deps),
     monitoring: createMonitoring(deps),
     blobs,
@@ -151,7 +165,7 @@ export function createServices(deps: ServiceDeps): Services {
     tensorBoards: new TensorBoardService(deps),
     eventFiles: new EventFileService(deps),
     workspace: createWorkspace(deps, blobs),
-    models: new ModelService(deps),
+    models: new ModelService(deps, runFiles),
     hubImports,
     volumes: new VolumeService(deps),
     endpoints,
@@ -165,6 +179,7 @@ export function createServices(deps: ServiceDeps): Services {
     watch,
     close: async () => {
       await shells.stop()
+      stopRecording()
       watch.close()
       use.close()
       imageUploads.close()

@@ -9,6 +9,7 @@ import {
   summarizeTasks,
   type Task,
   type Usage,
+  isFinal,
 } from '../../contract/index.ts'
 import { reasonView, render } from '../../contract/messages/cluster.ts'
 import type { Cluster, NodeLiveness } from '../cluster/cluster.ts'
@@ -53,7 +54,7 @@ export function taskView(state: State, row: TaskRow): Task {
       ...(artifacts.as_of && { saved_at: artifacts.as_of }),
     },
     log: row.log && keptView(row.log),
-    ...(row.metrics?.last ? { results: { ...row.metrics.last } } : {}),
+    ...(row.results && isFinal(row.state) ? { results: { ...row.results } } : {}),
     ...(row.array_index === undefined ? {} : { array_index: row.array_index }),
     evict: row.evict ? { ...row.evict, reason: reasonView(row.evict.reason) } : null,
     retried: row.retried ?? 0,

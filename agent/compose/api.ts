@@ -47,9 +47,9 @@ export async function openApi(
   context: AgentContext,
   { space }: Stores,
   wire: Wire,
-  { cluster, admission, backups, sealer, rotation, authority, demand }: Core,
+  { cluster, admission, backups, sealer, rotation, authority, demand, tracking }: Core,
   kept: BlobStores,
-  { runtimes, load, results, images, syncNow, liveEventFiles, connect }: Host,
+  { runtimes, load, images, syncNow, liveEventFiles, connect }: Host,
   monitor: Monitor,
   meter: UsageMeter,
 ): Promise<string | undefined> {
@@ -69,6 +69,7 @@ export async function openApi(
   const services = createServices({
     cluster,
     ...kept,
+    tracking,
     space,
     submitter: createDockerSubmitter(cluster),
     verifyPassword,
@@ -83,7 +84,6 @@ export async function openApi(
     traffic: meter,
     releaseKey: () => releaseKey,
     load: (span) => load.read(span),
-    logged: (task, attempt, points) => results.note(task, attempt, points),
     agentLog: (query) => recent.read(query),
     runIn: (where, asked) => runIn(runtimes, where, asked),
     anonymousDenials: (note) => anonymousDenials.add(note),

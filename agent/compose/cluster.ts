@@ -18,6 +18,8 @@ import { ClusterSigner } from '../pki/signer.ts'
 import { type State, theCluster } from '../state/state.ts'
 import { dropDistrusted } from '../peers/tls.ts'
 import { Backups } from '../recovery/backups.ts'
+import { DiskDatabase } from '../tracking/database.ts'
+import { TrackingStore } from '../tracking/store.ts'
 import { agentVersion } from '../version.ts'
 import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
@@ -33,7 +35,7 @@ const pace = { tickMs: 100, heartbeatMs: 300, electionMs: 800 }
 const snapshotBytes = 2 << 20
 
 /** Starts Raft and the cluster member on top of it. */
-export async function openCluster(context: AgentContext, { machine, raftLog }: Stores, wire: Wire) {
+export async function openCluster(context: AgentContext, { machine, raftLog, space }: Stores, wire: Wire) {
   const { folder, log, onFatal, started } = context
   const { member } = folder.identity
   const raft = await RaftDriver.open({
@@ -75,9 +77,12 @@ export async function openCluster(context: AgentContext, { machine, raftLog }: S
   const signer = new ClusterSigner(() => machine.state, keys.current)
   await keepCertified(context, wire, raft, cluster, signer)
   const authority = new CaRotation({ cluster, keys })
+  const runs = started.add(await DiskDatabase.open(folder.path, space), (it) => it.close())
+  const tracking = started.add(new TrackingStore(cluster, runs, log), (it) => it.replica.stop())
   const backups = new Backups({
     cluster,
     image: () => machine.snapshot(),
+    runs: () => tracking.export(),
     clusterKey: keys.current,
     version: agentVersion,
   })
@@ -96,6 +101,7 @@ export async function openCluster(context: AgentContext, { machine, raftLog }: S
     authority,
     voters,
     backups,
+    tracking,
     sealer,
     admission,
   }

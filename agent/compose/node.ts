@@ -24,7 +24,6 @@ import { TaskPorts } from '../node/ports/task-ports.ts'
 import { ProcessRuntime } from '../node/process/runtime.ts'
 import type { NodeReconciler } from '../node/reconcile.ts'
 import type { Runtime } from '../node/runtime.ts'
-import { LiveResults } from '../node/task/live-results.ts'
 import { LiveEventFiles } from '../node/tfevents/live.ts'
 import { serveSyncRequests } from '../node/sync-requests.ts'
 import type { SyncRequests, TaskUses } from '../node/task/context.ts'
@@ -60,7 +59,6 @@ export async function openHost(
   const runtimes: Runtime[] = []
   const uses: TaskUses = new Map()
   const syncRequests: SyncRequests = new Map()
-  const results = new LiveResults()
   const gpus = gpuWatch(options, runtimes, () => void reporter.check())
   const detect = () =>
     detectInventory({
@@ -88,12 +86,10 @@ export async function openHost(
     space,
     pulls: () => images?.pulls.list() ?? [],
     tasks: () => {
-      const { nodes, tasks } = cluster.state()
-      const attempts = [...uses.keys()].map((task) => [task, tasks.get(task)?.attempt ?? 0] as const)
-      const last = results.within(mostResultBytes / Math.max(nodes.size, 64), attempts)
-      return [...uses].map(([task, use]) => {
-        const own = last.get(task)
-        return { task, ...use, ...(own ? { results: own } : {}) }
+      let left = mostResultBytes / Math.max(cluster.state().nodes.size, 64)
+      return [...uses].map(([task, { results, ...use }]) => {
+        const fits = results && (left -= Buffer.byteLength(JSON.stringify(results))) >= 0
+        return { task, ...use, ...(fits && { results }) }
       })
     },
   })
@@ -192,7 +188,6 @@ export async function openHost(
     syncRequests,
     liveEventFiles: new LiveEventFiles(cluster),
     syncNow: serveSyncRequests(cluster, syncRequests),
-    results,
     gpuUse,
     usage: () => measured,
     load,

@@ -8,6 +8,7 @@ import { startYielder } from '../kinds/endpoint/yielder.ts'
 import { buildController } from '../kinds/environment/controller.ts'
 import { volumeController } from '../kinds/volume/controller.ts'
 import { ControllerRunner } from '../controllers/runner.ts'
+import { startMaintenance } from '../tracking/maintenance.ts'
 import { upgradeController } from '../upgrade/coordinator.ts'
 import { Archivist } from '../controllers/archivist.ts'
 import { forgetFounding, readFounding } from '../cluster/join/create-cluster.ts'
@@ -59,7 +60,7 @@ export async function start(
   loopback: string | undefined,
 ) {
   const { folder, options, log, onFatal, started, address } = context
-  const { cluster, raft, roster, handover, voters, sealer, loads } = core
+  const { cluster, raft, roster, handover, voters, sealer, loads, tracking } = core
   started.add(heartbeat, (it) => it.stop()).start()
   started.add(
     onLeader(cluster, () => void heartbeat.leaderChanged()),
@@ -85,11 +86,12 @@ export async function start(
   started.add(startYielder(cluster, loads, log), (stop) => stop())
   started.add(new ControllerRunner({ cluster, controllers, log }), (it) => it.stop())
   started.add(new Archivist({ cluster, log }), (it) => it.stop())
+  started.add(startMaintenance(cluster, tracking, log), (stop) => stop())
   const sinceRenewed = (node: string) => renewals.sinceRenewed(node)
   started.add(new NodeWatch({ cluster, log, sinceRenewed }), (it) => it.stop())
   const surroundings = () => surroundingsOf(cluster, Date.now)
   started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
-  started.add(new RepairAndGc({ cluster, ...kept, log }), (it) => it.stop()).start()
+  started.add(new RepairAndGc({ cluster, ...kept, tracking, log }), (it) => it.stop()).start()
   started.add(reporter, (it) => it.stop())
   void founded.then(() => reporter.start())
   if (images) started.add(images, (it) => it.stop()).start()
@@ -105,6 +107,7 @@ export async function start(
     nodeId: cluster.self.node,
     leases,
     secretFor: (asked) => sealer.forTask(asked),
+    resultsOf: (task) => tracking.resultsOf(task),
     uses,
     syncRequests,
     ports,

@@ -10,6 +10,7 @@ import { fileHandlers } from './file-handlers.ts'
 import { endpointHandlers } from './endpoint-handlers.ts'
 import { modelHandlers } from './model-handlers.ts'
 import { notebookHandlers } from './notebook-handlers.ts'
+import { runHandlers } from './run-handlers.ts'
 import { volumeHandlers } from './volume-handlers.ts'
 import { resourceHandlers } from './resource-handlers.ts'
 import { servingRuntimeHandlers } from './serving-runtime-handlers.ts'
@@ -139,6 +140,7 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     'policy.get': ({ actor, query }) => services.policy.get(actor, query),
     ...resourceHandlers(services),
     ...modelHandlers(services),
+    ...runHandlers(services),
     ...notebookHandlers(services, gateway.sessions),
     ...volumeHandlers(services),
     ...endpointHandlers(services),

@@ -4,7 +4,11 @@ import type { Services } from '../api/index.ts'
 import type { Handlers } from './call.ts'
 import { attachment } from './file-handlers.ts'
 
-export const runHandlers = ({ runs, runQueries, runFiles }: Services): Pick<Handlers, keyof typeof runRoutes> => ({
+export const runHandlers = ({
+  runs,
+  runQueries,
+  runFiles,
+}: Services): Pick<Handlers, keyof typeof runRoutes> => ({
   'projects.keys': ({ actor, params }) => runQueries.keys(actor, params.project),
   'runs.counts': ({ actor }) => runQueries.counts(actor),
   'runs.search': ({ actor, body }) => runQueries.search(actor, body),
@@ -20,6 +24,8 @@ export const runHandlers = ({ runs, runQueries, runFiles }: Services): Pick<Hand
     return { name: 'metrics.csv', type: 'text/csv', attachment: true, open }
   },
   'runs.files': ({ actor, params, query }) => runFiles.list(actor, params.run, query),
-  'runs.download': async ({ actor, params, query }) => attachment(await runFiles.download(actor, params.run, query.path)),
-  'runs.upload': ({ actor, params, query, request }) => runFiles.upload(actor, params.run, query.path, request.raw),
+  'runs.download': async ({ actor, params, query }) =>
+    attachment(await runFiles.download(actor, params.run, query.path)),
+  'runs.upload': ({ actor, params, query, request }) =>
+    runFiles.upload(actor, params.run, query.path, request.raw),
 })

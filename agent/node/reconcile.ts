@@ -60,6 +60,7 @@ export interface ReconcilerOptions {
   readonly ports?: RunnerContext['ports']
   readonly uses?: RunnerContext['uses']
   readonly gpuUse?: RunnerContext['gpuUse']
+  readonly resultsOf?: RunnerContext['resultsOf']
   readonly timing?: Partial<RunnerTiming>
   /** Between passes that nothing asked for, ms. */
   readonly periodMs?: number

@@ -19,6 +19,8 @@ export interface BackupsOptions {
   readonly cluster: Cluster
   /** Returns a snapshot of the state at the latest applied entry, as JSON lines. */
   readonly image: () => { readonly index: number; readonly data: AsyncIterable<Uint8Array> }
+  /** Returns the run database as a file, if the cluster has runs. */
+  readonly runs?: () => Promise<AsyncIterable<Buffer> | undefined>
   /** Returns the cluster key, which only voters have. */
   readonly clusterKey: () => Buffer | undefined
   readonly version: string
@@ -37,7 +39,7 @@ export class Backups {
 
   /** Returns a consistent backup that includes every acknowledged write. */
   async make({ key, kdf }: { key: Uint8Array; kdf: Kdf }): Promise<AsyncIterable<Uint8Array>> {
-    const { cluster, image, version } = this.#options
+    const { cluster, image, runs, version } = this.#options
     await cluster.barrier()
     const wrapping = keyForClusterKey(key)
     const sealedKey = await this.#sealedKey(wrapping)
@@ -56,7 +58,7 @@ export class Backups {
       kdf,
       nonce: newNonce(),
     } as const
-    return writeBackup(header, key, contentOf(sealedKey, data))
+    return writeBackup(header, key, contentOf(sealedKey, data, runs))
   }
 
   async #sealedKey(key: Buffer): Promise<string> {
@@ -82,12 +84,21 @@ export class Backups {
 const line = (value: object) => Buffer.from(JSON.stringify(value) + '\n')
 
 /** The last line says how many there are, so that a half of the content is never taken for the whole. */
-async function* contentOf(sealedKey: string, image: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* contentOf(
+  sealedKey: string,
+  image: AsyncIterable<Uint8Array>,
+  runs: BackupsOptions['runs'],
+): AsyncGenerator<Uint8Array> {
   yield line({ cluster_key: sealedKey })
   let lines = 0
   for await (const chunk of image) {
     for (const byte of chunk) if (byte === 0x0a) lines += 1
     yield chunk
+  }
+  // The database is copied after the state, so it has every batch that the state no longer has.
+  for await (const chunk of (await runs?.()) ?? []) {
+    lines += 1
+    yield line({ runs: chunk.toString('base64') })
   }
   yield line({ end: lines })
 }

@@ -16,9 +16,12 @@ export interface OpenedBackup extends CheckedBackup {
   readonly eventCount: number
   /** Reads the events, the audit log and the archive from the file again. */
   readonly history: () => AsyncGenerator<History>
+  /** Reads the run database from the file again. It is empty if the cluster had no runs. */
+  readonly runs: () => AsyncGenerator<Buffer>
 }
 
-type Line = ImageLine | { readonly cluster_key: string } | { readonly end: number }
+type Line =
+  ImageLine | { readonly cluster_key: string } | { readonly runs: string } | { readonly end: number }
 
 /** Opens a backup. Throws ProblemError if it is invalid, truncated, corrupt or too new, or the passphrase is wrong. */
 export async function openBackup(path: string, passphrase: string): Promise<OpenedBackup> {
@@ -29,7 +32,15 @@ export async function openBackup(path: string, passphrase: string): Promise<Open
   if (!row || row.id !== checked.header.cluster.id) throw incomplete(path)
   const clusterKey = openedKey(keyForClusterKey(key), sealedKey, row.id)
   const caKey = openEnvelope(clusterKey, row.sealed_ca_key, caKeyContext(row.id))
-  return { ...checked, state, clusterKey, caKey, eventCount, history: () => historyOf(checked, key) }
+  return {
+    ...checked,
+    state,
+    clusterKey,
+    caKey,
+    eventCount,
+    history: () => historyOf(checked, key),
+    runs: () => runsOf(checked, key),
+  }
 }
 
 const linesOf = (backup: CheckedBackup, key: Buffer) =>
@@ -46,7 +57,7 @@ async function readState(
     if ('cluster_key' in line) sealedKey = line.cluster_key
     else if ('end' in line) end = line.end
     else if ('event' in line) events += 1
-    else if ('audit' in line || 'archived' in line) others += 1
+    else if ('audit' in line || 'archived' in line || 'runs' in line) others += 1
     else {
       rows += 1
       tables.add(line.table, line.key, line.row)
@@ -58,6 +69,10 @@ async function readState(
 
 async function* historyOf(backup: CheckedBackup, key: Buffer): AsyncGenerator<History> {
   for await (const line of linesOf(backup, key)) if (isHistory(line)) yield line
+}
+
+async function* runsOf(backup: CheckedBackup, key: Buffer): AsyncGenerator<Buffer> {
+  for await (const line of linesOf(backup, key)) if ('runs' in line) yield Buffer.from(line.runs, 'base64')
 }
 
 const incomplete = (path: string) =>

@@ -2,6 +2,7 @@ import { message } from '../../contract/messages/cluster.ts'
 import { addressesOf, defaultName } from '../address.ts'
 import { checkUnused, initFolder } from '../store/data-directory/data-folder.ts'
 import { theCluster } from '../state/state.ts'
+import { DiskDatabase } from '../tracking/database.ts'
 import { openBackup } from './content.ts'
 import {
   credentialsOf,
@@ -74,8 +75,10 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
     },
     credentials: await credentialsOf(authority, { cluster: cluster.id, member, name, address }),
     clusterKey: authority.clusterKey,
-    prepare: (folders) =>
-      writeLog(folders.log, { cluster: cluster.id, index, term: 1 }, group, backup.history),
+    prepare: async (folders) => {
+      await writeLog(folders.log, { cluster: cluster.id, index, term: 1 }, group, backup.history)
+      if (state.tracking.size) await (await DiskDatabase.open(data)).replace(backup.runs())
+    },
   })
   return {
     cluster,

@@ -25,6 +25,11 @@ export async function verifyBackup(path: string, passphrase?: string): Promise<B
 }
 
 function countsOf({ state, eventCount }: OpenedBackup): Record<string, number> {
-  const { archive: _, ...rows } = Object.fromEntries(tableNames.map((name) => [name, state[name].size]))
+  const {
+    archive: _,
+    tracking: __,
+    trackingBatches: ___,
+    ...rows
+  } = Object.fromEntries(tableNames.map((name) => [name, state[name].size]))
   return { ...rows, ...sizes(state), events: eventCount }
 }

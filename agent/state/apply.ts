@@ -41,6 +41,7 @@ import * as sharing from './rules/sharing.ts'
 import * as tasks from './rules/tasks.ts'
 import * as teams from './rules/teams.ts'
 import * as tokens from './rules/tokens.ts'
+import * as tracking from './rules/tracking.ts'
 import * as upgrade from './rules/upgrade.ts'
 import { release } from './rules/upload-release.ts'
 import * as users from './rules/users.ts'
@@ -150,6 +151,9 @@ const rules: Rules = {
   'model.delete_version': models.deleteVersion,
   'model.alias': models.alias,
   'model.copied': models.copied,
+  'tracking.append': tracking.append,
+  'tracking.trim': tracking.trim,
+  'tracking.usage': tracking.setUsage,
   'volume.usage': volumes.usage,
   'volume.sync': volumes.sync,
   'volume.conflict': volumes.conflict,

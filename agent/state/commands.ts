@@ -26,6 +26,7 @@ import type { ImageCommand } from './commands/image.ts'
 import type { QueueCommand } from './commands/queues.ts'
 import type { DeleteRuntime, PutRuntime } from './commands/serving-runtimes.ts'
 import type { SessionCommand } from './commands/sessions.ts'
+import type { TrackingCommand } from './commands/tracking.ts'
 import type { UserCommand } from './commands/users.ts'
 import type { PolicyCommand } from './commands/policy.ts'
 import type { Idempotency, ResourceCommand, SelectEnvironment } from './commands/resources.ts'
@@ -116,6 +117,7 @@ export type Command =
   | SelectEnvironment
   | KernelCommand
   | SessionCommand
+  | TrackingCommand
   | UpgradeCommand
   | ModelCommand
   | VolumeCommand
@@ -181,6 +183,7 @@ export interface TaskReport {
   readonly artifacts?: StoredOutput | null
   readonly log?: StoredOutput | null
   readonly metrics?: StoredOutput | null
+  readonly results?: Readonly<Record<string, number>>
 }
 
 /** A log entry: the command, its actor, and the time on the proposer's clock. */
@@ -203,6 +206,7 @@ export interface Results {
   'user.sync': { name: string }
   'build.ensure': { id: string }
   'model.register': { version: number }
+  'tracking.append': { index: number }
   /** The problem code of each rejected report, or null if it was accepted. */
   'task.reports': readonly (ProblemCode | null)[]
 }

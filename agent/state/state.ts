@@ -1,5 +1,6 @@
 import type { Map } from 'immutable'
 import type { ClusterRow, JoinTokenRow, NodeRow, ReleaseRow, UpgradeRow } from './rows/cluster.ts'
+import type { TrackingBatchRow, TrackingRow } from './rows/tracking.ts'
 import type { UserRow, TeamRow, FormerNameRow, TokenRow, IdentityProviderRow } from './rows/users.ts'
 import type { PolicyRow, KerberosRow, AuditHeadRow } from './rows/security.ts'
 import type {
@@ -33,6 +34,7 @@ export type * from './rows/queues.ts'
 export type * from './rows/images.ts'
 export type * from './rows/volumes.ts'
 export type * from './rows/endpoints.ts'
+export type * from './rows/tracking.ts'
 
 /**
  * The replicated state: live tables of immutable rows. `apply` makes a new State and shares everything unchanged,
@@ -75,6 +77,8 @@ export interface Rows {
   runtimes: ServingRuntimeRow
   releases: ReleaseRow
   upgrade: UpgradeRow
+  tracking: TrackingRow
+  trackingBatches: TrackingBatchRow
 }
 export type TableName = keyof Rows
 

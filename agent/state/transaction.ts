@@ -42,6 +42,8 @@ export const tableNames = [
   'upgrade',
   'archive',
   'eventDays',
+  'tracking',
+  'trackingBatches',
 ] as const satisfies readonly TableName[]
 
 export const emptyState: State = Object.fromEntries(

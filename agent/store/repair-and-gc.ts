@@ -1,9 +1,11 @@
+import pMap from 'p-map'
 import type { Logger } from 'pino'
 import { ProblemError } from '../../contract/index.ts'
+import type { TrackingStore } from '../tracking/store.ts'
 import { archivedTask } from './archive.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { blobsOf, hexOf } from '../state/images.ts'
-import type { ImageRow } from '../state/state.ts'
+import type { ImageRow, StoredFile } from '../state/state.ts'
 import { volumeKey } from '../state/volumes.ts'
 import { timeLimited } from '../time-limit.ts'
 import type { HeldBlob } from './blobs.ts'
@@ -35,6 +37,7 @@ export interface RepairAndGcOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'archive' | 'propose' | 'barrier' | 'onApplied'>
   readonly blobs: ReplicatedBlobs
   readonly streams: ReplicatedStreams
+  readonly tracking?: Pick<TrackingStore, 'blobs' | 'write'>
   readonly log: Logger
   /** Downloads in progress, some of which are only passed on to Docker. */
   readonly incoming?: Pick<Incoming, 'passing' | 'sweep'>
@@ -64,6 +67,8 @@ export class RepairAndGc {
   #released = new Map<string, number>()
   readonly #superseded: SupersededOutputs
   #running: Promise<unknown> | undefined
+  /** The cluster's nodes when all run files last had two replicas. */
+  #repairedFor = ''
 
   constructor(options: RepairAndGcOptions) {
     this.#options = options
@@ -144,6 +149,26 @@ export class RepairAndGc {
         this.#copyImage(row),
       )
     }
+    await this.#repairRunFiles()
+  }
+
+  /** There can be millions of run files, so they are checked only after nodes have joined or left. */
+  async #repairRunFiles(): Promise<void> {
+    const { cluster, blobs, tracking } = this.#options
+    const { nodes } = cluster.state()
+    const members = [...nodes.keys()].sort().join()
+    if (!tracking || nodes.size < 2 || members === this.#repairedFor) return
+    let failure: unknown
+    const repair = async ({ sha256, holders }: StoredFile) => {
+      if (holders.filter((node) => nodes.has(node)).length > 1 || (await blobs.size(sha256)) === undefined)
+        return
+      const now = await this.#replicate(sha256).catch((error: unknown) => void (failure = error))
+      if (now?.length === 1) throw new ProblemError('node_unreachable', 'No other node can store run files.')
+      if (now) await tracking.write({ type: 'copied', sha256, holders: now })
+    }
+    await pMap(tracking.blobs(), repair, { concurrency: atOnce, signal: this.#stopped.signal })
+    this.#repairedFor = members
+    if (failure) throw failure as Error
   }
 
   async #repair(repair: Repair): Promise<void> {
@@ -292,6 +317,10 @@ export class RepairAndGc {
           if (isOurs && !isLost) throw error
         }
       }
+    }
+    for await (const { sha256, holders } of this.#options.tracking?.blobs() ?? []) {
+      name(sha256)
+      if (holders.includes(this.#self)) lacking.look(sha256, holders)
     }
     // Those that go to the archive meanwhile are read as they are now.
     const before = manifestsOf(cluster.state().tasks.values())

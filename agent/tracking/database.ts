@@ -14,7 +14,19 @@ import type { ArgsOf, failureOf, Operation, ResultOf } from './sqlite/operations
 export const errorOf = ({ code, detail, hint }: ProblemBody) => new ProblemError(code, detail, { hint })
 
 /** These use the writer's thread. The others can be slow, and must not delay writes. */
-const quick = new Set<Operation>(['apply', 'applied', 'skipTo', 'sync', 'header', 'run', 'file', 'results', 'usage', 'hasRuns', 'awaitedTasks'])
+const quick = new Set<Operation>([
+  'apply',
+  'applied',
+  'skipTo',
+  'sync',
+  'header',
+  'run',
+  'file',
+  'results',
+  'usage',
+  'hasRuns',
+  'awaitedTasks',
+])
 
 /** One agent's copy of all runs. */
 export interface RunDatabase {

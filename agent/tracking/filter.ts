@@ -19,7 +19,9 @@ export interface Ordering extends Column {
 
 const maxConditions = 32
 const kinds = new Map<string, Column['kind']>([
-  ...(['metric', 'min', 'max', 'param', 'tag', 'attribute', 'dataset'] as const).map((one) => [one, one] as const),
+  ...(['metric', 'min', 'max', 'param', 'tag', 'attribute', 'dataset'] as const).map(
+    (one) => [one, one] as const,
+  ),
   ['parameter', 'param'],
   ['attr', 'attribute'],
   ['run', 'attribute'],

@@ -23,7 +23,12 @@ export function startMaintenance(cluster: Cluster, store: TrackingStore, log: Lo
         .then(() => (running = undefined))
     })
   }
-  const stops = [repeat(1000, trimBatches), repeat(1000, endRuns), repeat(5000, publishUsage), repeat(30_000, purgeRuns)]
+  const stops = [
+    repeat(1000, trimBatches),
+    repeat(1000, endRuns),
+    repeat(5000, publishUsage),
+    repeat(30_000, purgeRuns),
+  ]
   return () => stops.forEach((stop) => stop())
 }
 
@@ -71,6 +76,6 @@ export async function purgeRuns(cluster: Cluster, store: TrackingStore, now = Da
   const projects = await store.read('projects')
   await cluster.barrier()
   const deleted = projects.filter((number) => !projectByNumber(cluster.state(), number))
-  for (let ids; (ids = await store.read('expired', now - retainedMs, deleted)).length; )
+  for (let ids; (ids = await store.read('expired', now - retainedMs, deleted)).length;)
     await Promise.all(ids.map((id) => store.write({ type: 'purge', id })))
 }

@@ -49,7 +49,8 @@ export class Replica {
     if (this.#applied >= last) return
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const check = () => this.#applied >= last && resolve()
-    const refuse = () => reject(new ProblemError('busy', "This agent's copy of the runs is not up to date yet."))
+    const refuse = () =>
+      reject(new ProblemError('busy', "This agent's copy of the runs is not up to date yet."))
     const timer = setTimeout(refuse, waitMs).unref()
     this.#waiting.add(check)
     await promise.finally(() => {
@@ -71,7 +72,9 @@ export class Replica {
     const ask = async (node: string) =>
       indexes.set(
         node,
-        node === self.node ? await this.#sync() : Number(await text((await peers.request(node, request)).body)),
+        node === self.node
+          ? await this.#sync()
+          : Number(await text((await peers.request(node, request)).body)),
       )
     await Promise.allSettled([...this.#cluster.state().nodes.keys()].map(ask))
     return indexes
@@ -92,7 +95,8 @@ export class Replica {
     this.#following = this.#advance()
       .catch(async (err: unknown) => {
         this.#applied = -1
-        if (!this.#stopped.signal.aborted) this.#log.warn({ err }, 'failed to update the run database; retrying')
+        if (!this.#stopped.signal.aborted)
+          this.#log.warn({ err }, 'failed to update the run database; retrying')
         await pause(3000, this.#stopped.signal)
       })
       .then(() => {
@@ -108,7 +112,9 @@ export class Replica {
     const state = this.#cluster.state()
     if (this.#applied < trackingOf(state).trimmed) return this.#copy()
     let bytes = 0
-    const batches = batchesAfter(state, this.#applied).filter((batch, at) => !at || (bytes += batch.bytes) < 1 << 20)
+    const batches = batchesAfter(state, this.#applied).filter(
+      (batch, at) => !at || (bytes += batch.bytes) < 1 << 20,
+    )
     const outcomes = await this.#db.call('apply', batches)
     for (const [at, { resource_version: index }] of batches.entries()) {
       this.#outcomes.set(index, outcomes[at] ?? [])
@@ -132,7 +138,8 @@ export class Replica {
       const { body } = await this.#cluster.peers.request(node, request)
       return this.#db.replace(chunksOf(body, 60_000, signal)).finally(() => body.destroy())
     }
-    if (own < 0 || indexes.size < state.nodes.size) throw new Error('no reachable node has a complete run database')
+    if (own < 0 || indexes.size < state.nodes.size)
+      throw new Error('no reachable node has a complete run database')
     // This happens after a recovery from a node that was behind. Nothing better will ever be available.
     this.#log.error({ applied: own }, 'no node has the latest runs; continuing without them')
     await this.#db.call('skipTo', trackingOf(state).trimmed)

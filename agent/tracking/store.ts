@@ -45,7 +45,11 @@ export class TrackingStore {
    * ProblemError, or `no_leader`, `busy` or `outcome_unknown`.
    */
   write(write: TrackingWrite): Promise<void> {
-    const queued = { write, bytes: Buffer.byteLength(JSON.stringify(write)), ...Promise.withResolvers<void>() }
+    const queued = {
+      write,
+      bytes: Buffer.byteLength(JSON.stringify(write)),
+      ...Promise.withResolvers<void>(),
+    }
     this.#queue.push(queued)
     if (!this.#isProposing) void this.#proposeAll()
     return queued.promise
@@ -59,7 +63,7 @@ export class TrackingStore {
 
   /** Yields one run file for each blob that is in use. */
   async *blobs(): AsyncGenerator<StoredFile> {
-    for (let after = this.isUsed ? '' : undefined; after !== undefined; ) {
+    for (let after = this.isUsed ? '' : undefined; after !== undefined;) {
       const files: StoredFile[] = await this.read('blobs', after)
       yield* files
       after = files.at(-1)?.sha256
@@ -87,7 +91,10 @@ export class TrackingStore {
   async #propose(batch: readonly Queued[]): Promise<void> {
     const writes = batch.map(({ write }) => write)
     const bytes = batch.reduce((sum, one) => sum + one.bytes, 0)
-    const { index } = await this.#cluster.propose({ type: 'tracking.append', writes, bytes }, { kind: 'system' })
+    const { index } = await this.#cluster.propose(
+      { type: 'tracking.append', writes, bytes },
+      { kind: 'system' },
+    )
     await this.replica.caughtUp().catch(() => undefined)
     const outcomes = this.replica.outcomesOf(index)
     if (!outcomes) throw new ProblemError('outcome_unknown')

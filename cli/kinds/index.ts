@@ -4,6 +4,7 @@ import { environmentCommand } from './environment.ts'
 import type { KindCommand } from './kind-command.ts'
 import { modelCommand } from './model.ts'
 import { notebookCommand } from './notebook.ts'
+import { projectCommand } from './project.ts'
 import { secretCommand } from './secret.ts'
 import { volumeCommand } from './volume.ts'
 
@@ -13,6 +14,7 @@ export const kindCommands: { readonly [K in KindName]: KindCommand<K> } = {
   environment: environmentCommand,
   model: modelCommand,
   notebook: notebookCommand,
+  project: projectCommand,
   secret: secretCommand,
   volume: volumeCommand,
 }

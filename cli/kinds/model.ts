@@ -67,6 +67,8 @@ export function modelOption(text: string, before: string[] | undefined): string[
 
 function sourceText(source: ModelSource): string {
   if (source.kind === 'upload') return 'upload'
+  if (source.kind === 'run')
+    return source.logged_model ? `models:/${source.logged_model}` : `runs:/${source.run}/${source.path ?? ''}`
   if (source.kind === 'hub')
     return `hf://${source.repository}@${source.commit.slice(0, 12)}${source.path ? `/${source.path}` : ''}`
   return `${source.name}${source.path ? `/${source.path}` : ''} (${source.experiment})`
@@ -125,7 +127,10 @@ const withTags = (tags: Model['tags'], { tag = [] }: EditOptions): Model['tags']
 function registerVerb(group: Command, tool: Tool): void {
   const command = verb(group, 'register', 'Add a version to a model, and create the model if needed')
     .argument(...nameArgument)
-    .requiredOption('--from <source>', 'EXPERIMENT[/PATH], ./FILE, ./DIRECTORY or hf://ORG/REPO')
+    .requiredOption(
+      '--from <source>',
+      'EXPERIMENT[/PATH], runs:/RUN/PATH, ./FILE, ./DIRECTORY or hf://ORG/REPO',
+    )
     .option('--alias <alias>', 'Point an alias to the version (repeatable)', repeated)
     .option('--team <team>', 'Let the members of a team use the new model')
   editOptions(command).action(

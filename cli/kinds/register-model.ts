@@ -21,7 +21,10 @@ export interface RegisterContext {
 /** Whether a source names local files: it is absolute, or starts with `./` or `../`. */
 export const isLocalPath = (from: string): boolean => path.isAbsolute(from) || /^\.\.?([/\\]|$)/.test(from)
 
-/** Registers a version from a local path, `hf://…` or `EXPERIMENT[/PATH]`. Unchanged files return the latest version. */
+/** Matches the start of MLflow's URIs `runs:/RUN/PATH` and `models:/MODEL_ID`. */
+export const loggedModelPrefix = /^(runs:\/|models:\/(?=m-[0-9a-f]{32}))/
+
+/** Registers a version from a local path, `hf://…`, `runs:/…` or `EXPERIMENT[/PATH]`. Unchanged files return the latest version. */
 export async function registerModel(
   context: RegisterContext,
   name: string,
@@ -56,6 +59,12 @@ async function uploaded({ terminal, connection }: RegisterContext, local: string
 }
 
 function outputOf(from: string) {
-  const [experiment = '', ...parts] = from.split('/').filter((part) => part !== '' && part !== '.')
-  return { experiment, ...(parts.length ? { path: parts.join('/') } : {}) }
+  const [id = '', ...parts] = from
+    .replace(loggedModelPrefix, '')
+    .split('/')
+    .filter((part) => part !== '' && part !== '.')
+  return {
+    ...(loggedModelPrefix.test(from) ? { run: id } : { experiment: id }),
+    ...(parts.length ? { path: parts.join('/') } : {}),
+  }
 }

@@ -17,14 +17,24 @@ const probeMs = 3000
 const mostExampleValues = 100
 const firewallHint = "Check that no firewall blocks the gateway's port."
 
-/**
- * Finds a gateway that curl and Python can use from this machine, and saves the CA certificate next to the login file.
- * Unlike the CLI, they check the host name, and the name that the user logged in with may not be in the certificate.
- */
+/** Finds a gateway that curl and Python can use from this machine. */
 export async function exampleAccess(terminal: Terminal, connection: Connection): Promise<ExampleAccess> {
   const { url, urls } = await connection.client.call('gateway.get', {})
-  const { ca } = connection.transport
-  if (!ca || url.startsWith('http:')) return { gateway: url }
+  const { origin, ...ca } = await verifiedOrigin(terminal, connection, url, urls)
+  return { gateway: origin, ...ca }
+}
+
+/**
+ * Returns `url`, or else one of `urls`, that other programs can use, and saves the CA certificate next to the login file.
+ * Unlike the CLI, they check the host name, and the name that the user logged in with may not be in the certificate.
+ */
+export async function verifiedOrigin(
+  terminal: Terminal,
+  { transport: { ca } }: Connection,
+  url: string,
+  urls: readonly string[],
+): Promise<{ origin: string; ca?: string }> {
+  if (!ca || url.startsWith('http:')) return { origin: url }
   const directory = path.resolve(path.dirname(configPath(terminal.env)))
   const file = path.join(directory, `ca-${readCa(ca, 'The login').sha256.slice(0, 8)}.pem`)
   await makeDirectory(directory, 0o700)
@@ -33,12 +43,12 @@ export async function exampleAccess(terminal: Terminal, connection: Connection):
   const dispatcher = new Agent({ connect: { ca } })
   const probe = (origin: string) =>
     fetch(origin, { method: 'HEAD', dispatcher, signal: AbortSignal.timeout(probeMs) }).then(() => origin)
-  const gateway = await probe(url)
+  const found = await probe(url)
     .catch(() => Promise.any(urls.map(probe)))
     .catch(() => undefined)
   await dispatcher.destroy()
-  if (!gateway) terminal.err(`warning: Cannot verify a connection to ${url}. ${firewallHint}\n`)
-  return { gateway: gateway ?? url, ca: file }
+  if (!found) terminal.err(`warning: Cannot verify a connection to ${url}. ${firewallHint}\n`)
+  return { origin: found ?? url, ca: file }
 }
 
 /** Sends a request with the user's login token. There is no deadline, because a model may have to start first. */

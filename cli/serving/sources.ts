@@ -6,7 +6,7 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { ModelRef, splitModelRef } from '../../contract/kinds/model.ts'
 import { encodeName } from '../../contract/trees/path.ts'
 import { UsageError } from '../failure.ts'
-import { isLocalPath } from '../kinds/register-model.ts'
+import { isLocalPath, loggedModelPrefix } from '../kinds/register-model.ts'
 import { listDirectory, type Listing } from '../pack/listing.ts'
 import { showListing } from '../pack/notices.ts'
 import type { Terminal } from '../terminal.ts'
@@ -23,6 +23,15 @@ export async function findModelSource(
 ): Promise<ModelSource> {
   if (given.startsWith('hf://'))
     return { name: nameFrom(given.slice(5).split(/[/@:]/)[1] ?? 'model'), from: given }
+  if (loggedModelPrefix.test(given))
+    return {
+      name: nameFrom(`model-${given.replace(loggedModelPrefix, '').replace(/^m-/, '').slice(0, 8)}`),
+      from: given,
+    }
+  if (given.startsWith('models:/')) {
+    const ref = given.slice('models:/'.length).replace(/\/(\d+|latest)$/, '@$1')
+    return { name: path.posix.basename(splitModelRef(ref).model), ref }
+  }
   const local = path.resolve(cwd, given)
   const isLocal = isLocalPath(given) || existsSync(local)
   const { model } = splitModelRef(given)

@@ -11,25 +11,32 @@ import { collect } from './pages.ts'
 import { printNewToken, tokenColumns } from './token.ts'
 
 const scopes = ['endpoint:call']
-const trial = { name: 'submarine serve', days: 7, retained: 20 }
+const retainedTokens = 20
 const columns = tokenColumns.filter(({ title }) => !['KIND', 'SCOPES'].includes(title))
 
-async function listKeys(client: Client, whose: { user?: string } = {}) {
+async function listKeys(client: Client, whose: { user?: string } = {}, wanted = scopes) {
   const page = await collect((query) => client.call('tokens.list', { query: { ...query, ...whose } }))
-  return { ...page, items: page.items.filter((token) => token.scopes.join() === scopes.join()) }
+  return { ...page, items: page.items.filter((token) => token.scopes.join() === wanted.join()) }
 }
 
+/** Creates the short-lived API key for the `curl` line of `submarine serve`. */
+export const createTrialKey = (client: Client) =>
+  createTemporaryToken(client, { name: 'submarine serve', days: 7, scopes })
+
 /**
- * Creates the short-lived API key for the `curl` line of `submarine serve`. Only the most recently used of these keys
- * are retained, so that they cannot exhaust the user's tokens. Returns undefined if the caller cannot create a key.
+ * Creates a token for a command to print. Only the most recently used of that name are retained, so that they cannot
+ * exhaust the user's tokens. Returns undefined if the caller cannot create a token.
  */
-export async function createTrialKey(client: Client): Promise<MadeToken | undefined> {
+export async function createTemporaryToken(
+  client: Client,
+  body: { name: string; days: number; scopes: string[] },
+): Promise<MadeToken | undefined> {
   const usedAt = (key: Token) => key.last_used_at ?? key.created_at
   try {
-    const keys = (await listKeys(client)).items.filter(({ name }) => name === trial.name)
-    for (const { id } of keys.sort((a, b) => usedAt(b).localeCompare(usedAt(a))).slice(trial.retained - 1))
+    const keys = (await listKeys(client, {}, body.scopes)).items.filter(({ name }) => name === body.name)
+    for (const { id } of keys.sort((a, b) => usedAt(b).localeCompare(usedAt(a))).slice(retainedTokens - 1))
       await client.call('tokens.delete', { params: { token: id } })
-    return await client.call('tokens.create', { body: { name: trial.name, days: trial.days, scopes } })
+    return await client.call('tokens.create', { body })
   } catch (error) {
     if (error instanceof ProblemError) return undefined
     throw error

@@ -59,7 +59,7 @@ export function backupVerbs(cluster: Command, tool: Tool): void {
 
 const notInBackup = `
 A backup contains users, experiments, tasks, nodes, events and the cluster's
-keys, encrypted with your passphrase. It does not contain logs, metrics,
+keys, encrypted with your passphrase. It does not contain logs,
 artifacts or uploaded code, which are files in the nodes' data directories.`
 
 async function takeBackup(tool: Tool, file: string, options: BackupOptions): Promise<void> {
@@ -79,7 +79,7 @@ async function takeBackup(tool: Tool, file: string, options: BackupOptions): Pro
   const summary = await connected(tool, options, ({ client }) => save(client, agent, file, passphrase))
   print(terminal, options.output, summary, () => summaryText(summary))
   terminal.err(
-    'The backup does not contain logs, metrics, artifacts or uploaded code. Store the passphrase separately.\n',
+    'The backup does not contain logs, artifacts or uploaded code. Store the passphrase separately.\n',
   )
 }
 

@@ -1,23 +1,19 @@
-interface Page<T> {
-  items: T[]
-  next_page_token: string | null
-  resource_version: number
-}
-
 /**
  * Fetches the pages of a list, up to `limit` items. The resource version is the first page's, so a watch can start
  * there.
  */
-export async function collect<T>(
-  list: (query: { page_size: number; page_token?: string }) => Promise<Page<T>>,
+export async function collect<Page extends { items: unknown[]; next_page_token: string | null }>(
+  list: (query: { page_size: number; page_token?: string }) => Promise<Page>,
   limit = Infinity,
-): Promise<Page<T>> {
-  let page = await list({ page_size: Math.min(limit, 200) })
-  const { resource_version } = page
-  const items = page.items
-  while (page.next_page_token !== null && items.length < limit) {
-    page = await list({ page_size: Math.min(limit - items.length, 200), page_token: page.next_page_token })
-    items.push(...page.items)
+): Promise<Page> {
+  const all = await list({ page_size: Math.min(limit, 200) })
+  while (all.next_page_token !== null && all.items.length < limit) {
+    const page = await list({
+      page_size: Math.min(limit - all.items.length, 200),
+      page_token: all.next_page_token,
+    })
+    all.items.push(...page.items)
+    all.next_page_token = page.next_page_token
   }
-  return { items, next_page_token: page.next_page_token, resource_version }
+  return all
 }

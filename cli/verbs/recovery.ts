@@ -49,7 +49,7 @@ export function recoveryVerbs(cluster: Command, tool: Tool): void {
 
 const restoreHelp = `
 Users, experiments and events are restored. Tasks that were running are marked
-as failed, and the other nodes must rejoin with new join tokens. Logs, metrics,
+as failed, and the other nodes must rejoin with new join tokens. Logs,
 artifacts and uploaded code are not in a backup and are not restored.
 
 Never start the old nodes with their old data directories again, unless you
@@ -78,7 +78,7 @@ async function restore(tool: Tool, file: string, options: RestoreOptions): Promi
   })
   print(terminal, options.output, restored, () => restoredText(restored))
   terminal.err(
-    'Logs, metrics, artifacts and uploaded code were not in the backup and were not restored.\n' +
+    'Logs, artifacts and uploaded code were not in the backup and were not restored.\n' +
       nextSteps(options.data, restored.same_authority) +
       (newCluster
         ? 'The original cluster is not affected, and its nodes can keep running.\n'

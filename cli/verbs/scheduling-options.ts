@@ -7,6 +7,7 @@ import { durationOption, graceOption, repeated } from './options.ts'
 export interface SchedulingOptions {
   queue?: string
   team?: string
+  project?: string
   priority?: (typeof priorityClasses)[number]
   preemptible?: boolean
   grace?: number
@@ -31,6 +32,7 @@ export function queueOptions(command: Command): Command {
   return command
     .option('--queue <name>', 'Queue to submit to (default: "default")')
     .option('--team <name>', 'Team whose quota and fair share to use')
+    .option('--project <name>', 'Project for its runs (default: your project "default")')
     .addOption(
       new Option('--priority <priority>', 'Priority; the queue sets the default').choices(priorityClasses),
     )
@@ -84,6 +86,7 @@ export function schedulingOf(options: SchedulingOptions): Partial<ExperimentInpu
   const fields = {
     queue,
     team,
+    project: options.project,
     priority,
     preemptible,
     grace,

@@ -53,7 +53,10 @@ export function serveVerb(program: Command, tool: Tool): void {
     'serve',
     'Serve a model\n\nCreates or updates an endpoint, waits until it is ready, and prints a curl command that calls it. An update replaces all options except the scaling options. Ctrl-C stops only the waiting.',
   )
-    .argument('[model]', 'NAME[@VERSION|@ALIAS], ./FILE, ./DIRECTORY, EXPERIMENT/PATH or hf://ORG/REPO')
+    .argument(
+      '[model]',
+      'NAME[@VERSION|@ALIAS], ./FILE, ./DIRECTORY, EXPERIMENT/PATH, runs:/RUN/PATH or hf://ORG/REPO',
+    )
     .argument('[args...]', 'Arguments for the runtime, or a command')
     .usage('[options] [MODEL] [-- ARG…]')
     .option('--name <name>', 'Endpoint name (default: the name of the model or image)')

@@ -6,6 +6,7 @@ type OfVersion = Args<'who' | 'name', 'version'>
 
 /** Events and reasons that concern the model registry. */
 export const models = templates({
+  'audit.run_deleted': [({ id }: Args<'id'>) => `Deleted run ${id}`, ({ id }) => `删除了运行 ${id}`],
   'model.version_added': [
     ({ who, name, version }: OfVersion) => `${who} registered version ${version} of model ${name}.`,
     ({ who, name, version }) => `${who} 注册了模型 ${name} 的版本 ${version}。`,

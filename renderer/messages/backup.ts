@@ -3,8 +3,8 @@ import { texts } from './language.ts'
 export const t = texts({
   backup: ['Backup', '备份'],
   description: [
-    'A backup is one passphrase-encrypted file with the cluster state: users, experiments, nodes, events and cluster keys. Logs, metrics, artifacts and uploaded code are not included.',
-    '备份是一个用口令加密的文件，包含集群状态：用户、实验、节点、事件和集群密钥。不包含日志、指标、产物和上传的代码。',
+    'A backup is one passphrase-encrypted file with the cluster state: users, experiments, runs, nodes, events and cluster keys. Logs, artifacts and uploaded code are not included.',
+    '备份是一个用口令加密的文件，包含集群状态：用户、实验、运行、节点、事件和集群密钥。不包含日志、产物和上传的代码。',
   ],
   lastBackup: ['Last backup: {when} by {who}.', '上次备份：{when}，由 {who} 创建。'],
   noBackup: [

@@ -98,8 +98,9 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
   const shim = await bundle('shim', 'agent/node/process/shim.ts', outDir, version)
   const watchdog = await bundle('watchdog', 'agent/node/lease/watchdog.ts', outDir, version)
   const walker = await bundle('path-walker', 'agent/node/mounts/walker.ts', outDir, version)
+  const tracking = await bundle('tracking-worker', 'agent/tracking/sqlite/worker.ts', outDir, version)
   const copier = await bundle('copier', 'agent/node/docker/copier.ts', outDir, version)
-  return cli.union(shim).union(watchdog).union(walker).union(copier)
+  return cli.union(shim).union(watchdog).union(walker).union(copier).union(tracking)
 }
 
 /** Bundles the CLI that agents serve to users into one file, submarine.mjs. */

@@ -133,7 +133,7 @@ describe('a backup', () => {
     const taken = await submarine(at, 'cluster', 'backup', file, ...pass, '-o', 'json')
     loaded = false
     await load
-    expect(taken.err).toContain('does not contain logs, metrics, artifacts or uploaded code')
+    expect(taken.err).toContain('does not contain logs, artifacts or uploaded code')
     expect(taken.code).toBe(0)
     expect(JSON.parse(taken.out)).toMatchObject({
       path: file,

@@ -33,7 +33,7 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['crypto',      'pki/crypto/',            ''],
     ['state',       'state/ kinds/index.ts kinds/table.ts kinds/*/state.ts', 'crypto'],
     ['interface',   'cluster/cluster.ts cluster/recall.ts cluster/audit/origin.ts cluster/join/token.ts', 'base state store'],
-    ['store',       'store/',                 'base crypto state interface'],
+    ['store',       'store/ tracking/',       'base crypto state interface'],
     ['peers',       'peers/',                 'base crypto state interface store'],
     ['pki',         'pki/',                   'base crypto state interface store peers'],
     ['cluster',     'cluster/',               'base crypto state interface store peers pki'],

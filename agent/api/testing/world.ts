@@ -22,6 +22,7 @@ import { newClusterKey, newToken, open, seal } from '../../pki/crypto/seal.ts'
 import { caKeyContext } from '../../state/sealed.ts'
 import type { StoredOutput } from '../../state/state.ts'
 import { createDockerSubmitter } from '../../submitters/docker.ts'
+import { trackingInMemory } from '../../tracking/testing/memory.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type ClusterDouble, LogDouble } from './cluster-double.ts'
 import { layerOf, savedArchive } from './image-archives.ts'
@@ -108,6 +109,7 @@ export class World {
       cluster: agent,
       blobs: this.blobs,
       streams: this.streams,
+      tracking: more.tracking ?? trackingInMemory(agent),
       space: this.space,
       submitter: createDockerSubmitter(agent),
       // The hash of a double's password is the password.

@@ -15,7 +15,10 @@ export interface Caller {
   readonly isConfined: boolean
 }
 
-const taskScopes = ['project:log', ...['read', 'create', 'edit'].flatMap((verb) => [`project:${verb}`, `model:${verb}`])]
+const taskScopes = [
+  'project:log',
+  ...['read', 'create', 'edit'].flatMap((verb) => [`project:${verb}`, `model:${verb}`]),
+]
 
 /** Returns the caller. Throws ProblemError `forbidden` unless it may perform the action on its own objects. */
 export function callerOf(state: State, actor: Actor, action: Action): Caller {

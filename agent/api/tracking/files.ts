@@ -32,7 +32,11 @@ export class RunFiles {
   }
 
   /** Lists a directory. The paths are relative to the top of the run. */
-  async list(actor: Actor, ref: string, query: PageQuery & { path?: string | undefined; list: 'children' | 'files' }) {
+  async list(
+    actor: Actor,
+    ref: string,
+    query: PageQuery & { path?: string | undefined; list: 'children' | 'files' },
+  ) {
     const { path = '', list, page_size } = query
     const caller = await this.#runs.reader(actor)
     const { id } = await this.#runs.find(caller, ref, 'read')
@@ -41,7 +45,10 @@ export class RunFiles {
     const items = found
       .slice(0, page_size)
       .map((one): RunFile => ('type' in one ? one : { path: one.path, type: 'file', bytes: one.bytes }))
-    return { items, next_page_token: found.length > page_size ? writeToken({ after: items.at(-1)?.path }) : null }
+    return {
+      items,
+      next_page_token: found.length > page_size ? writeToken({ after: items.at(-1)?.path }) : null,
+    }
   }
 
   async download(actor: Actor, ref: string, path: string): Promise<Download> {
@@ -87,12 +94,19 @@ export class RunFiles {
       })
     const manifest = await blobs.put(Readable.from([manifestOf(files, one ? parentOf(path) : path)]))
     await copied(this.#deps, manifest.sha256, manifest.bytes)
-    const common = [...cluster.state().nodes.keys()].filter((node) => files.every(({ holders }) => holders.includes(node)))
+    const common = [...cluster.state().nodes.keys()].filter((node) =>
+      files.every(({ holders }) => holders.includes(node)),
+    )
     // If the files are on different nodes, the repair loop collects them on two.
     const holders = common.length ? common.sort() : [cluster.self.node]
-    const ids = run.kind === 'run' ? { run: run.id, logged_model: null } : { run: run.source_run, logged_model: run.id }
+    const ids =
+      run.kind === 'run' ? { run: run.id, logged_model: null } : { run: run.source_run, logged_model: run.id }
     return {
-      tree: { sha256: manifest.sha256, holders, stored: files.reduce((sum, { bytes }) => sum + bytes, manifest.bytes) },
+      tree: {
+        sha256: manifest.sha256,
+        holders,
+        stored: files.reduce((sum, { bytes }) => sum + bytes, manifest.bytes),
+      },
       source: { kind: 'run', ...ids, name: run.name, path: path || null },
     }
   }

@@ -58,7 +58,12 @@ export class RunQueries {
       visible.filter((row) => reaches(caller, row) === isReached).map(({ status }) => status.number)
     const confined = caller.job && { projects: numbers(false), workload: caller.job.workload.id }
     const offset = readToken(Cursor, query.page_token)?.offset ?? 0
-    const { runs, total } = await this.read(caller.user, 'search', { ...query, projects: numbers(true), confined, offset })
+    const { runs, total } = await this.read(caller.user, 'search', {
+      ...query,
+      projects: numbers(true),
+      confined,
+      offset,
+    })
     const next = offset + runs.length
     return { runs, total, next_page_token: next < total ? writeToken({ offset: next }) : null }
   }
@@ -121,7 +126,7 @@ export class RunQueries {
     for (const key of keys) {
       // A spreadsheet would run a key that starts like a formula.
       const cell = `"${key.replace(/^[=+@-]/, "'$&").replaceAll('"', '""')}"`
-      for (let page: Point[] = []; (page = await this.history(caller, id, key, 10_000, page.at(-1))).length; )
+      for (let page: Point[] = []; (page = await this.history(caller, id, key, 10_000, page.at(-1))).length;)
         yield page.map(([step, value, time]) => `${cell},${step},${time},${value}\n`).join('')
     }
   }

@@ -1,5 +1,6 @@
 import { hash, randomUUID } from 'node:crypto'
 import { type Actor, isFinal, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { Run, RunData, RunInput, RunPatch } from '../../../contract/tracking/run.ts'
 import { projectByNumber, type ProjectRow } from '../../state/projects.ts'
 import { resourceTarget } from '../../state/references.ts'
@@ -15,7 +16,9 @@ import { jobOf, runNameOf, runView } from './views.ts'
 
 /** `time` is in milliseconds since 1970. */
 export type LoggedPoint = NonNullable<RunData['metrics']>[number]
-type RunStart = { readonly [K in 'id' | 'kind' | 'name' | 'status' | 'start_time' | 'source_run']?: NewRun[K] | undefined }
+type RunStart = {
+  readonly [K in 'id' | 'kind' | 'name' | 'status' | 'start_time' | 'source_run']?: NewRun[K] | undefined
+}
 
 const idFrom = (...parts: string[]) => hash('sha256', JSON.stringify(parts)).slice(0, 32)
 const notFound = (id: string) => new ProblemError('not_found', `Run ${id.slice(0, 100)} not found.`)
@@ -69,26 +72,45 @@ export class RunService {
   }
 
   async log(actor: Actor, id: string, { metrics = [], params, tags }: RunData): Promise<void> {
-    await this.append(this.writer(actor), id, metrics, [...fieldsOf('param', params), ...fieldsOf('tag', tags)])
+    await this.append(this.writer(actor), id, metrics, [
+      ...fieldsOf('param', params),
+      ...fieldsOf('tag', tags),
+    ])
   }
 
   async purge(actor: Actor, ref: string): Promise<void> {
     const caller = this.writer(actor)
-    if (caller.job) throw new ProblemError('forbidden', 'Permission denied: a task cannot permanently delete runs.')
+    if (caller.job)
+      throw new ProblemError('forbidden', 'Permission denied: a task cannot permanently delete runs.')
     const { id } = await this.find(caller, ref, 'write')
     await this.write(caller, { type: 'purge', id })
-    await this.#audit.note(actor, { action: 'run.purge', object: { kind: 'run', id }, text: null })
+    await this.#audit.note(actor, {
+      action: 'run.purge',
+      object: { kind: 'run', id },
+      text: message('audit.run_deleted', { id }),
+    })
   }
 
   /** Logs any number of points to a task's own run, or to its further run named `part`. The run is created if needed. */
   async logForTask(task: TaskRow, points: readonly LoggedPoint[], part = ''): Promise<void> {
-    const caller = this.writer({ kind: 'task', task: task.id, workload: task.workload, attempt: task.attempt })
+    const caller = this.writer({
+      kind: 'task',
+      task: task.id,
+      workload: task.workload,
+      attempt: task.attempt,
+    })
     const id = await this.#ownRun(caller, part)
-    for (let at = 0; at < points.length; at += 1000) await this.append(caller, id, points.slice(at, at + 1000))
+    for (let at = 0; at < points.length; at += 1000)
+      await this.append(caller, id, points.slice(at, at + 1000))
   }
 
   /** Creates a run or a logged model, and returns its ID. */
-  async start(caller: Caller, project: ProjectRow, start: RunStart, fields: readonly Field[] = []): Promise<string> {
+  async start(
+    caller: Caller,
+    project: ProjectRow,
+    start: RunStart,
+    fields: readonly Field[] = [],
+  ): Promise<string> {
     const { user, job } = caller
     const { kind = 'run', status = 'RUNNING', start_time = this.#now(), source_run = null } = start
     authorize(user, 'project:log', resourceTarget(project))
@@ -99,7 +121,16 @@ export class RunService {
     if (source_run) await this.find(caller, source_run, 'write')
     const id = start.id ?? (kind === 'model' ? 'm-' : '') + idFrom(randomUUID())
     const name = start.name || (job ? runNameOf(job) : `${kind}-${id.slice(-6)}`)
-    const run = { id, kind, project: project.status.number, owner: user.name, name, status, start_time, source_run }
+    const run = {
+      id,
+      kind,
+      project: project.status.number,
+      owner: user.name,
+      name,
+      status,
+      start_time,
+      source_run,
+    }
     this.#deps.space.check(0.5)
     await this.write(caller, { type: 'create', run: { ...run, job: job ? jobOf(job) : null }, fields })
     return id
@@ -108,7 +139,12 @@ export class RunService {
   async change(caller: Caller, ref: string, change: RunChange): Promise<void> {
     const { id } = await this.find(caller, ref, 'write')
     await this.write(caller, { type: 'edit', id, change })
-    if (change.deleted) await this.#audit.note(caller.user, { action: 'run.delete', object: { kind: 'run', id }, text: null })
+    if (change.deleted)
+      await this.#audit.note(caller.user, {
+        action: 'run.delete',
+        object: { kind: 'run', id },
+        text: message('audit.run_deleted', { id }),
+      })
   }
 
   /** Stores up to 1,000 points and some fields, all or nothing. Throws ProblemError `conflict` for a changed parameter. */
@@ -116,7 +152,8 @@ export class RunService {
     const { id } = await this.find(caller, ref, 'write')
     this.#deps.space.check(0.5)
     const series = [...Map.groupBy(points, ({ key }) => key)].map(
-      ([key, some]) => [key, encodePoints(some.map(({ step, value, time }): Point => [step, Number(value), time]))] as const,
+      ([key, some]) =>
+        [key, encodePoints(some.map(({ step, value, time }): Point => [step, Number(value), time]))] as const,
     )
     await this.write(caller, { type: 'log', id, fields, series })
   }
@@ -133,7 +170,8 @@ export class RunService {
     const id = ref === 'self' ? await this.#ownRun(caller, '') : ref
     // Another agent may have just created the run.
     const found =
-      (await this.#visible(caller, id)) ?? (await this.#deps.cluster.barrier().then(() => this.#visible(caller, id)))
+      (await this.#visible(caller, id)) ??
+      (await this.#deps.cluster.barrier().then(() => this.#visible(caller, id)))
     if (!found) throw notFound(id)
     const action = found.run.owner === caller.user.name ? 'project:log' : 'project:edit'
     if (access === 'write') authorize(caller.user, action, resourceTarget(found.project))
@@ -151,7 +189,9 @@ export class RunService {
     const run = await this.#deps.tracking.read('header', id)
     const project = run && projectByNumber(this.#deps.cluster.state(), run.project)
     if (!project || !mayKnowResource(caller.user, project)) return undefined
-    return reaches(caller, project) || run.job?.experiment === caller.job?.workload.id ? { run, project } : undefined
+    return reaches(caller, project) || run.job?.experiment === caller.job?.workload.id
+      ? { run, project }
+      : undefined
   }
 
   /** The ID derives from the task, so all of its processes and attempts continue the same run. */

@@ -9,7 +9,8 @@ import type { Caller } from './caller.ts'
 export function runView(state: State, run: StoredRun): Run {
   const { id, name, owner, start_time, end_time, job } = run
   const fields = Object.groupBy(run.fields, ({ kind }) => kind)
-  const record = (some: StoredRun['fields'] = []) => Object.fromEntries(some.map(({ key, value }) => [key, value]))
+  const record = (some: StoredRun['fields'] = []) =>
+    Object.fromEntries(some.map(({ key, value }) => [key, value]))
   return {
     ...{ id, project: projectByNumber(state, run.project)?.id ?? '', name, owner },
     status: run.status as RunStatus,
@@ -40,7 +41,9 @@ export function jobOf({ task, workload: { id, name, spec, session } }: NonNullab
     environment: environment ?? image ?? null,
     git: spec.code?.git ?? null,
     inputs: [
-      ...(spec.inputs ?? []).map(({ experiment, path }) => (path ? `${experiment}/${path.slice(0, 200)}` : experiment)),
+      ...(spec.inputs ?? []).map(({ experiment, path }) =>
+        path ? `${experiment}/${path.slice(0, 200)}` : experiment,
+      ),
       ...(spec.models ?? []).map(({ model }) => model),
     ],
   }
@@ -48,4 +51,6 @@ export function jobOf({ task, workload: { id, name, spec, session } }: NonNullab
 
 /** Returns the name of a task's runs: that of its experiment, with the task's own if there are several. */
 export const runNameOf = ({ task, workload }: NonNullable<Caller['job']>): string =>
-  workload.tasks.length > 1 ? `${workload.name}/${task.role}-${task.array_index ?? task.index}` : workload.name
+  workload.tasks.length > 1
+    ? `${workload.name}/${task.role}-${task.array_index ?? task.index}`
+    : workload.name

@@ -42,28 +42,19 @@ test('its token opens nothing any more', () => {
   expect(reader.read(world.log.state, token)).toBeUndefined()
 })
 
-test('its metrics are refused by every agent, also those on their way, and what its host kept of them is not shown', async () => {
+test('its metrics are refused by every agent, also those that were already authorized', async () => {
   const zombie: Actor = { kind: 'task', task, workload: 'exp-1', attempt: 1 }
   const [first] = services as [Services]
-  await first.metrics.log(zombie, 'exp-1', { points })
+  const authorized = first.runs.writer(zombie)
+  await first.runs.get(zombie, 'self')
   replace()
   for (const each of services)
     await expect(each.metrics.log(zombie, 'exp-1', { points })).rejects.toMatchObject({
       code: 'stale_attempt',
     })
-  const body = JSON.stringify({
-    task,
-    attempt: 1,
-    points: [{ k: 'loss', v: 666, n: 2, t: '2026-03-01T08:00:00Z' }],
-  })
-  for (const node of ['node-2', 'node-3'])
-    await expect(
-      world.cluster.peers.request(node, { method: 'POST', path: '/metrics-append', body }),
-    ).rejects.toMatchObject({ code: 'stale_attempt' })
-  // Before its host hears of the next attempt it takes them still: into a stream of their own.
-  await world.streams.append({ task, attempt: 1, kind: 'metrics' }, [
-    { k: 'loss', v: 666, n: 3, t: '2026-03-01T08:00:00Z' },
-  ])
+  await expect(
+    first.runs.append(authorized, 'self', [{ key: 'loss', value: 666, step: 2, time: 1 }]),
+  ).rejects.toMatchObject({ code: 'stale_attempt' })
   await first.metrics.log(admin, 'exp-1', { points: [{ key: 'loss', value: 1, step: 1 }] })
   const { series } = await first.metrics.read(admin, 'exp-1', { max_points: 100 })
   expect(series.map((each) => each.points.map(([step, value]) => [step, value]))).toEqual([[[1, 1]]])

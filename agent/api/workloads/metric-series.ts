@@ -1,18 +1,13 @@
 import pLimit from 'p-limit'
-import { isUse, limits, type MetricSeries, type MetricSource, ProblemError } from '../../../contract/index.ts'
+import { limits, type MetricSeries, ProblemError } from '../../../contract/index.ts'
 import type { MetricRecord, StreamKey, Streams } from '../../store/store.ts'
 import { Downsampler } from './downsampler.ts'
 
 export interface SeriesQuery {
   readonly key?: string | undefined
-  readonly source?: MetricSource
   readonly max_points: number
 }
 
-/**
- * The maximum number of series per task. A command that puts the step into the key would otherwise create one per step.
- */
-export const mostSeries = 1000
 /** Of all that is remembered together: some tens of MB. */
 const mostRemembered = 500_000
 /** A reading takes memory even when it has no points. */
@@ -39,7 +34,7 @@ class Reading {
 }
 
 /**
- * Caches downsampled series per attempt. The console polls them every few seconds, so each call reads only new points.
+ * Caches downsampled resource usage per attempt. The console polls it every few seconds, so each call reads only new points.
  */
 export class SeriesReader {
   readonly #streams: Pick<Streams, 'read'>
@@ -77,8 +72,8 @@ export class SeriesReader {
   }
 
   async #read(stream: StreamKey, query: SeriesQuery, nodes: readonly string[]): Promise<MetricSeries[]> {
-    const { key, source = 'command', max_points } = query
-    const name = JSON.stringify([stream.task, stream.attempt, key ?? null, source, max_points])
+    const { key, max_points } = query
+    const name = JSON.stringify([stream.task, stream.attempt, key ?? null, max_points])
     const reading = this.#readings.get(name) ?? new Reading()
     this.#readings.delete(name)
     this.#readings.set(name, reading)
@@ -115,7 +110,7 @@ export class SeriesReader {
   async #readOn(
     reading: Reading,
     stream: StreamKey,
-    { key, source = 'command', max_points }: SeriesQuery,
+    { key, max_points }: SeriesQuery,
     nodes: readonly string[],
   ): Promise<void> {
     const { series } = reading
@@ -127,9 +122,8 @@ export class SeriesReader {
     })) {
       reading.next = next
       const { k, v, n, t } = value as MetricRecord
-      if (key !== undefined ? k !== key : source !== 'all' && isUse(k) !== (source === 'node')) continue
+      if (key !== undefined && k !== key) continue
       let thinner = series.get(k)
-      if (!thinner && series.size >= mostSeries) continue
       if (!thinner) series.set(k, (thinner = new Downsampler(max_points)))
       thinner.add([n, v, t])
       if (++added % 10_000 === 0 && reading.points > mostRemembered) throw tooManyPoints()

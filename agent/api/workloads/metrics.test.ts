@@ -20,12 +20,12 @@ const point = (key: string, value: number | 'NaN', step: number) => ({ key, valu
 const all = { max_points: 1000 }
 
 describe('metric points', () => {
-  it('are kept by the node that runs the attempt, whichever agent took them', async () => {
+  it('are on every agent, whichever agent took them', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1', 'node-2')
     for (const [at, each] of services.entries()) {
       const answer = await each.metrics.log(admin, 'exp-1', { points: [point('loss', at, at)] })
-      expect(answer).toEqual({ accepted: 1, copies: 2 })
+      expect(answer).toEqual({ accepted: 1 })
     }
     const { series } = await (services[2] as Services).metrics.read(admin, 'exp-1', all)
     expect(series).toMatchObject([{ key: 'loss', task }])
@@ -35,25 +35,6 @@ describe('metric points', () => {
       [2, 2],
     ])
     expect(series[0]?.points[0]?.[2]).toBe('2026-03-01T08:00:00.000Z')
-  })
-
-  it('are told to the node that runs the attempt, for the lists', async () => {
-    const lab = await World.create()
-    const told: unknown[] = []
-    const each = lab.agents.map((agent) =>
-      createServices(
-        lab.deps(agent, {
-          logged: (id, attempt, points) =>
-            told.push([agent.self.node, id, attempt, points.map(({ v }) => v)]),
-        }),
-      ),
-    )
-    const [task = ''] = lab.submit('exp-1')
-    lab.run('exp-1', 'node-2')
-    await each[0]?.metrics.log(admin, 'exp-1', { points: [point('loss', 3, 1), point('loss', 2, 2)] })
-    expect(told).toEqual([['node-2', task, 1, [3, 2]]])
-    for (const one of each) await one.close()
-    await lab.close()
   })
 
   it('are apart from what the node measures of the task', async () => {
@@ -71,14 +52,14 @@ describe('metric points', () => {
     expect(await keys({ key: 'system/cpu_cores' })).toEqual(['system/cpu_cores'])
   })
 
-  it('are read once, however often somebody looks', async () => {
+  it('of resource usage are read only once', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     const [first] = services as [Services]
     const key = { task, attempt: 1, kind: 'metrics' } as const
     const records = (from: number, count: number) =>
       Array.from({ length: count }, (_, n) => ({
-        k: 'loss',
+        k: 'system/cpu_cores',
         v: from + n,
         n: from + n,
         t: '2026-03-01T08:00:00Z',
@@ -87,7 +68,8 @@ describe('metric points', () => {
     const read = world.streams.read.bind(world.streams)
     world.streams.read = (stream, options) => (from.push(options.from), read(stream, options))
     await world.streams.append(key, records(0, 5000))
-    const look = async () => (await first.metrics.read(admin, 'exp-1', all)).series[0]?.points ?? []
+    const look = async () =>
+      (await first.metrics.read(admin, 'exp-1', { ...all, source: 'node' })).series[0]?.points ?? []
     const [one, same] = await Promise.all([look(), look()])
     expect(same).toEqual(one)
     await world.streams.append(key, records(5000, 1))
@@ -96,22 +78,6 @@ describe('metric points', () => {
     expect(from.slice(1).every((at) => at > 5000 * 30)).toBe(true)
     world.streams.lost.add(`${task}/1.metrics`)
     expect(await look()).not.toEqual([])
-  })
-
-  it('under ever new names do not fill the agent; each can be asked for', async () => {
-    const [task = ''] = world.submit('exp-1')
-    world.run('exp-1')
-    const [first] = services as [Services]
-    const records = Array.from({ length: 3000 }, (_, n) => ({
-      k: `loss/${n}`,
-      v: n,
-      n,
-      t: '2026-03-01T08:00:00Z',
-    }))
-    await world.streams.append({ task, attempt: 1, kind: 'metrics' }, records)
-    expect((await first.metrics.read(admin, 'exp-1', all)).series).toHaveLength(1000)
-    const last = await first.metrics.read(admin, 'exp-1', { ...all, key: 'loss/2999' })
-    expect(last.series[0]?.points[0]?.[1]).toBe(2999)
   })
 
   it('keep NaN and the infinities', async () => {
@@ -153,26 +119,8 @@ describe('metric points', () => {
     world.space.full = true
     await expect(log()).rejects.toMatchObject({ code: 'disk_low' })
     world.space.full = false
-    const [, second] = world.agents
-    if (second) second.peers.unreachable = true
-    await expect(log()).rejects.toMatchObject({ code: 'node_unreachable' })
     world.finish(task)
     await expect(log()).rejects.toMatchObject({ code: 'conflict' })
-  })
-
-  it('sent to a node that does not run the attempt are refused there', async () => {
-    const [task = ''] = world.submit('exp-1')
-    world.run('exp-1', 'node-2')
-    const append = (attempt: number, node: string) =>
-      world.cluster.peers.request(node, {
-        method: 'POST',
-        path: '/metrics-append',
-        body: JSON.stringify({ task, attempt, points: [{ k: 'a', v: 1, n: 0, t: '2026-03-01T08:00:00Z' }] }),
-      })
-    await expect(append(1, 'node-3')).rejects.toMatchObject({ code: 'stale_attempt' })
-    await expect(append(7, 'node-2')).rejects.toMatchObject({ code: 'stale_attempt' })
-    const { body } = await append(1, 'node-2')
-    body.destroy()
   })
 })
 

@@ -18,6 +18,8 @@ import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import type { PageQuery } from '../../api/paging.ts'
 import { authorizePut, findResource } from '../../api/resources.ts'
+import { callerOf, confinedError, reaches } from '../../api/tracking/caller.ts'
+import type { RunFiles } from '../../api/tracking/files.ts'
 import {
   archiveDownload,
   type Download,
@@ -38,9 +40,11 @@ type VersionRef = ReturnType<typeof splitModelRef>
 /** The model operations that the generic resource service lacks. */
 export class ModelService {
   readonly #deps: ServiceDeps
+  readonly #runFiles: RunFiles
   readonly #registering = new UserSlots(2, 'model registrations in progress on one agent', 32)
 
-  constructor(deps: ServiceDeps) {
+  constructor(deps: ServiceDeps, runFiles: RunFiles) {
+    this.#runFiles = runFiles
     this.#deps = deps
   }
 
@@ -64,10 +68,20 @@ export class ModelService {
     { from, ...fields }: ModelRegistration,
     idempotencyKey?: string,
   ) {
-    await authorizePut(this.#deps.cluster, actor, 'model', model, fields.team ?? null)
-    return this.#registering.run(actor, async () =>
-      addVersion(this.#deps, actor, model, await contentOf(this.#deps, actor, from), fields, idempotencyKey),
-    )
+    const { cluster } = this.#deps
+    // A task can register only the files of a run.
+    const caller = 'run' in from ? callerOf(cluster.state(), actor, 'model:create') : undefined
+    const user = caller?.user ?? actor
+    const team = caller?.isConfined ? caller.job?.workload.spec.team : fields.team
+    const { before } = await authorizePut(cluster, user, 'model', model, team ?? null)
+    if (caller?.isConfined && !(before ? reaches(caller, before) : team))
+      throw confinedError(`model ${model}`)
+    return this.#registering.run(user, async () => {
+      const content = await ('run' in from
+        ? this.#runFiles.asVersion(actor, from.run, from.path)
+        : contentOf(this.#deps, actor, from))
+      return addVersion(this.#deps, user, model, content, { ...fields, team }, idempotencyKey)
+    })
   }
 
   async edit(actor: Actor, ref: VersionRef, patch: ModelVersionPatch): Promise<ModelVersion> {

@@ -32,7 +32,7 @@ import { readManifest } from '../../store/trees/manifest.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { detectFormat } from './format.ts'
 
-type From = ModelRegistration['from']
+type From = Exclude<ModelRegistration['from'], { run: string }>
 
 /** The files of a new version. `tree.stored` counts against the storage quota of the model's owner. */
 export interface VersionContent {

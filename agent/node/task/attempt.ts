@@ -25,6 +25,7 @@ export interface Finished {
   readonly artifacts: StoredOutput | null
   readonly log: StoredOutput | null
   readonly metrics: StoredOutput | null
+  readonly results?: Record<string, number> | undefined
   /** Set when the outputs could not be saved: where they are on this host, and why. */
   readonly rescued: { readonly folder: string; readonly why: string } | null
 }
@@ -133,7 +134,7 @@ export class Attempt {
     if (!this.#record.exit) throw new Error('an attempt without an end cannot be reported')
     // The violation may have been amended after the exit, with the files that were deleted.
     const exit = violation ? { ...this.#record.exit, failure: violation } : this.#record.exit
-    const { rescued, artifacts, log, metrics } = finished
+    const { rescued, artifacts, log, metrics, results } = finished
     const plain = outcomeOf({ ...exit, oomKilled: exit.oomKilled || !!this.#record.oomKilled }, stopped, {
       resources: this.task.resources,
       timeoutSeconds: this.limitSeconds(),
@@ -160,6 +161,7 @@ export class Attempt {
       artifacts,
       log,
       metrics,
+      ...(results && { results }),
     }
   }
 }

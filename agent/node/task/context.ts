@@ -20,6 +20,7 @@ export interface TaskUse {
   /** Cores that were busy for it since the look before. */
   readonly cpu: number
   readonly memory: number
+  readonly results?: Record<string, number> | undefined
 }
 
 /** The newest use of each task that runs here, by its id. */
@@ -66,6 +67,8 @@ export interface RunnerContext {
   readonly secretFor?: ((asked: TaskSecret) => Promise<string>) | undefined
   /** What tasks use now, for those who look at this node. */
   readonly uses?: TaskUses | undefined
+  /** Returns the last values of a task's metrics. Never rejects. */
+  readonly resultsOf?: ((task: TaskRow) => Promise<TaskUse['results']>) | undefined
   /** As last read. */
   readonly gpuUse?: ((uuid: string) => GpuUse | undefined) | undefined
   /** Keeps the leases of this node; absent where there are none to keep. */

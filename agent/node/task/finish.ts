@@ -4,7 +4,6 @@ import type { StreamKey } from '../../store/store.ts'
 import { timeLimited } from '../../time-limit.ts'
 import type { Attempt, Finished } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
-import { lastMetrics } from './last-metrics.ts'
 import { appendNotes } from './notes.ts'
 import { collectOutputs, hasOutputs } from './outputs.ts'
 
@@ -29,11 +28,12 @@ export async function finish(
   // The attempt holds its resources until everything is saved, so these run concurrently.
   const [outputs, metrics] = await Promise.all([
     saveOutputs(attempt, context, isUrgent, signal),
-    sealMetrics({ ...key, kind: 'metrics' }, context, signal),
+    seal({ ...key, kind: 'metrics' }, context, signal),
     pending,
   ])
   signal.throwIfAborted()
-  return { ...outputs, metrics, log: await seal({ ...key, kind: 'log' }, context, signal) }
+  const results = await context.resultsOf?.(attempt.task)
+  return { ...outputs, metrics, results, log: await seal({ ...key, kind: 'log' }, context, signal) }
 }
 
 async function saveOutputs(
@@ -62,17 +62,6 @@ async function saveOutputs(
         rescued: { folder: await folders.rescue(id, number), why: (error as Error).message },
       }
     }
-}
-
-/** Also returns the last value of each metric, which lists show. */
-async function sealMetrics(
-  key: StreamKey,
-  context: RunnerContext,
-  signal: AbortSignal,
-): Promise<StoredOutput | null> {
-  const sealed = await seal(key, context, signal)
-  const last = sealed && (await lastMetrics(key, context.streams).catch(() => undefined))
-  return sealed && last ? { ...sealed, last } : sealed
 }
 
 async function seal(

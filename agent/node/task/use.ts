@@ -10,13 +10,13 @@ interface Look extends TaskCounters {
   readonly at: number
 }
 
-type Context = Pick<RunnerContext, 'runtime' | 'streams' | 'uses' | 'gpuUse' | 'log'>
+type Context = Pick<RunnerContext, 'runtime' | 'streams' | 'uses' | 'gpuUse' | 'resultsOf' | 'log'>
 
 /** Samples the resource usage of a running attempt and saves it with its metrics. Failures do not affect the task. */
 export async function keepUse(
   { task, record }: Attempt,
   found: Found,
-  { runtime, streams, uses, gpuUse, log }: Context,
+  { runtime, streams, uses, gpuUse, resultsOf, log }: Context,
   signal: AbortSignal,
 ): Promise<void> {
   if (!runtime.counters) return
@@ -34,7 +34,11 @@ export async function keepUse(
           ...pointsOf(before, now),
           ...task.gpus.flatMap((uuid, at) => gpuPoints(at, gpuUse?.(uuid))),
         ]
-        uses?.set(task.id, { cpu: coresOf(before, now), memory: now.memory })
+        uses?.set(task.id, {
+          cpu: coresOf(before, now),
+          memory: now.memory,
+          results: await resultsOf?.(task),
+        })
         const [n, t] = [Math.round(seconds), new Date().toISOString()]
         const records = points.map(([k, v]): MetricRecord => ({ k, v, n, t }))
         await streams

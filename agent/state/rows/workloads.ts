@@ -94,8 +94,6 @@ export interface StoredOutput {
   /** Digest of the tree's manifest, or of the sealed stream. */
   readonly sha256: string
   readonly holders: readonly string[]
-  /** Of metrics: the last value of each that its command logged. */
-  readonly last?: Readonly<Record<string, number>>
   /** For trees: the total size of the blobs, in bytes. */
   readonly stored?: number
   /** For trees: all changes up to this time are included, by the clock of the saving node. */
@@ -105,7 +103,7 @@ export interface StoredOutput {
 }
 
 /** A tree that a node has saved. */
-export type StoredTree = Required<Omit<StoredOutput, 'last' | 'previous'>>
+export type StoredTree = Required<Omit<StoredOutput, 'previous'>>
 
 export interface TaskRow extends Versioned {
   readonly id: string
@@ -129,6 +127,8 @@ export interface TaskRow extends Versioned {
   readonly artifacts: StoredOutput | null
   readonly log: StoredOutput | null
   readonly metrics: StoredOutput | null
+  /** The last values of up to 12 metrics, as of the end of its latest attempt. */
+  readonly results?: Readonly<Record<string, number>>
   /** Which GPUs it takes, beside how many. */
   readonly gpu?: GpuNeed
   /** What shares or slices of GPUs come to in whole ones, since its newest placement. Absent: it takes whole ones. */

@@ -21,15 +21,16 @@ export function storageOf(state: State, user: string): { used: number; limit: nu
   }
 }
 
-/** Returns a user's stored bytes by kind. Outputs include logs and metrics, also of archived workloads. */
+/** Returns a user's stored bytes by kind. Outputs include logs and runs, also of archived workloads. */
 export function storageParts(
   state: State,
   user: string,
 ): Record<'uploads' | 'outputs' | 'volumes' | 'models', number> {
   const archived = state.archive.first()?.stored.find(([owner]) => owner === user)?.[1] ?? 0
+  const runs = state.tracking.first()?.usage.find(([owner]) => owner === user)?.[1] ?? 0
   return {
     uploads: uploadsByUser(state).get(user, 0),
-    outputs: outputsByUser(state).get(user, 0) + archived,
+    outputs: outputsByUser(state).get(user, 0) + archived + runs,
     volumes: volumeBytesOf(state, user),
     models: modelBytesOf(state, user),
   }

@@ -37,12 +37,17 @@ export function report(tx: Transaction, command: TaskReport): void {
   if (!forward) return
   const seen = merge(task, { ...command, ...beginOf(tx, task, command) })
   if (command.image_id !== undefined && command.image_id !== task.image_id) noteUse(tx, command.image_id)
-  const { state, reason = null } = command
+  const { state, reason = null, results } = command
   if (state === 'Succeeded' || state === 'Failed' || state === 'Stopped') {
     const finished_at = command.finished_at ?? tx.at
     // Its runtime may tell its end a moment before its begin, and a host's clock may have been ahead.
     const started_at = seen.started_at && seen.started_at > finished_at ? finished_at : seen.started_at
-    const ended = { ...withFinalOutputs(tx, seen, command), started_at, finished_at }
+    const ended = {
+      ...withFinalOutputs(tx, seen, command),
+      started_at,
+      finished_at,
+      ...(results && { results }),
+    }
     if (reason?.code === 'mount_unavailable') return mountUnavailable(tx, ended, command.node, reason)
     const loss = lossOf(tx, command)
     return loss ? lose(tx, ended, loss) : endAttempt(tx, ended, { state, reason })

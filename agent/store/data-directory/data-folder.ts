@@ -61,6 +61,7 @@ const ours = new Set<string>([
   lockFile,
   removedFile,
   'tls',
+  'tracking',
   'peers.json',
   'peers-learned.json',
   ...parts,

@@ -68,6 +68,10 @@ export class Connection {
     return Number(this.#prepared(sql).run(...values).lastInsertRowid)
   }
 
+  exec(sql: string): void {
+    this.#db.exec(sql)
+  }
+
   /** Runs `work` on one version of the data, and undoes its changes if it throws. Calls can be nested. */
   transaction<T>(work: () => T): T {
     this.#deadline = performance.now() + querySeconds * 1000

@@ -3,11 +3,15 @@ import type { StoredFile } from '../../state/rows/tracking.ts'
 import type { Connection } from './connection.ts'
 
 /** The bounds of the paths in a directory. "0" is the character after "/", and a blob sorts after every text. */
-const inside = (path: string) => (path ? ([`${path}/`, `${path}0`] as const) : (['', Buffer.alloc(1)] as const))
+const inside = (path: string) =>
+  path ? ([`${path}/`, `${path}0`] as const) : (['', Buffer.alloc(1)] as const)
 
 export function selectFiles(db: Connection, where: string, ...values: (string | number | Buffer)[]) {
   return db
-    .all<StoredFile & { holders: string }>(`SELECT path, sha256, bytes, holders FROM files WHERE ${where}`, ...values)
+    .all<StoredFile & { holders: string }>(
+      `SELECT path, sha256, bytes, holders FROM files WHERE ${where}`,
+      ...values,
+    )
     .map((row): StoredFile => ({ ...row, holders: row.holders.split(',') }))
 }
 
@@ -16,7 +20,14 @@ export const fileOf = (db: Connection, run: number, path: string): StoredFile | 
 
 /** Returns the files at every depth of a directory ("" is the top), by path. */
 export const filesIn = (db: Connection, run: number, path: string, limit: number, after = ''): StoredFile[] =>
-  selectFiles(db, 'run = ? AND path > max(?, ?) AND path < ? ORDER BY path LIMIT ?', run, after, ...inside(path), limit)
+  selectFiles(
+    db,
+    'run = ? AND path > max(?, ?) AND path < ? ORDER BY path LIMIT ?',
+    run,
+    after,
+    ...inside(path),
+    limit,
+  )
 
 /** Returns the files and directories in a directory that follow the entry `after`. */
 export function childrenOf(db: Connection, run: number, path: string, limit: number, after = ''): RunFile[] {

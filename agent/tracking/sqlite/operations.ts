@@ -44,7 +44,9 @@ const operations = {
   series: (db: Connection, runs: readonly string[], key: string, window: Window) =>
     runs.flatMap((run) => {
       const row = byId(seriesOf)(db, run, key)
-      return row ? [{ run, key, count: row.count, start_time: row.min_time, points: sample(db, row, window) }] : []
+      return row
+        ? [{ run, key, count: row.count, start_time: row.min_time, points: sample(db, row, window) }]
+        : []
     }),
 
   /** Returns up to 1,000 series. If several runs of a task have a key, the newest one counts. */
@@ -93,7 +95,9 @@ const operations = {
 
   usage: (db: Connection) =>
     db
-      .all<{ owner: string; total: number }>('SELECT owner, bytes + file_bytes AS total FROM usage WHERE total ORDER BY owner')
+      .all<{ owner: string; total: number }>(
+        'SELECT owner, bytes + file_bytes AS total FROM usage WHERE total ORDER BY owner',
+      )
       .map(({ owner, total }) => [owner, total] as const),
 
   hasRuns: (db: Connection, workload: string, task: string) =>
@@ -126,4 +130,7 @@ export function perform(db: Connection, name: Operation, args: unknown[]): unkno
 export const failureOf = (error: unknown) =>
   error instanceof ProblemError
     ? { problem: error.toProblem() }
-    : { error: String(error), isCorrupt: [11, 26].includes(((error as { errcode?: number }).errcode ?? 0) & 0xff) }
+    : {
+        error: String(error),
+        isCorrupt: [11, 26].includes(((error as { errcode?: number }).errcode ?? 0) & 0xff),
+      }

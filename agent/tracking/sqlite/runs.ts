@@ -36,7 +36,10 @@ export function runOf(db: Connection, id: string, keys?: readonly string[]): Sto
   if (!header) return undefined
   const where = `run = ? ${keys ? 'AND key IN (SELECT value FROM json_each(?))' : ''}`
   const values = keys ? [header.n, JSON.stringify(keys)] : [header.n]
-  const series = db.all<SeriesRow>(`SELECT key, last, step, time, min, max, count FROM series WHERE ${where}`, ...values)
+  const series = db.all<SeriesRow>(
+    `SELECT key, last, step, time, min, max, count FROM series WHERE ${where}`,
+    ...values,
+  )
   const value = (stored: number | null) => jsonValue(stored ?? NaN)
   return {
     ...header,

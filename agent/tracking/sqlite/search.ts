@@ -92,21 +92,32 @@ function locate({ kind, key }: Column, bind: Bind) {
     return { value: `value ->> '${key}'`, isNumber: false, select }
   }
   if (kind === 'param' || kind === 'tag')
-    return { value: 'value', isNumber: false, select: from(`fields WHERE kind = '${kind}' AND key = ${bind(key)}`) }
-  return { value: kind === 'metric' ? 'last' : kind, isNumber: true, select: from(`series WHERE key = ${bind(key)}`) }
+    return {
+      value: 'value',
+      isNumber: false,
+      select: from(`fields WHERE kind = '${kind}' AND key = ${bind(key)}`),
+    }
+  return {
+    value: kind === 'metric' ? 'last' : kind,
+    isNumber: true,
+    select: from(`series WHERE key = ${bind(key)}`),
+  }
 }
 
 function conditionSql(condition: Condition, numericParams: boolean, bind: Bind): string {
   const { kind, key, operator, value: wanted } = condition
   const { value, isNumber, select } = locate(condition, bind)
-  const refuse = (rule: string) => invalidSearch(`Invalid filter: ${key.slice(0, 100)} must be compared ${rule}.`)
+  const refuse = (rule: string) =>
+    invalidSearch(`Invalid filter: ${key.slice(0, 100)} must be compared ${rule}.`)
   const isComparison = /^[!=<>]/.test(operator)
   if (numericParams && kind === 'param' && typeof wanted === 'number' && isComparison)
     return select(`number ${operator} ${bind(wanted)}`)
   if (isNumber) {
     if (typeof wanted !== 'number' || !isComparison) throw refuse('with a number, by =, !=, <, <=, > or >=')
     // NaN differs from every number.
-    return select(`${value} ${operator === '!=' && kind !== 'attribute' ? 'IS NOT' : operator} ${bind(wanted)}`)
+    return select(
+      `${value} ${operator === '!=' && kind !== 'attribute' ? 'IS NOT' : operator} ${bind(wanted)}`,
+    )
   }
   if (wanted === null) return `${select(value)} ${operator}`
   if (Array.isArray(wanted)) return select(`${value} ${operator} ${listOf(wanted, bind)}`)

@@ -29,7 +29,9 @@ export function applyBatches(db: Connection, batches: readonly TrackingBatchRow[
         return null
       } catch (error) {
         if (isLocalFailure(error)) throw error
-        return (error instanceof ProblemError ? error : new ProblemError('internal', String(error))).toProblem()
+        return (
+          error instanceof ProblemError ? error : new ProblemError('internal', String(error))
+        ).toProblem()
       }
     })
   })
@@ -81,9 +83,13 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     let other = filesIn(db, run.n, path, 1)[0]
     for (let at = parentOf(path); at; at = parentOf(at)) other ??= fileOf(db, run.n, at)
     if (other)
-      throw new ProblemError('conflict', `Cannot store ${path}, because the run has the file ${other.path}.`, {
-        hint: 'A file and a directory cannot have the same name. Choose another path.',
-      })
+      throw new ProblemError(
+        'conflict',
+        `Cannot store ${path}, because the run has the file ${other.path}.`,
+        {
+          hint: 'A file and a directory cannot have the same name. Choose another path.',
+        },
+      )
     const before = fileOf(db, run.n, path)
     db.run('REPLACE INTO files VALUES (?, ?, ?, ?, ?)', run.n, path, sha256, bytes, holders.join())
     const row = before ? {} : { files: 1, data_bytes: sizeOf(path) }
@@ -152,13 +158,24 @@ function setFields(db: Connection, { n, kind: runKind }: RunHeader, fields: read
       ...[n, kind, key],
     )
     if (kind === 'param' && before !== undefined && before !== value?.toWellFormed())
-      throw new ProblemError('conflict', `Parameter ${key} already has the value "${before.slice(0, 100)}".`, {
-        hint: 'Parameters cannot be changed. Start a new run, or use a tag.',
-      })
+      throw new ProblemError(
+        'conflict',
+        `Parameter ${key} already has the value "${before.slice(0, 100)}".`,
+        {
+          hint: 'Parameters cannot be changed. Start a new run, or use a tag.',
+        },
+      )
     if (before !== undefined) added -= sizeOf(key + before)
     if (value === null) continue
     added += sizeOf(key + value)
-    db.run('INSERT INTO fields VALUES (?, ?, ?, ?, ?)', n, kind, key, value.trim() ? Number(value) : null, value)
+    db.run(
+      'INSERT INTO fields VALUES (?, ?, ?, ?, ?)',
+      n,
+      kind,
+      key,
+      value.trim() ? Number(value) : null,
+      value,
+    )
     if (runKind === 'run' && kind === 'tag' && key === nameTag)
       db.run('UPDATE runs SET name = ? WHERE n = ?', value.slice(0, 500), n)
   }

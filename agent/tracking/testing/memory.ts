@@ -10,5 +10,9 @@ export function trackingInMemory(cluster: Cluster): TrackingStore {
   let db: Connection | undefined
   const call = async (name: Operation, ...args: unknown[]) =>
     structuredClone(perform((db ??= new Connection(':memory:')), name, args))
-  return new TrackingStore(cluster, { isCorrupt: false, call } as RunDatabase, pino({ level: 'warn' }))
+  return new TrackingStore(
+    cluster,
+    { isCorrupt: false, call } as unknown as RunDatabase,
+    pino({ level: 'warn' }),
+  )
 }

@@ -16,6 +16,7 @@ const next_page_token = z.string().nullable()
 const file = z.object({ path: ArtifactPath.max(1024) })
 const FilesQuery = file.partial().extend({
   ...page,
+  page_token: z.string().max(5000).optional(),
   list: z.enum(['children', 'files']).default('children').describe('`files` lists the files at every depth.'),
 })
 const Keys = z.object({

@@ -9,6 +9,7 @@ export const shippedFiles = {
   copier: path.join(lib, 'copier.js'),
   shim: path.join(lib, 'shim.js'),
   pathWalker: path.join(lib, 'path-walker.js'),
+  trackingWorker: path.join(lib, 'tracking-worker.js'),
   pythonServer: path.join(lib, 'model_server.py'),
   tools: path.join(lib, 'tools'),
   pythonSdk: path.join(lib, 'python'),

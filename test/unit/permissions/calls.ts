@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { exampleBodies, exampleParams } from '../../../agent/kinds/testing/examples.ts'
 import { releaseBundle } from '../../../agent/api/testing/releases.ts'
 import type { routes } from '../../../contract/api/routes.ts'
-import { archive, directory, idOf, type Object } from './users.ts'
+import { archive, directory, idOf, type Object, privateRun } from './users.ts'
 
 export type RouteName = keyof typeof routes
 
@@ -107,6 +107,13 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'models.import': () => ({ body: { source: 'hf://org/repo', hub: 'https://hub.invalid' } }),
   'models.edit_version': () => ({ body: { stage: 'Staging' } }),
   'models.set_alias': () => ({ body: { version: 1 } }),
+  'runs.search': () => ({ body: {} }),
+  'runs.series': () => ({ body: { runs: [privateRun], key: 'loss' } }),
+  'runs.create': () => ({ body: { project: 'ana/example' } }),
+  'runs.edit': () => ({ body: { name: 'renamed' } }),
+  'runs.log': () => ({ body: { params: { seed: '1' } } }),
+  'runs.download': () => ({ query: { path: 'notes.txt' } }),
+  'runs.upload': () => ({ query: { path: 'notes.txt' }, bytes: Buffer.from('new') }),
   'volumes.delete_conflict': () => ({ params: { conflict: '1' } }),
   'endpoints.edit': () => ({ body: { max_replicas: 2 } }),
   'endpoints.rollback': () => ({ body: { revision: 1 } }),
@@ -135,6 +142,7 @@ export const usual = (object: Object): Readonly<Record<string, string>> => ({
   reservation: 'res-1',
   ...exampleParams('ana/example'),
   version: '1',
+  run: privateRun,
   alias: 'champion',
   session: 'ana/lab',
   user: 'ana',

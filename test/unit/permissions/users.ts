@@ -1,3 +1,4 @@
+import { allProjects } from '../../../agent/state/projects.ts'
 import { gitDiffPath } from '../../../contract/index.ts'
 import { putExamples } from '../../../agent/kinds/testing/examples.ts'
 import { Readable } from 'node:stream'
@@ -31,6 +32,8 @@ export type Object = (typeof objects)[number]
 /** What it is called in the cluster; found in an answer, it tells that there is such an experiment. */
 export const idOf = (object: Object): string => `exp-${object}`
 
+export const privateRun = 'run-of-ana'
+
 /** Of the first node; each is held by a task. */
 export const gpuIds = objects.flatMap((object) => [`GPU-${object}-0`, `GPU-${object}-1`])
 
@@ -40,6 +43,7 @@ export const known: Readonly<Record<string, readonly Caller[]>> = {
   [idOf('team')]: ['viewer', 'member', 'owner', 'team admin', 'admin'],
   [idOf('other')]: ['member of another team', 'admin'],
   'ana/s3': ['owner', 'admin'],
+  [privateRun]: ['owner', 'admin', 'task token'],
   'tok-old': ['owner', 'admin'],
   'tok-narrow': ['owner', 'admin', 'token of narrower scope'],
 }
@@ -80,6 +84,7 @@ export async function openScene(): Promise<Scene> {
   world.log.propose({ type: 'identityProvider.put', name: 'lab', settings: directory }, { kind: 'system' })
   await putExamples(served.services, { kind: 'user', name: 'ana', role: 'member' }, 'example')
   world.addSession('ana', 'lab')
+  await addRun(served)
   await served.services.registries.add(admin, { host: 'registry.example', insecure: false })
   await served.services.queues.reserve(admin, {
     name: 'res-1',
@@ -117,6 +122,12 @@ export async function openScene(): Promise<Scene> {
       'task token': running[0],
     },
   }
+}
+
+async function addRun({ world, services: { runs, runFiles } }: Served): Promise<void> {
+  const caller = runs.writer({ kind: 'user', name: 'ana', role: 'member' })
+  for (const project of allProjects(world.log.state)) await runs.start(caller, project, { id: privateRun })
+  await runFiles.upload(caller.user, privateRun, 'notes.txt', Readable.from([Buffer.from('notes')]))
 }
 
 /** On each GPU a process of the task that holds it. */

@@ -1,0 +1,158 @@
+import { Readable } from 'node:stream'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import type { Actor, UserActor } from '../../../contract/index.ts'
+import { type RunData, RunSearch } from '../../../contract/tracking/run.ts'
+import { storageOf } from '../../state/rules/storage.ts'
+import { endRuns, publishUsage, purgeRuns } from '../../tracking/maintenance.ts'
+import type { TrackingStore } from '../../tracking/store.ts'
+import { createServices, type Services } from '../index.ts'
+import { admin, World } from '../testing/world.ts'
+
+const ana: UserActor = { kind: 'user', name: 'ana', role: 'member' }
+const bob: UserActor = { ...ana, name: 'bob' }
+let world: World
+let api: Services
+let store: TrackingStore
+beforeEach(async () => {
+  world = await World.create()
+  for (const { name } of [ana, bob]) world.addUser(name)
+  const deps = world.deps()
+  store = deps.tracking
+  api = createServices(deps)
+})
+afterEach(async () => {
+  await api.close()
+  await world.close()
+})
+
+const loss = (...values: (number | 'NaN')[]) =>
+  values.map((value, step) => ({ key: 'loss', value, step, time: 1 }))
+async function logged(name: string, data: RunData = {}, actor: Actor = ana): Promise<string> {
+  const { id } = await api.runs.create(actor, { project: 'ana/vision', name, start_time: world.now-- })
+  await api.runs.log(actor, id, data)
+  return id
+}
+const names = async (query: Partial<RunSearch> = {}, actor: Actor = ana) =>
+  (await api.runQueries.search(actor, RunSearch.parse(query))).items.map(({ name }) => name).join('')
+const upload = (id: string, path: string, text = path) =>
+  api.runFiles.upload(ana, id, path, Readable.from([Buffer.from(text)]))
+const refused = (call: Promise<unknown>, code: string) => expect(call).rejects.toMatchObject({ code })
+
+function taskOf(workload: string, more: Parameters<World['submit']>[1] = {}) {
+  const [task = ''] = world.submit(workload, { owner: 'ana', ...more })
+  world.run(workload)
+  return { kind: 'task', task, workload, attempt: 1 } as const
+}
+
+describe('a search', () => {
+  beforeEach(async () => {
+    await logged('a', { params: { size: '128', net: "it's*" }, metrics: loss(1, 5) })
+    await logged('b', { params: { size: '64', net: 'ResNet' }, metrics: loss(3, 2) })
+    await logged('c')
+    await logged('d', { metrics: loss('NaN') })
+  })
+
+  it.each([
+    ['metrics.loss < 3', 'b'],
+    ['min.loss <= 1e0', 'a'],
+    ['metrics.`loss` != 2', 'ad'],
+    ['params.size > 100', 'a'],
+    ["params.net LIKE 'res%'", ''],
+    ["params.net ilike 'res%' and run_name IN ('a', 'b')", 'b'],
+    ["params.net LIKE '%''s*'", 'a'],
+    ['params.net IS NULL', 'cd'],
+  ])('filters by %s', async (filter, found) => expect(await names({ filter })).toBe(found))
+
+  it.each([
+    ['metrics.loss', 'badc'],
+    ['metrics.loss DESC', 'abdc'],
+    ['params.size', 'bacd'],
+  ])('sorts by %s', async (order, found) => expect(await names({ order_by: [order] })).toBe(found))
+
+  it.each([
+    'loss < 1',
+    "metrics.loss = 'a'",
+    'metrics.a < 1 OR metrics.b < 1',
+    "params.a = 'b",
+    "constructor = 'a'",
+  ])('refuses %s', (filter) => refused(names({ filter }), 'invalid_request'))
+})
+
+it('stores nothing of a request that changes a parameter', async () => {
+  const id = await logged('a', { params: { lr: '1' } })
+  await refused(api.runs.log(ana, id, { params: { seed: '1', lr: '2' }, metrics: loss(1) }), 'conflict')
+  const { params, metrics } = await api.runs.get(ana, id)
+  expect([params, metrics]).toEqual([{ lr: '1' }, {}])
+})
+
+it('lets a user with the level run log only their own runs', async () => {
+  const id = await logged('a')
+  expect(await names({}, bob)).toBe('')
+  await api
+    .resources('project')
+    .share(ana, 'vision', { visibility: 'private', shares: [{ with: 'user:bob', level: 'run' }] })
+  await logged('b', {}, bob)
+  expect(await names({}, bob)).toBe('ab')
+  await refused(api.runs.edit(bob, id, { deleted: true }), 'forbidden')
+})
+
+it("gives a task its owner's runs, unless other users can get its token", async () => {
+  const id = await logged('a')
+  const shared = taskOf('exp-2', {
+    sharing: { visibility: 'private', shares: [{ with: 'user:bob', level: 'write' }] },
+  })
+  await logged('b', {}, shared)
+  expect(await names({}, taskOf('exp-1'))).toBe('ab')
+  expect(await names({}, shared)).toBe('b')
+  await refused(api.runs.get(shared, id), 'not_found')
+  expect(await names({}, taskOf('exp-3', { owner: 'admin' }))).toBe('')
+})
+
+it('ends a run with its task', async () => {
+  const task = taskOf('exp-1')
+  const { id } = await api.runs.get(task, 'self')
+  await endRuns(world.cluster, store)
+  expect(await api.runs.get(ana, id)).toMatchObject({ status: 'RUNNING', job: { command: ['true'] } })
+  world.finish(task.task)
+  await endRuns(world.cluster, store)
+  expect(await api.runs.get(ana, id)).toMatchObject({ status: 'FINISHED', project: 'ana/default' })
+})
+
+it('lists directories page by page, and registers one as a model', async () => {
+  const id = await logged('a')
+  for (const path of ['m/x/a.onnx', 'm.txt', 'm0', 'm/b']) await upload(id, path)
+  await refused(upload(id, 'm0/c'), 'conflict')
+  const first = await api.runFiles.list(ana, id, { list: 'children', page_size: 2 })
+  const rest = await api.runFiles.list(ana, id, {
+    list: 'children',
+    page_size: 2,
+    page_token: first.next_page_token ?? '',
+  })
+  expect([...first.items, ...rest.items].map(({ path }) => path)).toEqual(['m.txt', 'm', 'm0'])
+  const from = { run: id, path: 'm' }
+  expect(await api.models.register(ana, 'net', { from })).toMatchObject({ files: 2, source: from })
+  await refused(api.models.register(bob, 'net', { from }), 'not_found')
+})
+
+it('counts runs against the storage quota, and frees them with their project', async () => {
+  const id = await logged('a', { metrics: loss(1, 2) })
+  world.log.propose(
+    { type: 'quota.put', subject: 'user:ana', change: { limits: { storage: 10_000 } } },
+    admin,
+  )
+  await upload(id, 'one', 'x'.repeat(6000))
+  await refused(upload(id, 'two', 'y'.repeat(6000)), 'storage_quota_exceeded')
+  await publishUsage(world.cluster, store)
+  expect(storageOf(world.log.state, 'ana').used).toBeGreaterThan(6000)
+  await api.resources('project').delete(ana, 'vision')
+  await purgeRuns(world.cluster, store)
+  expect([await store.read('usage'), await store.read('blobs', '')]).toEqual([[], []])
+})
+
+it('retains a deleted run for 30 days', async () => {
+  await api.runs.edit(ana, await logged('a'), { deleted: true })
+  await purgeRuns(world.cluster, store, world.now + 29 * 86_400_000)
+  expect(await names({ deleted: true })).toBe('a')
+  await purgeRuns(world.cluster, store, world.now + 31 * 86_400_000)
+  expect(await names({ deleted: true })).toBe('')
+})

@@ -1,0 +1,70 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pino } from 'pino'
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
+import type { ClusterDouble } from '../api/testing/cluster-double.ts'
+import { World } from '../api/testing/world.ts'
+import { maxBacklog, trackingOf } from '../state/rules/tracking.ts'
+import { DiskDatabase } from './database.ts'
+import { trimBatches } from './maintenance.ts'
+import { TrackingStore } from './store.ts'
+
+let world: World
+beforeEach(async () => void (world = await World.create()))
+afterEach(() => world.close())
+
+async function open(agent: number): Promise<TrackingStore> {
+  const data = await mkdtemp(join(tmpdir(), 'tracking-'))
+  const db = await DiskDatabase.open(data)
+  const store = new TrackingStore(world.agents[agent] as ClusterDouble, db, pino({ level: 'silent' }))
+  onTestFinished(async () => {
+    await store.replica.stop()
+    await db.close()
+    await rm(data, { recursive: true })
+  })
+  return store
+}
+
+const run = {
+  kind: 'run',
+  project: 1,
+  owner: 'ana',
+  name: 'a',
+  status: 'RUNNING',
+  start_time: 0,
+  job: null,
+  source_run: null,
+} as const
+const create = (id: string) => ({ type: 'create', run: { ...run, id }, fields: [] }) as const
+const append = (id: string, bytes: number) =>
+  world.cluster.propose({ type: 'tracking.append', writes: [create(id)], bytes }, { kind: 'system' })
+
+it('trims only what a majority has saved, and a node that missed it copies a database', async () => {
+  const first = await open(0)
+  await append('a', maxBacklog + 1)
+  await first.replica.caughtUp()
+  await trimBatches(world.cluster, first)
+  await expect(first.write(create('b'))).rejects.toMatchObject({ code: 'busy' })
+  await (await open(1)).replica.caughtUp()
+  await trimBatches(world.cluster, first)
+  expect(world.log.state.trackingBatches.size).toBe(0)
+  await first.write(create('b'))
+  expect(await (await open(2)).read('counts')).toMatchObject([{ runs: 2 }])
+})
+
+it('retains a small backlog for a node that is restarting', async () => {
+  const stores = [await open(0), await open(1)] as const
+  await append('a', 1 << 20)
+  for (const store of stores) await store.replica.caughtUp()
+  await trimBatches(world.cluster, stores[0])
+  expect(trackingOf(world.log.state).trimmed).toBe(0)
+})
+
+it('puts concurrent writes into one log entry, and fails only the bad one', async () => {
+  const store = await open(0)
+  const writes = [create('a'), create('b'), { type: 'edit', id: 'x', change: {} } as const, create('c')]
+  const results = await Promise.allSettled(writes.map((write) => store.write(write)))
+  expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected', 'fulfilled'])
+  expect(world.log.state.trackingBatches.size).toBe(2)
+})

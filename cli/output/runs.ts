@@ -1,0 +1,63 @@
+import { formatDuration } from '../../contract/grammar/duration.ts'
+import type { MetricSummary, Run } from '../../contract/tracking/run.ts'
+import { type Column, plain, properties, table } from './table.ts'
+import { localTime } from './time.ts'
+
+const figure = (value: number | string) => String(Number(Number(value).toPrecision(6)))
+const own = <T>(values: Record<string, T>, key: string) =>
+  Object.hasOwn(values, key) ? values[key] : undefined
+
+/** Formats runs. Without `keys`, it shows three parameters that differ and three metrics. */
+export function runTable(runs: readonly Run[], keys?: readonly string[]): string {
+  const keysOf = (kind: 'params' | 'metrics') => [...new Set(runs.flatMap((run) => Object.keys(run[kind])))]
+  const differs = (key: string) => new Set(runs.flatMap(({ params }) => own(params, key) ?? [])).size > 1
+  const shown = keys ?? [...keysOf('params').filter(differs).slice(0, 3), ...keysOf('metrics').slice(0, 3)]
+  const valueOf = ({ metrics, params, tags }: Run, key: string) => {
+    const metric = own(metrics, key)
+    return metric ? figure(metric.last) : plain(own(params, key) ?? own(tags, key) ?? '-').slice(0, 40)
+  }
+  const columns: Column<Run>[] = [
+    { title: 'ID', cell: ({ id }) => id },
+    { title: 'NAME', cell: ({ name }) => plain(name).slice(0, 40) },
+    { title: 'PROJECT', cell: ({ project }) => project },
+    { title: 'STATUS', cell: ({ status }) => status },
+    ...shown.map((key) => ({ title: plain(key), cell: (run: Run) => valueOf(run, key) })),
+  ]
+  return table(columns, runs)
+}
+
+const metricColumns: Column<[string, MetricSummary]>[] = [
+  { title: 'METRIC', cell: ([key]) => plain(key) },
+  { title: 'LAST', cell: ([, { last }]) => figure(last) },
+  { title: 'MIN', cell: ([, { min }]) => figure(min) },
+  { title: 'MAX', cell: ([, { max }]) => figure(max) },
+  { title: 'STEP', cell: ([, { step }]) => String(step) },
+  { title: 'POINTS', cell: ([, { count }]) => String(count) },
+]
+
+export function describeRun(run: Run): string {
+  const { job, start_time, end_time } = run
+  const prefixed = (prefix: 'params' | 'tags') =>
+    Object.entries(run[prefix]).map(([key, value]) => [`${prefix}.${key}`, value.slice(0, 200)])
+  const pairs = [
+    ['run', `${run.name} (${run.id})`],
+    ['project', run.project],
+    ['owner', run.owner],
+    ['status', run.status + (run.deleted ? ' (deleted)' : '')],
+    ['reason', run.reason?.message],
+    ['started', localTime(start_time)],
+    ['duration', end_time === null ? '' : formatDuration(Math.max(0, end_time - start_time) / 1000)],
+    ['experiment', job?.experiment],
+    ['command', job?.command.join(' ')],
+    ['environment', job?.environment],
+    ['commit', job?.git?.commit],
+    ...run.models.map(({ name }) => ['model', `runs:/${run.id}/${name}`]),
+    ...prefixed('params'),
+    ...prefixed('tags'),
+  ]
+  const metrics = Object.entries(run.metrics)
+  const summary = properties(
+    pairs.flatMap(([key, value]) => (key && value ? [[plain(key), plain(value)] as const] : [])),
+  )
+  return metrics.length ? `${summary}\n${table(metricColumns, metrics)}` : summary
+}

@@ -1,0 +1,52 @@
+import { type Command, Option } from 'commander'
+import { memberOrigins } from '../connection/open.ts'
+import { print } from '../output/print.ts'
+import { verifiedOrigin } from '../serving/gateway.ts'
+import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
+import { createTemporaryToken } from './api-key.ts'
+
+const tracking = { name: 'submarine env', days: 30, scopes: ['project:*', 'model:*'] }
+
+const shells = {
+  sh: (name: string, value: string) => `export ${name}='${value.replaceAll("'", "'\\''")}'\n`,
+  powershell: (name: string, value: string) => `$env:${name} = '${value.replaceAll(/['‘-‛]/g, '$&$&')}'\n`,
+}
+
+export function envVerb(program: Command, tool: Tool): void {
+  const { terminal } = tool
+  verb(
+    program,
+    'env',
+    'Print the variables that connect MLflow to the cluster\n\nThey include a new token for projects, runs and models, which expires after 30 days.',
+  )
+    .addOption(
+      new Option('--shell <name>', 'Syntax of the output')
+        .choices(Object.keys(shells))
+        .default(process.platform === 'win32' ? 'powershell' : 'sh'),
+    )
+    .addHelpText(
+      'after',
+      '\nExamples:\n  eval "$(submarine env)"\n  submarine env --shell powershell | Invoke-Expression',
+    )
+    .action((options: CommonOptions & { shell: keyof typeof shells }) =>
+      connected(tool, options, async (connection) => {
+        const { client, transport } = connection
+        const members = await memberOrigins(client)
+        const { origin, ca } = await verifiedOrigin(terminal, connection, transport.answering ?? '', members)
+        const made = await createTemporaryToken(client, tracking)
+        if (!made)
+          terminal.err('warning: Cannot create a token, so the variables include your current one.\n')
+        const variables = {
+          MLFLOW_TRACKING_URI: `${origin}/mlflow`,
+          MLFLOW_TRACKING_TOKEN: made?.token ?? transport.token ?? '',
+          ...(ca && { MLFLOW_TRACKING_SERVER_CERT_PATH: ca }),
+          MLFLOW_DISABLE_TELEMETRY: 'true',
+        }
+        print(terminal, options.output, variables, () =>
+          Object.entries(variables)
+            .map(([name, value]) => shells[options.shell](name, value))
+            .join(''),
+        )
+      }),
+    )
+}

@@ -1,0 +1,125 @@
+import { mkdir, rename, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import type { Command } from 'commander'
+import type { Client } from '../../contract/api/client.ts'
+import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { isInside } from '../../contract/grammar/text.ts'
+import type { RunFile } from '../../contract/tracking/run.ts'
+import { print, printItem } from '../output/print.ts'
+import { describeRun, runTable } from '../output/runs.ts'
+import { type Column, plain, table } from '../output/table.ts'
+import { confirmIfInteractive } from '../prompt.ts'
+import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
+import { windowsName } from '../transfer/destination.ts'
+import { describeArguments } from './help.ts'
+import { integerOption, repeated } from './options.ts'
+import { collect } from './pages.ts'
+
+interface ListOptions extends CommonOptions {
+  project?: string[]
+  filter?: string
+  sort?: string[]
+  column?: string[]
+  deleted?: boolean
+  limit: number
+}
+
+export function runsVerbs(program: Command, tool: Tool): void {
+  const runs = program.command('runs').description('Search and manage tracked runs')
+  addList(runs, tool)
+  verb(runs, 'get <run>', 'Show a run with its parameters and metrics').action(
+    (run: string, options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const found = await client.call('runs.get', { params: { run } })
+        print(tool.terminal, options.output, found, () => describeRun(found))
+      }),
+  )
+  verb(runs, 'export <run> [metric]', 'Print every point of a run as CSV').action(
+    (run: string, key: string | undefined, options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const { body } = await client.raw('runs.export', { params: { run }, query: { key } })
+        for await (const text of body?.pipeThrough(new TextDecoderStream()) ?? []) tool.terminal.out(text)
+      }),
+  )
+  addFiles(runs, tool)
+  addDelete(runs, tool)
+  describeArguments(runs, { run: 'ID of the run', runs: 'IDs of the runs', metric: 'Metric (default: all)' })
+}
+
+function addList(runs: Command, tool: Tool): void {
+  verb(runs, 'list', 'List runs, newest first')
+    .option('--project <name>', 'Project, as NAME or OWNER/NAME (repeatable; default: all)', repeated)
+    .option('--filter <text>', 'Conditions, such as "metrics.loss < 0.1 AND params.lr > 0.01"')
+    .option('--sort <column>', 'Order, such as "metrics.accuracy DESC" or "min.loss" (repeatable)', repeated)
+    .option('--column <key>', 'Parameter, metric or tag to show (repeatable)', repeated)
+    .option('--deleted', 'List the deleted runs')
+    .option('--limit <number>', 'Maximum number of runs', integerOption(1, 100_000), 50)
+    .action((options: ListOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const { project: projects, filter, sort: order_by, deleted } = options
+        const keys = options.column?.map((key) => key.replace(/^(metrics|params|tags)\./, ''))
+        const body = { projects, filter, order_by, keys, deleted }
+        const page = await collect(
+          (next) => client.call('runs.search', { body: { ...body, ...next } }),
+          options.limit,
+        )
+        print(tool.terminal, options.output, page, () => runTable(page.items, keys))
+        if (page.next_page_token) tool.terminal.err('There are more runs. Use --limit to see them.\n')
+      }),
+    )
+}
+
+const fileColumns: Column<RunFile>[] = [
+  { title: 'PATH', cell: (file) => plain(file.path) },
+  { title: 'SIZE', cell: ({ bytes }) => formatBytes(bytes) },
+]
+
+function addFiles(runs: Command, tool: Tool): void {
+  const { terminal } = tool
+  verb(runs, 'files <run>', 'List or download the files of a run')
+    .option('--download <directory>', 'Download the files to a directory')
+    .action((run: string, { download, ...options }: CommonOptions & { download?: string }) =>
+      connected(tool, options, async ({ client }) => {
+        const page = await collect((next) =>
+          client.call('runs.files', { params: { run }, query: { ...next, list: 'files' } }),
+        )
+        if (download !== undefined)
+          for (const [at, file] of page.items.entries()) {
+            terminal.err(`Downloading ${plain(file.path)} (${at + 1} of ${page.items.length})\n`)
+            await saveFile(client, run, file.path, path.resolve(terminal.cwd, download))
+          }
+        print(terminal, options.output, page, () => table(fileColumns, page.items))
+      }),
+    )
+}
+
+async function saveFile(client: Client, run: string, file: string, directory: string): Promise<void> {
+  if (!isInside(file)) throw new Error(`Cannot save ${plain(file)}: the path leaves the directory.`)
+  const names = file.split('/').map((name) => (process.platform === 'win32' ? windowsName(name) : name))
+  const target = path.join(directory, ...names)
+  const partial = path.join(path.dirname(target), `.${crypto.randomUUID()}.part`)
+  const { body } = await client.raw('runs.download', { params: { run }, query: { path: file } })
+  await mkdir(path.dirname(target), { recursive: true })
+  await writeFile(partial, body ?? '')
+  await rename(partial, target)
+}
+
+function addDelete(runs: Command, tool: Tool): void {
+  const change =
+    (deleted: boolean) => (ids: string[], options: CommonOptions & { permanent?: true; yes?: true }) =>
+      connected(tool, options, async ({ client }) => {
+        if (options.permanent)
+          await confirmIfInteractive(tool.terminal, 'Delete these runs? This cannot be undone.', options.yes)
+        for (const run of ids) {
+          if (options.permanent) await client.call('runs.purge', { params: { run } })
+          else await client.call('runs.edit', { params: { run }, body: { deleted } })
+          const line = `${deleted ? 'Deleted' : 'Restored'} run ${plain(run)}.\n`
+          printItem(tool.terminal, options.output, { run, deleted }, () => line)
+        }
+      })
+  verb(runs, 'delete <runs...>', 'Delete runs; they can be restored for 30 days')
+    .option('--permanent', 'Delete their metrics, files and logged models now')
+    .option('--yes', 'Skip the confirmation prompt')
+    .action(change(true))
+  verb(runs, 'restore <runs...>', 'Restore deleted runs').action(change(false))
+}

@@ -1,0 +1,104 @@
+import { execFile } from 'node:child_process'
+import { readdir, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { runCli } from '../../cli/testing/run-cli.ts'
+import { type Agent, eventually, Lab } from './lab.ts'
+
+let lab: Lab
+let params: { run: string }
+let steps = 0
+beforeAll(async () => {
+  lab = await Lab.start()
+  params = { run: (await lab.client().call('runs.create', { body: { project: 'vision', name: 'long' } })).id }
+})
+afterAll(() => lab.stop())
+
+async function logBatches(count: number): Promise<void> {
+  for (let batch = 0; batch < count; batch++) {
+    const metrics = Array.from({ length: 1000 }, () => ({
+      key: 'loss',
+      step: steps,
+      value: ++steps,
+      time: steps,
+    }))
+    await lab.client().call('runs.log', { params, body: { metrics } })
+  }
+}
+
+async function expectAllPoints(agent: Agent): Promise<void> {
+  const get = () => lab.client(agent).call('runs.get', { params })
+  await eventually(`${agent.name} serves runs`, () => get().catch(() => false))
+  expect((await get()).metrics['loss']).toMatchObject({ count: steps, min: 1, last: steps })
+}
+
+async function cli(...args: string[]): Promise<string> {
+  const env = { SUBMARINE_ADDRESS: (await lab.leader()).url, SUBMARINE_TOKEN: lab.token }
+  const { code, stdout, stderr } = await runCli(args, { env, cwd: lab.folder })
+  expect(code, stderr).toBe(0)
+  return stdout
+}
+
+it('loses and doubles no point when the leader is killed, and the old leader catches up', async () => {
+  const leader = await lab.leader()
+  const logging = logBatches(60)
+  await eventually('points are being logged', () => steps > 5000)
+  await leader.kill()
+  await logging
+  await leader.start()
+  for (const agent of lab.agents) await expectAllPoints(agent)
+})
+
+it('replaces a damaged database with the copy of another node', async () => {
+  const agent = await lab.leader()
+  await agent.kill('SIGTERM')
+  await writeFile(join(agent.data, 'tracking/runs.db'), Buffer.alloc(8192, 7))
+  await agent.start()
+  await logBatches(2)
+  await expectAllPoints(agent)
+})
+
+it('shows a job that failed before it logged anything', async () => {
+  await lab.submit({ name: 'typo', project: 'vision', command: 'exit 3', resources: 'cpu=1, memory=64Mi' })
+  const failed = async () =>
+    (await lab.client().call('runs.search', { body: { filter: "status = 'FAILED'" } })).items[0]
+  await eventually('its run has failed', failed)
+  expect(await cli('runs', 'get', (await failed())?.id ?? '')).toMatch(
+    /typo[^]*reason .*3[^]*command .*exit 3/,
+  )
+})
+
+it('lists, exports, downloads, deletes and restores runs in the CLI', async () => {
+  await lab.client().raw('runs.upload', { params, query: { path: 'plots/a.txt' } }, 'text')
+  expect(await cli('runs', 'list', '--project', 'vision', '--filter', 'metrics.loss > 1')).toMatch(
+    /loss\n.* long .*62000\n$/,
+  )
+  expect((await cli('runs', 'export', params.run)).split('\n')).toHaveLength(steps + 2)
+  await cli('runs', 'files', params.run, '--download', 'saved')
+  expect(await readdir(join(lab.folder, 'saved/plots'))).toEqual(['a.txt'])
+  await cli('runs', 'delete', params.run)
+  expect(await cli('runs', 'list')).not.toContain(params.run)
+  await cli('runs', 'restore', params.run)
+  expect(await cli('runs', 'list')).toContain(params.run)
+  expect(await cli('env')).toMatch(
+    /^export MLFLOW_TRACKING_URI='http:.*\/mlflow'\nexport MLFLOW_TRACKING_TOKEN='sdc_/,
+  )
+})
+
+it('restores runs from a backup, and gives them to a node that joins', async () => {
+  const [first, second] = lab.agents as [Agent, Agent]
+  await writeFile(join(lab.folder, 'passphrase'), 'a long enough passphrase\n', { mode: 0o600 })
+  const files = [join(lab.folder, 'lab.backup'), '--passphrase-file', join(lab.folder, 'passphrase')]
+  await cli('cluster', 'backup', ...files)
+  for (const agent of lab.agents) {
+    await agent.kill()
+    await rm(agent.data, { recursive: true })
+  }
+  const node = ['--data', first.data, '--name', first.name, '--advertise', `127.0.0.1:${first.tls}`]
+  await promisify(execFile)(process.execPath, ['cli/index.ts', 'cluster', 'restore', ...files, ...node])
+  await first.start()
+  await logBatches(1)
+  await lab.join(second)
+  for (const agent of [first, second]) await expectAllPoints(agent)
+})
