@@ -86,12 +86,12 @@ export class Watch implements WatchService {
   ) {
     this.#cluster = cluster
     this.#limits = { kept: limits.kept ?? mostKept, waiting: limits.waiting ?? mostWaiting }
-    this.#before = cluster.state()
+    this.#before = watched(cluster.state())
     this.#from = cluster.status().applied
     let leader = cluster.status().leader
     this.#stop = [
       cluster.onApplied((applied) => {
-        const after = cluster.state()
+        const after = watched(cluster.state())
         if (applied.restored) this.#startOver(applied.index)
         else {
           this.#keep({ applied, before: this.#before, after, count: countOf(applied, this.#before) })
@@ -423,3 +423,7 @@ function usageOf(cluster: Cluster, actor: Actor): WatchEvent {
   }))
   return { kind: 'usage', type: 'MODIFIED', object }
 }
+
+/** Old states are retained for resuming, and must not keep megabytes of metric points alive. */
+const watched = (state: State): State =>
+  state.trackingBatches.size ? { ...state, trackingBatches: state.trackingBatches.clear() } : state

@@ -14,6 +14,8 @@ import type {
   WorkloadRow,
   ImageRow,
   StoredOutput,
+  StoredFile,
+  TrackingWrite,
   NodeRow,
   State,
   TaskRow,
@@ -33,6 +35,8 @@ class StateDouble {
   behind = false
   readonly proposed: Command[] = []
   readonly archived: Archived[] = []
+  readonly runFiles: StoredFile[] = []
+  readonly runWrites: TrackingWrite[] = []
   readonly listeners: ((applied: Applied) => void)[] = []
 
   nodes(...ids: string[]) {
@@ -117,6 +121,12 @@ function repairAndGcOf(node: string, patienceMs = 10_000, steady = () => now): R
     blobs,
     streams,
     log: quiet,
+    tracking: {
+      async *blobs() {
+        yield* cluster.runFiles
+      },
+      write: async (write) => void cluster.runWrites.push(write),
+    },
     now: () => now,
     steady,
     patienceMs,
@@ -548,4 +558,20 @@ test('a checkpoint that newer syncs have replaced is freed within a minute, and 
   now = Date.now() + 60_000
   await gc.collect()
   expect(await Promise.all(checkpoints.map((sha256) => blobs.size(sha256)))).toEqual([undefined, 3, 5])
+})
+
+test('a run file gets a second replica, and is retained until its run is purged', async () => {
+  rig = await Rig.start('a', 'b')
+  cluster.nodes('a', 'b')
+  const sha256 = await put('a', 'plot')
+  cluster.runFiles.push({ path: 'plot.png', sha256, bytes: 4, holders: ['a', 'removed'] })
+  const loop = repairAndGcOf('a')
+  await loop.repair()
+  expect(cluster.runWrites).toEqual([{ type: 'copied', sha256, holders: ['a', 'b'] }])
+  for (const size of [4, undefined]) {
+    now += 2 * grace.unknown
+    await loop.collect()
+    expect(await rig.agent('a').blobs.size(sha256)).toBe(size)
+    cluster.runFiles.pop()
+  }
 })

@@ -45,7 +45,7 @@ const loadPath = '/load/'
 const logPath = '/agent-log/'
 const mostBytes = 8 * 1024 * 1024
 
-export function createNodes({ cluster, load, agentLog, now = Date.now }: ServiceDeps): NodeService {
+export function createNodes({ cluster, tracking, load, agentLog, now = Date.now }: ServiceDeps): NodeService {
   cluster.peers.serve(loadPath, async (_from, request, response) => {
     const span = LoadSpan.parse(request.url?.slice(loadPath.length))
     response.setHeader('content-type', 'application/json')
@@ -109,8 +109,12 @@ export function createNodes({ cluster, load, agentLog, now = Date.now }: Service
     async remove(actor, ref, { force }) {
       authorize(actor, 'node:admin')
       await cluster.barrier()
-      const { id } = nodeFor(cluster.state(), ref)
+      const { id, name } = nodeFor(cluster.state(), ref)
       checkQuorumWithout(cluster, id)
+      if (!force && (await tracking.dependsOn(id)))
+        throw new ProblemError('conflict', `${name} holds the only copy of some runs or their files.`, {
+          hint: 'While its agent is running, they are copied to another node. Use --force to discard them.',
+        })
       await cluster.propose({ type: 'node.remove', node: id, force }, actor)
     },
     edit: (actor, ref, { name, labels }) =>
