@@ -1,0 +1,44 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { pino } from 'pino'
+import { onTestFinished, vi } from 'vitest'
+import type { LogRecord, Streams } from '../../store/store.ts'
+import { Attempt } from '../task/attempt.ts'
+import { defaultTiming, type TaskTracking } from '../task/context.ts'
+import { AttemptFolders } from '../task/folders.ts'
+import type { AttemptRecord, AttemptRecords } from '../task/records.ts'
+import { ScalarCollector } from '../tfevents/collector.ts'
+import type { Scalar } from '../tfevents/scalars.ts'
+import { taskRow, workloadRow } from './rows.ts'
+
+/** Returns a collector for a new attempt's directory, and the points and log lines that it stores. */
+export async function collectorRig(record: Partial<AttemptRecord> = {}, keepPatience = 60_000) {
+  const root = await mkdtemp(path.join(tmpdir(), 'events-'))
+  onTestFinished(() => rm(root, { recursive: true }))
+  const [folders, task] = [new AttemptFolders(root), taskRow()]
+  const points: (Scalar & { part: string | undefined })[] = []
+  const notes: string[] = []
+  const log = vi.fn<TaskTracking['log']>(async (_, all, part) =>
+    points.push(...all.map((one) => ({ ...one, part }))),
+  )
+  const append = async (_: unknown, lines: LogRecord[]) => notes.push(...lines.map(({ l }) => l))
+  const attempt = new Attempt({ put: async () => undefined } as unknown as AttemptRecords, {
+    task,
+    workload: workloadRow(),
+    record: record as AttemptRecord,
+    found: undefined,
+    limitSeconds: () => null,
+  })
+  const collector = new ScalarCollector(
+    attempt,
+    {
+      folders,
+      streams: { append } as unknown as Streams,
+      log: pino({ enabled: false }),
+      timing: { ...defaultTiming, retry: 1, keepPatience },
+    },
+    { live: { local: new Map() }, log, startTensorBoard: async () => undefined },
+  )
+  return { root, folder: await folders.make(task.id, task.attempt, undefined), collector, points, notes, log }
+}

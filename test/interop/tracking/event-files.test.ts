@@ -1,0 +1,36 @@
+import path from 'node:path'
+import { expect, test } from 'vitest'
+import { collectorRig } from '../../../agent/node/testing/event-files.ts'
+import { commands } from '../../setup/needs.ts'
+import { exec } from '../serving/cluster.ts'
+import { trainersPrefix } from './programs.ts'
+
+test(
+  "our reading of event files equals TensorBoard's",
+  { ...commands('micromamba'), timeout: 1_200_000 },
+  async () => {
+    const { folder, collector, points, notes } = await collectorRig({ eventsDirectory: 'output/other' })
+    const script = path.join(import.meta.dirname, 'tensorboard/write_events.py')
+    const { stdout } = await exec(`${trainersPrefix()}/bin/python`, [script], {
+      cwd: folder.output,
+      maxBuffer: 2 ** 24,
+    })
+    const theirs = Object.entries(JSON.parse(stdout) as Record<string, [number, string, number][]>).map(
+      ([name, all]) =>
+        [
+          name
+            .replace(/\/top.k.(\w+):top\/k/, ':top/k/$1')
+            .replace(/\/[\d.]+:best/, ':best')
+            .replace(/keras\/(\w+):/, 'keras:$1/'),
+          all.map(([step, value, time]) => [step, Number(value), time]),
+        ] as const,
+    )
+    await collector.finish(new AbortController().signal)
+    const ours = [...Map.groupBy(points, ({ part, key }) => `${part}:${key}`)].map(
+      ([name, all]) => [name, all.map(({ step, value, time }) => [step, value, time])] as const,
+    )
+    expect(theirs).toHaveLength(23)
+    expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(theirs))
+    expect(notes).toEqual([expect.stringMatching(/output\/corrupt\/.* is corrupt/)])
+  },
+)

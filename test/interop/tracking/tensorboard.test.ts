@@ -1,0 +1,131 @@
+// Real TensorBoard in Chromium, on two hosts without internet access. The tests are steps of one story.
+import { readFile } from 'node:fs/promises'
+import path from 'node:path'
+import type { Browser, BrowserContext, Page } from 'playwright'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { Session } from '../../../contract/notebooks/session.ts'
+import type { Run } from '../../../contract/tracking/run.ts'
+import { password } from '../../cluster/lab.ts'
+import { launch } from '../../e2e/browser.ts'
+import { allOf, commands, needs } from '../../setup/needs.ts'
+import { presetPack } from '../environments/packs.ts'
+import { buildPythonImage } from '../serving/programs.ts'
+import { Hosts } from '../training/hosts.ts'
+
+const slow = { timeout: 60_000, interval: 500 }
+
+describe(
+  'TensorBoard',
+  { ...allOf(needs.engine, needs.chromium, commands('micromamba')), timeout: 600_000 },
+  () => {
+    let hosts: Hosts
+    let browser: Browser
+    let context: BrowserContext
+    let live: string
+
+    async function train(name: string, steps: number, ...options: string[]) {
+      const script = await readFile(path.join(import.meta.dirname, 'tensorboard/train.py'), 'utf8')
+      const command = ['--', 'python', '-c', script, String(steps)]
+      return hosts.cli([
+        'run',
+        '--name',
+        name,
+        '--no-upload',
+        '--no-kernel',
+        '--environment',
+        'tensorboard',
+        ...options,
+        ...command,
+      ])
+    }
+    async function pointsOf(name: string) {
+      const headers = { origin: `https://${hosts.machine('gpu-1').host.address}:7460` }
+      const response = await context.request.post('/api/v2/run-searches', { data: {}, headers })
+      const { items } = (await response.json()) as { items: Run[] }
+      return items.find(({ job }) => job?.name === name)?.metrics['loss']?.count ?? 0
+    }
+    const sessions = async () => (await hosts.json<{ items: Session[] }>('notebook', 'sessions')).items
+    const tagsIn = (page: Page) => page.evaluate(async () => (await fetch('data/plugin/scalars/tags')).text())
+
+    beforeAll(async () => {
+      const pack = await presetPack('tensorboard')
+      hosts = await Hosts.start(2, { share: ['4', '8Gi'] })
+      for (const name of hosts.names) await buildPythonImage(hosts.machine(name).engine.docker, '/usr/bin')
+      await hosts.cli(['node', 'cordon', 'gpu-1'])
+      await hosts.cli(['environment', 'import', pack])
+      await hosts.cli(['environment', 'settings', '--tensorboard', 'admin/tensorboard'])
+      browser = await launch()
+      const baseURL = `https://${hosts.machine('gpu-1').host.address}:7460`
+      context = await browser.newContext({ ignoreHTTPSErrors: true, baseURL })
+      context.setDefaultTimeout(90_000)
+      await context.request.post('/api/v2/login', { data: { user: 'admin', password } })
+    }, 1_200_000)
+    afterAll(async () => {
+      await browser?.close()
+      await hosts?.stop()
+    })
+
+    it('a run has all scalars when its task has ended, and gets them while it runs', async () => {
+      await train('done', 5)
+      expect(await pointsOf('done')).toBe(5)
+      live = (await train('live', 10_000, '--detach', '--tensorboard')).trim()
+      await expect.poll(() => pointsOf('live'), slow).toBeGreaterThan(0)
+    })
+
+    it('starts with the experiment, and opens with one click', async () => {
+      await expect.poll(sessions, slow).toMatchObject([{ tensorboard: [live], state: 'ready' }])
+      const page = await context.newPage()
+      await page.goto(`/experiments/${live}`)
+      const [board] = await Promise.all([
+        context.waitForEvent('page'),
+        page.getByRole('button', { name: 'Open TensorBoard' }).click(),
+      ])
+      await board.locator('scalar-card', { hasText: 'loss' }).waitFor()
+      await board.screenshot({ path: '/tmp/board.png' }) // DEBUG
+      expect(await tagsIn(board)).not.toContain('done-')
+      expect(await sessions()).toHaveLength(1)
+      await Promise.all([
+        board.waitForResponse((one) => one.url().endsWith('/submarine/used') && one.ok()),
+        board.keyboard.press('a'),
+      ])
+      await Promise.all([page.close(), board.close()])
+    })
+
+    it('refuses requests that bypass the gateway', async () => {
+      const id = (await sessions())[0]?.id ?? ''
+      const script = `import os, urllib.request as r; r.urlopen(f"http://127.0.0.1:{os.environ['PORT']}/sessions/${id}/data/runs")`
+      await expect(hosts.cli(['exec', id, '--', 'python3', '-c', script])).rejects.toThrow('HTTP Error 403')
+    })
+
+    it('shows a selection, follows a task on another node, and stops although its tab keeps polling', async () => {
+      await hosts.cli(['node', 'uncordon', 'gpu-1'])
+      await hosts.cli(['node', 'cordon', 'gpu-2'])
+      const { id, url, node } = await hosts.json<Session & { url: string }>(
+        'tensorboard',
+        'done',
+        'live',
+        '--idle-timeout',
+        '30s',
+      )
+      expect(node).toBe('gpu-1')
+      const board = await context.newPage()
+      await board.goto(url)
+      await board.locator('scalar-card', { hasText: 'loss' }).waitFor()
+      await board.keyboard.press('a')
+      await hosts.cli(['exec', 'live', '--', 'sh', '-c', ': > /output/go'])
+      await expect.poll(() => tagsIn(board), slow).toContain('"late"')
+      expect(await tagsIn(board)).toContain('done-')
+      await expect
+        .poll(
+          () =>
+            tagsIn(board)
+              .catch(() => '')
+              .then(sessions),
+          slow,
+        )
+        .toContainEqual(expect.objectContaining({ id, state: 'stopped' }))
+      expect((await sessions()).find((one) => one.id === id)?.reason?.code).toBe('idle')
+      console.log(await hosts.cli(['logs', id])) // DEBUG
+    })
+  },
+)
