@@ -50,13 +50,13 @@ export async function compose(
     const host = await openHost(context, stores, wire, core, kept)
     const meter = started.add(new UsageMeter(core.cluster), (it) => it.close())
     const monitor = openMonitor(context, wire, core, host, meter)
-    const loopback = await openApi(context, stores, wire, core, kept, host, monitor, meter)
-    const begun = await start(context, stores, wire, core, kept, host, monitor, loopback)
+    const api = await openApi(context, stores, wire, core, kept, host, monitor, meter)
+    const begun = await start(context, stores, wire, core, kept, host, monitor, api)
     const outdated = watchReplicas(context, stores, core)
     return {
       folder,
       advertise: context.address.advertise,
-      loopback,
+      loopback: api.loopback,
       ...begun,
       outdated,
       stop: () => started.stop(),

@@ -42,7 +42,7 @@ export function openMonitor(
   )
 }
 
-/** Starts the API and the console. Returns the loopback address, if one was requested. */
+/** Starts the API and the console. Returns its services, and the loopback address, if one was requested. */
 export async function openApi(
   context: AgentContext,
   { space }: Stores,
@@ -52,7 +52,7 @@ export async function openApi(
   { runtimes, load, images, syncNow, liveEventFiles, connect }: Host,
   monitor: Monitor,
   meter: UsageMeter,
-): Promise<string | undefined> {
+) {
   const { folder, options, log, recent, started, address } = context
   const { http, listener, held } = wire
   const { demoFile, httpLoopback } = options
@@ -125,5 +125,5 @@ export async function openApi(
   started.add(loopback, (it) => it?.close())
   // This comes last, so that a gateway on port 0 cannot take one of the other ports.
   await gateway.listen()
-  return loopback && `http://localhost:${loopback.port}`
+  return { services, loopback: loopback && `http://localhost:${loopback.port}` }
 }

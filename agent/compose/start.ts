@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import type { Logger } from 'pino'
 import type { RuntimeName } from '../../contract/index.ts'
 import { isLoopback } from '../address.ts'
+import type { Services } from '../api/index.ts'
 import { drainController } from '../controllers/drains.ts'
 import { endpointController } from '../kinds/endpoint/controller.ts'
 import { startYielder } from '../kinds/endpoint/yielder.ts'
@@ -55,9 +56,10 @@ export async function start(
     syncRequests,
     ports,
     gpuUse,
+    liveEventFiles,
   }: Host,
   monitor: Monitor,
-  loopback: string | undefined,
+  { services, loopback }: { services: Services; loopback: string | undefined },
 ) {
   const { folder, options, log, onFatal, started, address } = context
   const { cluster, raft, roster, handover, voters, sealer, loads, tracking } = core
@@ -106,6 +108,11 @@ export async function start(
     clusterId: folder.identity.cluster,
     nodeId: cluster.self.node,
     leases,
+    tracking: {
+      live: liveEventFiles,
+      log: (task, points, part) => services.runs.logForTask(task, points, part),
+      startTensorBoard: (workload) => services.tensorBoards.startWith(workload),
+    },
     secretFor: (asked) => sealer.forTask(asked),
     resultsOf: (task) => tracking.resultsOf(task),
     uses,

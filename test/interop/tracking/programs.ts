@@ -15,7 +15,14 @@ export function trainersPrefix(): string | undefined {
   // PyPI's PyTorch includes gigabytes of CUDA libraries, so only the packages on top of it come from there.
   const prefix = condaEnvironment('pytorch-cpu=2.14.1', 'pip')
   if (!prefix) return undefined
-  const packages = ['lightning==2.6.6', 'transformers==5.27.1', 'accelerate==1.13.0', 'mlflow-skinny==3.18.2']
+  const packages = [
+    'lightning==2.6.6',
+    'tensorboard==2.21.0',
+    'tensorboardX==2.6.5',
+    'transformers==5.27.1',
+    'accelerate==1.13.0',
+    'mlflow-skinny==3.18.2',
+  ]
   const args = ['-m', 'pip', 'install', '--quiet', '--root-user-action=ignore', ...packages]
   return spawnSync(`${prefix}/bin/python`, args, { stdio: 'inherit' }).status === 0 ? prefix : undefined
 }
