@@ -14,7 +14,8 @@ let services: Services
 beforeEach(async () => {
   world = await World.create(2)
   for (const name of ['ana', 'ben']) world.addUser(name)
-  services = createServices(world.deps())
+  let now = Date.now()
+  services = createServices(world.deps(world.cluster, { now: () => now++ }))
   for (const id of ['a', 'b', 'c', 'd']) {
     const [task = ''] = world.submit(id, { owner: 'ana', sharing: { visibility: 'everyone', shares: [] } })
     world.run(id)
