@@ -81,7 +81,6 @@ describe(
         page.getByRole('button', { name: 'Open TensorBoard' }).click(),
       ])
       await board.locator('scalar-card', { hasText: 'loss' }).waitFor()
-      await board.screenshot({ path: '/tmp/board.png' }) // DEBUG
       expect(await tagsIn(board)).not.toContain('done-')
       expect(await sessions()).toHaveLength(1)
       await Promise.all([
@@ -93,8 +92,11 @@ describe(
 
     it('refuses requests that bypass the gateway', async () => {
       const id = (await sessions())[0]?.id ?? ''
-      const script = `import os, urllib.request as r; r.urlopen(f"http://127.0.0.1:{os.environ['PORT']}/sessions/${id}/data/runs")`
-      await expect(hosts.cli(['exec', id, '--', 'python3', '-c', script])).rejects.toThrow('HTTP Error 403')
+      const script = `import http.client, os
+server = http.client.HTTPConnection("127.0.0.1", int(os.environ["PORT"]))
+server.request("GET", "/sessions/${id}/data/runs")
+exit(server.getresponse().status - 400)`
+      await expect(hosts.cli(['exec', id, '--', 'python3', '-c', script])).rejects.toThrow('exited with 3:')
     })
 
     it('shows a selection, follows a task on another node, and stops although its tab keeps polling', async () => {
@@ -125,7 +127,6 @@ describe(
         )
         .toContainEqual(expect.objectContaining({ id, state: 'stopped' }))
       expect((await sessions()).find((one) => one.id === id)?.reason?.code).toBe('idle')
-      console.log(await hosts.cli(['logs', id])) // DEBUG
     })
   },
 )
