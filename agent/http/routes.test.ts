@@ -1,4 +1,6 @@
 import { hash } from 'node:crypto'
+import { Readable } from 'node:stream'
+import { runRoutes } from '../../contract/api/routes/runs.ts'
 import { fileRoutes, gitDiffPath } from '../../contract/index.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
@@ -21,6 +23,7 @@ let served: Served
 let userToken: string
 let taskToken: string
 let taskId: string
+const runs = { read: '', purged: '' }
 
 beforeAll(async () => {
   served = await serve()
@@ -40,6 +43,9 @@ beforeAll(async () => {
   // The first version is read, and the second is deleted.
   for (const from of [{ experiment: 'exp-done' }, { experiment: 'exp-done', path: 'model.json' }])
     await served.services.models.register(admin, 'example', { from })
+  for (const use of ['read', 'purged'] as const) runs[use] = (await served.services.runs.create(admin, {})).id
+  await served.services.runFiles.upload(admin, runs.read, 'a.txt', Readable.from([Buffer.from('a')]))
+  bodies['runs.series'] = { runs: [runs.read], key: 'loss' }
   world.addTeam('vision')
   world.addTeam('old')
   world.apiToken('admin', { id: 'tok-1' })
@@ -102,6 +108,10 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'environmentSettings.set': { pip_index: 'https://mirror.lab/simple' },
   'sessions.create': { environment: { image: 'python:3.12' } },
   'sessions.open': {},
+  'runs.search': {},
+  'runs.create': {},
+  'runs.edit': { status: 'FINISHED' },
+  'runs.log': { metrics: [{ key: 'loss', value: 'NaN', time: 1 }] },
   'tensorboards.create': { experiments: ['exp-done'] },
   'workspace.move': { from: 'a.ipynb', to: null },
   'workspace.idle': { stops_in_seconds: 0 },
@@ -130,6 +140,14 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'upgrade.start': { version: '9.0.0' },
   'registries.add': { host: 'registry.lab:5000', user: 'ana', password: 'secret' },
 }
+const queries: Partial<Record<RouteId, Record<string, unknown>>> = {
+  'experiments.create': { dry_run: 1 },
+  'workspace.read': { path: 'a.ipynb' },
+  'workspace.save': { path: 'a.ipynb' },
+  'workspace.event_file': { path: 'a', experiment: 'a', task: 'b' },
+  'runs.download': { path: 'a.txt' },
+  'runs.upload': { path: 'a.txt' },
+}
 function requestTo(id: RouteId, route: Route, experiment: string): [string, RequestInit] {
   const params = {
     experiment,
@@ -149,6 +167,7 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     version: id === 'models.delete_version' ? '2' : '1',
     alias: 'champion',
     session: 'lab',
+    run: id === 'runs.purge' ? runs.purged : runs.read,
     ...exampleParams(id.endsWith('.delete') ? 'old' : 'example'),
     provider: id === 'identityProviders.delete' ? 'former' : 'lab',
     asset: 'install.sh',
@@ -167,15 +186,7 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
           : 'bytes'
   const body = route.upload ? bytes : bodies[id] === undefined ? undefined : JSON.stringify(bodies[id])
   return [
-    urlOf(route, {
-      params,
-      query:
-        id === 'experiments.create'
-          ? { dry_run: 1 }
-          : /^workspace.(read|save|event_file$)/.test(id)
-            ? { path: 'a.ipynb', experiment: 'a', task: 'b' }
-            : {},
-    }),
+    urlOf(route, { params, query: queries[id] ?? {} }),
     {
       method: route.method,
       ...(body === undefined
@@ -285,6 +296,8 @@ describe('every route of the table', () => {
       const action = route.access as Exclude<Access, 'public' | 'join token'>
       const allowed = permits(actor, action, { workload: 'exp-own' })
       const own = await codeOf(await ask(id, route, taskToken, 'exp-own'))
+      // On runs, a task acts for its owner.
+      if (id in runRoutes) return expect(own).toBe(id === 'runs.purge' ? 'forbidden' : 'ok')
       // This task is not a session, and cannot see one.
       if (route.path.includes('{session}')) return expect(own).toBe('not_found')
       if (action === 'workspace:sync') return expect(own).toBe('forbidden')
