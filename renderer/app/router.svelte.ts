@@ -1,4 +1,7 @@
-import { match, type Place, type Query, searchOf } from './routes.ts'
+import { attempt } from '../state/drafts.ts'
+import { href, match, mlflowHref, type Place, type Query, searchOf } from './routes.ts'
+
+const returnKey = 'submarine.return'
 
 /**
  * Tracks the current page with the History API. Filters and tabs are in the query string, so that Back and
@@ -13,6 +16,17 @@ export class Router {
   constructor() {
     addEventListener('popstate', () => this.#read())
     document.addEventListener('click', (event) => this.#follow(event))
+    const remembered = attempt(() => sessionStorage.getItem(returnKey))
+    attempt(() => sessionStorage.removeItem(returnKey))
+    const linked = mlflowHref(location.hash)
+    if (linked) this.go(linked, true)
+    else if (/^\/mlflow\/?$/.test(this.#path)) this.go(href('projects'), true)
+    else if (remembered && this.#path === '/') this.go(remembered, true)
+  }
+
+  /** Returns to the current page after a login at an identity provider, which always redirects to `/`. */
+  remember(): void {
+    attempt(() => sessionStorage.setItem(returnKey, location.href))
   }
 
   /** The whole query, as it stands in the address. */
@@ -60,9 +74,11 @@ export class Router {
     if (event.defaultPrevented || event.button !== 0) return
     if (event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return
     const link = event.target instanceof Element ? event.target.closest('a') : null
-    if (!link || link.target || link.hasAttribute('download') || link.origin !== location.origin) return
-    if (!match(link.pathname)) return
+    if (!link?.matches('[href]:not([target], [download])')) return
+    // Links in SVG plots have no `pathname`.
+    const url = new URL(link.getAttribute('href') ?? '', location.href)
+    if (url.origin !== location.origin || !match(url.pathname)) return
     event.preventDefault()
-    this.go(link.pathname + link.search)
+    this.go(url.pathname + url.search)
   }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { href, match, paths, searchOf } from './routes.ts'
+import { href, match, mlflowHref, paths, searchOf } from './routes.ts'
 
 describe('addresses', () => {
   test('every path without parameters leads to its own page', () => {
@@ -20,6 +20,12 @@ describe('addresses', () => {
   test('a slash at the end is no other page; unknown and broken addresses are none', () => {
     expect(match('/nodes/')?.page).toBe('nodes')
     for (const path of ['/nodes/a/b', '/node', '/experiments/%zz']) expect(match(path)).toBeUndefined()
+  })
+
+  test("MLflow's links lead to the run or the project", () => {
+    expect(mlflowHref('#/experiments/3/runs/ab12/artifacts')).toBe('/runs/ab12')
+    expect(mlflowHref('#/experiments/0')).toBe('/projects?number=0')
+    expect(mlflowHref('#page')).toBeUndefined()
   })
 
   test('empty filters leave no trace in the address', () => {

@@ -102,6 +102,12 @@ export function searchOf(query: Query): string {
 export const projectHref = (project: string, query?: Query): string =>
   href('projects', undefined, { project, ...query })
 
+/** Translates the fragment of a link that MLflow prints, `#/experiments/NUMBER[/runs/ID]`, to an address. */
+export function mlflowHref(hash: string): string | undefined {
+  const [, number, id] = /^#\/experiments\/(\d+)(?:\/runs\/([\w-]+))?/.exec(hash) ?? []
+  return id ? href('run', { id }) : number && href('projects', undefined, { number })
+}
+
 /** The address of a model's page. `ref` is `OWNER/NAME`, optionally with `@VERSION` or `@ALIAS`. */
 export function modelHref(ref: string): string {
   const [model, version] = ref.split('@')

@@ -73,8 +73,10 @@
     ...columns,
     ...(definition.versioned ? [{ key: 'version', title: t.version, cell: versionButton }] : []),
     { key: 'sharing', title: t.sharedWith, cell: sharedWith },
-    // An endpoint is only used by its own replicas, and a job has its own version of a notebook.
-    ...(kind === 'endpoint' || kind === 'notebook' ? [] : [{ key: 'used', title: t.usedBy, cell: usedBy }]),
+    // An endpoint is only used by its own replicas, a job has its own version of a notebook, and a project lists its runs.
+    ...(['endpoint', 'notebook', 'project'].includes(kind)
+      ? []
+      : [{ key: 'used', title: t.usedBy, cell: usedBy }]),
     updatedColumn,
     { key: 'actions', title: words.actions, cell: actions, quiet: true, end: true },
   ])

@@ -152,14 +152,6 @@ export const t = texts({
   ],
   duplicateTag: [(key: string) => `duplicate tag ${key}`, (key) => `标签 ${key} 重复`],
 
-  metrics: ['Metrics', '指标'],
-  readingMetrics: ['metrics', '指标'],
-  noMetricsYet: ['No metrics yet', '还没有指标'],
-  noMetrics: ['No metrics logged', '没有记录指标'],
-  metricsHint: [
-    'Charts appear here when the command logs metrics through the cluster API.',
-    '命令通过集群 API 记录指标后，图表会显示在这里。',
-  ],
   tasks: ['Tasks', '任务'],
   latestLines: ['Latest log lines', '最新日志'],
   latestLinesOf: [(task: string) => `Latest log lines of ${task}`, (task) => `${task} 的最新日志`],

@@ -84,7 +84,7 @@ function textOf(node: Node, [parent, ...above]: readonly Node[]): string | undef
   }
   if (node.type === 'TemplateElement') {
     const text = (node['value'] as { raw: string }).raw
-    return prose.test(text) && !text.startsWith('submarine ') ? text : undefined
+    return prose.test(text) && !/^(submarine |color-mix\()/.test(text) ? text : undefined
   }
   if (node.type !== 'Literal' || typeof node['value'] !== 'string') return undefined
   const text = node['value']

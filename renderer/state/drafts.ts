@@ -30,7 +30,7 @@ export function forgetDrafts(): void {
 }
 
 /** Storage may be forbidden, or full: then nothing is kept. */
-function attempt<T>(use: () => T): T | undefined {
+export function attempt<T>(use: () => T): T | undefined {
   try {
     return use()
   } catch {

@@ -31,7 +31,7 @@ import type { ShellInput } from '../../contract/workload/shells.ts'
 import { flood, grow } from './double-load.ts'
 import { authority, backup, releases, upgrade } from './double-upgrade.ts'
 import { endShell, openShell, showShell, typeInShell } from './double-shell.ts'
-import { demoSpec, images, load, metrics, pastExperiments } from './double-data.ts'
+import { demoSpec, images, load, pastExperiments, runOf, seriesOf } from './double-data.ts'
 
 const dist = process.env['CONSOLE_DIST'] ?? path.join(import.meta.dirname, '../dist')
 const csp =
@@ -171,7 +171,15 @@ const handlers: Record<string, Handler> = {
     tell({ kind: 'node', type: 'DELETED', object: { ...node, resource_version: ++world.version } })
   },
   'GET experiments events': ({ parts }) => page(events.filter(({ subject }) => subject.id === parts[1])),
-  'GET experiments metrics': ({ parts }) => metrics(get(parts[1])),
+  'GET experiments metrics': () => ({ series: [] }),
+  'POST run-searches': ({ body }) => {
+    const { experiment } = JSON.parse(body.toString()) as { experiment?: string }
+    return { ...page([runOf(get(experiment))]), total: 1 }
+  },
+  'POST run-series': ({ body }) => {
+    const { runs, key } = JSON.parse(body.toString()) as { runs: string[]; key: string }
+    return { series: runs.map((id) => seriesOf(get(id), key)) }
+  },
   'GET experiments artifacts': ({ parts, query, response }) => {
     const { tasks, id } = get(parts[1])
     if (parts[3])

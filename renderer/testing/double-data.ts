@@ -1,4 +1,6 @@
 /** What the agent double knows at its start. Invented. */
+import { describeJob } from '../../contract/tracking/job.ts'
+import type { Run, RunSeries } from '../../contract/tracking/run.ts'
 import { createHash } from 'node:crypto'
 import type { Image } from '../../contract/cluster/images.ts'
 import type { Experiment, MetricSeries } from '../../contract/api/objects.ts'
@@ -6,6 +8,7 @@ import type { Gpu, Node, NodeLoad, Usage } from '../../contract/cluster/nodes.ts
 import { parseSpec } from '../../contract/workload/spec.ts'
 import { isFinal, type RunState } from '../../contract/workload/states.ts'
 import { summarizeTasks } from '../../contract/workload/tasks.ts'
+import { metricSummary, run } from './objects.ts'
 
 const GiB = 1024 ** 3
 const ago = (minutes: number) => new Date(Date.now() - minutes * 60_000).toISOString()
@@ -203,7 +206,7 @@ function invented(): Omit<Experiment, keyof ReturnType<typeof summarizeTasks>>[]
 }
 
 /** Curves that grow while the experiment runs. */
-export function metrics(experiment: Experiment): { series: MetricSeries[] } {
+function metrics(experiment: Experiment): { series: MetricSeries[] } {
   if (!experiment.started_at) return { series: [] }
   const until = experiment.finished_at ? Date.parse(experiment.finished_at) : Date.now()
   const seconds = (until - Date.parse(experiment.started_at)) / 1000
@@ -233,6 +236,30 @@ export function metrics(experiment: Experiment): { series: MetricSeries[] } {
       curve('lr', (step) => 0.1 * 0.5 * (1 + Math.cos((Math.PI * Math.min(step, 60)) / 60))),
     ],
   }
+}
+
+/** The run of an experiment. It has the experiment's ID. */
+export function runOf(experiment: Experiment): Run {
+  const {
+    id,
+    name,
+    tasks: [first],
+  } = experiment
+  const summaries = metrics(experiment).series.map(
+    ({ key, points }) => [key, metricSummary(...points.map(([, value]) => Number(value)))] as const,
+  )
+  return run({
+    id,
+    name,
+    job: first ? describeJob(experiment, first) : null,
+    metrics: Object.fromEntries(summaries),
+  })
+}
+
+export function seriesOf(experiment: Experiment, key: string): RunSeries {
+  const found = metrics(experiment).series.find((one) => one.key === key)?.points ?? []
+  const points: RunSeries['points'] = found.map(([step, value, time]) => [step, value, Date.parse(time)])
+  return { run: experiment.id, key, count: points.length, start_time: points[0]?.[2] ?? 0, points }
 }
 
 /** Three images: everywhere, on its way to the second node, refused by the third. */

@@ -1,4 +1,5 @@
 /** Small objects of the contract for unit tests. */
+import type { MetricSummary, Run } from '../../contract/tracking/run.ts'
 import type { Experiment, Task } from '../../contract/api/objects.ts'
 import type { Node, Usage } from '../../contract/cluster/nodes.ts'
 import { parseSpec } from '../../contract/workload/spec.ts'
@@ -91,3 +92,31 @@ export function node(more: Partial<Node> = {}): Node {
     ...more,
   }
 }
+
+export const run = (changes: Partial<Run> = {}): Run => ({
+  id: 'r1',
+  project: 'admin/default',
+  name: 'run',
+  owner: 'admin',
+  status: 'FINISHED',
+  reason: null,
+  deleted: false,
+  start_time: 0,
+  end_time: 1000,
+  job: null,
+  params: {},
+  tags: {},
+  metrics: {},
+  datasets: [],
+  models: [],
+  ...changes,
+})
+
+export const metricSummary = (...values: number[]): MetricSummary => ({
+  last: values.at(-1) ?? 'NaN',
+  min: Math.min(...values),
+  max: Math.max(...values),
+  count: values.length,
+  step: values.length - 1,
+  time: 0,
+})

@@ -1,9 +1,11 @@
 <script lang="ts">
   import 'uplot/dist/uPlot.min.css'
+  import type { Snippet } from 'svelte'
   import { t } from '../messages/ui.ts'
-  import { Chart, seriesColor } from './chart.ts'
-  import { type Curve, valueAt } from './chart-data.ts'
-  import { dayOf, figure, hourOf } from './format.ts'
+  import { Chart } from './chart.ts'
+  import { type Curve, type Range } from './chart-data.ts'
+  import ChartLegend from './ChartLegend.svelte'
+  import { dayOf, hourOf } from './format.ts'
 
   interface Props {
     label: string
@@ -17,8 +19,12 @@
     upTo?: number
     /** x is a time, in seconds since 1970. */
     isTime?: boolean
-    /** The colours are explained elsewhere: the legend holds no names. */
-    brief?: boolean
+    log?: boolean
+    /** The visible part of the x axis. `zoom` is called to change it. */
+    range?: Range | undefined
+    zoom?: (range: Range | undefined) => void
+    /** Shown beside the title. The legend then moves below the plot. */
+    tools?: Snippet
   }
   const {
     label,
@@ -29,14 +35,19 @@
     fromZero = false,
     upTo,
     isTime = false,
-    brief = false,
+    log = false,
+    range,
+    zoom,
+    tools,
   }: Props = $props()
   let host: HTMLElement
-  let chart: Chart | undefined
+  let chart = $state.raw<Chart>()
+  let focused = $state<string>()
+  const crowded = $derived(curves.filter(({ style }) => !style).length > 10)
   let cursor = $state<number | undefined>()
 
   $effect(() => {
-    chart = new Chart(host, {
+    const created = new Chart(host, {
       curves: [],
       height,
       sync,
@@ -44,30 +55,39 @@
       fromZero,
       upTo,
       isTime,
+      log,
+      range,
+      zoom,
+      onFocus: crowded ? (name) => (focused = name) : undefined,
       onCursor: (x) => (cursor = x),
     })
-    return () => chart?.close()
+    chart = created
+    return () => created.close()
   })
   $effect(() => chart?.update(curves))
+
+  export const picture = async (): Promise<Blob | null | undefined> => chart?.picture(label)
+  const position = (x: number) =>
+    isTime ? `${dayOf(x * 1000)} ${hourOf(x * 1000)}` : `${along} ${Number(x.toFixed(3))}`
 </script>
+
+{#snippet legend()}
+  <ChartLegend
+    {curves}
+    {cursor}
+    {crowded}
+    {focused}
+    position={cursor === undefined ? '' : position(cursor)}
+  />
+{/snippet}
 
 <figure aria-label={label}>
   <figcaption>
     <span class="title">{label}</span>
-    <span class="legend number">
-      {#each curves as curve, at (curve.label)}
-        <span title={brief ? curve.label : undefined}>
-          <i style:background="var({seriesColor(curve.color ?? at)})"></i>
-          {#if curves.length > 1 && !brief}<span class="name">{curve.label}</span>{/if}
-          <b>{figure(valueAt(curve, cursor))}</b>
-        </span>
-      {/each}
-      {#if cursor !== undefined}<span class="name"
-          >{isTime ? `${dayOf(cursor * 1000)} ${hourOf(cursor * 1000)}` : `${along} ${cursor}`}</span
-        >{/if}
-    </span>
+    {@render (tools ?? legend)()}
   </figcaption>
   <div class="plot" bind:this={host} style:height="{height}px"></div>
+  {#if tools}{@render legend()}{/if}
 </figure>
 
 <style>
@@ -77,7 +97,7 @@
   figcaption {
     display: flex;
     flex-wrap: wrap;
-    align-items: baseline;
+    align-items: center;
     justify-content: space-between;
     gap: 0.25rem 1rem;
     min-height: 1.4rem;
@@ -87,28 +107,7 @@
   .title {
     font-size: var(--size-m);
     font-weight: 570;
-  }
-  .legend {
-    display: flex;
-    flex-wrap: wrap;
-    gap: 0.2rem 0.9rem;
-  }
-  .legend > span {
-    display: inline-flex;
-    align-items: baseline;
-    gap: 0.35rem;
-  }
-  .legend b {
-    font-weight: 570;
-  }
-  .name {
-    color: var(--text-3);
-  }
-  i {
-    align-self: center;
-    width: 9px;
-    height: 3px;
-    border-radius: 2px;
+    overflow-wrap: anywhere;
   }
   .plot {
     position: relative;

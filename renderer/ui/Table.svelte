@@ -22,19 +22,23 @@
     selected?: ReadonlySet<string>
     select?: (selected: ReadonlySet<string>) => void
     rowName?: (row: T) => string
+    /** For rows that the server sorts: the current order, and how to change it. */
+    order?: { sort: Sort | undefined; change: (sort: Sort | undefined) => void }
   }
-  const { label, rows, columns, key, href, selected, select, rowName = key }: Props = $props()
+  const { label, rows, columns, key, href, selected, select, rowName = key, order }: Props = $props()
 
   const step = 200
-  let sort = $state.raw<Sort | undefined>(untrack(() => sorts.get(label)))
+  let ownSort = $state.raw<Sort | undefined>(untrack(() => sorts.get(label)))
+  const sort = $derived(order ? order.sort : ownSort)
   let limit = $state(step)
   let body: HTMLElement
   const ordered = $derived(sorted(rows, columns, sort))
   const shown = $derived(ordered.slice(0, limit))
 
   function sortBy(column: string) {
-    sort = nextSort(sort, column)
-    sorts.set(label, sort)
+    if (order) return order.change(nextSort(sort, column))
+    ownSort = nextSort(sort, column)
+    sorts.set(label, ownSort)
   }
 
   function toggle(id: string) {
@@ -78,7 +82,7 @@
             class={{ end: column.end, wide: column.wideOnly, grow: column.grow }}
             aria-sort={on ? (sort?.descending ? 'descending' : 'ascending') : undefined}
           >
-            {#if column.by}
+            {#if column.by ?? column.sortable}
               <button type="button" class={{ on }} onclick={() => sortBy(column.key)}>
                 {column.title}
                 <span class="arrow" aria-hidden="true">

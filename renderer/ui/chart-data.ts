@@ -4,7 +4,13 @@ export interface Curve {
   /** Which of the series' colours; default: the one of its place in the chart. */
   readonly color?: number
   readonly points: readonly (readonly [x: number, y: number | null])[]
+  /** Marks an auxiliary curve, which is not in the legend. The area from a `high` curve to the next, `low` one is filled. */
+  readonly style?: 'faint' | 'high' | 'low'
+  /** The NaN and infinite values, which are drawn as triangles at the edge of the chart. */
+  readonly marks?: readonly (readonly [x: number, value: string])[]
 }
+
+export type Range = readonly [from: number, to: number]
 
 /**
  * Downsamples a curve to at most `max` points. The first and last points, and the minimum and maximum of each
@@ -45,7 +51,28 @@ export function align(curves: readonly Curve[]): [number[], ...(number | null | 
 }
 
 /** The value of a curve at the x nearest below, for the legend. */
-export function valueAt(curve: Curve, x: number | undefined): number | null | undefined {
-  if (x === undefined) return curve.points.at(-1)?.[1]
-  return curve.points.findLast(([at]) => at <= x)?.[1]
+export function valueAt(curve: Curve, x = Infinity): number | string | null | undefined {
+  const point = curve.points.findLast(([at]) => at <= x)
+  return point && (point[1] ?? curve.marks?.find(([at]) => at === point[0])?.[1] ?? null)
+}
+
+/** Returns about five round numbers from `min` to `max`. On a logarithmic axis, both must be positive. */
+export function ticksOf(min: number, max: number, log: boolean): number[] {
+  const multiples = (from: number, to: number, step: number) =>
+    Array.from({ length: 8 }, (_, at) => (Math.floor(from / step) + at) * step).filter(
+      (one) => one <= to + step,
+    )
+  const within = (ticks: number[]) =>
+    [...new Set(ticks.map((tick) => Number(tick.toPrecision(12))))].filter(
+      (tick) => tick >= min && tick <= max,
+    )
+  if (min === max) return [min]
+  if (log && max / min >= 10) {
+    const [from, to] = [Math.log10(min), Math.log10(max)]
+    const powers = multiples(from, to, Math.ceil((to - from) / 6)).map((exponent) => 10 ** exponent)
+    return within(to - from < 3 ? powers.flatMap((power) => [power, 3 * power]) : powers)
+  }
+  const least = (max - min) / 6
+  const power = 10 ** Math.floor(Math.log10(least))
+  return within(multiples(min, max, power * ([1, 2, 5].find((factor) => factor * power >= least) ?? 10)))
 }

@@ -1,6 +1,7 @@
 import uPlot from 'uplot'
-import { align, type Curve, thin } from './chart-data.ts'
-import { dayOf, figure, hourOf } from './format.ts'
+import { align, type Curve, type Range, thin, ticksOf } from './chart-data.ts'
+import { drawMarks, pictureOf } from './chart-canvas.ts'
+import { clockTime, dayOf, figure, hourOf } from './format.ts'
 
 export interface ChartOptions {
   readonly curves: readonly Curve[]
@@ -15,7 +16,15 @@ export interface ChartOptions {
   readonly upTo?: number | undefined
   /** x is a time, in seconds since 1970. */
   readonly isTime?: boolean
+  /** Makes the y axis logarithmic. Values that are not positive become gaps. */
+  readonly log: boolean
+  /** The visible part of the x axis. */
+  readonly range: Range | undefined
+  /** If set, dragging reports a range instead of zooming, and a double click reports undefined. */
+  readonly zoom: ((range: Range | undefined) => void) | undefined
   readonly onCursor: (x: number | undefined) => void
+  /** If set, the curve under the pointer is highlighted and reported. */
+  readonly onFocus: ((label: string | undefined) => void) | undefined
 }
 
 const pointsDrawn = 1200
@@ -27,6 +36,7 @@ export class Chart {
   readonly #observer: ResizeObserver
   readonly #dark = matchMedia('(prefers-color-scheme: dark)')
   readonly #theme: MutationObserver
+  readonly #colors = new Map<string, string>()
   #plot: uPlot | undefined
   #curves: readonly Curve[]
 
@@ -45,11 +55,20 @@ export class Chart {
   }
 
   update(curves: readonly Curve[]): void {
-    const looks = (all: readonly Curve[]) => all.map(({ label, color }) => `${label} ${color}`).join('\n')
+    const looks = (all: readonly Curve[]) =>
+      all.map(({ label, color, style, points }) => [label, color, style, points.length < 2].join()).join('\n')
     const same = looks(curves) === looks(this.#curves)
     this.#curves = curves
     if (same) this.#plot?.setData(this.#data())
     else this.#draw()
+  }
+
+  /** Returns the chart as a PNG image with a title and a legend. */
+  picture(title: string): Promise<Blob | null> {
+    const legend = this.#curves.flatMap(({ label, style }, at) =>
+      style ? [] : { label, color: this.#stroke(at) },
+    )
+    return pictureOf(this.#plot!, title, legend, this.#color('--surface'))
   }
 
   close(): void {
@@ -60,95 +79,138 @@ export class Chart {
   }
 
   #data(): uPlot.AlignedData {
-    return align(this.#curves.map((curve) => ({ ...curve, points: thin(curve.points, pointsDrawn) })))
+    const [xs, ...columns] = align(
+      this.#curves.map((curve) => ({ ...curve, points: thin(curve.points, pointsDrawn) })),
+    )
+    const positive = (y: number | null | undefined) => (typeof y === 'number' && y <= 0 ? null : y)
+    return [xs, ...(this.#options.log ? columns.map((column) => column.map(positive)) : columns)]
   }
 
   // Canvas takes colours, not custom properties, so a change of theme draws anew.
   readonly #draw = (): void => {
     this.#plot?.destroy()
-    const axis = this.#color('--text-3')
-    const grid = { stroke: this.#color('--line'), width: 1 }
-    const font = `11px ${getComputedStyle(this.#host).fontFamily}`
-    const { isTime = false, fromZero, upTo } = this.#options
-    const range: uPlot.Scale.Range = upTo === undefined ? (fromZero ? aboveZero : withRoom) : [0, upTo]
+    this.#colors.clear()
+    const { height, isTime, zoom, onCursor, onFocus } = this.#options
     this.#plot = new uPlot(
       {
         width: this.#host.clientWidth,
-        height: this.#options.height,
+        height,
         // Half of a clock time stands beyond the last point.
         padding: [8, isTime ? 30 : 12, 0, 0],
         legend: { show: false },
-        scales: { x: isTime ? { time: true, range: anHour } : { time: false, range: along }, y: { range } },
-        cursor: {
-          y: false,
-          points: { size: 7 },
-          drag: { x: true, y: false },
-          ...(this.#options.sync ? { sync: { key: this.#options.sync } } : {}),
-        },
-        axes: [
-          {
-            stroke: axis,
-            grid: { show: false },
-            ticks: { show: false },
-            font,
-            size: 20,
-            gap: 4,
-            ...(isTime
-              ? { values: clockTimes, space: 70 }
-              : {
-                  label: this.#options.along,
-                  labelSize: 15,
-                  labelGap: 0,
-                  labelFont: font,
-                  incrs: wholeSteps,
-                }),
-          },
-          {
-            stroke: axis,
-            grid,
-            ticks: { show: false },
-            font,
-            size: 52,
-            gap: 6,
-            values: (_, all) => all.map(figure),
-          },
-        ],
+        scales: scalesOf(this.#options),
+        cursor: cursorOf(this.#options),
+        axes: this.#axes(),
         series: [{}, ...this.#curves.map((curve, at) => this.#line(curve, at))],
-        hooks: { setCursor: [(plot) => this.#options.onCursor(plot.data[0][plot.cursor.idx ?? -1])] },
+        bands: this.#curves.flatMap(({ style }, at): uPlot.Band[] =>
+          style === 'high' ? [{ series: [at + 1, at + 2], fill: this.#stroke(at, 14) }] : [],
+        ),
+        hooks: {
+          setCursor: [(plot) => onCursor(plot.data[0][plot.cursor.idx ?? -1])],
+          setSeries: [(_, series) => onFocus?.(this.#curves[(series ?? 0) - 1]?.label)],
+          setSelect: [(plot) => plot.select.width > 0 && zoom?.(selectionOf(plot))],
+          draw: [(plot) => this.#curves.forEach((curve, at) => drawMarks(plot, curve, this.#stroke(at)))],
+        },
       },
       this.#data(),
       this.#host,
     )
+    this.#plot.over.addEventListener('dblclick', () => zoom?.(undefined))
   }
 
-  #line(curve: Curve, at: number): uPlot.Series {
+  #axes(): uPlot.Axis[] {
+    const { isTime, along, log } = this.#options
+    const font = `11px ${getComputedStyle(this.#host).fontFamily}`
+    const both = { stroke: this.#color('--text-3'), ticks: { show: false }, font }
+    const x: uPlot.Axis = isTime
+      ? { values: clockTimes, space: 70 }
+      : { label: along, labelSize: 15, labelGap: 0, labelFont: font, incrs: increments, space: labelSpace }
+    const y: uPlot.Axis = log
+      ? { splits: (_, _axis, min, max) => ticksOf(min, max, true), filter: (_, all) => all }
+      : {}
+    const grid = { stroke: this.#color('--line'), width: 1 }
+    return [
+      { ...both, ...x, grid: { show: false }, size: 20, gap: 4 },
+      { ...both, ...y, grid, size: 52, gap: 6, values: (_, all) => all.map(figure) },
+    ]
+  }
+
+  #line({ label, style, points }: Curve, at: number): uPlot.Series {
     return {
-      label: curve.label,
-      stroke: this.#color(seriesColor(curve.color ?? at)),
-      width: 1.75,
+      label,
+      stroke: this.#stroke(at, style ? 22 : 100),
+      width: style ? 1 : this.#curves.length > 30 ? 1.25 : 1.75,
       spanGaps: false,
-      points: { show: curve.points.length < 2 },
+      points: { show: points.length < 2 },
     }
   }
 
-  #color(name: string): string {
+  /** `opacity` is in percent. */
+  #stroke(at: number, opacity = 100): string {
+    return this.#color(seriesColor(this.#curves[at]?.color ?? at), opacity)
+  }
+
+  #color(name: string, opacity = 100): string {
+    const css = `color-mix(in srgb, var(${name}) ${opacity}%, transparent)`
+    const known = this.#colors.get(css)
+    if (known) return known
     const probe = document.createElement('i')
-    probe.style.color = `var(${name})`
+    probe.style.color = css
     this.#host.append(probe)
     const { color } = getComputedStyle(probe)
     probe.remove()
+    this.#colors.set(css, color)
     return color
   }
 }
 
 export const seriesColor = (at: number): string => `--series-${(at % 10) + 1}`
 
+function scalesOf({ isTime = false, fromZero, upTo, log, range }: ChartOptions): uPlot.Scales {
+  const linear: uPlot.Scale.Range = upTo === undefined ? (fromZero ? aboveZero : withRoom) : [0, upTo]
+  return {
+    x: { time: isTime, range: range ? () => [...range] : isTime ? anHour : along },
+    y: log ? { distr: 3, range: logRange } : { range: linear },
+  }
+}
+
+function cursorOf({ sync, zoom, onFocus }: ChartOptions): uPlot.Cursor {
+  const shared = {
+    y: false,
+    points: { size: 7, one: !!onFocus },
+    drag: { x: true, y: false, dist: 4, setScale: !zoom },
+  }
+  if (onFocus) return { ...shared, focus: { prox: 30 } }
+  const pub = (event: string) => !zoom || event === 'mousemove'
+  return sync ? { ...shared, sync: { key: sync, filters: { pub, sub: () => true } } } : shared
+}
+
+const selectionOf = (plot: uPlot): Range => [
+  plot.posToVal(plot.select.left, 'x'),
+  plot.posToVal(plot.select.left + plot.select.width, 'x'),
+]
+
+const logRange = (_: uPlot, min: number | null, max: number | null): [number, number] =>
+  min && max && max > 0 ? [min / 1.05, max * 1.05] : [1, 10]
+
 const dayS = 86_400
 const clockTimes = (_: uPlot, all: number[], _axis: number, _space: number, step: number) =>
-  // Closer together they would all say the same.
-  all.map((at) => (at % 60 ? null : step < dayS ? hourOf(at * 1000) : dayOf(at * 1000)))
+  all.map((at) =>
+    step < 60
+      ? clockTime(new Date(at * 1000).toISOString()).replace('.000', '')
+      : step < dayS
+        ? hourOf(at * 1000)
+        : dayOf(at * 1000),
+  )
 
-const wholeSteps = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 2e3, 5e3, 1e4, 2e4, 5e4, 1e5, 2e5, 5e5, 1e6]
+const roundNumbers = Array.from({ length: 18 }, (_, at) =>
+  [1, 2, 5].map((digit) => Number(`${digit}e${at - 3}`)),
+).flat()
+/** An axis of whole numbers, such as steps, gets no ticks between them. */
+const increments = ({ data: [xs] }: uPlot) =>
+  xs.every(Number.isInteger) ? roundNumbers.filter(Number.isInteger) : roundNumbers
+const labelSpace = (_: uPlot, _axis: number, _min: number, max: number) =>
+  Math.max(50, 11 * max.toFixed().length)
 
 /** A single point stands at the beginning of one step: on its own uPlot would show a hundred. */
 const along = (_: uPlot, min: number | null, max: number | null): [number, number] =>

@@ -8,6 +8,8 @@ export interface Column<T> {
   readonly cell: Snippet<[row: T, key: string]>
   /** What to sort by; columns without it do not sort. Unknown values stand last both ways. */
   readonly by?: (row: T) => string | number | null
+  /** The server can sort by this column. */
+  readonly sortable?: boolean
   /** Numbers stand at the right edge. */
   readonly end?: boolean
   /** This cell carries the row's link. */

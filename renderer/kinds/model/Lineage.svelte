@@ -31,6 +31,9 @@
 {/snippet}
 {#snippet origin()}
   {#if run}{@render output(run.experiment, run.path, run.name)}
+  {:else if source.kind === 'run'}
+    {#if source.run}<a href={href('run', { id: source.run })}>{source.name}</a>{:else}{source.name}{/if}
+    {#if source.path}<code>{source.path}</code>{/if}
   {:else if source.kind === 'hub'}
     <a href="https://huggingface.co/{source.repository}/tree/{source.commit}" target="_blank" rel="noreferrer"
       >{source.repository}</a

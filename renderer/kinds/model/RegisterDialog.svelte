@@ -11,8 +11,15 @@
   import TextFields from '../../ui/TextFields.svelte'
   import UploadField from '../UploadField.svelte'
 
-  /** `model` and `outputs` (EXPERIMENT[/PATH]) are the initial values. */
-  const { close, ...given }: { model?: string; outputs?: string; close: () => void } = $props()
+  interface Props {
+    /** `model` and `outputs` (EXPERIMENT[/PATH]) are the initial values. */
+    model?: string
+    outputs?: string
+    /** The files of a run or of a logged model. If set, the user cannot choose another source. */
+    logged?: { run: string; path: string | undefined }
+    close: () => void
+  }
+  const { close, logged, ...given }: Props = $props()
   const { api, notices, router } = getConsole()
   let form = $state(untrack(() => ({ model: '', outputs: '', source: '', token: '', ...given })))
   const options = [
@@ -30,11 +37,12 @@
   let from = $state<(typeof options)[number]['key']>('outputs')
   let files = $state<UploadField>()
   let progress = $state.raw<HubProgress>()
-  const lacking = $derived(!form.model.trim() || (from !== 'upload' && !form[from].trim()))
+  const lacking = $derived(!form.model.trim() || (!logged && from !== 'upload' && !form[from].trim()))
   const closed = new AbortController()
   onDestroy(() => closed.abort())
 
   async function register(params: { model: string }) {
+    if (logged) return api.call('models.register', { params, body: { from: logged } })
     if (from === 'source') {
       const body = { source: form.source.trim(), token: form.token.trim() || undefined }
       while (!progress?.version)
@@ -58,8 +66,10 @@
 
 <FormDialog title={t.create} verb={t.create} {close} {save} {lacking}>
   <TextFields bind:form fields={{ model: { label: words.name, at: '/path/model', hint: t.nameHint } }} />
-  <div><Choice label={t.source} {options} current={from} select={(key) => (from = key)} /></div>
-  {#if from === 'upload'}<UploadField label={t.files} bind:this={files} />
-  {:else}<TextFields bind:form fields={fields[from]} />{/if}
+  {#if !logged}
+    <div><Choice label={t.source} {options} current={from} select={(key) => (from = key)} /></div>
+    {#if from === 'upload'}<UploadField label={t.files} bind:this={files} />
+    {:else}<TextFields bind:form fields={fields[from]} />{/if}
+  {/if}
   {#if progress}<Progress label={t.downloaded} sent={progress.bytes} size={progress.total_bytes} />{/if}
 </FormDialog>

@@ -1,10 +1,68 @@
 <script lang="ts">
+  import type { Project } from '../../../contract/kinds/project.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { href } from '../../app/routes.ts'
   import { t } from '../../messages/projects.ts'
+  import ProjectRuns from '../../pages/runs/ProjectRuns.svelte'
+  import { timeOf } from '../../pages/runs/subjects.ts'
+  import Badge from '../../ui/Badge.svelte'
+  import { unknown } from '../../ui/format.ts'
+  import PageHead from '../../ui/PageHead.svelte'
+  import { poll, Reading } from '../../ui/read.svelte.ts'
+  import Time from '../../ui/Time.svelte'
+  import { kindTitles } from '../index.ts'
   import ResourcePage from '../ResourcePage.svelte'
   import { icon } from './icon.ts'
+  import MlflowRedirect from './MlflowRedirect.svelte'
   import ProjectDialog from './ProjectDialog.svelte'
+
+  const { api, login, router } = getConsole()
+  const counts = new Reading(
+    async () => new Map((await api.call('runs.counts', {})).items.map((one) => [one.project, one])),
+  )
+  $effect(() => (router.query('project') ? undefined : poll(counts, 5000)))
+  const runsOf = ({ id }: Project) => counts.value?.get(id)?.runs ?? 0
+  const lastRunOf = ({ id }: Project) => counts.value?.get(id)?.last_start_time ?? null
+  const columns = [
+    { key: 'runs', title: t.runs, cell: runs, by: runsOf, end: true },
+    { key: 'last', title: t.lastRun, cell: lastRun, by: lastRunOf },
+  ]
 </script>
 
-<ResourcePage kind="project" {icon} texts={t} columns={[]}>
+{#snippet archived(project: Project)}{#if project.archived}<Badge>{t.archived}</Badge>{/if}{/snippet}
+{#snippet runs(project: Project)}{@render archived(project)}
+  {counts.value ? runsOf(project) : unknown}{/snippet}
+{#snippet lastRun(project: Project)}<Time at={timeOf(lastRunOf(project))} relative />{/snippet}
+
+<ResourcePage
+  kind="project"
+  {icon}
+  texts={t}
+  {columns}
+  live
+  command="submarine run --project digits -- python train.py"
+>
+  {#snippet children(projects)}{#if router.query('number')}<MlflowRedirect
+        {projects}
+        number={router.query('number')}
+      />{/if}{/snippet}
   {#snippet form(project, close)}<ProjectDialog {project} {close} />{/snippet}
+  {#snippet detail(project, buttons)}
+    <PageHead
+      title={project.id}
+      parent={{ title: kindTitles.projects, href: href('projects') }}
+      actions={buttons}
+    >
+      {#snippet beside()}{#if project.title}<Badge>{project.title}</Badge>{/if}{@render archived(
+          project,
+        )}{/snippet}
+      {#snippet below()}{#if project.description}<p class="plain-text">
+            {project.description}
+          </p>{/if}{/snippet}
+    </PageHead>
+    <ProjectRuns
+      project={project.id}
+      mlflowName={login.owns(project) ? (project.title ?? project.name) : project.id}
+    />
+  {/snippet}
 </ResourcePage>

@@ -4,14 +4,15 @@
   import Duration from '../../ui/Duration.svelte'
   import Status from '../../ui/Status.svelte'
   import Time from '../../ui/Time.svelte'
+  import type { Subject } from '../runs/subjects.ts'
   import ResultRows from './ResultRows.svelte'
-  import type { MetricRow, Run } from './results.ts'
+  import type { MetricRow } from './results.ts'
   import RunHead from './RunHead.svelte'
   import SettingRows from './SettingRows.svelte'
-  import { compareSettings, settingsOf } from '../../../contract/cluster/settings.ts'
+  import { compareSettings } from '../../../contract/cluster/settings.ts'
 
   interface Props {
-    runs: readonly Run[]
+    subjects: readonly Subject[]
     metrics: readonly MetricRow[]
     /** Also show the rows that are equal for all runs. */
     everything: boolean
@@ -21,10 +22,9 @@
     remove: (id: string) => void
     turn: (metric: string) => void
   }
-  const { runs, metrics, everything, base, pin, remove, turn }: Props = $props()
-  const settings = $derived(runs.map(({ experiment }) => settingsOf(experiment)))
-  const columns = $derived(runs.length + 1)
-  const owners = $derived(new Set(runs.map(({ experiment }) => experiment.owner)))
+  const { subjects, metrics, everything, base, pin, remove, turn }: Props = $props()
+  const columns = $derived(subjects.length + 1)
+  const owners = $derived(new Set(subjects.map((subject) => subject.owner)))
 </script>
 
 {#snippet group(title: string)}
@@ -34,17 +34,17 @@
 <!-- Wider than the page, it is scrolled by the arrow keys too. -->
 <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
 <div class="sheet-scroll" role="region" aria-label={t.sideBySide} tabindex="0">
-  <table class="sheet compare" style:--runs={runs.length}>
+  <table class="sheet compare" style:--runs={subjects.length}>
     <thead>
       <tr>
         <td></td>
-        {#each runs as run (run.experiment.id)}
+        {#each subjects as subject (subject.id)}
           <th scope="col">
             <RunHead
-              {run}
-              isBase={run === runs[base]}
-              pin={() => pin(run.experiment.id)}
-              remove={() => remove(run.experiment.id)}
+              {subject}
+              isBase={subject === subjects[base]}
+              pin={() => pin(subject.id)}
+              remove={() => remove(subject.id)}
             />
           </th>
         {/each}
@@ -53,29 +53,25 @@
     <tbody>
       <tr>
         <th scope="row">{words.state}</th>
-        {#each runs as { experiment } (experiment.id)}<td><Status state={experiment.state} /></td>{/each}
+        {#each subjects as subject (subject.id)}<td><Status state={subject.state} /></td>{/each}
       </tr>
       <tr>
         <th scope="row">{t.duration}</th>
-        {#each runs as { experiment } (experiment.id)}
-          <td><Duration from={experiment.started_at} to={experiment.finished_at} /></td>
+        {#each subjects as subject (subject.id)}
+          <td><Duration from={subject.started_at} to={subject.finished_at} /></td>
         {/each}
-      </tr>
-      <tr>
-        <th scope="row">{t.gpus}</th>
-        {#each runs as { experiment } (experiment.id)}<td class="number">{experiment.gpus}</td>{/each}
       </tr>
       {#if everything || owners.size > 1}
         <tr>
           <th scope="row">{words.owner}</th>
-          {#each runs as { experiment } (experiment.id)}<td>{experiment.owner}</td>{/each}
+          {#each subjects as subject (subject.id)}<td>{subject.owner}</td>{/each}
         </tr>
       {/if}
       {#if everything}
         <tr>
-          <th scope="row">{t.submitted}</th>
-          {#each runs as { experiment } (experiment.id)}
-            <td><Time at={experiment.created_at} relative /></td>
+          <th scope="row">{t.started}</th>
+          {#each subjects as subject (subject.id)}
+            <td><Time at={subject.started_at} relative /></td>
           {/each}
         </tr>
       {/if}
@@ -89,7 +85,7 @@
     <tbody>
       {@render group(t.parameters)}
       <SettingRows
-        settings={compareSettings(settings.map(({ parameters }) => parameters))}
+        settings={compareSettings(subjects.map(({ params }) => params))}
         {everything}
         {base}
         {columns}
@@ -99,7 +95,7 @@
     <tbody>
       {@render group(t.rest)}
       <SettingRows
-        settings={compareSettings(settings.map(({ rest }) => rest))}
+        settings={compareSettings(subjects.map(({ settings }) => settings))}
         {everything}
         {base}
         {columns}
@@ -112,7 +108,7 @@
 <style>
   .compare {
     table-layout: fixed;
-    min-width: calc(11rem + var(--runs) * 9.5rem);
+    min-width: calc(11rem + var(--runs) * 12rem);
   }
   .compare thead :is(td, th):first-child {
     width: 11rem;

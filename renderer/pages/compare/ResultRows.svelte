@@ -34,7 +34,7 @@
       <td class="number">
         {#if result}
           {@const best = result.best === winner}
-          <span class={{ best }} title={t.atStep(result.step)}>
+          <span class={{ best }}>
             {figure(result.best)}
             {#if best}<Trophy size={13} /><span class="visually-hidden">{t.best}</span>{/if}
           </span>
@@ -42,7 +42,7 @@
             {@const { text, by } = differenceOf(result.best, results[base].best)}
             <small class={{ better: lower ? by < 0 : by > 0 }} title={t.toBaseline}>{text}</small>
           {/if}
-          {#if result.last !== result.best}<small>{t.last(figure(result.last))}</small>{/if}
+          {#if !Object.is(result.last, result.best)}<small>{t.last(figure(result.last))}</small>{/if}
         {:else}{unknown}{/if}
       </td>
     {/each}

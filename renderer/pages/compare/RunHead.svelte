@@ -3,24 +3,23 @@
   import X from '@lucide/svelte/icons/x'
   import { t } from '../../messages/compare.ts'
   import Button from '../../ui/Button.svelte'
-  import type { Run } from './results.ts'
-  import RunName from './RunName.svelte'
+  import type { Subject } from '../runs/subjects.ts'
 
   interface Props {
-    run: Run
+    subject: Subject
     /** The others are shown by how they differ from it. */
     isBase: boolean
     pin: () => void
     remove: () => void
   }
-  const { run, isBase, pin, remove }: Props = $props()
+  const { subject, isBase, pin, remove }: Props = $props()
 </script>
 
 <span class="head">
-  <RunName {run} />
+  <a href={subject.href} title={subject.name}>{subject.name}</a>
   <span class="actions">
-    <Button small kind="quiet" icon={Pin} label={t.baseline(run.label)} pressed={isBase} onclick={pin} />
-    <Button small kind="quiet" icon={X} label={t.remove(run.label)} onclick={remove} />
+    <Button small kind="quiet" icon={Pin} label={t.baseline(subject.name)} pressed={isBase} onclick={pin} />
+    <Button small kind="quiet" icon={X} label={t.remove(subject.name)} onclick={remove} />
   </span>
 </span>
 
@@ -31,6 +30,11 @@
     justify-content: space-between;
     gap: 0.25rem;
     font-size: var(--size-m);
+  }
+  a {
+    overflow: hidden;
+    text-overflow: ellipsis;
+    font-weight: 550;
   }
   .actions {
     display: flex;

@@ -1,5 +1,7 @@
 <script lang="ts">
   import { t } from '../../messages/compare.ts'
+  import { t as ui } from '../../messages/ui.ts'
+  import Button from '../../ui/Button.svelte'
   import { unknown } from '../../ui/format.ts'
   import type { Setting } from '../../../contract/cluster/settings.ts'
 
@@ -15,10 +17,12 @@
   }
   const { settings, everything, base, columns, none }: Props = $props()
   const shown = $derived(settings.filter(({ differs }) => everything || differs))
+  const step = 100
+  let limit = $state(step)
   const brief = (value: string) => value.replaceAll(/\b([0-9a-f]{12})[0-9a-f]{52}\b/g, '$1…')
 </script>
 
-{#each shown as { name, values, differs } (name)}
+{#each shown.slice(0, limit) as { name, values, differs } (name)}
   <tr class={{ same: !differs }}>
     <th scope="row"><span class="mono" title={name}>{name}</span></th>
     {#each values as value, at (at)}
@@ -33,6 +37,15 @@
 {:else}
   <tr><td class="none" colspan={columns}>{none}</td></tr>
 {/each}
+{#if shown.length > limit}
+  <tr
+    ><td colspan={columns}
+      ><Button small onclick={() => (limit += step)}
+        >{ui.showMore(Math.min(step, shown.length - limit))}</Button
+      ></td
+    ></tr
+  >
+{/if}
 
 <style>
   .value {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { MetricSeries } from '../../../contract/api/objects.ts'
 import { parseSpec } from '../../../contract/workload/spec.ts'
-import { experiment, task } from '../../testing/objects.ts'
-import { curvesOf, differenceOf, labelsOf, resultsOf, type Run, unitFor } from './results.ts'
+import { experiment, metricSummary, run } from '../../testing/objects.ts'
+import { runSubject, withUniqueNames } from '../runs/subjects.ts'
+import { differenceOf, resultsOf } from './results.ts'
 import { compareSettings, settingsOf } from '../../../contract/cluster/settings.ts'
 
 const of = (input: object, tags = {}) => {
@@ -47,36 +47,19 @@ describe('what was set', () => {
 })
 
 describe('their metrics', () => {
-  const start = '2026-01-31T12:00:00.000Z'
-  const at = (minutes: number) => new Date(Date.parse(start) + minutes * 60_000).toISOString()
-  const run = (color: number, key: string, values: (number | 'NaN')[]): Run => {
-    const points: MetricSeries['points'] = values.map((value, step) => [step, value, at(10 * step)])
-    return {
-      experiment: experiment({ id: `exp-x-${color}`, tasks: [task({ id: 't', started_at: start })] }),
-      label: `run ${color}`,
-      color,
-      series: [{ key, task: 't', points }],
-    }
-  }
-
-  test('the best is the lowest of a loss, the highest of a score, and what somebody says otherwise', () => {
-    const loss = [run(0, 'val/loss', [3, 1, 2]), run(1, 'val/loss', [3, 2, 'NaN'])]
-    expect(resultsOf(loss, new Set())).toEqual([
-      {
-        key: 'val/loss',
-        lower: true,
-        winner: 1,
-        results: [
-          { best: 1, step: 1, last: 2 },
-          { best: 2, step: 1, last: null },
-        ],
-      },
-    ])
-    const scores = [run(0, 'f1', [0.5]), run(1, 'f1', [0.7]), run(2, 'other', [1])]
-    expect(resultsOf(scores, new Set())[0]).toMatchObject({ winner: 0.7, results: [{}, {}, undefined] })
-    expect(resultsOf(scores, new Set(['f1']))[0]?.winner).toBe(0.5)
-    // Nothing to win against nobody.
-    expect(resultsOf(scores, new Set())[1]?.winner).toBeUndefined()
+  test('the best value is the lowest loss or the highest score, unless the user reverses it', () => {
+    const subjects = [
+      run({ metrics: { valLoss: metricSummary(3, 1, 2), f1: metricSummary(0.5) } }),
+      run({ metrics: { valLoss: { ...metricSummary(3, 2), last: 'NaN' }, f1: metricSummary(0.7) } }),
+      run({ metrics: { f1: metricSummary(NaN), other: metricSummary(1) } }),
+    ].map(runSubject)
+    expect(resultsOf(subjects, 'valLoss', false)).toMatchObject({
+      winner: 1,
+      results: [{ best: 1, last: 2 }, { best: 2, last: NaN }, undefined],
+    })
+    expect(resultsOf(subjects, 'f1', false).winner).toBe(0.7)
+    expect(resultsOf(subjects, 'f1', true).winner).toBe(0.5)
+    expect(resultsOf(subjects, 'other', false).winner).toBeUndefined()
   })
 
   test('what is more than the baseline says by how much, also where that is below nothing', () => {
@@ -91,21 +74,11 @@ describe('their metrics', () => {
     expect(told).toEqual(['+0.5 (+50%)', '-0.5 (-50%)', '+1 (+50%)', '+0.1 (+50%)', '+3', '±0'])
   })
 
-  test('curves keep their colours, and count steps or the time since each one’s start', () => {
-    const runs = [run(0, 'f1', [0.5, 0.6]), run(1, 'loss', [1]), run(4, 'f1', [0.7])]
-    expect(unitFor(runs)).toBe('minutes')
-    expect(curvesOf(runs, 'f1', 'step', 'minutes').map(({ color }) => color)).toEqual([0, 4])
-    expect(curvesOf(runs, 'f1', 'time', 'minutes')[0]?.points).toEqual([
-      [0, 0.5],
-      [10, 0.6],
-    ])
-  })
-
-  test('those of one name are told apart', () => {
-    const named = (id: string, name: string) => experiment({ id, name })
-    expect(labelsOf([named('exp-1-aa', 'x'), named('exp-2-bb', 'x'), named('exp-3-cc', 'y')])).toEqual([
-      'x aa',
-      'x bb',
+  test('equal names get the end of the ID', () => {
+    const runs = [run({ id: '00aaaa' }), run({ id: '00bbbb' }), run({ name: 'y' })]
+    expect(withUniqueNames(runs.map(runSubject)).map(({ name }) => name)).toEqual([
+      'run aaaa',
+      'run bbbb',
       'y',
     ])
   })

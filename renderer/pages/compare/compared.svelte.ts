@@ -1,67 +1,63 @@
-import type { Experiment } from '../../../contract/api/objects.ts'
-import type { ProblemError } from '../../../contract/api/problem.ts'
-import { isFinal } from '../../../contract/workload/states.ts'
-import type { Api } from '../../api/client.ts'
-import type { ClusterState } from '../../state/cluster.svelte.ts'
+import type { Console } from '../../app/context.ts'
+import { t } from '../../messages/compare.ts'
 import { FullExperiments } from '../../state/full-experiments.svelte.ts'
-import { MetricsFeed } from '../experiments/metrics-feed.svelte.ts'
-import { labelsOf, type Run } from './results.ts'
+import { poll, Reading } from '../../ui/read.svelte.ts'
+import { loadRuns } from '../runs/load-runs.ts'
+import { experimentSubject, runSubject, withUniqueNames } from '../runs/subjects.ts'
+import { listed, maxCompared, maxComparedRuns } from './chosen.ts'
 
-/** Several at once: fewer points and less often than of one alone. The server thins them and keeps every peak. */
-const together = { everyMs: 5000, points: 500, source: 'command' } as const
+/**
+ * Follows the runs (`runs=`) or else the experiments (`ids=`) that the URL names. Call it while a component
+ * initializes. Returns a function that gives the current state.
+ */
+export function followCompared({ api, cluster, router }: Console) {
+  const parameter = $derived(router.query('runs') ? 'runs' : 'ids')
+  const text = $derived(router.query(parameter))
+  const ofRuns = $derived(parameter === 'runs')
+  const ids = $derived(listed(text).slice(0, ofRuns ? maxComparedRuns : maxCompared))
+  const full = new FullExperiments(api, cluster, () => (ofRuns ? [] : ids))
+  const experiments = $derived([...new Set(ids.flatMap((id) => full.get(id) ?? []))])
+  const wanted = $derived(ofRuns ? ids.join() : experiments.map(({ id }) => id).join())
 
-/** Loads the compared experiments, and polls their metrics while they run. */
-export class Compared {
-  readonly #api: Api
-  readonly #ids: () => readonly string[]
-  readonly #full: FullExperiments
-  #feeds = $state.raw<Readonly<Record<string, MetricsFeed>>>({})
-
-  constructor(api: Api, cluster: ClusterState, ids: () => readonly string[]) {
-    this.#api = api
-    this.#full = new FullExperiments(api, cluster, ids)
-    this.#ids = ids
-  }
-
-  /** Cached so that derived values are recomputed only when an experiment changes, not on every node metric. */
-  #last: readonly Experiment[] = []
-  readonly #experiments: readonly Experiment[] = $derived.by(() => {
-    const now = this.#ids().flatMap((id) => this.#full.get(id) ?? [])
-    if (now.length !== this.#last.length || now.some((one, at) => one !== this.#last[at])) this.#last = now
-    return this.#last
+  const reading = new Reading(async () => {
+    const asked = listed(wanted)
+    const list = asked.map((id) => `'${encodeURIComponent(id)}'`).join()
+    const searches = ofRuns
+      ? [{ filter: ['run_id', 'IN', `(${list})`].join(' ') }]
+      : asked.map((experiment) => ({ experiment }))
+    const found = await Promise.all(searches.map((which) => loadRuns(api, which, router.query('metric'))))
+    return { asked, runs: found.flatMap(({ items }) => items), partial: found.some(({ partial }) => partial) }
   })
-  readonly runs: readonly Run[] = $derived.by(() => {
-    const labels = labelsOf(this.#experiments)
-    return this.#experiments.map((experiment, at) => ({
-      experiment,
-      label: labels[at] ?? experiment.name,
-      color: at,
-      series: this.#feeds[experiment.id]?.series,
-    }))
+  const { asked = [], runs = [], partial = false } = $derived({ ...reading.value })
+  const subjects = $derived(
+    withUniqueNames(
+      ofRuns
+        ? ids.flatMap((id) => runs.filter((run) => run.id === id).map(runSubject))
+        : experiments.map((one) => experimentSubject(one, runs)),
+    ),
+  )
+  const live = $derived(subjects.some(({ finished_at }) => !finished_at))
+  const search = $derived(partial && router.query('metric'))
+  $effect(() => {
+    void search
+    if (wanted) return poll(reading, live ? 4000 : 30_000)
   })
-  readonly problems: readonly { readonly id: string; readonly problem: ProblemError }[] = $derived.by(() =>
-    this.#ids().flatMap((id) => {
-      const own = this.#full.problem(id)
-      const problem = own ?? this.#feeds[id]?.problem
-      return problem && (own || problem.code !== 'not_found') ? [{ id, problem }] : []
-    }),
-  )
-  readonly reading: boolean = $derived.by(() =>
-    this.#ids().some((id) => !this.#full.get(id) && !this.#full.problem(id)),
-  )
-  /** Changes when the set of experiments changes, or one of them ends. */
-  readonly followed: string = $derived.by(() =>
-    this.#experiments.map(({ id, state }) => `${id} ${isFinal(state) ? '' : 'runs'}`).join(),
-  )
 
-  /** Starts polling metrics. Returns a function that stops it. */
-  follow(): () => void {
-    const feeds = this.#experiments.map((experiment) => {
-      const feed = this.#feeds[experiment.id] ?? new MetricsFeed(this.#api, together)
-      feed.open(experiment.id, !isFinal(experiment.state))
-      return [experiment.id, feed] as const
-    })
-    this.#feeds = Object.fromEntries(feeds)
-    return () => feeds.forEach(([, feed]) => feed.close())
+  function problemOf(id: string) {
+    const isMissing = ofRuns
+      ? asked.includes(id) && !runs.some((run) => run.id === id)
+      : full.problem(id)?.code === 'not_found'
+    return isMissing
+      ? { message: (ofRuns ? t.runNotFound : t.notFound)(id), hint: t.notFoundHint }
+      : full.problem(id)
   }
+  return () => ({
+    ids,
+    ofRuns,
+    subjects: reading.value || reading.problem ? subjects : [],
+    partial,
+    problem: reading.problem,
+    problemOf,
+    remove: (id: string) => router.setQuery({ [parameter]: ids.filter((one) => one !== id).join() }),
+  })
 }

@@ -1,11 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import type { LogLine, MetricSeries } from '../../../contract/api/objects.ts'
+import type { LogLine } from '../../../contract/api/objects.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { experiment, task } from '../../testing/objects.ts'
 import { explain, explainExit } from './explain.ts'
 import { filterOf, matches, metricsOf, resultOf, search } from './experiments.ts'
 import { followLog, type LogPlace, type LogStatus } from './log-follow.ts'
-import { chartsOf } from './metrics.ts'
 
 describe('the list', () => {
   const all = [experiment(), experiment({ id: 'exp-2', name: 'unet-nuclei', owner: 'ana' })]
@@ -77,49 +76,6 @@ describe('why an experiment is in its state', () => {
   test('exit codes in words', () => {
     expect(explainExit(0)).toBe('The command succeeded.')
     expect(explainExit(3)).toContain('exit code 3')
-  })
-})
-
-describe('charts', () => {
-  const series = (key: string, points: MetricSeries['points'], of = 't'): MetricSeries => ({
-    key,
-    task: of,
-    points,
-  })
-
-  test('phases of one quantity share a chart; NaN is a gap', () => {
-    const charts = chartsOf(
-      [
-        series('val_loss', [[1, 2, '']]),
-        series('train/loss', [
-          [1, 'NaN', ''],
-          [2, 1, ''],
-        ]),
-        series('acc', [[1, 0.5, '']]),
-      ],
-      (id) => id,
-    )
-    expect(charts.map(({ title, curves }) => [title, curves.map(({ label }) => label)])).toEqual([
-      ['acc', ['acc']],
-      ['loss', ['train/loss', 'val_loss']],
-    ])
-    expect(charts[1]?.curves[0]?.points).toEqual([
-      [1, null],
-      [2, 1],
-    ])
-  })
-
-  test('without steps the order of arrival is the axis; several tasks are told apart', () => {
-    const points: MetricSeries['points'] = [
-      [0, 5, ''],
-      [0, 6, ''],
-    ]
-    const [chart] = chartsOf([series('x', points, 'a'), series('x', points, 'b')], (id) => `worker-${id}`)
-    expect(chart?.curves.map(({ label }) => label)).toEqual(['x worker-a', 'x worker-b'])
-    expect(chart?.curves[0]?.points).toEqual([
-      [0, 5],
-      [1, 6],
-    ])
   })
 })
 

@@ -3,22 +3,17 @@ import type { ProblemError } from '../../../contract/api/problem.ts'
 import { type Api, problemFrom } from '../../api/client.ts'
 import { sleep } from '../../api/retry.ts'
 
-/** Of one experiment alone. */
-const closely = { everyMs: 1500, points: 2000, source: 'all' } as const
-/** How often it is read, of how many points each series is, and whose series. */
-type Reading = { readonly everyMs: number; readonly points: number; readonly source: 'all' | 'command' }
+const everyMs = 1500
 
-/** Polls an experiment's metrics while it runs, and reads them once more after it ends. */
+/** Polls an experiment's resource usage while it runs, and reads them once more after it ends. */
 export class MetricsFeed {
   readonly #api: Api
-  readonly #how: Reading
   #series = $state.raw<readonly MetricSeries[]>()
   #problem = $state.raw<ProblemError>()
   #stop: AbortController | undefined
 
-  constructor(api: Api, how: Reading = closely) {
+  constructor(api: Api) {
     this.#api = api
-    this.#how = how
   }
 
   get series(): readonly MetricSeries[] | undefined {
@@ -39,10 +34,9 @@ export class MetricsFeed {
   }
 
   async #poll(id: string, running: boolean, signal: AbortSignal): Promise<void> {
-    const { everyMs, points, source } = this.#how
     while (!signal.aborted) {
       try {
-        const query = { max_points: points, source }
+        const query = { max_points: 2000, source: 'node' } as const
         const { series } = await this.#api.call('experiments.metrics', {
           params: { experiment: id },
           query,

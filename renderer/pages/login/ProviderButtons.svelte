@@ -10,7 +10,7 @@
   import { Reading } from '../../ui/read.svelte.ts'
 
   /** Shows a login button for each OpenID Connect provider. LDAP users use the password form. */
-  const { api } = getConsole()
+  const { api, router } = getConsole()
   const ways = new Reading(async () =>
     (await api.call('identityProviders.public', {})).items.filter(({ kind }) => kind === 'oidc'),
   )
@@ -20,7 +20,12 @@
 </script>
 
 {#if ways.value?.length}
-  <div class="ways" role="group" aria-label={t.providers}>
+  <div
+    class="ways"
+    role="group"
+    aria-label={t.providers}
+    onclickcapture={() => inDesktop() || router.remember()}
+  >
     {#each ways.value as { name, title } (name)}
       {#if inDesktop()}
         <Button onclick={() => (chosen = { name, tries: (chosen?.tries ?? 0) + 1 })}

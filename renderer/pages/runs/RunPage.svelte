@@ -1,7 +1,81 @@
 <script lang="ts">
+  import { urlOf } from '../../../contract/api/client.ts'
+  import { routes } from '../../../contract/api/routes.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { href, projectHref } from '../../app/routes.ts'
+  import { kindTitles } from '../../kinds/index.ts'
+  import { t as models } from '../../messages/models.ts'
+  import { t } from '../../messages/runs.ts'
+  import Badge from '../../ui/Badge.svelte'
+  import Button from '../../ui/Button.svelte'
+  import Loading from '../../ui/Loading.svelte'
   import PageHead from '../../ui/PageHead.svelte'
+  import ProblemView from '../../ui/ProblemView.svelte'
+  import { poll, Reading } from '../../ui/read.svelte.ts'
+  import Status from '../../ui/Status.svelte'
+  import Tabs from '../../ui/Tabs.svelte'
+  import MetricCharts from '../charts/MetricCharts.svelte'
+  import LoggedModels from './LoggedModels.svelte'
+  import RunActions from './RunActions.svelte'
+  import RunFiles from './RunFiles.svelte'
+  import RunImages from './RunImages.svelte'
+  import RunSummary from './RunSummary.svelte'
+  import { runSubject } from './subjects.ts'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
+  const { api, router } = getConsole()
+  const id = $derived(params['id'] ?? '')
+  const reading = new Reading(() => api.call('runs.get', { params: { run: id } }))
+  const run = $derived(reading.value)
+  const live = $derived(run?.status === 'RUNNING')
+  $effect(() => poll(reading, live ? 2000 : 15_000))
+  const tabs = [
+    { key: 'overview', title: t.overview },
+    { key: 'files', title: models.files },
+  ] as const
+  const tab = $derived(tabs.find(({ key }) => key === router.query('tab')) ?? tabs[0])
 </script>
 
-<PageHead title={params['id'] ?? ''} />
+{#if run && reading.problem?.code !== 'not_found'}
+  {@const subject = runSubject(run)}
+  <PageHead title={subject.name} parent={{ title: run.project, href: projectHref(run.project) }}>
+    {#snippet beside()}
+      <Status state={subject.state} large />
+      {#if run.deleted}<Badge tone="warn">{t.deleted}</Badge>{/if}
+    {/snippet}
+    {#snippet actions()}
+      {#if run.job}<Button href={href('experiment', { id: run.job.experiment }, { tab: 'log' })}
+          >{t.logs}</Button
+        >{/if}
+      <RunActions runs={[run]} changed={() => void reading.refresh()} />
+    {/snippet}
+  </PageHead>
+  <Tabs
+    label={t.run}
+    {tabs}
+    current={tab.key}
+    panel="panel"
+    select={(key) => router.turnTo({ tab: key, path: undefined, model: undefined })}
+  />
+  <div id="panel" class="stack" role="tabpanel" aria-label={tab.title}>
+    {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
+    {#if tab.key === 'files'}<RunFiles {run} {live} />
+    {:else}
+      <RunSummary {run} />
+      <MetricCharts subjects={[subject]}>
+        {#snippet aside()}
+          {#if subject.metrics.size}<Button
+              small
+              download
+              href={urlOf(routes['runs.export'], { params: { run: id } })}>{t.export}</Button
+            >{/if}
+        {/snippet}
+      </MetricCharts>
+      <RunImages run={id} {live} />
+      {#if run.models.length}<LoggedModels {run} />{/if}
+    {/if}
+  </div>
+{:else if reading.problem}
+  <PageHead title={t.run} parent={{ title: kindTitles.projects, href: href('projects') }} />
+  <ProblemView problem={reading.problem} />
+{:else}<Loading what={t.loading} />{/if}

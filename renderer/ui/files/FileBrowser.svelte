@@ -72,7 +72,7 @@
       <FilePath {label} {path} {hrefOf} searchable={Boolean(token ?? next)} />
       {#if view?.file}
         <Button small icon={Download} href={source.fileUrl(view.file)} download>{t.download}</Button>
-      {:else if hasFiles}
+      {:else if hasFiles && source.archiveUrl}
         <Button small icon={Download} href={source.archiveUrl(path)} download>{t.downloadArchive}</Button>
       {/if}
     </div>

@@ -29,7 +29,7 @@
 
 <p class="facts">
   <span title={t.bytes(file.bytes)}>{bytes(file.bytes)}</span>
-  <span>{t.modified} <Time at={modifiedAt(file)} /></span>
+  {#if 'mtime_us' in file}<span>{t.modified} <Time at={modifiedAt(file)} /></span>{/if}
   {#if file.sha256}
     <span>
       {t.digest}

@@ -31,7 +31,9 @@
   const columns = $derived<Column<FileEntry>[]>([
     { key: 'name', title: words.name, cell: name, grow: true, ...sortBy((entry) => entry.path) },
     { key: 'size', title: words.size, cell: size, end: true, ...sortBy((entry) => entry.bytes) },
-    { key: 'time', title: t.modified, cell: time, ...sortBy((entry) => entry.mtime_us) },
+    ...(entries.some((entry) => 'mtime_us' in entry)
+      ? [{ key: 'time', title: t.modified, cell: time, ...sortBy((entry) => entry.mtime_us ?? 0) }]
+      : []),
     { key: 'get', title: t.download, cell: download, end: true, quiet: true },
   ])
 </script>
@@ -47,8 +49,8 @@
 {/snippet}
 {#snippet time(entry: FileEntry)}<Time at={modifiedAt(entry)} />{/snippet}
 {#snippet download(entry: FileEntry)}
-  {#if entry.type !== 'symlink'}
-    {@const href = entry.type === 'file' ? source.fileUrl(entry) : source.archiveUrl(entry.path)}
+  {@const href = entry.type === 'file' ? source.fileUrl(entry) : source.archiveUrl?.(entry.path)}
+  {#if href && entry.type !== 'symlink'}
     <Button
       small
       kind="quiet"

@@ -4,7 +4,7 @@ export interface FileEntry {
   readonly type: 'file' | 'directory' | 'symlink'
   readonly bytes: number
   /** Modification time, in microseconds since 1970. */
-  readonly mtime_us: number
+  readonly mtime_us?: number
   readonly sha256?: string | undefined
   readonly target?: string | undefined
 }
@@ -21,7 +21,7 @@ export interface FileSource {
   /** Returns the download URL of a file. The URL must support Range requests. */
   fileUrl(file: FileEntry): string
   /** Returns the URL that downloads a directory as one archive. */
-  archiveUrl(directory: string): string
+  archiveUrl?(directory: string): string
 }
 
 /** The content at a path: a file, or one page of a directory. A path that does not exist has no items. */
@@ -49,5 +49,5 @@ export async function viewOf(source: FileSource, path: string, token?: string): 
 export const baseName = (path: string): string => path.slice(path.lastIndexOf('/') + 1)
 
 /** Returns the modification time in RFC 3339 format. A task can set any time, so it is null if no date can hold it. */
-export const modifiedAt = ({ mtime_us }: FileEntry): string | null =>
+export const modifiedAt = ({ mtime_us = NaN }: FileEntry): string | null =>
   Math.abs(mtime_us) <= Number.MAX_SAFE_INTEGER ? new Date(mtime_us / 1000).toISOString() : null

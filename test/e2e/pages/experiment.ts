@@ -28,7 +28,7 @@ export class ExperimentPage extends Shell {
   /** The newest value that a chart tells, and what it has drawn. */
   async chart(title: string): Promise<{ last: number; drawn: string }> {
     const chart = this.main.getByRole('figure', { name: title })
-    const last = Number(await chart.locator('figcaption b').first().innerText())
+    const last = Number(await chart.locator('.legend b').first().innerText())
     const canvas = chart.locator('canvas')
     return { last, drawn: await canvas.evaluate((drawing: { toDataURL(): string }) => drawing.toDataURL()) }
   }

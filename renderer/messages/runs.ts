@@ -1,0 +1,84 @@
+import { texts } from './language.ts'
+
+export const t = texts({
+  run: ['Run', '运行'],
+  runs: ['Runs', '运行'],
+  loading: ['runs', '运行'],
+  total: [(count: number) => `${count} ${count === 1 ? 'run' : 'runs'}`, (count) => `${count} 个运行`],
+  filter: ['Filter runs', '筛选运行'],
+  filterHint: [
+    "Search by name, or filter: metrics.loss < 0.1 AND params.lr = '0.01'",
+    "按名称搜索，或筛选：metrics.loss < 0.1 AND params.lr = '0.01'",
+  ],
+  active: ['Current', '当前'],
+  deleted: ['Deleted', '已删除'],
+  columns: ['Columns', '列'],
+  searchFields: ['Search parameters and metrics', '搜索参数和指标'],
+  chosenFields: [
+    (count: number, most: number) => `${count} selected (maximum ${most})`,
+    (count, most) => `已选 ${count} 项（最多 ${most} 项）`,
+  ],
+  moreFields: [(count: number) => `Search to see ${count} more.`, (count) => `搜索可查看其余 ${count} 项。`],
+  reset: ['Reset', '重置'],
+  noRuns: ['No runs', '没有运行'],
+  noRunsHint: [
+    'Log runs from your training code. Outside the cluster, first set the variables that `submarine env` prints.',
+    '请在训练代码中记录运行。在集群之外，请先设置 `submarine env` 输出的变量。',
+  ],
+  noMatch: ['No matching runs', '没有匹配的运行'],
+  nested: ['Nested run', '嵌套运行'],
+  compare: [(count: number) => `Compare ${count}`, (count) => `比较 ${count} 个`],
+  selected: [(count: number) => `${count} selected`, (count) => `已选 ${count} 个`],
+  tooMany: [
+    (most: number) => `Select at most ${most} runs to compare them.`,
+    (most) => `最多可比较 ${most} 个运行。`,
+  ],
+  clear: ['Clear selection', '清除选择'],
+  restore: ['Restore', '恢复'],
+  deleteEffect: ['You can restore deleted runs for 30 days.', '已删除的运行可在 30 天内恢复。'],
+  restored: [(what: string) => `Restored ${what}`, (what) => `已恢复 ${what}`],
+  notRestored: [(what: string) => `Could not restore ${what}`, (what) => `无法恢复 ${what}`],
+
+  overview: ['Overview', '概览'],
+  script: ['Script', '脚本'],
+  notes: ['Notes', '备注'],
+  images: ['Images', '图像'],
+  models: ['Logged models', '已记录的模型'],
+  open: ['Open run', '打开运行'],
+  logs: ['View logs', '查看日志'],
+  export: ['Export all points', '导出全部数据点'],
+  id: ['Run ID', '运行 ID'],
+  parent: ['Parent run', '父运行'],
+  children: ['Nested runs', '嵌套运行'],
+  datasets: ['Datasets', '数据集'],
+  showMore: [(count: number) => `Show ${count} more`, (count) => `再显示 ${count} 项`],
+  noParams: ['No parameters logged. Add this to your training code:', '没有记录参数。请在训练代码中添加：'],
+  noImages: ['No images logged. Add this to your training code:', '没有记录图像。请在训练代码中添加：'],
+  noFiles: ['No files logged', '没有记录文件'],
+  stepOf: [(key: string) => `Step of ${key}`, (key) => `${key} 的步数`],
+  step: [(step: number) => `Step ${step}`, (step) => `第 ${step} 步`],
+  someFiles: [
+    (count: number) => `Only the first ${count} files were searched for images. See Files for the others.`,
+    (count) => `仅在前 ${count} 个文件中查找了图像。其余文件请在“文件”中查看。`,
+  ],
+})
+
+export const fieldGroups = texts({
+  attributes: ['General', '常规'],
+  metrics: ['Metrics', '指标'],
+  params: ['Parameters', '参数'],
+  tags: ['Tags', '标签'],
+})
+
+/** The values of a metric, by their prefix in filters. */
+export const statistics = texts({ metrics: ['last', '最后'], min: ['min', '最小'], max: ['max', '最大'] })
+
+/** The attributes of a run, by their name in filters. */
+export const attributes = texts({
+  status: ['State', '状态'],
+  start_time: ['Started', '开始时间'],
+  duration: ['Duration', '时长'],
+  user_id: ['Owner', '所有者'],
+  command: ['Command', '命令'],
+  reason: ['Failure reason', '失败原因'],
+})

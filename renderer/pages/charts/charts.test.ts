@@ -1,0 +1,98 @@
+import { describe, expect, test } from 'vitest'
+import type { RunSeries } from '../../../contract/tracking/run.ts'
+import { metricSummary, run } from '../../testing/objects.ts'
+import { type Curve, ticksOf, valueAt } from '../../ui/chart-data.ts'
+import { runSubject } from '../runs/subjects.ts'
+import { csvOf, curvesOf, type LoadedLine, unitFor } from './curves.ts'
+import { layoutOf, linesOf } from './layout.ts'
+import { scaleOf } from './scale.ts'
+
+/** One point per ten minutes. */
+function line(steps: number[], values: RunSeries['points'][number][1][], group?: string): LoadedLine {
+  const points: RunSeries['points'] = values.map((value, at) => [steps[at]!, value, 5000 + at * 600_000])
+  return {
+    run: 'r',
+    name: '=a',
+    label: 'a',
+    key: 'loss',
+    color: 0,
+    group,
+    count: points.length,
+    start_time: 5000,
+    points,
+  }
+}
+const xs = ({ points }: Curve) => points.map(([x]) => x)
+const ys = ({ points }: Curve) => points.map(([, y]) => y)
+
+describe('curves', () => {
+  test('smoothing starts at the first value, and NaN is a marked gap that does not spread', () => {
+    const curves = curvesOf([line([0, 1, 2], [4, 'NaN', 1])], 'step', 1, 0.5)
+    expect(curves.map(ys)).toEqual([
+      [4, null, 1],
+      [4, null, 2],
+    ])
+    expect(curves[0]?.style).toBe('faint')
+    expect(valueAt(curves[1]!, 1)).toBe('NaN')
+  })
+
+  test('x is the index if there are no steps, or a time', () => {
+    const lines = [line([0, 0], [5, 6])]
+    expect(curvesOf(lines, 'step', 1, 0).map(xs)).toEqual([[0, 1]])
+    expect(unitFor(lines)).toBe('minutes')
+    expect(curvesOf(lines, 'elapsed', 60_000, 0).map(xs)).toEqual([[0, 10]])
+    expect(curvesOf(lines, 'time', 1000, 0).map(xs)).toEqual([[5, 605]])
+  })
+
+  test('a group interpolates between steps, but does not extend a run that ended', () => {
+    const curves = curvesOf(
+      [line([0, 2], [0, 4], 'g'), line([0, 1, 2, 3], [2, 6, 'Infinity', 9], 'g')],
+      'step',
+      1,
+      0,
+    )
+    expect(curves.map(ys)).toEqual([
+      [2, 6, 4, 9],
+      [0, 2, 4, 9],
+      [1, 4, 4, 9],
+    ])
+    expect(curves[2]).toMatchObject({ label: 'g (2)', marks: [[2, 'Infinity']] })
+  })
+
+  test('CSV retains infinities and escapes formulas', async () => {
+    expect(await csvOf([line([7], ['-Infinity'])])).toContain(`r,"'=a",loss,7,5000,-Infinity`)
+  })
+})
+
+describe('layout', () => {
+  const metrics = { val_loss: metricSummary(2, 1), 'train/loss': metricSummary(2, 1), f1: metricSummary(1) }
+  const subjects = ['10', '2', '10'].map((size) => runSubject(run({ metrics, params: { size } })))
+
+  test('phases share a chart only for a single run', () => {
+    expect(layoutOf(subjects.slice(0, 1), '')).toEqual({
+      charts: [{ title: 'loss', keys: ['train/loss', 'val_loss'] }],
+      values: ['f1'],
+    })
+    expect(layoutOf(subjects, 'LOSS').charts.map(({ title }) => title)).toEqual(['val_loss', 'train/loss'])
+  })
+
+  test('runs of one group share a color', () => {
+    expect(linesOf(subjects, ['val_loss'], 'size').map(({ color }) => color)).toEqual([1, 0, 1])
+  })
+})
+
+describe('scales', () => {
+  test('the values decide the kind of axis', () => {
+    expect(scaleOf(['1', '2', '5', undefined]).positions).toEqual([0, 0.25, 1, undefined])
+    expect(scaleOf(['1e-4', '0.001', '0.01']).positions[1]).toBeCloseTo(0.5)
+    expect(scaleOf(['None', '10', '2']).positions).toEqual([1, 0.5, 0])
+    expect(scaleOf([3, NaN, Infinity]).positions).toEqual([0.5, undefined, undefined])
+    expect(scaleOf([undefined]).ticks).toEqual([])
+  })
+
+  test('ticks are round, also on narrow and on extreme logarithmic axes', () => {
+    expect(ticksOf(0.89, 0.98, true)).toEqual([0.9, 0.92, 0.94, 0.96, 0.98])
+    expect(ticksOf(0.02, 2, true)).toEqual([0.03, 0.1, 0.3, 1])
+    expect(ticksOf(1e-300, 1e300, true)).toHaveLength(7)
+  })
+})

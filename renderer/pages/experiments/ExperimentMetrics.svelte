@@ -1,0 +1,43 @@
+<script lang="ts">
+  import { getConsole } from '../../app/context.ts'
+  import { href } from '../../app/routes.ts'
+  import { t as charts } from '../../messages/charts.ts'
+  import { t } from '../../messages/runs.ts'
+  import Button from '../../ui/Button.svelte'
+  import Card from '../../ui/Card.svelte'
+  import Loading from '../../ui/Loading.svelte'
+  import ProblemView from '../../ui/ProblemView.svelte'
+  import { poll, Reading } from '../../ui/read.svelte.ts'
+  import MetricCharts from '../charts/MetricCharts.svelte'
+  import { loadRuns } from '../runs/load-runs.ts'
+  import RunLinks from '../runs/RunLinks.svelte'
+  import { runSubject, withUniqueNames } from '../runs/subjects.ts'
+
+  /** Shows the metrics of the runs that the experiment `id` logged. */
+  const { id, running }: { id: string; running: boolean } = $props()
+  const { api, router } = getConsole()
+  const reading = new Reading(() => loadRuns(api, { experiment: id }, router.query('metric')))
+  const subjects = $derived(withUniqueNames(reading.value?.items.toReversed().map(runSubject) ?? []))
+  const partial = $derived(reading.value?.partial ?? false)
+  const search = $derived(partial && router.query('metric'))
+  $effect(() => {
+    void search
+    return poll(reading, running && !partial ? 1500 : 10_000)
+  })
+</script>
+
+{#if reading.problem}<ProblemView problem={reading.problem} />{/if}
+{#if reading.value}
+  <MetricCharts {subjects} {partial}>
+    {#snippet aside()}
+      {#if subjects.length > 1}
+        <span class="toolbar">
+          <RunLinks {subjects} most={4} />
+          <Button small href={href('compare', undefined, { runs: subjects.map((run) => run.id).join() })}
+            >{t.compare(subjects.length)}</Button
+          >
+        </span>
+      {:else if subjects[0]}<Button small href={subjects[0].href}>{t.open}</Button>{/if}
+    {/snippet}
+  </MetricCharts>
+{:else if !reading.problem}<Card title={charts.metrics}><Loading what={charts.loading} /></Card>{/if}

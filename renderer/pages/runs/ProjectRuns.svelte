@@ -1,0 +1,85 @@
+<script lang="ts">
+  import type { Run } from '../../../contract/tracking/run.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { t as paging } from '../../messages/files.ts'
+  import { attributes, t } from '../../messages/runs.ts'
+  import Button from '../../ui/Button.svelte'
+  import Card from '../../ui/Card.svelte'
+  import EmptyState from '../../ui/EmptyState.svelte'
+  import Loading from '../../ui/Loading.svelte'
+  import ProblemView from '../../ui/ProblemView.svelte'
+  import { poll, Reading } from '../../ui/read.svelte.ts'
+  import RichText from '../../ui/RichText.svelte'
+  import CodeBlock from '../../ui/CodeBlock.svelte'
+  import FieldPicker from './FieldPicker.svelte'
+  import { parseFields } from './fields.ts'
+  import RunTable from './RunTable.svelte'
+  import RunToolbar from './RunToolbar.svelte'
+  import { defaultFields, filterOf, keysFor, orderBy, parseSort } from './table-view.ts'
+
+  /** `project` is OWNER/NAME, and `mlflowName` is the name under which the user's MLflow client finds it. */
+  const { project, mlflowName }: { project: string; mlflowName: string } = $props()
+  const { api, router } = getConsole()
+  const known = new Reading(() => api.call('projects.keys', { params: { project } }))
+  const keys = $derived(known.value ?? { params: [], metrics: [] })
+  const chosen = $derived(router.query('columns') ? parseFields(router.query('columns')) : undefined)
+  const page = $derived(router.query('page'))
+  const body = $derived({
+    projects: [project],
+    filter: filterOf(router.query('q')),
+    order_by: orderBy(parseSort(router.query('sort'))),
+    keys: keysFor(chosen ?? defaultFields(keys)),
+    deleted: router.query('show') === 'deleted',
+    page_token: page || undefined,
+  })
+  const found = new Reading(() => api.call('runs.search', { body }))
+  const request = $derived((chosen ?? known.value ?? known.problem) && JSON.stringify(body))
+  const runs = $derived(found.value?.items ?? [])
+  const next = $derived(found.value?.next_page_token ?? '')
+  const fields = $derived(chosen ?? defaultFields(keys, runs))
+  let selection = $state.raw<readonly Run[]>([])
+  $effect(() => poll(known, 10_000))
+  $effect(() => (request ? poll(found, 3000) : undefined))
+
+  /** The token of the page before each visited page. After a reload, Previous leads to the first page. */
+  const previous: Record<string, string> = {}
+  function forward() {
+    previous[next] = page
+    router.turnTo({ page: next })
+  }
+</script>
+
+<div class="stack">
+  <RunToolbar {runs} bind:selection refresh={() => void found.refresh()}>
+    <FieldPicker
+      title={t.columns}
+      keys={{ ...keys, attributes: Object.keys(attributes) }}
+      {fields}
+      change={(columns) => router.setQuery({ columns })}
+    />
+  </RunToolbar>
+  {#if found.problem}<ProblemView problem={found.problem} />{/if}
+  <Card flush>
+    {#if runs.length || page}
+      {#key page}<RunTable {runs} {fields} bind:selection />{/key}
+      <div class="sheet-more">
+        <span class="number">{t.total(found.value?.total ?? 0)}</span>
+        {#if page || next}
+          <Button small disabled={!page} onclick={() => router.turnTo({ page: previous[page] })}
+            >{paging.previous}</Button
+          >
+          <Button small disabled={!next || next === page} onclick={forward}>{paging.next}</Button>
+        {/if}
+      </div>
+    {:else if !found.value}{#if !found.problem}<Loading what={t.loading} />{/if}
+    {:else if body.filter || body.deleted}<EmptyState title={t.noMatch} />
+    {:else}
+      <EmptyState title={t.noRuns}>
+        <RichText text={t.noRunsHint} />
+        <CodeBlock
+          code={`import mlflow\nmlflow.set_experiment(${JSON.stringify(mlflowName)})\nmlflow.autolog()`}
+        />
+      </EmptyState>
+    {/if}
+  </Card>
+</div>

@@ -1,0 +1,75 @@
+<script lang="ts">
+  import { parentTag, type Run } from '../../../contract/tracking/run.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { href, projectHref } from '../../app/routes.ts'
+  import { t as job } from '../../messages/job-summary.ts'
+  import { attributes, fieldGroups, t } from '../../messages/runs.ts'
+  import { words } from '../../messages/words.ts'
+  import Card from '../../ui/Card.svelte'
+  import CodeBlock from '../../ui/CodeBlock.svelte'
+  import CopyButton from '../../ui/CopyButton.svelte'
+  import Duration from '../../ui/Duration.svelte'
+  import Facts, { type Fact } from '../../ui/Facts.svelte'
+  import { short } from '../../ui/format.ts'
+  import { poll, Reading } from '../../ui/read.svelte.ts'
+  import { sentence } from '../../ui/sentence.ts'
+  import Time from '../../ui/Time.svelte'
+  import JobSummary from '../experiments/JobSummary.svelte'
+  import KeyValues from './KeyValues.svelte'
+  import { sourceTags, timeOf } from './subjects.ts'
+  import { childrenFilter } from './table-view.ts'
+
+  const { run }: { run: Run } = $props()
+  const { api } = getConsole()
+  const filter = $derived(childrenFilter(run.id))
+  const nested = new Reading(() =>
+    api.call('runs.search', { body: { projects: [run.project], filter, keys: [], page_size: 1 } }),
+  )
+  $effect(() => poll(nested, 15_000))
+
+  const params = $derived(Object.entries(run.params))
+  const tags = $derived(Object.entries(run.tags).filter(([key]) => !key.startsWith('mlflow.')))
+  const parentId = $derived(run.tags[parentTag] ?? '')
+  const datasets = $derived(
+    run.datasets
+      .slice(0, 20)
+      .map(({ name, digest, context }) => `${name} (${[context, digest].filter(Boolean).join(', ')})`),
+  )
+  const fact = (name: string, value: Fact['value'] | false | null | undefined, mono = false): Fact[] =>
+    value ? [{ name, value, mono }] : []
+  const facts = $derived([
+    ...fact(attributes.reason, run.reason && sentence(run.reason)),
+    ...fact(t.script, !run.job && run.tags[sourceTags.script], true),
+    ...fact(words.experiment, run.job && experiment),
+    ...fact(words.owner, run.owner),
+    ...fact(attributes.start_time, started),
+    ...fact(attributes.duration, duration),
+    ...fact(t.id, id, true),
+    ...fact(t.parent, parentId && parent, true),
+    ...fact(t.children, !!nested.value?.total && childLink),
+    ...fact(job.commit, !run.job?.git && short(run.tags[sourceTags.commit] ?? ''), true),
+    ...fact(t.datasets, datasets.join(', ')),
+    ...fact(t.notes, run.tags['mlflow.note.content']),
+  ])
+</script>
+
+{#snippet experiment()}<a href={href('experiment', { id: run.job?.experiment ?? '' })}>{run.job?.name}</a
+  >{/snippet}
+{#snippet started()}<Time at={timeOf(run.start_time)} />{/snippet}
+{#snippet duration()}<Duration from={timeOf(run.start_time)} to={timeOf(run.end_time)} />{/snippet}
+{#snippet id()}{run.id}<CopyButton text={run.id} what={t.id} />{/snippet}
+{#snippet parent()}<a href={href('run', { id: parentId })}>{parentId}</a>{/snippet}
+{#snippet childLink()}<a href={projectHref(run.project, { q: filter })}>{t.total(nested.value?.total ?? 0)}</a
+  >{/snippet}
+
+{#if run.job}<JobSummary job={run.job} {facts} />{:else}<Card title={job.title}><Facts {facts} /></Card>{/if}
+<Card title={fieldGroups.params}>
+  <div class="stack">
+    {#if params.length}<KeyValues entries={params} />
+    {:else}<div style:color="var(--text-3)">
+        {t.noParams}<CodeBlock code={'mlflow.log_param("lr", 0.01)'} />
+      </div>{/if}
+    {#if tags.length}<h3>{fieldGroups.tags}</h3>
+      <KeyValues entries={tags} />{/if}
+  </div>
+</Card>

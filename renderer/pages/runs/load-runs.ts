@@ -1,0 +1,39 @@
+import type { Client } from '../../../contract/api/client.ts'
+import type { Run } from '../../../contract/tracking/run.ts'
+import { byRelevance } from './fields.ts'
+
+export interface LoadedRuns {
+  readonly items: readonly Run[]
+  /** True if the runs have more parameters or metrics than were loaded. */
+  readonly partial: boolean
+}
+
+const maxKeys = 500
+const isLarge = ({ params, metrics }: Run) =>
+  Object.keys(params).length + Object.keys(metrics).length > maxKeys
+
+/**
+ * Loads up to 100 runs for charts. If they have too many keys, only 80 parameters and 120 of the metrics that contain
+ * `search` are loaded. Throws ProblemError.
+ */
+export async function loadRuns(
+  api: Pick<Client, 'call'>,
+  which: { filter: string } | { experiment: string },
+  search: string,
+): Promise<LoadedRuns> {
+  const find = (more: { page_size?: number; keys?: string[] }) =>
+    api.call('runs.search', { body: { ...which, ...more } })
+  let page = await find({ page_size: 1 })
+  if (page.total <= 1) return { items: page.items, partial: false }
+  if (!page.items.some(isLarge)) page = await find({})
+  // The server ends a page of large runs early.
+  if (page.items.length === Math.min(page.total, 100)) return { items: page.items, partial: false }
+  const keysOf = (kind: 'params' | 'metrics') => [
+    ...new Set(page.items.flatMap((run) => Object.keys(run[kind]))),
+  ]
+  const metrics = byRelevance(
+    keysOf('metrics').filter((key) => key.toLowerCase().includes(search.toLowerCase())),
+  )
+  const { items } = await find({ keys: [...keysOf('params').slice(0, 80), ...metrics.slice(0, 120)] })
+  return { items, partial: true }
+}

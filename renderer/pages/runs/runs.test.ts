@@ -1,0 +1,60 @@
+import { describe, expect, test } from 'vitest'
+import { parentTag } from '../../../contract/tracking/run.ts'
+import { run } from '../../testing/objects.ts'
+import { parseFields } from './fields.ts'
+import { imageSeriesOf } from './files.ts'
+import { timeOf } from './subjects.ts'
+import { defaultFields, filterOf, keysFor, nested, orderBy, parseSort } from './table-view.ts'
+
+describe('the run table', () => {
+  test('the URL holds keys with commas, dots and spaces', () => {
+    const fields = ['params.a,b', 'min.val.top 1']
+    expect(parseFields(fields.join())).toEqual(fields)
+    expect(parseFields('none')).toEqual([])
+    expect(orderBy(parseSort('-min.val.top 1'))).toEqual(['min.`val.top 1` DESC'])
+  })
+
+  test('plain words search the name, and comparisons are passed on', () => {
+    expect(filterOf(' mlp lr=0.1')).toBe(
+      "attributes.run_name ILIKE '%mlp%' AND attributes.run_name ILIKE '%lr=0.1%'",
+    )
+    for (const filter of ['', 'params.lr=0.1', "status='FAILED'", "command like '%a%'", 'duration > 5'])
+      expect(filterOf(filter)).toBe(filter)
+  })
+
+  test('the default columns prefer validation results, and only their keys are loaded', () => {
+    const fields = defaultFields({ params: ['lr'], metrics: ['system/cpu', 'epoch', 'loss', 'val_loss'] })
+    expect(keysFor(fields).filter((key) => !key.startsWith('mlflow.'))).toEqual([
+      'val_loss',
+      'loss',
+      'epoch',
+      'lr',
+    ])
+  })
+
+  test('nested runs follow their parent, and a cycle loses no run', () => {
+    const parents = { child: 'parent', orphan: 'gone', parent: '', a: 'b', b: 'a' }
+    const runs = Object.entries(parents).map(([id, parent]) => run({ id, tags: { [parentTag]: parent } }))
+    expect(nested(runs).map(({ id }) => id)).toEqual(['orphan', 'parent', 'child', 'a', 'b'])
+  })
+
+  test('a time that no date can hold is unknown', () => {
+    expect(timeOf(Number.MAX_SAFE_INTEGER)).toBeNull()
+  })
+})
+
+test('images are grouped by key and ordered by step, without thumbnails, SVG and HTML', () => {
+  const series = imageSeriesOf([
+    'images/val~x+step+10+timestamp+1+u.png',
+    'images/val~x+step+10+timestamp+1+u+compressed.webp',
+    'images/val#x%step%2%timestamp%1%u.png',
+    'images/val/x/0.png',
+    'images/val/x/1.svg',
+    'report.html',
+    'roc.png',
+  ])
+  expect(series.map(({ key, frames }) => [key, ...frames.map(({ step }) => step)])).toEqual([
+    ['roc.png', undefined],
+    ['val/x', 0, 2, 10],
+  ])
+})

@@ -1,0 +1,105 @@
+import type { Experiment } from '../../../contract/api/objects.ts'
+import { compareSettings, settingsOf } from '../../../contract/cluster/settings.ts'
+import type { MetricSummary, Run, RunStatus } from '../../../contract/tracking/run.ts'
+import { commandText } from '../../../contract/workload/command-text.ts'
+import type { RunState } from '../../../contract/workload/states.ts'
+import { href } from '../../app/routes.ts'
+import { inOrder } from '../../ui/order.ts'
+
+/** A run or an experiment, as charts and comparisons show it. */
+export interface Subject {
+  readonly id: string
+  readonly name: string
+  readonly href: string
+  readonly owner: string
+  readonly state: RunState
+  readonly started_at: string | null
+  readonly finished_at: string | null
+  /** The ID of the experiment, or undefined for a run from outside the cluster. */
+  readonly experiment: string | undefined
+  readonly params: ReadonlyMap<string, string>
+  /** Other settings, such as the command and the environment. */
+  readonly settings: ReadonlyMap<string, string>
+  /** `run` is the ID of the run that has the points. */
+  readonly metrics: ReadonlyMap<string, MetricSummary & { readonly run: string }>
+}
+
+export const stateOf: Readonly<Record<RunStatus, RunState>> = {
+  SCHEDULED: 'Queued',
+  RUNNING: 'Running',
+  FINISHED: 'Succeeded',
+  FAILED: 'Failed',
+  KILLED: 'Stopped',
+}
+
+/** The tags in which MLflow's client records the script and its commit. */
+export const sourceTags = { script: 'mlflow.source.name', commit: 'mlflow.source.git.commit' } as const
+
+/** Converts milliseconds since 1970 to RFC 3339. A client can send any number, so it is null if no date can hold it. */
+export const timeOf = (ms: number | null): string | null => new Date(ms ?? NaN).toJSON()
+
+export const commandOf = ({ job, tags }: Run): string | undefined =>
+  job ? commandText(job.command) : tags[sourceTags.script]
+
+const metricsOf = ({ id, metrics }: Run) =>
+  Object.entries(metrics).map(([key, summary]) => [key, { ...summary, run: id }] as const)
+
+export function runSubject(run: Run): Subject {
+  const { id, name, owner, job } = run
+  const settings = {
+    project: run.project,
+    command: commandOf(run),
+    environment: job?.environment,
+    commit: job?.git?.commit ?? run.tags[sourceTags.commit],
+    inputs: [...(job?.inputs ?? []), ...run.datasets.map(({ name, digest }) => `${name} (${digest})`)].join(
+      ', ',
+    ),
+  }
+  return {
+    id,
+    name: name || id,
+    href: href('run', { id }),
+    owner,
+    state: stateOf[run.status],
+    started_at: timeOf(run.start_time),
+    finished_at: timeOf(run.end_time),
+    experiment: job?.experiment,
+    params: new Map(Object.entries(run.params)),
+    settings: new Map(Object.entries(settings).flatMap(([key, value]) => (value ? [[key, value]] : []))),
+    metrics: new Map(metricsOf(run)),
+  }
+}
+
+/** If several runs of the experiment have the same parameter or metric, that of the newest run is used. */
+export function experimentSubject(experiment: Experiment, runs: readonly Run[]): Subject {
+  const { id } = experiment
+  const own = runs.filter(({ job }) => job?.experiment === id).sort((a, b) => a.start_time - b.start_time)
+  const { parameters, rest } = settingsOf(experiment)
+  return {
+    ...experiment,
+    href: href('experiment', { id }),
+    experiment: id,
+    params: new Map([...parameters, ...own.flatMap(({ params }) => Object.entries(params))]),
+    settings: rest,
+    metrics: new Map(own.flatMap(metricsOf)),
+  }
+}
+
+/** Adds the end of the ID to each name that occurs more than once. */
+export const withUniqueNames = (subjects: readonly Subject[]): Subject[] =>
+  subjects.map((one) =>
+    subjects.some((other) => other !== one && other.name === one.name)
+      ? { ...one, name: `${one.name} ${one.id.slice(-4)}` }
+      : one,
+  )
+
+export const metricKeysOf = (subjects: readonly Subject[], search = ''): string[] =>
+  [...new Set(subjects.flatMap(({ metrics }) => [...metrics.keys()]))]
+    .filter((key) => key.toLowerCase().includes(search.toLowerCase()))
+    .sort(inOrder)
+
+/** Returns up to 200 parameters whose values differ. */
+export const differingParams = (subjects: readonly Subject[]): string[] =>
+  compareSettings(subjects.map(({ params }) => params))
+    .flatMap(({ name, differs }) => (differs ? name : []))
+    .slice(0, 200)

@@ -1,0 +1,55 @@
+<script lang="ts">
+  import { t } from '../messages/ui.ts'
+  import { seriesColor } from './chart.ts'
+  import { type Curve, valueAt } from './chart-data.ts'
+  import { figure } from './format.ts'
+
+  interface Props {
+    curves: readonly Curve[]
+    /** The x under the pointer, and its description. */
+    cursor: number | undefined
+    position: string
+    /** If there are too many curves to list, only the one with the label `focused` is shown. */
+    crowded: boolean
+    focused: string | undefined
+  }
+  const { curves, cursor, position, crowded, focused }: Props = $props()
+  const named = $derived(curves.filter(({ style }) => !style))
+</script>
+
+<span class="legend number">
+  {#each crowded ? named.filter(({ label }) => label === focused) : named as curve, at (at)}
+    <span>
+      <i style:background="var({seriesColor(curve.color ?? curves.indexOf(curve))})"></i>
+      {#if named.length > 1}{curve.label}{/if}
+      <b>{figure(valueAt(curve, cursor))}</b>
+    </span>
+  {:else}{#if crowded}{t.manyCurves(named.length)}{/if}{/each}
+  {#if position && (focused || !crowded)}<span>{position}</span>{/if}
+</span>
+
+<style>
+  .legend {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0.2rem 0.9rem;
+    font-size: var(--size-s);
+    color: var(--text-3);
+  }
+  .legend > span {
+    display: inline-flex;
+    align-items: center;
+    gap: 0.35rem;
+    overflow-wrap: anywhere;
+  }
+  b {
+    font-weight: 570;
+    color: var(--text);
+  }
+  i {
+    flex: none;
+    width: 9px;
+    height: 3px;
+    border-radius: 2px;
+  }
+</style>

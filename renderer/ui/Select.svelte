@@ -1,0 +1,23 @@
+<script lang="ts">
+  /** A drop-down list with its label beside it, for toolbars. */
+  interface Props {
+    label: string
+    options: readonly (readonly [key: string, title: string])[]
+    current: string
+    select: (key: string) => void
+  }
+  const { label, options, current, select }: Props = $props()
+  const id = $props.id()
+</script>
+
+<span class="toolbar">
+  <label for={id}>{label}</label>
+  <select
+    {id}
+    value={current}
+    onchange={(event) => select(event.currentTarget.value)}
+    style:max-width="12rem"
+  >
+    {#each options as [key, title] (key)}<option value={key}>{title}</option>{/each}
+  </select>
+</span>
