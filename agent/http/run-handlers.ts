@@ -23,7 +23,7 @@ export const runHandlers = ({
     const open = async () => Readable.from(lines, { objectMode: false })
     return { name: 'metrics.csv', type: 'text/csv', attachment: true, open }
   },
-  'runs.files': ({ actor, params, query }) => runFiles.list(actor, params.run, query),
+  'runs.files': ({ actor, params, query }) => runFiles.browse(actor, params.run, query),
   'runs.download': async ({ actor, params, query }) =>
     attachment(await runFiles.download(actor, params.run, query.path)),
   'runs.upload': ({ actor, params, query, request }) =>

@@ -51,6 +51,14 @@ export class RunFiles {
     }
   }
 
+  /** Like `list`, but the path of a file gives that file, as it does for models and volumes. MLflow expects nothing. */
+  async browse(...[actor, ref, query]: Parameters<RunFiles['list']>): ReturnType<RunFiles['list']> {
+    const { id } = await this.#runs.find(await this.#runs.reader(actor), ref, 'read')
+    const file = query.path && (await this.#deps.tracking.read('file', id, query.path))
+    if (!file) return this.list(actor, id, query)
+    return { items: [{ path: file.path, type: 'file', bytes: file.bytes }], next_page_token: null }
+  }
+
   async download(actor: Actor, ref: string, path: string): Promise<Download> {
     const { id } = await this.#runs.find(await this.#runs.reader(actor), ref, 'read')
     const file = await this.#deps.tracking.read('file', id, path)

@@ -6,7 +6,11 @@ import { taskName } from '../../../contract/workload/tasks.ts'
 import { t } from '../../messages/resource-usage.ts'
 import type { Curve } from '../../ui/chart-data.ts'
 import { cores, percent } from '../../ui/format.ts'
-import type { MetricChart } from './metrics.ts'
+
+interface MetricChart {
+  readonly title: string
+  readonly curves: readonly Curve[]
+}
 
 const MiB = 1024 ** 2
 const GiB = 1024 ** 3
