@@ -63,6 +63,8 @@ export class ScalarCollector {
         return await this.#readAll(limited)
       } catch (err) {
         log.warn({ err }, 'failed to store the scalars of event files')
+        // The disk may stay full until this attempt's directory is deleted.
+        if (err instanceof ProblemError && err.code === 'disk_low') break
       }
     while (await pause(timing.retry, limited))
     await this.#note(
