@@ -393,6 +393,7 @@ export const alsoNeeded: Partial<Record<RouteName, readonly Action[]>> = {
   'projects.put': ['project:edit'],
   'sessions.create': ['notebook:edit', 'volume:read', 'volume:edit'],
   'sessions.open': ['experiment:read'],
+  'tensorboards.create': ['artifact:read'],
   'models.put': ['model:edit'],
   'models.import': ['model:edit'],
   'models.register': ['model:edit', 'artifact:read', 'experiment:read'],
