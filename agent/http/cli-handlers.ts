@@ -9,7 +9,7 @@ export function cliHandlers({ cliInstaller }: Services): Pick<Handlers, keyof ty
     'cli.file': async ({ request, encrypted, params }) => ({
       ...(await cliInstaller.file(requestOrigin(request, encrypted), params.asset)),
       name: params.asset,
-      type: 'application/octet-stream',
+      type: params.asset.endsWith('.html') ? 'text/html' : 'application/octet-stream',
       attachment: true,
     }),
   }

@@ -1,4 +1,4 @@
-// Serves the CLI and its installers. See docs/decisions/0015-cli-from-the-cluster.md.
+// Serves the CLI, its installers and the Python SDK. See docs/decisions/0015-cli-from-the-cluster.md.
 import { hash, X509Certificate } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { readFile, stat } from 'node:fs/promises'
@@ -9,6 +9,7 @@ import type { CliInstallCommands } from '../../../contract/api/routes/cli.ts'
 import { shippedFiles } from '../../shipped-files.ts'
 import type { ServiceDeps } from '../context.ts'
 import type { ClusterService } from './cluster.ts'
+import { buildWheel, wheelIndex, wheelName } from './python-wheel.ts'
 
 /** The oldest Node.js that runs the bundled CLI. */
 const minNodeVersion = '22.15'
@@ -21,7 +22,7 @@ interface InstallerFile {
 /** `origin` is the address at which the client reached this agent. It must be safe inside single quotes. */
 export interface CliInstallerService {
   commands(origin: string): CliInstallCommands
-  /** Returns an installer, the CLI or this agent's Node.js. Throws ProblemError `not_found`. */
+  /** Returns an installer, the CLI, the Python SDK or this agent's Node.js. Throws ProblemError `not_found`. */
   file(origin: string, name: string): Promise<InstallerFile>
 }
 
@@ -29,6 +30,8 @@ export function createCliInstaller(
   { certificate }: Pick<ServiceDeps, 'certificate'>,
   cluster: Pick<ClusterService, 'version'>,
 ): CliInstallerService {
+  let wheel: Buffer | undefined
+
   /** The client does not have the CA yet, so curl skips that check and requires this agent's public key instead. */
   function curlOptions(origin: string): string {
     const pin = origin.startsWith('https:') ? ` -k --pinnedpubkey 'sha256//${keyDigest(certificate())}'` : ''
@@ -45,11 +48,7 @@ export function createCliInstaller(
       MIN_NODE_VERSION: minNodeVersion,
     }
     const template = await readFile(join(shippedFiles.cliInstallers, name), 'utf8')
-    const script = Buffer.from(template.replaceAll(/@(\w+)@/g, (all, key: string) => values[key] ?? all))
-    return {
-      bytes: script.length,
-      open: async (range) => Readable.from([script.subarray(range?.start, range && range.end + 1)]),
-    }
+    return fromMemory(Buffer.from(template.replaceAll(/@(\w+)@/g, (all, key: string) => values[key] ?? all)))
   }
 
   return {
@@ -64,6 +63,8 @@ export function createCliInstaller(
       if (name === 'install.sh' || name === 'install.ps1') return installer(origin, name)
       if (name === 'node') return fromDisk(process.execPath, 'Restart the agent.')
       if (name === 'submarine.mjs') return fromDisk(shippedFiles.cli, 'Run `npm run build` on its host.')
+      if (name === 'python.html') return fromMemory(Buffer.from(wheelIndex))
+      if (name === wheelName) return fromMemory((wheel ??= await buildWheel()))
       throw new ProblemError('not_found', `File ${name} not found.`)
     },
   }
@@ -72,6 +73,11 @@ export function createCliInstaller(
 /** Returns the SHA-256 of a certificate's public key in Base64, as `curl --pinnedpubkey` expects it. */
 const keyDigest = (pem: string): string =>
   hash('sha256', new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'der' }), 'base64')
+
+const fromMemory = (data: Buffer): InstallerFile => ({
+  bytes: data.length,
+  open: async (range) => Readable.from([data.subarray(range?.start, range && range.end + 1)]),
+})
 
 async function fromDisk(path: string, hint: string): Promise<InstallerFile> {
   const found = await stat(path).catch(() => undefined)

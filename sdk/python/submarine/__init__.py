@@ -1,1 +1,47 @@
-"""The Python SDK of Submarine."""
+"""Tracks experiments on a Submarine cluster, and manages its jobs and resources. See docs/guide/python-sdk.md.
+
+import submarine
+
+submarine.log_param("lr", 0.01)
+submarine.log_metric("loss", loss, step=epoch)
+"""
+
+from ._client import Client, Collection, Resources, configure
+from ._code import upload_code
+from ._errors import SubmarineError
+from ._experiments import Experiment, create_environment, create_experiment, get_experiment
+from ._runs import ActiveRun, Run, flush, start_run
+
+_active = ActiveRun()
+log_artifact = _active.log_artifact
+log_image = _active.log_image
+log_metric = _active.log_metric
+log_metrics = _active.log_metrics
+log_param = _active.log_param
+log_params = _active.log_params
+save_model = _active.save_model
+set_tag = _active.set_tag
+
+__all__ = [
+    "Client",
+    "Collection",
+    "Experiment",
+    "Resources",
+    "Run",
+    "SubmarineError",
+    "configure",
+    "create_environment",
+    "create_experiment",
+    "flush",
+    "get_experiment",
+    "log_artifact",
+    "log_image",
+    "log_metric",
+    "log_metrics",
+    "log_param",
+    "log_params",
+    "save_model",
+    "set_tag",
+    "start_run",
+    "upload_code",
+]

@@ -1,0 +1,152 @@
+"""Calls any operation of the API. The cluster's OpenAPI document supplies the paths and the parameters."""
+
+from __future__ import annotations
+
+import builtins
+import os
+import re
+from difflib import get_close_matches
+from functools import cached_property, partial
+from http.client import HTTPResponse
+from pathlib import Path
+from typing import Any, Callable, Dict
+from urllib.parse import quote
+
+from ._config import load_config
+from ._errors import SubmarineError
+from ._transport import Request, Transport, read_json, save_to
+
+Json = Dict[str, Any]
+
+
+class Collection:
+    """The operations on one type of object. `nodes.drain(...)` is short for `client.call("nodes.drain", ...)`."""
+
+    def __init__(self, client: Client, name: str) -> None:
+        self._client, self._name = client, name
+
+    def __getattr__(self, verb: str) -> Callable[..., Any]:
+        if verb.startswith("_"):
+            raise AttributeError(verb)
+        return partial(self._client.call, f"{self._name}.{verb.rstrip('_')}")
+
+    def __dir__(self) -> list[str]:
+        return [name.split(".")[1] for name in self._client._operations if name.startswith(f"{self._name}.")]
+
+
+class Resources(Collection):
+    """Named documents that a user owns and can share. `name` is NAME or OWNER/NAME."""
+
+    def list(self, limit: int | None = None) -> builtins.list[Json]:
+        """Returns the resources that you can read."""
+        return list(self._client.call(f"{self._name}.list", limit=limit))
+
+    def get(self, name: str) -> Json:
+        """Returns a resource, or raises SubmarineError with the code "not_found"."""
+        return dict(self._client.call(f"{self._name}.get", name))
+
+    def put(self, name: str, /, **fields: Any) -> Json:
+        """Creates or updates a resource, and returns it."""
+        return dict(self._client.call(f"{self._name}.put", name, **fields))
+
+    def delete(self, name: str) -> None:
+        """Deletes a resource. Raises SubmarineError with the code "conflict" if it is in use."""
+        self._client.call(f"{self._name}.delete", name)
+
+
+class Client:
+    """A connection to a cluster. Every group of operations is an attribute, such as `runs`, `nodes` or `users`.
+
+    The arguments default to SUBMARINE_API, SUBMARINE_TOKEN and SUBMARINE_CA (a path), and then to the CLI's login.
+    Raises SubmarineError if there is no address or token.
+    """
+
+    def __init__(self, api: str | None = None, token: str | None = None, ca: str | None = None) -> None:
+        self._transport = Transport(load_config(api, token, ca))
+        self.endpoints = Resources(self, "endpoints")
+        self.environments = Resources(self, "environments")
+        self.models = Resources(self, "models")
+        self.notebooks = Resources(self, "notebooks")
+        self.projects = Resources(self, "projects")
+        self.secrets = Resources(self, "secrets")
+        self.volumes = Resources(self, "volumes")
+
+    def __getattr__(self, name: str) -> Collection:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return Collection(self, re.sub("_(.)", lambda match: match[1].upper(), name))
+
+    def call(
+        self,
+        operation: str,
+        /,
+        *names: str | int,
+        upload: bytes | str | os.PathLike[str] | None = None,
+        save_as: str | os.PathLike[str] | None = None,
+        limit: int | None = None,
+        **fields: Any,
+    ) -> Any:
+        """Calls an operation by its ID in /api/v2/openapi.json, and retries during outages. Raises SubmarineError.
+
+        `names` fill the path, and `fields` the query and the body. Write `from_` for `from`. `upload` is bytes or a path.
+        A list operation returns the items of all pages, up to `limit`. A download returns bytes, or writes the file
+        `save_as`. A stream returns an iterator of events, and is not retried. Other operations return their JSON value.
+        """
+        request = self._request(operation, names, fields)
+        if upload is not None:
+            request.body = upload if isinstance(upload, bytes) else Path(upload)
+        content = self._operations[operation]["responses"].get("200", {}).get("content", {})
+        if "text/event-stream" in content:
+            return self._transport.events(request)
+        if content and "application/json" not in content:
+            return self._send(request, partial(save_to, Path(save_as)) if save_as else HTTPResponse.read)
+        page = self._send(request)
+        if not isinstance(page, dict) or "items" not in page:
+            return page
+        items = page["items"]
+        while (token := page.get("next_page_token")) and (limit is None or len(items) < limit):
+            page = self._send(self._request(operation, names, {**fields, "page_token": token}))
+            items += page["items"]
+        return items[:limit]
+
+    def _request(self, operation: str, names: tuple[str | int, ...], fields: Json) -> Request:
+        if not (route := self._operations.get(operation)):
+            similar = ", ".join(get_close_matches(operation, self._operations, cutoff=0))
+            raise SubmarineError("unsupported", f"Operation {operation} not found. Similar operations: {similar}.")
+        path, wanted = route["path"], re.findall("{(.+?)}", route["path"])
+        if len(names) != len(wanted) or "" in names:
+            raise TypeError(f"{operation} takes these positional arguments: {', '.join(wanted) or 'none'}.")
+        for placeholder, name in zip(wanted, names):
+            path = path.replace(f"{{{placeholder}}}", quote(str(name), safe=""))
+        in_query = {one["name"] for one in route.get("parameters", []) if one["in"] == "query"}
+        body = {key.rstrip("_"): value for key, value in fields.items()}
+        query = {key: body.pop(key) for key in in_query & body.keys()}
+        has_body = "application/json" in route.get("requestBody", {}).get("content", {})
+        if body and not has_body:
+            raise TypeError(f"{operation} has no argument {', '.join(body)}.")
+        return Request(route["method"], path, body if has_body else None, query)
+
+    def _send(self, request: Request, read: Callable[[HTTPResponse], Any] = read_json) -> Any:
+        return self._transport.retry(lambda: self._transport.send(request, read))
+
+    @cached_property
+    def _operations(self) -> dict[str, Json]:
+        return {
+            route["operationId"]: {**route, "method": method.upper(), "path": re.sub("^/api/v2", "", path)}
+            for path, methods in self._send(Request("GET", "/openapi.json"))["paths"].items()
+            for method, route in methods.items()
+        }
+
+
+_default: Client | None = None
+
+
+def configure(api: str | None = None, token: str | None = None, ca: str | None = None) -> Client:
+    """Sets and returns the client that the functions of this package use. A task still logs with its own token."""
+    global _default
+    _default = Client(api, token, ca)
+    return _default
+
+
+def default_client() -> Client:
+    return _default or configure()

@@ -1,0 +1,78 @@
+"""Finds the cluster and the credentials in the same places as the CLI."""
+
+from __future__ import annotations
+
+import json
+import os
+import ssl
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+from ._errors import SubmarineError
+
+
+@dataclass(frozen=True)
+class Config:
+    addresses: list[str]
+    token: str = field(repr=False)
+    ca_file: str | None
+    saved_ca: str | None
+    #: How long to retry while the cluster is unreachable, in seconds.
+    patience: float
+
+    @property
+    def is_task(self) -> bool:
+        return self.token.startswith("task-")
+
+    def tls(self) -> ssl.SSLContext:
+        if self.ca_file:
+            return ssl.create_default_context(cafile=self.ca_file)
+        context = ssl.create_default_context(cadata=self.saved_ca)
+        # The CA of a login signs only this cluster's agents, and the CLI reaches them under any name.
+        context.check_hostname = not self.saved_ca
+        return context
+
+
+def load_config(api: str | None = None, token: str | None = None, ca: str | None = None) -> Config:
+    """Takes each setting from the arguments, the environment or the CLI's login. Raises SubmarineError."""
+    env: Any = os.environ
+    named = _origins(env.get("SUBMARINE_ADDRESS") or env.get("SUBMARINE_API") or "")
+    addresses = _origins(api) if api else named
+    # A token goes only to the cluster that it came from.
+    if not named or set(addresses) <= set(named):
+        token, ca = token or env.get("SUBMARINE_TOKEN"), ca or env.get("SUBMARINE_CA")
+    login = _saved_login(addresses)
+    addresses, token = addresses or login.get("addresses", []), token or login.get("token")
+    if not addresses or not token:
+        raise SubmarineError(
+            "not_configured",
+            "You are not logged in to a cluster. Run `submarine login ADDRESS`, or set SUBMARINE_API and SUBMARINE_TOKEN.",
+        )
+    if ca and not os.path.isfile(ca):
+        raise SubmarineError("not_configured", f"CA certificate {ca} not found. Check SUBMARINE_CA.")
+    patience = float(env.get("SUBMARINE_PATIENCE_SECONDS") or 60)
+    return Config(addresses, token.strip(), ca and os.path.abspath(ca), login.get("ca"), patience)
+
+
+def _origins(text: str) -> list[str]:
+    origins = []
+    for address in text.replace(",", " ").split():
+        url = urlsplit(address if "://" in address else f"https://{address}")
+        if url.scheme != "https" and url.hostname not in ("localhost", "127.0.0.1", "::1"):
+            raise SubmarineError("not_configured", f"Refusing to send a token to {address} unencrypted. Use https://.")
+        origins.append(f"{url.scheme}://{url.netloc}" + ("" if url.port or "://" in address else ":7460"))
+    return origins
+
+
+def _saved_login(addresses: list[str]) -> Any:
+    base = os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config")
+    try:
+        saved = json.loads(Path(os.environ.get("SUBMARINE_CONFIG") or f"{base}/submarine/config.json").read_bytes())
+        for login in saved["contexts"]:
+            if set(addresses) <= set(login["addresses"]) and (addresses or login["name"] == saved.get("current")):
+                return login
+    except (OSError, ValueError, KeyError):
+        pass
+    return {}

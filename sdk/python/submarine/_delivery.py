@@ -1,0 +1,152 @@
+"""Turns logged data into requests. Files have their own queue, so that a large one does not delay the charts."""
+
+from __future__ import annotations
+
+import math
+import os
+import shutil
+import tempfile
+import time
+import uuid
+import weakref
+from pathlib import Path
+from typing import Any, Callable, NamedTuple, SupportsInt
+from urllib.parse import quote
+
+from ._errors import SubmarineError
+from ._outbox import Outbox, report_loss
+from ._transport import Request, Transport
+
+_MAX_STAGED_BYTES = 2 * 1024**3
+
+
+class Destination:
+    """A run on the cluster. Threads and processes that share `creation` get the same run, by its idempotency key."""
+
+    def __init__(self, transport: Transport, creation: Request | None) -> None:
+        self.transport = transport
+        self._creation = creation
+        self._id = "self"
+        self._steps: dict[str, int] = {}
+
+    def next_step(self, key: str, step: SupportsInt | None) -> int:
+        """Returns `step`, or else the step after the key's previous one."""
+        number = self._steps.get(key, -1) + 1 if step is None else int(step)
+        if abs(number) >= 2**53:
+            raise ValueError(f"Step {number} is too large. The limit is 2**53 - 1.")
+        self._steps[key] = number
+        return number
+
+    def id(self) -> str:
+        if creation := self._creation:
+            self._id, self._creation = self.transport.send(creation)["id"], None
+        return self._id
+
+    def send(self, method: str, path: str, body: Any = None, /, **query: str) -> Any:
+        return self.transport.send(Request(method, f"/runs/{self.id()}{path}", body, query))
+
+    def end(self, status: str, end_time: int) -> None:
+        # A client that sees the final status expects the final metrics.
+        points.wait()
+        fields.wait()
+        self.send("PATCH", "", {"status": status, "end_time": end_time})
+
+
+class Entry(NamedTuple):
+    run: Destination
+    kind: str
+    key: str
+    value: float | str | None
+    step: int = 0
+    time: int = 0
+
+
+def _send_entries(entries: list[Entry]) -> None:
+    for run in dict.fromkeys(entry.run for entry in entries):
+        _send_to_run(run, [entry for entry in entries if entry.run is run])
+
+
+def _send_to_run(run: Destination, entries: list[Entry]) -> None:
+    body: dict[str, Any] = {"metrics": [], "params": {}, "tags": {}}
+    for _, kind, key, value, step, at in entries:
+        if kind == "metric":
+            body["metrics"].append({"key": key, "value": value, "step": step, "time": at})
+        elif kind == "tag":
+            body["tags"][key] = value
+        elif body["params"].setdefault(key, value) != value:
+            report_loss(f"parameter {key!r}", "The value of a parameter cannot be changed.")
+    try:
+        run.send("POST", "/data", body)
+    except SubmarineError as error:
+        if error.is_temporary:
+            raise
+        keys = list(dict.fromkeys((entry.kind, entry.key) for entry in entries))
+        if error.status in (0, 401, 403, 404, 507):
+            return report_loss("to the run", error)
+        if len(keys) == 1:
+            return report_loss(f"{entries[0].kind} {entries[0].key!r}", error)
+        # The cluster rejects a whole batch for one bad key.
+        for half in set(keys[: len(keys) // 2]), set(keys[len(keys) // 2 :]):
+            _send_to_run(run, [entry for entry in entries if (entry.kind, entry.key) in half])
+
+
+class Upload:
+    """Files for a run. They are copies, because training may overwrite or delete the originals at any time."""
+
+    def __init__(self, run: Destination, path: str, write: Callable[[Path], object], model: str | None) -> None:
+        """`write` creates the file or directory that becomes `path`. `model` is the name to register it under."""
+        if sum(_staged.copy().values()) > _MAX_STAGED_BYTES and not actions.wait():
+            raise SubmarineError("unreachable", "The cluster is unreachable, and 2 GiB of files are waiting already.")
+        self._run, self._path, self._model = run, path, model
+        self._root = Path(tempfile.mkdtemp(prefix="submarine-"), "content")
+        weakref.finalize(self, _unstage, self._root, os.getpid())
+        write(self._root)
+        self._files = [file for file in (self._root, *self._root.rglob("*")) if file.is_file()]
+        self._key = uuid.uuid4().hex
+        _staged[self._root] = sum(file.stat().st_size for file in self._files)
+
+    def __call__(self) -> None:
+        while self._files:
+            path = Path(self._path, self._files[-1].relative_to(self._root)).as_posix()
+            if not _attempt(f"file {path}", lambda: self._run.send("PUT", "/file", self._files[-1], path=path)):
+                self._model = None
+            self._files.pop()
+        if self._model:
+            body = {"from": {"run": self._run.id(), "path": self._path}}
+            request = Request("POST", f"/models/{quote(self._model, safe='')}/versions", body, key=self._key)
+            _attempt(f"model {self._model}", lambda: self._run.transport.send(request))
+
+
+def _attempt(what: str, action: Callable[[], object]) -> bool:
+    try:
+        action()
+        return True
+    except SubmarineError as error:
+        if error.is_temporary:
+            raise
+        report_loss(what, error)
+        return False
+
+
+def _unstage(root: Path, owner: int) -> None:
+    _staged.pop(root, None)
+    if os.getpid() == owner:
+        shutil.rmtree(root.parent, ignore_errors=True)
+
+
+def _run_actions(batch: list[Callable[[], object]]) -> None:
+    for action in batch:
+        action()
+
+
+_staged: dict[Path, int] = {}
+points = Outbox("metric points", _send_entries, batch_size=1000, capacity=200_000)
+# Twenty of the longest values fit into the 1 MiB of a request.
+fields = Outbox("parameters and tags", _send_entries, batch_size=20, capacity=10_000)
+actions = Outbox("files and run updates", _run_actions, batch_size=1, capacity=10_000)
+
+
+def wait(timeout: float | None = None) -> bool:
+    """Waits for all queues, and returns whether their items were handled."""
+    deadline = math.inf if timeout is None else time.monotonic() + timeout
+    return all([points.wait(deadline), fields.wait(deadline), actions.wait(deadline)])

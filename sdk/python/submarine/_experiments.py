@@ -1,0 +1,167 @@
+"""Environments and experiments, as in the SDK section of Apache Submarine's design (experiment-implementation.md)."""
+
+from __future__ import annotations
+
+import math
+import os
+import sys
+import time
+from functools import partial
+from pathlib import Path
+from typing import Any, Iterator, Mapping, Sequence
+
+from ._client import Client, Json, default_client
+from ._code import upload_code
+from ._errors import SubmarineError, warn
+
+_FINAL_STATES = "Succeeded", "Failed", "Stopped"
+
+
+class Experiment:
+    """A job. Use `create_experiment` or `get_experiment` to get one. All methods can raise SubmarineError."""
+
+    def __init__(self, client: Client, spec: Json, id: str | None = None) -> None:
+        self._client, self._spec, self._id = client, spec, id
+
+    def __repr__(self) -> str:
+        return f"<Experiment {self._spec['name']}: {self._id or 'not submitted'}>"
+
+    @property
+    def id(self) -> str:
+        """The ID that the cluster assigned in `run`."""
+        if not self._id:
+            raise SubmarineError("conflict", "The experiment has not been submitted. Call run() first.")
+        return self._id
+
+    def run(self) -> Experiment:
+        """Uploads the code and submits the experiment, without waiting for it to start."""
+        if self._id:
+            raise SubmarineError("conflict", f"Experiment {self._id} was submitted already. Create a new one.")
+        spec = dict(self._spec)
+        if isinstance(spec.get("code"), (str, os.PathLike)):
+            spec["code"] = upload_code(spec["code"], client=self._client)
+        self._id = self._client.experiments.create(**spec)["id"]
+        return self
+
+    def get(self) -> Json:
+        """Returns the current `state`, `reason`, `tasks` and so on."""
+        return dict(self._client.experiments.get(self.id))
+
+    def stop(self) -> None:
+        """Asks the cluster to stop all tasks."""
+        self._client.experiments.stop(self.id)
+
+    def wait_for_finish(self, print_output: bool = False, timeout: float | None = None) -> str:
+        """Waits for the final state, and returns it: "Succeeded", "Failed" or "Stopped".
+
+        `print_output` prints the log and the changes of state. Raises TimeoutError after `timeout` seconds. Neither that
+        nor Ctrl-C stops the experiment.
+        """
+        deadline = math.inf if timeout is None else time.monotonic() + timeout
+        positions: dict[str, tuple[int, int]] = {}
+        shown = ""
+        while True:
+            current = self.get()
+            state, reason = str(current["state"]), current["reason"]
+            status = f"{current['name']}: {state}" + (f" ({reason['message']})" if reason else "")
+            if print_output:
+                self._print_log(current, positions)
+                if status != shown:
+                    print(shown := status, file=sys.stderr, flush=True)
+            if state in _FINAL_STATES:
+                return state
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"Experiment {self.id} is still {state} after {timeout} s.")
+            time.sleep(0.5)
+
+    def logs(self, task: str | None = None, tail: int | None = None) -> Iterator[str]:
+        """Yields the log lines that were written so far. `task` is a task's ID, and defaults to all tasks."""
+        return (line["text"] for line in self._client.experiments.logs(self.id, task=task, tail=tail))
+
+    def runs(self) -> list[Json]:
+        """Returns the runs that the tasks logged, with their parameters and a summary of each metric."""
+        return list(self._client.runs.search(experiment=self.id))
+
+    def download_outputs(self, directory: str | os.PathLike[str], path: str | None = None) -> list[Path]:
+        """Downloads the output files, or those below `path`. If there are several tasks, each gets a subdirectory."""
+        api, root, has_many = self._client.experiments, Path(directory).resolve(), len(self.get()["tasks"]) > 1
+        saved = []
+        for file in api.artifacts(self.id, path=path):
+            target = Path(root, file["task"] if has_many else "", file["path"]).resolve()
+            if root not in target.parents:
+                raise SubmarineError("conflict", f"Refusing to write {target}, which is outside {root}.")
+            saved.append(api.artifact(self.id, file["task"], file["path"], save_as=target))
+        return saved
+
+    def _print_log(self, current: Json, positions: dict[str, tuple[int, int]]) -> None:
+        for task in current["tasks"]:
+            prefix = f"{task['role']}-{task['index']} | " if len(current["tasks"]) > 1 else ""
+            read = partial(self._print_task_log, task, prefix, positions)
+            try:
+                self._client._transport.retry(read) if current["state"] in _FINAL_STATES else read()
+            except SubmarineError as error:
+                if not error.is_temporary:
+                    raise
+                warn(f"Cannot read the log of {task['id']}: {error}", topic=task["id"])
+
+    def _print_task_log(self, task: Json, prefix: str, positions: dict[str, tuple[int, int]]) -> None:
+        """Continues at the task's position, which is an attempt and a byte offset."""
+        first, offset = positions.get(task["id"], (1, 0))
+        last = task["attempt"] - (task["state"] in ("Accepted", "Queued"))
+        for attempt in range(first, last + 1):
+            positions[task["id"]] = attempt, offset
+            try:
+                for line in self._client.experiments.logs(self.id, task=task["id"], attempt=attempt, offset=offset):
+                    print(prefix + line["text"], flush=True)
+                    positions[task["id"]] = attempt, line["offset"]
+            except SubmarineError as error:
+                # The node of an earlier attempt may be gone for good.
+                if attempt == last or error.code not in ("node_unreachable", "not_found"):
+                    raise
+            offset = 0
+        if task["state"] in _FINAL_STATES:
+            positions[task["id"]] = last + 1, 0
+
+
+def create_environment(
+    name: str,
+    docker_image: str,
+    conda_environment: Mapping[str, Any] | None = None,
+    *,
+    pip: Sequence[str] = (),
+    client: Client | None = None,
+    **fields: Any,
+) -> str:
+    """Creates or updates an environment, and returns OWNER/NAME@VERSION. Raises SubmarineError.
+
+    `conda_environment` has the fields of an environment.yml, and `pip` the lines of a requirements file.
+    """
+    if kernel := {**(conda_environment or {}), **({"pip": pip} if pip else {})}:
+        fields["kernel"] = kernel
+    saved = (client or default_client()).environments.put(name, **{"docker-image": docker_image, **fields})
+    return f"{saved['id']}@{saved['version']}"
+
+
+def create_experiment(
+    name: str,
+    command: str | Sequence[str] | None = None,
+    *,
+    environment: str | Mapping[str, str] | None = None,
+    code: str | os.PathLike[str] | Json | None = None,
+    client: Client | None = None,
+    **spec: Any,
+) -> Experiment:
+    """Defines an experiment, which `run` submits.
+
+    `environment` is a name or {"image": ...}. `code` is a directory to upload, or the result of `upload_code`. `spec` takes
+    the other fields of an experiment spec, such as resources="cpu=4, gpu=1".
+    """
+    spec.update(name=name, command=command, environment=environment, code=code)
+    return Experiment(client or default_client(), {key: value for key, value in spec.items() if value is not None})
+
+
+def get_experiment(id: str, *, client: Client | None = None) -> Experiment:
+    """Returns a submitted experiment. Raises SubmarineError with the code "not_found"."""
+    client = client or default_client()
+    found = client.experiments.get(id)
+    return Experiment(client, found["spec"], found["id"])

@@ -1,0 +1,155 @@
+"""HTTP requests with failover and retries. Each has its own connection, so threads and forks share no socket."""
+
+from __future__ import annotations
+
+import errno
+import json
+import ssl
+import time
+import uuid
+from contextlib import ExitStack, closing, contextmanager, suppress
+from dataclasses import dataclass, field
+from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection, IncompleteRead
+from pathlib import Path
+from shutil import copyfileobj
+from typing import Any, Callable, Iterator, Mapping, TypeVar
+from urllib.parse import urlencode
+
+from ._config import Config
+from ._errors import SubmarineError
+
+T = TypeVar("T")
+_TASK_HINT = (
+    "A task's token can only use runs, projects and the model registry. For anything else, create an API token with "
+    "`submarine token create NAME`, and pass it to submarine.configure(token=...)."
+)
+
+
+@dataclass
+class Request:
+    method: str
+    #: The path below /api/v2.
+    path: str
+    #: A JSON value, or the bytes or the Path to upload.
+    body: Any = None
+    query: Mapping[str, Any] = field(default_factory=dict)
+    #: The cluster applies requests with the same key once.
+    key: str = field(default_factory=lambda: uuid.uuid4().hex)
+
+
+def read_json(response: HTTPResponse) -> Any:
+    return json.loads(response.read() or "null")
+
+
+def save_to(file: Path, response: HTTPResponse) -> Path:
+    """Writes the body to a file, which appears only when it is complete."""
+    partial = file.with_name(f".{uuid.uuid4().hex}.part")
+    file.parent.mkdir(parents=True, exist_ok=True)
+    try:
+        with partial.open("wb") as target:
+            copyfileobj(response, target)
+        if response.length:
+            raise IncompleteRead(b"", response.length)
+        return partial.replace(file)
+    finally:
+        partial.unlink(missing_ok=True)
+
+
+class Transport:
+    def __init__(self, config: Config) -> None:
+        self.config = config
+        self._address = config.addresses[0]
+
+    def send(self, request: Request, read: Callable[[HTTPResponse], Any] = read_json) -> Any:
+        """Sends a request once. Raises SubmarineError."""
+        with self._open(request) as response:
+            return read(response)
+
+    def retry(self, action: Callable[[], T]) -> T:
+        """Repeats an action after temporary errors, for at most `config.patience` seconds."""
+        deadline, pause = time.monotonic() + self.config.patience, 0.05
+        while True:
+            try:
+                return action()
+            except SubmarineError as error:
+                if not error.is_temporary or time.monotonic() > deadline:
+                    raise
+            time.sleep(pause := min(2 * pause, 2))
+
+    def events(self, request: Request) -> Iterator[Any]:
+        """Yields the data of server-sent events. The agent writes each on one line."""
+        with self._open(request) as response:
+            previous = b""
+            for line in response:
+                if not line.endswith(b"\n"):
+                    raise IncompleteRead(line)
+                if previous == b"event: problem\n":
+                    raise self._error(500, line[5:])
+                if line.startswith(b"data:"):
+                    yield json.loads(line[5:])
+                previous = line
+
+    @contextmanager
+    def _open(self, request: Request) -> Iterator[HTTPResponse]:
+        address, addresses = self._address, self.config.addresses
+        try:
+            with _network_errors(address), ExitStack() as stack:
+                response = self._exchange(address, request, stack)
+                if response.status >= 300:
+                    raise self._error(response.status, response.read())
+                yield response
+        except SubmarineError as error:
+            if error.is_temporary:
+                self._address = addresses[(addresses.index(address) + 1) % len(addresses)]
+            raise
+
+    def _exchange(self, address: str, request: Request, stack: ExitStack) -> HTTPResponse:
+        body = request.body
+        headers = {"Authorization": f"Bearer {self.config.token}", "Idempotency-Key": request.key}
+        if isinstance(body, (bytes, Path)):
+            headers["Content-Type"] = "application/octet-stream"
+        elif body is not None:
+            headers["Content-Type"] = "application/json"
+            body = json.dumps(body, ensure_ascii=False).encode(errors="replace")
+        if isinstance(body, Path):
+            headers["Content-Length"] = str(body.stat().st_size)
+            body = stack.enter_context(body.open("rb"))
+        query = {k: int(v) if isinstance(v, bool) else v for k, v in request.query.items() if v is not None}
+        connection = stack.enter_context(closing(self._connect(address)))
+        # An agent that rejects an upload responds without reading all of it.
+        with suppress(ConnectionError, ssl.SSLEOFError):
+            connection.request(request.method, f"/api/v2{request.path}?{urlencode(query, True)}", body, headers)
+        return stack.enter_context(connection.getresponse())
+
+    def _connect(self, address: str) -> HTTPConnection:
+        scheme, host = address.split("://")
+        connection = HTTPSConnection(host, context=self.config.tls()) if scheme == "https" else HTTPConnection(host)
+        # Large blocks matter, because the thread competes with training for the GIL after each one.
+        connection.timeout, connection.blocksize = 5, 1024**2
+        connection.connect()
+        connection.sock.settimeout(120)
+        return connection
+
+    def _error(self, status: int, body: bytes) -> SubmarineError:
+        try:
+            problem = json.loads(body)
+            code, status, detail = problem["code"], problem["status"], problem.get("detail") or problem["title"] + "."
+        except (ValueError, KeyError, TypeError):
+            code = "unreachable" if status in (502, 503, 504) else "bad_response"
+            return SubmarineError(code, f"{self._address} responded with HTTP {status}. Check the address.", status)
+        hint = _TASK_HINT if code == "forbidden" and self.config.is_task else problem.get("hint", "")
+        fields = "".join(f"\n  {one['pointer']}: {one['message']}" for one in problem.get("errors", [])[:10])
+        return SubmarineError(code, f"{detail} {hint}{fields}", status)
+
+
+@contextmanager
+def _network_errors(address: str) -> Iterator[None]:
+    try:
+        yield
+    except ssl.SSLCertVerificationError as error:
+        hint = "Set SUBMARINE_CA to the path of the cluster's CA certificate, or run `submarine login`."
+        raise SubmarineError("untrusted", f"Cannot verify {address}: {error.verify_message}. {hint}") from None
+    except (OSError, HTTPException) as error:
+        if isinstance(error, OSError) and (error.filename or error.errno == errno.ENOSPC):
+            raise
+        raise SubmarineError("unreachable", f"Cannot reach {address}: {error}.") from None
