@@ -1,0 +1,218 @@
+// The Python SDK against a real agent. test/interop/tracking/sdk.test.ts adds pip, PyTorch, containers and failover.
+import { execFileSync } from 'node:child_process'
+import { mkdir, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { listDirectory } from '../../cli/pack/listing.ts'
+import type { Terminal } from '../../cli/terminal.ts'
+import { kinds } from '../../contract/kinds/index.ts'
+import { toolFolders } from '../../contract/workload/upload-rules.ts'
+import { needs } from '../setup/needs.ts'
+import { Lab } from './lab.ts'
+import { PythonScript, pythonSource } from './python.ts'
+
+describe('the Python SDK', needs.python, () => {
+  let lab: Lab
+  beforeAll(async () => {
+    lab = await Lab.start({ agents: 1 })
+  })
+  afterAll(() => lab?.stop())
+
+  const start = (script: string, env: NodeJS.ProcessEnv = {}) =>
+    new PythonScript(script, {
+      cwd: lab.folder,
+      env: { SUBMARINE_API: lab.agents[0]!.url, SUBMARINE_TOKEN: lab.token, ...env },
+    })
+  const python = (script: string, env?: NodeJS.ProcessEnv) => start(script, env).succeeded()
+  const runsOf = async (project: string) =>
+    (await lab.client().call('runs.search', { body: { projects: [project] } })).items
+
+  test('logs to one run without start_run, and sends everything at exit', async () => {
+    const { stderr } = await python(`
+      import argparse, atexit
+      atexit.register(submarine.log_metric, "late", 1)
+      submarine.log_params(argparse.Namespace(lr=0.1, net={"depth": 3}))
+      submarine.set_tag("note", "企鹅")
+      for step in range(2500): submarine.log_metric("loss", step)
+      submarine.log_metrics({"nan": float("nan"), "low": float("-inf")}, step=7)`)
+    expect(stderr).toBe('')
+    expect(await runsOf('default')).toMatchObject([
+      {
+        status: 'FINISHED',
+        params: { lr: '0.1', 'net.depth': '3' },
+        tags: { note: '企鹅' },
+        metrics: {
+          loss: { count: 2500, step: 2499 },
+          nan: { last: 'NaN', step: 7 },
+          low: { last: '-Infinity' },
+          late: { last: 1 },
+        },
+      },
+    ])
+  })
+
+  test('a bad item causes one warning, and the rest is stored', async () => {
+    const { stderr } = await python(String.raw`
+      submarine.start_run(project="bad")
+      submarine.log_param("lr", 1)
+      assert submarine.flush()
+      submarine.log_params({"a": 1, "lr": 2, "b": 2})
+      for _ in range(50): submarine.log_metrics({"none": None, "two\nlines": 1, "good": 1})
+      submarine.log_artifact("missing.txt")
+      Path("large").write_bytes(bytes(30_000_000))
+      submarine.log_artifact("large", "../outside")
+      assert not submarine.flush() and submarine.flush()`)
+    expect(stderr.match(/(?<=^submarine: Cannot log )[^:]+/gm)?.toSorted()).toEqual([
+      'file ../outside',
+      'file missing.txt',
+      "metric 'none'",
+      String.raw`metric 'two\nlines'`,
+      "parameter 'lr'",
+    ])
+    expect(await runsOf('bad')).toMatchObject([
+      { params: { a: '1', lr: '1', b: '2' }, metrics: { good: { count: 50 } } },
+    ])
+  })
+
+  test('uploads files as they were at the call, and deletes its copies', async () => {
+    await mkdir(path.join(lab.folder, 'staging'))
+    await python(
+      `
+      Path("weights/part").mkdir(parents=True)
+      with submarine.start_run(project="files") as run:
+        Path("weights/part/a b.json").write_text("1")
+        run.save_model("weights", registered_model_name="net")
+        Path("weights/part/a b.json").write_text("")
+        run.log_artifact("weights/part/a b.json")
+      client = submarine.Client()
+      assert client.runs.download(run.id, path="a b.json") == b""
+      assert client.models.download("admin/net", 1, path="part/a b.json") == b"1"
+      assert os.listdir("staging") == []`,
+      { TMPDIR: 'staging' },
+    )
+  })
+
+  test.each(['fork', 'spawn'])('the workers of a %s pool log to the same run', async (method) => {
+    await python(`
+      import multiprocessing
+      with submarine.start_run(project="${method}") as run:
+        run.log_metric("parent", 1)
+        with multiprocessing.get_context("${method}").Pool(2) as pool:
+          pool.starmap(run.log_metric, [("child", 1, step) for step in range(20)])`)
+    expect(await runsOf(method)).toMatchObject([
+      { status: 'FINISHED', metrics: { parent: { count: 1 }, child: { count: 20 } } },
+    ])
+  })
+
+  const terminate = 'os.kill(os.getpid(), 15)'
+  test.each([
+    ['exception', '1 / 0', 1, 'FAILED'],
+    ['sigterm', terminate, 'SIGTERM', 'KILLED'],
+    ['chained-handler', `old = signal.signal(15, lambda *args: old(*args)); ${terminate}`, 0, 'FINISHED'],
+  ])('the last point and the exit status survive: %s', async (project, end, exit, status) => {
+    const script = start(`submarine.start_run(project="${project}"); submarine.log_metric("m", 1); ${end}`)
+    expect(await script.ended).toBe(exit)
+    expect(await runsOf(project)).toMatchObject([{ status, metrics: { m: { last: 1 } } }])
+  })
+
+  test('training runs without a cluster, and warns once', async () => {
+    const { stderr } = await python(
+      `
+      submarine.log_metric("m", 1)
+      with submarine.start_run(): submarine.save_model({})`,
+      { SUBMARINE_API: '' },
+    )
+    expect(stderr).toMatch(/^submarine: .*not logged in.*\n$/)
+  })
+
+  test('a lasting outage neither fills the memory nor prevents the exit', async () => {
+    const { stderr } = await python(
+      `
+      for step in range(202_000): submarine.log_metric("m", step)
+      assert not submarine.flush()`,
+      { SUBMARINE_API: 'http://127.0.0.1:9', SUBMARINE_PATIENCE_SECONDS: '0.1' },
+    )
+    expect(stderr).toContain('More than 200,000 are waiting')
+    expect(stderr).toContain('Cannot log the remaining metric points')
+  })
+
+  test('has a typed attribute for every kind', async () => {
+    const { stdout } = await python(`
+      for name, value in vars(submarine.Client()).copy().items():
+        if isinstance(value, submarine.Resources) and isinstance(value.list(), list): print(name)`)
+    expect(new Set(stdout.trim().split('\n'))).toEqual(
+      new Set(Object.values(kinds).map(({ plural }) => plural)),
+    )
+  })
+
+  test('manages resources and admin objects, and reads all pages', async () => {
+    await python(`
+      from unittest import TestCase
+      client, raises = submarine.Client(), TestCase().assertRaisesRegex
+      for name in "abc": client.secrets.put(name, value="hunter2")
+      assert len(client.call("secrets.list", page_size=1)) == 3 and len(client.secrets.list(limit=2)) == 2
+      client.secrets.delete("a")
+      raises(submarine.SubmarineError, "not found", client.secrets.get, "a")
+      raises(submarine.SubmarineError, "/value: expected", client.secrets.put, "a")
+      raises(submarine.SubmarineError, "Similar operations: nodes.drain", client.nodes.drian)
+      raises(submarine.SubmarineError, "not logged in", submarine.Client, "other.example")
+      raises(submarine.SubmarineError, "unencrypted", submarine.Client, "http://other.example", "token")
+      client.users.create(name="ana", role="member")
+      assert client.users.edit("ana", disabled=True)["disabled"]
+      assert client.sessions.list() == [] and client.serving_runtimes.get("python")
+      assert submarine.create_environment("e", "python:3.12") == "admin/e@1"`)
+  })
+
+  test('submits code, prints the log of every attempt, and downloads the outputs', async () => {
+    await mkdir(path.join(lab.folder, 'job'))
+    await writeFile(
+      path.join(lab.folder, 'job/train.py'),
+      pythonSource(`
+      print("attempt", os.environ["SUBMARINE_ATTEMPT"])
+      submarine.log_metric("loss", 0.5)
+      Path("out").mkdir(exist_ok=True)
+      Path("out/a b.txt").write_text("done")
+      submarine.create_experiment("inner", "true").run()`),
+    )
+    const { stdout, stderr } = await python(`
+      job = submarine.create_experiment("job", [sys.executable, "train.py"], code="job", project="jobs",
+                                        resources="cpu=0.1, memory=128Mi", retries=1).run()
+      assert job.wait_for_finish(print_output=True) == "Failed"
+      assert "attempt 2" in submarine.get_experiment(job.id).logs()
+      assert job.runs()[0]["metrics"]["loss"]["last"] == 0.5
+      job.download_outputs("results")
+      assert Path("results/out/a b.txt").read_text() == "done"`)
+    expect(stdout.match(/^attempt .*/gm)).toEqual(['attempt 1', 'attempt 2'])
+    expect(stdout).toContain('submarine.configure(token=...)')
+    expect(stderr).toContain('job: Failed (')
+  })
+
+  test('uploads the same files as the CLI', needs.git, async () => {
+    const names =
+      `a.py a.log keep.log tracked.log top sub/top sub/x.tmp x.tmp data/a sub/data docs/a/b/c.md docs/c.txt
+      .env .env.example sub/prod.env wanted.env .aws/config .ssh/id sub/.docker/config.json big.bin #x`.split(
+        /\s+/,
+      )
+    const files = {
+      ...Object.fromEntries(
+        [...names, ...toolFolders.map((name) => `sub/${name}/x`)].map((name) => [name, '']),
+      ),
+      '../.gitignore': '*.log\n!keep.log',
+      '.gitignore': '# comment\n/top\ndata/\ndocs/**/*.md\n\\#x\n*.env',
+      'sub/.gitignore': '*.tm[op]',
+      '.submarineignore': 'big.*\n!wanted.env',
+      'key.txt': `-----BEGIN PRIVATE KEY-----\n${'A'.repeat(64)}`,
+    }
+    const root = path.join(lab.folder, 'repository/project')
+    for (const [name, text] of Object.entries(files)) {
+      await mkdir(path.dirname(path.join(root, name)), { recursive: true })
+      await writeFile(path.join(root, name), text)
+    }
+    execFileSync('sh', ['-c', 'git init -q .. && git add -f tracked.log'], { cwd: root })
+    const { stdout } = await python(`
+      root = Path("${root}")
+      for file in submarine._code._select(root, Path.home()): print(file.relative_to(root))`)
+    const { entries } = await listDirectory({ env: { HOME: lab.folder } } as unknown as Terminal, root)
+    expect(stdout.trim().split('\n').toSorted()).toEqual(entries.map((entry) => entry.path).toSorted())
+  })
+})

@@ -1,0 +1,233 @@
+// The Python SDK with real pip, mypy, NumPy, PyTorch and scikit-learn. test/cluster/python-sdk.test.ts has the fast tests.
+import { execFile } from 'node:child_process'
+import { mkdir, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { shippedFiles } from '../../../agent/shipped-files.ts'
+import { runCli } from '../../../cli/testing/run-cli.ts'
+import { Lab, password } from '../../cluster/lab.ts'
+import { PythonScript, pythonSource } from '../../cluster/python.ts'
+import { condaEnvironment } from '../../setup/conda.ts'
+import { allOf, needs, outside } from '../../setup/needs.ts'
+import { pythonEnvironment } from '../../setup/python.ts'
+import { Hosts } from '../training/hosts.ts'
+import { mlflowBin, trainersPrefix } from './programs.ts'
+
+const exec = promisify(execFile)
+const [sklearn, torch] = [mlflowBin(), trainersPrefix()]
+const mypy = pythonEnvironment('mypy==2.5.0')
+const oldest = condaEnvironment('python=3.8', 'pip')
+const programs = outside(!!(sklearn && torch && mypy && oldest), 'PyPI, micromamba and conda-forge')
+const timeout = 240_000
+
+describe("the SDK with the CLI's login", { ...programs, timeout }, () => {
+  let lab: Lab
+  let api: string
+  let ca: string
+  async function cli(...args: string[]): Promise<void> {
+    const { code, stderr } = await runCli(args, {
+      env: { HOME: lab.folder },
+      cwd: lab.folder,
+      input: password,
+    })
+    expect(code, stderr).toBe(0)
+  }
+  beforeAll(async () => {
+    lab = await Lab.start({ agents: 3 })
+    const leader = await lab.leader()
+    api = `https://127.0.0.1:${leader.tls}`
+    ca = path.join(leader.data, 'tls/ca.pem')
+    await cli('login', api, '--ca', ca, '--password-stdin')
+  }, timeout)
+  afterAll(() => lab?.stop())
+
+  const start = (bin: string, script: string, env = {}) =>
+    new PythonScript(script, { cwd: lab.folder, env, program: `${bin}/python` })
+  const runsOf = async (project: string) =>
+    (await lab.client().call('runs.search', { body: { projects: [project] } })).items
+
+  /** Serves a registered model with the Python in `bin`, and returns its response. */
+  async function predict(bin: string, model: string, inputs: number[][]): Promise<unknown> {
+    await cli('serve', model, '--cpu', '0.5', '--memory', '512Mi', '--env', `PATH=${bin}:/usr/bin:/bin`)
+    const { stdout } = await start(
+      bin,
+      `
+      endpoints = submarine.Client().endpoints
+      for event in endpoints.invoke("${model}", path="/invocations", body=${JSON.stringify({ inputs })}):
+        print(event.get("text", ""), end="")
+      endpoints.delete("${model}")`,
+    ).succeeded()
+    return JSON.parse(stdout)
+  }
+
+  test('pip installs the wheel on Python 3.8, and mypy checks the package and its callers', async () => {
+    const [options, bin] = [{ cwd: lab.folder, env: {} }, path.join(lab.folder, 'venv/bin')]
+    await exec(`${oldest}/bin/python`, ['-m', 'venv', 'venv'], options)
+    const source = ['--no-index', '--cert', ca, '--find-links', `${api}/api/v2/cli/python.html`]
+    await exec(`${bin}/pip`, ['install', ...source, 'submarine-sdk'], options)
+    await start(
+      bin,
+      `
+      submarine.log_metric("m", 1)
+      submarine.log_artifact("venv/pyvenv.cfg")
+      assert submarine.flush() and submarine.upload_code("venv/include")`,
+      { PYTHONPATH: '' },
+    ).succeeded()
+
+    await exec(`${mypy}/mypy`, ['--strict', path.join(shippedFiles.pythonSdk, 'submarine')], options)
+    const misuse = [
+      '--python-executable',
+      `${bin}/python`,
+      '-c',
+      'import submarine; submarine.log_metric(1, 1)',
+    ]
+    await expect(exec(`${mypy}/mypy`, misuse, options)).rejects.toHaveProperty(
+      'stdout',
+      expect.stringContaining('expected "str"'),
+    )
+  })
+
+  test('does not trust an agent without its CA', async () => {
+    const env = { SUBMARINE_CONFIG: 'none', SUBMARINE_API: api, SUBMARINE_TOKEN: lab.token }
+    await start(`${oldest}/bin`, 'submarine.Client().nodes.list()', env).printed(`Cannot verify ${api}`)
+  })
+
+  test('logs NumPy values and images, and saves a scikit-learn model that can be served', async () => {
+    await start(
+      sklearn!,
+      `
+      import io, numpy as np
+      from matplotlib.figure import Figure
+      from PIL import Image
+      from sklearn.tree import DecisionTreeClassifier
+      pixels = np.arange(5 * 7 * 3, dtype="uint8").reshape(5, 7, 3)
+      with submarine.start_run(project="numpy") as run:
+        run.log_param("lr", np.float32(0.1))
+        run.log_metrics({"half": np.float16(0.5), "one": np.array([2]), "inf": np.float32("inf")}, np.int64(3))
+        for image in pixels, pixels.transpose(2, 0, 1) / 255, Image.fromarray(pixels), pixels[..., 0], Figure((1, 1)):
+          run.log_image("val/x", image)
+        run.save_model(DecisionTreeClassifier().fit([[0], [1]], [4, 9]), registered_model_name="tree")
+      assert submarine.flush()
+      runs = submarine.Client().runs
+      saved = [np.array(Image.open(io.BytesIO(runs.download(run.id, path=f"images/val/x/{n}.png")))) for n in range(5)]
+      np.testing.assert_equal(saved[:4], [pixels, pixels, pixels, pixels[..., 0]])
+      assert saved[4].shape == (100, 100, 4)`,
+    ).succeeded()
+    expect(await runsOf('numpy')).toMatchObject([
+      {
+        params: { lr: '0.1' },
+        metrics: { half: { last: 0.5, step: 3 }, one: { last: 2 }, inf: { last: 'Infinity' } },
+      },
+    ])
+    expect(await predict(sklearn!, 'tree', [[1], [0]])).toEqual({ predictions: [9, 4] })
+  })
+
+  test("logs tensors, also in a DataLoader's workers, and saves a module that can be served", async () => {
+    const { stderr } = await start(
+      `${torch}/bin`,
+      `
+      import torch
+      class Sum(torch.nn.Dropout):
+        def forward(self, x): return super().forward(x).sum(1)
+      def collate(batch):
+        submarine.log_metric("loaded", 1, batch[0])
+        return torch.tensor(batch[0])
+      submarine.start_run(project="torch")
+      for step in torch.utils.data.DataLoader(range(8), num_workers=2, collate_fn=collate, multiprocessing_context="fork"):
+        submarine.log_metric("loss", torch.ones(1, dtype=torch.bfloat16, requires_grad=True) / 4, step)
+      submarine.log_image("x", torch.rand(3, 8, 8, requires_grad=True))
+      model = Sum()
+      submarine.save_model(torch.nn.DataParallel(model), "traced", "sum", example_input=torch.ones(1, 2))
+      submarine.save_model(model, "weights")
+      submarine.save_model(torch.nn.Linear(2, 1), "scripted", "linear")
+      assert model.training and submarine.flush()
+      assert submarine.Client().models.version("linear", 1)["format"] == "torchscript"`,
+    ).succeeded()
+    expect(stderr).toMatch(/^submarine: Saved only the state_dict of Sum.*\n$/)
+    expect(await runsOf('torch')).toMatchObject([
+      { metrics: { loaded: { count: 8 }, loss: { count: 8, last: 0.25 } } },
+    ])
+    expect(await predict(`${torch}/bin`, 'sum', [[1.5, 2]])).toEqual({ predictions: [3.5] })
+  })
+
+  test('fails over when the leader is killed, and stores every point once', async () => {
+    const script = start(
+      `${oldest}/bin`,
+      `
+      submarine.start_run(project="failover")
+      for step in range(20_000):
+        submarine.log_metric("m", step)
+        if step == 1000: print(submarine.flush())
+        if step == 19_000: input()`,
+    )
+    await script.printed('True')
+    await (await lab.leader()).kill()
+    script.process.stdin.end('\n')
+    await script.succeeded()
+    expect(await runsOf('failover')).toMatchObject([
+      { status: 'FINISHED', metrics: { m: { count: 20_000 } } },
+    ])
+  })
+})
+
+describe('a task in a container', { ...allOf(needs.engine, programs), timeout }, () => {
+  let hosts: Hosts
+  beforeAll(async () => {
+    hosts = await Hosts.start(1)
+    const mounts = [torch, path.join(hosts.directory, 'signals')].map((one) => ({
+      path: one,
+      for: ['user:admin'],
+    }))
+    await mkdir(path.join(hosts.directory, 'signals'))
+    await hosts.cli(['policy', 'set', '-'], JSON.stringify({ mounts }))
+  }, timeout)
+  afterAll(() => hosts?.stop())
+
+  test('imports the SDK, and loses nothing while its agent is down', async () => {
+    const task = pythonSource(`
+      assert sys.path[1] == "/mine"
+      submarine.log_metric("m", 0)
+      print("stored", submarine.flush())
+      while not Path("/signals/down").exists(): time.sleep(0.01)
+      for step in range(2999): submarine.log_metric("m", step)
+      submarine.save_model({}, registered_model_name="saved")
+      print("stored", submarine.flush(timeout=0.5))`)
+    const spec = {
+      command: ['python3', '-c', task],
+      env: { PYTHONPATH: '/mine' },
+      mounts: [`${hosts.directory}/signals:/signals`],
+    }
+    const script = new PythonScript(
+      `
+      job = submarine.create_experiment("outage", resources="cpu=1, memory=256Mi", **${JSON.stringify(spec)}).run()
+      assert job.wait_for_finish(print_output=True) == "Succeeded"
+      [run] = job.runs()
+      assert run["metrics"]["m"]["count"] == 3000 and len(submarine.Client().models.versions("saved")) == 1`,
+      { cwd: hosts.directory, env: hosts.env },
+    )
+    await script.printed('stored True')
+    await hosts.cli(['exec', 'outage', '--', 'python3', '-c', 'import submarine'])
+    await hosts.killAgent('gpu-1')
+    await writeFile(path.join(hosts.directory, 'signals/down'), '')
+    hosts.restartAgent('gpu-1')
+    expect((await script.succeeded()).stdout.match(/^stored .*/gm)).toEqual(['stored True', 'stored False'])
+  })
+
+  test('uses MLflow without configuration, and prints a link that a browser can reach', async () => {
+    const log = await hosts.cli([
+      ...[
+        'run',
+        '--no-upload',
+        '--memory',
+        '1Gi',
+        '--mount',
+        `${torch}:/opt/conda`,
+        '--',
+        '/opt/conda/bin/python',
+      ],
+      ...['-c', 'import mlflow; mlflow.log_metric("m", 1); mlflow.end_run()'],
+    ])
+    expect(log).toContain(`https://${hosts.machine('gpu-1').host.address}:7460/mlflow/#/experiments/`)
+  })
+})
