@@ -1,0 +1,58 @@
+// Unmodified MLflow clients on a laptop, against three real agents.
+import { once } from 'node:events'
+import { mkdtemp } from 'node:fs/promises'
+import path from 'node:path'
+import type { Readable } from 'node:stream'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { Lab } from '../../cluster/lab.ts'
+import { outside } from '../../setup/needs.ts'
+import { clientEnv, python, scripts } from './mlflow-server.ts'
+import { mlflow2Bin, mlflowBin } from './programs.ts'
+
+const [bin3 = '', bin2 = ''] = [mlflowBin(), mlflow2Bin()]
+
+describe('MLflow clients', { ...outside(!!bin3 && !!bin2, 'PyPI'), timeout: 400_000 }, () => {
+  let lab: Lab
+  beforeAll(async () => void (lab = await Lab.start()))
+  afterAll(() => lab?.stop())
+
+  it.each([
+    [3, bin3],
+    [2, bin2],
+  ])('MLflow %i logs, searches, registers and loads', async (major, bin) => {
+    const cwd = await mkdtemp(path.join(lab.folder, 'client-'))
+    // A retry would hide a wrong status. Inferring a model's requirements takes minutes.
+    const strict = { MLFLOW_HTTP_REQUEST_MAX_RETRIES: '0', MLFLOW_REQUIREMENTS_INFERENCE_TIMEOUT: '1' }
+    const env = { ...clientEnv(lab, lab.agents[1]), ...strict }
+    const { stdout, stderr } = await python(bin, cwd, env, path.join(scripts, 'workflow.py'))
+    expect(stderr).not.toContain('error during sklearn autologging')
+    expect(stdout).toMatch(/\/mlflow\/#\/experiments\/\d+\/runs\/\w+/)
+    const params = { model: `promoted-${major}`, version: '1' }
+    expect(await lab.client().call('models.version', { params })).toMatchObject({
+      format: 'mlflow',
+      source: { kind: 'run' },
+    })
+  })
+
+  it.each(['a follower', 'the leader'])(
+    'a leader kill loses and doubles no point sent to %s',
+    async (target) => {
+      const leader = await lab.leader()
+      const agent = target === 'the leader' ? leader : lab.agents.find((one) => one !== leader)
+      const running = python(bin3, lab.folder, clientEnv(lab, agent), path.join(scripts, 'steady.py'))
+      const [printed] = await once(running.child.stdout as Readable, 'data')
+      await leader.kill()
+      expect(running.child.exitCode).toBeNull()
+      await leader.start()
+      await running
+      await lab.ready()
+      const body = { runs: [String(printed).trim()], key: 'loss' }
+      for (const one of lab.agents) {
+        const { series } = await lab.client(one).call('runs.series', { body })
+        expect(series[0]?.points.map(([step, value]) => [step, value])).toEqual(
+          Array.from({ length: 600 }, (_, step) => [step, step / 2]),
+        )
+      }
+    },
+  )
+})
