@@ -1,4 +1,5 @@
 import { BuildService } from '../kinds/environment/builds.ts'
+import type { MlflowServices } from '../compat/mlflow/route.ts'
 import { NotebookService } from '../kinds/notebook/api.ts'
 import { SessionService } from './sessions/sessions.ts'
 import { EventFileService } from './sessions/event-files.ts'
@@ -78,6 +79,7 @@ export interface Services {
   readonly runs: RunService
   readonly runQueries: RunQueries
   readonly runFiles: RunFiles
+  readonly mlflow: MlflowServices
   readonly artifacts: ArtifactService
   readonly audit: AuditService
   readonly monitoring: MonitoringService
@@ -126,6 +128,7 @@ export function createServices(deps: ServiceDeps): Services {
   const runs = new RunService(deps, audit)
   const runQueries = new RunQueries(deps, runs)
   const runFiles = new RunFiles(deps, runs, runQueries)
+  const models = new ModelService(deps, runFiles)
   const stopRecording = recordFailedTasks(deps, runs)
   return {
     account: createAccount(deps, use, createDirectories(deps, secrets)),
@@ -165,7 +168,8 @@ export function createServices(deps: ServiceDeps): Services {
     tensorBoards: new TensorBoardService(deps),
     eventFiles: new EventFileService(deps),
     workspace: createWorkspace(deps, blobs),
-    models: new ModelService(deps, runFiles),
+    models,
+    mlflow: { deps, runs, runQueries, runFiles, models },
     hubImports,
     volumes: new VolumeService(deps),
     endpoints,

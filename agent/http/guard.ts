@@ -3,7 +3,7 @@ import type { FastifyRequest } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
 
 /** All but what is read by programs: the console's pages may be linked to from anywhere. */
-const isPage = /^\/(?!api(?:[/?]|$)|metrics(?:[/?]|$))/
+const isPage = /^\/(?!(?:mlflow\/)?api(?:[/?]|$)|metrics(?:[/?]|$))/
 const changing = new Set(['POST', 'PUT', 'PATCH', 'DELETE'])
 
 export interface GuardDeps {

@@ -26,7 +26,7 @@ declare module 'fastify' {
     /** The response continues until either side disconnects. */
     isStream?: boolean
     /** Its entry in the contract's table. */
-    route?: Route
+    route?: Pick<Route, 'path' | 'access' | 'body' | 'upload' | 'stream'>
   }
   interface FastifyRequest {
     /** Who asks, once that is known. */
@@ -37,12 +37,13 @@ declare module 'fastify' {
 export interface MountOptions {
   readonly heartbeatMs: number
   readonly gateway: GatewayListener
+  readonly admit: ReturnType<typeof admission>
 }
 
 /** Registers a Fastify route for every entry in the contract's route table. */
 export async function mount(app: FastifyInstance, services: Services, options: MountOptions): Promise<void> {
   const entries = Object.entries<Route>(routes)
-  app.addHook('onRequest', admit(services))
+  app.addHook('onRequest', options.admit)
   mountAll(
     app,
     entries.filter(([, route]) => !route.upload),
@@ -50,9 +51,7 @@ export async function mount(app: FastifyInstance, services: Services, options: M
     options,
   )
   await app.register(async (uploads) => {
-    // A file is a stream of whatever type; nobody parses it.
-    uploads.removeAllContentTypeParsers()
-    uploads.addContentTypeParser('*', (_request, payload, done) => done(null, payload))
+    streamBodies(uploads)
     mountAll(
       uploads,
       entries.filter(([, route]) => route.upload),
@@ -60,6 +59,12 @@ export async function mount(app: FastifyInstance, services: Services, options: M
       options,
     )
   })
+}
+
+/** Leaves request bodies of every content type unread, for routes that take a file. */
+export function streamBodies(app: FastifyInstance): void {
+  app.removeAllContentTypeParsers()
+  app.addContentTypeParser('*', (_request, payload, done) => done(null, payload))
 }
 
 function mountAll(
@@ -105,7 +110,7 @@ function mountAll(
  * Authenticates a request before its body is read, and holds it to its user's limits until the response has closed.
  * A response that is never read therefore blocks only its own user.
  */
-function admit(services: Services) {
+export function admission(services: Services) {
   const requests = new UserSlots(
     limits.requestsPerUser,
     'requests in progress on one agent',
@@ -128,12 +133,12 @@ function admit(services: Services) {
   }
 }
 
-const isOpen = ({ access }: Route) => access === 'public' || access === 'join token'
+const isOpen = ({ access }: Pick<Route, 'access'>) => access === 'public' || access === 'join token'
 
 /** Public routes ignore credentials, so that a stale cookie does not block them. */
 async function whoAsks(
   { account }: Services,
-  route: Route,
+  route: Pick<Route, 'access'>,
   request: FastifyRequest,
 ): Promise<{ actor: Actor; credential: Credential | undefined }> {
   const credential = isOpen(route) ? undefined : credentialOf(request)

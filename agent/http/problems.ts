@@ -1,6 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { formatBytes, limits, ProblemError } from '../../contract/index.ts'
 import { RateLimited } from '../api/access/back-off.ts'
+import { mlflowError } from '../compat/mlflow/errors.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
 
 /** Converts any thrown value to a ProblemError. Errors that are neither ours nor Fastify's become `internal`. */
@@ -33,10 +34,14 @@ export function sendProblem(error: unknown, request: FastifyRequest, reply: Fast
   }
   if (problem.status === 401) reply.header('www-authenticate', 'Bearer')
   if (problem instanceof RateLimited) reply.header('retry-after', problem.retryAfter)
+  reply.headers({ ...securityHeaders, 'cache-control': 'no-store', 'x-request-id': request.id })
+  if (request.url.startsWith('/mlflow/')) {
+    const { status, body } = mlflowError(problem)
+    return void reply.status(status).type('application/json').send(body)
+  }
   reply
     .status(problem.status)
     .header('content-type', 'application/problem+json')
-    .headers({ ...securityHeaders, 'cache-control': 'no-store', 'x-request-id': request.id })
     .type('application/problem+json')
     // A Buffer, or Fastify would add a charset, which this type does not have (RFC 9457).
     .send(Buffer.from(JSON.stringify(problem.toProblem(request.id))))

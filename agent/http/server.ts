@@ -16,7 +16,8 @@ import type { GatewayListener } from '../gateway/listener.ts'
 import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
 import { meterRequests, serveMetrics } from './metrics.ts'
-import { mount } from './mount.ts'
+import { mountMlflow } from './mlflow.ts'
+import { admission, mount } from './mount.ts'
 import { type HttpHandler, limitOpenRequests } from './open-requests.ts'
 import { auditDenial } from './audit.ts'
 import { limitBodies, usualBodyMs } from './pace.ts'
@@ -66,7 +67,11 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
   limitBodies(app, deps.bodyMs ?? usualBodyMs)
   if (deps.answered) meterRequests(app, deps.answered)
   const { services, gateway, heartbeatMs = 15_000 } = deps
-  await app.register(async (api) => mount(api, services, { gateway, heartbeatMs }), { prefix: '/api/v2' })
+  const admit = admission(services)
+  await app.register(async (api) => mount(api, services, { gateway, heartbeatMs, admit }), {
+    prefix: '/api/v2',
+  })
+  await app.register(async (api) => mountMlflow(api, services, admit), { prefix: '/mlflow' })
   serveMetrics(app, deps.services)
   await serveConsole(app, deps)
   await app.ready()

@@ -150,6 +150,7 @@ const rules: Rules = {
   'model.edit_version': models.editVersion,
   'model.delete_version': models.deleteVersion,
   'model.alias': models.alias,
+  'model.rename': models.rename,
   'model.copied': models.copied,
   'tracking.append': tracking.append,
   'tracking.trim': tracking.trim,

@@ -39,9 +39,9 @@ export const ModelAlias = Name.refine(
   'must not be a number or "latest"',
 )
 
-const TagKey = line(64).min(1, 'expected at least one character')
+const TagKey = line(250).min(1, 'expected at least one character')
 const Tags = z
-  .record(TagKey, line(256))
+  .record(TagKey, line(1000))
   .refine((tags) => Object.keys(tags).length <= limits.modelTags, `expected at most ${limits.modelTags} tags`)
 const Card = text(limits.modelCard)
 
@@ -65,6 +65,7 @@ export const ModelSource = z
       name: z.string(),
       logged_model: z.string().nullable().describe("ID of MLflow's logged model."),
       path: z.string().nullable().describe('null: all of its files.'),
+      uri: z.string().optional().describe('The source that an MLflow client gave.'),
     }),
     z.object({
       kind: z.literal('hub'),
@@ -102,6 +103,10 @@ export const modelKind = defineKind({
   spec: {
     card: Card.default('').describe('The model card, in Markdown.'),
     tags: Tags.default({}),
+    title: line(500)
+      .min(1)
+      .optional()
+      .describe('The name that MLflow clients show, if it differs. If omitted, it stays as it is.'),
   },
   status: {
     latest: ModelVersion.nullable(),
@@ -122,7 +127,7 @@ export type ModelMount = z.output<typeof ModelMount>
 
 /** The fields of a registration besides the files. */
 export const ModelVersionFields = z.strictObject({
-  description: text(2000).optional().describe('Description of the version.'),
+  description: text(5000).optional().describe('Description of the version.'),
   tags: Tags.optional(),
   stage: z.enum(modelStages).optional(),
   aliases: z
@@ -156,7 +161,7 @@ export const ModelRegistration = ModelVersionFields.extend({
 export type ModelRegistration = z.output<typeof ModelRegistration>
 
 export const ModelVersionPatch = ModelVersionFields.pick({ description: true, stage: true })
-  .extend({ tags: z.record(TagKey, line(256).nullable()).optional().describe('null removes a tag.') })
+  .extend({ tags: z.record(TagKey, line(1000).nullable()).optional().describe('null removes a tag.') })
   .meta({ id: 'ModelVersionPatch' })
 export type ModelVersionPatch = z.output<typeof ModelVersionPatch>
 

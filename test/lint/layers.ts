@@ -45,7 +45,7 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['controllers', 'controllers/ kinds/*/controller.ts', 'base state interface'],
     ['upgrade',     'upgrade/',               'base state interface store controllers'],
     ['node',        'node/',                  'base crypto state interface store pki'],
-    ['api',         'api/ kinds/',            'base crypto state interface store peers pki monitoring scheduler plan-loop submitters controllers upgrade node'],
+    ['api',         'api/ kinds/ compat/',    'base crypto state interface store peers pki monitoring scheduler plan-loop submitters controllers upgrade node'],
     ['gateway',     'gateway/',               'base crypto state interface peers monitoring node api'],
     ['http',        'http/',                  'base interface monitoring api gateway'],
     ['compose',     'compose/',               'base crypto state interface store peers pki cluster recovery monitoring scheduler plan-loop submitters controllers upgrade node api gateway http'],

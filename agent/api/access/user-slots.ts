@@ -5,6 +5,9 @@ interface Held {
   readonly waiting: Set<() => void>
 }
 
+/** Unlike other errors with the code `limit_exceeded`, this one ends by itself, so a retry can succeed. */
+export class SlotsExceeded extends ProblemError {}
+
 /** Limits how much of something each user holds on this agent, so that no user can use up the share of another. */
 export class UserSlots {
   readonly #limit: number
@@ -66,7 +69,7 @@ export class UserSlots {
   }
 
   #exceeded(): ProblemError {
-    return new ProblemError(
+    return new SlotsExceeded(
       'limit_exceeded',
       `A user can have at most ${this.#limit + this.#mostWaiting} ${this.#what}.`,
       {

@@ -9,6 +9,7 @@ import {
   ModelAlias,
   type ModelRegistration,
   type ModelVersion,
+  type ModelVersionFields,
   type ModelVersionPatch,
   splitModelRef,
 } from '../../../contract/kinds/model.ts'
@@ -32,7 +33,7 @@ import { type ModelRow, versionView } from '../../state/models.ts'
 import { resourceTarget } from '../../state/references.ts'
 import { existing } from '../../state/rules/models.ts'
 import { TreeView } from '../../store/trees/view.ts'
-import { addVersion, contentOf } from './register.ts'
+import { addVersion, contentOf, type VersionContent } from './register.ts'
 
 /** `model` is `NAME` or `OWNER/NAME`, and `version` is a number, an alias or `latest`. */
 type VersionRef = ReturnType<typeof splitModelRef>
@@ -76,12 +77,24 @@ export class ModelService {
     const { before } = await authorizePut(cluster, user, 'model', model, team ?? null)
     if (caller?.isConfined && !(before ? reaches(caller, before) : team))
       throw confinedError(`model ${model}`)
-    return this.#registering.run(user, async () => {
-      const content = await ('run' in from
+    const content = () =>
+      'run' in from
         ? this.#runFiles.asVersion(actor, from.run, from.path)
-        : contentOf(this.#deps, actor, from))
-      return addVersion(this.#deps, user, model, content, { ...fields, team }, idempotencyKey)
-    })
+        : contentOf(this.#deps, actor, from)
+    return this.add(user, model, content, { ...fields, team }, idempotencyKey)
+  }
+
+  /** Adds a version when it is the actor's turn. `content` must check the actor's access to the files. */
+  add(
+    actor: Actor,
+    model: string,
+    content: () => Promise<VersionContent>,
+    fields: ModelVersionFields,
+    idempotencyKey?: string,
+  ) {
+    return this.#registering.run(actor, async () =>
+      addVersion(this.#deps, actor, model, await content(), fields, idempotencyKey),
+    )
   }
 
   async edit(actor: Actor, ref: VersionRef, patch: ModelVersionPatch): Promise<ModelVersion> {

@@ -8,6 +8,7 @@ import type { KindTable } from '../table.ts'
 
 export const modelTable: KindTable<'model'> = {
   refs: () => [],
+  fromInput: (input, before) => ({ spec: { ...before, ...input } }),
   checkDelete: (tx, row) => checkUnused(tx, row),
   status: {
     initial: (): ModelStatus => ({ versions: [], aliases: {}, last_version: 0 }),

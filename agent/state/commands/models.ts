@@ -16,7 +16,9 @@ export type ModelCommand =
       idempotency?: Idempotency | undefined
     }
   | { type: 'model.edit_version'; id: string; version: number; patch: ModelVersionPatch }
-  | { type: 'model.delete_version'; id: string; version: number }
+  | { type: 'model.delete_version'; id: string; version: number; with_aliases?: boolean }
+  /** `to` is the new ID, with the same owner. */
+  | { type: 'model.rename'; id: string; to: string; title?: string | undefined }
   /** A version of null removes the alias. */
   | { type: 'model.alias'; id: string; alias: string; version: number | null }
   /** More nodes store a tree of the model. */

@@ -18,7 +18,7 @@ import type { State, StoredTree } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { withFiles } from './attempts.ts'
 import { replayOf } from './idempotency.ts'
-import { put } from './resources.ts'
+import { put, remove } from './resources.ts'
 import { recheckAccess } from './sharing.ts'
 import { checkAddedStorage } from './storage.ts'
 
@@ -55,6 +55,8 @@ const repeats = (
   last: StoredVersion,
   { digest, source }: Of<'model.register'>['content'],
 ) =>
+  // MLflow's clients expect a new version every time.
+  !('uri' in source) &&
   last.digest === digest &&
   last.tree.holders.some((node) => nodes.has(node)) &&
   (source.kind === 'upload' || JSON.stringify(source) === JSON.stringify(last.source))
@@ -62,7 +64,11 @@ const repeats = (
 function ensureModel(tx: Transaction, { id, fields, readme = '' }: Of<'model.register'>): ModelRow {
   const before = modelOf(tx.state, id)
   if (!before && !id.startsWith(`${tx.who}/`)) throw new ProblemError('not_found', `Model ${id} not found.`)
-  const spec = { card: fields.card ?? (before?.spec.card || readme), tags: before?.spec.tags ?? {} }
+  const spec = {
+    ...before?.spec,
+    card: fields.card ?? (before?.spec.card || readme),
+    tags: before?.spec.tags ?? {},
+  }
   const { version = 0, description = '' } = before ?? {}
   const team = fields.team ?? null
   put(tx, { type: 'resource.put', kind: 'model', id, version: version + 1, team, description, spec })
@@ -112,16 +118,20 @@ export function editVersion(tx: Transaction, { id, version, patch }: Of<'model.e
   tx.event('model.version_updated', subjectOf(row), text)
 }
 
-export function deleteVersion(tx: Transaction, { id, version }: Of<'model.delete_version'>): void {
+export function deleteVersion(
+  tx: Transaction,
+  { id, version, with_aliases }: Of<'model.delete_version'>,
+): void {
   const row = writable(tx, id, 'model:delete')
   const deleted = existing(row, version)
   const [name] = aliasesOf(row, version).sort()
-  if (name !== undefined)
+  if (name !== undefined && !with_aliases)
     throw new ProblemError('conflict', `Version ${version} of model ${id} has the alias ${name}.`, {
       hint: `Move the alias, or remove it with \`submarine model alias ${id} ${name} --remove\`.`,
     })
   checkUnused(tx, row, version)
-  save(tx, row, { versions: row.status.versions.filter((one) => one !== deleted) })
+  const aliases = Object.fromEntries(Object.entries(row.status.aliases).filter(([, to]) => to !== version))
+  save(tx, row, { aliases, versions: row.status.versions.filter((one) => one !== deleted) })
   tx.event('model.version_deleted', subjectOf(row), message('model.version_deleted', about(tx, row, version)))
 }
 
@@ -139,6 +149,22 @@ export function alias(tx: Transaction, { id, alias, version }: Of<'model.alias'>
   const args = { who: tx.who, name: id, alias }
   if (version === null) tx.event('model.alias_removed', subjectOf(row), message('model.alias_removed', args))
   else tx.event('model.alias_set', subjectOf(row), message('model.alias_set', { ...args, version }))
+}
+
+/** Throws ProblemError `already_exists`, or `conflict` while the model is in use under its old name. */
+export function rename(tx: Transaction, { id, to, title }: Of<'model.rename'>): void {
+  const before = writable(tx, id, 'model:delete')
+  if (to !== id && modelOf(tx.state, to))
+    throw new ProblemError('already_exists', `Model ${to} already exists.`)
+  remove(tx, { type: 'resource.delete', kind: 'model', id })
+  const { title: _, ...spec } = before.spec
+  const row = { ...before, id: to, spec: { ...spec, ...(title && { title }) } }
+  save(tx, row, {})
+  tx.event(
+    'model.created',
+    subjectOf(row),
+    message('resource.created', { who: tx.who, kind: 'model', id: to }),
+  )
 }
 
 export function copied(tx: Transaction, { id, sha256, holders }: Of<'model.copied'>): void {

@@ -38,6 +38,8 @@ export class Replay {
   #normalize(key: string, value: unknown): unknown {
     // Protocol Buffers treat an empty field like a missing one.
     if (value === '' || (typeof value === 'object' && value && !Object.keys(value).length)) return undefined
+    // The client derives these from the error code if they are missing.
+    if (key === 'sqlstate' || key === 'error_class') return undefined
     if (/^(message|next_page_token|creation_time.*|last_update.*)$/.test(key)) return typeof value
     if (Array.isArray(value) && unordered.has(key))
       return value.toSorted((a, b) => sortKey(a).localeCompare(sortKey(b)))
