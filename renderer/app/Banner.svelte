@@ -7,7 +7,7 @@
   import RichText from '../ui/RichText.svelte'
   import { getConsole } from './context.ts'
 
-  const { cluster } = getConsole()
+  const { cluster, login } = getConsole()
   const others = $derived(
     // The other agents' consoles stand at their own addresses; only over HTTPS are these the same ports.
     location.protocol === 'https:'
@@ -47,8 +47,11 @@
   <div class="banner" role="alert">
     <TriangleAlert size={16} />
     <p>
-      <RichText text={t.noLeader(cluster.info?.voters) + (age ? t.asOf(age) : t.noAge)} />
-      {#if missing.length}{t.missing} {missing.join(', ')}{/if}
+      <RichText
+        text={(login.isAdmin ? t.noLeader(cluster.info?.voters) : t.unavailable) +
+          (age ? t.asOf(age) : t.noAge)}
+      />
+      {#if login.isAdmin && missing.length}{t.missing} {missing.join(', ')}{/if}
     </p>
   </div>
 {/if}

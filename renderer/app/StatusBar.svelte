@@ -17,14 +17,16 @@
   {#if cluster.loaded}
     <a href={href('nodes')}>{t.nodesReady(ready, cluster.nodes.length)}</a>
   {/if}
-  {#if cluster.info?.leader}
+  {#if login.isAdmin && cluster.info?.leader}
     <span class="leader" title={t.leader}>
       <Crown size={12} />{cluster.nodeName(cluster.info.leader)}
     </span>
   {/if}
-  {#if cluster.info?.leader && !cluster.old && cluster.info.voters > 1}
+  {#if cluster.info?.leader && !cluster.old && cluster.loaded && cluster.connection === 'live'}
     <span class="wide">
-      {cluster.info.may_fail === 0 ? t.noFaultTolerance : t.faultTolerance(cluster.info.may_fail)}
+      {#if login.isAdmin && cluster.info.voters > 1}
+        {cluster.info.may_fail === 0 ? t.noFaultTolerance : t.faultTolerance(cluster.info.may_fail)}
+      {:else}{ready === cluster.nodes.length ? t.healthy : t.degraded}{/if}
     </span>
   {/if}
   <span class="space"></span>

@@ -160,7 +160,7 @@
     {icon}
     add={may('create') ? add : undefined}
     follows={kind}
-    {command}
+    command={may('create') ? command : undefined}
   />
 {/if}
 {#if opened?.dialog === 'edit'}{@render form(opened.resource, close)}

@@ -7,6 +7,11 @@ export const t = texts({
     'Check that the agent is running, or open the console on another node.',
     '请检查 Agent 是否在运行，或打开其他节点上的控制台。',
   ],
+  unavailable: ['The cluster is unavailable.', '集群不可用。'],
+  unavailableHint: [
+    'Try again. If the problem persists, contact a cluster admin.',
+    '请重试；如果持续出现，请联系集群管理员。',
+  ],
   uploadInterrupted: [
     'The connection to the agent was lost during the upload.',
     '上传期间与 Agent 的连接中断。',

@@ -41,13 +41,17 @@ export const t = texts({
     (voters) =>
       `**集群没有 Leader。** 运行中的实验不受影响，但在 ${voters} 个投票成员的多数恢复之前，无法启动或修改任何内容。当前显示此 Agent 的本地数据，可能已过时`,
   ],
+  unavailable: [
+    '**The cluster is unavailable.** Running experiments continue, but nothing can be started or changed. If this persists, contact a cluster admin. This page may be stale',
+    '**集群不可用。** 运行中的实验不受影响，但无法启动或修改任何内容。如果持续出现，请联系集群管理员。当前页面可能已过时',
+  ],
   asOf: [(age: string) => ` (last updated ${age} ago).`, (age) => `（更新于 ${age}前）。`],
   noAge: ['.', '。'],
 
   stale: ['Data may be stale', '数据可能已过时'],
   staleHint: [
-    'The cluster has no leader. Showing this agent’s local data.',
-    '集群没有 Leader，当前显示此 Agent 的本地数据。',
+    'The cluster is unavailable. Showing this agent’s local data.',
+    '集群不可用，当前显示此 Agent 的本地数据。',
   ],
   nodesReady: [
     (ready: number, all: number) => `${ready} of ${all} nodes ready`,
@@ -57,6 +61,8 @@ export const t = texts({
     'Leader: schedules tasks. If it fails, the voters elect a new one.',
     'Leader：负责调度任务；故障时由投票成员重新选举。',
   ],
+  healthy: ['Healthy', '健康'],
+  degraded: ['Degraded', '部分节点异常'],
   noFaultTolerance: ['Cannot tolerate a voter failure', '无法容忍投票成员故障'],
   faultTolerance: [
     (failures: number) => `Healthy (tolerates ${failures} node ${failures === 1 ? 'failure' : 'failures'})`,
@@ -90,6 +96,14 @@ const fixedPages = texts({
   about: ['About', '关于'],
 })
 export const pages = { ...fixedPages, ...kindTitles }
+
+/** The groups of the navigation. */
+export const sections = texts({
+  work: ['Work', '工作'],
+  cluster: ['Cluster', '集群'],
+  admin: ['Admin', '管理'],
+  account: ['Account', '账户'],
+})
 
 export const connections = texts({
   connecting: ['Connecting', '连接中'],

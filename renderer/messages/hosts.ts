@@ -90,7 +90,6 @@ export const t = texts({
   again: ['Check again', '重新检查'],
   ignore: ['Ignore this check', '忽略此项'],
   stopIgnoring: ['Stop ignoring', '取消忽略'],
-  command: ['command', '命令'],
   runThere: ['Run on the host as root:', '在主机上以 root 运行：'],
   ofChecks: [(done: number, all: number) => `${done} of ${all} checks`, (done, all) => `检查 ${done}/${all}`],
   output: ['Host output', '主机输出'],

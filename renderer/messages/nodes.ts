@@ -19,7 +19,6 @@ export const t = texts({
   loadingNode: ['node', '节点'],
   notFound: [(name: string | undefined) => `Node ${name} not found`, (name) => `节点 ${name} 不存在`],
   noResponseFor: [(span: string) => `no response for ${span}`, (span) => `已 ${span}无响应`],
-  role: ['Role', '角色'],
   gpus: ['GPUs', 'GPU'],
   tasks: ['Tasks', '任务'],
   none: ['none', '无'],

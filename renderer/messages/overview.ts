@@ -40,13 +40,12 @@ export const t = texts({
   all: ['View all', '查看全部'],
   noActivity: ['No recent activity.', '暂无动态。'],
 
-  problems: ['Problems', '问题'],
-  noProblem: ['No problems detected.', '未发现问题。'],
+  health: ['Cluster health', '集群健康状况'],
+  healthy: ['Healthy', '健康'],
+  unavailable: ['Unavailable', '不可用'],
   open: ['View', '查看'],
   members: ['View members', '查看集群成员'],
   nodes: ['View nodes', '查看节点'],
-  seeWhy: ['View details', '查看详情'],
-  list: ['View all', '查看全部'],
   unreachable: [(node: string) => `${node} is unreachable`, (node) => `${node} 不可达`],
   notResponding: [(node: string) => `${node} is not responding`, (node) => `${node} 无响应`],
   diskLow: [(node: string) => `${node} is low on disk space`, (node) => `${node} 磁盘空间不足`],
@@ -55,9 +54,4 @@ export const t = texts({
     (node) => `${node} 没有运行时，无法运行任何任务`,
   ],
   noFurtherVoter: ['The cluster cannot tolerate another voter failure', '集群无法再容忍投票成员故障'],
-  failed: [(experiment: string) => `${experiment} failed`, (experiment) => `${experiment} 失败`],
-  moreFailed: [
-    (more: number) => `${more} more failed in the last 24 hours`,
-    (more) => `过去 24 小时内另有 ${more} 个实验失败`,
-  ],
 })

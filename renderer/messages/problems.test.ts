@@ -2,7 +2,18 @@ import { expect, test, vi } from 'vitest'
 import { type ProblemCode, ProblemError, problems } from '../../contract/api/problem.ts'
 import { translated } from './problems.ts'
 
-vi.mock(import('./language.ts'), async (original) => ({ ...(await original()), language: 'zh' as const }))
+vi.mock(import('./language.ts'), async (original) => ({
+  ...(await original()),
+  language: 'zh' as const,
+  texts: (pairs) => Object.fromEntries(Object.entries(pairs).map(([key, pair]) => [key, pair[1]])) as never,
+}))
+
+test('an outage is explained without Raft terms', () => {
+  const { message, hint } = translated(
+    new ProblemError('no_leader', 'A majority of the voters did not respond.'),
+  )
+  expect(message + hint).not.toMatch(/voter|leader|投票/i)
+})
 
 test('the Chinese console has words of its own for every problem', () => {
   const english = (Object.keys(problems) as ProblemCode[]).filter((code) => {

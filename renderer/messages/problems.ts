@@ -1,5 +1,6 @@
 import { type ProblemCode, ProblemError, problems } from '../../contract/api/problem.ts'
 import { fieldErrorText } from '../../contract/messages/validation.ts'
+import { t } from './api.ts'
 import { language } from './language.ts'
 
 /** The Chinese title and default hint of each problem. The English ones come from the agent. */
@@ -36,7 +37,7 @@ const chinese: Readonly<Record<ProblemCode, readonly [title: string, hint: strin
   hub_failed: ['模型仓库出错', '请重试，或自行下载模型后注册其目录。'],
   internal: ['内部错误', '请在 Agent 日志中搜索请求 ID。'],
   busy: ['集群繁忙', '请稍后重试。'],
-  no_leader: ['集群当前没有 Leader', '请重试；如果持续出现，请检查多数投票成员是否在运行。'],
+  no_leader: [t.unavailable, t.unavailableHint],
   outcome_unknown: ['修改结果未知', '请刷新页面查看结果，再决定是否重试。'],
   disk_low: ['Agent 磁盘空间不足', '请释放节点的磁盘空间。在此之前，Agent 会拒绝新的工作以防数据丢失。'],
   provider_unreachable: ['身份提供方不可达', '请稍后重试。已有的登录和本地账户不受影响。'],
@@ -47,11 +48,10 @@ const isChinese = (text: string) => /\p{Script=Han}/u.test(text)
 
 /** Returns the problem in the console's language. The agent's English detail follows the translated title. */
 export function translated(problem: ProblemError): ProblemError {
-  const { code, message, errors, cause } = problem
-  // This hint is for API clients. The console falls back to local reads by itself.
-  const forPrograms = problem.hint.includes('consistency=local')
-  const hint = forPrograms ? problems[code][2] : problem.hint
-  if (forPrograms && language !== 'zh') return new ProblemError(code, message, { hint, cause })
+  const { code, message, hint, errors, cause } = problem
+  // The agent explains this problem in Raft terms, for API clients. The banner gives admins those details.
+  if (code === 'no_leader' && /leader|voter|consistency=/.test(message + hint))
+    return new ProblemError(code, t.unavailable, { hint: t.unavailableHint, cause })
   if (language !== 'zh' || isChinese(message)) return problem
   const [title, usualHint] = chinese[code]
   const [, englishTitle, englishHint] = problems[code]

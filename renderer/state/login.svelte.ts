@@ -48,6 +48,10 @@ export class Login {
   get me(): User | undefined {
     return this.#me
   }
+  /** False until the account has loaded. Only admins are shown Raft details, such as the leader and the voters. */
+  get isAdmin(): boolean {
+    return this.#me?.role === 'admin'
+  }
   get version(): Version | undefined {
     return this.#version
   }

@@ -1,15 +1,18 @@
 <script lang="ts">
   import type { Component, Snippet } from 'svelte'
+  import CodeBlock from './CodeBlock.svelte'
 
   interface Props {
     title: string
     children?: Snippet
+    /** The command or code that creates the missing content. */
+    command?: string | undefined
     actions?: Snippet
     /** It stands for a whole page: the title is the page's. */
     page?: boolean
     icon?: Component<{ size?: number; strokeWidth?: number }>
   }
-  const { title, children, actions, page = false, icon: Icon }: Props = $props()
+  const { title, children, command, actions, page = false, icon: Icon }: Props = $props()
 </script>
 
 <svelte:head
@@ -20,6 +23,7 @@
   {#if Icon}<span class="icon"><Icon size={22} strokeWidth={1.6} /></span>{/if}
   <svelte:element this={page ? 'h1' : 'h2'}>{title}</svelte:element>
   {#if children}<div class="text">{@render children()}</div>{/if}
+  {#if command}<CodeBlock code={command} />{/if}
   {#if actions}<div class="actions">{@render actions()}</div>{/if}
 </div>
 

@@ -1,7 +1,6 @@
 <script lang="ts" generics="T">
   import { type Component, type Snippet, untrack } from 'svelte'
   import { getConsole } from '../app/context.ts'
-  import Command from '../pages/hosts/Command.svelte'
   import Card from './Card.svelte'
   import EmptyState from './EmptyState.svelte'
   import Loading from './Loading.svelte'
@@ -47,9 +46,7 @@
     </div>
     <Table {label} rows={reading.value} {columns} {key} />
   {:else if reading.value}
-    <EmptyState title={empty} {icon} {...add ? { actions: add } : {}}
-      >{hint}{#if command}<Command text={command} />{/if}</EmptyState
-    >
+    <EmptyState title={empty} {icon} {command} {...add ? { actions: add } : {}}>{hint}</EmptyState>
   {:else if reading.problem}<ProblemView problem={reading.problem} />
   {:else}<Loading {what} />{/if}
 </Card>

@@ -1,5 +1,5 @@
-import type { RoleSpec } from '../../../contract/index.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
+import { describeJob } from '../../../contract/tracking/job.ts'
 import type { Run, RunJob, RunStatus } from '../../../contract/tracking/run.ts'
 import { projectByNumber } from '../../state/projects.ts'
 import type { State } from '../../state/state.ts'
@@ -28,26 +28,10 @@ export function runView(state: State, run: StoredRun): Run {
   }
 }
 
-export function jobOf({ task, workload: { id, name, spec, session } }: NonNullable<Caller['job']>): RunJob {
-  const { command, environment, image } = spec.roles[task.role] as RoleSpec
-  let left = 4000
-  const shortened = (session ? [] : command).flatMap((word) => {
-    const part = left > 0 ? [word.slice(0, left)] : []
-    left -= word.length + 1
-    return part
-  })
-  return {
-    ...{ experiment: id, name, task: task.id, command: shortened, resources: task.resources },
-    environment: environment ?? image ?? null,
-    git: spec.code?.git ?? null,
-    inputs: [
-      ...(spec.inputs ?? []).map(({ experiment, path }) =>
-        path ? `${experiment}/${path.slice(0, 200)}` : experiment,
-      ),
-      ...(spec.models ?? []).map(({ model }) => model),
-    ],
-  }
-}
+export const jobOf = ({ task, workload }: NonNullable<Caller['job']>): RunJob => ({
+  ...describeJob(workload, task),
+  ...(workload.session && { command: [] }),
+})
 
 /** Returns the name of a task's runs: that of its experiment, with the task's own if there are several. */
 export const runNameOf = ({ task, workload }: NonNullable<Caller['job']>): string =>

@@ -10,7 +10,7 @@
   } from '../../../contract/serving/examples.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/endpoints.ts'
-  import Command from '../../pages/hosts/Command.svelte'
+  import CodeBlock from '../../ui/CodeBlock.svelte'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
   import RichText from '../../ui/RichText.svelte'
@@ -38,7 +38,7 @@
         >{t.createKey}</Button
       >{/snippet}
     <p role="status"><RichText text={key ? t.keyCreated : t.keyHint} /></p>
-    {#if key}<Command text="export {apiKeyVariable}={key}" />{/if}
+    {#if key}<CodeBlock code="export {apiKeyVariable}={key}" />{/if}
   </Card>
   {#if gateway.startsWith('https:')}
     <Card title="CA">
@@ -47,5 +47,6 @@
       <RichText text={t.trust} />
     </Card>
   {/if}
-  {#each Object.entries(examples) as [title, text] (title)}<Card {title}><Command {text} /></Card>{/each}
+  {#each Object.entries(examples) as [title, text] (title)}<Card {title}><CodeBlock code={text} /></Card
+    >{/each}
 </div>

@@ -7,6 +7,7 @@
   import { t } from '../../messages/notebooks.ts'
   import { words } from '../../messages/words.ts'
   import SharingDialog from '../../pages/sharing/SharingDialog.svelte'
+  import CodeBlock from '../../ui/CodeBlock.svelte'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
   import ConfirmButton from '../../ui/ConfirmButton.svelte'
@@ -88,7 +89,8 @@
     {/snippet}
     {#if rows.length}<Table label={t.sessions} {rows} {columns} key={(one) => one.id} />
     {:else if reading.problem}<ProblemView problem={reading.problem} />
-    {:else}<p>{t.noSessions}</p>{/if}
+    {:else}<p>{t.noSessions}</p>
+      <CodeBlock code="submarine notebook start --image python:3.12" />{/if}
   </Card>
 </div>
 {#if starts}<SessionDialog name="notebook" close={() => ((starts = false), refresh())} />{/if}

@@ -43,7 +43,14 @@
 {#if id}
   {#key id}<VolumeFiles {id} />{/key}
 {:else}
-  <ResourcePage kind="volume" {icon} texts={t} {columns} live>
+  <ResourcePage
+    kind="volume"
+    {icon}
+    texts={t}
+    command="submarine volume set corpus --size 50Gi"
+    {columns}
+    live
+  >
     {#snippet form(volume, close)}<VolumeDialog {volume} {close} />{/snippet}
   </ResourcePage>
   {#if login.may('volumeStorage.set')}

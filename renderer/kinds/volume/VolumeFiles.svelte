@@ -85,7 +85,10 @@
     {:else}
       {#key conflict}
         <FileBrowser source={volumeSource(api, id, conflict)} label={volume.name}>
-          {#snippet empty()}<EmptyState title={t.noFiles} />{/snippet}
+          {#snippet empty()}<EmptyState
+              title={t.noFiles}
+              command="submarine run --image python:3.12 --volume {id}:/data -- python prepare.py"
+            />{/snippet}
         </FileBrowser>
       {/key}
     {/if}

@@ -17,9 +17,9 @@
   import ProblemView from '../../ui/ProblemView.svelte'
   import SearchField from '../../ui/SearchField.svelte'
   import EventRows from './EventRows.svelte'
-  import { merged } from './events.ts'
+  import { isRaftEvent, merged } from './events.ts'
 
-  const { api, cluster, router } = getConsole()
+  const { api, cluster, login, router } = getConsole()
   const text = $derived(router.query('q').trim())
   let read = $state.raw<readonly Event[]>()
   let token = $state<string | null>(null)
@@ -27,7 +27,11 @@
   let problem = $state.raw<ProblemError>()
   /** Identifies the latest search, so that stale responses are ignored. */
   let turn = 0
-  const events = $derived(merged(cluster.events, read ?? []).filter(eventSearch(text)))
+  const events = $derived(
+    merged(cluster.events, read ?? [])
+      .filter((event) => login.isAdmin || !isRaftEvent(event))
+      .filter(eventSearch(text)),
+  )
 
   const whileTypingMs = 250
 

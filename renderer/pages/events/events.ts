@@ -16,6 +16,10 @@ export function toneOf({ code }: Pick<Event, 'code'>): Tone {
   return 'plain'
 }
 
+/** Whether an event is about Raft. Only admins are shown these events. */
+export const isRaftEvent = ({ code }: Pick<Event, 'code'>): boolean =>
+  /^(cluster\.(leader_changed|voters_changed|recovered)|node\.state_\w+)$/.test(code)
+
 interface Known {
   experiment(id: string): ExperimentSummary | undefined
   nodeName(id: string | null): string | null

@@ -66,7 +66,11 @@
     live={task.state === 'Running'}
   >
     {#snippet empty()}
-      <EmptyState title={isFinal(task.state) ? t.noFiles : t.noFilesYet} icon={Package}>
+      <EmptyState
+        title={isFinal(task.state) ? t.noFiles : t.noFilesYet}
+        icon={Package}
+        command="torch.save(model.state_dict(), '/output/model.pt')"
+      >
         <RichText text={t.output} />
       </EmptyState>
     {/snippet}

@@ -104,7 +104,9 @@
     <EmptyState
       title={login.me && !mayCreate ? t.noneForYou : t.noExperiments}
       icon={FlaskConical}
-      {...mayCreate ? { actions: firstSteps } : {}}
+      {...mayCreate
+        ? { actions: firstSteps, command: 'submarine run --image python:3.12 -- python train.py' }
+        : {}}
     >
       {t.emptyHint}
     </EmptyState>

@@ -10,7 +10,7 @@
   import { checkNames, checkStates, t } from '../../messages/hosts.ts'
   import Button from '../../ui/Button.svelte'
   import CleanHost from './CleanHost.svelte'
-  import Command from './Command.svelte'
+  import CodeBlock from '../../ui/CodeBlock.svelte'
   import { mayIgnore } from './hosts.ts'
 
   interface Props {
@@ -37,7 +37,7 @@
     </p>
     {#if check.state !== 'ok'}
       {#if check.why}<p class="why">{render(check.why, language)}</p>{/if}
-      {#if check.command}<Command text={check.command} />{/if}
+      {#if check.command}<CodeBlock code={check.command} />{/if}
       <div class="actions">
         {#if check.fixable}
           <Button small kind="primary" {busy} onclick={() => void askDesktop('hosts.repair', at)}

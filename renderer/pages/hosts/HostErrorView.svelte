@@ -4,7 +4,7 @@
   import { language } from '../../messages/language.ts'
   import { t } from '../../messages/hosts.ts'
   import ProblemView from '../../ui/ProblemView.svelte'
-  import Command from './Command.svelte'
+  import CodeBlock from '../../ui/CodeBlock.svelte'
 
   const { failure }: { failure: HostFailure } = $props()
   const problem = $derived({
@@ -18,7 +18,7 @@
   {#snippet more()}
     {#if failure.command}
       <p>{t.runThere}</p>
-      <Command text={failure.command} />
+      <CodeBlock code={failure.command} />
     {/if}
   {/snippet}
 </ProblemView>

@@ -7,7 +7,7 @@
   import Button from '../../ui/Button.svelte'
   import CopyButton from '../../ui/CopyButton.svelte'
   import Field from '../../ui/Field.svelte'
-  import Command from './Command.svelte'
+  import CodeBlock from '../../ui/CodeBlock.svelte'
 
   const { target, question }: { target: string; question: HostQuestion } = $props()
   let secret = $state('')
@@ -37,7 +37,7 @@
       <CopyButton text={question.fingerprint ?? ''} what={t.fingerprint} />
     </p>
     <p>{t.fingerprintWhy}</p>
-    <Command text="for key in /etc/ssh/ssh_host_*.pub; do ssh-keygen -lf $key; done" />
+    <CodeBlock code="for key in /etc/ssh/ssh_host_*.pub; do ssh-keygen -lf $key; done" />
     <div><Button kind="primary" type="submit">{t.trustHost}</Button></div>
   {:else}
     <p>{render(question.message, language)}</p>

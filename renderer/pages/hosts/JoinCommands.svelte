@@ -7,7 +7,7 @@
   import { Reading } from '../../ui/read.svelte.ts'
   import RichText from '../../ui/RichText.svelte'
   import Time from '../../ui/Time.svelte'
-  import Command from './Command.svelte'
+  import CodeBlock from '../../ui/CodeBlock.svelte'
 
   const { api } = getConsole()
   // Made when it is asked for: whoever only looks in leaves no key to the cluster behind.
@@ -17,7 +17,7 @@
 <div class="ways">
   <Card title={t.fromTerminal}>
     <p>{t.fromTerminalWhy}</p>
-    <Command text="submarine cluster join lab@10.0.0.5 lab@10.0.0.6" />
+    <CodeBlock code="submarine cluster join lab@10.0.0.5 lab@10.0.0.6" />
   </Card>
   <Card title={t.manual}>
     {#if fresh.problem}<ProblemView problem={fresh.problem} />{/if}
@@ -25,8 +25,8 @@
       {@const { token, expires_at } = fresh.value}
       {#snippet until()}<Time at={expires_at} />{/snippet}
       <p><RichText text={t.manualSteps} {until} /></p>
-      <Command
-        text={[
+      <CodeBlock
+        code={[
           'apt install ./submarine-agent_*.deb',
           `echo 'SUBMARINE_FIRST_START="--join ${token}"' >> /etc/submarine/agent.env`,
           'systemctl enable --now submarine',

@@ -23,7 +23,7 @@
   import NodeCell from './NodeCell.svelte'
   import PullDialog from './PullDialog.svelte'
 
-  const { api } = getConsole()
+  const { api, login } = getConsole()
   const reading = new Reading(() => allImages(api))
   /** More nodes than these are summed up in one column. */
   const mostColumns = 5
@@ -99,7 +99,11 @@
   {#if images.length}
     <Table label={t.images} rows={images} {columns} key={(image) => image.id} />
   {:else if reading.value}
-    <EmptyState title={t.noImages} icon={Package} />
+    <EmptyState
+      title={t.noImages}
+      command="submarine image import image.tar --name {login.user}/tool:v1"
+      icon={Package}
+    />
   {:else if !reading.problem}<Loading what={t.loadingImages} />{/if}
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
 </Card>

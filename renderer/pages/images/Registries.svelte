@@ -75,6 +75,7 @@
   key={(row) => row.host}
   hint={registries.hint}
   empty={registries.none}
+  command={mayChange ? 'submarine registry add registry.lab:5000' : undefined}
   icon={KeyRound}
   add={mayChange ? add : undefined}
   follows="registry"

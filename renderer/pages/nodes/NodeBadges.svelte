@@ -2,22 +2,27 @@
   import Crown from '@lucide/svelte/icons/crown'
   import ShieldOff from '@lucide/svelte/icons/shield-off'
   import type { Node } from '../../../contract/cluster/nodes.ts'
+  import { getConsole } from '../../app/context.ts'
   import { roles, t } from '../../messages/nodes.ts'
   import Badge from '../../ui/Badge.svelte'
   import { withoutIsolation } from './nodes.ts'
 
   interface Props {
     node: Node
-    leader: boolean
-    /** The role too; lists have a column of their own for it. */
+    /** Also shows the node's Raft role to admins. */
     role?: boolean
   }
-  const { node, leader, role = false }: Props = $props()
+  const { node, role = false }: Props = $props()
+  const { cluster, login } = getConsole()
 </script>
 
 <span class="badges">
-  {#if leader}<Badge tone="accent" icon={Crown} title={t.leaderHint}>{t.leader}</Badge>{/if}
-  {#if role}<Badge>{roles[node.role]}</Badge>{/if}
+  {#if role && login.isAdmin}
+    <Badge>{roles[node.role]}</Badge>
+    {#if cluster.info?.leader === node.id}<Badge tone="accent" icon={Crown} title={t.leaderHint}
+        >{t.leader}</Badge
+      >{/if}
+  {/if}
   {#if withoutIsolation(node)}
     <Badge tone="warn" icon={ShieldOff} title={t.noIsolationWhy}>{t.noIsolation}</Badge>
   {/if}

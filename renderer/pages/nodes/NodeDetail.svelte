@@ -60,7 +60,7 @@
   <PageHead title={node.name} {parent}>
     {#snippet beside()}
       <Status state={node.liveness} large {...silence ? { note: silence } : {}} />
-      <NodeBadges {node} leader={cluster.info?.leader === node.id} role />
+      <NodeBadges {node} role />
     {/snippet}
     {#snippet actions()}{#if login.may('nodes.edit')}<NodeActions {node} />{/if}{/snippet}
   </PageHead>

@@ -5,7 +5,7 @@
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t as hosts } from '../../messages/hosts.ts'
-  import { roles, t } from '../../messages/nodes.ts'
+  import { t } from '../../messages/nodes.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
@@ -26,7 +26,6 @@
   const columns: Column<Node>[] = [
     { key: 'name', title: words.name, cell: name, by: (node) => node.name, link: true },
     { key: 'state', title: words.state, cell: state, by: (node) => node.liveness },
-    { key: 'role', title: t.role, cell: role, by: (node) => node.role },
     { key: 'cpu', title: words.cpu, cell: cpu, by: (node) => cpuLevel(node).value },
     { key: 'memory', title: words.memory, cell: memory, by: (node) => memoryLevel(node).value },
     { key: 'disk', title: words.disk, cell: disk, by: (node) => diskLevel(node).value, wideOnly: true },
@@ -36,9 +35,8 @@
 </script>
 
 {#snippet name(node: Node)}{node.name}{/snippet}
-{#snippet state(node: Node)}<Status state={node.liveness} />{/snippet}
-{#snippet role(node: Node)}
-  <span class="role">{roles[node.role]} <NodeBadges {node} leader={cluster.info?.leader === node.id} /></span>
+{#snippet state(node: Node)}
+  <span class="state"><Status state={node.liveness} /> <NodeBadges {node} role /></span>
 {/snippet}
 {#snippet cpu(node: Node)}
   {@render bar(node.inventory ? t.cpus(node.inventory.cpu.cores) : 'CPU', cpuLevel(node))}
@@ -93,7 +91,7 @@
       width: 6.25rem;
     }
   }
-  .role {
+  .state {
     display: inline-flex;
     align-items: center;
     gap: 0.5rem;

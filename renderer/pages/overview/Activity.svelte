@@ -6,12 +6,14 @@
   import { t } from '../../messages/overview.ts'
   import Card from '../../ui/Card.svelte'
   import EventRows from '../events/EventRows.svelte'
-  import { merged, withoutDuplicateTaskEvents } from '../events/events.ts'
+  import { isRaftEvent, merged, withoutDuplicateTaskEvents } from '../events/events.ts'
 
-  const { api, cluster } = getConsole()
+  const { api, cluster, login } = getConsole()
   let read = $state.raw<readonly Event[]>([])
   const events = $derived(
-    withoutDuplicateTaskEvents(merged(cluster.events, read), cluster.experiments).slice(0, 10),
+    withoutDuplicateTaskEvents(merged(cluster.events, read), cluster.experiments)
+      .filter((event) => login.isAdmin || !isRaftEvent(event))
+      .slice(0, 10),
   )
 
   onMount(async () => {

@@ -12,13 +12,13 @@
   import { cpuLevel, memoryLevel } from '../nodes/nodes.ts'
 
   const { node }: { node: Node } = $props()
-  const { cluster } = getConsole()
+  const { cluster, login } = getConsole()
 </script>
 
 <article class={node.liveness}>
   <header>
     <a href={href('node', { name: node.name })}>{node.name}</a>
-    {#if cluster.info?.leader === node.id}
+    {#if login.isAdmin && cluster.info?.leader === node.id}
       <span class="leader" role="img" aria-label={t.leader} title={t.leaderHint}><Crown size={13} /></span>
     {/if}
     <span class="space"></span>
@@ -31,7 +31,7 @@
         >{t.noGpu}</span
       >{/if}
     <span class="space"></span>
-    <NodeBadges {node} leader={false} />
+    <NodeBadges {node} />
     <span class="quiet">{node.tasks ? t.tasks(node.tasks) : t.noTasks}</span>
   </footer>
 </article>

@@ -70,7 +70,9 @@
               <EmptyState
                 title={t.noExperiments}
                 icon={FlaskConical}
-                {...mayCreate ? { actions: firstSteps } : {}}
+                {...mayCreate
+                  ? { actions: firstSteps, command: 'submarine run --image python:3.12 -- python train.py' }
+                  : {}}
               >
                 {login.me && !mayCreate ? t.readOnly : t.firstExperiment}
               </EmptyState>

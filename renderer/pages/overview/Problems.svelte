@@ -5,18 +5,20 @@
   import TriangleAlert from '@lucide/svelte/icons/triangle-alert'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/overview.ts'
-  import { clock } from '../../state/clock.svelte.ts'
   import Card from '../../ui/Card.svelte'
   import { clusterProblems } from './problems.ts'
 
   const { cluster, login } = getConsole()
   const icons = { bad: CircleX, warn: TriangleAlert, info: Info }
   const found = $derived(
-    clusterProblems(cluster.nodes, cluster.experiments, cluster.info, clock.now, login.version?.demo),
+    clusterProblems(cluster.nodes, cluster.info, {
+      isAdmin: login.isAdmin,
+      demo: login.version?.demo ?? false,
+    }),
   )
 </script>
 
-<Card title={t.problems}>
+<Card title={t.health}>
   {#if found.length}
     <ul>
       {#each found as { key, tone, text, verb, at } (key)}
@@ -28,8 +30,10 @@
         </li>
       {/each}
     </ul>
+  {:else if cluster.old || cluster.connection === 'lost'}
+    <p>{t.unavailable}</p>
   {:else}
-    <p><CircleCheck size={15} />{t.noProblem}</p>
+    <p><CircleCheck size={15} />{t.healthy}</p>
   {/if}
 </Card>
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Node } from '../../../contract/cluster/nodes.ts'
 import type { Cluster } from '../../../contract/api/objects.ts'
-import { experiment, node, usage } from '../../testing/objects.ts'
+import { node, usage } from '../../testing/objects.ts'
 import {
   cpuLevel,
   gpuProcesses,
@@ -13,24 +13,16 @@ import {
 import { clusterProblems } from './problems.ts'
 import { totals } from './totals.ts'
 
-const now = Date.parse('2026-01-31T12:30:00Z')
-
 test('what needs somebody comes with the way there, worst first', () => {
   const found = clusterProblems(
     [node({ liveness: 'suspect' }), node({ id: 'node-2', name: 'gpu-02', usage: usage({ disk_low: true }) })],
-    [
-      experiment({ state: 'Failed', finished_at: '2026-01-31T12:10:00Z' }),
-      experiment({ id: 'old', state: 'Failed', finished_at: '2026-01-01T00:00:00Z' }),
-    ],
     undefined,
-    now,
   )
   expect(found.map(({ text, at }) => [text, at])).toEqual([
     ['gpu-02 is low on disk space', '/nodes/gpu-02'],
     ['gpu-01 is not responding', '/nodes/gpu-01'],
-    ['digits failed', '/experiments/exp-1'],
   ])
-  expect(clusterProblems([node()], [], undefined, now)).toEqual([])
+  expect(clusterProblems([node()], undefined)).toEqual([])
 })
 
 test('what a demo is meant to do is a quiet note', () => {
@@ -43,8 +35,10 @@ test('what a demo is meant to do is a quiet note', () => {
     may_fail: 0,
     members: [],
   } as unknown as Cluster
-  expect(clusterProblems([node()], [], info, now)).toMatchObject([{ tone: 'warn', text, at: '/nodes' }])
-  expect(clusterProblems([node()], [], info, now, true)).toMatchObject([{ tone: 'info', text }])
+  expect(clusterProblems([node()], info, { isAdmin: true })).toMatchObject([
+    { tone: 'warn', text, at: '/nodes' },
+  ])
+  expect(clusterProblems([node()], info, { demo: true })).toMatchObject([{ tone: 'info', text }])
 })
 
 test.each([
@@ -55,9 +49,17 @@ test.each([
   ({ told, ...group }) => {
     const members = [{ role: 'voter', reachable: false }]
     const info = { ...group, warnings: [], leader: 'node-1', members } as unknown as Cluster
-    expect(clusterProblems([node()], [], info, now)).toHaveLength(told)
+    expect(clusterProblems([node()], info, { isAdmin: true })).toHaveLength(told)
   },
 )
+
+test('only admins get warnings about voters', () => {
+  const warning = { warnings: ['If another voter fails'], warning_texts: [{ key: 'members.no_spare' }] }
+  const info = { ...warning, leader: 'node-1', voters: 3, may_fail: 0 } as unknown as Cluster
+  const nodes = [node({ liveness: 'unreachable' })]
+  expect(clusterProblems(nodes, info, { isAdmin: true })).toHaveLength(3)
+  expect(clusterProblems(nodes, info)).toMatchObject([{ text: 'gpu-01 is unreachable' }])
+})
 
 test('what is wrong on a node is said once, and leads there', () => {
   const text = 'The GPUs of this host cannot be read.'
@@ -69,7 +71,9 @@ test('what is wrong on a node is said once, and leads there', () => {
     warning_texts: [about, about],
     leader: null,
   } as unknown as Cluster
-  expect(clusterProblems([sick], [], info, now)).toMatchObject([{ verb: 'View', at: '/nodes/gpu-01' }])
+  expect(clusterProblems([sick], info, { isAdmin: true })).toMatchObject([
+    { verb: 'View', at: '/nodes/gpu-01' },
+  ])
 })
 
 test('totals count only nodes that answer, and are unknown without any', () => {

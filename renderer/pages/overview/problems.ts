@@ -1,4 +1,4 @@
-import type { Cluster, ExperimentSummary } from '../../../contract/api/objects.ts'
+import type { Cluster } from '../../../contract/api/objects.ts'
 import type { Node } from '../../../contract/cluster/nodes.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/overview.ts'
@@ -13,15 +13,12 @@ export interface ClusterProblem {
 }
 
 const ranks = { bad: 0, warn: 1, info: 2 }
-const recentMs = 24 * 3600_000
 
-/** Lists the problems that need attention, most severe first, each with a link. */
+/** Lists the cluster's problems, most severe first, each with a link. Only admins get those about Raft. */
 export function clusterProblems(
   nodes: readonly Node[],
-  experiments: readonly ExperimentSummary[],
   info: Cluster | undefined,
-  now: number,
-  demo = false,
+  { isAdmin = false, demo = false } = {},
 ): ClusterProblem[] {
   const found: ClusterProblem[] = []
   const add = (tone: ClusterProblem['tone'], key: string, text: string, verb: string, at: string) =>
@@ -38,26 +35,14 @@ export function clusterProblems(
     const text = localized(warning)
     if (found.some(({ key }) => key === text)) continue
     const { key = '', args } = warning.text ?? {}
+    if (!isAdmin && (key.startsWith('members.') || key === 'warning.replica')) continue
     const about = key === 'about' ? nodes.find(({ name }) => name === args?.['name']) : undefined
     if (about) add('warn', text, text, t.open, href('node', { name: about.name }))
     else if (key.startsWith('members.')) add('warn', text, text, t.members, href('settings'))
     // A demo is meant to run on a host without Docker.
     else add(demo && key === 'warning.no_isolation' ? 'info' : 'warn', text, text, t.nodes, href('nodes'))
   }
-  if (info?.leader && info.voters >= 3 && info.may_fail === 0)
+  if (isAdmin && info?.leader && info.voters >= 3 && info.may_fail === 0)
     add('warn', 'voters', t.noFurtherVoter, t.members, href('settings'))
-  const failed = experiments.filter(
-    ({ state, finished_at }) => state === 'Failed' && finished_at && now - Date.parse(finished_at) < recentMs,
-  )
-  for (const { id, name } of failed.slice(0, 3))
-    add('warn', id, t.failed(name), t.seeWhy, href('experiment', { id }))
-  if (failed.length > 3)
-    add(
-      'warn',
-      'failed',
-      t.moreFailed(failed.length - 3),
-      t.list,
-      href('experiments', undefined, { state: 'Failed' }),
-    )
   return found.sort((a, b) => ranks[a.tone] - ranks[b.tone])
 }

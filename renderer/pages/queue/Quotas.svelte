@@ -80,6 +80,7 @@
   key={(quota) => quota.subject}
   hint={t.noQuotasHint}
   empty={t.noQuotas}
+  command={mayChange ? "submarine quota set 'user:*' --gpu 4" : undefined}
   icon={Scale}
   add={mayChange ? add : undefined}
   follows="quota"

@@ -77,6 +77,9 @@
   key={(row) => row.id}
   hint={t.reservationHint}
   empty={t.noReservations}
+  command={mayReserve
+    ? 'submarine reservation create course --for team:vision --node gpu-1 --from +2h --duration 4h'
+    : undefined}
   icon={CalendarClock}
   add={mayReserve ? add : undefined}
   follows="reservation"

@@ -69,6 +69,7 @@
   key={(rule) => JSON.stringify(rule)}
   hint={p.hint}
   empty={p.none}
+  command={admin ? 'submarine policy set policy.yaml' : undefined}
   icon={ShieldCheck}
   add={admin ? add : undefined}
   follows="policy"

@@ -77,6 +77,7 @@
   key={(one) => one.name}
   hint={p.hint}
   empty={p.none}
+  command="submarine identity-provider set campus --file campus.yaml"
   icon={Contact}
   {add}
   follows="identity_provider"

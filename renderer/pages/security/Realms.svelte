@@ -63,6 +63,7 @@
   key={(one) => one.realm}
   hint={k.hint}
   empty={k.none}
+  command={admin ? 'submarine kerberos set LAB.EXAMPLE --kdc kdc.lab.example' : undefined}
   icon={Ticket}
   add={admin ? add : undefined}
   follows="kerberos"

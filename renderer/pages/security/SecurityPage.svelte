@@ -5,14 +5,13 @@
   import Loading from '../../ui/Loading.svelte'
   import PageHead from '../../ui/PageHead.svelte'
   import Tabs from '../../ui/Tabs.svelte'
-  import { isAdmin } from '../users/users.ts'
   import AuditLog from './AuditLog.svelte'
   import Policy from './Policy.svelte'
   import Providers from './Providers.svelte'
   import Realms from './Realms.svelte'
 
   const { login, router } = getConsole()
-  const admin = $derived(isAdmin(login.me))
+  const admin = $derived(login.isAdmin)
   const all = [
     { key: 'containers', title: t.containers, forAll: true, panel: Policy },
     { key: 'providers', title: t.providers, forAll: false, panel: Providers },

@@ -25,7 +25,7 @@
     { name: t.servedBy, value: version?.node.name ?? unknown },
     { name: t.caFingerprint, value: ca },
     { name: t.apiDescription, value: api },
-    ...(cluster.info
+    ...(login.isAdmin && cluster.info
       ? [
           {
             name: t.raft,
@@ -58,7 +58,7 @@
   </Card>
   <Card title={t.fromTerminal}><CommandLine /></Card>
   <Installers />
-  <div class="whole"><Members /></div>
+  {#if login.isAdmin}<div class="whole"><Members /></div>{/if}
 </div>
 
 <style>

@@ -64,6 +64,7 @@
   key={(release) => release.version}
   hint={t.releasesHint}
   empty={t.noRelease}
+  command="submarine upgrade import submarine-release-VERSION.tar"
   icon={Package}
   follows="release"
 />

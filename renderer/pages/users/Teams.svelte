@@ -68,6 +68,7 @@
   key={(team) => team.name}
   hint={t.teamsHint}
   empty={t.noTeams}
+  command={isAdmin(me) ? 'submarine team set vision' : undefined}
   icon={Users}
   add={isAdmin(me) ? add : undefined}
   follows="team"

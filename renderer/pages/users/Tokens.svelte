@@ -73,6 +73,7 @@
   key={(token) => token.id}
   hint={t.tokensHint}
   empty={t.noTokens}
+  command="submarine token create ci --scope '*:read' --days 30"
   icon={KeyRound}
   {add}
   follows="token"

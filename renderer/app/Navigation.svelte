@@ -1,0 +1,67 @@
+<script lang="ts">
+  import type { Component } from 'svelte'
+  import Activity from '@lucide/svelte/icons/activity'
+  import FlaskConical from '@lucide/svelte/icons/flask-conical'
+  import Gauge from '@lucide/svelte/icons/gauge'
+  import Hourglass from '@lucide/svelte/icons/hourglass'
+  import Package from '@lucide/svelte/icons/package'
+  import Server from '@lucide/svelte/icons/server'
+  import Settings from '@lucide/svelte/icons/settings'
+  import ShieldCheck from '@lucide/svelte/icons/shield-check'
+  import Users from '@lucide/svelte/icons/users'
+  import { isFinal } from '../../contract/workload/states.ts'
+  import { kindPageNames, kindPages } from '../kinds/index.ts'
+  import { pages, sections, t } from '../messages/app.ts'
+  import { getConsole } from './context.ts'
+  import { href, type PageName, type PlainPage } from './routes.ts'
+
+  const { cluster, login, router } = getConsole()
+  const active = $derived(cluster.experiments.filter((experiment) => !isFinal(experiment.state)).length)
+
+  type Icon = Component<{ size?: number; strokeWidth?: number }>
+  const kindIcons = import.meta.glob<Icon>('../kinds/*/icon.ts', { eager: true, import: 'icon' })
+  const kinds = Object.fromEntries(
+    kindPageNames.map((page) => [page, kindIcons[`../kinds/${kindPages[page]}/icon.ts`]]),
+  )
+  const groups = $derived([
+    { title: sections.work, icons: { overview: Gauge, experiments: FlaskConical, ...kinds } },
+    {
+      title: sections.cluster,
+      icons: { nodes: Server, queue: Hourglass, images: Package, events: Activity },
+    },
+    // Members find their tokens, teams and preferences on these pages.
+    {
+      title: login.isAdmin ? sections.admin : sections.account,
+      icons: { users: Users, security: ShieldCheck, settings: Settings },
+    },
+  ])
+  const entries = (icons: object) => Object.entries(icons) as [PlainPage, Icon][]
+  /** The entry to highlight for each page that has none of its own. */
+  const parents: Partial<Record<PageName, PlainPage>> = {
+    experiment: 'experiments',
+    newExperiment: 'experiments',
+    compare: 'experiments',
+    run: 'projects',
+    node: 'nodes',
+    addHosts: 'nodes',
+    about: 'settings',
+  }
+  const current = $derived(router.place && (parents[router.place.page] ?? router.place.page))
+</script>
+
+<nav aria-label={t.main}>
+  {#each groups as { title, icons }, index (index)}
+    <div role="group" aria-label={title}>
+      <p aria-hidden="true">{title}</p>
+      {#each entries(icons) as [page, Icon] (page)}
+        <a href={href(page)} aria-current={page === current ? 'page' : undefined}>
+          <Icon size={16} strokeWidth={1.85} />
+          <span>{pages[page]}</span>
+          {#if page === 'experiments' && active}<span class="count number" aria-label={t.active(active)}
+              >{active}</span
+            >{/if}
+        </a>
+      {/each}
+    </div>
+  {/each}
+</nav>
