@@ -378,7 +378,8 @@ export const LogLine = z
 export type LogLine = z.infer<typeof LogLine>
 
 /** A metric value. NaN and the infinities are sent as strings, because JSON cannot represent them. */
-export const MetricValue = z.union([z.number(), z.enum(['NaN', 'Infinity', '-Infinity'])])
+// Not z.enum: TypeScript emits an invalid declaration for the key -Infinity.
+export const MetricValue = z.union([z.number(), z.literal(['NaN', 'Infinity', '-Infinity'])])
 export const MetricPoint = z
   .strictObject({
     key: line(250).min(1, 'expected a key'),

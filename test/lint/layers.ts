@@ -6,6 +6,7 @@ export const directories: Readonly<Record<string, readonly string[]>> = {
   'contract/': [],
   'agent/': ['raft/index.ts', 'contract/'],
   'onboarding/': ['contract/'],
+  'sdk/': ['contract/'],
   'cli/': ['contract/', 'onboarding/'],
   'main/': ['contract/', 'onboarding/'],
   'renderer/': ['contract/', 'main/bridge/'],
@@ -25,7 +26,7 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['storage',     'storage/',               'core'],
     ['wire',        'wire/',                  'core storage'],
     ['driver',      'driver/',                'core storage wire'],
-    ['entry',       'index.ts package.ts',    'core storage wire driver'],
+    ['entry',       'index.ts',               'core storage wire driver'],
   ],
   'agent/': [
     ['main',        'main.ts',                'base crypto state interface store peers pki cluster node recovery http compose'],

@@ -1,11 +1,12 @@
 import { execFile } from 'node:child_process'
-import { copyFile, mkdir, mkdtemp, readFile, readdir, rm, symlink, writeFile } from 'node:fs/promises'
+import { copyFile, mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { packageRaft } from '../../../raft/package.ts'
+import { libraries } from '../../../resources/npm-package/libraries.ts'
+import { packageLibrary } from '../../../resources/npm-package/package.ts'
+import { install, typeCheck } from './project.ts'
 
-const modules = path.resolve(import.meta.dirname, '../../../node_modules')
 const programs = path.join(import.meta.dirname, 'raft-package')
 const files = ['three-nodes.js', 'one-member.js']
 
@@ -13,10 +14,8 @@ let dir: string
 let tarball: string
 beforeAll(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'submarine-raft-'))
-  tarball = await packageRaft(dir)
-  // Install outside the repository, so that an undeclared dependency cannot be found.
-  await writeFile(path.join(dir, 'package.json'), JSON.stringify({ private: true, type: 'module' }))
-  await run('npm', ['install', '--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund', tarball])
+  tarball = await packageLibrary(libraries.raft, dir)
+  await install(dir, tarball)
   for (const file of files) await copyFile(path.join(programs, file), path.join(dir, file))
 }, 120_000)
 afterAll(() => rm(dir, { recursive: true, force: true }))
@@ -54,7 +53,7 @@ describe('the package submarine-raft', () => {
   })
 
   test('the same source gives the same bytes', async () => {
-    const again = await packageRaft(path.join(dir, 'again'))
+    const again = await packageLibrary(libraries.raft, path.join(dir, 'again'))
     expect((await readFile(again)).equals(await readFile(tarball))).toBe(true)
   })
 
@@ -77,32 +76,10 @@ describe('the package submarine-raft', () => {
   })
 
   test('compiles strictly against its declarations, and is refused where it is used wrongly', async () => {
-    await mkdir(path.join(dir, 'node_modules/@types'), { recursive: true })
-    for (const name of ['@types/node', 'undici-types'])
-      await symlink(path.join(modules, name), path.join(dir, 'node_modules', name))
     await writeFile(path.join(dir, 'consumer.ts'), CONSUMER)
     await writeFile(path.join(dir, 'readme.ts'), await readmeProgram())
-    const tsc = path.join(modules, 'typescript/bin/tsc')
-    const strict = [
-      '--ignoreConfig',
-      '--noEmit',
-      '--strict',
-      '--target',
-      'es2024',
-      '--lib',
-      'es2024',
-      '--types',
-      'node',
-    ]
-    for (const [module, resolution] of [
-      ['nodenext', 'nodenext'],
-      ['esnext', 'bundler'],
-    ] as const)
-      await run(process.execPath, [
-        ...[tsc, ...strict, '--module', module, '--moduleResolution', resolution],
-        'consumer.ts',
-        'readme.ts',
-      ])
+    for (const module of ['nodenext', 'preserve'] as const)
+      await typeCheck(dir, ['consumer.ts', 'readme.ts'], module)
   }, 180_000)
 })
 

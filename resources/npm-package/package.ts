@@ -2,15 +2,14 @@ import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { create } from 'tar'
 import ts from 'typescript'
+import { libraries, type Library } from './libraries.ts'
 
-const here = import.meta.dirname
-const root = path.dirname(here)
+const root = path.resolve(import.meta.dirname, '../..')
 
 interface RootManifest {
   readonly version: string
   readonly license: string
   readonly dependencies: Readonly<Record<string, string>>
-  readonly devDependencies: Readonly<Record<string, string>>
 }
 
 const COMPILER: ts.CompilerOptions = {
@@ -27,52 +26,57 @@ const COMPILER: ts.CompilerOptions = {
   declaration: true,
   skipLibCheck: true,
   newLine: ts.NewLineKind.LineFeed,
-  rootDir: here,
 }
 
 /**
- * Builds `submarine-raft-VERSION.tgz` in `outDir` and returns its path. It includes only the modules that index.ts
+ * Builds `NAME-VERSION.tgz` in `outDir` and returns its path. It includes only the modules that the entry point
  * imports, so no tests or test support. The build is reproducible.
  */
-export async function packageRaft(outDir: string): Promise<string> {
-  const { version, license, dependencies, devDependencies } = JSON.parse(
+export async function packageLibrary(library: Library, outDir: string): Promise<string> {
+  const { version, license, dependencies } = JSON.parse(
     await readFile(path.join(root, 'package.json'), 'utf8'),
   ) as RootManifest
+  const { name, description, keywords, node } = library
+  const entry = `./lib/${path.posix.relative(library.sources, library.entry).replace(/\.ts$/, '')}`
   const manifest = {
-    name: 'submarine-raft',
+    name,
     version,
-    description: 'Raft as a library: a pure core, a driver with group commit, and a log store on LevelDB.',
+    description,
     license,
-    keywords: ['raft', 'consensus', 'replication', 'linearizable', 'leveldb'],
+    keywords,
     type: 'module',
     sideEffects: false,
     exports: {
-      '.': { types: './lib/index.d.ts', default: './lib/index.js' },
+      '.': { types: `${entry}.d.ts`, default: `${entry}.js` },
       './package.json': './package.json',
     },
-    types: './lib/index.d.ts',
-    engines: { node: '>=24' },
-    dependencies: { level: dependencies['level'] },
+    types: `${entry}.d.ts`,
+    engines: { node },
+    dependencies: Object.fromEntries(library.dependencies.map((one) => [one, dependencies[one]])),
     // The declarations name Node's Buffer and streams; plain JavaScript does without.
-    peerDependencies: { '@types/node': `>=${devDependencies['@types/node']?.split('.')[0]}` },
+    peerDependencies: { '@types/node': node },
     peerDependenciesMeta: { '@types/node': { optional: true } },
   }
-  const staging = path.join(outDir, 'submarine-raft')
+  const staging = path.join(outDir, name)
   await rm(staging, { recursive: true, force: true })
   await mkdir(path.join(staging, 'package'), { recursive: true })
-  compile(path.join(staging, 'package/lib'))
+  compile(library, path.join(staging, 'package/lib'))
   await writeFile(path.join(staging, 'package/package.json'), JSON.stringify(manifest, null, 2) + '\n')
-  await cp(path.join(here, 'README.md'), path.join(staging, 'package/README.md'))
+  await cp(path.join(root, library.readme), path.join(staging, 'package/README.md'))
   await cp(path.join(root, 'LICENSE'), path.join(staging, 'package/LICENSE'))
-  const file = path.join(outDir, `submarine-raft-${version}.tgz`)
+  const file = path.join(outDir, `${name}-${version}.tgz`)
   await pack(staging, file)
   await rm(staging, { recursive: true })
   return file
 }
 
 /** By TypeScript itself: types go, imports end in `.js`, everything else stays as it was written. */
-function compile(outDir: string): void {
-  const program = ts.createProgram([path.join(here, 'index.ts')], { ...COMPILER, outDir })
+function compile({ name, entry, sources }: Library, outDir: string): void {
+  const program = ts.createProgram([path.join(root, entry)], {
+    ...COMPILER,
+    rootDir: path.join(root, sources),
+    outDir,
+  })
   const { diagnostics, emitSkipped } = program.emit()
   const errors = [...ts.getPreEmitDiagnostics(program), ...diagnostics]
   if (errors.length === 0 && !emitSkipped) return
@@ -81,7 +85,7 @@ function compile(outDir: string): void {
     getCurrentDirectory: () => root,
     getNewLine: () => '\n',
   })
-  throw new Error(`raft/ does not compile as a package:\n${text}`)
+  throw new Error(`${name} does not compile as a package:\n${text}`)
 }
 
 /** Names in order; no owner, time or mode of this machine. */
@@ -104,6 +108,9 @@ async function pack(staging: string, file: string): Promise<void> {
 }
 
 if (import.meta.main) {
-  const file = await packageRaft(path.join(root, 'dist'))
+  const file = await packageLibrary(
+    libraries[process.argv[2] as keyof typeof libraries],
+    path.join(root, 'dist'),
+  )
   console.log(path.relative(process.cwd(), file))
 }
