@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { type ExperimentInput, parseSpec } from '../../../contract/workload/spec.ts'
+import { specToInput } from '../../../contract/workload/spec-to-input.ts'
 import { commandText } from '../../../contract/workload/command-text.ts'
 import { emptyForm, fromInput, fromPartial, fromSpec, toInput } from './form.ts'
 import { placeErrors } from './form-errors.ts'
@@ -189,4 +190,12 @@ describe('errors stand at the field that they name', () => {
   test('errors of roles that are passed on have no field', () => {
     expect(placeErrors([{ pointer: '/roles/worker/command', message: 'x' }], true).rest).toHaveLength(1)
   })
+})
+
+test('the project and TensorBoard are retained by Clone and Run again', () => {
+  const fields = { project: 'ana/vision', tensorboard: 'enabled' } as const
+  const parsed = parseSpec(toInput({ ...emptyForm(), name: 'train', command: 'true', ...fields }))
+  if (!('spec' in parsed)) throw new Error(JSON.stringify(parsed))
+  expect(toInput(fromSpec(parsed.spec))).toMatchObject(fields)
+  expect(specToInput(parsed.spec)).toMatchObject(fields)
 })
