@@ -35,6 +35,7 @@ describe('the console of a member', needs.chromium, () => {
 
   it('shows the command, project and failure of a job, which is not a cluster problem', async () => {
     const { visit, page, shell } = await open(memberToken)
+    visit.expect(/status of 404.*demo\.json/)
     await visit.goto('/experiments')
     await shell.main.getByText('submarine run --image').waitFor()
     await visit.goto('/experiments/new')

@@ -6,7 +6,9 @@ import { createProgram } from '../../cli/program.ts'
 import { processTerminal } from '../../cli/terminal.ts'
 
 const lines = globSync(path.join(import.meta.dirname, '../../renderer/**/*.svelte')).flatMap((file) =>
-  [...readFileSync(file, 'utf8').matchAll(/(["'])submarine (.+?)\1/g)].map((found) => found[2]!),
+  [...readFileSync(file, 'utf8').matchAll(/(["'])submarine (.+?)\1/g)].map((found) =>
+    found[2]!.replaceAll(/\{.*?\}/g, 'name'),
+  ),
 )
 
 const withDescendants = (command: Command): Command[] => [

@@ -87,7 +87,9 @@
         <FileBrowser source={volumeSource(api, id, conflict)} label={volume.name}>
           {#snippet empty()}<EmptyState
               title={t.noFiles}
-              command="submarine run --image python:3.12 --volume {id}:/data -- python prepare.py"
+              command="submarine run --image python:3.12 --volume {id
+                .split('/')
+                .at(-1)}:/data -- python prepare.py"
             />{/snippet}
         </FileBrowser>
       {/key}

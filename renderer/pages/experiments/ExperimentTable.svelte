@@ -49,7 +49,7 @@
     { key: 'created', title: t.submitted, cell: created, by: (row) => row.created_at, end: true },
   ]
   const columns = $derived.by(() => {
-    if (brief) return full.filter(({ key }) => key !== 'tags' && key !== 'owner')
+    if (brief) return full.filter(({ key }) => !['tags', 'owner', 'node', 'gpus'].includes(key))
     if (!metric) return full
     const by = (row: ExperimentSummary) => resultOf(row, metric, cluster.results)
     const column = { key: 'result', title: metric, cell: result, by, end: true }
@@ -99,6 +99,15 @@
   .reason {
     font-size: var(--size-s);
     color: var(--text-2);
+  }
+  /* Similar commands often differ only in their last arguments. */
+  .command {
+    display: -webkit-box;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 3;
+    line-clamp: 3;
+    white-space: normal;
+    overflow-wrap: anywhere;
   }
   .reason {
     color: var(--bad);

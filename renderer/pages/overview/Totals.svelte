@@ -37,7 +37,7 @@
 <style>
   dl {
     display: grid;
-    grid-template-columns: 0.6fr 0.6fr 1fr 1.15fr 1fr;
+    grid-template-columns: repeat(2, minmax(max-content, 0.6fr)) 1fr 1.15fr 1fr;
     /* The lines between the cells, however they wrap. */
     gap: 1px;
     overflow: hidden;

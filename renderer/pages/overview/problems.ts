@@ -35,7 +35,7 @@ export function clusterProblems(
     const text = localized(warning)
     if (found.some(({ key }) => key === text)) continue
     const { key = '', args } = warning.text ?? {}
-    if (!isAdmin && (key.startsWith('members.') || key === 'warning.replica')) continue
+    if (!isAdmin && /^(members\.|warning\.(replica|one_node)$)/.test(key)) continue
     const about = key === 'about' ? nodes.find(({ name }) => name === args?.['name']) : undefined
     if (about) add('warn', text, text, t.open, href('node', { name: about.name }))
     else if (key.startsWith('members.')) add('warn', text, text, t.members, href('settings'))
