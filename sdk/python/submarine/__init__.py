@@ -9,7 +9,7 @@ submarine.log_metric("loss", loss, step=epoch)
 from ._client import Client, Collection, Resources, configure
 from ._code import upload_code
 from ._errors import SubmarineError
-from ._experiments import Experiment, create_environment, create_experiment, get_experiment
+from ._experiments import Experiment, create_environment, create_experiment, get_experiment, tensorboard
 from ._runs import ActiveRun, Run, flush, start_run
 
 _active = ActiveRun()
@@ -43,5 +43,6 @@ __all__ = [
     "save_model",
     "set_tag",
     "start_run",
+    "tensorboard",
     "upload_code",
 ]

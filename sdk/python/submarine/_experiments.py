@@ -165,3 +165,15 @@ def get_experiment(id: str, *, client: Client | None = None) -> Experiment:
     client = client or default_client()
     found = client.experiments.get(id)
     return Experiment(client, found["spec"], found["id"])
+
+
+def tensorboard(*experiments: Experiment | str, client: Client | None = None, **options: Any) -> str:
+    """Starts TensorBoard for experiments (or their names or IDs), unless it runs already. Raises SubmarineError.
+
+    Returns a link that works once, within five minutes. Its page reloads until TensorBoard is ready. `options` are
+    `idle_seconds`, `resources` and `queue`.
+    """
+    client = client or default_client()
+    names = [one if isinstance(one, str) else one.id for one in experiments]
+    session = client.tensorboards.create(experiments=names, **options)
+    return str(client.sessions.open(session["id"])["url"])

@@ -9,6 +9,7 @@ import { password } from '../../cluster/lab.ts'
 import { launch } from '../../e2e/browser.ts'
 import { allOf, commands, needs } from '../../setup/needs.ts'
 import { presetPack } from '../environments/packs.ts'
+import { exec } from '../serving/cluster.ts'
 import { buildPythonImage } from '../serving/programs.ts'
 import { Hosts } from '../training/hosts.ts'
 
@@ -97,6 +98,23 @@ server = http.client.HTTPConnection("127.0.0.1", int(os.environ["PORT"]))
 server.request("GET", "/sessions/${id}/data/runs")
 exit(server.getresponse().status - 400)`
       await expect(hosts.cli(['exec', id, '--', 'python3', '-c', script])).rejects.toThrow('exited with 3:')
+    })
+
+    it("opens from the Python SDK's link as soon as it has started", async () => {
+      const env = {
+        ...process.env,
+        ...hosts.env,
+        PYTHONPATH: path.join(import.meta.dirname, '../../../sdk/python'),
+      }
+      const { stdout } = await exec(
+        'python3',
+        ['-Bc', 'import submarine; print(submarine.tensorboard("done"))'],
+        { env },
+      )
+      const board = await context.newPage()
+      await board.goto(stdout)
+      await board.locator('scalar-card', { hasText: 'loss' }).waitFor()
+      await board.close()
     })
 
     it('shows a selection, follows a task on another node, and stops although its tab keeps polling', async () => {
