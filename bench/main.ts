@@ -13,6 +13,7 @@ import { consoleSpeed } from './console.ts'
 import { compareStarts, startGoals } from './start/compare.ts'
 import { compareServing, servingGoals } from './serving/compare.ts'
 import { soak } from './soak.ts'
+import { compareTracking, trackingGoals } from './tracking.ts'
 
 const usage = `Usage: npm run bench -- NAME [options]
 
@@ -26,6 +27,8 @@ const usage = `Usage: npm run bench -- NAME [options]
       Compare the gateway with nginx, and a model's cold start with Ollama (requires root on Debian, and micromamba)
   notebooks [--quick] [--json FILE]
       Compare a session with a bare JupyterLab container, and starts with and without a kernel (same requirements)
+  tracking --vs mlflow [--quick] [--json FILE]
+      Compare logging and searching runs with an MLflow server, then measure 100,000 runs and 10 million points
   images [--megabytes 300] [--rate 10] [--nodes 3]
       Measure image replication over links limited to --rate MB/s (requires root on Debian)
   start --vs swarm [--quick] [--json FILE] [--only TEXT]
@@ -80,6 +83,12 @@ async function main(): Promise<number> {
   }
   if (positionals[0] === 'notebooks') {
     await report(await compareNotebooks({ quick: values.quick }), values.json, 'peer', notebookGoals)
+    return 0
+  }
+  if (positionals[0] === 'tracking') {
+    if (values.vs !== undefined && values.vs !== 'mlflow')
+      misused(`--vs must be mlflow, not ${values.vs}.`, usage)
+    await report(await compareTracking({ quick: values.quick }), values.json, 'mlflow', trackingGoals)
     return 0
   }
   if (positionals[0] === 'images') {

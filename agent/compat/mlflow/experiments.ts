@@ -2,7 +2,7 @@
 import { ProblemError } from '../../../contract/index.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { projectKind } from '../../../contract/kinds/project.ts'
-import { mayKnowResource } from '../../api/access/authorize.ts'
+import { authorize, mayKnowResource } from '../../api/access/authorize.ts'
 import { ResourceService } from '../../api/resources.ts'
 import { type Caller, callerMay, confinedError, reaches } from '../../api/tracking/caller.ts'
 import {
@@ -13,6 +13,7 @@ import {
   usualProject,
 } from '../../api/tracking/projects.ts'
 import { allProjects, projectByNumber, type ProjectRow, titleOf } from '../../state/projects.ts'
+import { resourceTarget } from '../../state/references.ts'
 import { notFound } from './errors.ts'
 import { ExperimentId, Key, list, searchFields, Tag, Title, toPairs, toRecord, View } from './fields.ts'
 import { type Context, parse, retrying, route } from './route.ts'
@@ -52,6 +53,7 @@ const update = (context: Context, id: number, change: (row: ProjectRow) => SpecO
     const { deps, caller } = context
     const row = await findProject(context, id)
     if (!reaches(caller, row)) throw confinedError(`project ${row.id}`)
+    authorize(caller.user, 'project:edit', resourceTarget(row))
     const input = parse(projectKind.input, change(row))
     await new ResourceService(deps, 'project').put(caller.user, row.id, input, {
       ifVersion: row.resource_version,

@@ -76,6 +76,7 @@ const runs: Call[] = [
   ['POST runs/log-batch', { ...a, tags: many(101) }],
   ['POST runs/log-batch', { ...a, metrics: many(1001).map(({ key }) => point(key, 1)) }],
   ['POST runs/log-batch', a],
+  ['POST runs/log-batch', { ...d, params: pairs({ long: 'x'.repeat(6001) }), tags: pairs({ long: 'x'.repeat(8001) }) }],
   ['POST runs/set-tag', { ...c, key: 'mlflow.runName', value: 'c2' }],
   ['POST runs/delete-tag', { ...c, key: 'kind' }],
   ['POST runs/delete-tag', { ...c, key: 'kind' }],

@@ -31,7 +31,7 @@ export class Replay {
     const isJson = response.headers.get('content-type')?.includes('json')
     return {
       status: response.status,
-      body: isJson ? JSON.parse(text, (key, value) => this.#normalize(key, value)) : text,
+      body: isJson ? JSON.parse(text, (key, value) => this.#normalize(key, value)) : text || undefined,
     }
   }
 

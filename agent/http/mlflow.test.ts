@@ -1,0 +1,184 @@
+// Access control and transport. test/interop/tracking compares the answers with those of a real MLflow server.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { ProblemError } from '../../contract/index.ts'
+import { SlotsExceeded } from '../api/access/user-slots.ts'
+import { mlflowError } from '../compat/mlflow/errors.ts'
+import { mlflowRoutes } from '../compat/mlflow/index.ts'
+import type { Context } from '../compat/mlflow/route.ts'
+import { serve, type Served } from './testing/served.ts'
+
+let served: Served
+const tokens = { ana: '', bob: '', anonymous: '' }
+const ana = { kind: 'user', name: 'ana', role: 'member' } as const
+const marker = 'classified'
+const tags = [{ key: 'note', value: marker }]
+const ids = { experiment_id: '', run_id: '', model_id: '' }
+const proxy = 'mlflow-artifacts/artifacts'
+const root = () => `${ids.experiment_id}/${ids.run_id}/artifacts`
+
+async function send(user: keyof typeof tokens, route: string, fields: object = {}, headers = {}) {
+  const [method, path] = route.split(' ')
+  const query = new URLSearchParams(method === 'GET' ? Object.entries(fields) : [])
+  const response = await served.fetch(`/mlflow/api/2.0/${path}?${query.toString()}`, {
+    method,
+    headers: { authorization: `Bearer ${tokens[user]}`, 'content-type': 'application/json', ...headers },
+    ...(method !== 'GET' && { body: JSON.stringify(fields) }),
+  })
+  return { status: response.status, text: await response.text(), headers: response.headers }
+}
+
+async function create(path: string, fields: object, id?: keyof typeof ids): Promise<void> {
+  const { status, text } = await send('ana', `POST mlflow/${path}`, { ...ids, tags, ...fields })
+  expect(status, text).toBe(200)
+  if (id) ids[id] = new RegExp(`"${id}":"(.*?)"`).exec(text)?.[1] ?? ''
+}
+
+beforeAll(async () => {
+  served = await serve()
+  for (const user of ['ana', 'bob'] as const) {
+    served.world.addUser(user)
+    tokens[user] = served.world.logIn(user)
+  }
+  await create('experiments/create', { name: 'study' }, 'experiment_id')
+  await create('runs/create', {}, 'run_id')
+  await create('logged-models', {}, 'model_id')
+  await send('ana', `PUT ${proxy}/${root()}/page.html`, tags)
+  await send('ana', `PUT ${proxy}/0/models/${ids.model_id}/artifacts/page.html`, tags)
+  await create('registered-models/create', { name: 'net' })
+  await create('model-versions/create', { name: 'net', source: `models:/${ids.model_id}` })
+  await create('registered-models/alias', { name: 'net', version: 1, alias: 'best' })
+})
+afterAll(() => served.close())
+
+/** Returns valid fields for any route, which all refer to ana's objects. */
+const fieldsFor = (route: string) => ({
+  ...ids,
+  ...{ experiment_ids: [ids.experiment_id], experiment_name: 'ana/study', name: 'ana~net', new_name: 'new' },
+  ...{ key: 'note', metric_key: 'loss', timestamp: 1, model_json: '{"flavors":{}}' },
+  ...{ version: 1, alias: 'best', stage: 'Staging', source: `runs:/${ids.run_id}`, description: 'new' },
+  value: route.endsWith('log-metric') ? 1 : 'new',
+  status: route.includes('logged-models') ? 'LOGGED_MODEL_READY' : 'FAILED',
+  path: route.includes(proxy) ? root() : '',
+  '*': route.includes(proxy) ? `${root()}/page.html` : 'note',
+})
+const attempt = (user: keyof typeof tokens, route: string) =>
+  send(user, route.replace(':model_id', ids.model_id).replace('*', fieldsFor(route)['*']), fieldsFor(route))
+
+/** Creating an experiment is the only route that refers to no existing object. */
+const routes = Object.keys(mlflowRoutes).filter((route) => !route.endsWith('experiments/create'))
+const reads = routes.filter((route) => mlflowRoutes[route]?.access.endsWith(':read'))
+
+describe('private runs and models', () => {
+  it.each(Object.keys(mlflowRoutes))('%s needs a token', async (route) => {
+    expect(await attempt('anonymous', route)).toMatchObject({
+      status: 401,
+      text: expect.stringContaining('UNAUTHENTICATED'),
+    })
+  })
+
+  it.each(routes)('%s hides them from another user', async (route) => {
+    const { status, text } = await attempt('bob', route)
+    if (!route.endsWith('/search')) return expect(text, String(status)).toContain('RESOURCE_DOES_NOT_EXIST')
+    expect(text).toMatch(/^\{"\w+":\[\]\}$/)
+    expect((await attempt('ana', route)).text).toContain(marker)
+  })
+
+  it.each(reads)("%s hides them from the owner's team job", async (route) => {
+    const { world, services } = served
+    if (!world.log.state.workloads.has('job')) {
+      world.addTeam('lab', { ana: 'member' })
+      world.submit('job', { owner: 'ana', team: 'lab' })
+    }
+    const actor = { kind: 'task', task: 'job-worker-0', workload: 'job', attempt: 1 } as const
+    const answer = await mlflowRoutes[route]
+      ?.handle(fieldsFor(route), { ...services.mlflow, actor } as Context)
+      .catch((error: unknown) => error)
+    if (/search|experiments/.test(route)) expect(JSON.stringify(answer)).not.toContain(marker)
+    else expect(answer).toMatchObject({ code: 'not_found' })
+  })
+
+  it("cannot be reached through another user's own objects", async () => {
+    await send('bob', 'POST mlflow/registered-models/create', { name: 'mine' })
+    const paths = [`0/${ids.run_id}/artifacts`, `0/models/${ids.model_id}/artifacts`, 'registry/ana/net/1']
+    for (const path of paths) {
+      expect((await send('ana', `GET ${proxy}/${path}/page.html`)).text).toContain(marker)
+      expect((await send('bob', `GET ${proxy}/${path}/page.html`)).status).toBe(404)
+      expect((await send('bob', `GET ${proxy}`, { path })).status).toBe(404)
+    }
+    const uris = [`runs:/${ids.run_id}`, `models:/${ids.model_id}`, 'models:/ana~net@best']
+    for (const source of [...uris, ...paths.map((path) => `mlflow-artifacts:/${path}`)])
+      expect((await send('bob', 'POST mlflow/model-versions/create', { name: 'mine', source })).status).toBe(
+        404,
+      )
+    const model = { experiment_id: 0, source_run_id: ids.run_id }
+    expect((await send('bob', 'POST mlflow/logged-models', model)).status).toBe(404)
+    const { id } = await served.services.runs.create({ ...ana, name: 'bob' }, {})
+    const point = { ...ids, run_id: id, key: 'planted', value: 1, timestamp: 1 }
+    expect((await send('bob', 'POST mlflow/runs/log-metric', point)).status).toBe(200)
+    expect((await send('ana', `GET mlflow/logged-models/${ids.model_id}`)).text).not.toContain('planted')
+  })
+})
+
+describe('runs and models that are shared for reading', () => {
+  beforeAll(() => {
+    const sharing = { visibility: 'everyone' as const, shares: [] }
+    served.world.log.propose({ type: 'resource.share', kind: 'project', id: 'ana/study', sharing }, ana)
+    served.world.log.propose({ type: 'resource.share', kind: 'model', id: 'ana/net', sharing }, ana)
+  })
+
+  it.each(routes)('%s lets another user read, but not write', async (route) => {
+    const { status, text } = await attempt('bob', route)
+    const refusal = route.endsWith('registered-models/create') ? 400 : 403
+    expect(status, text).toBe(reads.includes(route) ? 200 : refusal)
+  })
+})
+
+describe('the transport', () => {
+  it('accepts a token as the password of Basic authentication, but not a real password', async () => {
+    const get = (password: string) =>
+      send('anonymous', 'GET mlflow/runs/get', ids, { authorization: `Basic ${btoa(`ana:${password}`)}` })
+    expect([(await get(tokens.ana)).status, (await get('ana')).status]).toEqual([200, 401])
+  })
+
+  it.each(['GET mlflow/runs/get', 'POST mlflow/runs/delete'])(
+    'refuses %s from another site',
+    async (route) => {
+      expect((await send('ana', route, ids, { origin: 'https://evil.example' })).status).toBe(403)
+    },
+  )
+
+  it('never lets a browser render an artifact', async () => {
+    const { headers } = await send('ana', `GET ${proxy}/${root()}/page.html`)
+    expect(headers.get('content-type')).toBe('application/octet-stream')
+    expect(headers.get('content-disposition')).toMatch(/^attachment/)
+  })
+
+  it('asks for a retry only if it can succeed', async () => {
+    const problems = [
+      new ProblemError('limit_exceeded'),
+      new SlotsExceeded('limit_exceeded'),
+      new ProblemError('no_leader'),
+    ]
+    expect(problems.map((problem) => mlflowError(problem).status)).toEqual([400, 429, 503])
+    expect(await send('ana', 'POST mlflow/traces')).toMatchObject({
+      status: 404,
+      text: expect.stringContaining('not traces'),
+    })
+  })
+
+  it('serves the console at the link that clients print', async () => {
+    expect((await served.fetch('/mlflow/')).headers.get('content-type')).toContain('text/html')
+  })
+})
+
+it('retains all tags that workers set at the same moment', async () => {
+  const keys = ['w1', 'w2', 'w3', 'w4']
+  await Promise.all(keys.map((key) => create('experiments/set-experiment-tag', { key, value: 'x' })))
+  expect((await send('ana', 'GET mlflow/experiments/get', ids)).text.match(/w\d/g)?.sort()).toEqual(keys)
+})
+
+it('matches a LIKE pattern with many wildcards in linear time', async () => {
+  await create('experiments/create', { name: 'a'.repeat(400) })
+  const filter = `name LIKE '${'%a'.repeat(100)}b'`
+  expect((await send('ana', 'POST mlflow/experiments/search', { filter })).text).toBe('{"experiments":[]}')
+})

@@ -1,0 +1,155 @@
+// Three agents, which sync each write to a majority of their disks, against one MLflow server on SQLite. Both get the same
+// requests over plain HTTP. Ours go to a follower, like those of most tasks.
+import assert from 'node:assert/strict'
+import { request } from 'undici'
+import { type Agent, Lab } from '../test/cluster/lab.ts'
+import { startMlflow } from '../test/interop/tracking/mlflow-server.ts'
+import { mlflowBin } from '../test/interop/tracking/programs.ts'
+import { alternate, type Goals, type Row, row } from './report.ts'
+import { scratchFolder } from './scratch.ts'
+
+export const trackingGoals: Goals = {
+  'batch ingest': { leastRatio: 10 },
+  'single log_metric': { leastRatio: 3 },
+  'search runs': { leastRatio: 10 },
+}
+
+const sizes = {
+  full: { rounds: 7, runs: 2000, manyRuns: 100_000, points: 10_000_000 },
+  quick: { rounds: 3, runs: 250, manyRuns: 3000, points: 300_000 },
+}
+type Size = typeof sizes.full
+const [spikeStep, spike] = [123_456, 99]
+const count = (number: number) => number.toLocaleString('en')
+const range = (length: number) => Array.from({ length }, (_, at) => at)
+const point = (step: number, key = 'loss', value = step === spikeStep ? spike : Math.sin(step)) => ({
+  key,
+  value,
+  step,
+  timestamp: 1.7e12 + step,
+})
+
+class Server {
+  readonly #url: string
+  readonly #token: string
+
+  constructor(url: string, token = '') {
+    this.#url = url
+    this.#token = token
+  }
+
+  async post<T>(path: string, fields: object): Promise<T> {
+    const { statusCode, body } = await request(`${this.#url}/api/2.0/mlflow/${path}`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' },
+      body: JSON.stringify(fields),
+    })
+    if (statusCode !== 200) throw new Error(`${path} failed with ${statusCode}: ${await body.text()}`)
+    return (await body.json()) as T
+  }
+
+  async createRun(run_name: string): Promise<string> {
+    const fields = { experiment_id: '0', run_name, start_time: Date.now() }
+    return (await this.post<{ run: { info: { run_id: string } } }>('runs/create', fields)).run.info.run_id
+  }
+
+  logBatch(run_id: string, batch: number): Promise<unknown> {
+    return this.post('runs/log-batch', { run_id, metrics: range(1000).map((at) => point(batch * 1000 + at)) })
+  }
+
+  /** Adds a run with 10 parameters and 5 metrics. */
+  async addRun(number: number): Promise<void> {
+    await this.post('runs/log-batch', {
+      run_id: await this.createRun(`run-${number}`),
+      params: range(10).map((at) => ({ key: `p${at}`, value: String(number % (at + 2)) })),
+      metrics: range(5).map((at) => point(0, `m${at}`, Math.sin(number * (at + 1)))),
+    })
+  }
+
+  /** Returns the names of the best 100 runs that match a filter. */
+  async search(): Promise<string[]> {
+    const { runs } = await this.post<{ runs: { info: { run_name: string } }[] }>('runs/search', {
+      experiment_ids: ['0'],
+      filter: "metrics.m0 > -0.9 AND params.p0 = '1'",
+      order_by: ['metrics.m1 DESC'],
+      max_results: 100,
+    })
+    assert.equal(runs.length, 100)
+    return runs.map(({ info }) => info.run_name)
+  }
+}
+
+/** Calls `work` for 0 to `times` - 1 from some clients. Returns the milliseconds for each call. */
+async function repeat(times: number, work: (at: number) => Promise<unknown>, clients = 1): Promise<number> {
+  const begun = performance.now()
+  let next = 0
+  await Promise.all(
+    range(clients).map(async () => {
+      while (next < times) await work(next++)
+    }),
+  )
+  return (performance.now() - begun) / times
+}
+
+async function compare(ours: Server, theirs: Server, { rounds, runs }: Size): Promise<Row[]> {
+  const measure = async (name: string, unit: string, sample: (server: Server) => Promise<number>) => {
+    const [a = [], b = []] = await alternate(rounds, [() => sample(ours), () => sample(theirs)])
+    return row(name, unit, a, b, unit === 'ms')
+  }
+  for (const server of [theirs, ours]) await repeat(runs, (at) => server.addRun(at))
+  assert.deepEqual(await ours.search(), await theirs.search())
+  return [
+    await measure('batch ingest', 'points/s', async (server) => {
+      const run = await server.createRun('batches')
+      return 1e6 / (await repeat(20, (at) => server.logBatch(run, at)))
+    }),
+    await measure('single log_metric', 'ms', async (server) => {
+      const run_id = await server.createRun('single points')
+      return repeat(200, (step) => server.post('runs/log-metric', { run_id, ...point(step) }))
+    }),
+    await measure('search runs', 'ms', (server) => repeat(10, () => server.search())),
+  ]
+}
+
+/** MLflow would need about an hour to store this much. */
+async function atScale(ours: Server, lab: Lab, { rounds, runs, manyRuns, points }: Size): Promise<Row[]> {
+  console.error(`Logging ${count(manyRuns)} runs and ${count(points)} points...`)
+  await repeat(manyRuns - runs, (at) => ours.addRun(runs + at), 64)
+  const run = await ours.createRun('long')
+  await repeat(points / 1000, (at) => ours.logBatch(run, at), 8)
+  const draw = async () => {
+    const { series } = await lab.client().call('runs.series', { body: { runs: [run], key: 'loss' } })
+    assert.equal(series[0]?.count, points)
+    assert.ok(
+      series[0]?.points.some(([, value]) => value === spike),
+      'Downsampling lost an extreme.',
+    )
+  }
+  const [searches = [], draws = []] = await alternate(rounds, [
+    () => repeat(1, () => ours.search()),
+    () => repeat(1, draw),
+  ])
+  return [
+    row(`search over ${count(manyRuns)} runs`, 'ms', searches, []),
+    row(`chart data of ${count(points)} points`, 'ms', draws, []),
+  ]
+}
+
+export async function compareTracking({ quick }: { quick: boolean }): Promise<Row[]> {
+  const bin = mlflowBin()
+  if (!bin) throw new Error('This benchmark needs Python and PyPI.')
+  const size = quick ? sizes.quick : sizes.full
+  const lab = await Lab.start({ folder: (await scratchFolder()).dir })
+  try {
+    const leader = await lab.leader()
+    const ours = new Server(
+      `${(lab.agents.find((agent) => agent !== leader) as Agent).url}/mlflow`,
+      lab.token,
+    )
+    const mlflow = await startMlflow(bin, lab.folder)
+    const rows = await compare(ours, new Server(mlflow.url), size).finally(() => mlflow.stop())
+    return [...rows, ...(await atScale(ours, lab, size))]
+  } finally {
+    await lab.stop()
+  }
+}
