@@ -4,6 +4,7 @@ Needs MLflow 3, and the variables that `submarine env` prints. Pass the source's
 such as SOURCE_MLFLOW_TRACKING_TOKEN. The source is only read. Run the command again to continue or to add new runs.
 """
 
+# mypy: disable-error-code="import-not-found"
 from __future__ import annotations
 
 import argparse

@@ -30,8 +30,9 @@ def fill():
     running = client.create_run(parent.info.experiment_id, run_name="running")
     client.log_metric(running.info.run_id, "loss", 1)
     client.create_registered_model("Old model", {"task": "vision"}, "A model.")
-    for source in [f"{parent.info.artifact_uri}/legacy", model.model_uri, model.model_uri]:
-        client.create_model_version("Old model", source, run_id)
+    client.create_model_version("Old model", f"{parent.info.artifact_uri}/legacy", run_id)
+    for _ in range(2):
+        mlflow.register_model(model.model_uri, "Old model")
     client.delete_model_version("Old model", "2")
     client.transition_model_version_stage("Old model", "1", "Archived")
     client.set_registered_model_alias("Old model", "champion", "3")
