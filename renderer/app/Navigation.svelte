@@ -37,15 +37,15 @@
   ])
   const entries = (icons: object) => Object.entries(icons) as [PlainPage, Icon][]
   /** The entry to highlight for each page that has none of its own. */
-  const parents: Partial<Record<PageName, PlainPage>> = {
+  const parents: Partial<Record<PageName, PlainPage>> = $derived({
     experiment: 'experiments',
     newExperiment: 'experiments',
-    compare: 'experiments',
+    compare: router.query('runs') ? 'projects' : 'experiments',
     run: 'projects',
     node: 'nodes',
     addHosts: 'nodes',
     about: 'settings',
-  }
+  })
   const current = $derived(router.place && (parents[router.place.page] ?? router.place.page))
 </script>
 

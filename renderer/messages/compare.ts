@@ -26,7 +26,7 @@ export const t = texts({
   everything: ['All rows', '全部'],
   duration: ['Duration', '时长'],
   started: ['Started', '开始时间'],
-  results: ['Results', '结果'],
+  results: ['Best values', '最佳值'],
   parameters: ['Parameters', '参数'],
   rest: ['Spec', '规格'],
   noParameters: ['No parameters differ.', '参数没有差异。'],

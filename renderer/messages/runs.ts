@@ -34,6 +34,10 @@ export const t = texts({
     (most) => `最多可比较 ${most} 个运行。`,
   ],
   clear: ['Clear selection', '清除选择'],
+  delete: [
+    (count: number) => (count === 1 ? 'Delete run' : `Delete ${count} runs`),
+    (count) => `删除 ${count} 个运行`,
+  ],
   restore: ['Restore', '恢复'],
   deleteEffect: ['You can restore deleted runs for 30 days.', '已删除的运行可在 30 天内恢复。'],
   restored: [(what: string) => `Restored ${what}`, (what) => `已恢复 ${what}`],

@@ -60,7 +60,7 @@
         <path
           d={pathOf(at)}
           opacity={selected.includes(subject) ? 0.65 : 0.07}
-          style:stroke={colorAt(axes.at(-1)?.positions[at])}
+          style:stroke={colorAt(axes.at(-1)?.positions ?? [], at)}
         />
       </a>
     {/each}

@@ -33,7 +33,7 @@
             cx={left(xs.positions[at])}
             cy={top(ys.positions[at])}
             r="4.5"
-            style:fill={colorAt(ys.positions[at])}
+            style:fill={colorAt(ys.positions, at)}
           />
         </a>
       {/if}

@@ -29,11 +29,12 @@ export function scaleOf(values: readonly (string | number | undefined)[]): Scale
   const log = min > 0 && max / min >= 100
   const transform = log ? Math.log : Number
   const place = (value: number) => share(transform(value), transform(min), transform(max))
+  const inner = ticksOf(min, max, log).filter((tick) => Math.abs(place(tick) - 0.5) < 0.38)
   // The values of a grid search are better ticks than round numbers, unless their labels would overlap.
   const isGrid = distinct.every((a) => distinct.every((b) => a === b || Math.abs(place(a) - place(b)) > 0.06))
   return {
     positions: numbers.map((value) => (Number.isFinite(value) ? place(value) : undefined)),
-    ticks: (isGrid ? distinct : ticksOf(min, max, log)).map((tick) => ({
+    ticks: (isGrid ? distinct : [min, ...inner, max]).map((tick) => ({
       position: place(tick),
       text: figure(tick),
     })),
@@ -43,8 +44,14 @@ export function scaleOf(values: readonly (string | number | undefined)[]): Scale
 export const shorten = (text: string, length: number): string =>
   text.length > length ? `${text.slice(0, length - 1)}…` : text
 
-/** Returns a CSS color from blue (0) to orange (1), or gray for a missing value. */
-export const colorAt = (position: number | undefined): string =>
-  position === undefined
-    ? 'var(--text-3)'
-    : `color-mix(in oklch, var(--series-2) ${Math.round(position * 100)}%, var(--series-1))`
+/**
+ * Returns the CSS color of one position: blue for the lowest, orange for the highest, and gray if it is missing. Colors
+ * follow the percentile, so that one outlier does not make all others look alike.
+ */
+export function colorAt(positions: Scale['positions'], at: number): string {
+  const own = positions[at]
+  if (own === undefined) return 'var(--text-3)'
+  const known = positions.filter((one) => one !== undefined)
+  const percentile = share(known.filter((one) => one < own).length, 0, known.length - 1)
+  return `color-mix(in oklch, var(--series-2) ${Math.round(percentile * 100)}%, var(--series-1))`
+}

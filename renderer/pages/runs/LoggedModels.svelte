@@ -11,15 +11,15 @@
   const { run }: { run: Run } = $props()
   const columns = [
     { key: 'name', title: words.name, cell: name, grow: true },
+    { key: 'id', title: 'ID', cell: id, wideOnly: true },
     { key: 'actions', title: words.actions, cell: register, quiet: true, end: true },
   ]
 </script>
 
 {#snippet name(model: Model)}
-  <a href={href('run', { id: run.id }, { tab: 'files', model: model.id })}>{model.name}</a><small class="mono"
-    >{model.id}</small
-  >
+  <a href={href('run', { id: run.id }, { tab: 'files', model: model.id })}>{model.name}</a>
 {/snippet}
+{#snippet id(model: Model)}<code>{model.id}</code>{/snippet}
 {#snippet register({ id }: Model)}<RegisterButton run={id} />{/snippet}
 
 <Card title={t.models} flush><Table label={t.models} rows={run.models} {columns} key={({ id }) => id} /></Card

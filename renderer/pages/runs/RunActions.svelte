@@ -3,7 +3,6 @@
   import { getConsole } from '../../app/context.ts'
   import { t as common } from '../../messages/resources.ts'
   import { t } from '../../messages/runs.ts'
-  import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import TensorBoardButton from './TensorBoardButton.svelte'
@@ -27,7 +26,7 @@
 {#if login.may('runs.edit')}
   {#if runs[0]?.deleted}<Button onclick={() => void setDeleted(false)}>{t.restore}</Button>
   {:else}<ConfirmButton
-      verb={words.delete}
+      verb={t.delete(runs.length)}
       title={common.deleteOne(what)}
       effect={t.deleteEffect}
       act={() => setDeleted(true)}

@@ -12,7 +12,7 @@
   import Table from '../../ui/Table.svelte'
   import type { Column, Sort } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
-  import { isMetric, splitField, titleOf, valueOf } from './fields.ts'
+  import { splitField, titleOf, valueOf } from './fields.ts'
   import { commandOf, runSubject, stateOf, timeOf } from './subjects.ts'
   import { nested, parseSort, sortText } from './table-view.ts'
 
@@ -33,7 +33,7 @@
         key,
         title: titleOf(key),
         cell,
-        end: isMetric(key),
+
         sortable: true,
       })),
   ])
@@ -70,8 +70,9 @@
     />
   {:else}
     {@const value = contentOf(run, field)}
-    <span class={{ value: !isMetric(field), mono: field === 'attributes.command' }} title={value?.toString()}
-      >{figure(value)}</span
+    <span
+      class={{ value: true, number: typeof value === 'number', mono: field === 'attributes.command' }}
+      title={value?.toString()}>{figure(value)}</span
     >
   {/if}
 {/snippet}
@@ -95,7 +96,8 @@
   }
   /* The titles and the names stay visible while the table scrolls. */
   div :global(.sheet-scroll) {
-    max-height: max(20rem, 100dvh - 17.5rem);
+    max-height: max(20rem, 100dvh - 16rem);
+    border-bottom: 1px solid var(--line);
   }
   div :global(thead) {
     position: sticky;

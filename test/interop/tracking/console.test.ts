@@ -167,6 +167,8 @@ describe('tracking in the console', needs.chromium, () => {
     await visit.goto('/projects')
     await page.getByRole('cell', { name: '50', exact: true }).waitFor()
     await link('admin/digits').click()
+    await button('val_loss').click()
+    await expect.poll(async () => (await names()).at(-1)).toBe('sgd-1')
     await button('Compare 50').click()
     await chart('val_loss').getByText('50 curves').waitFor()
     await chart('val_loss').locator('.u-over').hover()
@@ -178,13 +180,13 @@ describe('tracking in the console', needs.chromium, () => {
     await page.getByLabel('X', { exact: true }).selectOption('lr')
     await page.getByRole('rowheader', { name: 'hidden' }).waitFor()
     expect(await page.getByRole('rowheader', { name: 'batch_size' }).count()).toBe(0)
-    await inspect('compare', 1420)
+    await inspect('compare', 1620)
 
     const parallel = page.getByRole('region', { name: 'Parallel coordinates' })
     await drag(parallel.locator('.handle', { hasText: 'lr' }), 0.05, 0.15)
     await expect.poll(() => parallel.locator('.toolbar a').count()).toBe(10)
     await page.getByRole('group', { name: 'Scatter plot' }).getByRole('link').last().click()
-    await page.getByRole('heading', { level: 1, name: 'adam-1' }).waitFor()
+    await page.getByRole('heading', { level: 1, name: 'sgd-1' }).waitFor()
   })
 
   it('zooms into a long series, marks NaN, and exports the chart', async () => {
@@ -231,13 +233,26 @@ describe('tracking in the console', needs.chromium, () => {
     await link('parent').click()
     await link('100 runs').click()
     await page.getByLabel('Select trial-99').check()
-    await button('Delete', page.locator('.toolbar')).click()
-    await button('Delete', page.getByRole('dialog')).click()
+    await button('Delete run').click()
+    await button('Delete run', page.getByRole('dialog')).click()
     await expect.poll(names).toHaveLength(99)
     await page.getByText('Deleted', { exact: true }).click()
     await page.getByLabel('Select trial-99').check()
     await button('Restore').click()
     await page.getByText('No matching runs').waitFor()
+  })
+
+  it('shows why the task of a run failed', async () => {
+    const command = `python -c 'import mlflow, os; mlflow.start_run(run_name="crash"); os._exit(3)'`
+    await lab.ended((await lab.submit({ name: 'crash', command, resources: 'cpu=1, memory=1Gi' })).id)
+    await visit.goto('/mlflow/#/experiments/0')
+    await button('Failure reason').click()
+    await page.getByRole('row', { name: /crash Failed.*code 3/ }).waitFor()
+    await link('crash').click()
+    await page
+      .getByRole('region', { name: 'Summary' })
+      .getByText(/code 3/)
+      .waitFor()
   })
 
   it('stays usable with 12,000 metric keys', async () => {
