@@ -77,6 +77,7 @@
     {cursor}
     {crowded}
     {focused}
+    alwaysNamed={!!tools}
     position={cursor === undefined ? '' : position(cursor)}
   />
 {/snippet}

@@ -12,8 +12,10 @@
     /** If there are too many curves to list, only the one with the label `focused` is shown. */
     crowded: boolean
     focused: string | undefined
+    /** Also shows the name of a single curve. */
+    alwaysNamed: boolean
   }
-  const { curves, cursor, position, crowded, focused }: Props = $props()
+  const { curves, cursor, position, crowded, focused, alwaysNamed }: Props = $props()
   const named = $derived(curves.filter(({ style }) => !style))
 </script>
 
@@ -21,7 +23,7 @@
   {#each crowded ? named.filter(({ label }) => label === focused) : named as curve, at (at)}
     <span>
       <i style:background="var({seriesColor(curve.color ?? curves.indexOf(curve))})"></i>
-      {#if named.length > 1}{curve.label}{/if}
+      {#if named.length > 1 || alwaysNamed}{curve.label}{/if}
       <b>{figure(valueAt(curve, cursor))}</b>
     </span>
   {:else}{#if crowded}{t.manyCurves(named.length)}{/if}{/each}

@@ -7,7 +7,6 @@
   import { words } from '../../messages/words.ts'
   import Card from '../../ui/Card.svelte'
   import CodeBlock from '../../ui/CodeBlock.svelte'
-  import CopyButton from '../../ui/CopyButton.svelte'
   import Duration from '../../ui/Duration.svelte'
   import Facts, { type Fact } from '../../ui/Facts.svelte'
   import { short } from '../../ui/format.ts'
@@ -44,7 +43,7 @@
     ...fact(words.owner, run.owner),
     ...fact(attributes.start_time, started),
     ...fact(attributes.duration, duration),
-    ...fact(t.id, id, true),
+    ...fact(t.id, run.id, true),
     ...fact(t.parent, parentId && parent, true),
     ...fact(t.children, !!nested.value?.total && childLink),
     ...fact(job.commit, !run.job?.git && short(run.tags[sourceTags.commit] ?? ''), true),
@@ -57,7 +56,6 @@
   >{/snippet}
 {#snippet started()}<Time at={timeOf(run.start_time)} />{/snippet}
 {#snippet duration()}<Duration from={timeOf(run.start_time)} to={timeOf(run.end_time)} />{/snippet}
-{#snippet id()}{run.id}<CopyButton text={run.id} what={t.id} />{/snippet}
 {#snippet parent()}<a href={href('run', { id: parentId })}>{parentId}</a>{/snippet}
 {#snippet childLink()}<a href={projectHref(run.project, { q: filter })}>{t.total(nested.value?.total ?? 0)}</a
   >{/snippet}

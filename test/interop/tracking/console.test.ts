@@ -122,7 +122,7 @@ describe('tracking in the console', needs.chromium, () => {
     await page.getByText('Step 10').waitFor()
     const image = page.getByRole('img', { name: 'layer1/weights' })
     await expect.poll(() => image.evaluate((one: { naturalWidth: number }) => one.naturalWidth)).toBe(400)
-    await inspect('run', 1420)
+    await inspect('run', 1500)
 
     await button('Register model').click()
     await page.getByRole('dialog').getByLabel('Name').fill('digits')
