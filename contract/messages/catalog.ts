@@ -52,7 +52,9 @@ export function catalog<T extends Record<string, Template>>(pairs: Templates<T>)
     }
   }
 
-  function message<K extends keyof T & string>(key: K, ...[args]: Args<T[K]>): Message {
+  function message<K extends keyof T & string>(key: K, ...rest: Args<T[K]>): Message {
+    // Destructuring in the signature would give an invalid declaration file.
+    const [args] = rest
     return args === undefined ? { key } : { key, args }
   }
 

@@ -135,7 +135,7 @@ describe('files in the console', needs.chromium, () => {
     await form.main.getByLabel(/^Sync interval/).fill('2 mins')
     await form.submit()
     expect((await lab.get(experiment.id)).spec.sync_interval_seconds).toBe(120)
-    await link(`${id}/checkpoints`).click()
+    await link(`${id}/checkpoints`).first().click()
     await link('step_2').waitFor()
   })
 
