@@ -7,6 +7,7 @@ const tables = [
   'contract/api/{events,routes,routes/*}.ts',
   'contract/messages/format.ts',
   'contract/workload/spec.bad.test.ts',
+  'test/interop/tracking/mlflow-calls.ts',
   'test/lint/layers.ts',
   'test/unit/permissions/expected.ts',
 ]
