@@ -11,6 +11,7 @@ test('a task gets the variables of MLflow and the path of the SDK', () => {
     MLFLOW_TRACKING_TOKEN: 'task-1',
     MLFLOW_TRACKING_SERVER_CERT_PATH: '/ca.pem',
     MLFLOW_DISABLE_TELEMETRY: 'true',
+    GIT_PYTHON_REFRESH: 'quiet',
     PYTHONPATH: '/sdk',
   })
 })

@@ -22,6 +22,8 @@ function mlflowVariables(given: Variables): Variables {
     MLFLOW_TRACKING_TOKEN: token,
     ...(ca && { MLFLOW_TRACKING_SERVER_CERT_PATH: ca }),
     MLFLOW_DISABLE_TELEMETRY: 'true',
+    // Otherwise MLflow prints 50 lines of warnings in an image without git.
+    GIT_PYTHON_REFRESH: 'quiet',
   }
 }
 

@@ -1,6 +1,6 @@
 // The Python SDK with real pip, mypy, NumPy, PyTorch and scikit-learn. test/cluster/python-sdk.test.ts has the fast tests.
 import { execFile } from 'node:child_process'
-import { mkdir, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -24,20 +24,20 @@ const timeout = 240_000
 describe("the SDK with the CLI's login", { ...programs, timeout }, () => {
   let lab: Lab
   let api: string
-  let ca: string
-  async function cli(...args: string[]): Promise<void> {
-    const { code, stderr } = await runCli(args, {
+  async function cli(...args: string[]): Promise<string> {
+    const { code, stdout, stderr } = await runCli(args, {
       env: { HOME: lab.folder },
       cwd: lab.folder,
       input: password,
     })
     expect(code, stderr).toBe(0)
+    return stdout
   }
   beforeAll(async () => {
     lab = await Lab.start({ agents: 3 })
     const leader = await lab.leader()
     api = `https://127.0.0.1:${leader.tls}`
-    ca = path.join(leader.data, 'tls/ca.pem')
+    const ca = path.join(leader.data, 'tls/ca.pem')
     await cli('login', api, '--ca', ca, '--password-stdin')
   }, timeout)
   afterAll(() => lab?.stop())
@@ -64,8 +64,12 @@ describe("the SDK with the CLI's login", { ...programs, timeout }, () => {
   test('pip installs the wheel on Python 3.8, and mypy checks the package and its callers', async () => {
     const [options, bin] = [{ cwd: lab.folder, env: {} }, path.join(lab.folder, 'venv/bin')]
     await exec(`${oldest}/bin/python`, ['-m', 'venv', 'venv'], options)
-    const source = ['--no-index', '--cert', ca, '--find-links', `${api}/api/v2/cli/python.html`]
-    await exec(`${bin}/pip`, ['install', ...source, 'submarine-sdk'], options)
+    const guide = await readFile(path.join(import.meta.dirname, '../../../docs/guide/python-sdk.md'), 'utf8')
+    await exec(
+      '/bin/sh',
+      ['-c', `${await cli('env')}${bin}/${/^pip install[^`]+/m.exec(guide)?.[0]}`],
+      options,
+    )
     await start(
       bin,
       `
