@@ -114,7 +114,10 @@ describe('the agent as a bundle', () => {
     await eventually('signed in', async () => (await run(submarine, login, {}, `${password}\n`)).code === 0)
     const code = path.join(folder, 'code')
     await mkdir(code)
-    await writeFile(path.join(code, 'say.sh'), 'echo "from the bundle"\nexit 7\n')
+    await writeFile(
+      path.join(code, 'say.sh'),
+      'test -f "$PYTHONPATH/submarine/__init__.py" && echo "from the bundle"\nexit 7\n',
+    )
     const ended = await run('sh', [
       '-c',
       `cd "${code}" && exec "${submarine}" run --cpu 0.1 --memory 64Mi -- sh say.sh`,
