@@ -5,6 +5,7 @@ import { allProjects, projectByNumber, type ProjectRow } from '../../state/proje
 import { parseFilter, parseOrdering } from '../../tracking/filter.ts'
 import { jsonValue, type Point } from '../../tracking/points.ts'
 import type { ArgsOf, Operation } from '../../tracking/sqlite/operations.ts'
+import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import type { Search } from '../../tracking/sqlite/search.ts'
 import { mayKnowResource } from '../access/authorize.ts'
 import { UserSlots } from '../access/user-slots.ts'
@@ -65,7 +66,11 @@ export class RunQueries {
       offset,
     })
     const next = offset + runs.length
-    return { runs, total, next_page_token: next < total ? writeToken({ offset: next }) : null }
+    return {
+      runs: runs.map((json) => JSON.parse(json) as StoredRun),
+      total,
+      next_page_token: next < total ? writeToken({ offset: next }) : null,
+    }
   }
 
   async series(actor: Actor, { runs, key, ...window }: SeriesRequest): Promise<{ series: RunSeries[] }> {

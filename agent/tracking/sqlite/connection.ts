@@ -36,12 +36,17 @@ const schema = `
   CREATE INDEX IF NOT EXISTS files_by_digest ON files (sha256);
   COMMIT;`
 
+interface Prepared {
+  readonly statement: StatementSync
+  readonly columns: readonly string[]
+}
+
 const querySeconds = 10
 
 /** A connection to a run database, with cached statements. */
 export class Connection {
   readonly #db: DatabaseSync
-  readonly #statements = new Map<string, StatementSync>()
+  readonly #statements = new Map<string, Prepared>()
   #deadline = Infinity
 
   constructor(file: string, readOnly = false) {
@@ -51,21 +56,29 @@ export class Connection {
   }
 
   get<Row>(sql: string, ...values: SQLInputValue[]): Row | undefined {
-    return this.#prepared(sql).get(...values) as Row | undefined
+    return this.all<Row>(sql, ...values)[0]
   }
 
   all<Row>(sql: string, ...values: SQLInputValue[]): Row[] {
-    return this.#prepared(sql).all(...values) as Row[]
+    const { statement, columns } = this.#prepared(sql)
+    // The row objects of node:sqlite are hash tables, which are slower to create, read and copy.
+    return statement.all(...values).map((cells) => {
+      const row: Record<string, unknown> = {}
+      columns.forEach((name, at) => (row[name] = cells[at]))
+      return row as Row
+    })
   }
 
   /** Returns the first column of every row. */
   column<Value>(sql: string, ...values: SQLInputValue[]): Value[] {
-    return this.all<object>(sql, ...values).map((row) => Object.values(row)[0] as Value)
+    return this.#prepared(sql)
+      .statement.all(...values)
+      .map((cells) => cells[0] as Value)
   }
 
   /** Returns the row number that an INSERT has added. */
   run(sql: string, ...values: SQLInputValue[]): number {
-    return Number(this.#prepared(sql).run(...values).lastInsertRowid)
+    return Number(this.#prepared(sql).statement.run(...values).lastInsertRowid)
   }
 
   exec(sql: string): void {
@@ -99,10 +112,14 @@ export class Connection {
     this.#db.close()
   }
 
-  #prepared(sql: string): StatementSync {
+  #prepared(sql: string): Prepared {
+    const cached = this.#statements.get(sql)
+    if (cached) return cached
     if (this.#statements.size > 200) this.#statements.clear()
-    let statement = this.#statements.get(sql)
-    if (!statement) this.#statements.set(sql, (statement = this.#db.prepare(sql)))
-    return statement
+    const statement = this.#db.prepare(sql)
+    statement.setReturnArrays(true)
+    const prepared = { statement, columns: statement.columns().map(({ name }) => name) }
+    this.#statements.set(sql, prepared)
+    return prepared
   }
 }

@@ -101,7 +101,7 @@ const operations = {
       .map(({ owner, total }) => [owner, total] as const),
 
   hasRuns: (db: Connection, workload: string, task: string) =>
-    !!db.get('SELECT 1 FROM runs WHERE workload = ? AND task = ?', workload, task),
+    !!db.get('SELECT 1 FROM runs WHERE workload = ? AND task = ? LIMIT 1', workload, task),
   awaitedTasks: (db: Connection) => db.column<string>('SELECT DISTINCT task FROM runs WHERE awaits_task'),
   projects: (db: Connection) => db.column<number>('SELECT DISTINCT project FROM runs'),
   /** Returns some of the runs that were deleted before a time, or whose project is one of these. */

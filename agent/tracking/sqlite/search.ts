@@ -1,7 +1,7 @@
 import type { SQLInputValue } from 'node:sqlite'
 import { type Column, type Condition, invalidSearch, type Ordering } from '../filter.ts'
 import type { Connection } from './connection.ts'
-import { runOf, type StoredRun } from './runs.ts'
+import { runOf } from './runs.ts'
 
 export interface Search {
   readonly kind: 'run' | 'model'
@@ -41,8 +41,11 @@ const attributes = new Map(
   }).flatMap(([sql, names]) => names.map((name) => [name, sql] as const)),
 )
 
-/** Returns a page of runs, and the number of all matches. Throws ProblemError `invalid_request` or `too_large`. */
-export function search(db: Connection, query: Search): { runs: StoredRun[]; total: number } {
+/**
+ * Returns a page of runs, and the number of all matches. Each is a `StoredRun` as JSON, which is faster to pass between
+ * threads. Throws ProblemError `invalid_request` or `too_large`.
+ */
+export function search(db: Connection, query: Search): { runs: string[]; total: number } {
   const values: SQLInputValue[] = []
   const bind: Bind = (value) => `?${values.push(value)}`
   const { projects, confined, workload, view, numericParams = false } = query
@@ -61,13 +64,13 @@ export function search(db: Connection, query: Search): { runs: StoredRun[]; tota
      ORDER BY ${[...order, 'start_time DESC', 'id'].join()} LIMIT ${bind(query.limit)} OFFSET ${bind(query.offset)}`,
     ...values,
   )
-  const runs: StoredRun[] = []
+  const runs: string[] = []
   let bytes = 0
   for (const { id } of rows) {
     db.checkTime()
-    const run = runOf(db, id, query.keys) as StoredRun
+    const run = JSON.stringify(runOf(db, id, query.keys))
     runs.push(run)
-    if ((bytes += JSON.stringify(run).length) > pageBytes) break
+    if ((bytes += run.length) > pageBytes) break
   }
   return { runs, total: rows[0]?.total ?? 0 }
 }
