@@ -30,11 +30,14 @@
   let enlarged = $state<Chart>()
 
   const reading = followSeries(api, () => ({
-    lines,
+    lines: lines.filter((line) => !line.series),
     axis,
     range: zoomed?.refetch ? zoomed.range : undefined,
   }))
-  const series = $derived(reading.value?.axis === axis ? reading.value.series : [])
+  const series = $derived([
+    ...lines.flatMap((line) => line.series ?? []),
+    ...(reading.value?.axis === axis ? reading.value.series : []),
+  ])
   const loaded = $derived(
     lines.flatMap((line) =>
       series

@@ -1,3 +1,4 @@
+import type { RunSeries } from '../../../contract/tracking/run.ts'
 import { unknown } from '../../ui/format.ts'
 import { inOrder } from '../../ui/order.ts'
 import { byRelevance } from '../runs/fields.ts'
@@ -11,6 +12,8 @@ export interface Line {
   readonly key: string
   /** The number of points that the run has logged. */
   readonly count: number
+  /** The points, if they are loaded already. */
+  readonly series?: RunSeries
   readonly label: string
   readonly color: number
   /** Lines of the same group are drawn as their mean and spread. */
@@ -54,7 +57,7 @@ export function linesOf(subjects: readonly Subject[], keys: readonly string[], p
       const group = parameter && subjects.length > 1 ? groupOf(subject) : undefined
       const label = subjects.length > 1 ? subject.name : key
       const color = group ? groups.indexOf(group) : index + at
-      return { run: metric.run, name: subject.name, key, count: metric.count, label, color, group }
+      return { ...metric, name: subject.name, key, label, color, group }
     }),
   )
 }

@@ -26,14 +26,20 @@ export function followCompared({ api, cluster, router }: Console) {
       ? [{ filter: ['run_id', 'IN', `(${list})`].join(' ') }]
       : asked.map((experiment) => ({ experiment }))
     const found = await Promise.all(searches.map((which) => loadRuns(api, which, router.query('metric'))))
-    return { asked, runs: found.flatMap(({ items }) => items), partial: found.some(({ partial }) => partial) }
+    const shared = new Map(found.map((one, at) => [asked[at], one.shared]))
+    return {
+      asked,
+      shared,
+      runs: found.flatMap(({ items }) => items),
+      partial: found.some(({ partial }) => partial),
+    }
   })
-  const { asked = [], runs = [], partial = false } = $derived({ ...reading.value })
+  const { asked = [], runs = [], partial = false, shared } = $derived({ ...reading.value })
   const subjects = $derived(
     withUniqueNames(
       ofRuns
         ? ids.flatMap((id) => runs.filter((run) => run.id === id).map(runSubject))
-        : experiments.map((one) => experimentSubject(one, runs)),
+        : experiments.map((one) => experimentSubject(one, runs, shared?.get(one.id))),
     ),
   )
   const live = $derived(subjects.some(({ finished_at }) => !finished_at))

@@ -1,4 +1,5 @@
 <script lang="ts">
+  import type { Experiment } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t as charts } from '../../messages/charts.ts'
@@ -11,12 +12,12 @@
   import MetricCharts from '../charts/MetricCharts.svelte'
   import { loadRuns } from '../runs/load-runs.ts'
   import RunLinks from '../runs/RunLinks.svelte'
-  import { runSubject, withUniqueNames } from '../runs/subjects.ts'
+  import { experimentSubject, runSubject, withUniqueNames } from '../runs/subjects.ts'
 
-  /** Shows the metrics of the runs that the experiment `id` logged. */
-  const { id, running }: { id: string; running: boolean } = $props()
+  /** Shows the metrics of the runs that an experiment logged. */
+  const { experiment, running }: { experiment: Experiment; running: boolean } = $props()
   const { api, router } = getConsole()
-  const reading = new Reading(() => loadRuns(api, { experiment: id }, router.query('metric')))
+  const reading = new Reading(() => loadRuns(api, { experiment: experiment.id }, router.query('metric')))
   const subjects = $derived(withUniqueNames(reading.value?.items.toReversed().map(runSubject) ?? []))
   const partial = $derived(reading.value?.partial ?? false)
   const search = $derived(partial && router.query('metric'))
@@ -28,7 +29,8 @@
 
 {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
 {#if reading.value}
-  <MetricCharts {subjects} {partial}>
+  {@const { shared } = reading.value}
+  <MetricCharts subjects={shared ? [experimentSubject(experiment, [], shared)] : subjects} {partial}>
     {#snippet aside()}
       {#if subjects.length > 1}
         <span class="toolbar">

@@ -47,7 +47,7 @@
   <ExperimentSummary {experiment} series={feed.series ?? []} />
   {#if isWaiting(experiment)}<PendingReason {experiment} />{/if}
   {#if experiment.state === 'Failed'}<LatestLog {experiment} />{/if}
-  <ExperimentMetrics {id} {running} />
+  <ExperimentMetrics {experiment} {running} />
   {#if experiment.state !== 'Failed'}<LatestLog {experiment} />{/if}
   {#if feed.problem}<ProblemView problem={feed.problem} />{/if}
   <ResourceUsage {experiment} series={feed.series ?? []} />

@@ -1,11 +1,15 @@
 import type { Client } from '../../../contract/api/client.ts'
 import type { Run } from '../../../contract/tracking/run.ts'
 import { byRelevance } from './fields.ts'
+import { loadSharedMetrics } from './shared-metrics.ts'
+import type { Subject } from './subjects.ts'
 
 export interface LoadedRuns {
   readonly items: readonly Run[]
   /** True if the runs have more parameters or metrics than were loaded. */
   readonly partial: boolean
+  /** The metrics of an experiment, if the user can read none of its runs. */
+  readonly shared?: Subject['metrics']
 }
 
 const maxKeys = 500
@@ -24,6 +28,8 @@ export async function loadRuns(
   const find = (more: { page_size?: number; keys?: string[] }) =>
     api.call('runs.search', { body: { ...which, ...more } })
   let page = await find({ page_size: 1 })
+  if (!page.total && 'experiment' in which)
+    return { items: [], partial: false, shared: await loadSharedMetrics(api, which.experiment) }
   if (page.total <= 1) return { items: page.items, partial: false }
   if (!page.items.some(isLarge)) page = await find({})
   // The server ends a page of large runs early.

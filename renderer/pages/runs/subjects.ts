@@ -1,10 +1,17 @@
 import type { Experiment } from '../../../contract/api/objects.ts'
 import { compareSettings, settingsOf } from '../../../contract/cluster/settings.ts'
-import type { MetricSummary, Run, RunStatus } from '../../../contract/tracking/run.ts'
+import type { MetricSummary, Run, RunSeries, RunStatus } from '../../../contract/tracking/run.ts'
 import { commandText } from '../../../contract/workload/command-text.ts'
 import type { RunState } from '../../../contract/workload/states.ts'
 import { href } from '../../app/routes.ts'
 import { inOrder } from '../../ui/order.ts'
+
+export interface SubjectMetric extends Omit<MetricSummary, 'step' | 'time'> {
+  /** The ID of the run that has the points. */
+  readonly run: string
+  /** The points, if the user cannot read that run. */
+  readonly series?: RunSeries
+}
 
 /** A run or an experiment, as charts and comparisons show it. */
 export interface Subject {
@@ -20,8 +27,7 @@ export interface Subject {
   readonly params: ReadonlyMap<string, string>
   /** Other settings, such as the command and the environment. */
   readonly settings: ReadonlyMap<string, string>
-  /** `run` is the ID of the run that has the points. */
-  readonly metrics: ReadonlyMap<string, MetricSummary & { readonly run: string }>
+  readonly metrics: ReadonlyMap<string, SubjectMetric>
 }
 
 export const stateOf: Readonly<Record<RunStatus, RunState>> = {
@@ -71,7 +77,11 @@ export function runSubject(run: Run): Subject {
 }
 
 /** If several runs of the experiment have the same parameter or metric, that of the newest run is used. */
-export function experimentSubject(experiment: Experiment, runs: readonly Run[]): Subject {
+export function experimentSubject(
+  experiment: Experiment,
+  runs: readonly Run[],
+  shared?: Subject['metrics'],
+): Subject {
   const { id } = experiment
   const own = runs.filter(({ job }) => job?.experiment === id).sort((a, b) => a.start_time - b.start_time)
   const { parameters, rest } = settingsOf(experiment)
@@ -81,7 +91,7 @@ export function experimentSubject(experiment: Experiment, runs: readonly Run[]):
     experiment: id,
     params: new Map([...parameters, ...own.flatMap(({ params }) => Object.entries(params))]),
     settings: rest,
-    metrics: new Map(own.flatMap(metricsOf)),
+    metrics: shared ?? new Map(own.flatMap(metricsOf)),
   }
 }
 

@@ -255,6 +255,27 @@ describe('tracking in the console', needs.chromium, () => {
       .waitFor()
   })
 
+  it('shows the curves of a shared experiment whose project is private', async () => {
+    const client = lab.client()
+    const { id } = await lab.get('grid-sgd')
+    await client.call('users.create', { body: { name: 'ben', password } })
+    await client.call('experiments.share', {
+      params: { experiment: id },
+      body: { visibility: 'private', shares: [{ with: 'user:ben', level: 'read' }] },
+    })
+    const { token } = await client.call('login.create', { body: { user: 'ben', password } })
+    const guest = await Visit.open(browser, lab.agents[0]!, { token })
+    for (const address of [`/experiments/${id}`, `/experiments/compare?ids=${id}`]) {
+      await guest.goto(address)
+      await guest.page
+        .getByRole('figure', { name: 'val_accuracy' })
+        .getByText(/0\.\d+/)
+        .waitFor()
+    }
+    expect(guest.faults).toEqual([])
+    await guest.close()
+  })
+
   it('stays usable with 12,000 metric keys', async () => {
     const metrics = Array.from({ length: 24_000 }, (_, at) => ({
       key: `m${at >> 1}`,
