@@ -69,7 +69,7 @@
       {:else if !values.length}<p>{t.noMatch}</p>{/if}
     {:else}
       <p>{t.noMetrics}</p>
-      <CodeBlock code={`import submarine\nsubmarine.log_metric("loss", loss, step=step)`} />
+      <CodeBlock code="import submarine; submarine.log_metric('loss', loss, step=step)" />
     {/if}
   </div>
 </Card>

@@ -17,7 +17,7 @@
 {#key id}
   <FileBrowser source={runFiles(api, id)} label={name} {live} version={live}>
     {#snippet empty()}<EmptyState title={t.noFiles}
-        ><CodeBlock code={'mlflow.log_artifact("results.csv")'} /></EmptyState
+        ><CodeBlock code="mlflow.log_artifact('results.csv')" /></EmptyState
       >{/snippet}
     {#snippet footer(path)}{#if path}<div class="sheet-more">
           <RegisterButton run={id} {path} />

@@ -39,7 +39,7 @@
       </div>
     {:else if reading.value}
       <p>{t.noImages}</p>
-      <CodeBlock code={'mlflow.log_image(image, key="samples", step=step)'} />
+      <CodeBlock code="mlflow.log_image(image, key='samples', step=step)" />
     {/if}
     {#if series.length > limit}
       <p>

@@ -65,7 +65,7 @@
   <div class="stack">
     {#if params.length}<KeyValues entries={params} />
     {:else}<div style:color="var(--text-3)">
-        {t.noParams}<CodeBlock code={'mlflow.log_param("lr", 0.01)'} />
+        {t.noParams}<CodeBlock code="mlflow.log_param('lr', 0.01)" />
       </div>{/if}
     {#if tags.length}<h3>{fieldGroups.tags}</h3>
       <KeyValues entries={tags} />{/if}
