@@ -5,7 +5,10 @@ import { translated } from './problems.ts'
 vi.mock(import('./language.ts'), async (original) => ({
   ...(await original()),
   language: 'zh' as const,
-  texts: (pairs) => Object.fromEntries(Object.entries(pairs).map(([key, pair]) => [key, pair[1]])) as never,
+  texts: (pairs) =>
+    Object.fromEntries(
+      Object.entries<readonly unknown[]>(pairs).map(([key, pair]) => [key, pair[1]]),
+    ) as never,
 }))
 
 test('an outage is explained without Raft terms', () => {
