@@ -110,7 +110,7 @@ export async function start(
     leases,
     tracking: {
       live: liveEventFiles,
-      log: (task, points, part) => services.runs.logForTask(task, points, part),
+      log: (...args) => services.runs.logForTask(...args),
       startTensorBoard: (workload) => services.tensorBoards.startWith(workload),
     },
     secretFor: (asked) => sealer.forTask(asked),

@@ -1,5 +1,6 @@
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import type { MetricSummary, Run } from '../../contract/tracking/run.ts'
+import { commandText } from '../../contract/workload/command-text.ts'
 import { type Column, plain, properties, table } from './table.ts'
 import { localTime } from './time.ts'
 
@@ -7,14 +8,28 @@ const figure = (value: number | string) => String(Number(Number(value).toPrecisi
 const own = <T>(values: Record<string, T>, key: string) =>
   Object.hasOwn(values, key) ? values[key] : undefined
 
-/** Formats runs. Without `keys`, it shows three parameters that differ and three metrics. */
-export function runTable(runs: readonly Run[], keys?: readonly string[]): string {
+/** Returns the key in a column such as `min.loss`. */
+export const keyOf = (column: string): string => column.replace(/^(metrics|min|max|params|tags)\./, '')
+
+/** Formats runs. Without `chosen` columns, it shows those in `order`, three parameters that differ, and three metrics. */
+export function runTable(
+  runs: readonly Run[],
+  chosen?: readonly string[],
+  order: readonly string[] = [],
+): string {
   const keysOf = (kind: 'params' | 'metrics') => [...new Set(runs.flatMap((run) => Object.keys(run[kind])))]
   const differs = (key: string) => new Set(runs.flatMap(({ params }) => own(params, key) ?? [])).size > 1
-  const shown = keys ?? [...keysOf('params').filter(differs).slice(0, 3), ...keysOf('metrics').slice(0, 3)]
-  const valueOf = ({ metrics, params, tags }: Run, key: string) => {
+  const sorted = order
+    .map((one) => one.replaceAll(/`| +(asc|desc)$/gi, ''))
+    .filter((one) => keyOf(one) !== one)
+  const results = keysOf('metrics').filter((key) => !['epoch', 'hp_metric'].includes(key))
+  const usual = [...keysOf('params').filter(differs).slice(0, 3), ...results.slice(0, 3)]
+  const shown = chosen ?? [...sorted, ...usual.filter((key) => !sorted.map(keyOf).includes(key))]
+  const valueOf = ({ metrics, params, tags }: Run, column: string) => {
+    const key = keyOf(column)
+    const statistic = (['min', 'max'] as const).find((one) => column.startsWith(`${one}.`)) ?? 'last'
     const metric = own(metrics, key)
-    return metric ? figure(metric.last) : plain(own(params, key) ?? own(tags, key) ?? '-').slice(0, 40)
+    return metric ? figure(metric[statistic]) : plain(own(params, key) ?? own(tags, key) ?? '-').slice(0, 40)
   }
   const columns: Column<Run>[] = [
     { title: 'ID', cell: ({ id }) => id },
@@ -48,7 +63,7 @@ export function describeRun(run: Run): string {
     ['started', localTime(start_time)],
     ['duration', end_time === null ? '' : formatDuration(Math.max(0, end_time - start_time) / 1000)],
     ['experiment', job?.experiment],
-    ['command', job?.command.join(' ')],
+    ['command', job && commandText(job.command)],
     ['environment', job?.environment],
     ['commit', job?.git?.commit],
     ...run.models.map(({ name }) => ['model', `runs:/${run.id}/${name}`]),

@@ -6,7 +6,7 @@ import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { isInside } from '../../contract/grammar/text.ts'
 import type { RunFile } from '../../contract/tracking/run.ts'
 import { print, printItem } from '../output/print.ts'
-import { describeRun, runTable } from '../output/runs.ts'
+import { describeRun, keyOf, runTable } from '../output/runs.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { confirmIfInteractive } from '../prompt.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
@@ -57,13 +57,13 @@ function addList(runs: Command, tool: Tool): void {
     .action((options: ListOptions) =>
       connected(tool, options, async ({ client }) => {
         const { project: projects, filter, sort: order_by, deleted } = options
-        const keys = options.column?.map((key) => key.replace(/^(metrics|params|tags)\./, ''))
+        const keys = options.column?.map(keyOf)
         const body = { projects, filter, order_by, keys, deleted }
         const page = await collect(
           (next) => client.call('runs.search', { body: { ...body, ...next } }),
           options.limit,
         )
-        print(tool.terminal, options.output, page, () => runTable(page.items, keys))
+        print(tool.terminal, options.output, page, () => runTable(page.items, options.column, order_by))
         if (page.next_page_token) tool.terminal.err('There are more runs. Use --limit to see them.\n')
       }),
     )

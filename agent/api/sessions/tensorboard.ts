@@ -68,7 +68,9 @@ export class TensorBoardService {
     await cluster.barrier()
     const ids = new Set<string>()
     for (const ref of input.experiments)
-      ids.add((await findExperiment(cluster, actor, 'artifact:read', ref, 'strong')).row.id)
+      ids.add(
+        (await findExperiment(cluster, actor, 'artifact:read', ref, 'strong').catch(withSharingHint)).row.id,
+      )
     const tensorboard = [...ids].sort()
     const name = `tensorboard-${hash('sha256', tensorboard.join()).slice(0, 8)}`
     const named = { id: newId(now(), 'ses'), owner: userOf(actor), shared: false }
@@ -96,6 +98,13 @@ export class TensorBoardService {
     await cluster.propose({ type: 'session.create', ...named, spec, tensorboard }, actor)
     return cluster.state().workloads.get(named.id) as SessionRow
   }
+}
+
+function withSharingHint(error: unknown): never {
+  if (!(error instanceof ProblemError) || error.code !== 'not_found') throw error
+  throw new ProblemError('not_found', error.message, {
+    hint: 'TensorBoard reads the outputs of experiments, which a shared project does not include. If the experiment still exists, ask its owner to share it.',
+  })
 }
 
 /** Never uses an experiment's image, whose author could then read the other experiments. */

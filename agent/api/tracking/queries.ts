@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { type Actor, limits } from '../../../contract/index.ts'
 import type { RunSearch, RunSeries, SeriesRequest } from '../../../contract/tracking/run.ts'
 import { allProjects, projectByNumber, type ProjectRow } from '../../state/projects.ts'
-import { parseFilter, parseOrdering } from '../../tracking/filter.ts'
+import { type Condition, parseFilter, parseOrdering } from '../../tracking/filter.ts'
 import { jsonValue, type Point } from '../../tracking/points.ts'
 import type { ArgsOf, Operation } from '../../tracking/sqlite/operations.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
@@ -17,6 +17,19 @@ import type { RunService } from './runs.ts'
 import { runView } from './views.ts'
 
 const Cursor = z.strictObject({ offset: z.int().min(0) })
+
+/** Lets a filter name a status as the console shows it, such as `state = 'Succeeded'`. */
+function withStatusName(condition: Condition): Condition {
+  const { kind, key, value } = condition
+  if (kind !== 'attribute' || !/^stat(us|e)$/i.test(key)) return condition
+  const stored = (name: string) =>
+    name.toUpperCase().replace('SUCCEEDED', 'FINISHED').replace('STOPPED', 'KILLED')
+  return {
+    ...condition,
+    key: 'status',
+    value: Array.isArray(value) ? value.map(stored) : typeof value === 'string' ? stored(value) : value,
+  }
+}
 
 /** Searches runs and reads their points. */
 export class RunQueries {
@@ -38,7 +51,7 @@ export class RunQueries {
       kind: 'run',
       workload: query.experiment,
       view: query.deleted ? 'deleted' : 'active',
-      filter: parseFilter(query.filter),
+      filter: parseFilter(query.filter).map(withStatusName),
       order: query.order_by.map(parseOrdering),
       numericParams: true,
       keys: query.keys,

@@ -61,6 +61,7 @@ describe('a search', () => {
     ["params.net ilike 'res%' and run_name IN ('a', 'b')", 'b'],
     ["params.net LIKE '%''s*'", 'a'],
     ['params.net IS NULL', 'cd'],
+    ["state IN ('Running', 'Succeeded')", 'abcd'],
   ])('filters by %s', async (filter, found) => expect(await names({ filter })).toBe(found))
 
   it.each([

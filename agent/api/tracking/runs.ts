@@ -92,7 +92,12 @@ export class RunService {
   }
 
   /** Logs any number of points to a task's own run, or to its further run named `part`. The run is created if needed. */
-  async logForTask(task: TaskRow, points: readonly LoggedPoint[], part = ''): Promise<void> {
+  async logForTask(
+    task: TaskRow,
+    points: readonly LoggedPoint[],
+    part = '',
+    params?: RunData['params'],
+  ): Promise<void> {
     const caller = this.writer({
       kind: 'task',
       task: task.id,
@@ -100,6 +105,7 @@ export class RunService {
       attempt: task.attempt,
     })
     const id = await this.#ownRun(caller, part)
+    if (params) await this.append(caller, id, [], fieldsOf('param', params))
     for (let at = 0; at < points.length; at += 1000)
       await this.append(caller, id, points.slice(at, at + 1000))
   }

@@ -33,7 +33,12 @@ export type SyncRequests = Map<string, () => Promise<void>>
 export interface TaskTracking {
   readonly live: Pick<LiveEventFiles, 'local'>
   /** Stores points in the task's own run, or in its additional run named `part`. */
-  readonly log: (task: TaskRow, points: Scalar[], part?: string) => Promise<unknown>
+  readonly log: (
+    task: TaskRow,
+    points: Scalar[],
+    part?: string,
+    params?: Record<string, string>,
+  ) => Promise<unknown>
   readonly startTensorBoard: (workload: WorkloadRow) => Promise<void>
 }
 

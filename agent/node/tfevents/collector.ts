@@ -8,7 +8,7 @@ import type { RunnerContext, TaskTracking } from '../task/context.ts'
 import { appendNotes } from '../task/notes.ts'
 import { EventFiles, eventFilesPerTask } from './files.ts'
 import { readRecords } from './records.ts'
-import { type Scalar, scalarsOf } from './scalars.ts'
+import { paramsOf, type Scalar, scalarsOf } from './scalars.ts'
 import { seriesOf } from './series.ts'
 
 const pollMs = period(2000)
@@ -101,8 +101,9 @@ export class ScalarCollector {
     const { records, next, isCorrupt } = await readRecords(file, offset, stats.size).finally(() =>
       file.close(),
     )
-    const { scalars, isMalformed } = this.#decode(records)
+    const { scalars, params, isMalformed } = this.#decode(records)
     await this.#store(parentOf(path), scalars, signal)
+    await this.#storeParams(parentOf(path), params, signal)
     this.#positions.set(path, { inode: stats.ino, offset: next })
     if (isCorrupt || isMalformed) await this.#note(`/${path} is corrupt. Some of its scalars are not shown.`)
     return next > offset && next < stats.size
@@ -110,11 +111,17 @@ export class ScalarCollector {
 
   #decode(records: readonly Buffer[]) {
     const scalars: Scalar[] = []
+    let params: [string, string][] = []
     try {
       for (const record of records) for (const one of scalarsOf(record, this.#scalarTags)) scalars.push(one)
-      return { scalars, isMalformed: false }
+      params =
+        records
+          .values()
+          .map(paramsOf)
+          .find(({ length }) => length) ?? []
+      return { scalars, params, isMalformed: false }
     } catch {
-      return { scalars, isMalformed: true }
+      return { scalars, params, isMalformed: true }
     }
   }
 
@@ -126,8 +133,7 @@ export class ScalarCollector {
     }))
     // A refusal, such as for an archived project, drops only one batch.
     for (const [run, all] of Map.groupBy(placed, (one) => one.run)) {
-      if (attempt.record.eventsDirectory === undefined) await attempt.remember({ eventsDirectory: run })
-      const part = run === attempt.record.eventsDirectory ? undefined : printable(run.replace(/^\w+\//, ''))
+      const part = await this.#partOf(run)
       const points = all.map(({ key, value, step, time }) => ({ key: printable(key), value, step, time }))
       for (let at = 0; at < points.length; at += pointsPerWrite) {
         const written = this.#tracking.log(attempt.task, points.slice(at, at + pointsPerWrite), part)
@@ -137,10 +143,27 @@ export class ScalarCollector {
     }
   }
 
+  async #storeParams(directory: string, params: [string, string][], signal: AbortSignal): Promise<void> {
+    if (!params.length) return
+    const part = await this.#partOf(seriesOf(directory, 'hparams', this.#files.directories).run)
+    const named = Object.fromEntries(params.map(([key, value]) => [printable(key), value]))
+    const written = this.#tracking.log(this.#attempt.task, [], part, named)
+    await unlessAborted(written, signal).catch((error: unknown) => this.#noteRefusal(error))
+  }
+
+  /** The first directory gets the task's own run. */
+  async #partOf(directory: string): Promise<string | undefined> {
+    const attempt = this.#attempt
+    if (attempt.record.eventsDirectory === undefined) await attempt.remember({ eventsDirectory: directory })
+    return directory === attempt.record.eventsDirectory
+      ? undefined
+      : printable(directory.replace(/^\w+\//, ''))
+  }
+
   /** Throws the error again if a retry can help. */
   async #noteRefusal(error: unknown): Promise<void> {
     if (!(error instanceof ProblemError) || error.status >= 500 || error.code === 'rate_limited') throw error
-    await this.#note(`Failed to store scalars from the event files: ${error.message}`)
+    await this.#note(`Failed to store values from the event files: ${error.message}`)
   }
 
   async #note(text: string): Promise<void> {

@@ -35,6 +35,26 @@ export function scalarsOf(record: Buffer, scalarTags: Set<string>): Scalar[] {
   return scalars
 }
 
+const hparamsTag = Buffer.from('_hparams_/session_start_info')
+
+/** Returns up to 100 hyperparameters in one record. See plugin_data.proto of the hparams plugin. Throws RangeError. */
+export function paramsOf(record: Buffer): [key: string, value: string][] {
+  if (!record.includes(hparamsTag)) return []
+  // The path is summary.value.metadata.plugin_data.content.session_start_info.
+  const start = [5, 1, 9, 1, 2, 3].reduce<Buffer | undefined>(
+    (bytes, field) => messageOf(bytes).get(field),
+    record,
+  )
+  const entries = fieldsOf(start).filter(([number]) => number === 1)
+  return Array.from(entries.take(100), ([, bytes]) => {
+    const entry = messageOf(bytes)
+    const value = messageOf(entry.get(2))
+    const flag = integerOf(value.get(4)) ? 'True' : 'False'
+    const text = value.get(2)?.readDoubleLE() ?? value.get(3)?.toString('utf8', 0, 6000) ?? flag
+    return [entry.get(1)?.toString('utf8', 0, longestTag) || '_', String(text)]
+  })
+}
+
 const dataTypes = { float32: 1, float64: 2, int32: 3, int64: 9, bfloat16: 14, float16: 19 }
 
 /** A tensor has its value either as raw bytes, or in the list for its type. An empty list means zero. */

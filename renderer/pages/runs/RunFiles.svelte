@@ -8,6 +8,7 @@
   import { runFiles } from './files.ts'
   import LoggedModels from './LoggedModels.svelte'
   import RegisterButton from './RegisterButton.svelte'
+  import { libraryOf } from './subjects.ts'
 
   const { run, live }: { run: Run; live: boolean } = $props()
   const { api, router } = getConsole()
@@ -17,7 +18,7 @@
 {#key id}
   <FileBrowser source={runFiles(api, id)} label={name} {live} version={live}>
     {#snippet empty()}<EmptyState title={t.noFiles}
-        ><CodeBlock code="mlflow.log_artifact('results.csv')" /></EmptyState
+        ><CodeBlock code="{libraryOf(run)}.log_artifact('results.csv')" /></EmptyState
       >{/snippet}
     {#snippet footer(path)}{#if path}<div class="sheet-more">
           <RegisterButton run={id} {path} />

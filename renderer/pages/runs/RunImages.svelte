@@ -9,7 +9,7 @@
   import { imageSeriesOf } from './files.ts'
   import ImageSteps from './ImageSteps.svelte'
 
-  const { run, live }: { run: string; live: boolean } = $props()
+  const { run, live, library }: { library: string; run: string; live: boolean } = $props()
   const { api } = getConsole()
   const [maxFiles, step] = [10_000, 12]
   let limit = $state(step)
@@ -39,7 +39,7 @@
       </div>
     {:else if reading.value}
       <p>{t.noImages}</p>
-      <CodeBlock code="mlflow.log_image(image, key='samples', step=step)" />
+      <CodeBlock code="{library}.log_image(key='samples', image=image, step=step)" />
     {/if}
     {#if series.length > limit}
       <p>

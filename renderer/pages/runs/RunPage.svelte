@@ -20,7 +20,7 @@
   import RunFiles from './RunFiles.svelte'
   import RunImages from './RunImages.svelte'
   import RunSummary from './RunSummary.svelte'
-  import { runSubject } from './subjects.ts'
+  import { runSubject, libraryOf } from './subjects.ts'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
   const { api, router } = getConsole()
@@ -29,6 +29,11 @@
   const run = $derived(reading.value)
   const live = $derived(run?.status === 'RUNNING')
   $effect(() => poll(reading, live ? 2000 : 15_000))
+  // Sharing a project does not share its experiments, and they can be deleted.
+  const experiment = $derived(run?.job?.experiment)
+  const job = $derived(
+    experiment ? api.call('experiments.get', { params: { experiment } }).catch(() => undefined) : undefined,
+  )
   const tabs = [
     { key: 'overview', title: t.overview },
     { key: 'files', title: models.files },
@@ -44,9 +49,12 @@
       {#if run.deleted}<Badge tone="warn">{t.deleted}</Badge>{/if}
     {/snippet}
     {#snippet actions()}
-      {#if run.job}<Button href={href('experiment', { id: run.job.experiment }, { tab: 'log' })}
-          >{t.logs}</Button
-        >{/if}
+      {#await job then found}
+        {#if found}
+          <Button href={href('experiment', { id: found.id }, { tab: 'log' })}>{t.logs}</Button>
+          <Button href={href('experiment', { id: found.id }, { tab: 'artifacts' })}>{t.outputs}</Button>
+        {/if}
+      {/await}
       <RunActions runs={[run]} changed={() => void reading.refresh()} />
     {/snippet}
   </PageHead>
@@ -71,7 +79,7 @@
             >{/if}
         {/snippet}
       </MetricCharts>
-      <RunImages run={id} {live} />
+      <RunImages run={id} library={libraryOf(run)} {live} />
       {#if run.models.length}<LoggedModels {run} />{/if}
     {/if}
   </div>

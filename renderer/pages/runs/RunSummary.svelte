@@ -15,7 +15,7 @@
   import Time from '../../ui/Time.svelte'
   import JobSummary from '../experiments/JobSummary.svelte'
   import KeyValues from './KeyValues.svelte'
-  import { sourceTags, timeOf } from './subjects.ts'
+  import { sourceTags, timeOf, libraryOf } from './subjects.ts'
   import { childrenFilter } from './table-view.ts'
 
   const { run }: { run: Run } = $props()
@@ -65,7 +65,7 @@
   <div class="stack">
     {#if params.length}<KeyValues entries={params} />
     {:else}<div style:color="var(--text-3)">
-        {t.noParams}<CodeBlock code="mlflow.log_param('lr', 0.01)" />
+        {t.noParams}<CodeBlock code="{libraryOf(run)}.log_param('lr', 0.01)" />
       </div>{/if}
     {#if tags.length}<h3>{fieldGroups.tags}</h3>
       <KeyValues entries={tags} />{/if}

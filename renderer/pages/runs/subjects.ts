@@ -113,3 +113,6 @@ export const differingParams = (subjects: readonly Subject[]): string[] =>
   compareSettings(subjects.map(({ params }) => params))
     .flatMap(({ name, differs }) => (differs ? name : []))
     .slice(0, 200)
+
+/** Returns the Python module whose calls would add to this run. MLflow's client tags its runs with their source. */
+export const libraryOf = ({ tags }: Run) => ('mlflow.source.type' in tags ? 'mlflow' : 'submarine')

@@ -9,7 +9,7 @@ test(
   "our reading of event files equals TensorBoard's",
   { ...commands('micromamba'), timeout: 1_200_000 },
   async () => {
-    const { folder, collector, points, notes } = await collectorRig({ eventsDirectory: 'output/other' })
+    const { folder, collector, points, notes, log } = await collectorRig({ eventsDirectory: 'output/other' })
     const script = path.join(import.meta.dirname, 'tensorboard/write_events.py')
     const { stdout } = await exec(`${trainersPrefix()}/bin/python`, [script], {
       cwd: folder.output,
@@ -31,6 +31,7 @@ test(
     )
     expect(theirs).toHaveLength(23)
     expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(theirs))
+    expect(log.mock.calls.flatMap(([, , , params]) => params ?? [])).toEqual([{ lr: '0.1', net: 'mlp' }])
     expect(notes).toEqual([expect.stringMatching(/output\/corrupt\/.* is corrupt/)])
   },
 )

@@ -67,7 +67,7 @@ describe("the SDK with the CLI's login", { ...programs, timeout }, () => {
     const guide = await readFile(path.join(import.meta.dirname, '../../../docs/guide/python-sdk.md'), 'utf8')
     await exec(
       '/bin/sh',
-      ['-c', `${await cli('env')}${bin}/${/^pip install[^`]+/m.exec(guide)?.[0]}`],
+      ['-c', `${await cli('env')}PATH=${bin}\n${/^REQUESTS_CA_BUNDLE=[^`]+/m.exec(guide)?.[0]}`],
       options,
     )
     await start(

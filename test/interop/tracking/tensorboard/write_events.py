@@ -25,7 +25,7 @@ for name, writer in [("torch", SummaryWriter("torch")), ("x", tensorboardX.Summa
         writer.add_scalars("top/k", {"one": value, "five": step}, step)
         if name == "torch":
             writer.add_scalar("double", value, step, new_style=True, double_precision=True)
-    writer.add_hparams({"lr": 0.1}, {"best": 0.5})
+    writer.add_hparams({"lr": 0.1, "net": "mlp"}, {"best": 0.5})
     writer.close()
 
 # As TensorFlow 2 writes them: tensors, with their metadata only the first time.
