@@ -20,7 +20,7 @@ export class Replay {
     const [method, path] = filled(route).split(/ (.*)/)
     const body = typeof fields === 'string' ? fields : filled(JSON.stringify(fields))
     const query =
-      method === 'GET' ? `?${new URLSearchParams(JSON.parse(body) as Record<string, string>)}` : ''
+      method === 'GET' ? `?${new URLSearchParams(JSON.parse(body) as Record<string, string>).toString()}` : ''
     const response = await fetch(`${this.#url}/api/2.0/mlflow/${path}${query}`, {
       method,
       headers: { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' },
