@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { align, type Curve, thin, valueAt } from './chart-data.ts'
+import { align, type Curve, thin, valueAt, withRoom, withValidTimes } from './chart-data.ts'
 
 const wave: Curve['points'] = Array.from({ length: 10_000 }, (_, x) => [
   x,
@@ -46,4 +46,15 @@ test('curves with different steps share one axis; missing steps draw no gap, NaN
   ])
   expect(valueAt(curves[0]!, 3)).toBeNull()
   expect(valueAt(curves[0]!, undefined)).toBe(40)
+})
+
+test('gives the axes only ranges in which ticks can advance', () => {
+  const [low, high] = withRoom(null, 1, 1 + Number.EPSILON)
+  expect(low + (high - low) / 100).toBeGreaterThan(low)
+  expect(
+    withValidTimes([
+      [1.8e9, 1],
+      [9e12, 2],
+    ]),
+  ).toEqual([[1.8e9, 1]])
 })

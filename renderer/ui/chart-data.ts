@@ -76,3 +76,14 @@ export function ticksOf(min: number, max: number, log: boolean): number[] {
   const power = 10 ** Math.floor(Math.log10(least))
   return within(multiples(min, max, power * ([1, 2, 5].find((factor) => factor * power >= least) ?? 10)))
 }
+
+/** Returns a y range with a margin. A curve that is flat within rounding is centered, or uPlot's tick loop would never end. */
+export function withRoom(_plot: unknown, min: number | null, max: number | null): [number, number] {
+  if (min === null || max === null) return [0, 1]
+  const room = max - min <= Math.abs(max) * 1e-12 ? Math.abs(max) * 0.1 || 1 : (max - min) * 0.06
+  return [min >= 0 && min - room < 0 ? 0 : min - room, max + room]
+}
+
+/** Drops the points whose x, in seconds since 1970, is thousands of years away. uPlot's tick loop needs valid dates to end. */
+export const withValidTimes = (points: Curve['points']): Curve['points'] =>
+  points.filter(([x]) => Math.abs(x) < 1e11)

@@ -1,5 +1,5 @@
 import uPlot from 'uplot'
-import { align, type Curve, type Range, thin, ticksOf } from './chart-data.ts'
+import { align, type Curve, type Range, thin, ticksOf, withRoom, withValidTimes } from './chart-data.ts'
 import { drawMarks, pictureOf } from './chart-canvas.ts'
 import { clockTime, dayOf, figure, hourOf } from './format.ts'
 
@@ -80,7 +80,10 @@ export class Chart {
 
   #data(): uPlot.AlignedData {
     const [xs, ...columns] = align(
-      this.#curves.map((curve) => ({ ...curve, points: thin(curve.points, pointsDrawn) })),
+      this.#curves.map((curve) => ({
+        ...curve,
+        points: thin(this.#options.isTime ? withValidTimes(curve.points) : curve.points, pointsDrawn),
+      })),
     )
     const positive = (y: number | null | undefined) => (typeof y === 'number' && y <= 0 ? null : y)
     return [xs, ...(this.#options.log ? columns.map((column) => column.map(positive)) : columns)]
@@ -219,13 +222,6 @@ const along = (_: uPlot, min: number | null, max: number | null): [number, numbe
 /** On its own a single point would stand among years. */
 const anHour = ({ data: [times] }: uPlot, min: number | null, max: number | null): [number, number] =>
   min === null || max === null ? [0, 1] : times.length > 1 ? [min, max] : [min - 1800, min + 1800]
-
-/** A little air above and below; a flat curve stands in the middle. */
-function withRoom(_: uPlot, min: number | null, max: number | null): [number, number] {
-  if (min === null || max === null) return [0, 1]
-  const room = max === min ? Math.abs(max) * 0.1 || 1 : (max - min) * 0.06
-  return [min >= 0 && min - room < 0 ? 0 : min - room, max + room]
-}
 
 const aboveZero = (_: uPlot, _min: number | null, max: number | null): [number, number] => [
   0,
