@@ -33,6 +33,7 @@ const log: StreamKey = { task: 't', attempt: 1, kind: 'log' }
 class StateDouble {
   state: State = emptyState
   behind = false
+  afterRunFiles: (() => void) | undefined
   readonly proposed: Command[] = []
   readonly archived: Archived[] = []
   readonly runFiles: StoredFile[] = []
@@ -124,6 +125,7 @@ function repairAndGcOf(node: string, patienceMs = 10_000, steady = () => now): R
     tracking: {
       async *blobs() {
         yield* cluster.runFiles
+        cluster.afterRunFiles?.()
       },
       write: async (write) => void cluster.runWrites.push(write),
     },
@@ -574,4 +576,30 @@ test('a run file gets a second replica, and is retained until its run is purged'
     expect(await rig.agent('a').blobs.size(sha256)).toBe(size)
     cluster.runFiles.pop()
   }
+})
+
+test('a replaced or refused run file is freed within a minute, but not by a collection that began before its write', async () => {
+  rig = await Rig.start('a')
+  const gc = repairAndGcOf('a')
+  const [unused, used] = [await put('a', 'old'), await put('a', 'newer')]
+  const fileOf = (sha256: string) => ({ path: 'last.ckpt', sha256, bytes: 1, holders: ['a'] })
+  const writes = [unused, used].map((one): TrackingWrite => ({
+    type: 'put_file',
+    id: 'r',
+    file: fileOf(one),
+  }))
+  const batch = { previous: 0, time: 0, bytes: 0, resource_version: 1, writes }
+  cluster.state = { ...cluster.state, trackingBatches: ImmutableMap([['1', batch]]) }
+  cluster.afterRunFiles = () => {
+    cluster.runFiles.push(fileOf(used))
+    for (const listener of cluster.listeners)
+      listener({ index: 1, events: [], changed: new Map([['trackingBatches', new Set(['1'])]]) })
+  }
+  now = Date.now() + 60_000
+  await gc.collect()
+  await gc.collect()
+  expect(await Promise.all([unused, used].map((one) => rig.agent('a').blobs.size(one)))).toEqual([
+    undefined,
+    5,
+  ])
 })

@@ -253,6 +253,7 @@ export class RepairAndGc {
     for await (const blob of blobs.local.list()) unnamed.set(blob.sha256, blob)
     const lacking = new Lacking(unnamed.keys())
     const released = new Map<string, number>()
+    this.#superseded.beginCollection()
     const read = await this.#readManifests(unnamed, released, lacking)
     for (const [sha256, touched] of this.#released) {
       if (unnamed.has(sha256) && !released.has(sha256)) released.set(sha256, touched)

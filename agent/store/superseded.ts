@@ -1,6 +1,6 @@
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Applied } from '../state/commands.ts'
-import type { StoredOutput } from '../state/state.ts'
+import type { StoredOutput, TrackingWrite } from '../state/state.ts'
 import type { HeldBlob } from './blobs.ts'
 import { outputTreesOf, treesOfResource } from './repair-plan.ts'
 import type { ReplicatedBlobs } from './replicated-blobs.ts'
@@ -12,8 +12,8 @@ const largeBytes = 16 * 1024 ** 2
 const graceMs = 30_000
 
 /**
- * Notices when uploads, outputs, volumes or models are deleted or replaced, so that their blobs are freed within a minute. A
- * task that rewrites a large checkpoint would otherwise fill the disks with old versions.
+ * Notices when uploads, outputs, run files, volumes or models are deleted or replaced, so that their blobs are freed within
+ * a minute. A task that rewrites a large checkpoint would otherwise fill the disks with old versions.
  */
 export class SupersededOutputs {
   readonly #cluster: Pick<Cluster, 'state'>
@@ -22,6 +22,9 @@ export class SupersededOutputs {
   readonly #treesByRow = new Map<string, readonly string[]>()
   /** Blobs of uploads and large outputs, with their time of last use when the state referred to them. */
   readonly #touched = new Map<string, number>()
+  /** Like `#touched`, for run files that a collection in progress may have missed in the run database. */
+  readonly #newRunFiles = new Map<string, number>()
+  #runFileBytes = 0
   #dueAt: number[] = []
 
   constructor(cluster: Pick<Cluster, 'state'>, blobs: ReplicatedBlobs, now: () => number) {
@@ -46,6 +49,9 @@ export class SupersededOutputs {
     for (const sha256 of changed.get('blobs') ?? [])
       if (this.#cluster.state().blobs.has(sha256)) this.#noteBlob(sha256)
       else this.#schedule()
+    for (const index of changed.get('trackingBatches') ?? [])
+      for (const write of this.#cluster.state().trackingBatches.get(index)?.writes ?? [])
+        this.#noteWrite(write)
     for (const tree of added) await this.#note(tree).catch(() => undefined)
   }
 
@@ -55,6 +61,12 @@ export class SupersededOutputs {
     const isDue = later.length < this.#dueAt.length
     this.#dueAt = later
     return isDue
+  }
+
+  /** A collection must call this before it reads the run database. */
+  beginCollection(): void {
+    for (const [sha256, touched] of this.#newRunFiles) this.#touched.set(sha256, touched)
+    this.#newRunFiles.clear()
   }
 
   /** Whether a blob that nothing refers to belonged to an upload or to such outputs, and has not been used since. */
@@ -70,6 +82,17 @@ export class SupersededOutputs {
   #schedule(): void {
     const at = this.#now() + graceMs
     this.#dueAt = [this.#dueAt[0] ?? at, at]
+  }
+
+  /** The state does not tell whether a file replaces another or is refused, so every upload counts. */
+  #noteWrite(write: TrackingWrite): void {
+    if (write.type === 'purge' || write.type === 'delete_files') this.#schedule()
+    if (write.type !== 'put_file') return
+    const touched = this.#blobs.local.touchedAt(write.file.sha256)
+    if (touched !== undefined) this.#newRunFiles.set(write.file.sha256, touched)
+    if ((this.#runFileBytes += write.file.bytes) < largeBytes) return
+    this.#runFileBytes = 0
+    this.#schedule()
   }
 
   /** `id` is the key of a task or a resource. */
