@@ -5,6 +5,7 @@ import { SlotsExceeded } from '../api/access/user-slots.ts'
 import { mlflowError } from '../compat/mlflow/errors.ts'
 import { mlflowRoutes } from '../compat/mlflow/index.ts'
 import type { Context } from '../compat/mlflow/route.ts'
+import { userActorOf } from '../state/user-ids.ts'
 import { serve, type Served } from './testing/served.ts'
 
 let served: Served
@@ -181,4 +182,33 @@ it('matches a LIKE pattern with many wildcards in linear time', async () => {
   await create('experiments/create', { name: 'a'.repeat(400) })
   const filter = `name LIKE '${'%a'.repeat(100)}b'`
   expect((await send('ana', 'POST mlflow/experiments/search', { filter })).text).toBe('{"experiments":[]}')
+})
+
+it('does not let a team job rename a project', async () => {
+  const { world, services } = served
+  world.addTeam('crew', { ana: 'member' })
+  const [task = ''] = world.submit('team-job', { owner: 'ana', team: 'crew' })
+  const context = {
+    ...services.mlflow,
+    actor: { kind: 'task', task, workload: 'team-job', attempt: 1 },
+  } as Context
+  const open = await services
+    .resources('project')
+    .put(userActorOf(world.log.state, 'ana') ?? ana, 'open', { team: 'crew' })
+  await expect(
+    mlflowRoutes['POST mlflow/experiments/update']?.handle(
+      { experiment_id: open.number, new_name: 'next' },
+      context,
+    ),
+  ).rejects.toMatchObject({ code: 'forbidden' })
+})
+
+it('lets the event loop run between the searches of one user', async () => {
+  const context = { ...served.services.mlflow, actor: ana } as Context
+  const search = async () => mlflowRoutes['POST mlflow/experiments/search']?.handle({}, context)
+  const [first, ...others] = [search(), search(), search(), search()]
+  await first
+  expect(
+    await Promise.race([Promise.all(others), new Promise((resolve) => setImmediate(resolve, 'turn'))]),
+  ).toBe('turn')
 })

@@ -21,6 +21,8 @@ export interface KindTable<K extends KindName> {
   afterPut?(tx: Transaction, row: ResourceRow, data: object): void
   /** Throws ProblemError to refuse a change of an existing resource. `after` is undefined for a deletion. */
   checkChange?(tx: Transaction, before: ResourceRow, after: Pick<ResourceRow, 'sharing'> | undefined): void
+  /** Throws ProblemError to refuse a new spec for an existing resource. */
+  checkSpec?(tx: Transaction, before: ResourceRow, spec: SpecOf<K>): void
   /** Throws ProblemError to refuse a request to delete a resource. Deleting its owner deletes it in any case. */
   checkDelete?(tx: Transaction, row: ResourceRow): void
   /** For a kind with `status` fields: the stored status of a new resource, and the fields that the API shows. */

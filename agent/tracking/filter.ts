@@ -18,6 +18,7 @@ export interface Ordering extends Column {
 }
 
 const maxConditions = 32
+const maxPattern = 500
 const kinds = new Map<string, Column['kind']>([
   ...(['metric', 'min', 'max', 'param', 'tag', 'attribute', 'dataset'] as const).map(
     (one) => [one, one] as const,
@@ -44,6 +45,8 @@ export function parseFilter(text: string): Condition[] {
       .toUpperCase()
       .replaceAll(/\s+/g, ' ')
     const value = operator.startsWith('IS') ? null : operator.endsWith('IN') ? reader.list() : reader.value()
+    if (operator.endsWith('LIKE') && String(value).length > maxPattern)
+      throw invalidSearch(`A LIKE pattern can have at most ${maxPattern} characters.`)
     if (conditions.push({ ...column, operator, value }) > maxConditions)
       throw invalidSearch(`A filter can have at most ${maxConditions} conditions.`)
   } while (reader.take(/and\b/iy))

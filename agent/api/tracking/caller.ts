@@ -1,5 +1,6 @@
 import { type Action, type Actor, permits, ProblemError, type UserActor } from '../../../contract/index.ts'
 import { resourceTarget } from '../../state/references.ts'
+import { hasHadGuests } from '../../state/rules/sharing.ts'
 import type { ResourceRow, State, TaskRow, WorkloadRow } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { authorizeOwn } from '../access/authorize.ts'
@@ -33,13 +34,12 @@ function taskCaller(state: State, actor: Extract<Actor, { kind: 'task' }>): Call
   const [task, workload] = [state.tasks.get(actor.task), state.workloads.get(actor.workload)]
   const owner = workload && userActorOf(state, workload.owner)
   if (!task || !owner || workload.build) return undefined
-  const { spec, sharing, session, replica } = workload
-  const hasGuests = sharing?.shares.some(({ level }) => level === 'write' || level === 'admin')
+  const { spec, session, replica } = workload
   return {
     // An admin's job runs third-party code like any other, so it gets no access to other users' data.
     user: { ...owner, role: owner.role === 'admin' ? 'member' : owner.role, scopes: taskScopes },
     job: { task: { ...task, attempt: actor.attempt }, workload },
-    isConfined: [spec.team, hasGuests, session?.shared, replica].some(Boolean),
+    isConfined: [spec.team, hasHadGuests(workload), session?.shared, replica].some(Boolean),
   }
 }
 

@@ -16,6 +16,11 @@ import type { Download } from '../tree-files.ts'
 import type { RunQueries } from './queries.ts'
 import type { RunService } from './runs.ts'
 
+interface Incoming {
+  readonly owner: string
+  bytes: number
+}
+
 const Cursor = z.strictObject({ after: z.string() })
 
 /** The files of runs and logged models, which MLflow calls artifacts. Paths must be valid for `ArtifactPath`. */
@@ -24,6 +29,8 @@ export class RunFiles {
   readonly #runs: RunService
   readonly #queries: RunQueries
   readonly #uploads = new UserSlots(limits.uploadsPerUser, 'uploads in progress on one agent', 256)
+  /** The bytes that each upload in progress has received. */
+  readonly #incoming = new Set<Incoming>()
 
   constructor(deps: ServiceDeps, runs: RunService, queries: RunQueries) {
     this.#deps = deps
@@ -73,12 +80,15 @@ export class RunFiles {
     const { blobs, space, maxUpload = 64 * 1024 ** 3 } = this.#deps
     const caller = this.#runs.writer(actor)
     const { id, owner } = await this.#runs.find(caller, ref, 'write')
-    await this.#uploads.run(caller.user, async () => {
+    const incoming = { owner, bytes: 0 }
+    const store = async () => {
+      this.#incoming.add(incoming)
       await waitForSpace(space, spacePatienceMs)
-      const { sha256, bytes } = await blobs.put(limited(body, maxUpload, await this.#quotaCheck(owner)))
+      const { sha256, bytes } = await blobs.put(limited(body, maxUpload, await this.#quotaCheck(incoming)))
       const holders = await copied(this.#deps, sha256, bytes)
       await this.#runs.write(caller, { type: 'put_file', id, file: { path, sha256, bytes, holders } })
-    })
+    }
+    await this.#uploads.run(caller.user, store).finally(() => this.#incoming.delete(incoming))
   }
 
   /** Deletes a file or a directory. "" is the top of the run. */
@@ -119,13 +129,19 @@ export class RunFiles {
     }
   }
 
-  /** The usage in the state is a few seconds old, so the check adds what has been stored since. */
-  async #quotaCheck(owner: string): Promise<(bytes: number) => void> {
+  /** The usage in the state is a few seconds old, so the check adds what has been stored or received since. */
+  async #quotaCheck(incoming: Incoming): Promise<(bytes: number) => void> {
+    const { owner } = incoming
     const { cluster, tracking } = this.#deps
     const current = new Map(await tracking.read('usage')).get(owner) ?? 0
     return (bytes) => {
+      incoming.bytes = bytes
+      const received = [...this.#incoming].reduce(
+        (sum, one) => sum + (one.owner === owner ? one.bytes : 0),
+        0,
+      )
       const published = trackingOf(cluster.state()).usage.find(([user]) => user === owner)?.[1] ?? 0
-      checkStorage(cluster.state(), owner, Math.max(0, current - published) + bytes)
+      checkStorage(cluster.state(), owner, Math.max(0, current - published) + received)
     }
   }
 }

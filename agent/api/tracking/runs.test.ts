@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { Actor, UserActor } from '../../../contract/index.ts'
 import { type RunData, RunSearch } from '../../../contract/tracking/run.ts'
 import { storageOf } from '../../state/rules/storage.ts'
@@ -7,6 +7,7 @@ import { endRuns, publishUsage, purgeRuns } from '../../tracking/maintenance.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { createServices, type Services } from '../index.ts'
 import { admin, World } from '../testing/world.ts'
+import { ensureProject } from './projects.ts'
 
 const ana: UserActor = { kind: 'user', name: 'ana', role: 'member' }
 const bob: UserActor = { ...ana, name: 'bob' }
@@ -156,4 +157,71 @@ it('retains a deleted run for 30 days', async () => {
   expect(await names({ deleted: true })).toBe('a')
   await purgeRuns(world.cluster, store, world.now + 31 * 86_400_000)
   expect(await names({ deleted: true })).toBe('')
+})
+
+describe('a hostile member', () => {
+  const shares = [{ with: 'user:bob', level: 'write' as const }]
+  const share = () => api.resources('project').share(ana, 'vision', { visibility: 'private', shares })
+
+  it("cannot capture the owner's later runs by renaming a shared project", async () => {
+    await logged('a')
+    await share()
+    await api.resources('project').put(bob, 'ana/vision', { tags: { task: 'vision' } })
+    await refused(api.resources('project').put(bob, 'ana/vision', { title: 'default' }), 'forbidden')
+  })
+
+  it("gains nothing with a task's token when the job is no longer shared", async () => {
+    const id = await logged('a')
+    const task = taskOf('exp-1', { sharing: { visibility: 'private', shares } })
+    world.log.propose(
+      { type: 'workload.share', id: 'exp-1', sharing: { visibility: 'private', shares: [] } },
+      ana,
+    )
+    await refused(api.runs.get(task, id), 'not_found')
+  })
+
+  it('cannot purge a logged model in a private project through its run', async () => {
+    const [source_run, caller] = [await logged('a'), api.runs.writer(ana)]
+    const project = await ensureProject(api.mlflow.deps, caller, 'private')
+    const id = await api.runs.start(caller, project, { kind: 'model', source_run })
+    await share()
+    await api.runs.purge(bob, source_run)
+    expect(await api.runs.load(caller, id)).toMatchObject({ id })
+  })
+
+  it('cannot read a run with a token that may only log', async () => {
+    const id = await logged('a', { params: { lr: '1' } })
+    const run = await api.runs.edit({ ...ana, scopes: ['project:log'] }, id, {})
+    expect(run.params).toEqual({})
+  })
+
+  it('cannot exceed the quota with parallel uploads', async () => {
+    const id = await logged('a')
+    world.log.propose(
+      { type: 'quota.put', subject: 'user:ana', change: { limits: { storage: 10_000 } } },
+      admin,
+    )
+    await Promise.allSettled(['a', 'b', 'c', 'd'].map((name) => upload(id, name, name.repeat(4000))))
+    expect((await store.read('header', id))?.file_bytes).toBeLessThan(10_000)
+  })
+
+  it("cannot occupy the writer's thread by reading a large run", async () => {
+    const id = await logged('a', {
+      metrics: Array.from({ length: 1000 }, (_, step) => ({ key: `k${step}`, value: 1, step, time: 1 })),
+    })
+    const read = vi.spyOn(store, 'read')
+    expect(Object.keys((await api.runs.get(ana, id)).metrics)).toHaveLength(1000)
+    expect(read).not.toHaveBeenCalledWith('run', id)
+  })
+
+  it('cannot evade the time limit of a search with the datasets of one run', async () => {
+    const datasets = Array.from({ length: 50 }, (_, at) => ['dataset', `d${at}`, '{"name":"a"}'] as const)
+    await api.runs.append(api.runs.writer(ana), await logged('a'), [], datasets)
+    let now = performance.now()
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => (now += 1000))
+    await refused(
+      names({ filter: "datasets.name LIKE '%b'" }).finally(() => clock.mockRestore()),
+      'too_large',
+    )
+  })
 })

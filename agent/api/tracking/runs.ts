@@ -1,5 +1,5 @@
 import { hash, randomUUID } from 'node:crypto'
-import { type Actor, isFinal, ProblemError } from '../../../contract/index.ts'
+import { type Actor, isFinal, limits, permits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Run, RunData, RunInput, RunPatch } from '../../../contract/tracking/run.ts'
 import { projectByNumber, type ProjectRow } from '../../state/projects.ts'
@@ -7,7 +7,8 @@ import { resourceTarget } from '../../state/references.ts'
 import type { Field, NewRun, RunChange, TaskRow, TrackingWrite } from '../../state/state.ts'
 import { encodePoints, type Point } from '../../tracking/points.ts'
 import type { RunHeader, StoredRun } from '../../tracking/sqlite/runs.ts'
-import { authorize, mayKnowResource } from '../access/authorize.ts'
+import { authorize, mayKnowResource, ownTarget } from '../access/authorize.ts'
+import { UserSlots } from '../access/user-slots.ts'
 import type { AuditService } from '../cluster/audit.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Caller, callerOf, reaches } from './caller.ts'
@@ -20,10 +21,19 @@ type RunStart = {
   readonly [K in 'id' | 'kind' | 'name' | 'status' | 'start_time' | 'source_run']?: NewRun[K] | undefined
 }
 
+/** Reading a run with more bytes of fields than this would delay the writes of all users. */
+const largeRunBytes = 128 * 1024
+
 const idFrom = (...parts: string[]) => hash('sha256', JSON.stringify(parts)).slice(0, 32)
 const notFound = (id: string) => new ProblemError('not_found', `Run ${id.slice(0, 100)} not found.`)
 const fieldsOf = (kind: Field[0], values: Record<string, string | null> = {}) =>
   Object.entries(values).map(([key, value]): Field => [kind, key, value])
+
+/** Removes the content of a run for a token that may only log, because changes are answered with the run. */
+export const redacted = ({ user }: Caller, run: StoredRun): StoredRun =>
+  permits(user, 'project:read', ownTarget(user))
+    ? run
+    : { ...run, job: null, fields: [], metrics: [], models: [] }
 
 /**
  * Creates, reads and changes single runs. The methods that take a `Caller` also work on logged models. A run that the
@@ -33,6 +43,7 @@ export class RunService {
   readonly #deps: ServiceDeps
   readonly #audit: AuditService
   readonly #now: () => number
+  readonly #largeReads = new UserSlots(1, 'large runs being read on one agent', limits.waitingRequestsPerUser)
 
   constructor(deps: ServiceDeps, audit: AuditService) {
     this.#deps = deps
@@ -166,7 +177,11 @@ export class RunService {
 
   /** Returns a run with its fields and the summaries of its metrics. */
   async load(caller: Caller, ref: string): Promise<StoredRun> {
-    const run = await this.#deps.tracking.read('run', (await this.find(caller, ref, 'read')).id)
+    const { tracking } = this.#deps
+    const { id, field_bytes } = await this.find(caller, ref, 'read')
+    const run = await (field_bytes > largeRunBytes
+      ? this.#largeReads.run(caller.user, () => tracking.read('largeRun', id))
+      : tracking.read('run', id))
     if (!run) throw notFound(ref)
     return run
   }
@@ -214,6 +229,6 @@ export class RunService {
   async #view(caller: Caller, id: string): Promise<Run> {
     const run = await this.load(caller, id)
     if (run.kind !== 'run') throw notFound(id)
-    return runView(this.#deps.cluster.state(), run)
+    return runView(this.#deps.cluster.state(), redacted(caller, run))
   }
 }

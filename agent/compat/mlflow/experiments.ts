@@ -17,7 +17,7 @@ import { resourceTarget } from '../../state/references.ts'
 import { notFound } from './errors.ts'
 import { ExperimentId, Key, list, searchFields, Tag, Title, toPairs, toRecord, View } from './fields.ts'
 import { type Context, parse, retrying, route } from './route.ts'
-import { search } from './search.ts'
+import { search, searchRoute } from './search.ts'
 
 /** Looks up a project that the caller can see. ID 0 is the task's project, or else the caller's default project. */
 export function visibleProject({ deps, caller }: Context, id: number): ProjectRow | undefined {
@@ -71,7 +71,7 @@ const setArchived = (archived: boolean) =>
     }),
   )
 
-const searchExperiments = route(
+const searchExperiments = searchRoute(
   'project:read',
   { ...searchFields, view_type: View },
   (query, { deps, caller }) => {
@@ -128,11 +128,10 @@ export const experimentRoutes = {
     { ...id, new_name: Title },
     ({ experiment_id, new_name: title }, context) =>
       update(context, experiment_id, (row) => {
-        // Another user could otherwise redirect the owner's runs from a private project to the shared one.
-        if (row.owner !== context.caller.user.name)
+        if (context.caller.isConfined)
           throw new ProblemError(
             'forbidden',
-            `Permission denied: only its owner can rename project ${row.id}.`,
+            'Permission denied: a shared or team job cannot rename a project.',
           )
         const other = projectTitled(context.deps.cluster.state(), context.caller, title)
         if (other && other.id !== row.id)

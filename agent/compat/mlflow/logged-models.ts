@@ -1,6 +1,7 @@
 // In MLflow 3, `log_model` creates a logged model. It is stored like a run, and is not in the registry until registered.
 import { z } from 'zod'
 import { line } from '../../../contract/index.ts'
+import { redacted } from '../../api/tracking/runs.ts'
 import { type Column, parseFilter, parseOrdering } from '../../tracking/filter.ts'
 import { notFound } from './errors.ts'
 import { findProject, visibleProject } from './experiments.ts'
@@ -21,7 +22,7 @@ const Order = z.object({
 async function get({ runs, caller }: Context, id: string, allowsDeleted = false) {
   const model = await runs.load(caller, id)
   if (model.deleted_at !== null && !allowsDeleted) throw notFound(`Logged model ${id}`)
-  return { model: loggedModelView(model) }
+  return { model: loggedModelView(redacted(caller, model)) }
 }
 
 function asRunColumn<T extends Column>(column: T): T {

@@ -11,7 +11,7 @@ import { integer, list, searchFields, Tag, Title, toRecord } from './fields.ts'
 import { locate, type Location, Path, versionUri } from './locations.ts'
 import { findModel, readableModels, Stage, versionView } from './registered-models.ts'
 import { type Context, parse, route } from './route.ts'
-import { search } from './search.ts'
+import { search, searchRoute } from './search.ts'
 
 const ref = { name: Title, version: integer() }
 const aliasRef = { name: Title, alias: line(255) }
@@ -117,7 +117,7 @@ export const modelVersionRoutes = {
     )
   }),
 
-  'GET mlflow/model-versions/search': route('model:read', searchFields, (query, context) => {
+  'GET mlflow/model-versions/search': searchRoute('model:read', searchFields, (query, context) => {
     const { items, next_page_token } = search(
       readableModels(context).flatMap((row) =>
         row.status.versions.map((one) => versionView(context.caller, row, one)),

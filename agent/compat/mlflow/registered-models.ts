@@ -13,7 +13,7 @@ import { invalid } from './errors.ts'
 import { list, searchFields, Tag, Title, toPairs, toRecord } from './fields.ts'
 import { versionUri } from './locations.ts'
 import { type Context, parse, retrying, route } from './route.ts'
-import { promptTag, search } from './search.ts'
+import { promptTag, search, searchRoute } from './search.ts'
 
 export const Stage = z
   .string()
@@ -176,7 +176,7 @@ export const registeredModelRoutes = {
     ({ name, key }, context) => update(context, name, ({ tags: { [key]: _, ...tags } }) => ({ tags })),
   ),
 
-  'GET mlflow/registered-models/search': route('model:read', searchFields, (query, context) => {
+  'GET mlflow/registered-models/search': searchRoute('model:read', searchFields, (query, context) => {
     const { items, next_page_token } = search(
       readableModels(context).map((row) => modelView(context.caller, row)),
       query,

@@ -1,10 +1,12 @@
 // Searches projects and models, which are in memory. Runs are searched in their database.
 import { z } from 'zod'
-import { ProblemError } from '../../../contract/index.ts'
+import { limits, ProblemError } from '../../../contract/index.ts'
+import { UserSlots } from '../../api/access/user-slots.ts'
 import { readToken, writeToken } from '../../api/paging.ts'
 import { type Column, type Condition, parseFilter, parseOrdering } from '../../tracking/filter.ts'
 import { invalid } from './errors.ts'
 import type { Pair, searchFields } from './fields.ts'
+import { route } from './route.ts'
 
 type Value = string | number | undefined
 type Tagged = { readonly tags: readonly Pair[] }
@@ -14,6 +16,19 @@ type Attributes<T> = Readonly<Record<string, (item: T) => Value>>
 export const promptTag = 'mlflow.prompt.is_prompt'
 const Cursor = z.strictObject({ offset: z.int().min(0) })
 const timeLimitMs = 250
+const turns = new UserSlots(1, 'searches in progress on one agent', limits.waitingRequestsPerUser)
+
+/** Like `route`, for a handler that blocks the event loop. Each user gets at most a fifth of the loop's time. */
+export const searchRoute: typeof route = (access, shape, handle) =>
+  route(access, shape, async (input, context) => {
+    const release = await turns.wait(context.caller.user)
+    const began = performance.now()
+    try {
+      return handle(input, context)
+    } finally {
+      setTimeout(release, 4 * (performance.now() - began))
+    }
+  })
 
 /** Returns a page of the matching items. `ties` follows the query's order. Throws ProblemError `invalid_request`. */
 export function search<T extends Tagged>(
@@ -22,16 +37,20 @@ export function search<T extends Tagged>(
   attributes: Attributes<T>,
   ties: readonly string[],
 ) {
-  const tests = parseFilter(query.filter).map((one) => ({ read: reader(one, attributes), test: testOf(one) }))
+  const deadline = performance.now() + timeLimitMs
+  const timedReader = (column: Column) => {
+    const read = reader(column, attributes)
+    return (item: T) => {
+      if (performance.now() < deadline) return read(item)
+      throw new ProblemError('too_large', 'The search took too long.', { hint: 'Use a simpler filter.' })
+    }
+  }
+  const tests = parseFilter(query.filter).map((one) => ({ read: timedReader(one), test: testOf(one) }))
   const order = [...query.order_by, ...ties].map(parseOrdering).map((one) => {
-    const read = reader(one, attributes)
+    const read = one.kind === 'tag' ? timedReader(one) : reader(one, attributes)
     return (a: T, b: T) => compare(read(a) ?? '', read(b) ?? '') * (one.descending ? -1 : 1)
   })
-  const deadline = performance.now() + timeLimitMs
-  const found = all.filter((item) => {
-    if (performance.now() < deadline) return tests.every(({ read, test }) => test(read(item)))
-    throw new ProblemError('too_large', 'The search took too long.', { hint: 'Use a simpler filter.' })
-  })
+  const found = all.filter((item) => tests.every(({ read, test }) => test(read(item))))
   found.sort((a, b) => order.reduce((result, next) => result || next(a, b), 0))
   const start = readToken(Cursor, query.page_token)?.offset ?? 0
   const end = start + query.max_results
@@ -77,7 +96,6 @@ function testOf({ kind, key, operator, value: wanted }: Condition): (value: Valu
 
 /** Finds the parts between the "%" one after the other. One regular expression could take exponential time. */
 function like(pattern: string, ignoresCase: boolean): (value: Value) => boolean {
-  if (pattern.length > 500) throw invalid('A LIKE pattern can have at most 500 characters.', 'Shorten it.')
   const parts = `^${pattern.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&').replaceAll('_', '.')}$`
     .split('%')
     .map((part) => new RegExp(part, ignoresCase ? 'gisu' : 'gsu'))

@@ -44,6 +44,8 @@ export interface WorkloadRow extends Versioned {
   readonly nominated?: Nomination | null
   /** Absent: seen by its team, if it has one. */
   readonly sharing?: Sharing
+  /** Set if an earlier sharing let other users open a shell. They may still have the token of a task. */
+  readonly had_guests?: true
   /** When it was preempted, the newest last; of an array, when any of its tasks was. */
   readonly preempted?: readonly string[]
   /** Entry by which it came back from the archive: it stays for a while. */

@@ -43,6 +43,7 @@ function putSpec(tx: Transaction, command: Of<'resource.put'>): void {
       hint: 'Try again.',
     })
   if (before) tableOf(kind).checkChange?.(tx, before, before)
+  if (before) tableOf(kind).checkSpec?.(tx, before, spec)
   const refs = tableOf(kind).refs(spec)
   for (const ref of refs) checkExists(tx, ref)
   const earlier = before && kinds[kind].versioned ? [versionOf(before), ...before.past] : []

@@ -9,6 +9,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { fieldError, type Invalid, invalid } from '../../../contract/messages/validation.ts'
 import type { UserCommand } from '../commands/users.ts'
+import type { WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { workloadVersion, tasksOf, workloadEvent } from './status.ts'
 import { userActorOf } from '../user-ids.ts'
@@ -16,6 +17,10 @@ import { sharingOf } from '../visibility.ts'
 import { checkVersion } from './versions.ts'
 
 type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
+
+/** Whether a share has ever let another user open a shell in the workload's tasks. */
+export const hasHadGuests = ({ had_guests, sharing }: WorkloadRow): boolean =>
+  had_guests ?? !!sharing?.shares.some(({ level }) => level === 'write' || level === 'admin')
 
 export function shareWorkload(tx: Transaction, { id, sharing, if_version }: Of<'workload.share'>): void {
   const row = tx.getOrThrow('workloads', id, 'workload')
@@ -31,7 +36,7 @@ export function shareWorkload(tx: Transaction, { id, sharing, if_version }: Of<'
     })
   checkSharing(tx, sharing, row.spec.team)
   if (JSON.stringify(row.sharing) === JSON.stringify(sharing)) return
-  tx.put('workloads', id, { ...row, sharing })
+  tx.put('workloads', id, { ...row, sharing, ...(hasHadGuests(row) && { had_guests: true }) })
   workloadEvent(
     tx,
     row,

@@ -31,6 +31,8 @@ const operations = {
 
   header: headerOf,
   run: runOf,
+  /** Like `run`, but on the thread for queries. */
+  largeRun: runOf,
   search,
   file: byId(fileOf),
   files: byId(filesIn),

@@ -91,7 +91,8 @@ function locate({ kind, key }: Column, bind: Bind) {
   if (kind === 'dataset') {
     if (!['name', 'digest', 'context'].includes(key))
       throw invalidSearch('A dataset can be searched by name, digest or context.')
-    const select = (sql: string) => from("fields WHERE kind = 'dataset'")(`max(${sql})`)
+    // A run can have thousands of datasets.
+    const select = (sql: string) => from("fields WHERE kind = 'dataset' AND check_time()")(`max(${sql})`)
     return { value: `value ->> '${key}'`, isNumber: false, select }
   }
   if (kind === 'param' || kind === 'tag')

@@ -26,7 +26,7 @@ export const seriesOf = (db: Connection, run: number, key: string) =>
   db.get<SeriesRow>('SELECT * FROM series WHERE run = ? AND key = ?', run, key)
 
 const pointsIn = (db: Connection, chunk: number): Point[] =>
-  db.column<Uint8Array>('SELECT points FROM chunks WHERE n = ?', chunk).flatMap(unpackPoints)
+  unpackPoints(db.column<Uint8Array>('SELECT points FROM chunks WHERE n = ?', chunk)[0] as Uint8Array)
 
 function boundsOf(points: readonly Point[]) {
   let [minStep, maxStep, minTime, maxTime, min, max] = [Infinity, -Infinity, Infinity, -Infinity, NaN, NaN]
@@ -74,11 +74,25 @@ function withoutStored(db: Connection, series: SeriesRow, points: Point[]): Poin
      ORDER BY n DESC LIMIT ${comparedChunks}`,
     ...[series.n, minTime, maxTime, minStep, maxStep],
   )
-  const steps = new Set(points.map(([step]) => step))
-  const stored = new Set(
-    chunks.flatMap((n) => pointsIn(db, n).filter(([step]) => steps.has(step))).map(String),
-  )
-  return points.filter((point) => !stored.has(String(point)))
+  const stored = new Uint8Array(points.length)
+  for (const n of chunks)
+    for (const point of pointsIn(db, n)) {
+      const at = indexOf(points, point)
+      if (at >= 0) stored[at] = 1
+    }
+  return points.filter((_, at) => !stored[at])
+}
+
+/** Finds a point among points in the order of `byStep`. Returns -1 if it is missing. */
+function indexOf(sorted: readonly Point[], point: Point): number {
+  for (let low = 0, high = sorted.length; low < high;) {
+    const middle = (low + high) >> 1
+    const order = byStep(point, sorted[middle] as Point)
+    if (!order) return middle
+    if (order < 0) high = middle
+    else low = middle + 1
+  }
+  return -1
 }
 
 function addChunk(db: Connection, series: number, added: Point[]): void {

@@ -123,7 +123,8 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
 
   purge(db, { id }) {
     const purged = db.all<RunHeader>(
-      `DELETE FROM runs WHERE id = ?1 OR source_run = ?1 AND owner = (SELECT owner FROM runs WHERE id = ?1)
+      `DELETE FROM runs WHERE id = ?1
+         OR source_run = ?1 AND (owner, project) = (SELECT owner, project FROM runs WHERE id = ?1)
        RETURNING owner, field_bytes, data_bytes, file_bytes`,
       id,
     )
