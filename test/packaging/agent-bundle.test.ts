@@ -123,6 +123,8 @@ describe('the agent as a bundle', () => {
       `cd "${code}" && exec "${submarine}" run --cpu 0.1 --memory 64Mi -- sh say.sh`,
     ])
     expect(ended).toMatchObject({ code: 7, out: expect.stringContaining('from the bundle') })
+    // The run database has worker threads, which load a file of their own.
+    expect(await run(submarine, ['runs', 'list'])).toMatchObject({ code: 0 })
     const page = await fetch(url)
     expect(page.status).toBe(200)
     expect(await page.text()).toContain('<script type="module"')

@@ -60,7 +60,7 @@ export function runRoute<Shape extends z.ZodRawShape>(
   shape: Shape,
   handle: (id: string, input: z.output<z.ZodObject<Shape>>, context: Context) => unknown,
 ): MlflowRoute {
-  return route(access, { ...shape, ...RunRef.shape }, (input, context) => {
+  return route<Shape>(access, { ...shape, ...RunRef.shape }, (input, context) => {
     const { run_uuid, run_id = run_uuid } = input as z.output<typeof RunRef>
     if (!run_id) throw invalid('No run specified.', 'Set run_id.')
     if (run_id.startsWith('m-')) throw notFound(`Run ${run_id}`)
