@@ -31,9 +31,9 @@ test(
     )
     expect(theirs).toHaveLength(23)
     expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(theirs))
-    expect(log.mock.calls.map(([, , , params]) => params).filter(Boolean)).toEqual([
-      { lr: '0.1', net: 'mlp' },
-    ])
+    expect(log.mock.calls.map(([, , , params]) => params).filter(Boolean)).toEqual(
+      Array(2).fill({ lr: '0.1', net: 'mlp' }),
+    )
     expect(notes).toEqual([expect.stringMatching(/output\/corrupt\/.* is corrupt/)])
   },
 )
