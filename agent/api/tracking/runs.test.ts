@@ -87,6 +87,13 @@ it('stores nothing of a request that changes a parameter', async () => {
   expect([params, metrics]).toEqual([{ lr: '1' }, {}])
 })
 
+it('doubles no point when one of many processes that log the same steps retries', async () => {
+  const ofRank = (rank: number) => ({ metrics: loss(...Array<number>(100).fill(rank)) })
+  const id = await logged('a')
+  for (const rank of [...Array(50).keys(), 0]) await api.runs.log(ana, id, ofRank(rank))
+  expect((await api.runs.get(ana, id)).metrics['loss']?.count).toBe(5000)
+})
+
 it('lets a user with the level run log only their own runs', async () => {
   const id = await logged('a')
   expect(await names({}, bob)).toBe('')

@@ -30,6 +30,7 @@ const schema = `
     n INTEGER PRIMARY KEY, series INT REFERENCES series ON DELETE CASCADE,
     min_step INT, max_step INT, min_time INT, max_time INT, extremes BLOB, points BLOB);
   CREATE INDEX IF NOT EXISTS chunks_by_time ON chunks (series, max_time, max_step, min_time, min_step);
+  CREATE TABLE IF NOT EXISTS recent_writes (n INTEGER PRIMARY KEY, digest BLOB UNIQUE);
   CREATE TABLE IF NOT EXISTS files (
     run INT REFERENCES runs ON DELETE CASCADE, path TEXT, sha256 TEXT, bytes INT, holders TEXT,
     PRIMARY KEY (run, path)) WITHOUT ROWID;

@@ -1,4 +1,5 @@
 // Every node applies the same writes in the same order, so nothing here may depend on the node or its clock.
+import { hash } from 'node:crypto'
 import { limits } from '../../../contract/api/limits.ts'
 import { type ProblemBody, ProblemError } from '../../../contract/api/problem.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
@@ -17,6 +18,7 @@ const nameTag = 'mlflow.runName'
 /** The approximate size in bytes of a row and its index entries, without its texts. */
 const rowBytes = 200
 const sizeOf = (text: string) => rowBytes + Buffer.byteLength(text)
+const rememberedWrites = 500_000
 
 /** Applies batches. Returns the problem of each write, or null if it succeeded. Throws if the disk fails. */
 export function applyBatches(db: Connection, batches: readonly TrackingBatchRow[]): (ProblemBody | null)[][] {
@@ -70,7 +72,7 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
   log(db, { id, fields, series }) {
     const run = active(db, id)
     const sizes = { field_bytes: setFields(db, run, fields), data_bytes: 0 }
-    for (const [key, points] of series) {
+    for (const [key, points] of isRetry(db, id, series) ? [] : series) {
       const { added, isNew } = appendPoints(db, run.n, key, decodePoints(points))
       sizes.data_bytes += added * pointBytes
       if (isNew) sizes.field_bytes += sizeOf(key)
@@ -134,6 +136,15 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
   stale() {
     throw new ProblemError('stale_attempt', 'This attempt of the task is no longer running.')
   },
+}
+
+/** Recognizes points that were sent before, even if their chunks are too many for `appendPoints` to compare. */
+function isRetry(db: Connection, id: string, series: Of<'log'>['series']): boolean {
+  if (!series.length) return false
+  const digest = hash('sha256', JSON.stringify([id, series]), 'buffer').subarray(0, 16)
+  const [n] = db.column<number>('INSERT OR IGNORE INTO recent_writes (digest) VALUES (?) RETURNING n', digest)
+  if (n) db.run('DELETE FROM recent_writes WHERE n = ?', n - rememberedWrites)
+  return !n
 }
 
 function existing(db: Connection, id: string): RunHeader {
