@@ -100,7 +100,7 @@ describe('kill -9', () => {
     const logged = await here
       .client()
       .call('experiments.log_metrics', { params: { experiment: running.id }, body: { points } })
-    expect(logged).toEqual({ accepted: 20, copies: 2 })
+    expect(logged).toEqual({ accepted: 20 })
     const upload = Buffer.from('some code '.repeat(100_000))
     const response = await here.client().raw('blobs.create', {}, upload)
     expect(await response.json()).toMatchObject({
