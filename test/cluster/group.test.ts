@@ -79,7 +79,7 @@ describe('three agents', () => {
     })
     const log = await lab.logOf(id)
     expect(log[0]).toBe(`hello from ${id}-worker-0`)
-    expect(JSON.parse(log[1] ?? '')).toEqual({ accepted: 6, copies: 2 })
+    expect(JSON.parse(log[1] ?? '')).toEqual({ accepted: 6 })
     const { series } = await lab.client().call('experiments.metrics', { params: { experiment: id } })
     expect(series.map(({ key, points }) => [key, points.map(([step, value]) => [step, value])])).toEqual([
       [

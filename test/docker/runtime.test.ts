@@ -9,7 +9,7 @@ import pino from 'pino'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { claimFile } from '../../agent/node/docker/copier-process.ts'
 import { isAlive, type ProcessId } from '../../agent/node/process/proc.ts'
-import { DockerEngine } from '../../agent/node/docker/engine.ts'
+import { DockerEngine, gone } from '../../agent/node/docker/engine.ts'
 import { networkName } from '../../agent/node/docker/network.ts'
 import { DockerRuntime } from '../../agent/node/docker/runtime.ts'
 import { taskHost } from '../../agent/node/docker/spec.ts'
@@ -54,8 +54,9 @@ describe('containers on a real engine', needs.engine, () => {
     for (const name of ['code', 'output']) await mkdir(path.join(folder, name), { recursive: true })
   })
   afterEach(async () => {
+    // A runtime may still be creating or removing a network holder in the background.
     for (const { Id } of await engine.docker.listContainers({ all: true }))
-      await engine.docker.getContainer(Id).remove({ force: true })
+      await engine.docker.getContainer(Id).remove({ force: true }).catch(gone)
   })
 
   /** A runtime as an agent makes it at its start; two of them know nothing of each other. */
