@@ -102,6 +102,19 @@ export const limits = {
   /** Imports from hf:// that one user runs on one agent, and the files of one. */
   hubImportsPerUser: 2,
   hubFiles: 1000,
+  /** Datasets and `localize_artifacts` of one workload. */
+  datasetsPerWorkload: 16,
+  localizedPerWorkload: 16,
+  /** One download of code or of `localize_artifacts`, after extraction, and its files. */
+  fetchBytes: 16 * 1024 * MiB,
+  fetchFiles: 200_000,
+  /** Downloads of code that one user runs on one agent, and likewise previews and connection tests. */
+  fetchesPerUser: 2,
+  /** A preview of a dataset: entries of a directory, rows and columns of a table, and bytes read from a file. */
+  previewEntries: 1000,
+  previewRows: 100,
+  previewColumns: 200,
+  previewBytes: 32 * MiB,
   /** Shells that one user has open on one node. */
   shellsPerUser: 32,
   /** Connections that one user has open with `submarine port-forward` through one agent. */

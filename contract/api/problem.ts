@@ -79,6 +79,7 @@ export const problems = {
     'Model hub error',
     'Try again, or download the model yourself and register its directory.',
   ],
+  source_failed: [424, 'Could not read the code or data', 'Check the URL and your credentials.'],
   internal: [500, 'Internal error', 'Search the agent log for the request ID.'],
   busy: [503, 'Cluster is busy', 'Try again in a moment.'],
   no_leader: [

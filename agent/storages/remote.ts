@@ -1,0 +1,34 @@
+import type { Readable } from 'node:stream'
+import type { StorageCredentials, StorageSpec } from '../../contract/kinds/storage.ts'
+
+/** Everything that is needed to reach a storage. Without credentials, requests are anonymous. */
+export interface Connection extends StorageSpec {
+  /** The storage's ID, for messages. */
+  readonly id: string
+  readonly credentials: StorageCredentials
+}
+
+export interface RemoteFile {
+  readonly key: string
+  readonly bytes: number
+  /** Changes when the content changes: an ETag, or a modification time. */
+  readonly version: string
+}
+
+/**
+ * The files of a storage. A key is `BUCKET/PATH` for S3, `CONTAINER/PATH` for Azure, and a path without its first "/"
+ * for HDFS and NFS. Every method throws ProblemError, whose text never contains a credential: `not_found` for a missing
+ * key or bucket, and `source_failed` otherwise.
+ */
+export interface Remote {
+  /** Tests the connection and the credentials. */
+  check(): Promise<void>
+  /** Yields the file with this key, or else all files below it, in a stable order. Yields nothing if there are none. */
+  list(key: string): AsyncIterable<RemoteFile>
+  /** `range` is inclusive, and `bytes` is the size of the whole file. */
+  read(key: string, range?: { start: number; end: number }): Promise<{ bytes: number; body: Readable }>
+  /** Creates or replaces a file. A failed write leaves no partial file under the key. */
+  write(key: string, body: Readable): Promise<void>
+  /** Deleting a missing file is not an error. */
+  delete(key: string): Promise<void>
+}
