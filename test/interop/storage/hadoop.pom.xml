@@ -1,0 +1,27 @@
+<!-- The jars that hdfs.ts runs. Neither Debian nor conda-forge packages Hadoop. -->
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>submarine.test</groupId>
+  <artifactId>hadoop</artifactId>
+  <version>1</version>
+  <properties>
+    <hadoop.version>3.4.2</hadoop.version>
+  </properties>
+  <dependencies>
+    <dependency>
+      <groupId>org.apache.hadoop</groupId>
+      <artifactId>hadoop-common</artifactId>
+      <version>${hadoop.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.hadoop</groupId>
+      <artifactId>hadoop-hdfs</artifactId>
+      <version>${hadoop.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.hadoop</groupId>
+      <artifactId>hadoop-hdfs-client</artifactId>
+      <version>${hadoop.version}</version>
+    </dependency>
+  </dependencies>
+</project>
