@@ -55,6 +55,7 @@ export function taskView(state: State, row: TaskRow): Task {
     },
     log: row.log && keptView(row.log),
     ...(row.results && isFinal(row.state) ? { results: { ...row.results } } : {}),
+    ...(row.rank === undefined ? {} : { rank: row.rank }),
     ...(row.array_index === undefined ? {} : { array_index: row.array_index }),
     evict: row.evict ? { ...row.evict, reason: reasonView(row.evict.reason) } : null,
     retried: row.retried ?? 0,

@@ -2,6 +2,8 @@ import path from 'node:path'
 import { type Command, Option } from 'commander'
 import type { Experiment } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { limits } from '../../contract/api/limits.ts'
+import { type DistributedType, distributedTypes } from '../../contract/workload/distributed.ts'
 import { type ExperimentInput, parseSpec } from '../../contract/workload/spec.ts'
 import type { Connection } from '../connection/open.ts'
 import { Exit } from '../failure.ts'
@@ -18,12 +20,14 @@ import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { attachToEnd } from './attach.ts'
 import { exitOf, followToEnd } from './follow.ts'
-import { durationOption, nameOption, repeated } from './options.ts'
+import { durationOption, integerOption, nameOption, repeated } from './options.ts'
 import { schedulingOf, type SchedulingOptions, schedulingOptions } from './scheduling-options.ts'
 import { taskFieldsOf, type TaskOptions, taskOptions } from './task-options.ts'
 
 export interface RunOptions extends CommonOptions, TaskOptions, KernelOptions, SchedulingOptions {
   name?: string
+  nodes?: number
+  type?: DistributedType | 'script'
   entrypoint?: string
   workdir?: string
   user?: 'root'
@@ -47,6 +51,7 @@ const examples = `
 Examples:
   submarine run --image python:3.12 -- python train.py
   submarine run --image pytorch/pytorch --gpu 2 --memory 32Gi -- python train.py
+  submarine run --image pytorch/pytorch --nodes 2 --gpu 4 -- torchrun train.py
   submarine run --image pytorch/pytorch --gpu 1 -it -- bash
   submarine run --image python:3.12 --array 1-100%4 --detach -- python sweep.py`
 
@@ -59,6 +64,19 @@ export function runVerb(program: Command, tool: Tool): void {
     .argument('[command...]', "Command to run, with its arguments (default: the image's CMD)")
     .usage('[options] [-- CMD [ARG…]]')
   runOptions(command)
+    .optionsGroup('Distributed options:')
+    .option(
+      '--nodes <n>',
+      'Run this many workers (Spark: executors) across the nodes, each with the given CPUs, memory and GPUs',
+      integerOption(1, limits.replicasPerRole),
+    )
+    .addOption(
+      new Option(
+        '--type <type>',
+        'Framework to set up (default with --nodes: mpi for mpirun, spark for spark-submit, otherwise distributed-pytorch)',
+      ).choices([...distributedTypes, 'script']),
+    )
+    .optionsGroup('Options:')
     .addHelpText('after', examples)
     .passThroughOptions()
     .action((command: string[], options: RunOptions) => run(tool, command, options))
@@ -197,6 +215,8 @@ function specOf(terminal: Terminal, command: string[], options: RunOptions): Exp
   return {
     name: options.name ?? nameFrom(terminal.cwd),
     ...(command.length ? { command: isLine ? (command[0] ?? '') : command } : {}),
+    ...(options.nodes ? { nodes: options.nodes } : {}),
+    ...(options.type ? { type: options.type } : {}),
     ...(options.entrypoint === undefined ? {} : { entrypoint: options.entrypoint }),
     ...(options.workdir === undefined ? {} : { workdir: options.workdir }),
     ...(options.user ? { user: options.user } : {}),

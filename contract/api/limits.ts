@@ -52,6 +52,7 @@ export const limits = {
   /** The values of all placeholders in a replica's command and variables. */
   placeholderBytes: 16 * KiB,
   roles: 64,
+  replicasPerRole: 256,
   /** One user's pending and running experiments, their tasks, and their specs, descriptions and tags. */
   activeExperiments: 2000,
   activeTasks: 10_240,

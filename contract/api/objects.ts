@@ -197,10 +197,25 @@ export const Task = z
       .record(z.string(), z.number())
       .optional()
       .describe('Last value of each metric (at most 12). Set when the task has ended.'),
+    rank: z
+      .int()
+      .optional()
+      .describe(
+        'Position among the tasks of a distributed experiment, from 0. With torchrun, this is the node rank.',
+      ),
     array_index: z.int().optional().describe('Index in the task array.'),
     evict: z
       .object({
-        cause: z.enum(['preempted', 'drained', 'retry', 'idle', 'device_lost', 'reserved']),
+        cause: z.enum([
+          'preempted',
+          'drained',
+          'retry',
+          'idle',
+          'device_lost',
+          'reserved',
+          'peer_failed',
+          'completed',
+        ]),
         reason: Reason,
         grace_seconds: z.int(),
         then: z.enum(['queue', 'stop', 'fail']),

@@ -1,5 +1,6 @@
 import { formatConstraint, parseConstraint } from '../grammar/constraint.ts'
 import { scriptOf } from './command-text.ts'
+import { hasPeers } from './distributed.ts'
 import { parseArray } from './scheduling-input.ts'
 import type { Constraint, TaskArray } from './scheduling.ts'
 import type { ExperimentInput, ExperimentSpec } from './spec.ts'
@@ -22,6 +23,7 @@ export function specToInput(spec: ExperimentSpec): ExperimentInput {
     sync_interval_seconds,
     constraints,
     array,
+    network,
     roles,
     ...rest
   } = spec
@@ -41,6 +43,7 @@ export function specToInput(spec: ExperimentSpec): ExperimentInput {
     ...(sync_interval_seconds === undefined ? {} : { sync_interval: secondsText(sync_interval_seconds) }),
     ...(constraints ? { constraints: constraints.map(constraintText) } : {}),
     ...(array ? { array: arrayText(array) } : {}),
+    ...(network && !hasPeers(spec) ? { network } : {}),
     ...rest,
     ...(alone
       ? worker.replicas === 1

@@ -17,6 +17,16 @@ import { fieldErrors, type FieldError } from '../api/problem-schema.ts'
 import { pointer } from '../api/problem.ts'
 import { Architecture } from '../cluster/nodes.ts'
 import { defaultResources, Resources } from '../grammar/resources.ts'
+import {
+  distributedInput,
+  distributedTypes,
+  faultsOfDistributed,
+  hasPeers,
+  impliedRoles,
+  inferType,
+  isHelperRole,
+  topLevelRoles,
+} from './distributed.ts'
 import { faultsOfInteractive } from './interactive.ts'
 import { faultsOfInputs, outputsFields, outputsInput } from './inputs.ts'
 import { notebookCommand, notebookInput } from './notebook-job.ts'
@@ -40,7 +50,7 @@ export const experimentTypes = [
   'pipeline',
 ] as const
 /** What this version runs; the others are refused by name. */
-const supportedTypes = ['script', 'notebook'] as const
+const supportedTypes = ['script', 'notebook', ...distributedTypes] as const
 
 const EnvName = line(256).regex(/^[A-Za-z_][A-Za-z0-9_]*$/, invalid('variable'))
 const Env = z
@@ -134,7 +144,7 @@ const RoleInput = z.strictObject({
   replicas: z
     .int('expected a whole number, such as 4')
     .min(1, 'expected at least 1')
-    .max(256, 'expected at most 256')
+    .max(limits.replicasPerRole, `expected at most ${limits.replicasPerRole}`)
     .default(1),
   environment: Environment.optional(),
   resources: ResourceSpec.optional(),
@@ -192,6 +202,7 @@ const SpecInput = z.strictObject({
   ...secretsInput,
   ...volumesInput,
   models: ModelMountsInput,
+  ...distributedInput,
   roles: z
     .record(z.string().regex(/^[a-z][a-z0-9]{0,19}$/, invalid('role')), RoleInput)
     .refine((roles) => Object.keys(roles).length > 0, 'expected at least one role')
@@ -285,8 +296,12 @@ export function parseSpec(input: unknown): ParsedSpec {
         pointer: original(e.pointer, moved),
       })),
     }
-  const bytes = expandedBytes(parsed.data)
-  if (bytes <= limits.specBytes) return canonical(parsed.data, moved)
+  const faults = faultsOfDistributed(parsed.data)
+  if (faults.length) return { errors: faults.map((e) => ({ ...e, pointer: original(e.pointer, moved) })) }
+  const data = { ...parsed.data, roles: impliedRoles(parsed.data) }
+  if (data.nodes) data.placement ??= 'spread'
+  const bytes = expandedBytes(data)
+  if (bytes <= limits.specBytes) return canonical(data, moved)
   const message = `the spec is ${formatBytes(bytes)} with the command and variables of every role; the limit is ${formatBytes(limits.specBytes)}. Put large values in a file and upload it with the code`
   return { errors: [{ pointer: original('', moved), message }] }
 }
@@ -321,9 +336,8 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
     input.roles ?? { worker: {} },
   )) {
     const environment = role.environment ?? input.environment
-    const command = input.notebook
-      ? notebookCommand(input.notebook, input.parameters)
-      : (role.command ?? input.command)
+    const given = isHelperRole(input.type, name, input.roles ?? {}) ? [] : (role.command ?? input.command)
+    const command = input.notebook ? notebookCommand(input.notebook, input.parameters) : given
     const entrypoint = role.entrypoint ?? input.entrypoint ?? (input.notebook ? [] : undefined)
     const workdir = role.workdir ?? input.workdir
     // The CMD of a default image is usually a shell, which would exit at once and hide the mistake.
@@ -365,7 +379,7 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
       ...(input.interactive ? { interactive: true } : {}),
       ...(input.tensorboard && input.tensorboard !== 'disabled' ? { tensorboard: 'enabled' } : {}),
       ...scheduling(input),
-      ...containerAsks(input),
+      ...containerAsks(hasPeers({ type, roles }) ? { ...input, network: 'host' } : input),
       ...(input.inputs?.length ? { inputs: input.inputs } : {}),
       ...(input.sync_interval ? { sync_interval_seconds: input.sync_interval } : {}),
       ...secretUses(input.secrets),
@@ -483,7 +497,13 @@ function readDesignSpelling(input: unknown): DesignReading {
   readRole(spec, '')
   for (const [from, to] of Object.entries(schedulingWords)) rename(spec, '', from, to)
   if (spec.type === 'adhoc') spec.type = 'script'
-  for (const role of ['ps', 'worker', 'master'])
+  if (spec.nodes !== undefined) spec.type ??= inferType(spec.command)
+  // These roles are implied, so their errors belong to the top level.
+  if (spec.nodes !== undefined && !spec.roles)
+    moved.set('/roles/worker', prefix).set('/roles/worker/replicas', `${prefix}/nodes`)
+  if (spec.type === 'spark' && !(isObject(spec.roles) && spec.roles['driver']))
+    moved.set('/roles/driver', prefix)
+  for (const role of topLevelRoles)
     if (Object.hasOwn(spec, role)) {
       if (isObject(spec.roles) && Object.hasOwn(spec.roles, role))
         errors.push({ pointer: `${prefix}/${role}`, message: `role "${role}" is also defined under roles` })

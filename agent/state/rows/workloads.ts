@@ -135,6 +135,10 @@ export interface TaskRow extends Versioned {
   readonly gpu?: GpuNeed
   /** What shares or slices of GPUs come to in whole ones, since its newest placement. Absent: it takes whole ones. */
   readonly whole_gpus?: number
+  /** Its position among the tasks of a distributed experiment. */
+  readonly rank?: number
+  /** The TCP port that is leased to the newest attempt of a rank. */
+  readonly port?: number
   /** Its place in a task array. */
   readonly array_index?: number
   /** The boot of its node in which the attempt began. */
@@ -160,7 +164,8 @@ export interface TaskRow extends Versioned {
 }
 
 export interface Eviction {
-  readonly cause: 'preempted' | 'drained' | 'retry' | 'idle' | 'device_lost' | 'reserved'
+  readonly cause:
+    'preempted' | 'drained' | 'retry' | 'idle' | 'device_lost' | 'reserved' | 'peer_failed' | 'completed'
   readonly reason: StoredReason
   /** From SIGTERM to SIGKILL. */
   readonly grace_seconds: number
