@@ -10,6 +10,12 @@ export const shippedFiles = {
   shim: here('./node/process/shim.ts'),
   pathWalker: here('./node/mounts/walker.ts'),
   trackingWorker: here('./tracking/sqlite/worker.ts'),
+  /** The program for untrusted data: the parts of `root` that its container mounts, and its entry point in them. */
+  sandbox: {
+    root: here('..'),
+    parts: ['agent', 'contract', 'node_modules', 'package.json'],
+    entry: 'agent/sandbox/program/main.ts',
+  },
   pythonServer: here('../resources/serving/model_server.py'),
   /** The scripts that every container gets. */
   tools: here('../resources/tools'),

@@ -28,7 +28,7 @@ import { quotaVerbs } from './verbs/quota.ts'
 import { reservationVerbs } from './verbs/reservation.ts'
 import { serveVerb } from './verbs/serve.ts'
 import { sshVerb } from './verbs/ssh.ts'
-import { storageVerbs } from './verbs/storage.ts'
+import { sqlVerb } from './verbs/sql.ts'
 import { teamVerbs } from './verbs/team.ts'
 import { tokenVerbs } from './verbs/token.ts'
 import { upgradeVerbs } from './verbs/upgrade.ts'
@@ -90,6 +90,7 @@ export function createProgram(tool: Tool, version: string): Command {
   program.commandsGroup('Workload commands:')
   runVerb(program, tool)
   serveVerb(program, tool)
+  sqlVerb(program, tool)
   shortcutVerbs(program, tool)
   cpVerb(program, tool)
   portForwardVerb(program, tool)
@@ -111,7 +112,6 @@ export function createProgram(tool: Tool, version: string): Command {
   quotaVerbs(program, tool)
   reservationVerbs(program, tool)
   usageVerbs(program, tool)
-  storageVerbs(program, tool)
   program.commandsGroup('Access commands:')
   userVerbs(program, tool)
   teamVerbs(program, tool)

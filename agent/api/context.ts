@@ -20,6 +20,7 @@ import type { openBaseImage } from './images/base-image.ts'
 import type { RunIn } from './shells/sessions.ts'
 import type { Submitter } from '../submitters/submitter.ts'
 import type { LiveEventFiles } from '../node/tfevents/live.ts'
+import type { Sandboxes } from './data/sandboxes.ts'
 
 /** The dependencies of the services. Tests pass doubles. */
 export interface ServiceDeps {
@@ -29,6 +30,7 @@ export interface ServiceDeps {
   readonly tracking: TrackingStore
   readonly space: Space
   readonly submitter: Submitter
+  readonly sandboxes: Sandboxes
   /** Checks a password. Without a hash (unknown user), it takes the same time and returns false. */
   readonly verifyPassword: (password: string, hashed: string | undefined) => Promise<boolean>
   readonly hashPassword: (password: string) => Promise<string>

@@ -54,6 +54,9 @@ import { createUpgrade, type UpgradeService } from './cluster/upgrade.ts'
 import { createUsage, type UsageService } from './cluster/usage.ts'
 import { createUsers, type UserService } from './users/users.ts'
 import { Watch, type WatchService } from './watch.ts'
+import { DatasetService } from '../kinds/dataset/api.ts'
+import { StorageLogins } from '../kinds/storage/api.ts'
+import { DownloadService } from './data/downloads.ts'
 
 export type { Consistency, ServiceDeps } from './context.ts'
 
@@ -100,6 +103,9 @@ export interface Services {
   readonly models: ModelService
   readonly hubImports: HubImports
   readonly volumes: VolumeService
+  readonly datasets: DatasetService
+  readonly storageLogins: StorageLogins
+  readonly downloads: DownloadService
   readonly endpoints: EndpointService
   resources<K extends KindName>(kind: K): ResourceService<K>
   readonly shells: ShellService
@@ -122,7 +128,12 @@ export function createServices(deps: ServiceDeps): Services {
   const [images, blobs, experiments] = [createImages(deps), createBlobs(deps), createExperiments(deps)]
   const endpoints = new EndpointService(deps)
   const notebooks = new NotebookService(deps)
-  const specialized: Partial<Record<KindName, unknown>> = { endpoint: endpoints, notebook: notebooks }
+  const [datasets, downloads] = [new DatasetService(deps), new DownloadService(deps)]
+  const specialized: Partial<Record<KindName, unknown>> = {
+    endpoint: endpoints,
+    notebook: notebooks,
+    dataset: datasets,
+  }
   const imageUploads = new ImageUploads(deps, images)
   const hubImports = new HubImports(deps, blobs)
   const runs = new RunService(deps, audit)
@@ -172,6 +183,9 @@ export function createServices(deps: ServiceDeps): Services {
     mlflow: { deps, runs, runQueries, runFiles, models },
     hubImports,
     volumes: new VolumeService(deps),
+    datasets,
+    storageLogins: new StorageLogins(deps),
+    downloads,
     endpoints,
     resources: <K extends KindName>(kind: K) =>
       (specialized[kind] ?? new ResourceService(deps, kind)) as ResourceService<K>,
@@ -188,6 +202,7 @@ export function createServices(deps: ServiceDeps): Services {
       use.close()
       imageUploads.close()
       hubImports.close()
+      downloads.close()
       audit.close()
     },
   }

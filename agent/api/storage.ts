@@ -87,7 +87,7 @@ async function prune(cluster: Cluster, actor: Actor, user: string): Promise<Prun
   for await (const {
     workload: { spec, owner },
   } of allWorkloads(cluster))
-    if (spec.code) code.push([spec.code.upload, owner])
+    if (spec.code?.upload) code.push([spec.code.upload, owner])
   const users = usersOfUploads(state, code)
   const unused = [...state.blobs]
     .filter(([sha256, row]) => payersOf(row).includes(user) && !users.get(sha256)?.has(user))

@@ -20,6 +20,7 @@ import type { BlobStores } from './blob-stores.ts'
 import type { Stores } from './stores.ts'
 import { releaseKey } from './upgrade.ts'
 import type { Wire } from './peers.ts'
+import { Sandboxes } from '../api/data/sandboxes.ts'
 
 /** Creates the agent's Prometheus monitor. */
 export function openMonitor(
@@ -49,7 +50,7 @@ export async function openApi(
   wire: Wire,
   { cluster, admission, backups, sealer, rotation, authority, demand, tracking }: Core,
   kept: BlobStores,
-  { runtimes, load, images, syncNow, liveEventFiles, connect }: Host,
+  { runtimes, load, images, sandbox, syncNow, liveEventFiles, connect }: Host,
   monitor: Monitor,
   meter: UsageMeter,
 ) {
@@ -72,6 +73,7 @@ export async function openApi(
     tracking,
     space,
     submitter: createDockerSubmitter(cluster),
+    sandboxes: new Sandboxes(cluster, sandbox, sealing.open).serve(),
     verifyPassword,
     hashPassword,
     admit: (request) => admission.admit(request),

@@ -34,6 +34,7 @@ import type { Core } from './cluster.ts'
 import type { BlobStores } from './blob-stores.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
+import { DockerSandbox } from '../node/docker/sandbox.ts'
 
 /** After so long without an answer to its heartbeats an agent asks by itself how old its copy of the state is. */
 const heartbeatSilenceMs = 3_000
@@ -145,6 +146,7 @@ export async function openHost(
   const owner = { cluster: folder.identity.cluster, node: cluster.self.node }
   const { formerly = [] } = folder.identity
   const network = isLoopback(address.host) ? 'host' : 'auto'
+  let sandbox: DockerSandbox | undefined
   if (engine && images) {
     const devices = () => gpus.state
     const tools = await installTools(join(dataDir, 'node', 'tools'), (program, error) =>
@@ -166,6 +168,12 @@ export async function openHost(
     const docker = new DockerRuntime(options)
     runtimes.push(started.add(docker, (it) => it.close()))
     void docker.prepare()
+    sandbox = new DockerSandbox({
+      engine,
+      network: () => docker.isolatedNetwork(),
+      directory: join(dataDir, 'sandbox'),
+      space,
+    })
   }
   if (brought.runtimes) runtimes.push(...brought.runtimes)
   else if (processRuntime)
@@ -180,6 +188,7 @@ export async function openHost(
     heartbeat,
     runtimes,
     images,
+    sandbox,
     leases,
     renewals,
     confirm,

@@ -23,6 +23,7 @@ import { ifMatch, lastEventId } from './headers.ts'
 import { originOf, userHandlers } from './user-handlers.ts'
 import { endedCookie, loginCookie } from './login-cookie.ts'
 import type { Handlers } from './call.ts'
+import { dataHandlers } from './data-handlers.ts'
 
 /** Returns a handler for every route. Each one calls a service. */
 export function createHandlers(services: Services, gateway: GatewayListener): Handlers {
@@ -143,6 +144,7 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     ...runHandlers(services),
     ...notebookHandlers(services, gateway.sessions),
     ...volumeHandlers(services),
+    ...dataHandlers(services),
     ...endpointHandlers(services),
     'environmentSettings.get': ({ actor, query }) => services.builds.settings(actor, query.consistency),
     'environmentSettings.set': ({ actor, body }) => services.builds.setSettings(actor, body),

@@ -1,21 +1,25 @@
 import type { KindName } from '../../contract/kinds/index.ts'
+import { datasetTable } from './dataset/state.ts'
 import { endpointTable } from './endpoint/state.ts'
 import { environmentTable } from './environment/state.ts'
 import { modelTable } from './model/state.ts'
 import { notebookTable } from './notebook/state.ts'
 import { projectTable } from './project/state.ts'
 import { secretTable } from './secret/state.ts'
+import { storageTable } from './storage/state.ts'
 import type { KindTable } from './table.ts'
 import { volumeTable } from './volume/state.ts'
 
 /** The table definition of every kind. The compiler reports a kind that is missing. */
 export const kindTables: { readonly [K in KindName]: KindTable<K> } = {
+  dataset: datasetTable,
   endpoint: endpointTable,
   environment: environmentTable,
   notebook: notebookTable,
   model: modelTable,
   project: projectTable,
   secret: secretTable,
+  storage: storageTable,
   volume: volumeTable,
 }
 

@@ -55,6 +55,7 @@ export interface ReconcilerOptions {
   readonly log: Logger
   readonly leases?: Leases
   readonly secretFor?: RunnerContext['secretFor']
+  readonly sandbox?: RunnerContext['sandbox']
   readonly syncRequests?: RunnerContext['syncRequests']
   readonly tracking?: RunnerContext['tracking']
   readonly ports?: RunnerContext['ports']
@@ -413,6 +414,9 @@ export class NodeReconciler {
   async #freeDisk(): Promise<void> {
     const { cluster } = this.#options
     await this.#trees.evict()
+    const [node, datasets] = [cluster.self.node, (await this.#trees.datasets()).slice(0, 1000)]
+    if (datasets.join() !== (cluster.state().nodes.get(node)?.datasets ?? []).join())
+      await cluster.propose({ type: 'node.datasets', node, datasets }, { kind: 'node', node })
     await this.#folders.freeRescued(
       async (task) =>
         cluster.state().tasks.has(task) ||

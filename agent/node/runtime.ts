@@ -161,6 +161,8 @@ export interface Launch {
     readonly binds: readonly Bind[]
     readonly savesLock: boolean
   }
+  /** Set if the task runs the sandbox's program: these mounts take the place of an image. */
+  readonly sandboxBinds?: readonly Bind[]
   /** The host directory of its owner's cache. */
   readonly cache?: string | undefined
   /** A folder of this host for what the runtime makes for this attempt: its user's home, for one. */

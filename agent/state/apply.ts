@@ -129,6 +129,8 @@ const rules: Rules = {
   'node.images': images.report,
   'policy.set': policy.set,
   'node.paths': reportPaths,
+  'node.datasets': (tx, { node, datasets }) =>
+    tx.put('nodes', node, { ...tx.getOrThrow('nodes', node, 'node'), datasets }),
   'authority.rotate': authority.rotate,
   'authority.finish': authority.finish,
   'node.certificate': authority.certificate,

@@ -5,6 +5,7 @@ import { splitModelRef } from '../../contract/kinds/model.ts'
 import { volumeUses } from '../../contract/kinds/volume.ts'
 import type { Ref, ResourceRow, State, WorkloadRow } from './state.ts'
 import { TableIndex } from './table-index.ts'
+import { datasetsOf, dataUploadsOf } from './datasets.ts'
 
 /** Returns the IDs of the kernel builds that a spec mounts. */
 export const buildsOf = ({ roles }: WorkloadRow['spec']): string[] =>
@@ -17,13 +18,16 @@ export const workloadRefs = new TableIndex<WorkloadRow>(
     if (build) refs.push('kind:build', `build-key:${build.key}`)
     if (parent) refs.push(`workload:${parent}`)
     if (replica) refs.push(`endpoint:${replica.endpoint}`)
-    if (spec.code) refs.push(`blob:${spec.code.upload}`)
+    if (spec.code?.upload) refs.push(`blob:${spec.code.upload}`)
     if (session) refs.push(isFinal(state) ? 'session:ended' : 'session:active')
     if (isFinal(state)) return refs
     if (spec.notebook_content) refs.push(`blob:${spec.notebook_content}`)
     for (const { name } of spec.secrets ?? []) refs.push(`secret:${resourceId(owner, name)}`)
     for (const { name } of volumeUses(spec)) refs.push(`volume:${owner}/${name}`)
     for (const { model } of spec.models ?? []) refs.push(`model:${splitModelRef(model).model}`)
+    for (const id of datasetsOf(spec)) refs.push(`dataset:${id}`)
+    for (const sha256 of dataUploadsOf(spec)) refs.push(`blob:${sha256}`)
+    for (const { storage } of spec.storages ?? []) refs.push(`storage:${storage}`)
     for (const id of buildsOf(spec)) refs.push(`build:${id}`)
     for (const { environment } of Object.values(spec.roles))
       if (environment) refs.push(`environment:${environment.replace(/@\d+$/, '')}`)

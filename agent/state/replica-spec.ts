@@ -14,7 +14,8 @@ export function replicaSpec(endpoint: EndpointRow, { template, model }: Revision
   const { start_seconds, drain_seconds } = endpoint.spec
   const role = spec.roles['server'] as RoleSpec
   // A task without an image may run as a process, which has only its working directory.
-  const [target, directory] = role.image ? ['/model', '/model'] : ['/code/.model', '.model']
+  const workdir = spec.code?.directory ? `/code/${spec.code.directory}` : '/code'
+  const [target, directory] = role.image ? ['/model', '/model'] : [`${workdir}/.model`, '.model']
   const path = !model ? '' : model.file === null ? directory : `${directory}/${model.file}`
   const values: Values = {
     model: path,
@@ -29,7 +30,7 @@ export function replicaSpec(endpoint: EndpointRow, { template, model }: Revision
   const env = Object.entries(role.env).map(([name, value]) => [name, filled(value, values)] as const)
   const server: RoleSpec = {
     ...role,
-    ...(!role.image && { workdir: '/code' }),
+    ...(!role.image && { workdir }),
     command: role.command.map((word, at) =>
       filled(word, isScript(role.command, at) ? forShell(values) : values),
     ),

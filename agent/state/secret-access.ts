@@ -4,7 +4,6 @@ import {
   type FieldError,
   fileOfSecret,
   isFinal,
-  permits,
   ProblemError,
   realmOf,
   type SecretUse,
@@ -13,22 +12,12 @@ import type { KeyRing } from '../pki/crypto/key-ring.ts'
 import { userActorOf } from './user-ids.ts'
 import { kerberosOf } from './rules/kerberos.ts'
 import { resourceId } from '../../contract/kinds/define.ts'
-import type { SpecOf } from '../../contract/kinds/index.ts'
-import { resourceOf, resourceTarget } from './references.ts'
+import { resourceOf } from './references.ts'
 import { resourceContext } from './sealed.ts'
-import type { ResourceRow, State } from './state.ts'
+import type { State } from './state.ts'
+import { mayUse, type SecretRow, storageSecretsOf } from './storages.ts'
 
 type Readable = Pick<State, 'resources' | 'users' | 'teams' | 'kerberos'>
-type SecretRow = ResourceRow<SpecOf<'secret'>>
-
-/**
- * Whether the actor's tasks may get the secret. Cluster admins can replace or delete any secret, but they can use only
- * those that are shared with them.
- */
-export function mayUse(actor: Actor, row: SecretRow): boolean {
-  const plain: Actor = actor.kind === 'user' && actor.role === 'admin' ? { ...actor, role: 'member' } : actor
-  return permits(plain, 'secret:use', resourceTarget(row))
-}
 
 /** Fills in the defaults: a keytab with a principal gives a ticket, and any other secret gives a file with its name. */
 export function placedSecrets(
@@ -109,8 +98,11 @@ export function openForTask(
   if (!task || !workload || task.node !== node || task.attempt !== asked.attempt || isFinal(task.state))
     throw refuse(`no task on the node ${node} needs it`)
   const uses = workload.spec.secrets ?? []
-  if (!uses.some(({ name }) => resourceId(workload.owner, name) === asked.id))
-    throw refuse(`${workload.name} was not submitted with it`)
+  const needed = [
+    ...uses.map(({ name }) => resourceId(workload.owner, name)),
+    ...storageSecretsOf(state, workload),
+  ]
+  if (!needed.includes(asked.id)) throw refuse(`${workload.name} was not submitted with it`)
   const row = resourceOf(state, 'secret', asked.id)
   const owner = userActorOf(state, workload.owner)
   if (!row?.sealed || !owner || !mayUse(owner, row))

@@ -18,6 +18,7 @@ import { pathConstraint, pathKeysOf } from './host-paths.ts'
 import { sharingOf } from './visibility.ts'
 import { isPinned, volumeConstraint, type VolumeRow, volumesOf } from './volumes.ts'
 import type { WorkloadRow, QueueRow, State, TaskRow } from './state.ts'
+import { cacheAffinities } from './datasets.ts'
 
 /** The image and resources of each task of a role. */
 export interface WorkloadRole {
@@ -157,7 +158,7 @@ function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Work
       ...impliedBy(spec),
       ...pathKeysOf(row).map(pathConstraint),
     ],
-    affinities: spec.affinities ?? [],
+    affinities: [...(spec.affinities ?? []), ...cacheAffinities(spec)],
     loss_policy: spec.loss_policy ?? (retries.limit > 0 ? { kind: 'lease', seconds: 600 } : { kind: 'hold' }),
     retries,
     restart,

@@ -3,6 +3,7 @@ import type { Archived, WorkloadRow } from '../state/state.ts'
 import type { ArchiveChange } from '../state/transaction.ts'
 import { safe } from './audit-table.ts'
 import { decode, encode, keyOnly } from './checked.ts'
+import { datasetsOf } from '../state/datasets.ts'
 
 export type { ArchiveChange }
 
@@ -13,7 +14,7 @@ export const archiveOrder = ({ created_at, id }: Pick<WorkloadRow, 'created_at' 
   `${created_at} ${id}`
 
 /** The indexes of archived experiments. */
-export type Finder = 'id' | 'name' | 'code'
+export type Finder = 'id' | 'name' | 'code' | 'dataset'
 const found = (by: Finder, value: string) => `i!${by}!${safe(value)}!`
 
 /** Stores archived experiments and their indexes in the state database. */
@@ -31,6 +32,7 @@ export class ArchiveTable {
     yield [records + order, kept ? encode(record) : undefined]
     const upload = spec.code?.upload
     const finders = [found('id', id), found('name', name), ...(upload ? [found('code', upload)] : [])]
+    finders.push(...datasetsOf(spec).map((dataset) => found('dataset', dataset)))
     for (const finder of finders) yield [finder + order, kept ? keyOnly : undefined]
   }
 

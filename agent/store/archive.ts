@@ -2,6 +2,7 @@ import { Map as ImmutableMap } from 'immutable'
 import { archiveOrder, type ArchiveTable, type Finder, type Reading } from './archive-table.ts'
 import type { Archived, TaskRow } from '../state/state.ts'
 import type { ArchiveChange } from '../state/transaction.ts'
+import { datasetsOf } from '../state/datasets.ts'
 
 /** The archived experiments as of one log entry. */
 export interface Archive {
@@ -33,6 +34,7 @@ const matches: Record<Finder, (record: Archived, value: string) => boolean> = {
   id: ({ workload }, value) => workload.id === value,
   name: ({ workload }, value) => workload.name === value,
   code: ({ workload }, value) => workload.spec.code?.upload === value,
+  dataset: ({ workload }, value) => datasetsOf(workload.spec).includes(value),
 }
 
 /** The archive in LevelDB, combined with changes that have not been written yet. */

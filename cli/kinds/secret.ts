@@ -1,4 +1,7 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
 import { Option } from 'commander'
+import { serverUrl } from '../../contract/data/url.ts'
 import { mostSecretBytes, type Secret, type SecretInput, secretKinds } from '../../contract/kinds/secret.ts'
 import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
@@ -12,6 +15,8 @@ interface SetOptions extends CommonOptions {
   valueStdin?: boolean
   kind?: Secret['kind']
   principal?: string
+  url?: string
+  knownHosts?: string
   team?: string
   description?: string
 }
@@ -39,17 +44,45 @@ export const secretCommand: KindCommand<'secret'> = {
         '--principal <principal>',
         'Kerberos principal of a keytab, such as ana@LAB.EXAMPLE; tasks get a ticket',
       )
+      .option(
+        '--url <url>',
+        'Use this token or SSH key for code on this server, such as https://git.lab or ssh://git.lab',
+      )
+      .option(
+        '--known-hosts <file>',
+        'SSH host keys of that server (default: from your own known_hosts file)',
+      )
       .option('--team <team>', 'Let the members of a team use the new secret')
       .option('--description <text>', 'Description')
       .action(async (secret: string, options: SetOptions) => {
-        const { principal, team, description } = options
+        const { principal, url, team, description } = options
+        const known_hosts = await knownHostsOf(tool, options)
         const kind = options.kind ?? (principal === undefined ? undefined : 'keytab')
-        const body = { ...(await valueOf(tool, options)), kind, principal, team, description }
+        const body = {
+          ...(await valueOf(tool, options)),
+          kind,
+          principal,
+          url,
+          known_hosts,
+          team,
+          description,
+        }
         await connected(tool, options, async ({ client }) =>
           show(await client.call('secrets.put', { params: { secret }, body }), options),
         )
       })
   },
+}
+
+async function knownHostsOf(
+  { terminal }: Tool,
+  { knownHosts, url = '' }: SetOptions,
+): Promise<string | undefined> {
+  if (knownHosts) return String(await readInputFile(terminal, knownHosts))
+  const server = serverUrl(url)
+  if (server?.protocol !== 'ssh:') return undefined
+  const host = server.port && server.port !== '22' ? `[${server.hostname}]:${server.port}` : server.hostname
+  return (await promisify(execFile)('ssh-keygen', ['-F', host]).catch(() => undefined))?.stdout
 }
 
 async function valueOf(
@@ -69,7 +102,7 @@ async function valueOf(
 }
 
 /** Reads all of stdin. A single line loses its newline, which `echo` adds; several lines, such as a key file, are unchanged. */
-async function readValue(stdin: NodeJS.ReadStream): Promise<string> {
+export async function readValue(stdin: NodeJS.ReadStream): Promise<string> {
   let value = ''
   // The agent refuses a longer value, so there is no need to read the rest.
   for await (const chunk of stdin.setEncoding('utf8'))

@@ -13,6 +13,7 @@ import type { Style, Terminal } from '../terminal.ts'
 import { nodeGpus } from './gpus.ts'
 import { type Column, plain, properties, table } from './table.ts'
 import { localTime } from './time.ts'
+import { formatDatasetMount } from '../../contract/kinds/dataset.ts'
 
 const stateStyle: Record<RunState, Style> = {
   Accepted: 'dim',
@@ -156,6 +157,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ...Object.values(e.spec.roles).flatMap(({ kernels = [] }) =>
       kernels.map(({ name, build }): [string, string] => ['kernel', `${name} (${build ?? 'in the image'})`]),
     ),
+    ...dataRows(e.spec),
     ...(e.spec.models ?? []).map((mount): [string, string] => ['model', plain(formatModelMount(mount))]),
     ...schedulingOf(e.spec),
     ['description', plain(e.description) || '-'],
@@ -330,4 +332,23 @@ export function eventLine(e: Event): string {
     : ''
   const text = `${e.subject.kind}/${e.subject.id}  ${e.message}${why && ` (${why})`}`
   return `${e.at}  ${e.code.padEnd(25)}  ${plain(text)}\n`
+}
+
+function dataRows({
+  code,
+  datasets = [],
+  storages = [],
+  localize_artifacts = [],
+  query,
+}: Experiment['spec']): [string, string][] {
+  const rows = [
+    ...(code?.url
+      ? [['code', `${code.url} (${code.git ? `commit ${code.git.commit}` : `SHA-256 ${code.sha256}`})`]]
+      : []),
+    ...(query ? [['query', query.slice(0, 500).replace(/\s+/g, ' ')]] : []),
+    ...datasets.map((mount) => ['dataset', formatDatasetMount(mount)]),
+    ...storages.map(({ storage }) => ['storage', storage]),
+    ...localize_artifacts.map(({ url, target }) => ['download', `${url} at ${target}`]),
+  ]
+  return rows.map(([label = '', text = '']) => [label, plain(text)])
 }

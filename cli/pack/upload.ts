@@ -43,13 +43,10 @@ function exists(file: string): boolean {
   }
 }
 
-/** Adds uploaded code to a spec, which may be nested under `experiment:`. */
-export function withCode(
-  input: ExperimentInput,
-  code: NonNullable<ExperimentInput['code']>,
-): ExperimentInput {
+/** Sets fields of a spec, which may be nested under `experiment:`. */
+export function withFields(input: ExperimentInput, fields: Partial<ExperimentInput>): ExperimentInput {
   const { experiment } = input as { readonly experiment?: ExperimentInput }
   return experiment
-    ? ({ ...input, experiment: { ...experiment, code } } as ExperimentInput)
-    : { ...input, code }
+    ? ({ ...input, experiment: { ...experiment, ...fields } } as ExperimentInput)
+    : { ...input, ...fields }
 }

@@ -51,7 +51,7 @@ export async function findModelSource(
   return { name: path.posix.basename(model), ref: given }
 }
 
-function ifMissing(error: unknown): undefined {
+export function ifMissing(error: unknown): undefined {
   if (!(error instanceof ProblemError) || error.code !== 'not_found') throw error
 }
 

@@ -13,7 +13,7 @@ const filter: ScanFilter = {
   accepts: (at, child) => at !== '.cache' && !rules.exclusion(at, child.isDirectory()),
 }
 
-/** Lists a local model: one file, or a directory with its symlinks to files replaced by the files. Throws UsageError. */
+/** Lists a local model or dataset: one file, or a directory with its symlinks to files replaced by the files. Throws UsageError. */
 export function scanModel(given: string): LocalEntry[] {
   const stats = statSync(given, { throwIfNoEntry: false })
   if (stats?.isFile()) return [fileAt(realpathSync(given), encodeName(path.basename(given)))]
@@ -46,7 +46,7 @@ function followed(root: string, link: LocalEntry): LocalEntry {
   if (stats.isFile() && (isInside || isWeights)) return fileAt(target, link.path)
   if (isInside && !link.target?.startsWith('/')) return link
   throw new UsageError(
-    `${plain(link.path)} is a symlink to ${plain(target)}, which is outside the model's directory.`,
+    `${plain(link.path)} is a symlink to ${plain(target)}, which is outside the uploaded directory.`,
     'Replace the symlink with a copy, or remove it.',
   )
 }

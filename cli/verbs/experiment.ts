@@ -16,7 +16,7 @@ import { stateLine } from '../output/run-status.ts'
 import { plain } from '../output/table.ts'
 import { listDirectory } from '../pack/listing.ts'
 import { showListing } from '../pack/notices.ts'
-import { uploadDirectory, withCode } from '../pack/upload.ts'
+import { uploadDirectory, withFields } from '../pack/upload.ts'
 import { readSpecFile } from '../spec/read.ts'
 import { confirmIfInteractive } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
@@ -32,6 +32,7 @@ import { psVerb } from './ps.ts'
 import { findExperiment, findTask } from './resolve.ts'
 import { rerunVerb } from './rerun.ts'
 import { shareVerb } from './share.ts'
+import { withDownloads } from './data-options.ts'
 
 export function experimentVerbs(program: Command, tool: Tool): void {
   const experiment = program.command('experiment').description('Submit and manage experiments')
@@ -114,9 +115,9 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
     if (listing) {
       // Validate first, so that an invalid spec does not cost an upload.
       await create(input, { dry_run: '1' })
-      input = withCode(input, await uploadDirectory(terminal, connection, listing))
+      input = withFields(input, { code: await uploadDirectory(terminal, connection, listing) })
     }
-    const created = await create(input)
+    const created = await create(await withDownloads(terminal, connection.client, input))
     terminal.err(unpinnedImagesNote(created))
     const { interactive } = created.spec
     if (!interactive && !options.wait && options.waitTimeout === undefined)

@@ -6,6 +6,7 @@ import { UsageError } from '../failure.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { findExperiment } from './resolve.ts'
 import { follow } from './run.ts'
+import { withDownloads } from './data-options.ts'
 
 /** Adds `experiment rerun`. */
 export function rerunVerb(experiment: Command, tool: Tool): void {
@@ -15,7 +16,8 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
     .action((id: string, options: CommonOptions & { failed?: boolean; wait?: boolean }) =>
       connected(tool, options, async (connection) => {
         const found = await findExperiment(connection.client, id)
-        const body = specToInput(options.failed ? failedPart(found) : found.spec)
+        const input = specToInput(options.failed ? failedPart(found) : found.spec)
+        const body = await withDownloads(tool.terminal, connection.client, input)
         const made = await connection.client.call('experiments.create', { body })
         await follow(tool.terminal, connection, made, {
           ...options,

@@ -23,8 +23,11 @@ import { exitOf, followToEnd } from './follow.ts'
 import { durationOption, integerOption, nameOption, repeated } from './options.ts'
 import { schedulingOf, type SchedulingOptions, schedulingOptions } from './scheduling-options.ts'
 import { taskFieldsOf, type TaskOptions, taskOptions } from './task-options.ts'
+import { codeOptions, dataFieldsOf, type DataOptions, dataOptions, withDownloads } from './data-options.ts'
 
-export interface RunOptions extends CommonOptions, TaskOptions, KernelOptions, SchedulingOptions {
+export interface RunOptions
+  extends CommonOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
+  localize?: string[]
   name?: string
   nodes?: number
   type?: DistributedType | 'script'
@@ -53,6 +56,7 @@ Examples:
   submarine run --image pytorch/pytorch --gpu 2 --memory 32Gi -- python train.py
   submarine run --image pytorch/pytorch --nodes 2 --gpu 4 -- torchrun train.py
   submarine run --image pytorch/pytorch --gpu 1 -it -- bash
+  submarine run --git https://git.lab/vision.git#v2 --dataset imagenet:/data -- python train.py
   submarine run --image python:3.12 --array 1-100%4 --detach -- python sweep.py`
 
 export function runVerb(program: Command, tool: Tool): void {
@@ -85,6 +89,11 @@ export function runVerb(program: Command, tool: Tool): void {
 export function runOptions(command: Command): Command {
   command.option('--name <name>', 'Experiment name (default: the name of the working directory)', nameOption)
   taskOptions(command, { image: 'the image of your default environment', memory: '1Gi' })
+  dataOptions(codeOptions(command)).option(
+    '--localize <url>',
+    'Download a file or directory once, and mount it at /code/NAME (repeatable)',
+    repeated,
+  )
   kernelOptions(command)
     .option('--entrypoint <program>', 'Replace the ENTRYPOINT of the image; "" removes it')
     .option(
@@ -143,9 +152,10 @@ export async function run(
   const { terminal } = tool
   const spec = { ...specOf(terminal, command, options), ...more }
   refuseBadSpec(spec)
-  const listing = options.upload
-    ? await listDirectory(terminal, terminal.cwd, options.forceUpload)
-    : undefined
+  const listing =
+    options.upload && !spec.code
+      ? await listDirectory(terminal, terminal.cwd, options.forceUpload)
+      : undefined
   if (listing) showListing(terminal, listing, options)
   Object.assign(spec, await kernelField(terminal, options, listing?.root))
   if (options.dryRun) return dryRun(tool, spec, options)
@@ -155,7 +165,8 @@ export async function run(
       await connection.client.call('experiments.create', { query: { dry_run: '1' }, body: spec })
       spec.code = await uploadDirectory(terminal, connection, listing)
     }
-    const experiment = await connection.client.call('experiments.create', { body: spec })
+    const body = await withDownloads(terminal, connection.client, spec)
+    const experiment = await connection.client.call('experiments.create', { body })
     await follow(terminal, connection, experiment, options)
   })
 }
@@ -225,6 +236,8 @@ function specOf(terminal: Terminal, command: string[], options: RunOptions): Exp
     ...(options.home === undefined ? {} : { home: options.home }),
     ...(options.timeout ? { timeout: options.timeout } : {}),
     ...(options.model ? { models: options.model } : {}),
+    ...dataFieldsOf(options),
+    ...(options.localize ? { localize_artifacts: options.localize } : {}),
     ...(options.input ? { inputs: options.input } : {}),
     ...(options.tensorboard ? { tensorboard: true } : {}),
     ...(options.syncInterval ? { sync_interval: options.syncInterval } : {}),

@@ -24,8 +24,9 @@ import { integerOption } from './options.ts'
 import { nameFrom } from './run.ts'
 import { queueOptions, schedulingOf, type SchedulingOptions } from './scheduling-options.ts'
 import { taskFieldsOf, type TaskOptions, taskOptions } from './task-options.ts'
+import { codeOf, codeOptions, type DataOptions, download } from './data-options.ts'
 
-interface ServeOptions extends CommonOptions, TaskOptions, KernelOptions, SchedulingOptions {
+interface ServeOptions extends CommonOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
   name?: string
   runtime?: string
   script?: string
@@ -69,7 +70,10 @@ export function serveVerb(program: Command, tool: Tool): void {
     .addOption(new Option('--protocol <api>', 'API that your own server speaks').choices(servingProtocols))
     .option('--canary <percent>', 'Send only this share of requests to the update', integerOption(1, 100))
     .option('-d, --detach', 'Print the endpoint name and exit without waiting')
-  taskOptions(command, { image: "the runtime's image", memory: "estimated from the model's size" })
+  taskOptions(codeOptions(command), {
+    image: "the runtime's image",
+    memory: "estimated from the model's size",
+  })
   kernelOptions(command)
   settingOptions(command.optionsGroup('Scaling options:'))
   queueOptions(command.optionsGroup('Scheduling options:'))
@@ -97,8 +101,10 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
     throw new UsageError('No model specified.', 'Specify a model, or use --image to run your own server.')
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     const source = model ? await findModelSource(terminal, connection.client, model) : undefined
+    const remote = codeOf(options)
+    if (remote) body.code = await download(terminal, connection.client, { code: remote })
     const listing =
-      (options.code ?? script) && (await listCode(terminal, code, script, source?.from, options))
+      !remote && (options.code ?? script) && (await listCode(terminal, code, script, source?.from, options))
     Object.assign(body, await kernelField(terminal, options, listing ? listing.root : undefined))
     if (source) body.model = source.ref
     if (source?.from) {

@@ -26,13 +26,14 @@ import { findExperiment } from './resolve.ts'
 import { queueOptions, schedulingOf, type SchedulingOptions } from './scheduling-options.ts'
 import { type ShareOptions, sharingChange, sharingText } from './share.ts'
 import { taskFieldsOf, type TaskOptions, taskOptions } from './task-options.ts'
+import { codeOptions, dataFieldsOf, type DataOptions, dataOptions, download } from './data-options.ts'
 
 export interface OpenOptions extends CommonOptions {
   browser: boolean
   notebook?: string
 }
 
-interface StartOptions extends OpenOptions, TaskOptions, KernelOptions, SchedulingOptions {
+interface StartOptions extends OpenOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
   size: string
   code?: string
   model?: string[]
@@ -143,7 +144,10 @@ function startVerb(group: Command, tool: Tool): void {
     .option('--no-browser', 'Only print the link')
     .option('-d, --detach', 'Print the session ID and exit without waiting')
   kernelOptions(
-    taskOptions(command, { image: 'the image of your default environment', memory: 'set by --size' }),
+    taskOptions(dataOptions(codeOptions(command)), {
+      image: 'the image of your default environment',
+      memory: 'set by --size',
+    }),
   )
   queueOptions(command.optionsGroup('Scheduling options:')).action((name: string, options: StartOptions) =>
     start(tool, name, options),
@@ -158,12 +162,15 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
   const { data: body, error } = SessionInput.safeParse({
     ...{ name, size, shared, idle_seconds, models, volumes },
     ...taskFieldsOf(terminal, options),
+    ...dataFieldsOf(options),
     ...schedulingOf(options),
     ...(await kernelField(terminal, options, listing?.root)),
   })
   if (error)
     throw new ProblemError('invalid_spec', 'The options are not valid.', { errors: fieldErrors(error, []) })
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
+    if (body.code)
+      body.code = await download(terminal, connection.client, { code: body.code, storages: body.storages })
     if (listing) body.code = { upload: (await uploadDirectory(terminal, connection, listing)).upload }
     const earlier = await connection.client
       .call('sessions.get', { params: { session: name } })

@@ -8,27 +8,25 @@ import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb
 import { describeArguments } from './help.ts'
 import { collect } from './pages.ts'
 
-export function storageVerbs(program: Command, tool: Tool): void {
+/** Adds the verbs of `submarine storage` that concern the nodes' own disks. */
+export function diskUsageVerbs(storage: Command, tool: Tool): void {
   const { terminal } = tool
-  const storage = program.command('storage').description('Show storage usage and free up space')
-  verb(storage, 'usage [user]', 'Show storage usage, the quota and the largest experiments').action(
-    (user: string | undefined, options: CommonOptions) =>
+  readVerb(storage, 'usage [user]', 'Show disk usage, the quota and the largest experiments')
+    .option('--all', 'List the usage of every user; only admins see other users')
+    .action((user: string | undefined, options: CommonOptions & { all?: boolean }) =>
       connected(tool, options, async ({ client }) => {
+        if (options.all) {
+          const page = await collect((query) =>
+            client.call('storage.list', { query: { ...query, ...consistencyOf(options) } }),
+          )
+          return print(terminal, options.output, page, () =>
+            usageTable(page.items.toSorted((a, b) => b.used - a.used)),
+          )
+        }
         const report = await client.call('storage.get', { params: await userOrSelf(client, user) })
         print(terminal, options.output, report, () => usageTable([report]) + largestTable(report))
       }),
-  )
-  readVerb(storage, 'list', 'List storage usage by user; only admins see other users').action(
-    (options: CommonOptions) =>
-      connected(tool, options, async ({ client }) => {
-        const page = await collect((query) =>
-          client.call('storage.list', { query: { ...query, ...consistencyOf(options) } }),
-        )
-        print(terminal, options.output, page, () =>
-          usageTable(page.items.toSorted((a, b) => b.used - a.used)),
-        )
-      }),
-  )
+    )
   verb(
     storage,
     'prune [user]',

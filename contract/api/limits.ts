@@ -106,6 +106,8 @@ export const limits = {
   /** Datasets and `localize_artifacts` of one workload. */
   datasetsPerWorkload: 16,
   localizedPerWorkload: 16,
+  /** The files of a dataset on a storage. */
+  datasetFiles: 20_000_000,
   /** One download of code or of `localize_artifacts`, after extraction, and its files. */
   fetchBytes: 16 * 1024 * MiB,
   fetchFiles: 200_000,

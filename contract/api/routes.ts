@@ -38,6 +38,7 @@ import { policyRoutes } from './routes/policy.ts'
 import { environmentRoutes } from './routes/environments.ts'
 import { endpointRoutes } from './routes/endpoints.ts'
 import { modelRoutes } from './routes/models.ts'
+import { dataRoutes } from './routes/data.ts'
 import { volumeRoutes } from './routes/volumes.ts'
 import { resourceRoutes } from './routes/resources.ts'
 import { servingRuntimeRoutes } from './routes/serving-runtimes.ts'
@@ -155,6 +156,7 @@ export const routes = {
   ...notebookRoutes,
   ...modelRoutes,
   ...volumeRoutes,
+  ...dataRoutes,
   ...endpointRoutes,
   ...upgradeRoutes,
 } as const satisfies Record<string, Route> // prettier-ignore

@@ -1,11 +1,12 @@
 import { z } from 'zod'
 import { Reason } from '../api/reason.ts'
-import { ArtifactPath, line, Name, Sha256, text, Time } from '../grammar/text.ts'
+import { ArtifactPath, line, Name, text, Time } from '../grammar/text.ts'
 import { Kernel } from '../kernels/kernel.ts'
 import { servingProtocols } from '../serving/protocols.ts'
 import { PriorityClass } from '../workload/scheduling.ts'
 import { defineKind } from './define.ts'
 import { ModelRef } from './model.ts'
+import { Code } from '../data/sources.ts'
 
 /** How many revisions of an endpoint are retained for a rollback. */
 export const revisionsRetained = 5
@@ -27,7 +28,7 @@ export const Deployment = z.object({
     .optional()
     .describe("The name of an environment, or {image: …}. Default: the runtime's image."),
   kernel: Kernel.optional().describe('Packages to install on top of the environment.'),
-  code: z.strictObject({ upload: Sha256 }).optional().describe('Files to place in /code.'),
+  code: Code.optional().describe('Files to place in /code: an upload, a git repository or an archive.'),
   script: ArtifactPath.optional().describe('A Python file in the code that defines `load` and `predict`.'),
   command: z
     .union([text(deploymentBytes), Words])

@@ -1,21 +1,25 @@
 import type { z } from 'zod'
+import { datasetKind } from './dataset.ts'
 import { endpointKind } from './endpoint.ts'
 import { environmentKind } from './environment.ts'
 import { modelKind } from './model.ts'
 import { notebookKind } from './notebook.ts'
 import { projectKind } from './project.ts'
 import { secretKind } from './secret.ts'
+import { storageKind } from './storage.ts'
 import { volumeKind } from './volume.ts'
 
 /** Every kind of resource, by name. CONTRIBUTING.md shows how to add one. */
 export const kinds = {
   project: projectKind,
   notebook: notebookKind,
+  dataset: datasetKind,
   model: modelKind,
   endpoint: endpointKind,
   environment: environmentKind,
   secret: secretKind,
   volume: volumeKind,
+  storage: storageKind,
 }
 
 export type KindName = keyof typeof kinds

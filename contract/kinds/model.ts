@@ -58,6 +58,10 @@ export const ModelSource = z
       image: z.string().nullable(),
       inputs: z.array(z.string()).describe('The outputs that it read, as EXPERIMENT_ID[/PATH].'),
       models: z.array(z.string()).describe('The models that it mounted, as OWNER/NAME@VERSION.'),
+      datasets: z
+        .array(z.string())
+        .optional()
+        .describe('The datasets that it mounted, as OWNER/NAME@VERSION.'),
     }),
     z.object({
       kind: z.literal('run'),

@@ -3,12 +3,29 @@ import { Principal } from '../cluster/kerberos.ts'
 import { isDeviceVariable } from '../cluster/nodes.ts'
 import type { FieldError } from '../api/problem-schema.ts'
 import { defineKind, refPattern } from './define.ts'
+import { faultOfServerUrl } from '../data/url.ts'
+import { line, text } from '../grammar/text.ts'
 
-export const secretKinds = ['generic', 's3', 'git', 'registry', 'keytab'] as const
+export const secretKinds = ['generic', 's3', 'git', 'registry', 'keytab', 'storage'] as const
 const Kind = z.enum(secretKinds).describe('What the secret is for. Only a keytab is treated specially.')
 
 /** The maximum size of a secret's value, in bytes. */
 export const mostSecretBytes = 64 * 1024
+
+const server = {
+  url: line(500)
+    .refine(
+      (url) => !faultOfServerUrl(url, ['https', 'http', 'ssh', 'postgres']),
+      'expected the URL of a server in the network, without a password, such as https://git.lab or ssh://git.lab',
+    )
+    .optional()
+    .describe(
+      'The server, and optionally the path, for which the cluster uses this token or key without being told.',
+    ),
+  known_hosts: text(8192)
+    .optional()
+    .describe("The SSH host keys of the server, as in OpenSSH's known_hosts file."),
+}
 
 /** A value that tasks can be given. The API never returns it. */
 export const secretKind = defineKind({
@@ -20,6 +37,7 @@ export const secretKind = defineKind({
       .string()
       .optional()
       .describe('The Kerberos principal of a keytab. Tasks get a ticket for it.'),
+    ...server,
     bytes: z.int().describe('The size of the value.'),
   },
   input: {
@@ -29,6 +47,7 @@ export const secretKind = defineKind({
       .max(Math.ceil(mostSecretBytes / 3) * 4, `expected at most ${mostSecretBytes / 1024} KiB`),
     encoding: z.enum(['text', 'base64']).default('text').describe('Use base64 for a binary value.'),
     kind: Kind.optional(),
+    ...server,
     principal: Principal.optional().describe(
       'The Kerberos principal of a keytab, such as ana@LAB.EXAMPLE. Tasks get a ticket, and the keytab itself only if they ask for a file.',
     ),

@@ -90,3 +90,7 @@ export const StorageCheck = z
   })
   .meta({ id: 'StorageCheck' })
 export type StorageCheck = z.output<typeof StorageCheck>
+
+/** Returns the name of the secret in which `submarine storage login` stores credentials for the storage `OWNER/NAME`. */
+export const storageSecretName = (id: string): string =>
+  `storage.${id.replace('/', '.')}`.slice(0, 63).replace(/[._-]+$/, '')

@@ -1,5 +1,6 @@
 import type { Reason, StoredReason } from '../api/reason.ts'
 import { catalog } from './catalog.ts'
+import { data } from './data.ts'
 import { devices } from './devices.ts'
 import { endpoints } from './endpoints.ts'
 import { events } from './events.ts'
@@ -22,6 +23,7 @@ export const { message, render } = catalog({
   ...endpoints,
   ...kernels,
   ...models,
+  ...data,
   ...mounts,
   ...servers,
   ...warnings,

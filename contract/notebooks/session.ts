@@ -47,6 +47,8 @@ export const SessionInput = z
     }).shape,
     models: z.array(z.string()).optional(),
     volumes: z.array(z.string()).optional(),
+    datasets: z.array(z.string()).optional(),
+    storages: z.array(z.string()).optional(),
     team: Name.optional(),
   })
   .meta({ id: 'SessionInput' })

@@ -22,6 +22,7 @@ export function describeJob(
         path ? `${experiment}/${path.slice(0, 200)}` : experiment,
       ),
       ...(spec.models ?? []).map(({ model }) => model),
+      ...(spec.datasets ?? []).map(({ dataset }) => `dataset://${dataset}`),
     ],
   }
 }

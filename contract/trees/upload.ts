@@ -140,7 +140,7 @@ async function retrying<T>(
 }
 
 /** Yields the manifest in pieces of many lines. Adds the directories that have no entry. */
-function* manifestLines(sorted: readonly TreeEntry[]): Generator<string> {
+export function* manifestLines(sorted: readonly TreeEntry[]): Generator<string> {
   const directories = new Set([''])
   let text = ''
   const add = ({ path, type, mode, mtime_us, bytes, sha256, target, parts }: TreeEntry) => {

@@ -4,6 +4,7 @@ import { hasPeers } from './distributed.ts'
 import { parseArray } from './scheduling-input.ts'
 import type { Constraint, TaskArray } from './scheduling.ts'
 import type { ExperimentInput, ExperimentSpec } from './spec.ts'
+import { dataToInput } from '../data/spec-fields.ts'
 
 type RoleSpec = ExperimentSpec['roles'][string]
 
@@ -34,7 +35,11 @@ export function specToInput(spec: ExperimentSpec): ExperimentInput {
   )
   return {
     name,
-    ...(alone ? roleText(spec.notebook ? { ...worker, command: [] } : worker) : {}),
+    ...(alone
+      ? roleText(
+          spec.notebook ? { ...worker, command: [] } : spec.query ? { ...worker, image: undefined } : worker,
+        )
+      : {}),
     ...(type === 'script' ? {} : { type }),
     ...(tags.length ? { tags } : {}),
     ...(timeout_seconds === undefined ? {} : { timeout: secondsText(timeout_seconds) }),
@@ -44,7 +49,7 @@ export function specToInput(spec: ExperimentSpec): ExperimentInput {
     ...(constraints ? { constraints: constraints.map(constraintText) } : {}),
     ...(array ? { array: arrayText(array) } : {}),
     ...(network && !hasPeers(spec) ? { network } : {}),
-    ...rest,
+    ...dataToInput(rest),
     ...(alone
       ? worker.replicas === 1
         ? {}

@@ -36,6 +36,9 @@ import { ModelMount, ModelMountsInput } from '../kinds/model.ts'
 import { GpuNeed, schedulingFields } from './scheduling.ts'
 import { line, Name, Sha256, text } from '../grammar/text.ts'
 import { fieldError, invalid } from '../messages/validation.ts'
+import { Code, CodeInput } from '../data/sources.ts'
+import { dataFields, dataFieldsOf, dataInput, faultsOfData } from '../data/spec-fields.ts'
+import { faultsOfSql, sandboxImage } from '../data/sql.ts'
 
 /** The experiment types in the requirements (E2). `adhoc` is an alias of `script`. */
 export const experimentTypes = [
@@ -50,7 +53,7 @@ export const experimentTypes = [
   'pipeline',
 ] as const
 /** What this version runs; the others are refused by name. */
-const supportedTypes = ['script', 'notebook', ...distributedTypes] as const
+const supportedTypes = ['script', 'notebook', 'sql', ...distributedTypes] as const
 
 const EnvName = line(256).regex(/^[A-Za-z_][A-Za-z0-9_]*$/, invalid('variable'))
 const Env = z
@@ -132,14 +135,6 @@ const ResourceSpec = z
     return z.NEVER
   })
 
-const Code = z.strictObject({
-  upload: Sha256.describe('A tree created with /api/v2/trees, or a tar file uploaded to /api/v2/blobs.'),
-  git: z
-    .strictObject({ commit: line(64), branch: line(256).optional(), dirty: z.boolean() })
-    .optional()
-    .describe('Git revision of the uploaded directory.'),
-})
-
 const RoleInput = z.strictObject({
   replicas: z
     .int('expected a whole number, such as 4')
@@ -167,7 +162,7 @@ const SpecInput = z.strictObject({
   kernel: Kernel.optional().describe(
     'Packages to install on top of the environment, such as {pip: [numpy]}.',
   ),
-  code: Code.optional().describe('Files to place in /code.'),
+  code: CodeInput.optional().describe('Files to place in /code: an upload, a git repository or an archive.'),
   command: Command.optional().describe(
     "Command to run. A string is run by sh, and a list is run directly. Default: the image's CMD. Files written to /code and /output are saved.",
   ),
@@ -203,6 +198,7 @@ const SpecInput = z.strictObject({
   ...volumesInput,
   models: ModelMountsInput,
   ...distributedInput,
+  ...dataInput,
   roles: z
     .record(z.string().regex(/^[a-z][a-z0-9]{0,19}$/, invalid('role')), RoleInput)
     .refine((roles) => Object.keys(roles).length > 0, 'expected at least one role')
@@ -270,6 +266,7 @@ export const ExperimentSpec = z
     ...secretsFields,
     ...volumesFields,
     models: z.array(ModelMount).optional(),
+    ...dataFields,
     roles: z.record(z.string(), Role),
   })
   .meta({ id: 'ExperimentSpec' })
@@ -335,7 +332,8 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
   for (const [name, role] of Object.entries<Partial<z.output<typeof RoleInput>>>(
     input.roles ?? { worker: {} },
   )) {
-    const environment = role.environment ?? input.environment
+    const environment =
+      input.type === 'sql' ? { image: sandboxImage } : (role.environment ?? input.environment)
     const given = isHelperRole(input.type, name, input.roles ?? {}) ? [] : (role.command ?? input.command)
     const command = input.notebook ? notebookCommand(input.notebook, input.parameters) : given
     const entrypoint = role.entrypoint ?? input.entrypoint ?? (input.notebook ? [] : undefined)
@@ -363,6 +361,8 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
     ...faultsOfSecrets(input.secrets),
     ...faultsOfInputs(input.inputs, input.mounts),
     ...faultsOfVolumes(input),
+    ...faultsOfData(input),
+    ...faultsOfSql(input).map((fault) => ({ ...fault, pointer: original(fault.pointer, moved) })),
   )
   if (errors.length) return { errors }
   const { name, description, type, code, tags, timeout } = input
@@ -385,6 +385,7 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
       ...secretUses(input.secrets),
       ...volumeFieldsOf(input),
       ...(input.models?.length ? { models: input.models } : {}),
+      ...dataFieldsOf(input),
       roles,
     },
   }

@@ -11,6 +11,7 @@ import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import type { ServiceDeps } from '../context.ts'
 import { present } from '../present.ts'
 import { readSpec, resolveSpec } from '../workloads/experiments.ts'
+import { withDownloads } from '../data/downloads.ts'
 
 /** Returns the workload of a session, and starts the builds that it needs. Throws what a submission throws. */
 export function sessionSpec(
@@ -57,7 +58,8 @@ export async function serverSpec(
   submitter.validate(resolved, owner)
   const server = { health_path: `/sessions/${id}/api`, start_seconds: 600, drain_seconds: 0 }
   const roles = { [role]: { ...(resolved.roles['worker'] as RoleSpec), server } }
-  return withKernels(deps, actor, { ...resolved, roles, loss_policy: { kind: 'lease', seconds: 120 } }, owner)
+  const fetched = await withDownloads(deps, actor, resolved)
+  return withKernels(deps, actor, { ...fetched, roles, loss_policy: { kind: 'lease', seconds: 120 } }, owner)
 }
 
 /** Every user of a shared session has a shell in it, under the owner's UID. */

@@ -20,6 +20,7 @@ import type { Archive } from '../../store/archive.ts'
 import type { Archived, EventRow, State } from '../../state/state.ts'
 import { emptyState } from '../../state/transaction.ts'
 import { archiveOrder } from '../../store/archive-table.ts'
+import { datasetsOf } from '../../state/datasets.ts'
 
 /**
  * TEST DOUBLE. The log of a cluster without Raft: one state in this process, shared by any number of agents. The rules
@@ -87,7 +88,11 @@ export function archiveDouble(records: readonly Archived[], applied = 0): Archiv
   return {
     applied,
     find: async (by, value) =>
-      all.filter(({ workload: { id, name, spec } }) => ({ id, name, code: spec.code?.upload })[by] === value),
+      all.filter(({ workload: { id, name, spec } }) =>
+        ({ id: [id], name: [name], code: [spec.code?.upload], dataset: datasetsOf(spec) })[by].includes(
+          value,
+        ),
+      ),
     newestFirst: (before = '\uffff') => ({
       async *[Symbol.asyncIterator]() {
         yield* all.filter(({ workload }) => archiveOrder(workload) < before)

@@ -28,6 +28,7 @@ import { type ClusterDouble, LogDouble } from './cluster-double.ts'
 import { layerOf, savedArchive } from './image-archives.ts'
 import { releaseKey } from './releases.ts'
 import { BlobsDouble, SpaceDouble, StreamsDouble } from './store-double.ts'
+import { Sandboxes } from '../data/sandboxes.ts'
 
 export const GiB = 1024 ** 3
 export const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
@@ -112,6 +113,7 @@ export class World {
       tracking: more.tracking ?? trackingInMemory(agent),
       space: this.space,
       submitter: createDockerSubmitter(agent),
+      sandboxes: new Sandboxes(agent, undefined, async (sealed, context) => open(this.key, sealed, context)),
       // The hash of a double's password is the password.
       verifyPassword: async (given, hashed) => given === hashed,
       hashPassword: async (given) => given,

@@ -52,6 +52,8 @@ import { listExperiments } from './list.ts'
 import type { Page, PageQuery } from '../paging.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import { experimentView } from '../views.ts'
+import { withDownloads } from '../data/downloads.ts'
+import { withData } from '../data/spec.ts'
 
 export interface ExperimentFilter {
   readonly state?: RunState | undefined
@@ -180,8 +182,9 @@ async function create(
   }
   await waitForSpace(space, spacePatienceMs)
   submitter.validate(spec, owner)
+  const fetched = await withDownloads(deps, actor, spec)
   const id = newId((deps.now ?? Date.now)())
-  const exact = await withKernels(deps, actor, await pinnedTogether(deps, spec), owner)
+  const exact = await withKernels(deps, actor, await pinnedTogether(deps, fetched), owner)
   const made = await submitter.submit(
     { id, spec: exact, owner, ...(idempotency ? { idempotency } : {}) },
     actor,
@@ -200,7 +203,11 @@ export async function resolveSpec(
   await authorizeVolumes(cluster, actor, asked)
   const withImages = await pinned(cluster, await withEnvironments(cluster, actor, asked))
   const withFiles = await withModels(cluster, actor, await withInputs(deps, actor, withImages))
-  return withSecrets(cluster, actor, await withNotebook(cluster, actor, withFiles))
+  return withSecrets(
+    cluster,
+    actor,
+    await withNotebook(cluster, actor, await withData(cluster, actor, withFiles)),
+  )
 }
 
 /** Parses a spec whose code the actor may run. Throws ProblemError `invalid_spec`. */

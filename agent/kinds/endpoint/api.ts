@@ -61,7 +61,7 @@ export class EndpointService extends ResourceService<'endpoint'> {
       template,
       model: model ? { id: model.id, version: model.version, file: model.file } : null,
     }
-    return { spec: { ...source, ...settingsOf(fields, before?.spec) }, data }
+    return { spec: { ...template.source, ...settingsOf(fields, before?.spec) }, data }
   }
 }
 

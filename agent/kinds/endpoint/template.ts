@@ -22,6 +22,7 @@ import { withEnvironments } from '../environment/api.ts'
 import { withKernels } from '../environment/kernels.ts'
 import { chooseRuntime, refusal } from './choose-runtime.ts'
 import { sizedFor } from './fit.ts'
+import { withDownloads } from '../../api/data/downloads.ts'
 
 export interface DeployRequest {
   readonly name: string
@@ -71,13 +72,14 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
       hint,
     )
   }
+  const fetched = await withDownloads(deps, actor, spec)
   return {
-    source,
+    source: { ...source, ...present({ code: fetched.code }) },
     runtime: runtime.name,
     protocols: source.protocol ? [source.protocol] : runtime.protocols,
     ...present({ port: source.port }),
     health_path: source.health_path ?? runtime.health_path,
-    spec: await withKernels(deps, actor, spec, owner),
+    spec: await withKernels(deps, actor, fetched, owner),
   }
 }
 

@@ -4,7 +4,7 @@ import { type Kernel, type KernelUse, packagesOf, toolsPath } from '../../../con
 import { present } from '../../api/present.ts'
 import { environmentSettingsOf } from '../../state/kernels.ts'
 import { resourceOf } from '../../state/references.ts'
-import { mayUse } from '../../state/secret-access.ts'
+import { mayUse } from '../../state/storages.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'

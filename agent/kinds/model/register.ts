@@ -121,7 +121,7 @@ async function fromExperiment(deps: ServiceDeps, actor: Actor, from: Extract<Fro
 }
 
 /** Yields a part of a tree as a tree of its own. A symlink to a file becomes that file, because it may point outside. */
-async function* subtree(view: TreeView, path: string): AsyncGenerator<TreeEntry> {
+export async function* subtree(view: TreeView, path: string): AsyncGenerator<TreeEntry> {
   for await (const { entry } of view.list(path)) {
     const target = entry.type === 'symlink' ? await view.find(entry.path) : entry
     const { missing_since: _, ...found } = target?.type === 'file' ? target : entry
@@ -146,6 +146,7 @@ function lineageOf({ id, name, spec }: WorkloadRow, task: TaskRow, path: string 
     image: image && image_digest ? pinnedImage(image, image_digest) : (image ?? null),
     inputs: (spec.inputs ?? []).map((input) => [input.experiment, input.path].filter(Boolean).join('/')),
     models: (spec.models ?? []).map(({ model }) => model),
+    ...(spec.datasets && { datasets: spec.datasets.map(({ dataset }) => dataset) }),
   }
 }
 

@@ -12,7 +12,14 @@ export const secretTable: KindTable<'secret'> = {
     const principal = kind === 'keytab' ? (input.principal ?? before?.principal) : undefined
     if (principal !== undefined && !isKeytab(value))
       throw invalid('/value', 'expected a keytab file, as written by kadmin, ktutil or ktpass')
-    const spec = { kind, ...(principal === undefined ? {} : { principal }), bytes: value.length }
+    const { url = before?.url, known_hosts = before?.known_hosts } = input
+    const spec = {
+      kind,
+      ...(principal === undefined ? {} : { principal }),
+      ...(url && { url }),
+      ...(known_hosts && { known_hosts }),
+      bytes: value.length,
+    }
     return { spec, seal: value.toString('base64') }
   },
 }

@@ -2,7 +2,7 @@ import { chmod } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type Docker from 'dockerode'
-import { type StoredReason, ticketFiles } from '../../../contract/index.ts'
+import { ProblemError, type StoredReason, ticketFiles } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { within } from '../deadline.ts'
 import { absent } from '../files.ts'
@@ -43,6 +43,7 @@ import { isAboutHolder, isHolder, type Listed, ReadyNetworks } from './ready-net
 import { containerName, containerSpec, type Host, labelFilter, mountTargets } from './spec.ts'
 import type { Owner } from './owner.ts'
 import { giveTo, openUp } from './workspace.ts'
+import { sandboxImageId } from './sandbox.ts'
 
 export interface DockerOptions {
   readonly engine: DockerEngine
@@ -182,6 +183,19 @@ export class DockerRuntime implements Runtime {
     return !asks.network && this.#bridges(await this.#options.engine.facts())
   }
 
+  /** Returns the name of the network of tasks that run alone. Throws ProblemError `conflict` if there can be none. */
+  async isolatedNetwork(): Promise<string> {
+    const { engine } = this.#options
+    if ((await engine.facts()).bridged) return this.#networks.of(await engine.client(), undefined)
+    throw new ProblemError(
+      'conflict',
+      "This node's Docker Engine has no bridge network, so it cannot isolate a download.",
+      {
+        hint: 'Log in to another node, or ask an admin to enable the bridge network.',
+      },
+    )
+  }
+
   async network(found: Found): Promise<TaskNetwork> {
     return networkOf(await this.#options.engine.client(), found.handle)
   }
@@ -241,7 +255,9 @@ export class DockerRuntime implements Runtime {
   ): Promise<{ id: string; isNew: boolean; image: string; setup: ImageSetup }> {
     const image = launch.image ?? this.#options.defaultImage
     if (!image) throw new StartFailure('image_missing', message('start.no_image'))
-    const id = await this.#images.ensure(image, { signal, onPull: (now) => launch.onPull?.(image, now) })
+    const id = launch.sandboxBinds
+      ? await sandboxImageId(docker)
+      : await this.#images.ensure(image, { signal, onPull: (now) => launch.onPull?.(image, now) })
     signal?.throwIfAborted()
     await checkGrants(launch.asks)
     const host = await this.#host(docker, launch)
@@ -250,7 +266,12 @@ export class DockerRuntime implements Runtime {
     await handOver(launch, host)
     const holder = host.tenant && joinsOthers(launch) ? await this.#ready?.take() : undefined
     const joins = holder && { joins: holder.id }
-    const binds = [...(launch.binds ?? []), ...(launch.kernels?.binds ?? []), ...(this.#options.binds ?? [])]
+    const binds = [
+      ...(launch.binds ?? []),
+      ...(launch.kernels?.binds ?? []),
+      ...(launch.sandboxBinds ?? []),
+      ...(this.#options.binds ?? []),
+    ]
     const spec = containerSpec({ ...launch, cache, binds }, id, this.#options.owner, {
       ...host,
       ...joins,

@@ -14,6 +14,7 @@ import type { AttemptFolders } from './folders.ts'
 import type { AttemptRecord, AttemptRecords } from './records.ts'
 import type { Reports } from './reports.ts'
 import type { TreeCache } from './tree-cache.ts'
+import type { Sandbox } from '../../sandbox/sandbox.ts'
 
 /** The current resource usage of a task. */
 export interface TaskUse {
@@ -64,6 +65,7 @@ export interface RunnerContext {
   readonly folders: AttemptFolders
   readonly reports: Reports
   readonly trees: TreeCache
+  readonly sandbox?: Sandbox | undefined
   readonly syncRequests?: SyncRequests | undefined
   readonly tracking?: TaskTracking | undefined
   readonly ports?: TaskPorts | undefined

@@ -10,6 +10,7 @@ import { appendNotes } from './notes.ts'
 import { writeBaseline } from './baseline.ts'
 import { fetchCode, fetchNotebook } from './prepare.ts'
 import { type Inheritance, inheritanceOf, restoreOutputs } from './restore.ts'
+import { provideData } from './datasets.ts'
 
 /** Milliseconds between reports of a slow download. */
 const progressEveryMs = 5000
@@ -66,5 +67,6 @@ async function fill(
   if (outputs) await restoreOutputs(outputs, folder.root, source, signal)
   await provideInputs(attempt, context, source, signal)
   await provideModels(attempt, context, source, tell, signal)
+  await provideData({ attempt, context, source, signal }, tell)
   await provideKernels(attempt, context, source, tell, signal)
 }

@@ -113,20 +113,38 @@ export function modelEnvironment(
   return { SUBMARINE_MODEL: runtime === 'docker' ? first.target : linked }
 }
 
-async function mount(
+/** Caches a part of a tree, and records its mount. `dataset` is the cache key of a dataset. */
+export function mount(
   attempt: Attempt,
-  { trees, runtime, folders }: RunnerContext,
-  { view, path: inside, target }: { view: TreeView; path: string; target: string },
+  context: RunnerContext,
+  {
+    view,
+    path: inside,
+    target,
+    dataset,
+  }: { view: TreeView; path: string; target: string; dataset?: string | undefined },
   source: TreeSource,
   signal: AbortSignal,
+): Promise<void> {
+  const { trees } = context
+  const cached = dataset ? trees.datasetPath(dataset, view.tree.sha256) : trees.pathOf(view, inside)
+  return mountCached(attempt, context, cached, target, () => trees.fill(view, inside, source, signal, cached))
+}
+
+/** Records the mount of a cache entry, which protects the entry, and then calls `fill`. */
+export async function mountCached(
+  attempt: Attempt,
+  { runtime, folders }: RunnerContext,
+  cached: string,
+  target: string,
+  fill: () => Promise<void>,
 ): Promise<void> {
   if (runtime.name !== 'docker' && !isWithin(target, '/code'))
     throw new Error('Without Docker, the target must be a relative path such as "model".')
   const { code, output } = folders.of(attempt.task.id, attempt.task.attempt)
-  const cached = trees.pathOf(view, inside)
   const others = (attempt.record.inputs ?? []).filter((bind) => bind.target !== target)
   await attempt.save({ inputs: [...others, { source: cached, target, readOnly: true }] })
-  await trees.fill(view, inside, source, signal)
+  await fill()
   const kind = (await stat(cached)).isDirectory() ? 'directory' : 'file'
   await makeMountPoint(
     { codeFolder: code, outputFolder: output },
@@ -136,7 +154,7 @@ async function mount(
 }
 
 /** Repeats a read while the nodes that store a tree are unreachable. */
-async function patiently<T>(
+export async function patiently<T>(
   read: () => Promise<T>,
   { timing }: RunnerContext,
   signal: AbortSignal,

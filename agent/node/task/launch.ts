@@ -29,6 +29,7 @@ import { withHostAccess } from './host-access.ts'
 import { secretsOf } from './secrets.ts'
 import { withServer } from './server.ts'
 import { pullProgressReporter } from './pull-progress.ts'
+import { withQuery } from './sql.ts'
 
 /** Thrown when the cluster no longer wants an attempt. */
 export class Unwanted extends Error {}
@@ -134,7 +135,10 @@ async function start(
     tellPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
   const cache = attempt.record.cache && (await context.caches.open(attempt.record.cache, either))
-  const planned = await withPythonServer(await withKernels(launchOf(attempt, context), attempt), attempt)
+  const planned = await withPythonServer(
+    await withKernels(await withQuery(launchOf(attempt, context), attempt, context), attempt),
+    attempt,
+  )
   const launch = {
     ...(await withHostAccess(await withVolumes(planned, attempt), context, either)),
     cache,
@@ -219,7 +223,7 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     image: imageOf(role),
     command: role?.command ?? [],
     entrypoint: role?.entrypoint,
-    workdir: role?.workdir,
+    workdir: role?.workdir ?? workload.spec.code?.directory,
     withoutCode: !(workload.spec.code ?? workload.spec.notebook_content ?? workload.session),
     onNotes: (notes) => noteOnce(attempt, context, notes),
     env: {

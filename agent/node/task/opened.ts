@@ -4,6 +4,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { StartFailure } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
+import type { SecretReader } from '../../sandbox/sources.ts'
 
 /** Returns a decrypted secret for an attempt. Throws StartFailure if access is denied; other errors are temporary. */
 export async function openedSecret(
@@ -15,6 +16,13 @@ export async function openedSecret(
   const asked = { task: task.id, attempt: task.attempt, id: resourceId(workload.owner, name) }
   return Buffer.from(await secretFor(asked).catch(refused), 'base64')
 }
+
+/** Returns the access of an attempt to its owner's credentials for storages. */
+export const secretReader = (attempt: Attempt, context: RunnerContext): SecretReader => ({
+  state: context.cluster.state(),
+  user: attempt.workload.owner,
+  open: ({ id }) => openedSecret(attempt, context, id),
+})
 
 function refused(error: unknown): never {
   if (error instanceof ProblemError && error.code === 'forbidden')

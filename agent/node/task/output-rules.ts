@@ -21,10 +21,19 @@ export class OutputRules {
   readonly #modelLinks: ReadonlySet<string>
 
   constructor(spec: WorkloadSpec) {
-    const { mounts = [], inputs = [], volumes = [], models = [] } = spec
+    const {
+      mounts = [],
+      inputs = [],
+      volumes = [],
+      models = [],
+      datasets = [],
+      localize_artifacts = [],
+    } = spec
     const pathOf = (target: string) => encodeName(target.slice(1))
     this.#mountPoints = new Set(
-      [...mounts, ...inputs, ...volumes, ...models].map(({ target }) => pathOf(target)),
+      [...mounts, ...inputs, ...volumes, ...models, ...datasets, ...localize_artifacts].map(({ target }) =>
+        pathOf(target),
+      ),
     )
     this.#modelLinks = new Set(models.map(({ target }) => pathOf(`/code${target}`)))
   }

@@ -1,12 +1,13 @@
 import { chmod, mkdir, rm, statfs, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { fileOfSecret } from '../../../contract/index.ts'
+import { fileOfSecret, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { type Launch, StartFailure } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
-import { openedSecret } from './opened.ts'
+import { openedSecret, secretReader } from './opened.ts'
 import { giveTicket } from './ticket.ts'
+import { storageSettings } from './storages.ts'
 
 /** What statfs(2) says of tmpfs. */
 const tmpfs = 0x01021994
@@ -18,11 +19,11 @@ const tmpfs = 0x01021994
 export async function secretsOf(attempt: Attempt, context: RunnerContext): Promise<Launch['secrets']> {
   const { task, workload } = attempt
   const { folders, secretFor } = context
-  const uses = workload.spec.secrets
-  if (!uses?.length || !secretFor) return undefined
+  const { secrets: uses = [], storages = [] } = workload.spec
+  if ((!uses.length && storages.every(({ path }) => path)) || !secretFor) return undefined
   const { secrets: folder } = folders.of(task.id, task.attempt)
   await makeFolder(folder)
-  const env: Record<string, string> = {}
+  const env = await giveStorages(attempt, context, folder)
   for (const { name, env: variable, file = fileOfSecret(name), ticket } of uses) {
     if (ticket) {
       await giveTicket(attempt, context, name)
@@ -33,6 +34,32 @@ export async function secretsOf(attempt: Attempt, context: RunnerContext): Promi
     else await writeSecret(path.join(folder, file), value)
   }
   return { env, folder, ...(uses.some(({ ticket }) => ticket) ? { ticket: true } : {}) }
+}
+
+/** Writes the settings of the attempt's storages next to its secrets, and returns their variables. */
+async function giveStorages(attempt: Attempt, context: RunnerContext, folder: string) {
+  const { workload, task } = attempt
+  // The name of a secret's file cannot begin with a dot.
+  const name = '.storages'
+  const { env, files } = await storageSettings(
+    secretReader(attempt, context),
+    workload,
+    `/run/secrets/${name}`,
+  ).catch((error: unknown) => {
+    if (!(error instanceof ProblemError) || error.status >= 500) throw error
+    throw new StartFailure(
+      'storage_failed',
+      message('sentences', { all: [error.message, error.hint] }),
+      error,
+    )
+  })
+  for (const [file, text] of Object.entries(files)) {
+    await mkdir(path.join(folder, name), { recursive: true })
+    await chmod(path.join(folder, name), 0o755)
+    await writeSecret(path.join(folder, name, file), Buffer.from(text))
+  }
+  for (const variable of Object.keys(workload.spec.roles[task.role]?.env ?? {})) delete env[variable]
+  return env
 }
 
 /** Nobody but the agent passes above it, so what lies in it may be open to whatever user a container runs as. */

@@ -1,6 +1,8 @@
+import { execFile } from 'node:child_process'
 import { hash, randomUUID } from 'node:crypto'
 import { mkdir, readdir, rename, stat, utimes } from 'node:fs/promises'
 import path from 'node:path'
+import { promisify } from 'node:util'
 import type { TreeEntry } from '../../../contract/index.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
 import type { Space } from '../../store/store.ts'
@@ -10,7 +12,10 @@ import { bootId } from '../process/proc.ts'
 import type { AttemptRecords } from './records.ts'
 import { fetchTree, type TreeSource } from './restore.ts'
 
-const unusedMs = 24 * 3600_000
+const dayMs = 24 * 3600_000
+/** The entry of a dataset is named `dataset-KEY-VERSION`. It is costly to fetch, so it survives a reboot and stays longer. */
+const datasetEntry = /^dataset-(\w+)-\w+$/
+const unusedMs = (name: string) => (datasetEntry.test(name) ? 30 : 1) * dayMs
 /** The name of the cached file or directory inside its cache entry. */
 const contentName = 'content'
 
@@ -37,9 +42,36 @@ export class TreeCache {
     return path.join(this.#root, key, contentName)
   }
 
-  /** Downloads a part of a tree unless it is cached. Tasks that need the same part share one download. */
-  async fill(view: TreeView, inside: string, source: TreeSource, signal: AbortSignal): Promise<void> {
-    const entry = path.dirname(this.pathOf(view, inside))
+  /** Like `pathOf`, for one version of the dataset with this `cacheKeyOf`. */
+  datasetPath(key: string, version: string): string {
+    return path.join(this.#root, `dataset-${key}-${version}`, contentName)
+  }
+
+  /** Returns the keys of the cached datasets. */
+  async datasets(): Promise<string[]> {
+    const names = (await readdir(this.#root).catch(absent)) ?? []
+    return [...new Set(names.flatMap((name) => datasetEntry.exec(name)?.[1] ?? []))].sort()
+  }
+
+  /** Downloads a part of a tree to `cached` unless it is there. */
+  fill(
+    view: TreeView,
+    inside: string,
+    source: TreeSource,
+    signal: AbortSignal,
+    cached = this.pathOf(view, inside),
+  ): Promise<void> {
+    const tree = { ...view.tree, entries: () => readable(view, inside) }
+    return this.produce(cached, (content) => fetchTree(tree, path.dirname(content), source, signal), signal)
+  }
+
+  /** Has `write` create the file or directory for `cached` unless it exists. Tasks that need the same one share the work. */
+  async produce(
+    cached: string,
+    write: (content: string) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const entry = path.dirname(cached)
     this.#wanted.add(entry)
     await this.evict()
     // The task that began the download may be stopped, and then another takes over.
@@ -50,17 +82,18 @@ export class TreeCache {
       )
       signal.throwIfAborted()
     }
-    const filling = download(entry, view, inside, source, signal).finally(() => this.#filling.delete(entry))
+    const filling = create(entry, write).finally(() => this.#filling.delete(entry))
     this.#filling.set(entry, filling)
     await filling
   }
 
-  /** Deletes unused entries after a day, or at once when disk space is low. */
-  evict(): Promise<void> {
-    return (this.#evicting ??= this.#evict().finally(() => (this.#evicting = undefined)))
+  /** Deletes entries that have been unused for long, and others, oldest first, until `bytes` more fit on the disk. */
+  async evict(bytes = 0): Promise<void> {
+    if (bytes) await this.#evicting
+    return (this.#evicting ??= this.#evict(bytes).finally(() => (this.#evicting = undefined)))
   }
 
-  async #evict(): Promise<void> {
+  async #evict(bytes: number): Promise<void> {
     this.#wanted.clear()
     const names = (await readdir(this.#root).catch(absent)) ?? []
     if (!names.length) return
@@ -68,20 +101,25 @@ export class TreeCache {
     const used = new Set(
       records.flatMap(({ inputs = [] }) => inputs.map(({ source }) => path.dirname(source))),
     )
-    for (const name of names) {
+    const timeOf = async (name: string) => ({
+      name,
+      mtimeMs: (await stat(path.join(this.#root, name)).catch(absent))?.mtimeMs ?? 0,
+    })
+    for (const { name, mtimeMs } of (await Promise.all(names.map(timeOf))).sort(
+      (a, b) => a.mtimeMs - b.mtimeMs,
+    )) {
       const at = path.join(this.#root, name)
       const entry = at.replace(/\.[\w-]+$/, '')
-      const { mtimeMs = 0 } = (await stat(at).catch(absent)) ?? {}
       // The day counts from the end of the last use. A server may have run for weeks.
       if (used.has(at)) await utimes(at, new Date(), new Date()).catch(absent)
       if (used.has(entry) || this.#wanted.has(entry) || this.#filling.has(entry)) continue
-      if (at !== entry || Date.now() - mtimeMs > unusedMs || this.#isLow()) await discard(at)
+      if (at !== entry || Date.now() - mtimeMs > unusedMs(name) || this.#isLow(bytes)) await discard(at)
     }
   }
 
-  #isLow(): boolean {
+  #isLow(bytes: number): boolean {
     try {
-      this.#space.check(2)
+      this.#space.check(2, bytes)
       return false
     } catch {
       return true
@@ -96,19 +134,14 @@ async function discard(at: string): Promise<void> {
   await removeTree(trash)
 }
 
-async function download(
-  entry: string,
-  view: TreeView,
-  inside: string,
-  source: TreeSource,
-  signal: AbortSignal,
-) {
+async function create(entry: string, write: (content: string) => Promise<void>) {
   const now = new Date()
   if (await utimes(entry, now, now).then(() => true, absent)) return
   const draft = `${entry}.${randomUUID()}`
   await mkdir(draft, { recursive: true, mode: 0o700 })
   try {
-    await fetchTree({ ...view.tree, entries: () => readable(view, inside) }, draft, source, signal)
+    await write(path.join(draft, contentName))
+    if (datasetEntry.test(path.basename(entry))) await promisify(execFile)('sync', ['--file-system', draft])
     await rename(draft, entry)
   } finally {
     await removeTree(draft)

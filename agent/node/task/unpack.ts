@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto'
 import { chmod, link, mkdir, open, rm, symlink } from 'node:fs/promises'
 import path from 'node:path'
 import type { Readable } from 'node:stream'
-import type { ReadEntry } from 'tar'
 import { diskProblem, writeAll } from '../../store/disk.ts'
 import type { Space } from '../../store/store.ts'
 import { isUnreadable, readTar } from '../../store/tar.ts'
@@ -35,7 +34,7 @@ export async function unpack(
   try {
     await readTar(
       source,
-      (entry) => writer.write(entry),
+      (entry) => writer.write(entry, entry),
       (chunk) => hash.update(chunk),
     )
   } catch (error) {
@@ -56,7 +55,8 @@ const contradicts = (error: unknown): error is Error =>
   isUnreadable(error) ||
   (error instanceof Error && contradiction.test((error as NodeJS.ErrnoException).code ?? ''))
 
-class EntryWriter {
+/** Writes the entries of an archive into a directory. Throws BadArchive. */
+export class EntryWriter {
   readonly #folder: string
   readonly #checker: EntryChecker
   readonly #space: Pick<Space, 'check'>
@@ -68,7 +68,7 @@ class EntryWriter {
     this.#space = space
   }
 
-  async write(entry: ReadEntry): Promise<void> {
+  async write(entry: ArchiveEntry, content: Content): Promise<void> {
     const problem = this.#checker.check(entry)
     if (problem) throw new BadArchive(problem)
     this.#space.check()
@@ -77,8 +77,8 @@ class EntryWriter {
     if (entry.type !== 'Directory') await rm(at, { force: true })
     if (entry.type === 'SymbolicLink') await symlink(entry.linkpath ?? '', at)
     else if (entry.type === 'Link') await link(path.join(this.#folder, entry.linkpath ?? ''), at)
-    else if (entry.type !== 'Directory') return await writeFile(entry, at, this.#space)
-    entry.resume()
+    else if (entry.type !== 'Directory') return await writeFile(entry, content, at, this.#space)
+    content.resume()
   }
 
   async #makeFolder(folder: string): Promise<void> {
@@ -88,11 +88,16 @@ class EntryWriter {
   }
 }
 
-async function writeFile(entry: ReadEntry, at: string, space: Pick<Space, 'check'>): Promise<void> {
+async function writeFile(
+  entry: ArchiveEntry,
+  content: Content,
+  at: string,
+  space: Pick<Space, 'check'>,
+): Promise<void> {
   // No set-user-id programs; everything readable by whatever user the image runs as; no owner but the agent's.
   const file = await open(at, 'wx', ((entry.mode ?? 0) & 0o777) | 0o644)
   try {
-    for await (const chunk of entry) {
+    for await (const chunk of content) {
       space.check()
       await writeAll(file, chunk, null)
     }
@@ -107,7 +112,11 @@ export interface ArchiveEntry {
   readonly type: string
   readonly size: number
   readonly linkpath?: string | undefined
+  readonly mode?: number | undefined
+  readonly mtime?: Date | undefined
 }
+
+type Content = AsyncIterable<Buffer> & { resume(): unknown }
 
 const fileTypes = new Set(['File', 'OldFile', 'ContiguousFile'])
 

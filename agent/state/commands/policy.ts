@@ -6,3 +6,5 @@ export type PolicyCommand =
   | { type: 'policy.set'; policy: ContainerPolicy }
   /** Updates the status of host paths on a node. Null removes a path. */
   | { type: 'node.paths'; node: string; changes: Readonly<Record<string, PathStatus | null>> }
+  /** Replaces the list of datasets in a node's cache. */
+  | { type: 'node.datasets'; node: string; datasets: readonly string[] }

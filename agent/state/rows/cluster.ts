@@ -67,6 +67,8 @@ export interface NodeRow extends Versioned {
   readonly boot_id?: string | null
   /** The status of the host paths that the policy allows or a workload mounts, by `pathKey`. */
   readonly paths?: Readonly<Record<string, PathStatus>>
+  /** The datasets in its cache, by `cacheKeyOf`. */
+  readonly datasets?: readonly string[]
 }
 
 /** Whether a host path can be mounted, or why not. */

@@ -3,6 +3,7 @@ import { isPathConstraint, pathStatusOn } from '../host-paths.ts'
 import type { NodeRow } from '../state.ts'
 import { isVolumeConstraint } from '../volumes.ts'
 import { isKind } from './capacity.ts'
+import { hasCached, isCacheConstraint } from '../datasets.ts'
 
 /**
  * Returns whether a node meets a constraint. A GPU constraint needs at least one matching GPU, which `usableGpu` then
@@ -10,6 +11,7 @@ import { isKind } from './capacity.ts'
  */
 export function meets(node: NodeRow, constraint: Constraint): boolean {
   if (isVolumeConstraint(constraint)) return node.id === constraint.values[0]
+  if (isCacheConstraint(constraint)) return hasCached(node, constraint.values[0])
   if (isPathConstraint(constraint)) return pathStatusOn(node, constraint) === 'found'
   if (!constraint.attribute.startsWith('gpu.'))
     return holds(constraint, attributeOf(node, constraint.attribute))

@@ -44,7 +44,8 @@ type Readable = Pick<State, 'policy' | 'teams' | 'cluster' | 'users'>
 
 /** Throws ProblemError `invalid_spec` if a spec requests host access that the policy does not allow its owner. */
 export function checkContainer(state: Readable, spec: WorkloadSpec, owner: string): void {
-  for (const { image } of Object.values(spec.roles)) if (image) checkApproved(state, image, owner)
+  for (const { image } of Object.values(spec.roles))
+    if (image && spec.type !== 'sql') checkApproved(state, image, owner)
   const errors = policyFaults(spec, policyOf(state), { name: owner, teams: teamsOf(state, owner) })
   if (errors[0])
     throw new ProblemError('invalid_spec', errors[0].message, {

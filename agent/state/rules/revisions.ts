@@ -30,7 +30,9 @@ export function setStatus(tx: Transaction, row: EndpointRow, change: Partial<End
 }
 
 const codeOf = ({ revisions }: EndpointStatus): Ref[] =>
-  revisions.flatMap(({ template: { spec } }): Ref[] => (spec.code ? [`blob:${spec.code.upload}`] : []))
+  revisions.flatMap(({ template: { spec } }): Ref[] =>
+    spec.code?.upload ? [`blob:${spec.code.upload}`] : [],
+  )
 const hasRefs = ({ refs, status }: EndpointRow) => codeOf(status).every((ref) => refs.includes(ref))
 
 export const withRevision = ({ status }: EndpointRow, next: Revision): Revision[] =>

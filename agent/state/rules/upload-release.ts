@@ -3,6 +3,8 @@ import type { State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { forget } from './blobs.ts'
 import { payersOf } from './storage.ts'
+import { dataUploadsOf } from '../datasets.ts'
+import { isFinal } from '../../../contract/index.ts'
 
 const endOfTime = '9999-12-31T00:00:00.000Z'
 
@@ -23,8 +25,13 @@ export function usersOfUploads(
       users.set(part, (users.get(part) ?? new Set<string>()).add(owner))
   }
   for (const [sha256, owner] of archivedCode) add(sha256, owner)
-  for (const { spec, owner } of workloads.values())
-    for (const sha256 of [spec.code?.upload, spec.notebook_content]) if (sha256) add(sha256, owner)
+  for (const { spec, owner, state } of workloads.values())
+    for (const sha256 of [
+      spec.code?.upload,
+      spec.notebook_content,
+      ...(isFinal(state) ? [] : dataUploadsOf(spec)),
+    ])
+      if (sha256) add(sha256, owner)
   for (const row of resources.values())
     for (const ref of [row, ...row.past].flatMap(({ refs }) => refs))
       if (ref.startsWith('blob:')) add(ref.slice('blob:'.length), row.owner)

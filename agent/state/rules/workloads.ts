@@ -30,6 +30,7 @@ import { ensureUid } from './uids.ts'
 import { workloadVersion, updateStatus, requestStop, tasksOf, workloadEvent } from './status.ts'
 import { checkVersion } from './versions.ts'
 import { checkVolumes, ensureHome } from './volume-use.ts'
+import { dataUploadsOf } from '../datasets.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -50,6 +51,7 @@ export function create(
   checkContainer(tx.state, spec, owner)
   checkSecrets(tx.state, spec.secrets, owner)
   if (spec.code?.upload) useUpload(tx, spec.code.upload)
+  for (const sha256 of dataUploadsOf(spec)) useUpload(tx, sha256)
   checkVolumes(tx.state, spec, owner)
   checkModels(tx.state, spec, owner)
   useKernels(tx, spec)

@@ -10,6 +10,7 @@ export const shippedFiles = {
   shim: path.join(lib, 'shim.js'),
   pathWalker: path.join(lib, 'path-walker.js'),
   trackingWorker: path.join(lib, 'tracking-worker.js'),
+  sandbox: { root: lib, parts: ['sandbox', 'package.json'], entry: 'sandbox/main.js' },
   pythonServer: path.join(lib, 'model_server.py'),
   tools: path.join(lib, 'tools'),
   pythonSdk: path.join(lib, 'python'),

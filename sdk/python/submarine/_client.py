@@ -70,6 +70,8 @@ class Client:
         self.projects = Resources(self, "projects")
         self.secrets = Resources(self, "secrets")
         self.volumes = Resources(self, "volumes")
+        self.datasets = Resources(self, "datasets")
+        self.storages = Resources(self, "storages")
 
     def __getattr__(self, name: str) -> Collection:
         if name.startswith("_"):

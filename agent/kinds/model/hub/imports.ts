@@ -1,5 +1,4 @@
 import { hash } from 'node:crypto'
-import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { EnvHttpProxyAgent } from 'undici'
 import { type Actor, actorName, limits, ProblemError } from '../../../../contract/index.ts'
@@ -20,17 +19,11 @@ import { addVersion, contentOf } from '../register.ts'
 import { sizeOf, storeFiles } from './download.ts'
 import { type HubFile, HubRepository, offlineHint } from './repository.ts'
 import { selectFiles } from './selection.ts'
+import { PolledJobs } from '../../../api/polled-jobs.ts'
 
-interface Job {
-  readonly progress: Omit<HubProgress, 'version'>
-  readonly done: Promise<ModelVersion>
-  readonly stop: AbortController
-  /** Ends the job when its client has stopped asking. */
-  readonly lease: NodeJS.Timeout
-}
+type Progress = Omit<HubProgress, 'version'>
 
 const defaults = { url: process.env['HF_ENDPOINT'] || defaultHub, retryMs: 1000, leaseMs: 120_000 }
-const pollMs = 1000
 const withoutSlash = (url: string) => url.replace(/\/$/, '')
 
 /** Imports models from the agent's hub. An import runs on this agent while its client repeats the request. */
@@ -39,13 +32,14 @@ export class HubImports {
   readonly #uploads: BlobService
   readonly #options: typeof defaults
   readonly #slots = new UserSlots(limits.hubImportsPerUser, 'model imports in progress on one agent')
-  readonly #jobs = new Map<string, Job>()
+  readonly #jobs: PolledJobs<Progress, ModelVersion>
   /** The last import of each selection of files. The next one waits for it, and then finds its files. */
   readonly #latest = new Map<string, Promise<unknown>>()
 
   constructor(deps: ServiceDeps, uploads: BlobService, options = defaults) {
     this.#deps = deps
     this.#uploads = uploads
+    this.#jobs = new PolledJobs(options.leaseMs)
     this.#options = { ...options, url: withoutSlash(options.url) }
   }
 
@@ -53,49 +47,19 @@ export class HubImports {
   async import(actor: Actor, model: string, request: HubImport): Promise<HubProgress> {
     await authorizePut(this.#deps.cluster, actor, 'model', model, request.team ?? null)
     const key = hash('sha256', JSON.stringify([actorName(actor), model, request]))
-    const job = this.#jobs.get(key) ?? this.#start(key, actor, model, request)
-    job.lease.refresh()
-    const ended = Promise.allSettled([job.done])
-    if (!(await Promise.race([ended, delay(pollMs, false, { ref: false })])))
-      return { ...job.progress, version: null }
-    if (this.#jobs.get(key) === job) this.#end(key)
-    return { ...job.progress, version: await job.done }
+    const initial = { bytes: 0, total_bytes: 0 }
+    const [progress, version] = await this.#jobs.poll(key, initial, (signal) => {
+      const release = this.#slots.take(actor)
+      return this.#run(actor, model, request, initial, signal).finally(release)
+    })
+    return { ...progress, version }
   }
 
   close(): void {
-    for (const key of this.#jobs.keys()) this.#end(key)
+    this.#jobs.close()
   }
 
-  #start(key: string, actor: Actor, model: string, request: HubImport): Job {
-    const release = this.#slots.take(actor)
-    const [progress, stop] = [{ bytes: 0, total_bytes: 0 }, new AbortController()]
-    const done = this.#run(actor, model, request, progress, stop.signal).finally(release)
-    // A failure also ends the downloads of the other files.
-    done.catch(() => stop.abort())
-    const job = {
-      progress,
-      done,
-      stop,
-      lease: setTimeout(() => this.#end(key), this.#options.leaseMs).unref(),
-    }
-    this.#jobs.set(key, job)
-    return job
-  }
-
-  #end(key: string): void {
-    const job = this.#jobs.get(key)
-    this.#jobs.delete(key)
-    clearTimeout(job?.lease)
-    job?.stop.abort(new ProblemError('busy', 'The import was cancelled.'))
-  }
-
-  async #run(
-    actor: Actor,
-    model: string,
-    request: HubImport,
-    progress: Job['progress'],
-    signal: AbortSignal,
-  ) {
+  async #run(actor: Actor, model: string, request: HubImport, progress: Progress, signal: AbortSignal) {
     const { source: text, token, hub: expected, ...fields } = request
     const { url, retryMs } = this.#options
     if (expected !== undefined && withoutSlash(expected) !== url)

@@ -1,0 +1,201 @@
+import { hash } from 'node:crypto'
+import { Readable } from 'node:stream'
+import { type Actor, limits, permits, ProblemError, type TreeEntry } from '../../../contract/index.ts'
+import { locationOf } from '../../../contract/data/url.ts'
+import {
+  type DatasetFiles,
+  type DatasetInput,
+  type DatasetLineage,
+  isTableFile,
+  type TablePreview,
+} from '../../../contract/kinds/dataset.ts'
+import type { SpecOf } from '../../../contract/kinds/index.ts'
+import { nameOf } from '../../../contract/trees/path.ts'
+import { authorize, authorizeOwn, mayRead, workloadTarget } from '../../api/access/authorize.ts'
+import { UserSlots } from '../../api/access/user-slots.ts'
+import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
+import { isOwnTree } from '../../api/data/downloads.ts'
+import { userOf } from '../../api/data/sandboxes.ts'
+import { storeTree } from '../../api/data/store-tree.ts'
+import { findResource, findVersion, type PutRequest, ResourceService } from '../../api/resources.ts'
+import { type Download, fileDownload, pageOfTree } from '../../api/tree-files.ts'
+import { findOutput, outputsHint } from '../../api/workloads/inputs.ts'
+import { copyForPreview } from '../../sandbox/preview-copy.ts'
+import { sourceOf } from '../../sandbox/sources.ts'
+import { datasetsOf } from '../../state/datasets.ts'
+import { allModels } from '../../state/models.ts'
+import { resourceRefs, resourceTarget } from '../../state/references.ts'
+import type { ResourceRow } from '../../state/state.ts'
+import { readableStorage, storageFor } from '../../state/storages.ts'
+import { uploadedTree } from '../../state/uploads.ts'
+import { TreeView } from '../../store/trees/view.ts'
+import { subtree } from '../model/register.ts'
+
+type Spec = SpecOf<'dataset'>
+const mostExperiments = 200
+
+/** Reads and writes datasets. `ref` is `[OWNER/]NAME[@VERSION]`. */
+export class DatasetService extends ResourceService<'dataset'> {
+  readonly #deps: ServiceDeps
+  readonly #copies = new UserSlots(1, 'copies of outputs in progress on one agent', 8)
+
+  constructor(deps: ServiceDeps) {
+    super(deps, 'dataset')
+    this.#deps = deps
+  }
+
+  async files(actor: Actor, ref: string, path = ''): Promise<DatasetFiles> {
+    const { view, source } = await this.#open(actor, ref)
+    if (source) return this.#deps.sandboxes.query(actor, 'list', { source, path })
+    const { entries, next } = await pageOfTree(view, { path, list: 'children' }, limits.previewEntries)
+    const items = entries.map(({ path, type, bytes }) => ({
+      path,
+      bytes,
+      type: type === 'directory' ? type : ('file' as const),
+    }))
+    return { items, truncated: !!next }
+  }
+
+  async preview(actor: Actor, ref: string, path: string): Promise<TablePreview> {
+    const { view, source } = await this.#open(actor, ref)
+    if (!isTableFile(path))
+      throw new ProblemError('invalid_request', `${path.slice(0, 200)} is not a table.`, {
+        hint: 'Choose a .csv, .tsv, .jsonl or .parquet file.',
+      })
+    if (source) return this.#deps.sandboxes.query(actor, 'preview', { source, path })
+    const entry = await fileIn(view, path)
+    const copy = (to: string) => copyForPreview(entry, (range) => view.content.read(entry, range), to)
+    return this.#deps.sandboxes.query(actor, 'preview', { path }, copy)
+  }
+
+  async download(actor: Actor, ref: string, path: string): Promise<Download> {
+    const { view, source } = await this.#open(actor, ref)
+    if (view) return fileDownload(view, await fileIn(view, path))
+    const content = Buffer.from(
+      (await this.#deps.sandboxes.query(actor, 'read', { source, path })).base64,
+      'base64',
+    )
+    return {
+      ...{ name: nameOf(path), bytes: content.length, etag: hash('sha256', content) },
+      open: async (range) => Readable.from([range ? content.subarray(range.start, range.end + 1) : content]),
+    }
+  }
+
+  async lineage(actor: Actor, ref: string, consistency: Consistency): Promise<DatasetLineage> {
+    const { cluster } = this.#deps
+    const { id, version, created_at: since } = await this.#find(actor, ref, consistency)
+    const archived = await cluster.archive().find('dataset', id, 5 * mostExperiments)
+    const state = cluster.state()
+    const rows = new Map(
+      [...archived.map(({ workload }) => workload), ...state.workloads.values()].map((row) => [row.id, row]),
+    )
+    const experiments = [...rows.values()]
+      .filter(
+        (row) =>
+          row.kind === 'experiment' &&
+          datasetsOf(row.spec).includes(id) &&
+          row.created_at >= since &&
+          mayRead(actor, row),
+      )
+      .map(({ id: experiment, name, owner, state, created_at, spec }) => {
+        const used = spec.datasets?.find(({ dataset }) => dataset.startsWith(`${id}@`))?.dataset
+        return { id: experiment, name, owner, state, created_at, version: Number(used?.slice(id.length + 1)) }
+      })
+      .filter((one) => !ref.includes('@') || one.version === version)
+      .sort((a, b) => b.created_at.localeCompare(a.created_at))
+      .slice(0, mostExperiments)
+    const isResult = (source: object | undefined) =>
+      experiments.some((one) => source && 'experiment' in source && source.experiment === one.id)
+    const isVisible = (row: ResourceRow) => permits(actor, `${row.kind}:read`, resourceTarget(row))
+    const datasets = resourceRefs.find(state.resources, 'kind:dataset') as ResourceRow<Spec>[]
+    const results = (model: string, versions: readonly { version: number; source?: object | undefined }[]) =>
+      versions.filter(({ source }) => isResult(source)).map((one) => `${model}@${one.version}`)
+    return {
+      experiments,
+      models: allModels(state)
+        .filter(isVisible)
+        .flatMap((row) => results(row.id, row.status.versions))
+        .sort(),
+      datasets: datasets
+        .filter(isVisible)
+        .flatMap((row) =>
+          results(
+            row.id,
+            [row, ...row.past].map((one) => ({ ...one.spec, version: one.version })),
+          ),
+        )
+        .sort(),
+    }
+  }
+
+  protected override async prepare(actor: Actor, { fields, before }: PutRequest<'dataset'>) {
+    const { url, upload, from, storage, tags = before?.spec.tags ?? [] } = fields
+    const given = [url, upload, from].filter(Boolean).length
+    if (given > 1 || (!given && !before) || (storage && !url))
+      throw new ProblemError('invalid_request', undefined, {
+        errors: [{ pointer: '/url', message: 'expected one of url, upload and from' }],
+      })
+    const location = url
+      ? this.#onStorage(actor, url, storage)
+      : from
+        ? await this.#copies.run(actor, () => this.#copied(actor, from))
+        : upload
+          ? await this.#uploaded(actor, upload)
+          : before?.spec
+    return { spec: { ...location, tags } }
+  }
+
+  #onStorage(actor: Actor, url: string, storage: string | undefined): Partial<Spec> {
+    const state = this.#deps.cluster.state()
+    if (['http', 'path'].includes(locationOf(url).type)) return { url }
+    const named = storage ? [findResource(actor, state, 'storage', storage)] : []
+    return { url, storage: storageFor(state, userOf(actor), url, named).id }
+  }
+
+  async #uploaded(actor: Actor, upload: string): Promise<Partial<Spec>> {
+    if (!(await isOwnTree(this.#deps, actor, upload)))
+      throw new ProblemError('not_found', `Tree ${upload} not found among your uploads.`, {
+        hint: 'Unused uploads are deleted after a day. Upload the files again.',
+      })
+    return { upload, bytes: this.#deps.cluster.state().blobs.get(upload)?.tree?.bytes }
+  }
+
+  /** The files are copied, so that the dataset outlives the experiment. */
+  async #copied(actor: Actor, from: NonNullable<DatasetInput['from']>): Promise<Partial<Spec>> {
+    const refuse = (text: string) =>
+      new ProblemError('not_found', `${text.replace(/^e/, 'E').slice(0, 400)}.`, { hint: outputsHint })
+    const { row, view, path } = await findOutput(this.#deps, actor, from, refuse)
+    authorize(actor, 'experiment:read', workloadTarget(row))
+    const entries = await Array.fromAsync(subtree(view, path))
+    const { sha256, bytes } = await storeTree(this.#deps, actor, entries, (file) => view.content.read(file))
+    return { upload: sha256, bytes, source: { experiment: row.id, name: row.name, path: from.path ?? null } }
+  }
+
+  async #find(actor: Actor, ref: string, consistency: Consistency = 'strong') {
+    authorizeOwn(actor, 'dataset:read')
+    await awaitConsistency(this.#deps.cluster, consistency)
+    return findVersion(actor, this.#deps.cluster.state(), 'dataset', ref)
+  }
+
+  /** Data that the cluster does not store is read with the actor's own rights, as in one of their tasks. */
+  async #open(actor: Actor, ref: string) {
+    const { url, storage, upload = '' } = (await this.#find(actor, ref)).spec
+    const reader = this.#deps.sandboxes.readerFor(actor)
+    if (!url) return { view: await TreeView.open(this.#deps.blobs, uploadedTree(reader.state, upload)) }
+    authorize(actor, 'experiment:create')
+    return {
+      source: await sourceOf(
+        reader,
+        url,
+        storage ? readableStorage(reader.state, reader.user, storage) : undefined,
+      ),
+    }
+  }
+}
+
+async function fileIn(view: TreeView, path: string): Promise<TreeEntry> {
+  const entry = await view.find(path)
+  if (entry?.type !== 'file')
+    throw new ProblemError('not_found', `File ${path.slice(0, 200)} not found in the dataset.`)
+  return entry
+}

@@ -1,0 +1,20 @@
+import type { SpecOf } from '../../../contract/kinds/index.ts'
+import { cacheKeyOf, hasCached } from '../../state/datasets.ts'
+import type { KindTable } from '../table.ts'
+
+export const datasetTable: KindTable<'dataset'> = {
+  // The storage is not a reference, or any user could keep its owner from deleting it.
+  refs: ({ upload }) => (upload ? [`blob:${upload}`] : []),
+  status: {
+    initial: () => ({}),
+    view({ nodes }, { spec }) {
+      const key = cacheKeyOf(spec as SpecOf<'dataset'>)
+      return {
+        cached_on: [...nodes.values()]
+          .filter((node) => hasCached(node, key))
+          .map(({ name }) => name)
+          .sort(),
+      }
+    },
+  },
+}

@@ -1,0 +1,14 @@
+import { templates } from './catalog.ts'
+import { type Args, ended } from './format.ts'
+
+/** Reasons that concern datasets and storages. */
+export const data = templates({
+  'start.fetching_data': [
+    ({ name, done }: Args<'name' | 'done'>) => `Copying ${name} to the node (${done} so far).`,
+    ({ name, done }) => `正在将 ${name} 复制到节点（已完成 ${done}）。`,
+  ],
+  'start.data': [
+    ({ name, cause }: Args<'name' | 'cause'>) => `Failed to mount ${name}: ${ended(cause)}`,
+    ({ name, cause }) => `挂载 ${name} 失败：${ended(cause, '。')}`,
+  ],
+})
