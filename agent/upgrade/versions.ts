@@ -57,7 +57,9 @@ export class Versions {
     await rm(made, { recursive: true, force: true })
     await mkdir(made, { mode: 0o755 })
     try {
-      await pipeline(content, new Unpack({ cwd: made, strip: 1, strict: true, preserveOwner: false }))
+      // Sandboxes run these files as other users, so the service's umask must not apply.
+      const modes = { chmod: true, processUmask: 0o022, preserveOwner: false }
+      await pipeline(content, new Unpack({ cwd: made, strip: 1, strict: true, ...modes }))
       await this.#prove(version, made)
       await syncFolder(made)
       await rm(path.join(this.#folder, version), { recursive: true, force: true })

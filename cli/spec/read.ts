@@ -8,6 +8,7 @@ import { fieldLine } from '../field.ts'
 import { SpecError, UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
+import { yamlFixes } from '../../contract/grammar/yaml-fix.ts'
 
 const largest = 1024 ** 2
 
@@ -46,7 +47,7 @@ export function parseSpecText(text: string, name: string): SpecFile {
   if (document.errors.length)
     throw new SpecError(
       `${name} is not valid YAML.`,
-      document.errors.slice(0, 20).map((e) => `${place(e.pos[0])}  ${faultOf(e)}`),
+      syntaxErrors(text, document.errors, lines).map(({ offset, message }) => `${place(offset)}  ${message}`),
       'Fix the lines listed above.',
     )
   let input: unknown
@@ -67,6 +68,13 @@ export function parseSpecText(text: string, name: string): SpecFile {
           .map(({ error, at }) => `${place(at)}  ${fieldLine(error)}`),
       ),
   }
+}
+
+function syntaxErrors(text: string, all: readonly YAMLParseError[], lines: LineCounter) {
+  const errors = all.slice(0, 20).map((error) => ({ offset: error.pos[0], message: faultOf(error) }))
+  const fixes = yamlFixes(text, errors.map(({ offset }) => offset))
+  const fixed = new Set(fixes.map(({ offset }) => lines.linePos(offset).line))
+  return [...fixes, ...errors.filter(({ offset }) => !fixed.has(lines.linePos(offset).line))].sort((a, b) => a.offset - b.offset).slice(0, 20)
 }
 
 const faultOf = ({ code, message }: YAMLParseError): string =>

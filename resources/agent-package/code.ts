@@ -14,6 +14,8 @@ const replaced: Readonly<Record<string, string>> = {
 
 /** LevelDB's binding lies beside the code under one name, whatever the architecture. */
 const levelBinding = `module.exports = require('node:module').createRequire(__filename)('./classic-level.node')`
+/** So does DuckDB's, with its library. */
+const duckDbBinding = levelBinding.replace('classic-level', 'duckdb')
 /** Other bindings are accelerators of packages that go on without: which of them were compiled here must not show. */
 const noBinding = `throw new Error('not part of the bundle')`
 
@@ -37,6 +39,7 @@ function inBundle(version: string, standalone: boolean): Plugin {
     load(id) {
       if (id === path.join(root, 'package.json')) return JSON.stringify({ version })
       if (id === '\0no-binding') return noBinding
+      if (id.endsWith('/@duckdb/node-bindings/duckdb.js')) return duckDbBinding
       return id.endsWith('/classic-level/binding.js') ? levelBinding : null
     },
   }
@@ -100,7 +103,8 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
   const walker = await bundle('path-walker', 'agent/node/mounts/walker.ts', outDir, version)
   const tracking = await bundle('tracking-worker', 'agent/tracking/sqlite/worker.ts', outDir, version)
   const copier = await bundle('copier', 'agent/node/docker/copier.ts', outDir, version)
-  return cli.union(shim).union(watchdog).union(walker).union(copier).union(tracking)
+  const sandbox = await bundle('main', 'agent/sandbox/program/main.ts', path.join(outDir, 'sandbox'), version, { codeSplitting: true })
+  return cli.union(shim).union(watchdog).union(walker).union(copier).union(tracking).union(sandbox)
 }
 
 /** Bundles the CLI that agents serve to users into one file, submarine.mjs. */

@@ -126,12 +126,16 @@ async function stageMicromamba(tree: string, { name: arch }: Architecture): Prom
 }
 
 /** One architecture's bundle, as it lies in the tar. */
-async function stageTree(tree: string, { node, level }: Architecture): Promise<void> {
+async function stageTree(tree: string, { name: arch, node, level }: Architecture): Promise<void> {
   await copyFile(path.join(modules, node, 'bin/node'), path.join(tree, 'bin/node'))
   await chmod(path.join(tree, 'bin/node'), 0o755)
   const binding = path.join(tree, 'lib/classic-level.node')
   await copyFile(path.join(modules, 'classic-level/prebuilds', level), binding)
   await chmod(binding, 0o644)
+  for (const name of ['duckdb.node', 'libduckdb.so']) {
+    await copyFile(path.join(modules, `@duckdb/node-bindings-linux-${arch}`, name), path.join(tree, 'lib/sandbox', name))
+    await chmod(path.join(tree, 'lib/sandbox', name), 0o644)
+  }
   const sums: string[] = []
   for (const name of await namesBelow(tree))
     if ((await stat(path.join(tree, name))).isFile())
@@ -234,7 +238,7 @@ Architecture: ${debian}
 Maintainer: submarine-docker-cluster <root@localhost>
 Installed-Size: ${kib}
 Depends: libc6 (>= 2.28), libstdc++6, libgcc-s1
-Recommends: git, bzip2, xz-utils, zstd, rsync, openssh-sftp-server
+Recommends: git, openssh-client, bzip2, xz-utils, zstd, rsync, openssh-sftp-server
 Suggests: docker.io | docker-ce
 Section: science
 Priority: optional
