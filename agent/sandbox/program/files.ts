@@ -10,14 +10,13 @@ import { ProblemError } from '../../../contract/api/problem.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { isInside } from '../../../contract/grammar/text.ts'
 import { openRemote } from '../../storages/open.ts'
-import type { Remote, RemoteFile } from '../../storages/remote.ts'
+import type { RemoteFile } from '../../storages/remote.ts'
 import { contentName, type InputOf, type OutputOf, type Source, workPath } from '../protocol.ts'
-
-export type Reader = Pick<Remote, 'list' | 'children' | 'read'>
+import { openUrl, type Reader } from './http.ts'
 
 export async function openSource(source: Source): Promise<{ reader: Reader; key: string }> {
   if ('connection' in source) return { reader: await openRemote(source.connection), key: source.key }
-  return (await import('./http.ts')).openUrl(source.url, source.login)
+  return openUrl(source.url, source.login)
 }
 
 /** Returns a step of a pipeline that reports the bytes so far, and throws ProblemError `too_large` above `most`. */
