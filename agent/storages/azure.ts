@@ -42,6 +42,16 @@ export function openAzure(connection: Connection): Driver {
         yield { key: `${container}/${item.name}`, bytes: contentLength, version: unquoted(etag) }
       }
     },
+    async *children(key) {
+      const [container, path] = splitBucket(key)
+      const options = { includeMetadata: true, ...(path && { prefix: `${path}/` }) }
+      for await (const item of service.getContainerClient(container).listBlobsByHierarchy('/', options)) {
+        const name = item.name.slice(options.prefix?.length)
+        if (item.kind === 'prefix') yield { name: name.slice(0, -1), type: 'directory', bytes: 0 }
+        else if (name && !isDirectory(item.metadata))
+          yield { name, type: 'file', bytes: item.properties.contentLength ?? 0 }
+      }
+    },
     async read(key, range) {
       const answer = await blob(key).download(range?.start, range && range.end - range.start + 1)
       const bytes = Number(answer.contentRange?.split('/')[1] ?? answer.contentLength)

@@ -64,7 +64,7 @@ export function networkProblem(error: unknown, url: string | URL, storage?: stri
   const { host } = new URL(url)
   const code = errorCode(error)
   const checkUrl = storage
-    ? `Check the URL with \`submarine storage show ${storage}\`, and that the nodes can reach the server.`
+    ? `Check the URL with \`submarine storage get ${storage}\`, and that the nodes can reach the server.`
     : 'Check the URL, and that the nodes can reach the server.'
   const trust = storage
     ? `Add the certificate of its CA with \`submarine storage set ${storage} --ca FILE\`.`

@@ -1,7 +1,7 @@
 // The files below a directory at which the host has mounted a share. Symlinks must stay inside that directory.
 import { randomUUID } from 'node:crypto'
 import { constants, createWriteStream } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, realpath, rename, rm, stat } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, opendir, readdir, realpath, rename, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { ProblemError } from '../../contract/api/problem.ts'
@@ -17,9 +17,14 @@ export function openNfs(connection: Connection): Driver {
     explain: (error, key) =>
       isMissing(error)
         ? missingFile(connection, key)
-        : share.failed(`could not access ${key || connection.url} (${errorCode(error) || 'I/O error'})`),
+        : errorCode(error) === 'EACCES'
+          ? new ProblemError('source_failed', `Permission denied: ${path.join(connection.url, key)}.`, {
+              hint: 'Check the permissions of the path for your UID, which `submarine whoami` shows.',
+            })
+          : share.failed(`could not access ${key || connection.url} (${errorCode(error) || 'I/O error'})`),
     check: async () => void (await readdir(await share.root())),
     list: (key) => share.walk(key, true),
+    children: (key) => share.children(key),
     async read(key, range) {
       const { handle } = await share.open(key)
       const info = await handle.stat()
@@ -102,6 +107,23 @@ class Share {
     const entries = await readdir(real, { withFileTypes: true })
     for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1)))
       yield* this.walk(path.join(key, entry.name), entry.isDirectory())
+  }
+
+  async *children(key: string): ReturnType<Driver['children']> {
+    try {
+      for await (const { name, parentPath } of await opendir(
+        await this.#inside(path.join(await this.root(), key), key),
+      )) {
+        const real = await this.#inside(path.join(parentPath, name), key).catch(() => undefined)
+        const info = real === undefined ? undefined : await stat(real)
+        if (info)
+          yield info.isDirectory()
+            ? { name, type: 'directory', bytes: 0 }
+            : { name, type: 'file', bytes: info.size }
+      }
+    } catch (error) {
+      if (!isMissing(error)) throw error
+    }
   }
 
   async #inside(file: string, key: string): Promise<string> {

@@ -35,6 +35,13 @@ export async function openRemote(connection: Connection): Promise<Remote> {
         throw explain(error, key)
       }
     },
+    async *children(key) {
+      try {
+        yield* driver.children(checked(key))
+      } catch (error) {
+        throw explain(error, key)
+      }
+    },
     async read(key, range) {
       const { bytes, body: source } = await explained(key, () => driver.read(key, range))
       const body = new PassThrough().once('close', () => source.destroy())

@@ -57,7 +57,7 @@ export function explainRefusal(
     key ? `refused the request for ${key}` : 'refused the request',
     status >= 500
       ? "Try again, or check the server's log."
-      : `Check the path, and the type and URL in \`submarine storage show ${id}\`.`,
+      : `Check the path, and the type and URL in \`submarine storage get ${id}\`.`,
   )
 }
 

@@ -25,6 +25,8 @@ export interface Remote {
   check(): Promise<void>
   /** Yields the file with this key, or else all files below it, in a stable order. Yields nothing if there are none. */
   list(key: string): AsyncIterable<RemoteFile>
+  /** Yields what is directly inside a directory. Yields nothing for a file or a missing key. */
+  children(key: string): AsyncIterable<{ name: string; type: 'file' | 'directory'; bytes: number }>
   /** `range` is inclusive, and `bytes` is the size of the whole file. */
   read(key: string, range?: { start: number; end: number }): Promise<{ bytes: number; body: Readable }>
   /** Creates or replaces a file. A failed write leaves no partial file under the key. */

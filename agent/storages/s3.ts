@@ -37,6 +37,16 @@ export function openS3(connection: Connection): Driver {
         for (const { Key: path = '/', Size = 0, ETag = '' } of page.Contents ?? [])
           if (!path.endsWith('/')) yield { key: `${Bucket}/${path}`, bytes: Size, version: ETag }
     },
+    async *children(key) {
+      const { Bucket, Key } = object(key)
+      const Prefix = Key && `${Key}/`
+      for await (const page of paginateListObjectsV2({ client }, { Bucket, Prefix, Delimiter: '/' })) {
+        for (const one of page.CommonPrefixes ?? [])
+          yield { name: one.Prefix?.slice(Prefix.length, -1) ?? '', type: 'directory', bytes: 0 }
+        for (const { Key: path = '/', Size = 0 } of page.Contents ?? [])
+          if (!path.endsWith('/')) yield { name: path.slice(Prefix.length), type: 'file', bytes: Size }
+      }
+    },
     async read(key, range) {
       const Range = range && `bytes=${range.start}-${range.end}`
       const { Body, ContentLength, ContentRange } = await client.getObject({ ...object(key), Range })

@@ -31,14 +31,22 @@ type Parameters = Record<string, string> & { op: string }
 export function openWebHdfs(connection: Connection): Driver {
   const api = new WebHdfs(connection)
   const remove = (key: string) => api.call('DELETE', key, { op: 'DELETE' })
+  const find = (key: string) =>
+    api.status(key).catch((error: unknown) => {
+      if ((error as Refusal).code !== 'FileNotFoundException') throw error
+      return undefined
+    })
   return {
     explain: (error, key) => explainRefusal(connection, key, error, error as Refusal),
     check: async () => void (await api.status('')),
     async *list(key) {
-      const status = await api.status(key).catch((error: unknown) => {
-        if ((error as Refusal).code !== 'FileNotFoundException') throw error
-      })
+      const status = await find(key)
       if (status) yield* walk(api, key, status)
+    },
+    async *children(key) {
+      if ((await find(key))?.type !== 'DIRECTORY') return
+      for await (const { pathSuffix, type, length } of entriesOf(api, key))
+        yield { name: pathSuffix, type: type === 'DIRECTORY' ? 'directory' : 'file', bytes: length }
     },
     async read(key, range) {
       const { type, length } = await api.status(key)
@@ -68,13 +76,17 @@ async function* walk(
 ): AsyncGenerator<RemoteFile> {
   if (status.type === 'FILE') yield { key, bytes: status.length, version: `${status.modificationTime}` }
   if (status.type !== 'DIRECTORY') return
+  for await (const entry of entriesOf(api, key))
+    yield* walk(api, key ? `${key}/${entry.pathSuffix}` : entry.pathSuffix, entry)
+}
+
+async function* entriesOf(api: WebHdfs, key: string) {
   let after: string | undefined = ''
   while (after !== undefined) {
     const answer = await api.call('GET', key, { op: 'LISTSTATUS_BATCH', ...(after && { startAfter: after }) })
     const { partialListing, remainingEntries } = Listing.parse(answer).DirectoryListing
     const entries = partialListing.FileStatuses.FileStatus
-    for (const entry of entries)
-      yield* walk(api, key ? `${key}/${entry.pathSuffix}` : entry.pathSuffix, entry)
+    yield* entries
     after = remainingEntries > 0 ? entries.at(-1)?.pathSuffix : undefined
   }
 }

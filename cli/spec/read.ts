@@ -72,9 +72,14 @@ export function parseSpecText(text: string, name: string): SpecFile {
 
 function syntaxErrors(text: string, all: readonly YAMLParseError[], lines: LineCounter) {
   const errors = all.slice(0, 20).map((error) => ({ offset: error.pos[0], message: faultOf(error) }))
-  const fixes = yamlFixes(text, errors.map(({ offset }) => offset))
+  const fixes = yamlFixes(
+    text,
+    errors.map(({ offset }) => offset),
+  )
   const fixed = new Set(fixes.map(({ offset }) => lines.linePos(offset).line))
-  return [...fixes, ...errors.filter(({ offset }) => !fixed.has(lines.linePos(offset).line))].sort((a, b) => a.offset - b.offset).slice(0, 20)
+  return [...fixes, ...errors.filter(({ offset }) => !fixed.has(lines.linePos(offset).line))]
+    .sort((a, b) => a.offset - b.offset)
+    .slice(0, 20)
 }
 
 const faultOf = ({ code, message }: YAMLParseError): string =>

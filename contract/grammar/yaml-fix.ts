@@ -27,16 +27,33 @@ function fixOf(line: string, previous: string, hasError: boolean): YamlFix | und
   const [indent, content] = [line.search(/\S/), line.trim()]
   // The parser reads such a line as text, and so reports nothing or a later line.
   if (/^[\w-]+=/.test(content) && previous.trimEnd().endsWith(':'))
-    return { offset: line.indexOf('='), kind: 'equals', message: `use a colon instead of "=": ${content.replace('=', ': ')}` }
+    return {
+      offset: line.indexOf('='),
+      kind: 'equals',
+      message: `use a colon instead of "=": ${content.replace('=', ': ')}`,
+    }
   if (!hasError) return undefined
-  if (/^ *\t/.test(line)) return { offset: line.indexOf('\t'), kind: 'tab', message: 'indent with spaces instead of tabs' }
+  if (/^ *\t/.test(line))
+    return { offset: line.indexOf('\t'), kind: 'tab', message: 'indent with spaces instead of tabs' }
   if (/^[\w-]+: *(["']).*\1[,;]$/.test(content))
-    return { offset: line.trimEnd().length - 1, kind: 'comma', message: `remove the final "${content.at(-1)}": ${content.slice(0, -1)}` }
+    return {
+      offset: line.trimEnd().length - 1,
+      kind: 'comma',
+      message: `remove the final "${content.at(-1)}": ${content.slice(0, -1)}`,
+    }
   const [, key, sign] = /^([\w-]+): *([>|]) +[^#]/.exec(content) ?? []
   if (key && sign)
-    return { offset: line.indexOf(sign), kind: 'block', message: `end the line after "${key}: ${sign}", and indent the text on the next lines` }
+    return {
+      offset: line.indexOf(sign),
+      kind: 'block',
+      message: `end the line after "${key}: ${sign}", and indent the text on the next lines`,
+    }
   const above = previous.search(/\S/)
   if (indent < above && /^[\w-]+:/.test(content) && /^[\w-]+: +\S/.test(previous.trim()))
-    return { offset: indent, kind: 'indent', message: `the indentation matches no earlier key; to align it with the line above, use ${above} spaces` }
+    return {
+      offset: indent,
+      kind: 'indent',
+      message: `the indentation matches no earlier key; to align it with the line above, use ${above} spaces`,
+    }
   return undefined
 }

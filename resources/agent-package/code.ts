@@ -103,7 +103,13 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
   const walker = await bundle('path-walker', 'agent/node/mounts/walker.ts', outDir, version)
   const tracking = await bundle('tracking-worker', 'agent/tracking/sqlite/worker.ts', outDir, version)
   const copier = await bundle('copier', 'agent/node/docker/copier.ts', outDir, version)
-  const sandbox = await bundle('main', 'agent/sandbox/program/main.ts', path.join(outDir, 'sandbox'), version, { codeSplitting: true })
+  const sandbox = await bundle(
+    'main',
+    'agent/sandbox/program/main.ts',
+    path.join(outDir, 'sandbox'),
+    version,
+    { codeSplitting: true },
+  )
   return cli.union(shim).union(watchdog).union(walker).union(copier).union(tracking).union(sandbox)
 }
 

@@ -133,7 +133,10 @@ async function stageTree(tree: string, { name: arch, node, level }: Architecture
   await copyFile(path.join(modules, 'classic-level/prebuilds', level), binding)
   await chmod(binding, 0o644)
   for (const name of ['duckdb.node', 'libduckdb.so']) {
-    await copyFile(path.join(modules, `@duckdb/node-bindings-linux-${arch}`, name), path.join(tree, 'lib/sandbox', name))
+    await copyFile(
+      path.join(modules, `@duckdb/node-bindings-linux-${arch}`, name),
+      path.join(tree, 'lib/sandbox', name),
+    )
     await chmod(path.join(tree, 'lib/sandbox', name), 0o644)
   }
   const sums: string[] = []

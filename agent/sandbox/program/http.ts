@@ -15,13 +15,20 @@ export function openUrl(url: string, login: Login | undefined): { reader: Reader
     async *list(wanted) {
       if (wanted !== key) return
       const { headers } = (await get(url, login)).destroy()
-      yield { key, bytes: Number(headers['content-length'] ?? 0), version: headers.etag ?? headers['last-modified'] ?? '' }
+      yield {
+        key,
+        bytes: Number(headers['content-length'] ?? 0),
+        version: headers.etag ?? headers['last-modified'] ?? '',
+      }
     },
     children: async function* () {},
     async read(_, range) {
       const response = await get(url, login, range && `bytes=${range.start}-${range.end}`)
       const skipped = response.statusCode === 206 ? 0 : (range?.start ?? 0)
-      return { bytes: Number(response.headers['content-length'] ?? 0), body: Readable.from(after(skipped, response, url)) }
+      return {
+        bytes: Number(response.headers['content-length'] ?? 0),
+        body: Readable.from(after(skipped, response, url)),
+      }
     },
   }
   return { reader, key }
@@ -42,13 +49,23 @@ async function* after(skipped: number, response: IncomingMessage, url: string): 
 /** Follows redirects. Only the first server gets the login. */
 async function get(first: string, login: Login | undefined, range?: string): Promise<IncomingMessage> {
   const value = login?.value.trim()
-  const authorization = value && (value.includes(':') ? `Basic ${Buffer.from(value).toString('base64')}` : `Bearer ${value}`)
+  const authorization =
+    value && (value.includes(':') ? `Basic ${Buffer.from(value).toString('base64')}` : `Bearer ${value}`)
   for (let [url, hops] = [new URL(first), 0]; ; hops++) {
-    const headers = { 'user-agent': 'submarine', ...(range && { range }), ...(authorization && url.origin === new URL(first).origin && { authorization }) }
+    const headers = {
+      'user-agent': 'submarine',
+      ...(range && { range }),
+      ...(authorization && url.origin === new URL(first).origin && { authorization }),
+    }
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
-      (url.protocol === 'https:' ? https : http).get(url, { headers, agent: guardedAgent(url) }, resolve).on('error', reject),
+      (url.protocol === 'https:' ? https : http)
+        .get(url, { headers, agent: guardedAgent(url) }, resolve)
+        .on('error', reject),
     ).catch((error: unknown) => Promise.reject(networkProblem(error, url)))
-    const { statusCode: status = 0, headers: { location } } = response
+    const {
+      statusCode: status = 0,
+      headers: { location },
+    } = response
     if (status < 300) return response
     response.destroy()
     const next = location && status < 400 && hops < 10 ? URL.parse(location, url.href) : null
@@ -58,8 +75,20 @@ async function get(first: string, login: Login | undefined, range?: string): Pro
 }
 
 function refusal(url: string, status: number, login: Login | undefined): ProblemError {
-  if (status === 404) return new ProblemError('not_found', `${url} was not found (HTTP 404).`, { hint: 'Check the URL.' })
-  const access = login ? `Check the secret ${login.secret}.` : `Store a token with \`submarine secret set NAME --url ${new URL(url).origin}\`.`
-  const hint = status < 400 ? 'Use the final URL. Redirects from HTTPS to HTTP are not followed.' : [401, 403].includes(status) ? access : 'Check the URL, or try again later.'
-  return new ProblemError('source_failed', `Failed to download ${url}: the server answered with HTTP ${status}.`, { hint })
+  if (status === 404)
+    return new ProblemError('not_found', `${url} was not found (HTTP 404).`, { hint: 'Check the URL.' })
+  const access = login
+    ? `Check the secret ${login.secret}.`
+    : `Store a token with \`submarine secret set NAME --url ${new URL(url).origin}\`.`
+  const hint =
+    status < 400
+      ? 'Use the final URL. Redirects from HTTPS to HTTP are not followed.'
+      : [401, 403].includes(status)
+        ? access
+        : 'Check the URL, or try again later.'
+  return new ProblemError(
+    'source_failed',
+    `Failed to download ${url}: the server answered with HTTP ${status}.`,
+    { hint },
+  )
 }

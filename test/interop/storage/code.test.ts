@@ -1,7 +1,16 @@
 // Code from real git servers and from archives, through the real CLI.
 import { execFileSync } from 'node:child_process'
 import { hash } from 'node:crypto'
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Experiment } from '../../../contract/index.ts'
@@ -26,7 +35,9 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
   }
 
   beforeAll(async () => {
-    const agentEnv = async (address: string) => ({ NODE_EXTRA_CA_CERTS: (server = await GitServer.start(root, address)).ca })
+    const agentEnv = async (address: string) => ({
+      NODE_EXTRA_CA_CERTS: (server = await GitServer.start(root, address)).ca,
+    })
     hosts = await Hosts.start(1, { agentEnv })
     ana = await User.member(hosts, 'ana')
     server.commit('layers.git', { 'layer.py': 'from the submodule\n' })
@@ -44,7 +55,9 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
   })
 
   it('asks for a token, and never shows a wrong one', async () => {
-    expect(await ana.fails(sh('true', '--git', vision))).toMatch(/access was denied[^]*submarine secret set NAME --url https:/)
+    expect(await ana.fails(sh('true', '--git', vision))).toMatch(
+      /access was denied[^]*submarine secret set NAME --url https:/,
+    )
     await ana.ok(['secret', 'set', 'gitlab', '--url', server.https, '--value-stdin'], 'wrong-token')
     const said = await ana.fails(sh('true', '--git', vision))
     expect(said).toContain('Check that the secret ana/gitlab can read the repository')
@@ -53,7 +66,15 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
   })
 
   it('checks out a branch with its submodule over HTTPS, and records the commit', async () => {
-    const said = await ana.ok(sh('pwd; cat version.txt layers/layer.py; ls -A . layers; env', '--git', `${vision}#feature/v2`, '--name', 'branch'))
+    const said = await ana.ok(
+      sh(
+        'pwd; cat version.txt layers/layer.py; ls -A . layers; env',
+        '--git',
+        `${vision}#feature/v2`,
+        '--name',
+        'branch',
+      ),
+    )
     expect(said).toContain('/code/vision\ntwo\nfrom the submodule\n')
     expect(said).not.toMatch(new RegExp(`^\\.git$|${gitToken}`, 'm'))
     const { spec } = await ana.json<Experiment>('experiment', 'get', 'branch')
@@ -61,7 +82,8 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
   })
 
   it('checks out a tag, a commit and a short commit', async () => {
-    for (const ref of ['v1', first, first.slice(0, 8)]) expect(await ana.ok(sh('cat version.txt', '--git', `${vision}#${ref}`))).toContain('one\n')
+    for (const ref of ['v1', first, first.slice(0, 8)])
+      expect(await ana.ok(sh('cat version.txt', '--git', `${vision}#${ref}`))).toContain('one\n')
   })
 
   it('runs the same code again after the branch has moved, without the server', async () => {
@@ -74,7 +96,17 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
 
   it('fetches over SSH, but only from a known host', async () => {
     const ssh = await server.startSsh()
-    const setKey = (...more: string[]) => ana.ok(['secret', 'set', 'key', '--url', new URL(ssh.url).href.replace(root, ''), '--from-file', ssh.key, ...more])
+    const setKey = (...more: string[]) =>
+      ana.ok([
+        'secret',
+        'set',
+        'key',
+        '--url',
+        new URL(ssh.url).href.replace(root, ''),
+        '--from-file',
+        ssh.key,
+        ...more,
+      ])
     const run = sh('cat version.txt layers/layer.py', '--git', `${ssh.url}/vision.git`)
     await setKey()
     expect(await ana.fails(run)).toMatch(/SSH host key of .* is unknown[^]*--known-hosts/)
@@ -85,31 +117,63 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
   it('names a wrong ref, repository and host before anything is submitted', async () => {
     const count = async () => (await ana.json<{ items: [] }>('experiment', 'list')).items.length
     const before = await count()
-    expect(await ana.fails(sh('true', '--git', `${vision}#v9`))).toContain('it has no branch, tag or commit v9')
-    expect(await ana.fails(sh('true', '--git', `${vision}#abcdef12`))).toContain('it has no branch, tag or commit abcdef12')
-    expect(await ana.fails(sh('true', '--git', `${server.https}/vison.git`))).toContain('the repository was not found')
-    expect(await ana.fails(sh('true', '--git', `${server.https.replace(/\d+$/, '1')}/a.git`))).toMatch(/Failed to fetch .*connect/)
+    expect(await ana.fails(sh('true', '--git', `${vision}#v9`))).toContain(
+      'it has no branch, tag or commit v9',
+    )
+    expect(await ana.fails(sh('true', '--git', `${vision}#abcdef12`))).toContain(
+      'it has no branch, tag or commit abcdef12',
+    )
+    expect(await ana.fails(sh('true', '--git', `${server.https}/vison.git`))).toContain(
+      'the repository was not found',
+    )
+    expect(await ana.fails(sh('true', '--git', `${server.https.replace(/\d+$/, '1')}/a.git`))).toMatch(
+      /Failed to fetch .*connect/,
+    )
     expect(await count()).toBe(before)
   })
 
   it("cannot reach the agent's files or loopback services", async () => {
     const agentData = path.join(hosts.directory, 'gpu-1/agent')
-    server.commit('public/hostile.git', { '.gitmodules': `[submodule "a"]\npath = a\nurl = file://${agentData}\n` })
+    server.commit('public/hostile.git', {
+      '.gitmodules': `[submodule "a"]\npath = a\nurl = file://${agentData}\n`,
+    })
     server.git('public/hostile.git', 'update-index', '--add', '--cacheinfo', `160000,${first},a`)
     server.git('public/hostile.git', 'commit', '--message', 'Link')
-    expect(await ana.fails(sh('true', '--git', `${server.https}/public/hostile.git`))).toContain('only HTTPS, HTTP and SSH URLs are allowed')
-    expect(await ana.fails(sh('true', '--archive', `${agentData}/identity.json`))).toContain('does not allow ana to read the host path')
+    expect(await ana.fails(sh('true', '--git', `${server.https}/public/hostile.git`))).toContain(
+      'only HTTPS, HTTP and SSH URLs are allowed',
+    )
+    expect(await ana.fails(sh('true', '--archive', `${agentData}/identity.json`))).toContain(
+      'does not allow ana to read the host path',
+    )
     const redirect = `${server.https}/redirect?to=https://127.0.0.1:7460/api/v2/version`
     expect(await ana.fails(sh('true', '--localize', redirect))).toContain('loopback')
   })
 
   it('extracts tar and zip files, and checks a digest', async () => {
-    const tar = archive('job.tar.gz', `t = tarfile.open(at, 'w:gz'); t.add('${root}/layers.git/layer.py', 'job-1.0/a.txt'); t.close()`)
-    expect(await ana.ok(sh('pwd; cat a.txt', '--archive', tar, '--name', 'tar'))).toContain('/code/job-1.0\nfrom the submodule\n')
+    const tar = archive(
+      'job.tar.gz',
+      `t = tarfile.open(at, 'w:gz'); t.add('${root}/layers.git/layer.py', 'job-1.0/a.txt'); t.close()`,
+    )
+    expect(await ana.ok(sh('pwd; cat a.txt', '--archive', tar, '--name', 'tar'))).toContain(
+      '/code/job-1.0\nfrom the submodule\n',
+    )
     const sha256 = hash('sha256', readFileSync(path.join(root, 'files/job.tar.gz')))
     expect((await ana.json<Experiment>('experiment', 'get', 'tar')).spec.code?.sha256).toBe(sha256)
-    const zip = archive('job.zip', `z = zipfile.ZipFile(at, 'w'); z.writestr('a.txt', 'zipped'); z.writestr('b/c', ''); z.close()`)
-    expect(await ana.ok(sh('cat a.txt; echo; wc -c < job.tar.gz', '--archive', `${server.https}/redirect?to=${zip}`, '--localize', tar))).toMatch(/zipped\n\d{3}\n/)
+    const zip = archive(
+      'job.zip',
+      `z = zipfile.ZipFile(at, 'w'); z.writestr('a.txt', 'zipped'); z.writestr('b/c', ''); z.close()`,
+    )
+    expect(
+      await ana.ok(
+        sh(
+          'cat a.txt; echo; wc -c < job.tar.gz',
+          '--archive',
+          `${server.https}/redirect?to=${zip}`,
+          '--localize',
+          tar,
+        ),
+      ),
+    ).toMatch(/zipped\n\d{3}\n/)
     const spec = JSON.stringify({ name: 'pinned', command: 'true', code: { url: zip, sha256 } })
     expect(await ana.fails(['experiment', 'submit', '-f', '-'], spec)).toContain(`not ${sha256}`)
   })
@@ -117,8 +181,18 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
   it('refuses archives that leave their directory or are not archives', async () => {
     const link = `t = tarfile.open(at, 'w'); i = tarfile.TarInfo('up'); i.type = tarfile.SYMTYPE; i.linkname = '/etc'; t.addfile(i); t.close()`
     expect(await ana.fails(sh('true', '--archive', archive('link.tar', link)))).toContain('points outside')
-    expect(await ana.fails(sh('true', '--archive', archive('up.zip', `z = zipfile.ZipFile(at, 'w'); z.writestr('../x', ''); z.close()`)))).toContain('Failed to extract')
-    expect(await ana.fails(sh('true', '--archive', archive('page.tar', `open(at, 'w').write('<html>' * 500)`)))).toContain('Failed to extract')
+    expect(
+      await ana.fails(
+        sh(
+          'true',
+          '--archive',
+          archive('up.zip', `z = zipfile.ZipFile(at, 'w'); z.writestr('../x', ''); z.close()`),
+        ),
+      ),
+    ).toContain('Failed to extract')
+    expect(
+      await ana.fails(sh('true', '--archive', archive('page.tar', `open(at, 'w').write('<html>' * 500)`))),
+    ).toContain('Failed to extract')
     expect(await ana.fails(sh('true', '--archive', `${server.https}/files/none.tar`))).toContain('not found')
     expect(readdirSync(path.join(hosts.directory, 'gpu-1/agent/sandbox'))).toEqual([])
   })
@@ -128,7 +202,8 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     chmodSync(shared, 0o755)
     await hosts.cli(['policy', 'set', '-'], JSON.stringify({ mounts: [{ path: shared, for: ['*'] }] }))
     mkdirSync(path.join(shared, 'private'), { mode: 0o700 })
-    for (const name of ['job.tar.gz', 'private/job.tar.gz']) writeFileSync(path.join(shared, name), readFileSync(path.join(root, 'files/job.tar.gz')))
+    for (const name of ['job.tar.gz', 'private/job.tar.gz'])
+      writeFileSync(path.join(shared, name), readFileSync(path.join(root, 'files/job.tar.gz')))
     symlinkSync('/usr/bin/env', path.join(shared, 'link'))
     await expect.poll(() => ana.ok(['mount', 'list'])).toContain('gpu-1')
     expect(await ana.ok(sh('cat a.txt', '--archive', `${shared}/job.tar.gz`))).toContain('from the submodule')
@@ -139,7 +214,18 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
 
   it('serves code from git, and pins the endpoint to the commit', async () => {
     const command = ['--', 'python', '-m', 'http.server', '{port}']
-    await ana.ok(['serve', '--name', 'web', '--git', `${vision}#v1`, '--health-path', '/version.txt', '--memory', '200Mi', ...command])
+    await ana.ok([
+      'serve',
+      '--name',
+      'web',
+      '--git',
+      `${vision}#v1`,
+      '--health-path',
+      '/version.txt',
+      '--memory',
+      '200Mi',
+      ...command,
+    ])
     expect((await ana.json<Endpoint>('endpoint', 'get', 'web')).code?.git?.commit).toBe(first)
   })
 })

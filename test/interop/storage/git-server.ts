@@ -33,8 +33,15 @@ export class GitServer {
     mkdirSync(path.join(root, 'files'), { recursive: true })
     const key = path.join(root, 'server.key')
     const subject = ['-subj', '/CN=git', '-addext', `subjectAltName=IP:${address}`]
-    execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', git.ca, ...subject], { stdio: 'ignore' })
-    const server = createServer({ key: readFileSync(key), cert: readFileSync(git.ca) }, (request, response) => void git.#answer(request, response))
+    execFileSync(
+      'openssl',
+      ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', git.ca, ...subject],
+      { stdio: 'ignore' },
+    )
+    const server = createServer(
+      { key: readFileSync(key), cert: readFileSync(git.ca) },
+      (request, response) => void git.#answer(request, response),
+    )
     await once(server.listen(0, address), 'listening')
     git.https = `https://${address}:${(server.address() as AddressInfo).port}`
     git.#stops.push(() => server.close().closeAllConnections())
@@ -45,7 +52,9 @@ export class GitServer {
   git(repository: string, ...args: string[]): string {
     const cwd = path.join(this.root, repository)
     mkdirSync(cwd, { recursive: true })
-    const config = ['user.name=Test', 'user.email=test@lab.example', 'protocol.file.allow=always'].flatMap((one) => ['-c', one])
+    const config = ['user.name=Test', 'user.email=test@lab.example', 'protocol.file.allow=always'].flatMap(
+      (one) => ['-c', one],
+    )
     execFileSync('git', ['init', '--quiet', '--initial-branch=main'], { cwd, stdio: 'ignore' })
     return execFileSync('git', [...config, ...args], { cwd, encoding: 'utf8', stdio: 'pipe' }).trim()
   }
@@ -53,7 +62,8 @@ export class GitServer {
   /** Commits files, and returns the commit. */
   commit(repository: string, files: Record<string, string>): string {
     this.git(repository, 'status')
-    for (const [name, text] of Object.entries(files)) writeFileSync(path.join(this.root, repository, name), text)
+    for (const [name, text] of Object.entries(files))
+      writeFileSync(path.join(this.root, repository, name), text)
     this.git(repository, 'add', '--', ...Object.keys(files))
     this.git(repository, 'commit', '--message', 'Update')
     return this.git(repository, 'rev-parse', 'HEAD')
@@ -61,12 +71,29 @@ export class GitServer {
 
   /** Starts sshd. Returns the URL of `root`, and the files with the user's key and the host key. */
   async startSsh(): Promise<{ url: string; key: string; knownHosts: string }> {
-    const [host, key, knownHosts] = ['host', 'user', 'known_hosts'].map((name) => path.join(this.root, name)) as [string, string, string]
+    const [host, key, knownHosts] = ['host', 'user', 'known_hosts'].map((name) =>
+      path.join(this.root, name),
+    ) as [string, string, string]
     for (const file of [host, key]) execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file])
     const [port] = await freePorts(1)
     mkdirSync('/run/sshd', { recursive: true })
-    const options = [`ListenAddress=${this.#address}:${port}`, `AuthorizedKeysFile=${key}.pub`, 'StrictModes=no', 'PidFile=none', 'UsePAM=yes', 'PasswordAuthentication=no']
-    const sshd = spawn('/usr/sbin/sshd', ['-D', '-e', '-f', '/dev/null', '-h', host, ...options.flatMap((one) => ['-o', one])])
+    const options = [
+      `ListenAddress=${this.#address}:${port}`,
+      `AuthorizedKeysFile=${key}.pub`,
+      'StrictModes=no',
+      'PidFile=none',
+      'UsePAM=yes',
+      'PasswordAuthentication=no',
+    ]
+    const sshd = spawn('/usr/sbin/sshd', [
+      '-D',
+      '-e',
+      '-f',
+      '/dev/null',
+      '-h',
+      host,
+      ...options.flatMap((one) => ['-o', one]),
+    ])
     this.#stops.push(() => sshd.kill())
     await once(sshd.stderr, 'data')
     sshd.stderr.resume()
@@ -82,14 +109,30 @@ export class GitServer {
     const { pathname, search, searchParams } = new URL(request.url ?? '', this.https)
     const { authorization } = request.headers
     this.requests.push([pathname, authorization])
-    if (pathname === '/redirect') return response.writeHead(302, { location: searchParams.get('to') ?? '' }).end()
+    if (pathname === '/redirect')
+      return response.writeHead(302, { location: searchParams.get('to') ?? '' }).end()
     if (pathname.startsWith('/files/'))
-      return readFile(this.root + pathname).then((content) => response.end(content), () => response.writeHead(404).end())
-    if (!pathname.startsWith('/public/') && !atob(authorization?.slice('Basic '.length) ?? '').endsWith(`:${gitToken}`))
+      return readFile(this.root + pathname).then(
+        (content) => response.end(content),
+        () => response.writeHead(404).end(),
+      )
+    if (
+      !pathname.startsWith('/public/') &&
+      !atob(authorization?.slice('Basic '.length) ?? '').endsWith(`:${gitToken}`)
+    )
       return response.writeHead(401, { 'www-authenticate': 'Basic realm="git"' }).end()
     const env = {
-      ...{ PATH: process.env['PATH'], GIT_PROJECT_ROOT: this.root, GIT_HTTP_EXPORT_ALL: '1', PATH_INFO: pathname },
-      ...{ QUERY_STRING: search.slice(1), REQUEST_METHOD: request.method, CONTENT_TYPE: request.headers['content-type'] },
+      ...{
+        PATH: process.env['PATH'],
+        GIT_PROJECT_ROOT: this.root,
+        GIT_HTTP_EXPORT_ALL: '1',
+        PATH_INFO: pathname,
+      },
+      ...{
+        QUERY_STRING: search.slice(1),
+        REQUEST_METHOD: request.method,
+        CONTENT_TYPE: request.headers['content-type'],
+      },
       GIT_PROTOCOL: String(request.headers['git-protocol'] ?? ''),
     }
     const backend = spawn('git', ['http-backend'], { env, stdio: ['pipe', 'pipe', 'ignore'] })

@@ -82,6 +82,12 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       expect(await keys(remote, 'data/tree')).toEqual(names)
       expect(await keys(remote, 'data')).toEqual(expect.arrayContaining(names))
       expect(await keys(remote, 'data/tre')).toEqual([])
+      const children = await Array.fromAsync(remote.children('data/tree'))
+      expect(children).toHaveLength(5)
+      expect(children).toContainEqual({ name: 'deep', type: 'directory', bytes: 0 })
+      expect(children).toContainEqual({ name: 'b', type: 'file', bytes: 11 })
+      for (const key of ['data/tre', 'data/tree/b'])
+        expect(await Array.fromAsync(remote.children(key))).toEqual([])
       for (const key of names)
         expect(await text((await remote.read(key)).body)).toBe(key.endsWith('empty') ? '' : key)
 

@@ -13,10 +13,17 @@ export class User {
   /** Creates a member, who logs in to a node with an API token. */
   static async member(hosts: Hosts, name: string, node = 'gpu-1'): Promise<User> {
     const password = 'a long enough password'
-    const { one_time_password: first } = await hosts.json<{ one_time_password: string }>('user', 'create', name)
+    const { one_time_password: first } = await hosts.json<{ one_time_password: string }>(
+      'user',
+      'create',
+      name,
+    )
     const user = new User({ ...hosts.env, SUBMARINE_CONFIG: path.join(hosts.directory, `${name}.json`) })
     const ca = path.join(hosts.directory, 'gpu-1/agent/tls/ca.pem')
-    await user.ok(['login', `${hosts.machine(node).host.address}:7460`, '--ca', ca, '--user', name, '--password-stdin'], first)
+    await user.ok(
+      ['login', `${hosts.machine(node).host.address}:7460`, '--ca', ca, '--user', name, '--password-stdin'],
+      first,
+    )
     await user.ok(['passwd', '--password-stdin'], `${first}\n${password}\n`)
     return user
   }
