@@ -6,6 +6,7 @@ import type { State } from '../state/state.ts'
 import {
   credentialsFor,
   hostPathOf,
+  loginFor,
   mountRuleFor,
   type SecretRow,
   type StorageRow,
@@ -64,7 +65,8 @@ export async function sourceOf(
 ): Promise<Source> {
   const path = hostPathOf(url, storage)
   if (path) return hostSource(reader, path)
-  const secret = named ?? credentialsFor(reader.state, reader.user, storage?.spec.url ?? url)
-  if (!storage) return { url, login: await loginOf(reader, secret) }
+  const { state, user } = reader
+  if (!storage) return { url, login: await loginOf(reader, named ?? loginFor(state, user, url)) }
+  const secret = named ?? credentialsFor(state, user, storage.spec.url)
   return { url, connection: await connectionOf(reader, storage, secret), key: locationOf(url).key }
 }

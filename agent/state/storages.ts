@@ -46,17 +46,26 @@ function implicit<K extends 'secret' | 'storage'>(
     .sort((a, b) => order(a) - order(b) || (a.id < b.id ? -1 : 1)) as ResourceRow<SpecOf<K>>[]
 }
 
-/** Returns the user's secret for a URL: the one with the longest matching `url`. `forGuests` skips personal secrets. */
-export function credentialsFor(
+/** Returns the user's secrets whose `url` covers a URL, the longest match first. */
+const secretsFor = (state: Readable, user: string, url: string): SecretRow[] =>
+  implicit(state, user, 'secret')
+    .filter(({ spec }) => spec.url && isBelowUrl(url, spec.url))
+    .sort((a, b) => (b.spec.url?.length ?? 0) - (a.spec.url?.length ?? 0))
+
+const isForStorage = ({ spec }: SecretRow) => spec.kind === 'storage' || spec.kind === 'keytab'
+
+/** Returns the user's credentials for the storage at a URL. `forGuests` skips personal secrets. */
+export const credentialsFor = (
   state: Readable,
   user: string,
   url: string,
   forGuests = false,
-): SecretRow | undefined {
-  return implicit(state, user, 'secret')
-    .filter(({ spec, team }) => spec.url && isBelowUrl(url, spec.url) && (team || !forGuests))
-    .sort((a, b) => (b.spec.url?.length ?? 0) - (a.spec.url?.length ?? 0))[0]
-}
+): SecretRow | undefined =>
+  secretsFor(state, user, url).find((row) => isForStorage(row) && (row.team || !forGuests))
+
+/** Returns the user's token or SSH key for a git or web URL. */
+export const loginFor = (state: Readable, user: string, url: string): SecretRow | undefined =>
+  secretsFor(state, user, url).find((row) => !isForStorage(row))
 
 /** Returns a storage that the user can still read. Throws ProblemError `not_found`. */
 export function readableStorage(state: Readable, user: string, id: string): StorageRow {
@@ -76,11 +85,12 @@ export function storageSecretsOf(
     ...(spec.storages ?? []),
     ...(spec.datasets ?? []),
   ]
-  return uses
-    .flatMap(({ storage, url }) => (storage ? resourceOf(state, 'storage', storage)?.spec.url : url) ?? [])
-    .flatMap((url) =>
-      [false, true].flatMap((forGuests) => credentialsFor(state, owner, url, forGuests)?.id ?? []),
-    )
+  const secrets = uses.flatMap(({ storage, url }) => {
+    const server = storage && resourceOf(state, 'storage', storage)?.spec.url
+    if (server) return [false, true].map((forGuests) => credentialsFor(state, owner, server, forGuests))
+    return url ? [loginFor(state, owner, url)] : []
+  })
+  return secrets.flatMap((row) => row?.id ?? [])
 }
 
 /** Whether a storage can hold a location. */

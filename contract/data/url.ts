@@ -34,6 +34,8 @@ export function parseDataUrl(url: string): DataLocation | Invalid {
   if (/:.*@/.test(authority)) return noPassword
   const key = path.slice(1).replace(/\/$/, '')
   if (key && !isInside(key)) return { error: 'expected a path without ".", "..", "//" or backslashes' }
+  if ((type === 'path' || type === 'nfs') && (/[:,]/.test(key) || key.length > 500))
+    return { error: 'expected a path of at most 500 characters, without ":" or ","' }
   if (type === 'path' || type === 'hdfs') return { type, authority, key }
   const [, first, account = ''] = /^([\w.-]+)(?:@(\w+)[\w.-]*)?$/.exec(authority) ?? []
   if (!first || /^\.+$/.test(first) || (account && type !== 'azure'))

@@ -39,7 +39,7 @@ const bad: [string, unknown, string, string][] = [
   ['a wrapper with something beside it', { experiment: good, name: 'x' }, '/experiment', 'unknown field'],
   ['an unknown field in a wrapper', { experiment: { ...good, a: 1 } }, '/experiment/a', 'unknown field'],
   ['an unknown field of a role', { name: 'x', roles: { worker: { command: 'x', cpus: 1 } } }, '/roles/worker/cpus', 'unknown field'],
-  ['an unknown field of code', { ...good, code: { upload: 'a'.repeat(64), url: 's3://b' } }, '/code/url', 'unknown field'],
+  ['an unknown field of code', { ...good, code: { upload: 'a'.repeat(64), branch: 'b' } }, '/code/branch', 'unknown field'],
   ['an unknown field of git', { ...good, code: { upload: 'a'.repeat(64), git: { commit: 'c', dirty: false, by: 'me' } } }, '/code/git/by', 'unknown field'],
   ['an unknown field of an environment', { ...good, environment: { image: 'a', pull: true } }, '/environment/pull', 'unknown field'],
   ['a field that a prototype has', JSON.parse('{"name":"x","command":"x","__proto__":{"a":1}}'), '/__proto__', 'unknown field'],
@@ -141,7 +141,6 @@ const bad: [string, unknown, string, string][] = [
   ['code without an upload', { ...good, code: {} }, '/code/upload', ''],
   ['code as a text', { ...good, code: 'https://example.org/a.git' }, '/code', 'expected object'],
   ['git that does not say if it is dirty', { ...good, code: { upload: 'a'.repeat(64), git: { commit: 'c' } } }, '/code/git/dirty', ''],
-  ['the design’s code from a store', { ...good, code: { sync_mode: 's3', url: 's3://b/c.tar.gz' } }, '/code/sync_mode', 'unknown field'],
 
   // roles
   ['no roles', { ...good, roles: {} }, '/roles', 'at least one role'],

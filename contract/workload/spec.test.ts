@@ -78,13 +78,6 @@ describe('a good spec', () => {
   })
 
   it.each([
-    ['script.yaml', 'code/sync_mode', { code: { sync_mode: 's3', url: 's3://bucket/training-job.tar.gz' } }],
-  ])('of later versions (%s) is refused at the part this version lacks', (_file, part, more) => {
-    const parsed = parseSpec({ experiment: { name: 'abc', parameter: 'python t.py', ...more } })
-    expect('errors' in parsed && parsed.errors.map((error) => error.pointer)).toContain(`/experiment/${part}`)
-  })
-
-  it.each([
     ['enabled', 'enabled'],
     [true, 'enabled'],
     ['disabled', undefined],

@@ -5,7 +5,7 @@ import { type Actor, actorName, limits, ProblemError, type WorkloadSpec } from '
 import { Code, type FetchProgress, type FetchRequest } from '../../../contract/data/sources.ts'
 import { isBelowUrl, locationOf } from '../../../contract/data/url.ts'
 import { loginOf, sourceOf } from '../../sandbox/sources.ts'
-import { credentialsFor, storageFor } from '../../state/storages.ts'
+import { loginFor, storageFor } from '../../state/storages.ts'
 import { authorize, mayUseUpload } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { PolledJobs } from '../polled-jobs.ts'
@@ -89,7 +89,7 @@ export async function isOwnTree({ cluster }: ServiceDeps, actor: Actor, sha256: 
 function timeLimit(): AbortSignal {
   const limit = new AbortController()
   const problem = new ProblemError('source_failed', 'The download did not finish within 2 hours.')
-  AbortSignal.timeout(downloadMs).addEventListener('abort', () => limit.abort(problem))
+  setTimeout(() => limit.abort(problem), downloadMs).unref()
   return limit.signal
 }
 
@@ -120,7 +120,7 @@ async function fetchCode(download: Download, code: Code): Promise<Code> {
           }),
       },
     )
-  const login = await loginOf(reader, named ?? credentialsFor(reader.state, reader.user, url))
+  const login = await loginOf(reader, named ?? loginFor(reader.state, reader.user, url))
   return deps.sandboxes.download(
     actor,
     'git',

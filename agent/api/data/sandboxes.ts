@@ -96,9 +96,9 @@ export class Sandboxes {
       let missing: unknown
       for (const node of prepare ? [] : this.#nodesFor(input))
         try {
-          return await (node === this.#cluster.self.node
-            ? this.#queryHere(query)
-            : this.#queryThere(node, query))
+          if (node === this.#cluster.self.node) return await this.#queryHere(query)
+          const output = await this.#queryThere(node, query)
+          if (output) return output
         } catch (error) {
           if (!rootOf(input) || (error as ProblemError).code !== 'not_found') throw error
           missing ??= error
@@ -123,16 +123,20 @@ export class Sandboxes {
       .finally(() => clearTimeout(timer))
   }
 
-  async #queryThere(node: string, query: PeerQuery): Promise<OutputOf<Query>> {
+  /** Returns undefined if the node does not answer. */
+  async #queryThere(node: string, query: PeerQuery): Promise<OutputOf<Query> | undefined> {
     const request = {
       method: 'POST',
       path: peerPath,
       body: JSON.stringify(query),
       timeoutMs: queryMs + 5000,
     } as const
-    const { body } = await ask(this.#cluster.peers, node, request)
-    const { output, problem } = JSON.parse(await text(body)) as {
-      output: OutputOf<Query>
+    const answer = await ask(this.#cluster.peers, node, request).then(
+      ({ body }) => text(body),
+      () => '{}',
+    )
+    const { output, problem } = JSON.parse(answer) as {
+      output?: OutputOf<Query>
       problem?: ProblemBody
     }
     if (problem) throw new ProblemError(problem.code, problem.detail, { hint: problem.hint })

@@ -1,5 +1,5 @@
 // Resolves the datasets and storages of a spec at submission.
-import { type Actor, type Mount, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import { type Actor, isWithin, type Mount, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
 import type { StorageUse } from '../../../contract/data/spec-fields.ts'
 import { parseDataUrl } from '../../../contract/data/url.ts'
 import { type DatasetMount, datasetName } from '../../../contract/kinds/dataset.ts'
@@ -8,7 +8,8 @@ import type { State } from '../../state/state.ts'
 import {
   credentialsFor,
   hostPathOf,
-  mayUse,
+  loginFor,
+  type SecretRow,
   mountRuleFor,
   readableStorage,
   type StorageRow,
@@ -50,6 +51,7 @@ export async function withData(cluster: Cluster, actor: Actor, spec: WorkloadSpe
     ...(storages.length && { storages }),
     ...(mounts.length && { mounts }),
   }
+  checkShares(storages, mounts)
   if (spec.type === 'sql') checkTables(datasets)
   return resolved
 }
@@ -76,7 +78,13 @@ function pinDataset(state: State, actor: Actor, { dataset, target }: DatasetMoun
   const storage = spec.storage ? readableStorage(state, userOf(actor), spec.storage) : undefined
   const path = hostPathOf(spec.url, storage)
   if (path) mountRuleFor(state, userOf(actor), path)
-  else checkCredentials(state, actor, storage?.spec.url ?? spec.url)
+  else
+    checkUse(
+      actor,
+      storage
+        ? credentialsFor(state, userOf(actor), storage.spec.url)
+        : loginFor(state, userOf(actor), spec.url),
+    )
   return { ...pinned, ...(path ? { path } : present({ url: spec.url, storage: spec.storage })) }
 }
 
@@ -107,18 +115,31 @@ function withMentioned(
 
 function useOf(state: State, actor: Actor, { id, spec }: StorageRow): StorageUse {
   if (spec.type === 'nfs') return { storage: id, path: spec.url }
-  if (!checkCredentials(state, actor, spec.url) && spec.type === 'postgres')
+  const secret = credentialsFor(state, userOf(actor), spec.url)
+  checkUse(actor, secret)
+  if (!secret && spec.type === 'postgres')
     throw new ProblemError('invalid_spec', `You have no credentials for the database ${id}.`, {
       hint: `Run \`submarine storage login ${id}\`.`,
     })
   return { storage: id }
 }
 
-/** Returns whether the user has credentials. A token that may not use secrets must not get them through a task. */
-function checkCredentials(state: State, actor: Actor, url: string): boolean {
-  const secret = credentialsFor(state, userOf(actor), url)
-  if (secret && !mayUse(actor, secret)) authorizeOwn(actor, 'secret:use')
-  return !!secret
+/** A token that may not use secrets must not get them through a task. */
+function checkUse(actor: Actor, secret: SecretRow | undefined): void {
+  if (secret) authorizeOwn(actor, 'secret:use')
+}
+
+/** Docker would create the inner mount point in a host directory that other tasks can change at the same time. */
+function checkShares(storages: readonly StorageUse[], mounts: readonly Mount[]): void {
+  for (const { storage, path } of storages)
+    if (path && mounts.filter(({ target }) => isWithin(path, target) || isWithin(target, path)).length > 1)
+      throw new ProblemError(
+        'invalid_spec',
+        `The storage ${storage} is mounted at ${path}, which overlaps another mount.`,
+        {
+          hint: 'Give the other mount a separate target.',
+        },
+      )
 }
 
 function checkTables(datasets: readonly DatasetMount[]): void {

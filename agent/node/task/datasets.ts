@@ -18,6 +18,7 @@ import { mount, mountCached, patiently } from './inputs.ts'
 import { secretReader } from './opened.ts'
 import type { TreeSource } from './restore.ts'
 import { localizedName } from '../../sandbox/protocol.ts'
+import { timeLimited } from '../../time-limit.ts'
 
 interface Step {
   readonly attempt: Attempt
@@ -89,17 +90,17 @@ async function mountRemote(
   const user = { uid: uidOf(reader.state, reader.user), groups: [] }
   const { digest, bytes } = await sandbox.run(
     { operation: 'scan', input: { source }, user },
-    { signal, take: (found) => found },
+    { signal: limited(signal, 0), take: (found) => found },
   )
   const entry = trees.datasetPath(cacheKeyOf(dataset), hash('sha256', JSON.stringify([source, digest])))
   const download = async (destination: string) => {
     await trees.evict(bytes)
     space.check(1, bytes)
-    const input = { source, maxBytes: Number.MAX_SAFE_INTEGER, maxFiles: limits.datasetFiles }
+    const input = { source, maxBytes: bytes || limits.fetchBytes, maxFiles: limits.datasetFiles }
     await sandbox.run(
       { operation: 'download', input, user },
       {
-        ...{ signal, onBytes: onProgress },
+        ...{ signal: limited(signal, bytes), onBytes: onProgress },
         async take(copied, content) {
           // Docker would follow a symlink.
           if (copied.digest !== digest || !(await lstat(content)).isDirectory())
@@ -111,3 +112,7 @@ async function mountRemote(
   }
   await mountCached(attempt, context, entry, dataset.target, () => trees.produce(entry, download, signal))
 }
+
+/** The task holds its GPUs meanwhile, so a server gets an hour, and a second more for each MB. */
+const limited = (signal: AbortSignal, bytes: number): AbortSignal =>
+  timeLimited(signal, Math.min(3600_000 + Math.ceil(bytes / 1000), 2 ** 31 - 1))

@@ -20,7 +20,10 @@ export async function withHostAccess(
   context: RunnerContext,
   signal: AbortSignal,
 ): Promise<Launch> {
-  checkOverlap([...(given.asks.mounts ?? []), ...(given.binds ?? [])], given.kernels?.binds ?? [])
+  checkOverlap(
+    [...(given.asks.mounts ?? []), ...(given.binds ?? [])],
+    [...(given.kernels?.binds ?? []), ...(given.sandboxBinds ?? [])],
+  )
   const { groups, withheld } = await groupsOf(context.cluster.state(), given.person.name)
   const notes = withheld.map(
     (gid) => `Group ${gid} was not added, because it is a privileged group on this node.`,

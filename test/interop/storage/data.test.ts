@@ -194,7 +194,8 @@ print(psycopg.connect().execute("SELECT current_user").fetchone())`
   })
 
   it("lets Hadoop's client use the default file system, by WebHDFS and by RPC", async () => {
-    const shell = '$CONDA/bin/java -Xmx200m -cp "$HADOOP_CONF_DIR:/jars/*" org.apache.hadoop.fs.FsShell'
+    const shell =
+      '$CONDA/bin/java -Xmx200m -Djdk.net.hosts.file=/etc/hosts -cp "$HADOOP_CONF_DIR:/jars/*" org.apache.hadoop.fs.FsShell'
     const run = (name: string) =>
       sh(
         `echo ${name} | ${shell} -put - /data/${name} && ${shell} -stat '%u %b' /data/${name}`,

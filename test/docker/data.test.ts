@@ -1,0 +1,71 @@
+// The sandbox on a real engine. test/interop/storage/ adds git and the storage servers.
+import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import path from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { TablePreview } from '../../contract/kinds/dataset.ts'
+import { sh, User } from '../interop/storage/users.ts'
+import { Hosts } from '../interop/training/hosts.ts'
+import { needs } from '../setup/needs.ts'
+
+describe('datasets and downloads', needs.engine, () => {
+  let hosts: Hosts
+  let admin: User
+  let [directory, url] = ['', '']
+  const server = createServer((_, response) =>
+    response.end(execFileSync('tar', ['-cz', '-C', directory, 'shop.csv'])),
+  )
+
+  beforeAll(async () => {
+    const agentEnv = async (address: string) => {
+      await once(server.listen(0, address), 'listening')
+      url = `http://${address}:${(server.address() as AddressInfo).port}/job.tar.gz`
+      return {}
+    }
+    hosts = await Hosts.start(1, { agentEnv })
+    admin = new User(hosts.env)
+    mkdirSync((directory = path.join(hosts.directory, 'sales')))
+    writeFileSync(path.join(directory, 'shop.csv'), 'city,sum\nOslo,3\nLima,4\nOslo,5\n')
+    writeFileSync(path.join(directory, 'web.csv.gz'), gzipSync(`city,sum\n${'Lima,1\n'.repeat(1_000_000)}`))
+    await admin.ok(['dataset', 'set', 'sales', '--upload', directory])
+  })
+  afterAll(async () => {
+    server.close()
+    await hosts?.stop()
+  })
+
+  it('runs code from an archive with an uploaded dataset', async () => {
+    expect(
+      await admin.ok(sh('wc -l shop.csv /data/shop.csv', '--archive', url, '--dataset', 'sales:/data')),
+    ).toContain('8 total')
+  })
+
+  it('previews the beginning of a large file', async () => {
+    const { columns, rows, truncated } = await admin.json<TablePreview>(
+      'dataset',
+      'preview',
+      'sales',
+      'web.csv.gz',
+    )
+    expect([columns[1], rows[99], truncated]).toEqual([{ name: 'sum', type: 'BIGINT' }, ['Lima', '1'], true])
+  })
+
+  it("queries a dataset, but not the agent's files", async () => {
+    await admin.ok([
+      'sql',
+      '--dataset',
+      'sales',
+      'SELECT city, sum(sum) AS total FROM sales GROUP BY city ORDER BY city',
+    ])
+    const results = path.join(hosts.directory, 'results')
+    await admin.ok(['experiment', 'artifacts', 'query', '--download', results])
+    expect(readFileSync(path.join(results, 'result.csv'), 'utf8')).toBe('city,total\nLima,1000004\nOslo,8\n')
+    expect(
+      await admin.fails(['sql', `FROM read_csv('${hosts.directory}/gpu-1/agent/identity.json')`]),
+    ).toContain('No files found')
+  })
+})
