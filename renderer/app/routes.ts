@@ -113,3 +113,9 @@ export function modelHref(ref: string): string {
   const [model, version] = ref.split('@')
   return href('models', undefined, { model, version, tab: version && 'lineage' })
 }
+
+/** The address of a dataset's page. `ref` is `OWNER/NAME`, optionally with `@VERSION`. */
+export function datasetHref(ref: string): string {
+  const [dataset, version] = ref.split('@')
+  return href('datasets', undefined, { dataset, version })
+}

@@ -5,21 +5,25 @@ import { texts } from '../messages/language.ts'
 export const kindPages = {
   projects: 'project',
   notebooks: 'notebook',
+  datasets: 'dataset',
   models: 'model',
   endpoints: 'endpoint',
   environments: 'environment',
   secrets: 'secret',
   volumes: 'volume',
+  storages: 'storage',
 } as const satisfies { [K in KindName as Kind<K>['plural']]: K }
 
 export const kindTitles: Readonly<Record<KindPage, string>> = texts({
   projects: ['Projects', '项目'],
   notebooks: ['Notebooks', '笔记本'],
+  datasets: ['Datasets', '数据集'],
   models: ['Models', '模型'],
   endpoints: ['Endpoints', '服务端点'],
   environments: ['Environments', '环境'],
   secrets: ['Secrets', '机密'],
   volumes: ['Volumes', '存储卷'],
+  storages: ['Storages', '外部存储'],
 })
 
 export type KindPage = keyof typeof kindPages

@@ -3,6 +3,8 @@ import { texts } from './language.ts'
 export const t = texts({
   title: ['Summary', '摘要'],
   environment: ['Environment', '环境'],
+  code: ['Code', '代码'],
+  digest: ['SHA-256', 'SHA-256'],
   commit: ['Git commit', 'Git 提交'],
   dirty: ['with uncommitted changes', '含未提交的改动'],
   inputs: ['Inputs', '输入'],

@@ -23,6 +23,7 @@ export const t = texts({
       `This spec defines roles (${roles}). Edit their images, commands and resources in the YAML.`,
     (roles) => `此规格定义了角色（${roles}）。请在 YAML 中编辑它们的镜像、命令和资源。`,
   ],
+  type: ['Type', '类型'],
   image: ['Image', '镜像'],
   imageOfEnvironment: ['The environment supplies the image.', '镜像由所选环境提供。'],
   imageHint: ['Leave empty to use the default image.', '留空则使用默认镜像。'],
@@ -58,6 +59,11 @@ export const t = texts({
   inputsHint: [
     'Mounts the outputs of earlier experiments read-only. One `EXPERIMENT[/PATH]:TARGET` per line.',
     '以只读方式挂载先前实验的输出。每行一个 `EXPERIMENT[/PATH]:TARGET`。',
+  ],
+  downloads: ['Files to download', '要下载的文件'],
+  downloadsHint: [
+    'Fetched once and mounted read-only. One `URL` or `URL -> TARGET` per line. The default target is /code/NAME.',
+    '仅获取一次，并以只读方式挂载。每行一个 `URL` 或 `URL -> TARGET`。默认挂载到 /code/NAME。',
   ],
   syncInterval: ['Sync interval', '同步间隔'],
   syncIntervalHint: [
@@ -143,6 +149,12 @@ export const t = texts({
   check: ['Validate', '校验'],
   uploading: ['Uploading code…', '正在上传代码…'],
   submitting: ['Submitting…', '正在提交…'],
+})
+
+/** The types of experiment that the form offers. */
+export const typeNames = texts({
+  script: ['Script', '脚本'],
+  sql: ['SQL', 'SQL'],
 })
 
 /** Names of the experiment templates. */

@@ -35,6 +35,7 @@ const chinese: Readonly<Record<ProblemCode, readonly [title: string, hint: strin
   rate_limited: ['请求过于频繁', '请稍候再试。'],
   provider_failed: ['身份提供方出错', '集群管理员可在“安全”页面测试它，找出原因。'],
   hub_failed: ['模型仓库出错', '请重试，或自行下载模型后注册其目录。'],
+  source_failed: ['无法读取代码或数据', '请检查 URL 和您的凭据。'],
   internal: ['内部错误', '请在 Agent 日志中搜索请求 ID。'],
   busy: ['集群繁忙', '请稍后重试。'],
   no_leader: [t.unavailable, t.unavailableHint],

@@ -20,6 +20,13 @@ export const t = texts({
     'For example, ana@LAB.EXAMPLE. Tasks get a Kerberos ticket for this principal.',
     '例如 ana@LAB.EXAMPLE。任务会获得该主体的 Kerberos 票据。',
   ],
+  url: ['Server URL', '服务器 URL'],
+  urlHint: [
+    'The cluster uses this token or SSH key to fetch code and data from URLs that begin like this.',
+    '从以此开头的 URL 获取代码和数据时，集群会使用此令牌或 SSH 密钥。',
+  ],
+  knownHosts: ['SSH host keys', 'SSH 主机密钥'],
+  knownHostsHint: ['The output of `ssh-keyscan HOST`.', '`ssh-keyscan HOST` 的输出。'],
   value: ['Value', '值'],
   valueHint: ['The value is encrypted and is never shown again.', '该值会加密保存，且不会再次显示。'],
   orFile: ['Or upload a file', '或上传文件'],
@@ -32,4 +39,5 @@ export const secretKinds = texts({
   git: ['Git', 'Git'],
   registry: ['Registry', '镜像仓库'],
   keytab: ['Kerberos keytab', 'Kerberos keytab 文件'],
+  storage: ['Storage login', '外部存储凭据'],
 })

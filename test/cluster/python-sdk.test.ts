@@ -187,6 +187,36 @@ describe('the Python SDK', needs.python, () => {
     expect(stderr).toContain('job: Failed (')
   })
 
+  test('creates datasets from files, a URL and outputs', async () => {
+    const { stderr } = await python(String.raw`
+      client = submarine.Client()
+      files = {"a/b.csv": b"x\n1\n", "a.txt": b"", "big": os.urandom(33 * 1024**2), "é%0A\\": b"odd", ".gitignore": b"big"}
+      for name, content in {**files, ".env": b"KEY=1", ".git/HEAD": b"x"}.items():
+        Path("data", name).parent.mkdir(parents=True, exist_ok=True)
+        Path("data", name).write_bytes(content)
+      Path("data/link").symlink_to("a/b.csv")
+      assert submarine.create_dataset("d", "data", tags=["t"]) == "admin/d@1"
+      listed = [one["path"] for one in client.datasets.files("d")]
+      assert listed == [".gitignore", "a", "a.txt", "big", "link", "é%250A%5C"], listed
+      for name in "a/b.csv", "a.txt", "big", "link":
+        assert client.datasets.download("d", path=name) == Path("data", name).read_bytes(), name
+
+      assert submarine.create_dataset("d", "data/a/b.csv") == "admin/d@2"
+      assert [one["path"] for one in client.datasets.files("d")] == ["b.csv"]
+      Path("data/outside").symlink_to("/etc/passwd")
+      try: sys.exit(submarine.create_dataset("d", "data"))
+      except submarine.SubmarineError as error: assert "outside is a symlink" in str(error)
+
+      submarine.create_dataset("web", url="https://data.lab.example/a.csv")
+      assert client.datasets.get("web")["url"] == "https://data.lab.example/a.csv"
+      job = submarine.create_experiment("prepare", "mkdir out; echo 1 > out/x; touch y", resources="cpu=0.1, memory=64Mi")
+      assert job.run().wait_for_finish() == "Succeeded"
+      submarine.create_dataset("made", experiment=job, path="out")
+      assert client.datasets.get("made")["source"]["experiment"] == job.id
+      assert [one["path"] for one in client.datasets.files("made")] == ["x"]`)
+    expect(stderr).toMatch(/^submarine: Skipped \S+\/\.env, [^\n]+\n$/)
+  })
+
   test('uploads the same files as the CLI', needs.git, async () => {
     const names =
       `a.py a.log keep.log tracked.log top sub/top sub/x.tmp x.tmp data/a sub/data docs/a/b/c.md docs/c.txt

@@ -42,6 +42,8 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/notebooks', 'Notebooks', 'No notebooks'],
   ['/environments', 'Environments', 'No environments'],
   ['/volumes', 'Volumes', 'No volumes'],
+  ['/datasets', 'Datasets', 'No datasets'],
+  ['/storages', 'Storages', 'No storages'],
   ['/secrets', 'Secrets', 'No secrets'],
   ['/users', 'Users', 'New user'],
   ['/users?tab=teams', 'Users', 'No teams'],

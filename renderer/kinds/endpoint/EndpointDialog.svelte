@@ -11,8 +11,8 @@
   import FormDialog from '../../ui/FormDialog.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import TextFields from '../../ui/TextFields.svelte'
+  import DialogCodeField from '../DialogCodeField.svelte'
   import EnvironmentField from '../environment/EnvironmentField.svelte'
-  import UploadField from '../UploadField.svelte'
   import { bodyOf, formOf, scaleFields } from './form.ts'
 
   /** `endpoint` is the one to edit. Otherwise a new one is created, by default for `model`. */
@@ -20,7 +20,7 @@
   const { api, notices, router } = getConsole()
   const before = untrack((): Partial<Endpoint> => endpoint ?? { model })
   let form = $state(formOf(before))
-  let code = $state<UploadField>()
+  let codeField = $state<DialogCodeField>()
   const runtimes = new Reading(() => api.call('servingRuntimes.list', {}))
   void runtimes.refresh()
   const names = $derived(new Set(['', ...(runtimes.value?.items ?? []).map((one) => one.name), form.runtime]))
@@ -44,10 +44,10 @@
   })
 
   async function save(): Promise<undefined> {
-    const upload = await code?.upload()
+    const code = await codeField?.resolve()
     const { id } = await api.call('endpoints.put', {
       params: { endpoint: form.name.trim() },
-      body: { ...bodyOf(form, before), ...(upload && { code: { upload } }) },
+      body: { ...bodyOf(form, before), ...(code && { code }) },
       headers: endpoint ? {} : createOnly,
     })
     notices.good(common.saved(id))
@@ -64,5 +64,10 @@
   <TextFields bind:form {fields} />
   <EnvironmentField bind:value={form.environment} />
   <TextFields bind:form fields={codeFields} />
-  <UploadField label={t.code} hint={before.code && t.codeHint} isCode bind:this={code} />
+  <DialogCodeField
+    label={t.code}
+    hint={before.code && t.codeHint}
+    initial={before.code}
+    bind:this={codeField}
+  />
 </FormDialog>

@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { ModelVersion } from '../../../contract/kinds/model.ts'
-  import { href, modelHref } from '../../app/routes.ts'
+  import { datasetHref, href, modelHref } from '../../app/routes.ts'
   import { t } from '../../messages/models.ts'
   import { words } from '../../messages/words.ts'
   import Card from '../../ui/Card.svelte'
@@ -46,7 +46,10 @@
     <div>{@render output(id, path)}</div>
   {/each}
   {#each run?.models ?? [] as model, at (at)}<div><a href={modelHref(model)}>{model}</a></div>{/each}
-  {#if !run?.inputs.length && !run?.models.length}{unknown}{/if}
+  {#each run?.datasets ?? [] as dataset, at (at)}<div>
+      <a href={datasetHref(dataset)}>{dataset}</a>
+    </div>{/each}
+  {#if !run?.inputs.length && !run?.models.length && !run?.datasets?.length}{unknown}{/if}
 {/snippet}
 
 <Card><Facts {facts} /></Card>

@@ -10,8 +10,9 @@
   import { bytes } from '../../ui/format.ts'
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextFields from '../../ui/TextFields.svelte'
+  import DataFields from '../DataFields.svelte'
+  import DialogCodeField from '../DialogCodeField.svelte'
   import EnvironmentField from '../environment/EnvironmentField.svelte'
-  import UploadField from '../UploadField.svelte'
 
   const { name, close }: { name: string; close: () => void } = $props()
   const { api, router } = getConsole()
@@ -25,7 +26,8 @@
     },
     ...{ environment: '', image: '', kernel: '', mounts: '', models: '', shared: '' },
   })
-  let code = $state<UploadField>()
+  let data = $state({ datasets: '', storages: '' })
+  let codeField = $state<DialogCodeField>()
   const sizes = Object.entries(sessionSizes).map(
     ([size, { cpu, memory }]) => [size, `${size}: ${t.sizeOf(cpu, bytes(memory), 0)}`] as const,
   )
@@ -57,7 +59,8 @@
 
   async function save(): Promise<undefined> {
     const { size, cpu, memory, gpu } = form
-    const [upload, image] = [await code?.upload(), form.image.trim()]
+    const [storages, image] = [listFrom(data.storages), form.image.trim()]
+    const code = await codeField?.resolve(storages)
     const body = {
       name: form.name.trim(),
       resources: { ...(size ? sessionSizes[size as keyof typeof sessionSizes] : { cpu, memory }), gpu },
@@ -66,7 +69,9 @@
       kernel: { pip: requirementLines(form.kernel) },
       models: listFrom(form.models),
       shared: !!form.shared,
-      ...(upload && { code: { upload } }),
+      datasets: data.datasets.match(/\S(.*\S)?/g) ?? [],
+      storages,
+      code,
     }
     await api.call('sessions.create', { body })
     router.go(href('notebooks'))
@@ -77,5 +82,6 @@
   <TextFields bind:form {fields} />
   <EnvironmentField bind:value={form.environment} />
   <TextFields bind:form fields={more} />
-  <UploadField label={t.code} isCode bind:this={code} />
+  <DataFields bind:form={data} />
+  <DialogCodeField label={t.code} bind:this={codeField} />
 </FormDialog>

@@ -6,7 +6,9 @@
   import SecretDialog from './SecretDialog.svelte'
 </script>
 
-{#snippet kind(one: Secret)}{secretKinds[one.kind]}{one.principal ? ` (${one.principal})` : ''}{/snippet}
+{#snippet kind(one: Secret)}{secretKinds[one.kind]}{one.principal
+    ? ` (${one.principal})`
+    : ''}{#if one.url}<small>{one.url}</small>{/if}{/snippet}
 
 <ResourcePage
   kind="secret"

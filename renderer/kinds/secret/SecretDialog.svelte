@@ -8,6 +8,7 @@
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextFields from '../../ui/TextFields.svelte'
   import { type SecretKind, valueOf } from './value.ts'
 
   /** `secret` is the one to update, or undefined to create one. */
@@ -17,6 +18,13 @@
   let name = $state(before?.id ?? '')
   let kind = $state<SecretKind>(before?.kind ?? 'generic')
   let principal = $state(before?.principal ?? '')
+  let server = $state({ url: before?.url ?? '', known_hosts: before?.known_hosts ?? '' })
+  const hasServer = $derived(kind === 'generic' || kind === 'git' || !!before?.url)
+  const isSsh = $derived(hasServer && /^ssh:|^[\w.-]+@/.test(server.url.trim()))
+  const serverFields = $derived({
+    url: hasServer && { label: t.url, hint: t.urlHint, optional: true, example: 'https://git.lab.example' },
+    known_hosts: (isSsh || !!before?.known_hosts) && { label: t.knownHosts, hint: t.knownHostsHint, rows: 2 },
+  })
   let team = $state('')
   let description = $state(before?.description ?? '')
   let value = $state('')
@@ -29,6 +37,8 @@
     const about = {
       kind,
       ...(kind === 'keytab' && principal ? { principal: principal.trim() } : {}),
+      url: (serverFields.url && server.url.trim()) || undefined,
+      known_hosts: (serverFields.known_hosts && server.known_hosts.trim()) || undefined,
       ...(description ? { description } : {}),
       ...(!before && team.trim() ? { team: team.trim() } : {}),
     }
@@ -58,7 +68,9 @@
     <Field label={t.kind} hint={t.kindHint}>
       {#snippet children(control)}
         <select {...control} bind:value={kind}>
-          {#each secretKinds as one (one)}<option value={one}>{kinds[one]}</option>{/each}
+          {#each secretKinds.filter((one) => one !== 'storage') as one (one)}<option value={one}
+              >{kinds[one]}</option
+            >{/each}
         </select>
       {/snippet}
     </Field>
@@ -72,6 +84,7 @@
         />{/snippet}
     </Field>
   {/if}
+  <TextFields bind:form={server} fields={serverFields} />
   <Field label={t.value} at="/value" hint={t.valueHint}>
     {#snippet children(control)}
       <input

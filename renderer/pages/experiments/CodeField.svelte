@@ -1,6 +1,8 @@
 <script lang="ts">
   import FolderUp from '@lucide/svelte/icons/folder-up'
   import X from '@lucide/svelte/icons/x'
+  import type { Code } from '../../../contract/data/sources.ts'
+  import CodeSource from '../../kinds/CodeSource.svelte'
   import { t } from '../../messages/new-experiment.ts'
   import Button from '../../ui/Button.svelte'
   import Field from '../../ui/Field.svelte'
@@ -16,50 +18,52 @@
     form.touched()
   }
 
-  function clear() {
+  function setCode(code: Code | null) {
     if (input) input.value = ''
     form.folder = undefined
-    form.values.code = null
+    form.values.code = code
     form.touched()
   }
 </script>
 
-<Field label={t.code} optional {error} hint={t.codeHint}>
-  {#snippet children(control)}
-    <div class="row">
-      <input
-        {...control}
-        class="visually-hidden"
-        type="file"
-        webkitdirectory
-        multiple
-        bind:this={input}
-        onchange={() => void picked()}
-      />
-      <Button icon={FolderUp} onclick={() => input?.click()}>{t.choose}</Button>
-      {#if form.folder}
-        <span>
-          <b>{form.folder.name}</b>{t.folder(
-            form.folder.entries.length,
-            bytes(form.folder.bytes),
-            form.folder.skipped,
-          )}
-        </span>
-      {:else if form.values.code}
-        <span
-          >{t.uploadedBefore}
-          <code title={form.values.code.upload}>{short(form.values.code.upload)}</code></span
-        >
-      {:else}<span class="none">{t.none}</span>{/if}
-      {#if form.folder || form.values.code}
-        <Button small kind="quiet" icon={X} label={t.noCode} onclick={clear} />
-      {/if}
-    </div>
-    {#if form.folder?.skipped}<p class="none">
-        {t.notUploaded(form.folder.skippedNames.slice(0, 12).join(', '))}
-      </p>{/if}
-  {/snippet}
-</Field>
+<CodeSource code={form.values.code} change={setCode} {error}>
+  <Field label={t.code} optional {error} hint={t.codeHint}>
+    {#snippet children(control)}
+      <div class="row">
+        <input
+          {...control}
+          class="visually-hidden"
+          type="file"
+          webkitdirectory
+          multiple
+          bind:this={input}
+          onchange={() => void picked()}
+        />
+        <Button icon={FolderUp} onclick={() => input?.click()}>{t.choose}</Button>
+        {#if form.folder}
+          <span>
+            <b>{form.folder.name}</b>{t.folder(
+              form.folder.entries.length,
+              bytes(form.folder.bytes),
+              form.folder.skipped,
+            )}
+          </span>
+        {:else if form.values.code}
+          <span
+            >{t.uploadedBefore}
+            <code title={form.values.code.upload}>{short(form.values.code.upload ?? '')}</code></span
+          >
+        {:else}<span class="none">{t.none}</span>{/if}
+        {#if form.folder || form.values.code}
+          <Button small kind="quiet" icon={X} label={t.noCode} onclick={() => setCode(null)} />
+        {/if}
+      </div>
+      {#if form.folder?.skipped}<p class="none">
+          {t.notUploaded(form.folder.skippedNames.slice(0, 12).join(', '))}
+        </p>{/if}
+    {/snippet}
+  </Field>
+</CodeSource>
 
 <style>
   .row {

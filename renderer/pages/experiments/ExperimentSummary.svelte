@@ -2,8 +2,11 @@
   import type { Experiment, MetricSeries } from '../../../contract/api/objects.ts'
   import { describeJob } from '../../../contract/tracking/job.ts'
   import { taskName } from '../../../contract/workload/tasks.ts'
-  import { projectHref } from '../../app/routes.ts'
+  import { href, projectHref } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
+  import { t as summary } from '../../messages/job-summary.ts'
+  import { kindTitles } from '../../kinds/index.ts'
+  import { short } from '../../ui/format.ts'
   import JobSummary from './JobSummary.svelte'
 
   /** Summarizes the first failed task of an experiment, or else its first task. */
@@ -18,6 +21,17 @@
   >
 {/snippet}
 
+{#snippet code()}
+  {@const { url, ref, sha256 } = spec.code!}
+  <code>{ref ? `${url}#${ref}` : url}</code>
+  {#if sha256}<div>{summary.digest} <code title={sha256}>{short(sha256)}</code></div>{/if}
+{/snippet}
+{#snippet storages()}
+  {#each spec.storages ?? [] as { storage } (storage)}<div>
+      <a href={href('storages')}>{storage}</a>
+    </div>{/each}
+{/snippet}
+
 {#if task}
   <JobSummary
     job={describeJob(experiment, task)}
@@ -25,6 +39,8 @@
     facts={[
       ...(spec.project ? [{ name: t.project, value: project }] : []),
       ...(tasks.length > 1 ? [{ name: t.task, value: taskName(task) }] : []),
+      ...(spec.storages ? [{ name: kindTitles.storages, value: storages }] : []),
+      ...(spec.code?.url ? [{ name: summary.code, value: code }] : []),
     ]}
   />
 {/if}

@@ -1,9 +1,12 @@
 <script lang="ts">
+  import DataFields from '../../kinds/DataFields.svelte'
   import EnvironmentField from '../../kinds/environment/EnvironmentField.svelte'
   import VolumesField from '../../kinds/volume/VolumesField.svelte'
-  import { t } from '../../messages/new-experiment.ts'
+  import { t as datasets } from '../../messages/datasets.ts'
+  import { t, typeNames } from '../../messages/new-experiment.ts'
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
+  import TextFields from '../../ui/TextFields.svelte'
   import CodeField from './CodeField.svelte'
   import EnvField from './EnvField.svelte'
   import MountsField from './MountsField.svelte'
@@ -12,6 +15,9 @@
   const { form }: { form: NewExperiment } = $props()
   const exampleImage = 'pytorch/pytorch:2.6.0-cuda12.6-cudnn9-runtime'
   const fields = $derived(form.errors.fields)
+  const { type, query, code } = $derived(form.values)
+  // A type that needs the YAML, such as notebook, is listed only while it is chosen.
+  const types = $derived(Object.entries({ ...typeNames, ...(!(type in typeNames) && { [type]: type }) }))
 </script>
 
 <div class="fields">
@@ -31,7 +37,17 @@
       <input {...control} bind:value={form.values.project} placeholder="default" spellcheck="false" />
     {/snippet}
   </Field>
-  {#if form.values.roles}
+  <TextFields
+    bind:form={form.values}
+    fields={{ type: { label: t.type, options: types, error: fields.type } }}
+  />
+  {#if type === 'sql'}
+    {@const rows = Math.min(14, Math.max(4, query.split('\n').length + 1))}
+    <TextFields
+      bind:form={form.values}
+      fields={{ query: { label: datasets.sql, hint: datasets.sqlHint, rows, error: fields.query } }}
+    />
+  {:else if form.values.roles}
     <p class="roles">
       {t.ownRoles(Object.keys(form.values.roles).join(', '))}
     </p>
@@ -67,7 +83,8 @@
       {/snippet}
     </Field>
   {/if}
-  <CodeField {form} error={fields.code} />
+  {#if type !== 'sql' || code || form.folder}<CodeField {form} error={fields.code} />{/if}
+  <DataFields bind:form={form.values} errors={fields} />
   <MountsField bind:value={form.values.mounts} error={fields.mounts} />
   <VolumesField bind:value={form.values.volumes} error={fields.volumes} />
   {#if !form.values.roles}<EnvField

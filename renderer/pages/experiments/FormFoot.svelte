@@ -1,9 +1,11 @@
 <script lang="ts">
   import Send from '@lucide/svelte/icons/send-horizontal'
   import { href } from '../../app/routes.ts'
+  import { t as source } from '../../messages/code-source.ts'
   import { t } from '../../messages/new-experiment.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
+  import { bytes } from '../../ui/format.ts'
   import FormResult from './FormResult.svelte'
   import type { NewExperiment } from './new-experiment.svelte.ts'
 
@@ -14,6 +16,7 @@
 <!-- However long the form, what is done with it and what came of it stay in sight. -->
 <div class="foot">
   <FormResult {form} />
+  {#if form.fetched !== undefined}<p role="status">{source.fetching(bytes(form.fetched))}</p>{/if}
   <div class="actions">
     <Button kind="primary" type="submit" icon={Send} busy={form.busy === 'submit' || form.busy === 'upload'}>
       {form.busy ? doing[form.busy] : t.submit}

@@ -27,6 +27,7 @@
     'tensorboard',
     'inputs',
     'models',
+    'downloads',
   ] as const
   const usual = emptyForm()
   const fields = $derived(form.errors.fields)
@@ -35,6 +36,13 @@
     label: models.mounts,
     hint: models.mountsHint,
     error: fields.models,
+    rows: 2,
+  })
+  const downloadsField = $derived({
+    label: t.downloads,
+    hint: t.downloadsHint,
+    error: fields.downloads,
+    optional: true,
     rows: 2,
   })
   let unfolded = $state(false)
@@ -48,7 +56,7 @@
 <details open={unfolded || isSaid} ontoggle={(event) => (unfolded = event.currentTarget.open)}>
   <summary><ChevronRight size={14} />{t.more}<span>{t.moreHint}</span></summary>
   <div class="grid">
-    {#if !form.values.roles}
+    {#if !form.values.roles && form.values.type !== 'sql'}
       <Field label={t.entrypoint} optional error={fields.entrypoint} hint={t.entrypointHint}>
         {#snippet children(control)}
           <input {...control} bind:value={form.values.entrypoint} autocomplete="off" spellcheck="false" />
@@ -114,6 +122,7 @@
       {/snippet}
     </Field>
     <div class="wide"><TextFields bind:form={form.values} fields={{ models: modelsField }} /></div>
+    <div class="wide"><TextFields bind:form={form.values} fields={{ downloads: downloadsField }} /></div>
     <div class="wide">
       <Field label={t.inputs} optional error={fields.inputs} hint={t.inputsHint}>
         {#snippet children(control)}

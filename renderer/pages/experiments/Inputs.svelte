@@ -1,13 +1,15 @@
 <script lang="ts">
+  import type { Localized } from '../../../contract/data/sources.ts'
+  import type { DatasetMount } from '../../../contract/kinds/dataset.ts'
   import type { ModelMount } from '../../../contract/kinds/model.ts'
   import type { Input } from '../../../contract/workload/inputs.ts'
-  import { href, modelHref } from '../../app/routes.ts'
+  import { datasetHref, href, modelHref } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
   import Card from '../../ui/Card.svelte'
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
 
-  type Row = Input | ModelMount | { build: string; target: string }
+  type Row = Input | ModelMount | DatasetMount | Localized | { build: string; target: string }
   const { inputs }: { inputs: readonly Row[] } = $props()
   const columns: Column<Row>[] = [
     { key: 'source', title: t.inputSource, cell: source, grow: true },
@@ -17,6 +19,8 @@
 
 {#snippet source(row: Row)}
   {#if 'model' in row}<a href={modelHref(row.model)}>{row.model}</a>
+  {:else if 'dataset' in row}<a href={datasetHref(row.dataset)}>{row.dataset}</a>
+  {:else if 'url' in row}<code title={row.url}>{row.url}</code>
   {:else if 'build' in row}<a href={href('experiment', { id: row.build }, { tab: 'log' })}>{row.build}</a>
   {:else}
     {@const { experiment, path } = row}

@@ -4,7 +4,7 @@
   import { commandText } from '../../../contract/workload/command-text.ts'
   import { summariesOf } from '../../../contract/workload/task-use.ts'
   import { getConsole } from '../../app/context.ts'
-  import { href, modelHref } from '../../app/routes.ts'
+  import { datasetHref, href, modelHref } from '../../app/routes.ts'
   import { t } from '../../messages/job-summary.ts'
   import Card from '../../ui/Card.svelte'
   import CodeBlock from '../../ui/CodeBlock.svelte'
@@ -52,6 +52,7 @@
   ])
 
   function inputHref(input: string): string {
+    if (input.startsWith('dataset://')) return datasetHref(input.slice('dataset://'.length))
     if (/^[^/]+\/[^/]+@\d+$/.test(input)) return modelHref(input)
     const [id = '', ...path] = input.split('/')
     return href('experiment', { id }, { tab: 'artifacts', input: path.join('/') })

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { onMount, tick } from 'svelte'
+  import { onDestroy, onMount, tick } from 'svelte'
   import FilePlus from '@lucide/svelte/icons/file-plus'
   import FlaskConical from '@lucide/svelte/icons/flask-conical'
   import Undo from '@lucide/svelte/icons/undo-2'
@@ -25,7 +25,7 @@
   const template = router.query('template')
   const source = from || node + mig || template
   const form = new NewExperiment(api, uploads, new Drafts(login.user ?? '', source))
-  let element: HTMLFormElement
+  let element: HTMLFormElement | null
 
   onMount(async () => {
     void form.findDemo()
@@ -36,12 +36,13 @@
     else if (node) form.fillNode(node, mig)
     else if (begun) form.beginWith(begun)
   })
+  onDestroy(() => form.close())
   $effect(() => form.keep())
 
   /** The choice is gone from the page then: the keyboard goes on in the form. */
   function begin(name: keyof typeof templates) {
     form.beginWith(templates[name])
-    element.querySelector('input')?.focus()
+    element?.querySelector('input')?.focus()
   }
 
   async function submit(event: SubmitEvent) {
@@ -60,7 +61,7 @@
 
   async function showError() {
     await tick()
-    element.querySelector<HTMLElement>('[aria-invalid="true"], [role="alert"]')?.focus()
+    element?.querySelector<HTMLElement>('[aria-invalid="true"], [role="alert"]')?.focus()
   }
 </script>
 

@@ -16,6 +16,7 @@
   import TaskTable from './TaskTable.svelte'
   import ResourceUsage from './ResourceUsage.svelte'
   import PendingReason from './PendingReason.svelte'
+  import QueryResult from './QueryResult.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()
   const { api } = getConsole()
@@ -33,6 +34,8 @@
   const inputs = $derived([
     ...(experiment.spec.inputs ?? []),
     ...(experiment.spec.models ?? []),
+    ...(experiment.spec.datasets ?? []),
+    ...(experiment.spec.localize_artifacts ?? []),
     ...kernels.values(),
   ])
   const running = $derived(!isFinal(experiment.state))
@@ -44,6 +47,7 @@
 </script>
 
 <div class="tab">
+  {#if experiment.spec.query}<QueryResult {experiment} />{/if}
   <ExperimentSummary {experiment} series={feed.series ?? []} />
   {#if isWaiting(experiment)}<PendingReason {experiment} />{/if}
   {#if experiment.state === 'Failed'}<LatestLog {experiment} />{/if}

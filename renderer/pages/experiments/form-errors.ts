@@ -14,6 +14,11 @@ export interface PlacedErrors {
 /** First match wins, so longer pointers stand first. */
 const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/name/, 'name'],
+  [/^\/type/, 'type'],
+  [/^\/query/, 'query'],
+  [/^\/datasets/, 'datasets'],
+  [/^\/storages/, 'storages'],
+  [/^\/(localize_artifacts|artifact)/, 'downloads'],
   [/^\/project/, 'project'],
   [/^\/tensorboard/, 'tensorboard'],
   [/^(\/roles\/worker)?\/environment/, 'image'],

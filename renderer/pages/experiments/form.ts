@@ -12,10 +12,13 @@ import {
   parseSpec,
   type RoleSpec,
 } from '../../../contract/workload/spec.ts'
+import { codeAsTyped, dataOf, fromData } from './form-data.ts'
 
 /** The form's values, as typed. */
 export interface FormValues {
   name: string
+  type: ExperimentSpec['type']
+  query: string
   project: string
   tensorboard: 'enabled' | ''
   /** A reference to an environment. If it is set, `image` is ignored. */
@@ -45,6 +48,12 @@ export interface FormValues {
   syncInterval: string
   /** One `NAME:TARGET[:ro]` per line. */
   volumes: string
+  /** One `NAME[@VERSION][:TARGET]` per line. */
+  datasets: string
+  /** Names, separated by commas. */
+  storages: string
+  /** One `URL` or `URL -> TARGET` per line. */
+  downloads: string
   replicas: string
   array: string
   queue: string
@@ -57,7 +66,7 @@ export interface FormValues {
     readonly retries?: Readonly<Record<string, number>>
   }
   env: { name: string; value: string }[]
-  /** Code uploaded before, of a clone or the demo. */
+  /** A URL to fetch, or the earlier upload of a clone or the demo. */
   code: ExperimentSpec['code'] | null
   /** Custom roles, which the form cannot edit. They are passed through unchanged. */
   roles: ExperimentInput['roles'] | null
@@ -65,6 +74,8 @@ export interface FormValues {
 
 export const emptyForm = (): FormValues => ({
   name: '',
+  type: 'script',
+  query: '',
   project: '',
   tensorboard: '',
   environment: '',
@@ -85,6 +96,9 @@ export const emptyForm = (): FormValues => ({
   models: '',
   syncInterval: '',
   volumes: '',
+  datasets: '',
+  storages: '',
+  downloads: '',
   replicas: '1',
   array: '',
   queue: '',
@@ -171,18 +185,21 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
   const mounts = values.mounts.match(/\S(.*\S)?/g)
   return {
     name: values.name.trim(),
-    ...(values.roles
-      ? { roles: values.roles }
-      : {
-          ...(values.image.trim() ? { environment: { image: values.image.trim() } } : {}),
-          ...(values.environment ? { environment: values.environment } : {}),
-          ...commandOf(values),
-          resources: resourcesOf(values),
-          ...(Object.keys(env).length ? { env } : {}),
-          ...(replicas === 1 || replicas === ''
-            ? {}
-            : { roles: { worker: { replicas: replicas as number } } }),
-        }),
+    ...(values.type === 'script' ? {} : { type: values.type }),
+    ...(values.type === 'sql'
+      ? { query: values.query, resources: resourcesOf(values), ...(Object.keys(env).length ? { env } : {}) }
+      : values.roles
+        ? { roles: values.roles }
+        : {
+            ...(values.image.trim() ? { environment: { image: values.image.trim() } } : {}),
+            ...(values.environment ? { environment: values.environment } : {}),
+            ...commandOf(values),
+            resources: resourcesOf(values),
+            ...(Object.keys(env).length ? { env } : {}),
+            ...(replicas === 1 || replicas === ''
+              ? {}
+              : { roles: { worker: { replicas: replicas as number } } }),
+          }),
     ...given({ project: values.project.trim(), tensorboard: values.tensorboard }),
     ...(code ? { code } : {}),
     ...(tags.length ? { tags } : {}),
@@ -190,6 +207,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
     ...given({ inputs: inputs ?? '', sync_interval: values.syncInterval.trim() }),
     ...(volumes ? { volumes } : {}),
     ...given({ models: values.models.match(/\S(.*\S)?/g) ?? '' }),
+    ...dataOf(values),
     ...schedulingOf(values),
   }
 }
@@ -212,6 +230,11 @@ export function fromInput(input: unknown): FormValues | undefined {
 /** Where the form shows each part of a spec. */
 const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   name: ['name'],
+  type: ['type'],
+  query: ['query'],
+  datasets: ['datasets'],
+  storages: ['storages'],
+  localize_artifacts: ['downloads'],
   project: ['project'],
   tensorboard: ['tensorboard'],
   environment: ['environment', 'image'],
@@ -243,6 +266,7 @@ export function fromPartial(input: unknown): FormValues {
     const good = fromInput({ name: 'x', command: 'true', [part]: value as unknown })
     const shown = shownIn[part] ?? []
     if (good) for (const field of shown) Object.assign(values, { [field]: good[field] })
+    else if (part === 'code') values.code = codeAsTyped(value)
     else if (typeof value !== 'object' && shown.length === 1)
       Object.assign(values, { [shown[0]!]: String(value) })
     else if (part === 'resources') Object.assign(values, wrongResources(value as object | null))
@@ -280,6 +304,8 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
   const common: FormValues = {
     ...emptyForm(),
     name: spec.name,
+    type: spec.type,
+    query: spec.query ?? '',
     project: spec.project ?? '',
     tensorboard: spec.tensorboard ?? '',
     timeout: spec.timeout_seconds === undefined ? '' : secondsText(spec.timeout_seconds),
@@ -291,6 +317,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     syncInterval: spec.sync_interval_seconds ? secondsText(spec.sync_interval_seconds) : '',
     volumes: (spec.volumes ?? []).map(formatVolumeMount).join('\n'),
     code: spec.code ?? null,
+    ...fromData(spec),
     ...fromScheduling(spec),
   }
   if (all.length !== 1 || !only || only[0] !== 'worker')
@@ -299,7 +326,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
   return {
     ...common,
     environment: role.image ? '' : (role.environment ?? ''),
-    image: role.image ?? '',
+    image: spec.type === 'sql' ? '' : (role.image ?? ''),
     command: commandText(role.command),
     entrypoint: role.entrypoint ? JSON.stringify(role.entrypoint) : '',
     workdir: role.workdir ?? '',

@@ -4,6 +4,7 @@ import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
 import { type ExperimentInput, parseSpec } from '../../../contract/workload/spec.ts'
 import { type Api, newKey, problemFrom } from '../../api/client.ts'
+import { downloadsOf } from '../../api/downloads.ts'
 import { t } from '../../messages/new-experiment.ts'
 import type { Drafts } from '../../state/drafts.ts'
 import type { Uploads } from '../../state/uploads.svelte.ts'
@@ -11,7 +12,7 @@ import type { Help } from '../../ui/yaml/schema.ts'
 import type { PickedFolder } from './folder.ts'
 import { emptyForm, type FormValues, fromInput, fromPartial, toInput } from './form.ts'
 import { type PlacedErrors, placeErrors } from './form-errors.ts'
-import { patched, readSpec } from './spec-text.ts'
+import { patched, readSpec, withoutPin } from './spec-text.ts'
 import { uploadCode } from './upload-code.ts'
 
 /** Stands for the digest of a folder that is sent on submit. */
@@ -28,6 +29,9 @@ export class NewExperiment {
   values = $state<FormValues>(emptyForm())
   folder = $state.raw<PickedFolder>()
   #busy = $state<'upload' | 'submit' | 'check'>()
+  /** Bytes fetched so far, while the cluster downloads a URL. */
+  fetched = $state<number>()
+  readonly #left = new AbortController()
   #errors = $state.raw<PlacedErrors>(noErrors)
   #problem = $state.raw<ProblemError>()
   #plan = $state.raw<Explanation | null>()
@@ -109,7 +113,19 @@ export class NewExperiment {
     this.#text = text
     this.#begun = true
     this.touched()
+    const before = this.values.code
     this.#show()
+    const { code } = this.values
+    const isMoved = code?.url !== before?.url || code?.ref !== before?.ref
+    if (code?.url !== undefined && code.upload && code.upload === before?.upload && isMoved) {
+      this.#text = withoutPin(text)
+      this.#show()
+    }
+  }
+
+  /** Stops a download, so that nothing is submitted after the user has left the page. */
+  close(): void {
+    this.#left.abort()
   }
 
   /** The form says what the text says, as far as that can be read. */
@@ -253,10 +269,11 @@ export class NewExperiment {
   async submit(): Promise<Experiment | undefined> {
     return this.#run('submit', async () => {
       if (!this.#readable()) return undefined
+      const input = this.#input
       const upload = this.folder && (await this.#upload(this.folder))
       // Somebody stopped it: then nothing is submitted.
       if (this.folder && !upload) return undefined
-      const body = { ...this.#input, ...(upload ? { code: { upload } } : {}) }
+      const body = { ...input, ...(await this.#download(input)), ...(upload ? { code: { upload } } : {}) }
       const text = JSON.stringify(body)
       if (text !== this.#submitted) this.#key = newKey()
       this.#submitted = text
@@ -296,6 +313,13 @@ export class NewExperiment {
     const sha256 = await this.#uploads.run(name, bytes, (_, tools) => uploadCode(entries, tools))
     this.#busy = 'submit'
     return sha256
+  }
+
+  async #download(input: ExperimentInput): Promise<Partial<ExperimentInput>> {
+    const parsed = parseSpec(input)
+    if ('errors' in parsed) return {}
+    const progress = { signal: this.#left.signal, onBytes: (total: number) => (this.fetched = total) }
+    return downloadsOf(this.#api, parsed.spec, progress).finally(() => (this.fetched = undefined))
   }
 
   async #run<T>(kind: 'submit' | 'check', work: () => Promise<T>): Promise<T | undefined> {

@@ -3,6 +3,7 @@ import { keepEnvText } from '../../../contract/grammar/env-text.ts'
 import { resourceOf } from '../../../contract/grammar/resources.ts'
 import { parseSpec } from '../../../contract/workload/spec.ts'
 import { fieldErrorText } from '../../../contract/messages/validation.ts'
+import { pinFields } from '../../api/downloads.ts'
 import { language } from '../../messages/language.ts'
 import { yamlFault } from '../../messages/yaml-errors.ts'
 
@@ -72,10 +73,19 @@ export function patched(text: string, before: Fields, after: Fields): string {
   return doc.toString({ lineWidth: 0 })
 }
 
+/** Removes what the cluster recorded when it fetched the code. The URL stays as it is typed. */
+export function withoutPin(text: string): string {
+  const doc = parseDocument(text)
+  const code = doc.get('code') ?? doc.getIn(['experiment', 'code'])
+  if (isMap(code)) for (const key of pinFields) code.delete(key)
+  return doc.toString({ lineWidth: 0 })
+}
+
 function change(doc: Document, path: readonly string[], before: Fields, after: Fields): void {
   for (const key of new Set([...Object.keys(before), ...Object.keys(after)])) {
     const [old, now] = [before[key], after[key]]
-    if (JSON.stringify(old) === JSON.stringify(now)) continue
+    // The text may have URL#REF where the form has two fields, so the fields of the code are written together.
+    if (JSON.stringify(old) === JSON.stringify(now) && path.join() !== 'code') continue
     const at = [...path, key]
     if (path.at(-1) === 'resources') forgetSpellings(doc, path, key)
     if (now === undefined) doc.deleteIn(at)

@@ -69,7 +69,7 @@
 <Card flush>
   {#if path || hasFiles}
     <div class="sheet-top">
-      <FilePath {label} {path} {hrefOf} searchable={Boolean(token ?? next)} />
+      <FilePath {label} {path} {hrefOf} searchable={Boolean(token ?? next ?? view?.truncated)} />
       {#if view?.file}
         <Button small icon={Download} href={source.fileUrl(view.file)} download>{t.download}</Button>
       {:else if hasFiles && source.archiveUrl}
@@ -85,11 +85,12 @@
   {#if !view}
     {#if !reading.problem}<Loading what={t.files} />{/if}
   {:else if view.file}
-    <FilePreview file={view.file} url={source.fileUrl(view.file)} />
+    <FilePreview file={view.file} {source} />
   {:else if hasFiles}
-    <FileTable {label} entries={view.items} {source} {hrefOf} sortable={!token && !next} />
+    <FileTable {label} entries={view.items} {source} {hrefOf} sortable={!token && !next && !view.truncated} />
   {:else if path || token}<EmptyState title={t.noFiles}>{t.noFilesHint}</EmptyState>
   {:else}{@render empty()}{/if}
+  {#if view?.truncated}<p class="sheet-more">{t.truncated(view.items.length)}</p>{/if}
   {#if token || next}
     <div class="sheet-more">
       <Button small disabled={!token} onclick={() => turnTo(tokens.slice(0, -1))}>{t.previous}</Button>

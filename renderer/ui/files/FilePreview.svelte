@@ -9,12 +9,15 @@
   import ProblemView from '../ProblemView.svelte'
   import { Reading } from '../read.svelte.ts'
   import Time from '../Time.svelte'
-  import { previewLimits, previewOf } from './preview.ts'
-  import { baseName, type FileEntry, modifiedAt } from './source.ts'
+  import { previewLimits, previewOf, previewOfTable } from './preview.ts'
+  import { baseName, type FileEntry, type FileSource, modifiedAt } from './source.ts'
 
-  const { file, url }: { file: FileEntry; url: string } = $props()
+  const { file, source }: { file: FileEntry; source: FileSource } = $props()
+  const url = $derived(source.fileUrl(file))
   const name = $derived(baseName(file.path))
-  const reading = new Reading(() => previewOf(file, url, sameOrigin))
+  const reading = new Reading(
+    () => source.table?.(file)?.then(previewOfTable) ?? previewOf(file, url, sameOrigin),
+  )
   const preview = $derived(reading.value)
   /** The URL of an image that the browser could not decode. */
   let broken = $state<string>()
@@ -49,14 +52,18 @@
         <thead>
           <tr>
             {#each preview.rows[0] as title, at (at)}
-              <svelte:element this={title ? 'th' : 'td'}>{title}</svelte:element>
+              <svelte:element this={title ? 'th' : 'td'}
+                >{title}{#if preview.types}<small>{preview.types[at]}</small>{/if}</svelte:element
+              >
             {/each}
           </tr>
         </thead>
         <tbody>
           {#each preview.rows.slice(1) as row, line (line)}
             <tr
-              >{#each row as cell, at (at)}<td>{cell}</td>{/each}</tr
+              >{#each row as cell, at (at)}<td
+                  >{#if cell === null}<code>NULL</code>{:else}{cell}{/if}</td
+                >{/each}</tr
             >
           {/each}
         </tbody>
@@ -101,6 +108,11 @@
     font-size: var(--size-s);
     white-space: pre-wrap;
     overflow-wrap: anywhere;
+  }
+  small,
+  td code {
+    font-weight: 400;
+    color: var(--text-3);
   }
   .image {
     padding: 1rem;

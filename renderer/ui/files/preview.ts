@@ -1,5 +1,6 @@
 import { problemOf, type Send } from '../../../contract/api/client.ts'
 import { type Ipynb, parseNotebook } from '../../../contract/notebooks/ipynb.ts'
+import type { TablePreview } from '../../../contract/kinds/dataset.ts'
 import type { FileEntry } from './source.ts'
 
 /** The most that a preview loads and draws. Sizes are in bytes. */
@@ -10,7 +11,13 @@ export type Preview =
   | { readonly kind: 'image'; readonly url: string }
   | { readonly kind: 'notebook'; readonly notebook: Ipynb }
   | { readonly kind: 'text'; readonly text: string; readonly partial: boolean }
-  | { readonly kind: 'table'; readonly rows: readonly (readonly string[])[]; readonly partial: boolean }
+  | {
+      readonly kind: 'table'
+      /** The first row has the column names. null is SQL's NULL. */
+      readonly rows: readonly (readonly (string | null)[])[]
+      readonly types?: readonly string[]
+      readonly partial: boolean
+    }
   | { readonly kind: 'empty' | 'binary' }
 
 // SVG and HTML can contain scripts, so they are shown as text.
@@ -34,6 +41,14 @@ export async function previewOf(file: FileEntry, url: string, send: Send): Promi
   const table = /\.[ct]sv$/i.test(file.path) ? await tableOf(text, partial, file.path) : undefined
   return table ?? { kind: 'text', text, partial }
 }
+
+/** Converts a table that the server has read. */
+export const previewOfTable = ({ columns, rows, truncated }: TablePreview): Preview => ({
+  kind: 'table',
+  rows: [columns.map(({ name }) => name), ...rows],
+  types: columns.map(({ type }) => type),
+  partial: truncated,
+})
 
 /** Returns undefined if the text is not a well-formed table. */
 async function tableOf(text: string, cut: boolean, path: string): Promise<Preview | undefined> {

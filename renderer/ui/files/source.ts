@@ -1,3 +1,5 @@
+import type { TablePreview } from '../../../contract/kinds/dataset.ts'
+
 /** A file, directory or symlink. `path` is relative to the root of its source. */
 export interface FileEntry {
   readonly path: string
@@ -12,6 +14,8 @@ export interface FileEntry {
 export interface FilePage {
   readonly items: readonly FileEntry[]
   readonly next_page_token: string | null
+  /** The directory has more entries, but the source cannot list them. */
+  readonly truncated?: boolean
 }
 
 /** The files that a FileBrowser shows. The root directory has the path `''`. */
@@ -22,6 +26,8 @@ export interface FileSource {
   fileUrl(file: FileEntry): string
   /** Returns the URL that downloads a directory as one archive. */
   archiveUrl?(directory: string): string
+  /** Has the server read the first rows of a table. Returns undefined for other files. */
+  table?(file: FileEntry): Promise<TablePreview> | undefined
 }
 
 /** The content at a path: a file, or one page of a directory. A path that does not exist has no items. */
@@ -36,14 +42,22 @@ const pageSize = 200
 export async function viewOf(source: FileSource, path: string, token?: string): Promise<FileView> {
   const items: FileEntry[] = []
   let next = token ?? null
+  let truncated: boolean
   // The server may end a page early.
   do {
     const page_size = pageSize - items.length
     const page = await source.list(path, next ? { page_size, page_token: next } : { page_size })
     items.push(...page.items)
     next = page.next_page_token
+    truncated = page.truncated ?? false
   } while (next && items.length < pageSize)
-  return { path, file: items.find((entry) => entry.path === path), items, next_page_token: next }
+  return {
+    path,
+    file: items.find((entry) => entry.path === path),
+    items,
+    next_page_token: next,
+    ...(truncated && { truncated }),
+  }
 }
 
 export const baseName = (path: string): string => path.slice(path.lastIndexOf('/') + 1)

@@ -8,8 +8,9 @@ submarine.log_metric("loss", loss, step=epoch)
 
 from ._client import Client, Collection, Resources, configure
 from ._code import upload_code
+from ._datasets import create_dataset
 from ._errors import SubmarineError
-from ._experiments import Experiment, create_environment, create_experiment, get_experiment, tensorboard
+from ._experiments import Experiment, create_environment, create_experiment, get_experiment, sql, tensorboard
 from ._runs import ActiveRun, Run, flush, start_run
 
 _active = ActiveRun()
@@ -30,6 +31,7 @@ __all__ = [
     "Run",
     "SubmarineError",
     "configure",
+    "create_dataset",
     "create_environment",
     "create_experiment",
     "flush",
@@ -42,6 +44,7 @@ __all__ = [
     "log_params",
     "save_model",
     "set_tag",
+    "sql",
     "start_run",
     "tensorboard",
     "upload_code",

@@ -32,11 +32,8 @@ def upload_code(directory: str | os.PathLike[str], *, client: Client | None = No
 
     Private keys, credential files and the matches of .gitignore and .submarineignore are left out.
     """
-    root, home = Path(directory).resolve(), Path.home().resolve()
-    if root in (home, *home.parents):
-        message = f"Refusing to upload {root}: it is or contains your home directory. Use a project directory."
-        raise SubmarineError("invalid_request", message)
-    files = list(_select(root, home))
+    root = checked_root(directory)
+    files = list(_select(root, Path.home().resolve()))
     with tempfile.TemporaryDirectory() as temporary:
         archive = Path(temporary, "code.tar.gz")
         with tarfile.open(archive, "w:gz", compresslevel=1) as tar:
@@ -48,6 +45,26 @@ def upload_code(directory: str | os.PathLike[str], *, client: Client | None = No
         if branch := _git(root, "branch", "--show-current"):
             code["git"]["branch"] = branch[:256]
     return code
+
+
+def checked_root(directory: str | os.PathLike[str]) -> Path:
+    """Resolves a directory to upload. Raises SubmarineError if it is or contains the home directory."""
+    root, home = Path(directory).resolve(), Path.home().resolve()
+    if root in (home, *home.parents):
+        message = f"Refusing to upload {root}: it is or contains your home directory. Use a project directory."
+        raise SubmarineError("invalid_request", message)
+    return root
+
+
+def is_excluded(root: Path, path: Path) -> bool:
+    """Whether a path below `root` belongs to a tool or may hold credentials. Warns about the latter."""
+    return path.name in _NEVER or _is_confidential(path, [(root, one) for one in _CREDENTIALS])
+
+
+def _is_confidential(path: Path, credentials: list[Rule]) -> bool:
+    if found := _is_ignored(path, credentials) or _holds_key(path):
+        warn(f"Skipped {path}, which may contain credentials. Use a secret instead.")
+    return found
 
 
 def _select(root: Path, home: Path) -> Iterator[Path]:
@@ -62,9 +79,9 @@ def _select(root: Path, home: Path) -> Iterator[Path]:
         for path in sorted(directory.iterdir()):
             if path.name in _NEVER or _is_ignored(path, own if path in tracked else rules + own):
                 continue
-            if _is_ignored(path, credentials) or _holds_key(path):
-                warn(f"Skipped {path}, which may contain credentials. Use a secret instead.")
-            elif path.is_symlink() or path.is_file():
+            if _is_confidential(path, credentials):
+                continue
+            if path.is_symlink() or path.is_file():
                 yield path
             elif path.is_dir():
                 yield path

@@ -34,14 +34,25 @@ class Experiment:
         return self._id
 
     def run(self) -> Experiment:
-        """Uploads the code and submits the experiment, without waiting for it to start."""
+        """Uploads or fetches the code and submits the experiment, without waiting for it to start."""
         if self._id:
             raise SubmarineError("conflict", f"Experiment {self._id} was submitted already. Create a new one.")
         spec = dict(self._spec)
         if isinstance(spec.get("code"), (str, os.PathLike)):
             spec["code"] = upload_code(spec["code"], client=self._client)
+        if (code := spec.get("code")) and "url" in code and "upload" not in code:
+            spec["code"] = self._download(code=code)
+        if artifacts := spec.get("localize_artifacts"):
+            listed = [{"url": one} if isinstance(one, str) else one for one in artifacts]
+            spec["localize_artifacts"] = [{**self._download(artifact=one["url"]), **one} for one in listed]
         self._id = self._client.experiments.create(**spec)["id"]
         return self
+
+    def _download(self, **source: Any) -> Json:
+        """A submission would fetch the URL too, but within one request, which a large download outlasts."""
+        while True:
+            if code := self._client.downloads.create(**source, storages=self._spec.get("storages", []))["code"]:
+                return dict(code)
 
     def get(self) -> Json:
         """Returns the current `state`, `reason`, `tasks` and so on."""
@@ -148,16 +159,34 @@ def create_experiment(
     *,
     environment: str | Mapping[str, str] | None = None,
     code: str | os.PathLike[str] | Json | None = None,
+    git: str | None = None,
+    archive: str | None = None,
     client: Client | None = None,
     **spec: Any,
 ) -> Experiment:
     """Defines an experiment, which `run` submits.
 
-    `environment` is a name or {"image": ...}. `code` is a directory to upload, or the result of `upload_code`. `spec` takes
-    the other fields of an experiment spec, such as resources="cpu=4, gpu=1".
+    `environment` is a name or {"image": ...}. `code` is a directory to upload, or the result of `upload_code`. Instead,
+    the cluster can fetch `git` (URL or URL#REF) or `archive` (the URL or host path of a tar or zip file). `spec` takes the
+    other fields of an experiment spec, such as resources="cpu=4, gpu=1", datasets=["imagenet:/data"] or nodes=2.
     """
+    if [code, git, archive].count(None) < 2:
+        raise TypeError("create_experiment takes only one of code, git and archive.")
+    if git is not None:
+        code = {"url": git, "sync_mode": "git"}
+    elif archive is not None:
+        code = {"url": archive}
     spec.update(name=name, command=command, environment=environment, code=code)
     return Experiment(client or default_client(), {key: value for key, value in spec.items() if value is not None})
+
+
+def sql(query: str, *, name: str = "query", client: Client | None = None, **spec: Any) -> Experiment:
+    """Submits an SQL query, without waiting for it. Its result is the output result.csv. Raises SubmarineError.
+
+    With datasets=[...], each dataset is a table of the same name. With storages=[...], the query runs in that PostgreSQL
+    database. `spec` also takes the other fields of an experiment spec, such as `resources`.
+    """
+    return create_experiment(name, type="sql", query=query, client=client, **spec).run()
 
 
 def get_experiment(id: str, *, client: Client | None = None) -> Experiment:

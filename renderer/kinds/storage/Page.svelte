@@ -1,0 +1,95 @@
+<script lang="ts">
+  import { isBelowUrl } from '../../../contract/data/url.ts'
+  import type { Storage } from '../../../contract/kinds/storage.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { t as datasets } from '../../messages/datasets.ts'
+  import { t, typeNames } from '../../messages/storages.ts'
+  import Badge from '../../ui/Badge.svelte'
+  import Button from '../../ui/Button.svelte'
+  import { Reading } from '../../ui/read.svelte.ts'
+  import QueryDialog from '../dataset/QueryDialog.svelte'
+  import ResourcePage from '../ResourcePage.svelte'
+  import { icon } from './icon.ts'
+  import LoginDialog from './LoginDialog.svelte'
+  import StorageDialog from './StorageDialog.svelte'
+
+  const { api, login, notices } = getConsole()
+  const mayConnect = $derived(login.may('storages.login'))
+  const secrets = new Reading(() => api.call('secrets.list', { query: { page_size: 1000 } }))
+  $effect(() => void (mayConnect && secrets.refresh()))
+  // Admins can list other users' secrets, but cannot use them.
+  const usable = $derived.by(() => {
+    const me = login.actor?.kind === 'user' ? login.actor : undefined
+    return secrets.value?.items.filter(({ owner, team }) => (team ? me?.teams?.[team] : owner === me?.name))
+  })
+  const columns = $derived([
+    { key: 'location', title: t.url, cell: location, by: (one: Storage) => one.type + one.url },
+    ...(mayConnect ? [{ key: 'access', title: t.access, cell: access }] : []),
+  ])
+  let loginTo = $state.raw<Storage>()
+  let queried = $state<string>()
+  let checking = $state<string>()
+
+  async function check(id: string) {
+    checking = id
+    try {
+      const { secret } = await api.call('storages.check', { params: { storage: id } })
+      notices.good(t.connected(id, secret))
+    } catch (error) {
+      notices.bad(t.notConnected(id), error)
+    }
+    if (checking === id) checking = undefined
+  }
+</script>
+
+{#snippet location({ type, url }: Storage)}
+  <span class="location">{typeNames[type]}<br /><code>{url}</code></span>
+{/snippet}
+{#snippet access(storage: Storage)}
+  {@const { id, type, url } = storage}
+  {@const hasLogin = usable?.some((secret) => secret.url && isBelowUrl(url, secret.url))}
+  <span class="access">
+    {#if type !== 'nfs'}
+      {#if usable}<Badge tone={hasLogin ? 'good' : 'neutral'}>{hasLogin ? t.loggedIn : t.notLoggedIn}</Badge
+        >{/if}
+      <Button small label={t.logInTo(id)} onclick={() => (loginTo = storage)}>{t.logIn}</Button>
+    {/if}
+    <Button small label={t.checkOne(id)} busy={checking === id} onclick={() => void check(id)}
+      >{t.check}</Button
+    >
+    {#if type === 'postgres'}
+      <Button small label={datasets.queryOne(id)} onclick={() => (queried = id)}>{datasets.query}</Button>
+    {/if}
+  </span>
+{/snippet}
+
+<ResourcePage
+  kind="storage"
+  {icon}
+  texts={t}
+  {columns}
+  command="submarine storage set lab --type s3 --url https://s3.lab.example"
+>
+  {#snippet form(storage, close)}<StorageDialog {storage} {close} />{/snippet}
+</ResourcePage>
+{#if loginTo}
+  <LoginDialog storage={loginTo} close={() => ((loginTo = undefined), void secrets.refresh())} />
+{/if}
+{#if queried}<QueryDialog storage={queried} close={() => (queried = undefined)} />{/if}
+
+<style>
+  .location {
+    display: block;
+    min-width: 9rem;
+    white-space: normal;
+    overflow-wrap: anywhere;
+  }
+  .access {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: 0.375rem;
+    min-width: 10rem;
+    padding-block: 0.375rem;
+  }
+</style>
