@@ -49,7 +49,7 @@
       <input
         {...control}
         class="mono"
-        bind:value={() => code.url, setUrl}
+        bind:value={() => code.url ?? '', setUrl}
         placeholder={example}
         spellcheck="false"
       />

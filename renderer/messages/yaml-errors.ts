@@ -1,3 +1,4 @@
+import type { YamlFix } from '../../contract/grammar/yaml-fix.ts'
 import { language } from './language.ts'
 
 const yamlFaults: Readonly<Record<string, string>> = {
@@ -14,3 +15,14 @@ const yamlFaults: Readonly<Record<string, string>> = {
 /** Returns a YAML syntax error in the console's language. `message` is the parser's English text. */
 export const yamlFault = (code: string, message: string): string =>
   language === 'zh' ? (yamlFaults[code] ?? `YAML 有误：${message}`) : message
+
+const yamlFixes: Readonly<Record<YamlFix['kind'], string>> = {
+  comma: '请删除行末的逗号或分号',
+  equals: '请用冒号加空格代替“=”',
+  block: '请在“>”或“|”之后换行，并缩进后续各行的文本',
+  indent: '此缩进与前面的任何键都不对齐，请将其与上一行对齐',
+  tab: '缩进请使用空格，不要使用制表符',
+}
+
+/** Returns the fix for a common mistake in the console's language. */
+export const yamlFixText = ({ kind, message }: YamlFix): string => (language === 'zh' ? yamlFixes[kind] : message)

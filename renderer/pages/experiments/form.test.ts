@@ -85,6 +85,15 @@ describe('from the form to a spec', () => {
       { name: 'x', command: 'true', timeout: '90s', env: { A: '1' }, roles: { worker: { replicas: 4 } } },
       {
         name: 'x',
+        command: 'true',
+        code: { url: 'git@git.lab:a.git#v2', secret: 'key' },
+        datasets: ['ana/a@2:/data', 'b'],
+        storages: ['lab', 'ana/db'],
+        localize_artifacts: ['s3://b/my file', { url: 'hdfs:///a', target: '/a' }],
+      },
+      { name: 'x', type: 'sql', query: 'SELECT 1', datasets: ['a'], resources: 'cpu=2' },
+      {
+        name: 'x',
         roles: {
           ps: { command: 'a', replicas: 2 },
           worker: { command: ['b', 'c d'], environment: { image: 'i:1' } },
@@ -167,6 +176,11 @@ describe('errors stand at the field that they name', () => {
     ['array', { array: '3-1' }],
     ['timeout', { timeout: 'soon' }],
     ['tags', { tags: 'x'.repeat(65) }],
+    ['code', { code: { url: 'ftp://a/b.tar' } }],
+    ['datasets', { datasets: 'a:/b:rw' }],
+    ['storages', { storages: 'a/b/c' }],
+    ['downloads', { downloads: 'nowhere' }],
+    ['query', { type: 'sql' }],
     ['replicas', { replicas: '0' }],
     ['env', { env: [{ name: '1BAD', value: '' }] }],
   ] as const)('%s', (field, values) => {

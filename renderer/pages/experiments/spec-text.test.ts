@@ -40,3 +40,14 @@ test('each fault stands at the words that it is about', () => {
   expect(at('name: a\n')).toEqual([['name', 'expected a command']])
   expect(at('name: a\n  b: c\n d')[0]?.[1]).toMatch(/\w+/)
 })
+
+test('a common syntax error comes with its fix', () => {
+  const text = 'name: "a",\ncommand: x\n'
+  expect(readSpec(text).faults).toEqual([{ from: 9, to: 10, message: 'remove the final ",": name: "a"' }])
+})
+
+test('URL#REF in the text does not contradict a ref that is changed in the form', () => {
+  const code = { url: 'https://git.lab/a.git', sync_mode: 'git', ref: 'v1' }
+  const text = patched('code:\n  url: https://git.lab/a.git#v1\n', { code }, { code: { ...code, ref: 'v2' } })
+  expect(readSpec(text).input).toEqual({ code: { ...code, ref: 'v2' } })
+})

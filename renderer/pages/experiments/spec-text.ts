@@ -1,11 +1,12 @@
 import { type Document, isMap, isNode, isPair, isScalar, parseDocument } from 'yaml'
 import { keepEnvText } from '../../../contract/grammar/env-text.ts'
 import { resourceOf } from '../../../contract/grammar/resources.ts'
+import { yamlFixes } from '../../../contract/grammar/yaml-fix.ts'
 import { parseSpec } from '../../../contract/workload/spec.ts'
 import { fieldErrorText } from '../../../contract/messages/validation.ts'
 import { pinFields } from '../../api/downloads.ts'
 import { language } from '../../messages/language.ts'
-import { yamlFault } from '../../messages/yaml-errors.ts'
+import { yamlFault, yamlFixText } from '../../messages/yaml-errors.ts'
 
 /** An error in the YAML. `from` is the offset of its first character, and `to` is exclusive. */
 export interface Fault {
@@ -25,7 +26,7 @@ export function readSpec(text: string): { readonly input: unknown; readonly faul
       to: Math.min(Math.max(to, from + 1), text.length),
       message: yamlFault(code, message.replace(/ at line [^]*/, '')),
     }))
-    return { input: undefined, faults }
+    return { input: undefined, faults: withFixes(text, faults) }
   }
   keepEnvText(doc)
   const input: unknown = doc.toJS() ?? {}
@@ -36,6 +37,17 @@ export function readSpec(text: string): { readonly input: unknown; readonly faul
     message: fieldErrorText(error, language),
   }))
   return { input, faults }
+}
+
+/** Replaces the parser's errors on each line for which a fix is known. */
+function withFixes(text: string, faults: readonly Fault[]): Fault[] {
+  const lineStart = (offset: number) => text.slice(0, offset).lastIndexOf('\n')
+  const fixes = yamlFixes(text, faults.map(({ from }) => from))
+  const fixed = new Set(fixes.map(({ offset }) => lineStart(offset)))
+  return [
+    ...fixes.map((fix) => ({ from: fix.offset, to: fix.offset + 1, message: yamlFixText(fix) })),
+    ...faults.filter(({ from }) => !fixed.has(lineStart(from))),
+  ].sort((a, b) => a.from - b.from)
 }
 
 /** The value that a pointer names, or the key where there is no good value, or what is nearest. */
