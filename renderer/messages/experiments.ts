@@ -166,6 +166,10 @@ export const t = texts({
   ],
   tasksBefore: ['Previous tasks', '上一组任务'],
   tasksAfter: ['Next tasks', '下一组任务'],
+  rankOfTask: [
+    (rank: number, task: string) => `Rank ${rank} (${task})`,
+    (rank, task) => `Rank ${rank}（${task}）`,
+  ],
   allTasks: ['All tasks', '全部任务'],
   logFilter: ['Only lines that contain…', '仅显示包含以下内容的行…'],
   logSince: ['Since', '起始时间'],

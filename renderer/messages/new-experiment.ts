@@ -100,6 +100,11 @@ export const t = texts({
   removeVariable: [(at: number) => `Remove variable ${at}`, (at) => `移除变量 ${at}`],
   addVariable: ['Add variable', '添加变量'],
 
+  nodes: ['Nodes', '节点数'],
+  nodesHint: [
+    'Number of workers or executors. The resources are for each.',
+    'Worker 或 Executor 的数量。资源按每个计算。',
+  ],
   cpuHint: ['Number of CPUs: 4, 0.5, 500m', 'CPU 数量，例如 4、0.5、500m'],
   memoryHint: ['For example 8Gi or 512Mi', '例如 8Gi、512Mi'],
   gpus: ['GPUs', 'GPU'],
@@ -154,7 +159,27 @@ export const t = texts({
 /** The types of experiment that the form offers. */
 export const typeNames = texts({
   script: ['Script', '脚本'],
+  'distributed-pytorch': ['PyTorch', 'PyTorch'],
+  'distributed-tf': ['TensorFlow', 'TensorFlow'],
+  mpi: ['MPI', 'MPI'],
+  spark: ['Spark', 'Spark'],
   sql: ['SQL', 'SQL'],
+})
+
+export const typeHints = texts({
+  'distributed-pytorch': [
+    'Distributed training. `torchrun train.py` needs no further options, and other commands get `RANK` and `WORLD_SIZE`.',
+    '分布式训练。`torchrun train.py` 无需其他选项，其他命令会获得 `RANK` 和 `WORLD_SIZE`。',
+  ],
+  'distributed-tf': [
+    'Distributed training with `TF_CONFIG`. To add parameter servers, define the role `ps` in the YAML.',
+    '使用 `TF_CONFIG` 的分布式训练。如需参数服务器，请在 YAML 中定义 `ps` 角色。',
+  ],
+  mpi: ['Start your program with `mpirun`.', '请使用 `mpirun` 启动程序。'],
+  spark: [
+    'Start your program with `spark-submit`. On one node, Spark runs in local mode.',
+    '请使用 `spark-submit` 启动程序。只有一个节点时，Spark 以本地模式运行。',
+  ],
 })
 
 /** Names of the experiment templates. */

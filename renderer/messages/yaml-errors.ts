@@ -25,4 +25,5 @@ const yamlFixes: Readonly<Record<YamlFix['kind'], string>> = {
 }
 
 /** Returns the fix for a common mistake in the console's language. */
-export const yamlFixText = ({ kind, message }: YamlFix): string => (language === 'zh' ? yamlFixes[kind] : message)
+export const yamlFixText = ({ kind, message }: YamlFix): string =>
+  language === 'zh' ? yamlFixes[kind] : message

@@ -201,7 +201,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
   it('runs an archive on two ranks, and filters the log by rank', async () => {
     git.commit('tool.git', { 'rank.sh': 'echo "rank $RANK of $WORLD_SIZE"' })
     execFileSync('tar', ['-czf', 'files/tool.tgz', '-C', 'tool.git', 'rank.sh'], { cwd: git.root })
-    await lab.client().call('policy.set', { body: { network: ['*'] } } as never)
+    await lab.client().call('policy.set', { body: { host_network: ['*'] } })
     await visit.goto('/experiments/new')
     await ui.field('Type').selectOption('PyTorch')
     await choose('Archive', ui.main)

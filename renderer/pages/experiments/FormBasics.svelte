@@ -1,9 +1,10 @@
 <script lang="ts">
+  import { isDistributed } from '../../../contract/workload/distributed.ts'
   import DataFields from '../../kinds/DataFields.svelte'
   import EnvironmentField from '../../kinds/environment/EnvironmentField.svelte'
   import VolumesField from '../../kinds/volume/VolumesField.svelte'
   import { t as datasets } from '../../messages/datasets.ts'
-  import { t, typeNames } from '../../messages/new-experiment.ts'
+  import { t, typeHints, typeNames } from '../../messages/new-experiment.ts'
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
   import TextFields from '../../ui/TextFields.svelte'
@@ -39,7 +40,14 @@
   </Field>
   <TextFields
     bind:form={form.values}
-    fields={{ type: { label: t.type, options: types, error: fields.type } }}
+    fields={{
+      type: {
+        label: t.type,
+        options: types,
+        hint: isDistributed(type) ? typeHints[type] : undefined,
+        error: fields.type,
+      },
+    }}
   />
   {#if type === 'sql'}
     {@const rows = Math.min(14, Math.max(4, query.split('\n').length + 1))}

@@ -8,7 +8,7 @@
   import Field from '../../ui/Field.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import TextFields from '../../ui/TextFields.svelte'
-  import { emptyForm } from './form.ts'
+  import { emptyForm, hasReplicas } from './form.ts'
   import type { NewExperiment } from './new-experiment.svelte.ts'
 
   /** The advanced fields. They are collapsed unless one has a value or an error. */
@@ -67,11 +67,13 @@
           <input {...control} bind:value={form.values.workdir} autocomplete="off" spellcheck="false" />
         {/snippet}
       </Field>
-      <Field label={t.replicas} error={fields.replicas} hint={t.replicasHint}>
-        {#snippet children(control)}
-          <input {...control} bind:value={form.values.replicas} inputmode="numeric" autocomplete="off" />
-        {/snippet}
-      </Field>
+      {#if hasReplicas(form.values)}
+        <Field label={t.replicas} error={fields.replicas} hint={t.replicasHint}>
+          {#snippet children(control)}
+            <input {...control} bind:value={form.values.replicas} inputmode="numeric" autocomplete="off" />
+          {/snippet}
+        </Field>
+      {/if}
     {/if}
     <Field label={t.array} optional error={fields.array} hint={t.arrayHint}>
       {#snippet children(control)}

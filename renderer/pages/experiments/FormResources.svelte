@@ -1,14 +1,19 @@
 <script lang="ts">
+  import { isDistributed } from '../../../contract/workload/distributed.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/new-experiment.ts'
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
+  import TextFields from '../../ui/TextFields.svelte'
   import FormMore from './FormMore.svelte'
   import type { NewExperiment } from './new-experiment.svelte.ts'
 
   const { form }: { form: NewExperiment } = $props()
   const { cluster } = getConsole()
   const fields = $derived(form.errors.fields)
+  const { type, nodes, replicas } = $derived(form.values)
+  const hasNodes = $derived(isDistributed(type) || (type !== 'sql' && nodes !== ''))
+  const nodesField = $derived({ label: t.nodes, hint: t.nodesHint, error: fields.nodes, example: replicas })
   const known = $props.id()
   const models = $derived(
     new Set(cluster.nodes.flatMap(({ inventory }) => inventory?.gpus.map(({ model }) => model) ?? [])),
@@ -22,6 +27,7 @@
 
 <div class="grid">
   {#if !form.values.roles}
+    <TextFields bind:form={form.values} fields={{ nodes: hasNodes && nodesField }} />
     <Field label={words.cpu} error={fields.cpu} hint={t.cpuHint}>
       {#snippet children(control)}<input
           {...control}

@@ -2,7 +2,7 @@
   import ChevronLeft from '@lucide/svelte/icons/chevron-left'
   import ChevronRight from '@lucide/svelte/icons/chevron-right'
   import Columns from '@lucide/svelte/icons/columns-3'
-  import type { Experiment } from '../../../contract/api/objects.ts'
+  import type { Experiment, Task } from '../../../contract/api/objects.ts'
   import { taskName } from '../../../contract/workload/tasks.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
@@ -26,6 +26,8 @@
   const beside = $derived(experiment.tasks.length > 1 && router.query('beside') !== '')
   let first = $state(0)
   const shown = $derived(experiment.tasks.slice(first, first + most))
+  const titleOf = (one: Task) =>
+    one.rank === undefined ? taskName(one) : t.rankOfTask(one.rank, taskName(one))
 </script>
 
 <div class="log fills-page">
@@ -37,7 +39,7 @@
         disabled={beside}
       >
         <option value="">{t.allTasks}</option>
-        {#each experiment.tasks as one (one.id)}<option value={one.id}>{taskName(one)}</option>{/each}
+        {#each experiment.tasks as one (one.id)}<option value={one.id}>{titleOf(one)}</option>{/each}
       </select>
       <Button
         icon={Columns}
@@ -78,8 +80,8 @@
   {#if beside}
     <div class="columns">
       {#each shown as one (one.id)}
-        <section aria-label={taskName(one)}>
-          <h3>{taskName(one)}</h3>
+        <section aria-label={titleOf(one)}>
+          <h3>{titleOf(one)}</h3>
           <TaskLog {experiment} task={one.id} attempt={undefined} />
         </section>
       {/each}

@@ -29,6 +29,7 @@
   const { cluster } = getConsole()
   const all: Column<Task>[] = [
     { key: 'task', title: t.task, cell: name },
+    { key: 'rank', title: t.rank, cell: rank },
     { key: 'experiment', title: words.experiment, cell: experiment },
     { key: 'state', title: words.state, cell: state },
     { key: 'node', title: words.node, cell: node },
@@ -41,12 +42,14 @@
   ]
   const left = $derived([
     ...(withExperiment ? ['node', 'exit'] : ['experiment']),
+    ...(tasks.some((task) => task.rank !== undefined) ? [] : ['rank']),
     ...(tasks.some((task) => task.gpus.length) ? [] : ['gpus']),
   ])
   const columns = $derived(all.filter(({ key }) => !left.includes(key)))
 </script>
 
 {#snippet name(task: Task)}{taskName(task)}{/snippet}
+{#snippet rank(task: Task)}{task.rank ?? unknown}{/snippet}
 {#snippet experiment(task: Task)}
   <a href={href('experiment', { id: task.workload })}
     >{cluster.experiment(task.workload)?.name ?? task.workload}</a

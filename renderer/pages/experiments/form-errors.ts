@@ -15,6 +15,7 @@ export interface PlacedErrors {
 const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/name/, 'name'],
   [/^\/type/, 'type'],
+  [/^\/nodes/, 'nodes'],
   [/^\/query/, 'query'],
   [/^\/datasets/, 'datasets'],
   [/^\/storages/, 'storages'],

@@ -91,6 +91,11 @@ describe('from the form to a spec', () => {
         storages: ['lab', 'ana/db'],
         localize_artifacts: ['s3://b/my file', { url: 'hdfs:///a', target: '/a' }],
       },
+      { name: 'x', nodes: 2, command: 'torchrun train.py' },
+      { name: 'x', nodes: 2, type: 'script', command: 'true' },
+      { name: 'x', nodes: 3, command: 'spark-submit etl.py' },
+      { name: 'x', type: 'spark', command: 'spark-submit etl.py' },
+      { name: 'x', type: 'distributed-tf', roles: { ps: { command: 'a' }, worker: { command: 'b' } } },
       { name: 'x', type: 'sql', query: 'SELECT 1', datasets: ['a'], resources: 'cpu=2' },
       {
         name: 'x',
@@ -143,6 +148,7 @@ describe('from the form to a spec', () => {
       tags: 'x',
       env: [{ name: 'A', value: '1' }],
     })
+    expect(fromPartial({ nodes: 2, command: 'mpirun a' })).toMatchObject({ type: 'mpi', nodes: '2' })
     expect(fromPartial(null)).toEqual(emptyForm())
     expect(fromPartial('just text')).toEqual(emptyForm())
   })
@@ -181,6 +187,7 @@ describe('errors stand at the field that they name', () => {
     ['storages', { storages: 'a/b/c' }],
     ['downloads', { downloads: 'nowhere' }],
     ['query', { type: 'sql' }],
+    ['nodes', { type: 'mpi', nodes: '0' }],
     ['replicas', { replicas: '0' }],
     ['env', { env: [{ name: '1BAD', value: '' }] }],
   ] as const)('%s', (field, values) => {

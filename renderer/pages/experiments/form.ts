@@ -1,5 +1,6 @@
 import { formatMount } from '../../../contract/cluster/policy.ts'
 import { commandText } from '../../../contract/workload/command-text.ts'
+import { inferType, topLevelRoles } from '../../../contract/workload/distributed.ts'
 import { formatInput } from '../../../contract/workload/inputs.ts'
 import { formatModelMount } from '../../../contract/kinds/model.ts'
 import { formatVolumeMount } from '../../../contract/kinds/volume.ts'
@@ -54,6 +55,7 @@ export interface FormValues {
   storages: string
   /** One `URL` or `URL -> TARGET` per line. */
   downloads: string
+  nodes: string
   replicas: string
   array: string
   queue: string
@@ -99,6 +101,7 @@ export const emptyForm = (): FormValues => ({
   datasets: '',
   storages: '',
   downloads: '',
+  nodes: '',
   replicas: '1',
   array: '',
   queue: '',
@@ -170,36 +173,45 @@ function jsonList(text: string): string[] | undefined {
   }
 }
 
+/** Whether `replicas` applies. `nodes` replaces it, and Spark has no role "worker". */
+export const hasReplicas = ({ type, nodes }: FormValues): boolean => type !== 'spark' && !nodes.trim()
+
+/** Returns the fields that say what the tasks run, and how many there are. */
+function tasksOf(values: FormValues): Partial<ExperimentInput> {
+  const { type, roles, query } = values
+  const env = Object.fromEntries(
+    values.env.filter(({ name }) => name !== '').map(({ name, value }) => [name, value]),
+  )
+  const shared = { resources: resourcesOf(values), ...(Object.keys(env).length ? { env } : {}) }
+  if (type === 'sql') return { type, query, ...shared }
+  const nodes = roles ? '' : numeric(values.nodes)
+  // Without a type, `nodes` means a distributed one.
+  const typed = type === 'script' && nodes === '' ? {} : { type }
+  if (roles) return { ...typed, roles }
+  const replicas = hasReplicas(values) ? numeric(values.replicas) : ''
+  return {
+    ...typed,
+    ...given({ nodes }),
+    ...(values.image.trim() ? { environment: { image: values.image.trim() } } : {}),
+    ...(values.environment ? { environment: values.environment } : {}),
+    ...commandOf(values),
+    ...shared,
+    ...(replicas === 1 || replicas === '' ? {} : { roles: { worker: { replicas: replicas as number } } }),
+  }
+}
+
 export function toInput(values: FormValues, upload?: string): ExperimentInput {
   const code = upload ? { upload } : values.code
   const tags = values.tags
     .split(',')
     .map((tag) => tag.trim())
     .filter(Boolean)
-  const env = Object.fromEntries(
-    values.env.filter(({ name }) => name !== '').map(({ name, value }) => [name, value]),
-  )
-  const replicas = numeric(values.replicas)
   const inputs = values.inputs.match(/\S(.*\S)?/g)
   const volumes = values.volumes.match(/\S(.*\S)?/g)
   const mounts = values.mounts.match(/\S(.*\S)?/g)
   return {
     name: values.name.trim(),
-    ...(values.type === 'script' ? {} : { type: values.type }),
-    ...(values.type === 'sql'
-      ? { query: values.query, resources: resourcesOf(values), ...(Object.keys(env).length ? { env } : {}) }
-      : values.roles
-        ? { roles: values.roles }
-        : {
-            ...(values.image.trim() ? { environment: { image: values.image.trim() } } : {}),
-            ...(values.environment ? { environment: values.environment } : {}),
-            ...commandOf(values),
-            resources: resourcesOf(values),
-            ...(Object.keys(env).length ? { env } : {}),
-            ...(replicas === 1 || replicas === ''
-              ? {}
-              : { roles: { worker: { replicas: replicas as number } } }),
-          }),
+    ...tasksOf(values),
     ...given({ project: values.project.trim(), tensorboard: values.tensorboard }),
     ...(code ? { code } : {}),
     ...(tags.length ? { tags } : {}),
@@ -217,9 +229,14 @@ export function fromInput(input: unknown): FormValues | undefined {
   const parsed = parseSpec(input)
   if (!('spec' in parsed)) return undefined
   // A valid spec is an object; how its author wrote the duration is easier to read than seconds.
-  const { timeout, sync_interval, array, roles } = input as ExperimentInput
+  const { timeout, sync_interval, array, roles, nodes } = input as ExperimentInput
+  const { spec } = parsed
+  // Roles that only `nodes` or the type implies are not written in the YAML, so the form can edit their fields.
+  const isImplied = !['roles', 'experiment', ...topLevelRoles].some((key) => key in (input as object))
+  const worker = { ...Object.values(spec.roles)[0]!, replicas: 1 }
   return {
-    ...fromSpec(parsed.spec),
+    ...fromSpec(isImplied ? { ...spec, roles: { worker } } : spec),
+    nodes: String(nodes ?? ''),
     ...(typeof timeout === 'string' ? { timeout } : {}),
     ...(typeof sync_interval === 'string' ? { syncInterval: sync_interval } : {}),
     ...(typeof array === 'string' ? { array } : {}),
@@ -232,6 +249,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   name: ['name'],
   type: ['type'],
   query: ['query'],
+  nodes: ['nodes'],
   datasets: ['datasets'],
   storages: ['storages'],
   localize_artifacts: ['downloads'],
@@ -271,6 +289,8 @@ export function fromPartial(input: unknown): FormValues {
       Object.assign(values, { [shown[0]!]: String(value) })
     else if (part === 'resources') Object.assign(values, wrongResources(value as object | null))
   }
+  const { type, nodes, command } = { ...(input as ExperimentInput) }
+  if (nodes !== undefined && !type) values.type = inferType(command)
   return values
 }
 

@@ -26,3 +26,14 @@ test('an answer to what was written before is not shown beside what stands there
   await checked
   expect(form.plan).toBeNull()
 })
+
+test('editing the URL in the YAML drops the pinned upload, and other edits retain it', () => {
+  const form = new NewExperiment({} as Api, {} as Uploads, new Drafts('ana', ''))
+  const code = { url: 'https://git.lab/a.git', upload: 'a'.repeat(64), git: { commit: 'c', dirty: false } }
+  form.beginWith({ name: 'a', command: 'true', code })
+  form.type(form.text.replace('name: a', 'name: b'))
+  expect(form.written.input).toMatchObject({ code })
+  form.type(form.text.replace('a.git', 'b.git'))
+  expect(form.written.input).toEqual({ name: 'b', command: 'true', code: { url: 'https://git.lab/b.git' } })
+  expect(form.values.code).not.toHaveProperty('upload')
+})

@@ -42,7 +42,10 @@ export function readSpec(text: string): { readonly input: unknown; readonly faul
 /** Replaces the parser's errors on each line for which a fix is known. */
 function withFixes(text: string, faults: readonly Fault[]): Fault[] {
   const lineStart = (offset: number) => text.slice(0, offset).lastIndexOf('\n')
-  const fixes = yamlFixes(text, faults.map(({ from }) => from))
+  const fixes = yamlFixes(
+    text,
+    faults.map(({ from }) => from),
+  )
   const fixed = new Set(fixes.map(({ offset }) => lineStart(offset)))
   return [
     ...fixes.map((fix) => ({ from: fix.offset, to: fix.offset + 1, message: yamlFixText(fix) })),
@@ -82,6 +85,8 @@ export function patched(text: string, before: Fields, after: Fields): string {
   const doc = parseDocument(text)
   if (doc.errors.length || (doc.contents !== null && !isMap(doc.contents))) return text
   change(doc, [], before, after)
+  // The form shows the type that `nodes` and the command implied, and both may just have changed.
+  if (after['type'] && !doc.has('type') && !doc.has('experiment')) doc.set('type', after['type'])
   return doc.toString({ lineWidth: 0 })
 }
 
