@@ -167,8 +167,8 @@ export const t = texts({
   tasksBefore: ['Previous tasks', '上一组任务'],
   tasksAfter: ['Next tasks', '下一组任务'],
   rankOfTask: [
-    (rank: number, task: string) => `Rank ${rank} (${task})`,
-    (rank, task) => `Rank ${rank}（${task}）`,
+    (rank: number, task: string) => `Rank ${rank} (${task})`, // allow-term
+    (rank, task) => `Rank ${rank}（${task}）`, // allow-term
   ],
   allTasks: ['All tasks', '全部任务'],
   logFilter: ['Only lines that contain…', '仅显示包含以下内容的行…'],

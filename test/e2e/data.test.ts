@@ -57,7 +57,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
   })
   beforeEach(async () => {
     visit = await Visit.open(browser, lab.agents[0]?.url ?? '', { token: lab.token, reducedMotion: 'reduce' })
-    visit.page.setDefaultTimeout(60_000)
+    visit.expect(/status of 404.*demo\.json$/)
     ui = new NewExperimentPage(visit.page)
   })
   afterEach(async () => {
@@ -79,7 +79,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
   const shot = () => visit.page.screenshot({ path: `/tmp/console-shots/en-${++count}.png` }) // SHOT
   async function fill(values: Record<string, string>) {
     for (const [label, value] of Object.entries(values))
-      await ui.dialog.getByLabel(label, { exact: true }).fill(value)
+      await ui.dialog.getByLabel(label, { exact: true }).and(visit.page.locator(':not([type=radio])')).fill(value)
   }
   async function save(verb = 'Save') {
     await shot() // SHOT
@@ -118,10 +118,10 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     await visit.goto('/datasets?do=new')
     await fill({ Name: 'clicks', Tags: 'ads, raw' })
     await choose('URL')
-    await ui.dialog.getByRole('textbox', { name: 'URL' }).fill('s3://data/clicks.csv')
+    await fill({ URL: 's3://data/clicks.csv' })
     await save()
     await follow('clicks.csv')
-    await expect.poll(cells, { timeout: 60_000 }).toEqual(['de', '3', 'fr', 'NULL', 'de', '4'])
+    await expect.poll(cells).toEqual(['de', '3', 'fr', 'NULL', 'de', '4'])
     await accessible()
 
     await click('New version')
@@ -199,7 +199,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
   })
 
   it('runs an archive on two ranks, and filters the log by rank', async () => {
-    git.commit('tool.git', { 'rank.sh': 'echo "rank $RANK of $WORLD_SIZE"' })
+    git.commit('tool.git', { 'rank.sh': 'echo "hello from $SUBMARINE_TASK_INDEX"' })
     execFileSync('tar', ['-czf', 'files/tool.tgz', '-C', 'tool.git', 'rank.sh'], { cwd: git.root })
     await lab.client().call('policy.set', { body: { host_network: ['*'] } })
     await visit.goto('/experiments/new')
@@ -213,10 +213,10 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     await ui.main.getByTitle(spec.code?.sha256 ?? '').waitFor()
     await ui.main.getByRole('columnheader', { name: 'Rank' }).waitFor()
     await ui.main.getByRole('tab', { name: 'Log' }).click()
-    await ui.main.getByText('rank 0 of 2').waitFor()
+    await ui.main.getByText('hello from 0').waitFor()
     await ui.main.getByLabel('Task', { exact: true }).selectOption('Rank 1 (worker-1)')
-    await ui.main.getByText('rank 0 of 2').waitFor({ state: 'detached' })
-    await ui.main.getByText('rank 1 of 2').waitFor()
+    await ui.main.getByText('hello from 0').waitFor({ state: 'detached' })
+    await ui.main.getByText('hello from 1').waitFor()
   })
 
   it('does the same from the Python SDK', needs.python, async () => {

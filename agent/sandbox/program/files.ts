@@ -117,6 +117,12 @@ export async function list({ source, path: inside }: InputOf<'list'>): Promise<O
   for await (const { bytes } of reader.list(below(key, inside)))
     return { items: [{ path: inside || nameOf(key), type: 'file', bytes }], truncated: false }
   if (!inside) throw notFound(source.url)
+  // A source that is one file lists that file under its own name.
+  if (inside === nameOf(key))
+    for await (const file of reader.list(key)) {
+      if (file.key === key) items.push({ path: inside, type: 'file', bytes: file.bytes })
+      break
+    }
   return { items, truncated: false }
 }
 
