@@ -2,6 +2,7 @@ import { restartWithLowMemory } from '../cli/low-memory.ts'
 import { misused, readArguments } from '../test/setup/arguments.ts'
 import { compareNotebooks, notebookGoals } from './notebooks.ts'
 import { compare } from './raft/compare.ts'
+import { compareAllReduce, distributedGoals } from './distributed/compare.ts'
 import { compareFiles, filesGoals, largeFiles } from './files.ts'
 import { images, imagesGoals } from './images.ts'
 import { soakCluster } from './placements/soak.ts'
@@ -29,6 +30,8 @@ const usage = `Usage: npm run bench -- NAME [options]
       Compare a session with a bare JupyterLab container, and starts with and without a kernel (same requirements)
   tracking --vs mlflow [--quick] [--json FILE]
       Compare logging and searching runs with an MLflow server, then measure 100,000 runs and 10 million points
+  distributed [--quick] [--json FILE]
+      Compare a PyTorch all-reduce across two hosts with the same program launched by hand (requires root and micromamba)
   images [--megabytes 300] [--rate 10] [--nodes 3]
       Measure image replication over links limited to --rate MB/s (requires root on Debian)
   start --vs swarm [--quick] [--json FILE] [--only TEXT]
@@ -89,6 +92,10 @@ async function main(): Promise<number> {
     if (values.vs !== undefined && values.vs !== 'mlflow')
       misused(`--vs must be mlflow, not ${values.vs}.`, usage)
     await report(await compareTracking({ quick: values.quick }), values.json, 'mlflow', trackingGoals)
+    return 0
+  }
+  if (positionals[0] === 'distributed') {
+    await report(await compareAllReduce({ quick: values.quick }), values.json, 'by hand', distributedGoals)
     return 0
   }
   if (positionals[0] === 'images') {

@@ -139,6 +139,10 @@ export interface Launch {
   readonly person: Person
   /** It is one of several tasks, which may talk to each other. */
   readonly gang?: boolean
+  /** For a rank: its container's host name, and the `NAME:ADDRESS` entries of its gang for /etc/hosts. */
+  readonly peers?: { readonly hostname: string; readonly hosts: readonly string[] }
+  /** The number of processes that share its CPUs. Default: 1. */
+  readonly processes?: number
   /** The command starts only when a user attaches, with `exec`. */
   readonly interactive?: boolean | undefined
   /** What it is given and nobody is told; `folder` lies in memory. */

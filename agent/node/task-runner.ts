@@ -172,6 +172,8 @@ export class TaskRunner {
   async #collect(signal: AbortSignal): Promise<void> {
     const attempt = this.#attempt
     this.#exited.resolve()
+    const early = attempt.earlyReport()
+    if (early) this.#context.reports.send(early, signal).catch(() => undefined)
     if (attempt.found) await (this.#following ??= this.#followLog(attempt.found, signal))
     signal.throwIfAborted()
     if (attempt.record.exit?.oomKilled) await noteOom(attempt, this.#context)

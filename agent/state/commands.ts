@@ -170,6 +170,8 @@ export interface TaskReport {
   readonly node: string
   readonly state: Extract<RunState, 'Starting' | 'Running' | 'Succeeded' | 'Failed' | 'Stopped'>
   readonly reason?: StoredReason
+  /** The command of a rank has ended in this state. A final report follows when its outputs are saved. */
+  readonly early?: true
   readonly token_sha256?: string
   /** Of its host, told with the announcement. */
   readonly boot_id?: string

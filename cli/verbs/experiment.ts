@@ -29,7 +29,7 @@ import { describeArguments } from './help.ts'
 import { durationOption, oneOf, sinceOption, tagOption, integerOption } from './options.ts'
 import { collect } from './pages.ts'
 import { psVerb } from './ps.ts'
-import { findExperiment, findTask } from './resolve.ts'
+import { findExperiment, findRank, findTask } from './resolve.ts'
 import { rerunVerb } from './rerun.ts'
 import { shareVerb } from './share.ts'
 import { withDownloads } from './data-options.ts'
@@ -189,13 +189,15 @@ function logsVerb(experiment: Command, tool: Tool): void {
     tail?: number
     since?: string
     task?: string
+    rank?: number
     attempt?: number
     grep?: string
   }
   const show = async (connection: Connection, id: string, options: LogOptions) => {
     const found = await findExperiment(connection.client, id)
     const { tail, since, grep: search, attempt } = options
-    const task = options.task === undefined ? undefined : findTask(found, options.task).id
+    const named = options.task === undefined ? undefined : findTask(found, options.task).id
+    const task = options.rank === undefined ? named : findRank(found, options.rank).id
     const query = { task, attempt, tail, since, search, follow: options.follow ?? false }
     await learnMembers(connection)
     const lines = await orInterrupt(
@@ -220,6 +222,14 @@ function logsVerb(experiment: Command, tool: Tool): void {
       sinceOption,
     )
     .option('--task <task>', 'Show only this task, such as worker-0')
+    .addOption(
+      new Option(
+        '--rank <n>',
+        'Show only this rank of a distributed experiment (with torchrun: the node rank)',
+      )
+        .argParser(integerOption(0, 1023))
+        .conflicts('task'),
+    )
     .option('--attempt <n>', 'Show this attempt (default: the latest)', integerOption(1, 1_000_000))
     .option('--grep <text>', 'Show only lines that contain this text (case-insensitive, not a pattern)')
     .action((id: string, options: LogOptions) =>

@@ -1,5 +1,5 @@
-import type { Command } from 'commander'
-import { ContainerPolicy } from '../../contract/cluster/policy.ts'
+import { Argument, type Command } from 'commander'
+import { ContainerPolicy, infinibandDirectory } from '../../contract/cluster/policy.ts'
 import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { fieldLine } from '../field.ts'
 import { SpecError } from '../failure.ts'
@@ -32,6 +32,24 @@ export function policyVerbs(program: Command, tool: Tool): void {
         print(terminal, options.output, now, () => policyText(now))
       })
     })
+  verb(policy, 'allow', 'Allow the host network or InfiniBand, which distributed experiments use')
+    .addArgument(new Argument('<access>', 'Access to allow').choices(['host-network', 'infiniband']))
+    .argument('<subject>', 'user:NAME, team:NAME, or "*" for all users')
+    .action((access: string, subject: string, options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const before = await client.call('policy.get', { query: { consistency: 'strong' } })
+        const now = await client.call('policy.set', { body: allowing(before, access, subject) })
+        print(terminal, options.output, now, () => policyText(now))
+      }),
+    )
+}
+
+function allowing(policy: ContainerPolicy, access: string, subject: string): ContainerPolicy {
+  const added = (subjects: readonly string[]) => [...new Set([...subjects, subject])]
+  if (access === 'host-network') return { ...policy, host_network: added(policy.host_network) }
+  const rules = policy.devices.filter(({ path }) => path === infinibandDirectory)
+  const rule = { path: infinibandDirectory, for: added(rules.flatMap((one) => one.for)) }
+  return { ...policy, devices: [...policy.devices.filter((one) => !rules.includes(one)), rule] }
 }
 
 function readPolicy(text: string, file: string): ContainerPolicy {

@@ -41,3 +41,15 @@ export function findTask(experiment: Experiment, name: string): Task {
     `Available tasks: ${tasks.map(taskName).join(', ')}.`,
   )
 }
+
+/** Returns the task with this rank. Throws UsageError. */
+export function findRank({ id, tasks }: Experiment, rank: number): Task {
+  const found = tasks.find((task) => task.rank === rank)
+  if (found) return found
+  throw new UsageError(
+    `Rank ${rank} not found in ${id}.`,
+    tasks[0]?.rank === undefined
+      ? 'Only distributed experiments have ranks. Use --task.'
+      : `Its ranks are 0 to ${tasks.length - 1}, one per task.`,
+  )
+}

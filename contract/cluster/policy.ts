@@ -255,6 +255,12 @@ const includes = (subjects: readonly string[], { name, teams }: PolicySubject): 
 export const mountRulesFor = (policy: ContainerPolicy, who: PolicySubject): ContainerPolicy['mounts'] =>
   policy.mounts.filter((rule) => includes(rule.for, who))
 
+/** A device rule for this directory gives distributed experiments the RDMA devices of their nodes. */
+export const infinibandDirectory = '/dev/infiniband'
+
+export const allowsInfiniband = (policy: ContainerPolicy, who: PolicySubject): boolean =>
+  policy.devices.some((rule) => rule.path === infinibandDirectory && includes(rule.for, who))
+
 /** A host directory that the caller may mount. */
 export const AllowedMount = z
   .object({

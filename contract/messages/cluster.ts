@@ -4,6 +4,7 @@ import { data } from './data.ts'
 import { devices } from './devices.ts'
 import { endpoints } from './endpoints.ts'
 import { events } from './events.ts'
+import { gangs } from './gangs.ts'
 import { kernels } from './kernels.ts'
 import { models } from './models.ts'
 import { mounts } from './mounts.ts'
@@ -25,6 +26,7 @@ export const { message, render } = catalog({
   ...models,
   ...data,
   ...mounts,
+  ...gangs,
   ...servers,
   ...warnings,
 })

@@ -118,6 +118,11 @@ export class TaskLog {
     return passing && follow && !this.#isOver(attempt)
   }
 
+  /** A rank that has finished starts again if another one fails. */
+  #mayRunAgain({ rank, workload }: TaskRow): boolean {
+    return rank !== undefined && !isFinal(this.#cluster.state().workloads.get(workload)?.state ?? 'Stopped')
+  }
+
   /** The next attempt, once there is one; undefined when there will be none. */
   #newerThan(attempt: number): Promise<number | undefined> {
     return new Promise((resolve) => {
@@ -130,7 +135,7 @@ export class TaskLog {
       const look = () => {
         const row = this.#row()
         if (row && row.attempt > attempt) end(attempt + 1)
-        else if (!row || isFinal(row.state)) end(undefined)
+        else if (!row || (isFinal(row.state) && !this.#mayRunAgain(row))) end(undefined)
       }
       const stop = this.#cluster.onApplied(look)
       this.#signal.addEventListener('abort', aborted)

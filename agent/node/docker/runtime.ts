@@ -5,6 +5,7 @@ import type Docker from 'dockerode'
 import { ProblemError, type StoredReason, ticketFiles } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { within } from '../deadline.ts'
+import { canRaiseLimits } from '../gang/rdma.ts'
 import { absent } from '../files.ts'
 import type { LogBatch } from '../log/spool.ts'
 import {
@@ -354,6 +355,7 @@ export class DockerRuntime implements Runtime {
       network: bridged ? 'bridge' : 'host',
       ...(tenant ? { tenant } : {}),
       ownUsers: hasOwnUsers(info),
+      unlimitedMemlock: !!launch.peers && !hasOwnUsers(info) && (await canRaiseLimits()),
       nvidia: cdi ? 'cdi' : 'runtime',
       gpus,
       deviceGroups: gpus.some(({ vendor }) => vendor === 'amd') ? await deviceGroups(gpus) : [],
@@ -373,7 +375,8 @@ const hasOwnUsers = ({ SecurityOptions }: EngineFacts): boolean =>
   SecurityOptions?.some((option) => /^name=(userns|rootless)/.test(option)) ?? false
 
 /** It can leave nothing behind in a network: root could write to its lists of hosts and name servers. */
-const joinsOthers = ({ gang, asks }: Launch) => !gang && asks.user !== 'root' && !asks.network
+const joinsOthers = ({ gang, peers, asks }: Launch) =>
+  !gang && !peers && asks.user !== 'root' && !asks.network
 
 /** Whose network it is in; nobody's for one that is alone. */
 const personOf = ({ gang, person }: Launch) => (gang ? person.name : undefined)

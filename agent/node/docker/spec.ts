@@ -31,6 +31,7 @@ export interface Host {
   readonly gpus?: readonly Gpu[]
   /** How the attempt runs in its image. Default: the command as it is, in /code. */
   readonly setup?: ImageSetup
+  readonly unlimitedMemlock?: boolean
   /** Groups that own the device files of AMD's GPUs. */
   readonly deviceGroups?: readonly string[]
 }
@@ -110,6 +111,7 @@ export function containerSpec(
   const spec = {
     name: containerName(launch.task, launch.attempt),
     Image: image,
+    ...(launch.peers && { Hostname: launch.peers.hostname }),
     // The command already includes the image's entrypoint.
     Entrypoint: program === undefined ? [] : [program],
     Cmd: words,
@@ -151,6 +153,8 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
     ShmSize: Math.floor(memory / 2),
     ...(host.cpuQuota ? { NanoCpus: Math.round(cpu * 1e9) } : {}),
     PidsLimit: pidsLimit,
+    // RDMA pins its buffers. Locked memory counts towards the memory limit like any other.
+    ...(host.unlimitedMemlock && { Ulimits: [{ Name: 'memlock', Soft: -1, Hard: -1 }] }),
     SecurityOpt: ['no-new-privileges'],
     Privileged: false,
     CapDrop: ['ALL'],
@@ -164,7 +168,7 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
       ? { NetworkMode: `container:${host.joins}` }
       : {
           NetworkMode: launch.asks.network ?? host.tenant ?? host.network,
-          ExtraHosts: hostNames(host.network),
+          ExtraHosts: [...hostNames(host.network), ...(launch.peers?.hosts ?? [])],
         }),
     ...withAsked(launch.gpus.length ? devices(launch.gpus, host) : {}, launch.asks.devices ?? []),
     ...(groups.length ? { GroupAdd: groups } : {}),
@@ -232,7 +236,10 @@ function environment(launch: Launch, host: Host): Record<string, string> {
   )
   const env = {
     PYTHONUNBUFFERED: '1',
-    ...threadEnvironment(launch.resources.cpu, { ...host.setup?.imageEnv, ...launch.env }),
+    ...threadEnvironment(launch.resources.cpu / (launch.processes ?? 1), {
+      ...host.setup?.imageEnv,
+      ...launch.env,
+    }),
     // Many entrypoints start a tini of their own, which warns unless it is process 1 or has this variable.
     ...(host.setup?.command.some((word) => /(^|\/)tini$/.test(word)) && { TINI_SUBREAPER: '1' }),
     ...(launch.asks.user === 'root'

@@ -35,6 +35,8 @@ export async function installTools(
   await installFiles(path.join(shippedFiles.pythonSdk, 'submarine'), path.join(directory, 'python/submarine'))
   for (const program of hostPrograms)
     await installProgram(directory, program).catch((error: unknown) => onMissing(program, error))
+  // MPI's remote shell runs on this Node.js, which is too large to copy and is mounted instead.
+  await installLibraries(directory, process.execPath).catch((error: unknown) => onMissing('node', error))
   return { source: directory, target: toolsPath, readOnly: true }
 }
 
@@ -44,10 +46,8 @@ async function installFiles(source: string, directory: string): Promise<void> {
       await install(path.join(directory, entry.name), (to) => copyFile(path.join(source, entry.name), to))
 }
 
-async function installProgram(directory: string, program: string): Promise<void> {
-  const found = await findProgram(program)
-  if (!found) throw new Error(`${program} is not installed`)
-  const files = new Map([[program, found]])
+async function installLibraries(directory: string, found: string): Promise<void> {
+  const files = new Map<string, string>()
   // ldd prints `NAME => PATH (ADDRESS)` for a library, and only an absolute path for the dynamic loader.
   for (const [, name = '', file = name] of (await run('ldd', [found])).stdout.matchAll(
     /^\s+(\S+)(?: => (\S+))? \(0x/gm,
@@ -58,6 +58,13 @@ async function installProgram(directory: string, program: string): Promise<void>
   if (existsSync(nss)) files.set(path.basename(nss), nss)
   for (const [name, file] of files)
     await install(path.join(directory, 'host', name), (to) => copyFile(file, to))
+}
+
+async function installProgram(directory: string, program: string): Promise<void> {
+  const found = await findProgram(program)
+  if (!found) throw new Error(`${program} is not installed`)
+  await install(path.join(directory, 'host', program), (to) => copyFile(found, to))
+  await installLibraries(directory, found)
   const [loader, ...words] = commandIn(directory, program)
   await run(loader, ['--list', ...words])
   const script = `#!/bin/sh\nLD_PRELOAD= exec ${commandIn(toolsPath, program).join(' ')} "$@"\n`

@@ -62,12 +62,12 @@ async function runHelper({ pid, isAlive }: TaskNetwork, port: number): Promise<S
   }
 }
 
-/** Returns whether a server could listen on a port of this host's loopback interface. */
-export function isFree(port: number): Promise<boolean> {
+/** Returns whether a server could listen on a port of this host, by default on its loopback interface. */
+export function isFree(port: number, host = '127.0.0.1'): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer((socket) => socket.destroy())
     server.on('error', (error: NodeJS.ErrnoException) => resolve(error.code !== 'EADDRINUSE'))
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
+    server.listen(port, host, () => server.close(() => resolve(true)))
   })
 }
 

@@ -175,7 +175,7 @@ const searchPath = () => process.env['PATH'] ?? '/usr/local/bin:/usr/bin:/bin'
 async function cwdOf(launch: Launch): Promise<string> {
   const workdir = workdirOf(launch) ?? '/code'
   const saved = await createWorkdir(launch, workdir)
-  if (saved === undefined) await launch.onNotes?.([unsavedWorkdirNote(workdir)])
+  await launch.onNotes?.(saved === undefined ? [unsavedWorkdirNote(workdir)] : [])
   return saved ?? workdir
 }
 
@@ -187,7 +187,7 @@ function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaun
     ...(launch.cache ? cacheEnvironment(launch.cache) : {}),
     LANG: 'C.UTF-8',
     PYTHONUNBUFFERED: '1',
-    ...threadEnvironment(launch.resources.cpu, launch.env),
+    ...threadEnvironment(launch.resources.cpu / (launch.processes ?? 1), launch.env),
     ...withoutDeviceVariables(launch.env),
     // Nothing keeps a process from another task's GPUs, but programs that mean well look here.
     ...visibleDevices(gpus, vendor),

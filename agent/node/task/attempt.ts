@@ -128,6 +128,13 @@ export class Attempt {
     return { ...this.report('Running', startedAt), ...(imageId ? { image_id: imageId } : {}) }
   }
 
+  /** Returns the report with which a rank tells how its command ended, before its outputs are saved. */
+  earlyReport(): TaskReport | undefined {
+    if (this.task.rank === undefined || this.workload.tasks.length < 2 || !this.#record.startedAt)
+      return undefined
+    return { ...this.finalReport({ artifacts: null, log: null, metrics: null, rescued: null }), early: true }
+  }
+
   /** `lastLine` is the log line that explains why a server ended before it was ready. */
   finalReport(finished: Finished, lastLine?: string): TaskReport {
     const { stopped, startedAt, violation } = this.#record

@@ -8,9 +8,9 @@ import type { AttemptFolder } from './folders.ts'
 
 const baselineOf = ({ root }: AttemptFolder) => path.join(root, 'baseline.jsonl')
 
-/** Lists the uploaded code as it is now. Only the differences from this list are saved later. */
+/** Lists the uploaded code and the outputs of other ranks as they are now. Only the differences from this list are saved later. */
 export async function writeBaseline(folder: AttemptFolder, signal: AbortSignal): Promise<void> {
-  const skip = ({ entry }: { entry: TreeEntry }) => !/^(code(\/|$)|output$)/.test(entry.path)
+  const skip = ({ entry }: { entry: TreeEntry }) => !/^(code|output)(\/|$)/.test(entry.path)
   const lines = async function* () {
     let text = ''
     for await (const entry of listTree(folder.root, { skip, signal })) {

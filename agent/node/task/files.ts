@@ -2,6 +2,7 @@ import { formatBytes } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { StoredTree } from '../../state/state.ts'
+import { inheritanceOfPeers, withoutEventFiles } from '../gang/resume.ts'
 import { StartFailure } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
@@ -26,21 +27,24 @@ export async function prepareFiles(
 ): Promise<StoredTree | undefined> {
   const { id, attempt: number } = attempt.task
   const [newest, fallback] = inheritanceOf(attempt.task)
+  const peers = inheritanceOfPeers(attempt, context.cluster.state())
   try {
-    await fill(attempt, newest, context, signal)
+    await fill(attempt, newest, peers.newest, context, signal)
     return newest?.tree
   } catch (error) {
-    if (!fallback || !(error instanceof StartFailure) || error.code !== 'output_missing') throw error
-    await fill(attempt, fallback, context, signal)
-    const note = `The newest outputs are not available. Restored the sync of ${fallback.tree.as_of} instead.`
+    const older = fallback ?? peers.olderSync
+    if (!older || !(error instanceof StartFailure) || error.code !== 'output_missing') throw error
+    await fill(attempt, fallback ?? newest, peers.fallback, context, signal)
+    const note = `The newest outputs are not available. Restored the sync of ${older.tree.as_of} instead.`
     await appendNotes(context, id, number, [note])
-    return fallback.tree
+    return (fallback ?? newest)?.tree
   }
 }
 
 async function fill(
   attempt: Attempt,
   outputs: Inheritance | undefined,
+  ofPeers: readonly Inheritance[],
   context: RunnerContext,
   signal: AbortSignal,
 ) {
@@ -63,6 +67,8 @@ async function fill(
   }
   await fetchCode(attempt.workload, folder.code, source, signal)
   await fetchNotebook(attempt.workload, folder.code, source)
+  // These are part of the baseline, so that they do not become this task's outputs.
+  for (const one of ofPeers) await restoreOutputs(withoutEventFiles(one, blobs), folder.root, source, signal)
   if (attempt.savesOutputs || attempt.workload.build) await writeBaseline(folder, signal)
   if (outputs) await restoreOutputs(outputs, folder.root, source, signal)
   await provideInputs(attempt, context, source, signal)

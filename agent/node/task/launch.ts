@@ -13,6 +13,7 @@ import { checkContainer } from '../../state/rules/policy.ts'
 import { waitForSpace } from '../../store/space.ts'
 import { cacheName } from '../cache/caches.ts'
 import { baselineOf } from '../disk/usage.ts'
+import { withGang } from '../gang/member.ts'
 import { NoTicket } from '../kerberos/failure.ts'
 import { bootId } from '../process/proc.ts'
 import { type Found, type Launch, type Runtime, StartFailure } from '../runtime.ts'
@@ -135,8 +136,9 @@ async function start(
     tellPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
   const cache = attempt.record.cache && (await context.caches.open(attempt.record.cache, either))
+  const member = await withGang(launchOf(attempt, context), attempt, context, either)
   const planned = await withPythonServer(
-    await withKernels(await withQuery(launchOf(attempt, context), attempt, context), attempt),
+    await withKernels(await withQuery(member, attempt, context), attempt),
     attempt,
   )
   const launch = {

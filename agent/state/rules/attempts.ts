@@ -1,9 +1,10 @@
-import type { StoredReason, RunState } from '../../../contract/index.ts'
+import { isFinal, type StoredReason, type RunState } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { PastAttempt, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { accountFor } from './accounting.ts'
 import { noticeDrained } from './drained.ts'
-import { failGang, taskEvent } from './status.ts'
+import { failGang, taskEvent, tasksOf } from './status.ts'
 import { detachVolumes } from './volume-use.ts'
 
 /** So many earlier attempts of a task are remembered. */
@@ -27,13 +28,33 @@ export function finish(tx: Transaction, task: TaskRow, { state, reason }: End): 
   tx.put('tasks', task.id, ended)
   taskEvent(tx, task, state, reason)
   attemptEnded(tx, ended)
+  requeueFinishedRanks(tx, task)
   failGang(tx, task.workload)
 }
 
 /** Ends an attempt and queues its task again. `failure` is set if the attempt failed by itself. */
 export function requeue(tx: Transaction, task: TaskRow, reason: StoredReason, failure?: StoredReason): void {
   const ended = { ...task, reason: failure ?? reason, finished_at: task.finished_at ?? tx.at }
-  const past = { ...pastOf(ended), ...(failure ? { failed: true as const } : {}) }
+  putQueued(tx, task, reason, { ...pastOf(ended), ...(failure ? { failed: true as const } : {}) })
+  attemptEnded(tx, ended)
+  requeueFinishedRanks(tx, task)
+  failGang(tx, task.workload)
+}
+
+/** Ranks can only run together. This is the one case in which a task leaves a final state. */
+function requeueFinishedRanks(tx: Transaction, { rank, workload: id }: TaskRow): void {
+  if (rank === undefined) return
+  const workload = tx.getOrThrow('workloads', id, 'workload')
+  const tasks = tasksOf(tx, workload)
+  const hasAny = (state: RunState) => tasks.some((task) => task.state === state)
+  if (workload.stop_requested || hasAny('Failed') || !hasAny('Queued')) return
+  const reason = { code: 'peer_retried', text: message('gang.restarted') }
+  for (const task of tasks)
+    if (isFinal(task.state))
+      putQueued(tx, task, reason, pastOf({ ...task, finished_at: task.finished_at ?? tx.at }))
+}
+
+function putQueued(tx: Transaction, task: TaskRow, reason: StoredReason, past: PastAttempt): void {
   tx.put('tasks', task.id, {
     ...task,
     state: 'Queued',
@@ -54,8 +75,6 @@ export function requeue(tx: Transaction, task: TaskRow, reason: StoredReason, fa
     past: remembered([...(task.past ?? []), past]),
   })
   taskEvent(tx, task, 'Queued', reason)
-  attemptEnded(tx, ended)
-  failGang(tx, task.workload)
 }
 
 /** Returns the attempt whose output the next one starts with: the newest that started and whose files were saved. */

@@ -1,11 +1,13 @@
 import type { StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import type { TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import type { Workload } from '../workloads.ts'
 import { type End, finish, requeue } from './attempts.ts'
 import { evictPeers } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
+import { completeGang, withRank } from './ranks.ts'
 
 /** A next attempt would end the same way: what filled the disk comes back into its /output. */
 const notRetried = new Set(['timeout', 'code_invalid', 'idle', 'disk_exceeded', 'volume_full'])
@@ -15,6 +17,8 @@ export function endAttempt(tx: Transaction, task: TaskRow, end: End): void {
   const workload = workloadFor(tx, task)
   if (workload.stop_requested) return finish(tx, task, end)
   const { evict } = task
+  if (evict?.cause === 'completed') return finish(tx, task, { state: 'Succeeded', reason: evict.reason })
+  if (end.state === 'Succeeded') completeGang(tx, task)
   if (end.state === 'Succeeded')
     return workload.restart === 'always' && evict?.then !== 'stop'
       ? restart(tx, task, workload)
@@ -24,17 +28,49 @@ export function endAttempt(tx: Transaction, task: TaskRow, end: End): void {
   if (evict) return retryOrFail(tx, task, workload, evict.reason)
   // It stopped itself, so that it may start elsewhere: that is no failure of its own.
   if (end.reason?.code === 'lease_expired') return requeueGang(tx, task, end.reason)
-  if (end.state === 'Failed') return retryOrFail(tx, task, workload, end.reason ?? unexplained)
+  if (end.state === 'Failed')
+    return retryOrFail(tx, task, workload, withRank(tx, task, end.reason ?? unexplained))
   finish(tx, task, end)
 }
 
 const unexplained: StoredReason = { code: 'failed', text: message('end.unknown') }
 
+/**
+ * Stops the peers of a rank as soon as its command has ended. Its final report comes only after its outputs are saved,
+ * and by then the peers would have failed too.
+ */
+export function rankExited(tx: Transaction, task: TaskRow, { state, reason, finished_at }: TaskReport): void {
+  const workload = workloadFor(tx, task)
+  if (workload.stop_requested || task.evict || reason?.code === 'lease_expired') return
+  if (state === 'Succeeded') return completeGang(tx, task)
+  if (state !== 'Failed') return
+  const { text } = withRank(tx, task, reason ?? unexplained)
+  const { retried } = nextTry(tx, { ...task, finished_at: finished_at ?? null }, workload)
+  const next = isRetried(workload, retried, reason ?? unexplained)
+    ? ({ cause: 'retry', reason: { code: 'peer_retried', text }, then: 'queue' } as const)
+    : ({ cause: 'peer_failed', reason: { code: 'peer_failed', text }, then: 'stop' } as const)
+  evictPeers(tx, task, { ...next, grace_seconds: workload.grace_seconds })
+}
+
+/** An obstacle that keeps appearing just before the start must not requeue a task forever. */
+const mostRequeues = 5
+
+/** Requeues a gang, without using a retry, because a node could not start one of its tasks just now. */
+export function requeueUnstarted(tx: Transaction, task: TaskRow, reason: StoredReason): void {
+  const inARow = (task.past ?? []).slice(-mostRequeues).filter((past) => past.reason?.code === reason.code)
+  if (workloadFor(tx, task).stop_requested || task.evict || inARow.length === mostRequeues)
+    endAttempt(tx, task, { state: 'Failed', reason })
+  else requeueGang(tx, task, reason)
+}
+
+const isRetried = ({ retries }: Workload, retried: number, { code }: StoredReason) =>
+  retried <= retries.limit && !notRetried.has(code)
+
 /** Retries a failed task with its gang, or fails it if no retries are left. A gang's failure counts once. */
 export function retryOrFail(tx: Transaction, task: TaskRow, workload: Workload, reason: StoredReason): void {
   const { limit } = workload.retries
   const { retried, not_before, pause } = nextTry(tx, task, workload)
-  if (retried > limit || notRetried.has(reason.code)) return finish(tx, task, { state: 'Failed', reason })
+  if (!isRetried(workload, retried, reason)) return finish(tx, task, { state: 'Failed', reason })
   const text = message('end.retry', {
     cause: reason.text,
     seconds: pause,
@@ -94,7 +130,7 @@ export function requeueGang(
   failure?: StoredReason,
 ): void {
   for (const peer of peersOf(tx, task))
-    if (peer.state !== 'Succeeded')
+    if (peer.state !== 'Succeeded' || peer.rank !== undefined)
       tx.put('tasks', peer.id, {
         ...peer,
         ...(task.retried === undefined ? {} : { retried: task.retried }),

@@ -3,10 +3,7 @@ import type { Command } from '../commands.ts'
 import { pathKeysOf } from '../host-paths.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { endAttempt, requeueGang } from './end-attempt.ts'
-
-/** A path that keeps disappearing just before the start must not requeue a task forever. */
-const mostRequeues = 5
+import { requeueUnstarted } from './end-attempt.ts'
 
 export function reportPaths(
   tx: Transaction,
@@ -27,8 +24,5 @@ export function reportPaths(
 export function mountUnavailable(tx: Transaction, task: TaskRow, node: string, reason: StoredReason): void {
   const workload = tx.getOrThrow('workloads', task.workload, 'workload')
   reportPaths(tx, { node, changes: Object.fromEntries(pathKeysOf(workload).map((key) => [key, null])) })
-  const inARow = (task.past ?? []).slice(-mostRequeues).filter((past) => past.reason?.code === reason.code)
-  if (workload.stop_requested || task.evict || inARow.length === mostRequeues)
-    endAttempt(tx, task, { state: 'Failed', reason })
-  else requeueGang(tx, task, reason)
+  requeueUnstarted(tx, task, reason)
 }

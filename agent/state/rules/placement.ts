@@ -10,6 +10,7 @@ import { meets, usableGpu } from './constraints.ts'
 import { occupantsOf } from './allocations.ts'
 import { leftBesideNominations } from './nominations.ts'
 import { checkQuota, reservedOn } from './admission.ts'
+import { leasePort } from './ports.ts'
 import { wholeGpus } from './prices.ts'
 import { failGang } from './status.ts'
 import { attachVolumes } from './volume-use.ts'
@@ -34,6 +35,7 @@ export function place(
   const { state } = tx
   const occupants = (node: string) => occupantsOf(state, node)
   const free = freeFor(tx, workload, occupants)
+  const leased: number[] = []
   for (const task of tasks) {
     const placement = placed.get(task.id)
     if (!placement) continue
@@ -41,7 +43,10 @@ export function place(
     checkConstraints(workload, task, node, placement.gpus)
     reserved(node, occupants(node.id), placement.gpus)
     free.set(node, take(task, node, placement, free.get(node)))
-    start(tx, task, placement, node.name)
+    const taken = () => new Set([...leased, ...occupants(node.id).map(({ port }) => port)])
+    const port = task.rank === undefined ? undefined : leasePort(task, taken())
+    if (port) leased.push(port)
+    start(tx, port ? { ...task, port } : task, placement, node.name)
   }
   attachVolumes(tx, row, placements)
   tx.put('workloads', id, {

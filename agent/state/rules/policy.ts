@@ -3,10 +3,12 @@ import {
   type ContainerPolicy,
   type WorkloadSpec,
   policyFaults,
+  type PolicySubject,
   ProblemError,
   normalImage,
 } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { hasPeers } from '../../../contract/workload/distributed.ts'
 import type { PolicyCommand } from '../commands/policy.ts'
 import { environmentSettingsOf } from '../kernels.ts'
 import { teamsOf } from '../user-ids.ts'
@@ -46,12 +48,24 @@ type Readable = Pick<State, 'policy' | 'teams' | 'cluster' | 'users'>
 export function checkContainer(state: Readable, spec: WorkloadSpec, owner: string): void {
   for (const { image } of Object.values(spec.roles))
     if (image && spec.type !== 'sql') checkApproved(state, image, owner)
-  const errors = policyFaults(spec, policyOf(state), { name: owner, teams: teamsOf(state, owner) })
+  const who = { name: owner, teams: teamsOf(state, owner) }
+  if (hasPeers(spec)) checkGangNetwork(state, who)
+  const errors = policyFaults(hasPeers(spec) ? { ...spec, network: undefined } : spec, policyOf(state), who)
   if (errors[0])
     throw new ProblemError('invalid_spec', errors[0].message, {
       errors,
       hint: 'Remove it from the spec, or ask an admin to allow it.',
     })
+}
+
+function checkGangNetwork(state: Readable, who: PolicySubject): void {
+  const isAdmin = state.users.get(who.name)?.role === 'admin'
+  if (isAdmin || !policyFaults({ network: 'host' }, policyOf(state), who).length) return
+  throw new ProblemError(
+    'invalid_spec',
+    `A distributed experiment needs the host network, which the container policy does not allow for ${who.name}.`,
+    { hint: `Ask an admin to run: submarine policy allow host-network user:${who.name}` },
+  )
 }
 
 function checkApproved(state: Readable, image: string, owner: string): void {

@@ -9,7 +9,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { Command, TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { endAttempt } from './end-attempt.ts'
+import { endAttempt, rankExited, requeueUnstarted } from './end-attempt.ts'
 import { mountUnavailable } from './host-paths.ts'
 import { noteUse } from './images.ts'
 import { lose, lossOf } from './loss.ts'
@@ -33,6 +33,7 @@ export function report(tx: Transaction, command: TaskReport): void {
       `Attempt ${command.attempt} of ${task.id} was not placed on ${command.node}.`,
     )
   if (isFinal(task.state)) return
+  if (command.early) return lossOf(tx, command) ? undefined : rankExited(tx, task, command)
   const forward = command.state === task.state || isLegal(task.state, command.state)
   if (!forward) return
   const seen = merge(task, { ...command, ...beginOf(tx, task, command) })
@@ -49,6 +50,7 @@ export function report(tx: Transaction, command: TaskReport): void {
       ...(results && { results }),
     }
     if (reason?.code === 'mount_unavailable') return mountUnavailable(tx, ended, command.node, reason)
+    if (reason?.code === 'rank_port_taken') return requeueUnstarted(tx, ended, reason)
     const loss = lossOf(tx, command)
     return loss ? lose(tx, ended, loss) : endAttempt(tx, ended, { state, reason })
   }

@@ -30,6 +30,21 @@ export interface HostsOptions {
   readonly gpu?: string
   /** The CPUs and memory that each node offers. */
   readonly share?: readonly [cpu: string, memory: string]
+  /** Gives the engines, and so their containers on the host network, a host name that resolves to 127.0.1.1. */
+  readonly loopbackNames?: boolean
+}
+
+/** The address itself serves as the name. An /etc/hosts per host needs a mount namespace, which would hide the agent's mounts. */
+function withLoopbackName(host: Host): Host {
+  const named = [
+    'unshare',
+    '--uts',
+    'sh',
+    '-c',
+    'echo 127.0.1.1 >/proc/sys/kernel/hostname && exec "$@"',
+    'sh',
+  ]
+  return { ...host, command: (line) => host.command([...named, ...line]) }
 }
 
 export class Hosts {
@@ -127,7 +142,11 @@ export class Hosts {
     await mkdir(root)
     const gpus = [{ uuid: 'GPU-11111111-aaaa-4bbb-8ccc-000000000001', minor: 0 }]
     const bin = options.gpu === name ? (await gpuHost(root, gpus)).bin : undefined
-    const engine = await startEngine({ root, host, bin })
+    const engine = await startEngine({
+      root,
+      host: options.loopbackNames ? withLoopbackName(host) : host,
+      bin,
+    })
     const address = `${host.address}:7460`
     const data = path.join(root, 'agent')
     const [cpu, memory] = options.share ?? ['2', '2Gi']
