@@ -21,6 +21,7 @@ import type { RunIn } from './shells/sessions.ts'
 import type { Submitter } from '../submitters/submitter.ts'
 import type { LiveEventFiles } from '../node/tfevents/live.ts'
 import type { Sandboxes } from './data/sandboxes.ts'
+import type { OutputStorage } from '../store/output-storage.ts'
 
 /** The dependencies of the services. Tests pass doubles. */
 export interface ServiceDeps {
@@ -31,6 +32,7 @@ export interface ServiceDeps {
   readonly space: Space
   readonly submitter: Submitter
   readonly sandboxes: Sandboxes
+  readonly outputStorage: OutputStorage
   /** Checks a password. Without a hash (unknown user), it takes the same time and returns false. */
   readonly verifyPassword: (password: string, hashed: string | undefined) => Promise<boolean>
   readonly hashPassword: (password: string) => Promise<string>

@@ -57,6 +57,7 @@ import { Watch, type WatchService } from './watch.ts'
 import { DatasetService } from '../kinds/dataset/api.ts'
 import { StorageLogins } from '../kinds/storage/api.ts'
 import { DownloadService } from './data/downloads.ts'
+import { OutputLocationService } from '../kinds/storage/outputs.ts'
 
 export type { Consistency, ServiceDeps } from './context.ts'
 
@@ -105,6 +106,7 @@ export interface Services {
   readonly volumes: VolumeService
   readonly datasets: DatasetService
   readonly storageLogins: StorageLogins
+  readonly outputLocation: OutputLocationService
   readonly downloads: DownloadService
   readonly endpoints: EndpointService
   resources<K extends KindName>(kind: K): ResourceService<K>
@@ -185,6 +187,7 @@ export function createServices(deps: ServiceDeps): Services {
     volumes: new VolumeService(deps),
     datasets,
     storageLogins: new StorageLogins(deps),
+    outputLocation: new OutputLocationService(deps),
     downloads,
     endpoints,
     resources: <K extends KindName>(kind: K) =>

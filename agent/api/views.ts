@@ -22,6 +22,7 @@ import type { EventRow, NodeRow, State, StoredOutput, TaskRow, WorkloadRow } fro
 import { sharingOf } from '../state/visibility.ts'
 import { limitOf } from '../state/workloads.ts'
 import { tasksOf } from './access/authorize.ts'
+import { isOnStorage } from '../state/output-storage.ts'
 
 /** Returns the API view of a task, without secret and internal fields. */
 export function taskView(state: State, row: TaskRow): Task {
@@ -75,7 +76,11 @@ export function taskView(state: State, row: TaskRow): Task {
   }
 }
 
-const keptView = ({ bytes, holders }: StoredOutput) => ({ bytes, copies: holders.length })
+const keptView = (output: StoredOutput) => ({
+  bytes: output.bytes,
+  copies: output.holders.length,
+  ...(isOnStorage(output) && { on_storage: true }),
+})
 
 export function experimentView(state: State, row: WorkloadRow): Experiment {
   const tasks = tasksOf(state, row)

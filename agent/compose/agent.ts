@@ -46,7 +46,7 @@ export async function compose(
     const stores = await openStores(context)
     const wire = await openPeers(context, stores)
     const core = await openCluster(context, stores, wire)
-    const kept = await openBlobStores(context, stores, wire, core.cluster)
+    const kept = await openBlobStores(context, stores, wire, core)
     const host = await openHost(context, stores, wire, core, kept)
     const meter = started.add(new UsageMeter(core.cluster), (it) => it.close())
     const monitor = openMonitor(context, wire, core, host, meter)

@@ -1,4 +1,3 @@
-import type { Member } from '../cluster/member.ts'
 import { LocalBlobs } from '../store/blobs.ts'
 import { Incoming } from '../store/incoming.ts'
 import { ReplicatedBlobs } from '../store/replicated-blobs.ts'
@@ -7,23 +6,31 @@ import { LocalStreams } from '../store/streams.ts'
 import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
+import { OutputStorage } from '../store/output-storage.ts'
+import type { Core } from './cluster.ts'
 
 /** Opens the replicated stores for blobs and streams. */
 export async function openBlobStores(
   { folder, log, started }: AgentContext,
   { space, nodes }: Stores,
   { peers }: Wire,
-  cluster: Member,
+  { cluster, sealer }: Core,
 ) {
   const group = { peers, self: cluster.self.node, nodes: () => [...nodes().keys()] }
   const local = await LocalBlobs.open(folder.path, space)
-  const blobs = new ReplicatedBlobs({ ...group, local })
+  const outputStorage = new OutputStorage(cluster, sealer.open.bind(sealer))
+  const blobs = new ReplicatedBlobs({ ...group, local, outputStorage })
   started.add(blobs, (it) => it.close())
-  const streams = new ReplicatedStreams({ ...group, local: await LocalStreams.open(folder.path, space), log })
+  const streams = new ReplicatedStreams({
+    ...group,
+    local: await LocalStreams.open(folder.path, space),
+    log,
+    outputStorage,
+  })
   started.add(streams, (it) => it.close())
   const incoming = await Incoming.open({ ...group, local, data: folder.path, space })
   started.add(incoming, (it) => it.close())
-  return { blobs, streams, incoming }
+  return { blobs, streams, incoming, outputStorage }
 }
 
 export type BlobStores = Awaited<ReturnType<typeof openBlobStores>>

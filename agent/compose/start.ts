@@ -35,6 +35,7 @@ import type { BlobStores } from './blob-stores.ts'
 import type { Stores } from './stores.ts'
 import { openUpgrade } from './upgrade.ts'
 import type { Wire } from './peers.ts'
+import { OutputMover } from '../store/output-mover.ts'
 
 /** Starts the background work, after all parts have been created. */
 export async function start(
@@ -95,6 +96,7 @@ export async function start(
   const surroundings = () => surroundingsOf(cluster, Date.now)
   started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
   started.add(new RepairAndGc({ cluster, ...kept, tracking, log }), (it) => it.stop()).start()
+  started.add(new OutputMover({ cluster, ...kept, log }), (it) => it.stop())
   started.add(reporter, (it) => it.stop())
   void founded.then(() => reporter.start())
   if (images) started.add(images, (it) => it.stop()).start()

@@ -39,6 +39,8 @@ export const mpi: Framework = {
         OMPI_MCA_orte_default_hostfile: hostfilePath,
         OMPI_MCA_plm_rsh_agent: shell,
         OMPI_MCA_plm_rsh_no_tree_spawn: '1',
+        // Otherwise Open MPI 4 takes two tasks on one node for the same host.
+        OMPI_MCA_if_base_do_not_resolve: '1',
         PRTE_MCA_prte_default_hostfile: hostfilePath,
         PRTE_MCA_plm_ssh_agent: shell,
         PRTE_MCA_plm_ssh_no_tree_spawn: '1',

@@ -120,6 +120,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'models.import': { source: 'hf://org/repo', hub: 'https://hub.invalid' },
   'models.edit_version': { stage: 'Staging', tags: { gone: null } },
   'models.set_alias': { version: 1 },
+  'outputStorage.set': { url: null },
   'volumeStorage.set': { shared_path: null },
   'endpoints.edit': { max_replicas: 2 },
   'endpoints.rollback': { revision: 1 },

@@ -17,6 +17,7 @@ import {
 } from '../state/state.ts'
 import { Transaction } from '../state/transaction.ts'
 import type { StoredEvent } from '../store/state-db.ts'
+import { isStorageHolder } from '../state/output-storage.ts'
 
 /** Describes a single-member cluster that continues from a known state. */
 export interface NewGroup {
@@ -56,7 +57,15 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   const { former_ca: _, ca_links, ...kept } = row
   // Who trusts an older authority goes on to follow, unless this one has nothing to do with it.
   const links = ca_links && row.ca === group.cluster.ca ? { ca_links } : {}
-  tx.put('cluster', theCluster, { ...kept, ...links, ...group.cluster, next_member: member + 1 })
+  // The original cluster may still be running, and its newer outputs must not be deleted as unused.
+  const output_targets = row.output_targets?.map((one) => ({ ...one, state: 'frozen' as const }))
+  tx.put('cluster', theCluster, {
+    ...kept,
+    ...links,
+    ...(output_targets && { output_targets }),
+    ...group.cluster,
+    next_member: member + 1,
+  })
   tx.event(group.event.code, { kind: 'cluster', id: group.cluster.id }, group.event.text)
   for (const key of tx.state.joinTokens.keys()) tx.delete('joinTokens', key)
   if (!group.keepTokens) for (const key of tx.state.tokens.keys()) tx.delete('tokens', key)
@@ -108,7 +117,7 @@ function replaceNodes(tx: Transaction, group: NewGroup, member: number, id: stri
 function copiesHere(survivor: string | undefined, node: string) {
   const nodeNow = (was: string | null) => (was !== null && was === survivor ? node : was)
   const holders = (were: readonly string[]) =>
-    survivor !== undefined && were.includes(survivor) ? [node] : []
+    survivor !== undefined && were.includes(survivor) ? [node] : were.filter(isStorageHolder)
   const keep = (kept: StoredOutput | null): StoredOutput | null =>
     kept && {
       ...kept,

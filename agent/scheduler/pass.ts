@@ -283,6 +283,8 @@ export class Pass {
     const quota = this.quotaAgainst(gang, first)
     if (quota) return quota
     if (!hasRoom(this.#view, gang)) return this.#noRoomFor(gang)
+    const early = verdicts.tooEarlyToSpread(this.#view, gang)
+    if (early) return early
     const end = endOf(workload, now)
     const out = this.#heldOut.size ? this.#heldOut.get(this.#held.signature(gang)) : undefined
     if (out && isPast(end - now, out.from)) return out.why

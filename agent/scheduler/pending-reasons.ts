@@ -66,6 +66,11 @@ export const verdicts = {
       : lazily('no_room', true, () => noRoomText(view, gang))
     return { ...verdict, first: true }
   },
+  /** Tasks that are to be spread would all land on the first node that reports their host paths. */
+  tooEarlyToSpread: (view: CapacityView, gang: Gang): Verdict | undefined =>
+    gang.tasks.length > 1 && gang.workload.placement === 'spread' && awaitsPaths(view, gang)
+      ? lazily('checking_paths', true, () => message('pending.checking_paths'))
+      : undefined,
   nextInLine: (cause: Verdict): Verdict =>
     byReader(nextInLine, (reader) => message('pending.next_in_line', { cause: cause.reason(reader).text })),
   quota: (reason: StoredReason): Verdict => ({

@@ -48,6 +48,7 @@ import * as users from './rules/users.ts'
 import * as volumes from './rules/volumes.ts'
 import type { State } from './state.ts'
 import { Transaction } from './transaction.ts'
+import { moved, setOutputStorage } from './output-storage.ts'
 
 type Rule<C extends Command> = (tx: Transaction, command: C) => unknown
 type Rules = { [T in Command['type']]: Rule<Extract<Command, { type: T }>> }
@@ -113,6 +114,8 @@ const rules: Rules = {
   'task.server': serverReport,
   'task.synced': synced,
   'task.copied': tasks.copied,
+  'task.moved': moved,
+  'outputs.storage': setOutputStorage,
   'audit.note': () => undefined,
   'events.day': nextDay,
   'blob.create': blobs.create,

@@ -34,6 +34,7 @@ import type { UpgradeCommand } from './commands/upgrade.ts'
 import type { ModelCommand } from './commands/models.ts'
 import type { VolumeCommand } from './commands/volumes.ts'
 import type { Archived, BlobRow, EventRow, StoredOutput, TableName } from './state.ts'
+import type { OutputStorageCommand } from './commands/output-storage.ts'
 
 /**
  * Every change to the replicated state. Times, IDs and digests are part of the command, so all members reach the same
@@ -116,6 +117,7 @@ export type Command =
   | ResourceCommand
   | SelectEnvironment
   | KernelCommand
+  | OutputStorageCommand
   | SessionCommand
   | TrackingCommand
   | UpgradeCommand

@@ -1,7 +1,19 @@
 // The files below a directory at which the host has mounted a share. Symlinks must stay inside that directory.
 import { randomUUID } from 'node:crypto'
 import { constants, createWriteStream } from 'node:fs'
-import { type FileHandle, mkdir, open, opendir, readdir, realpath, rename, rm, stat } from 'node:fs/promises'
+import {
+  type FileHandle,
+  lstat,
+  mkdir,
+  open,
+  opendir,
+  readdir,
+  realpath,
+  rename,
+  rm,
+  rmdir,
+  stat,
+} from 'node:fs/promises'
 import path from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { ProblemError } from '../../contract/api/problem.ts'
@@ -45,7 +57,7 @@ export function openNfs(connection: Connection): Driver {
       }),
     delete: (key) =>
       share
-        .inParent(key, false, (file) => rm(file))
+        .inParent(key, false, async (file) => ((await lstat(file)).isDirectory() ? rmdir(file) : rm(file)))
         .catch((error: unknown) => {
           if (!isMissing(error)) throw error
         }),

@@ -31,6 +31,6 @@ export interface Remote {
   read(key: string, range?: { start: number; end: number }): Promise<{ bytes: number; body: Readable }>
   /** Creates or replaces a file. A failed write leaves no partial file under the key. */
   write(key: string, body: Readable): Promise<void>
-  /** Deleting a missing file is not an error. */
+  /** Deletes a file or an empty directory. A missing key is not an error. */
   delete(key: string): Promise<void>
 }

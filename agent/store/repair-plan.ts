@@ -6,6 +6,7 @@ import { treesOfVolume, type VolumeRow } from '../state/volumes.ts'
 import type { HeldBlob } from './blobs.ts'
 import type { StreamKey } from './store.ts'
 import type { HeldStream } from './streams.ts'
+import { isOnStorage } from '../state/output-storage.ts'
 
 /** An under-replicated item that this agent must copy. */
 export interface Repair {
@@ -130,7 +131,7 @@ export function imageBlobs(state: State, self: string): { kept: Set<string>; pas
 }
 
 /**
- * Whether a local stream can be deleted: its task was deleted, or its attempt has ended and both replicas are
+ * Whether a local stream can be deleted: its task was deleted, or its attempt has ended and it is stored
  * elsewhere. `archived` is its task, if that is in the archive.
  */
 export function isUselessStream(
@@ -146,7 +147,7 @@ export function isUselessStream(
   const kept = endedOf(row).find(({ attempt }) => attempt === held.attempt)?.[held.kind]
   if (!kept) return isForgotten(row, held.attempt)
   const holders = present(state, kept.holders)
-  return holders.length >= 2 && !holders.includes(self)
+  return isOnStorage(kept) || (holders.length >= 2 && !holders.includes(self))
 }
 
 /** Of a task that is started again and again only the newest attempts are remembered, and the one that it goes on from. */
@@ -158,9 +159,11 @@ export function isNamed(state: State, manifests: ReadonlySet<string>, sha256: st
   return state.blobs.has(sha256) || manifests.has(sha256)
 }
 
-/** Returns the trees that a task retains: its outputs, those of earlier attempts, and their previous syncs. */
+/** Returns the trees that a task retains on nodes: its outputs, those of earlier attempts, and their previous syncs. */
 export const outputTreesOf = (task: TaskRow): StoredOutput[] =>
-  [task, ...(task.past ?? [])].flatMap(({ artifacts }) => [artifacts ?? [], artifacts?.previous ?? []].flat())
+  [task, ...(task.past ?? [])]
+    .flatMap(({ artifacts }) => [artifacts ?? [], artifacts?.previous ?? []].flat())
+    .filter((tree) => !isOnStorage(tree))
 
 /** Returns the manifest of each tree of tasks and resources, with its replica nodes. */
 export function manifestsOf(

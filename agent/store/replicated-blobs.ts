@@ -16,9 +16,12 @@ import {
   send,
   streamOf,
 } from './peer-io.ts'
+import { isStorageHolder } from '../state/output-storage.ts'
+import type { OutputStorage } from './output-storage.ts'
 
 export interface ReplicatedBlobsOptions extends Group {
   readonly local: LocalBlobs
+  readonly outputStorage?: Pick<OutputStorage, 'open'>
   /** How long a transfer may be idle before it is cancelled, in ms. */
   readonly idleMs?: number
   /** The initial delay before retrying all nodes, in ms. */
@@ -40,7 +43,7 @@ interface Source {
 /** Stores files by digest on this agent, and replicates them to others on request. */
 export class ReplicatedBlobs implements Blobs {
   readonly local: LocalBlobs
-  readonly #group: Group
+  readonly #group: ReplicatedBlobsOptions
   readonly #idleMs: number
   readonly #retryMs: number
   readonly #patienceMs: number
@@ -161,6 +164,8 @@ export class ReplicatedBlobs implements Blobs {
   ): Promise<{ bytes: number; body: Readable }> {
     const here = await this.local.size(sha256)
     if (here !== undefined) return { bytes: here, body: this.local.read(sha256, range) }
+    const [{ outputStorage }, holder] = [this.#group, holders.find(isStorageHolder)]
+    if (holder && outputStorage) return outputStorage.open(holder, sha256, range)
     return this.#openElsewhere(sha256, holders, range)
   }
 

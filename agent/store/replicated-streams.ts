@@ -6,10 +6,13 @@ import { recordsOf, StreamReader } from './stream-reader.ts'
 import { StreamWriter, type StreamTiming } from './stream-writer.ts'
 import { type LocalStreams, streamName } from './streams.ts'
 import type { StreamKey, StreamRead, StreamRecord, Streams } from './store.ts'
+import { isStorageHolder } from '../state/output-storage.ts'
+import type { OutputStorage } from './output-storage.ts'
 
 export interface ReplicatedStreamsOptions extends Group {
   readonly local: LocalStreams
   readonly log: Logger
+  readonly outputStorage?: Pick<OutputStorage, 'open'>
   readonly timing?: Partial<StreamTiming>
 }
 
@@ -18,7 +21,8 @@ const usualTiming: StreamTiming = { delayMs: 150, retryMs: 500, idleMs: 10_000, 
 /** The streams of attempts. The task's node writes them, a second node replicates them, and any node can read them. */
 export class ReplicatedStreams implements Streams {
   readonly local: LocalStreams
-  readonly #group: Group
+  readonly #group: ReplicatedStreamsOptions
+  readonly #downloads = new Map<string, Promise<void>>()
   readonly #log: Logger
   readonly #timing: StreamTiming
   readonly #writers = new Map<string, Promise<StreamWriter>>()
@@ -50,7 +54,30 @@ export class ReplicatedStreams implements Streams {
 
   read(key: StreamKey, options: StreamRead): AsyncIterable<StreamRecord> {
     const { signal } = this.#closed
-    return new StreamReader(this.local, this.#group, this.#timing, key, options, signal).records()
+    const records = new StreamReader(this.local, this.#group, this.#timing, key, options, signal).records()
+    const holder = options.sealed?.holders.find(isStorageHolder)
+    return holder && options.sealed
+      ? this.#afterDownload(key, holder, options.sealed.sha256, records)
+      : records
+  }
+
+  /** Tails and searches need a local file. Garbage collection deletes it again. */
+  async *#afterDownload(
+    key: StreamKey,
+    holder: string,
+    sha256: string,
+    records: AsyncIterable<StreamRecord>,
+  ) {
+    const name = streamName(key)
+    const download = async () => {
+      if ((await this.local.find(key))?.sealed) return
+      const file = await this.#group.outputStorage?.open(holder, sha256)
+      if (file) await this.local.receive(key, file.body, sha256).finally(() => file.body.destroy())
+    }
+    const running = this.#downloads.get(name) ?? download().finally(() => this.#downloads.delete(name))
+    this.#downloads.set(name, running)
+    await running
+    yield* records
   }
 
   async last(key: StreamKey): Promise<StreamRecord | undefined> {

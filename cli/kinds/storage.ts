@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander'
 import {
   credentialSets,
+  type OutputLocation,
   type Storage,
   type StorageCheck,
   type StorageType,
@@ -80,6 +81,7 @@ export const storageCommand: KindCommand<'storage'> = {
         }),
       )
     loginVerbs(group, tool)
+    outputsVerb(group, tool)
     diskUsageVerbs(group, tool)
   },
 }
@@ -121,6 +123,26 @@ function loginVerbs(group: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) =>
         show(await client.call('storages.check', { params: { storage } }), options),
       ),
+    )
+}
+
+function outputsVerb(group: Command, tool: Tool): void {
+  const text = ({ url, storage, user, pending }: OutputLocation) =>
+    url
+      ? `Logs and outputs are moved to ${plain(url)} on ${storage}, with the credentials of ${user}.\nNot moved yet: ${pending}\n`
+      : "Logs and outputs stay on the nodes' disks.\n"
+  verb(group, 'outputs', 'Show or set where the logs and outputs of ended jobs are stored (admins only)')
+    .argument('[url]', 'Directory to move them to, such as s3://BUCKET/outputs')
+    .option('--storage <name>', 'Use this storage, if the URL matches several')
+    .option('--nodes', "Leave new ones on the nodes' disks; those that were moved stay readable")
+    .action((url: string | undefined, options: CommonOptions & { storage?: string; nodes?: boolean }) =>
+      connected(tool, options, async ({ client }) => {
+        if (url && options.nodes) throw new UsageError('Give either a URL or --nodes.')
+        const now = await (url || options.nodes
+          ? client.call('outputStorage.set', { body: { url: url ?? null, storage: options.storage } })
+          : client.call('outputStorage.get', {}))
+        print(tool.terminal, options.output, now, () => text(now))
+      }),
     )
 }
 

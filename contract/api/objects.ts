@@ -152,6 +152,8 @@ export const BackupRequest = z
   .meta({ id: 'BackupRequest' })
 export type BackupRequest = z.infer<typeof BackupRequest>
 
+const OnStorage = z.boolean().optional().describe('The files were moved from the nodes to a storage.')
+
 export const Task = z
   .object({
     id: z.string(),
@@ -185,12 +187,13 @@ export const Task = z
         files: z.int(),
         bytes: z.int(),
         copies: z.int(),
+        on_storage: OnStorage,
         saved_at: Time.optional().describe('Changes up to this time are saved.'),
       })
       .nullable()
       .describe('The saved outputs. For a running task, this is its last sync.'),
     log: z
-      .object({ bytes: z.int(), copies: z.int() })
+      .object({ bytes: z.int(), copies: z.int(), on_storage: OnStorage })
       .nullable()
       .describe('Size and replica count of the log. Null until the attempt has ended and the log is sealed.'),
     results: z

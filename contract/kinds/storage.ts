@@ -91,6 +91,17 @@ export const StorageCheck = z
   .meta({ id: 'StorageCheck' })
 export type StorageCheck = z.output<typeof StorageCheck>
 
+/** Where the logs and outputs of ended workloads are stored. */
+export const OutputLocation = z
+  .object({
+    url: z.string().nullable().describe("null: on the nodes' disks."),
+    storage: z.string().nullable(),
+    user: z.string().nullable().describe('The admin whose credentials the agents use.'),
+    pending: z.int().describe('Number of logs and output directories that have not been moved yet.'),
+  })
+  .meta({ id: 'OutputLocation' })
+export type OutputLocation = z.output<typeof OutputLocation>
+
 /** Returns the name of the secret in which `submarine storage login` stores credentials for the storage `OWNER/NAME`. */
 export const storageSecretName = (id: string): string =>
   `storage.${id.replace('/', '.')}`.slice(0, 63).replace(/[._-]+$/, '')

@@ -3,6 +3,10 @@ import { type Args, ended } from './format.ts'
 
 /** Reasons that concern datasets and storages. */
 export const data = templates({
+  'cluster.output_storage_set': [
+    ({ who }: Args<'who'>) => `${who} changed where logs and outputs are stored`,
+    ({ who }) => `${who} 更改了日志和输出的存储位置`,
+  ],
   'start.fetching_data': [
     ({ name, done }: Args<'name' | 'done'>) => `Copying ${name} to the node (${done} so far).`,
     ({ name, done }) => `正在将 ${name} 复制到节点（已完成 ${done}）。`,

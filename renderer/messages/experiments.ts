@@ -167,8 +167,8 @@ export const t = texts({
   tasksBefore: ['Previous tasks', '上一组任务'],
   tasksAfter: ['Next tasks', '下一组任务'],
   rankOfTask: [
-    (rank: number, task: string) => `Rank ${rank} (${task})`, // allow-term
-    (rank, task) => `Rank ${rank}（${task}）`, // allow-term
+    (rank: number, task: string) => `Rank ${rank} (${task})`,
+    (rank, task) => `Rank ${rank}（${task}）`,
   ],
   allTasks: ['All tasks', '全部任务'],
   logFilter: ['Only lines that contain…', '仅显示包含以下内容的行…'],
@@ -204,6 +204,7 @@ export const t = texts({
     'A second replica is created when another node is available',
     '一旦有其他节点可用，就会创建第二个副本',
   ],
+  onStorage: ['On external storage', '位于外部存储'],
   replicaCount: [(copies: number) => `${copies} replicas`, (copies) => `${copies} 个副本`],
   noFiles: ['No artifacts', '没有产物'],
   noFilesYet: ['No artifacts yet', '暂无产物'],

@@ -7,6 +7,14 @@ export const t = texts({
     'Connect S3, HDFS, Azure Blob, NFS or PostgreSQL. Each user logs in with their own credentials.',
     '连接 S3、HDFS、Azure Blob、NFS 或 PostgreSQL。每位用户使用自己的凭据登录。',
   ],
+  outputs: ['Set location of logs and outputs', '设置日志和输出的位置'],
+  outputsUrl: ['Directory on a storage', '外部存储上的目录'],
+  outputsHint: [
+    'When a job ends, its logs and outputs are moved there with your credentials. Leave this empty to store them on the nodes.',
+    '作业结束后，其日志和输出将使用你的凭据移动到该位置。留空则存储在节点上。',
+  ],
+  outputsPending: [(count: number) => `Not moved yet: ${count}`, (count) => `尚未移动：${count}`],
+  outputsSaved: ['Location saved', '位置已保存'],
   deleteEffect: [
     'The data on the server is not deleted. Datasets on this storage can no longer be read.',
     '服务器上的数据不会被删除。位于此外部存储的数据集将无法再读取。',

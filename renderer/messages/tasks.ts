@@ -4,7 +4,7 @@ import { texts } from './language.ts'
 export const t = texts({
   tasks: ['Tasks', '任务'],
   task: ['Task', '任务'],
-  rank: ['Rank', 'Rank'], // allow-term
+  rank: ['Rank', 'Rank'],
   runtime: ['Runtime', '运行时'],
   resources: ['Resources', '资源'],
   gpus: ['GPUs', 'GPU'],

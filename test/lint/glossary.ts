@@ -16,9 +16,5 @@ export const retiredTerms: readonly (readonly [term: string, instead: string, un
   ['of late', '"recently" or "fair share"'],
   ['folders?', '"directory"'],
   ['(?<!(certificate|certification) )authority', '"certificate authority" or "CA"', /id: 'Authority'/],
-  [
-    'ranks?',
-    '"role" (a rank is a process index in distributed training)',
-    /RANK|rank \d|distributed|torch|MPI|process/,
-  ],
+  ["(admin|member|viewer|user)('s)? ranks?", '"role" (a rank is a process index in distributed training)'],
 ]

@@ -8,7 +8,7 @@ const tables = [
   'cli/serving/settings.ts',
   'contract/api/{events,routes,routes/*}.ts',
   'contract/messages/format.ts',
-  'contract/workload/spec.bad.test.ts',
+  'contract/workload/{distributed,spec.bad}.test.ts',
   'test/interop/tracking/mlflow-calls.ts',
   'test/lint/layers.ts',
   'test/unit/permissions/expected.ts',

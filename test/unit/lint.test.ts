@@ -84,7 +84,7 @@ describe('retired terms', () => {
     ['cli/a.ts', "log('Sign in first.')"],
     ['cli/a.ts', "label('People')"],
     ['cli/a.ts', "log('Failed.\\nSomebody stopped it.')"],
-    ['cli/a.ts', "log('Choose a rank.')"],
+    ['cli/a.ts', "log('Choose the user rank.')"],
     ['renderer/A.svelte', '<p>people</p>'],
     ['renderer/A.svelte', '<p title="Take back">x</p>'],
     ['renderer/A.svelte', "<p>{full ? 'No room' : ''}</p>"],

@@ -29,6 +29,7 @@ import { layerOf, savedArchive } from './image-archives.ts'
 import { releaseKey } from './releases.ts'
 import { BlobsDouble, SpaceDouble, StreamsDouble } from './store-double.ts'
 import { Sandboxes } from '../data/sandboxes.ts'
+import { OutputStorage } from '../../store/output-storage.ts'
 
 export const GiB = 1024 ** 3
 export const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
@@ -114,6 +115,7 @@ export class World {
       space: this.space,
       submitter: createDockerSubmitter(agent),
       sandboxes: new Sandboxes(agent, undefined, async (sealed, context) => open(this.key, sealed, context)),
+      outputStorage: new OutputStorage(agent, async (sealed, context) => open(this.key, sealed, context)),
       // The hash of a double's password is the password.
       verifyPassword: async (given, hashed) => given === hashed,
       hashPassword: async (given) => given,

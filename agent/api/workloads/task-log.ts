@@ -105,6 +105,7 @@ export class TaskLog {
       from,
       follow,
       nodes,
+      sealed: ran?.log,
       signal,
       ...(tail === undefined ? {} : { tail }),
       ...(before === undefined ? { live: live ?? false } : { before }),

@@ -31,6 +31,7 @@ import type { StoredTree, TaskRow, WorkloadRow } from '../../state/state.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { detectFormat } from './format.ts'
+import { isStorageHolder } from '../../state/output-storage.ts'
 
 type From = Exclude<ModelRegistration['from'], { run: string }>
 
@@ -110,10 +111,12 @@ async function fromExperiment(deps: ServiceDeps, actor: Actor, from: Extract<Fro
   }
   const { sha256, bytes } = await deps.blobs.put(Readable.from([Buffer.from(lines.join(''))]))
   await copied(deps, sha256, bytes)
+  const holder = view.tree.holders.find(isStorageHolder)
+  if (holder) await deps.outputStorage.put(holder, sha256, deps.blobs.read(sha256))
   await recall(deps.cluster, row.id)
   const stored = sizes.values().reduce((sum, one) => sum + one, bytes)
   return {
-    // The content stays on the nodes that have the outputs. They fetch the manifest when they next collect garbage.
+    // The content stays where the outputs are. Nodes fetch the manifest when they next collect garbage.
     tree: { sha256, holders: view.tree.holders, stored },
     source: lineageOf(row, task, from.path),
     outputs: { task: task.id, sha256: view.tree.sha256 },

@@ -2,6 +2,7 @@ import type { Event, Inventory, StoredReason, Resources } from '../../../contrac
 import type { EnvironmentSettings } from '../../../contract/kinds/environment.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import type { Versioned } from './versioned.ts'
+import type { StorageSpec } from '../../../contract/kinds/storage.ts'
 
 export interface ClusterRow extends Versioned {
   readonly id: string
@@ -32,6 +33,21 @@ export interface ClusterRow extends Versioned {
   readonly volume_path?: string | null
   /** The directories of deleted volumes that are still on shared storage. */
   readonly volume_trash?: readonly string[]
+  readonly output_targets?: readonly OutputTarget[]
+}
+
+/** A directory on a storage that holds logs and outputs. */
+export interface OutputTarget {
+  /** The URL that the admin gave. */
+  readonly url: string
+  readonly storage: string
+  /** A copy, so that editing or deleting the storage cannot redirect the files. */
+  readonly spec: StorageSpec
+  readonly key: string
+  /** The admin whose credentials the agents use. */
+  readonly user: string
+  /** Only the active target gets new files. Nothing is deleted from a frozen one. */
+  readonly state: 'active' | 'inactive' | 'frozen'
 }
 
 /** A single-use join token. The key is the SHA-256 of its secret. */

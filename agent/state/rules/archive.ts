@@ -4,6 +4,7 @@ import type { Archived, ArchiveRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { tasksOf } from './status.ts'
 import { storedBytesOf } from './storage.ts'
+import { isOnStorage } from '../output-storage.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -74,7 +75,9 @@ export function holdersIn({ tasks }: Archived): string[] {
   return tasks
     .flatMap((task) => [task, ...(task.past ?? [])])
     .flatMap(({ log, metrics, artifacts }) => [log, metrics, artifacts])
-    .flatMap((kept) => (kept?.holders.length ? [kept.holders.toSorted().join(',')] : []))
+    .flatMap((kept) =>
+      kept?.holders.length && !isOnStorage(kept) ? [kept.holders.toSorted().join(',')] : [],
+    )
 }
 
 /** Images that left their engine are forgotten: nobody asks when they were used. */

@@ -16,6 +16,7 @@ import { lose, lossOf } from './loss.ts'
 import { withOutputs, withoutPrevious } from './outputs.ts'
 import { failGang, taskEvent } from './status.ts'
 import { beginWriting } from './volume-use.ts'
+import { isOnStorage } from '../output-storage.ts'
 
 /** Applies a node's report about an attempt. States only move forward, so duplicate and late reports have no effect. */
 export function report(tx: Transaction, command: TaskReport): void {
@@ -132,7 +133,7 @@ export function copied(
   const kept = of?.[kind]
   if (!kept) throw new ProblemError('stale_attempt', `${id} is at attempt ${task.attempt}.`)
   const more = holders.filter((node) => !kept.holders.includes(node))
-  if (!more.length) return
+  if (!more.length || isOnStorage(kept)) return
   const copies = { [kind]: { ...withoutPrevious(kept), holders: [...kept.holders, ...more] } }
   if (past < 0) tx.put('tasks', id, { ...task, ...copies })
   else

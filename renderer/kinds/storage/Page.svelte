@@ -11,6 +11,7 @@
   import ResourcePage from '../ResourcePage.svelte'
   import { icon } from './icon.ts'
   import LoginDialog from './LoginDialog.svelte'
+  import OutputsDialog from './OutputsDialog.svelte'
   import StorageDialog from './StorageDialog.svelte'
 
   const { api, login, notices } = getConsole()
@@ -27,6 +28,7 @@
     ...(mayConnect ? [{ key: 'access', title: t.access, cell: access }] : []),
   ])
   let loginTo = $state.raw<Storage>()
+  let isChoosingOutputs = $state(false)
   let queried = $state<string>()
   let checking = $state<string>()
 
@@ -71,7 +73,13 @@
   command="submarine storage set lab --type s3 --url https://s3.lab.example"
 >
   {#snippet form(storage, close)}<StorageDialog {storage} {close} />{/snippet}
+  {#snippet children(storages)}
+    {#if storages.length && login.may('outputStorage.set')}
+      <p><Button onclick={() => (isChoosingOutputs = true)}>{t.outputs}</Button></p>
+    {/if}
+  {/snippet}
 </ResourcePage>
+{#if isChoosingOutputs}<OutputsDialog close={() => (isChoosingOutputs = false)} />{/if}
 {#if loginTo}
   <LoginDialog storage={loginTo} close={() => ((loginTo = undefined), void secrets.refresh())} />
 {/if}

@@ -52,7 +52,8 @@
       <span>{t.fileTotals(saved.files, bytes(saved.bytes))}</span>
       {#if saved.saved_at}<span>{t.lastSaved} <Time at={saved.saved_at} relative /></span>{/if}
       <span class="replicas">
-        {#if saved.copies < 2}<Badge tone="warn" title={t.oneReplicaHint}>{t.oneReplica}</Badge>
+        {#if saved.on_storage}{t.onStorage}
+        {:else if saved.copies < 2}<Badge tone="warn" title={t.oneReplicaHint}>{t.oneReplica}</Badge>
         {:else}{t.replicaCount(saved.copies)}{/if}
       </span>
     {/if}

@@ -46,7 +46,14 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
   async function killRank(name: string, rank: number): Promise<Task | undefined> {
     const task = (await experiment(name)).tasks.find((one) => one.rank === rank)
     const { docker } = hosts.machine(task?.node_name ?? '').engine
-    await docker.getContainer(`sdc-${task?.id}-${task?.attempt}`).kill()
+    // Killing the container would count as the loss of a node.
+    const { Processes } = (await docker.getContainer(`sdc-${task?.id}-${task?.attempt}`).top()) as {
+      Processes: string[][]
+    }
+    process.kill(
+      Number(Processes.findLast((columns) => columns.join(' ').includes('ddp.py'))?.[1]),
+      'SIGKILL',
+    )
     return task
   }
 

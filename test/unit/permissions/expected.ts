@@ -322,6 +322,8 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'storages.login': '401 401 403 404 404 +   404 +   403 403',
   'storages.check': '401 401 403 404 404 +   404 +   403 403',
   'downloads.create': '401 401 403 +   +   +   +   +   403 403',
+  'outputStorage.get': '401 401 403 403 403 403 403 +   403 403',
+  'outputStorage.set': '401 401 403 403 403 403 403 +   403 403',
   'volumeStorage.get': '401 401 +   +   +   +   +   +   403 403',
   'volumeStorage.set': '401 401 403 403 403 403 403 +   403 403',
   'shells.open': {

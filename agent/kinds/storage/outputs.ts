@@ -1,0 +1,60 @@
+import { type Actor, ProblemError } from '../../../contract/index.ts'
+import { locationOf } from '../../../contract/data/url.ts'
+import type { OutputLocation } from '../../../contract/kinds/storage.ts'
+import { authorize } from '../../api/access/authorize.ts'
+import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
+import { userOf } from '../../api/data/sandboxes.ts'
+import { findResource } from '../../api/resources.ts'
+import { outputsToMove, targetsOf } from '../../state/output-storage.ts'
+import { theCluster } from '../../state/state.ts'
+import { storageFor } from '../../state/storages.ts'
+
+/** Lets admins choose where the logs and outputs of ended workloads are stored. */
+export class OutputLocationService {
+  readonly #deps: ServiceDeps
+
+  constructor(deps: ServiceDeps) {
+    this.#deps = deps
+  }
+
+  async get(actor: Actor, consistency: Consistency): Promise<OutputLocation> {
+    authorize(actor, 'cluster:admin')
+    await awaitConsistency(this.#deps.cluster, consistency)
+    const state = this.#deps.cluster.state()
+    const active = targetsOf(state).find((one) => one.state === 'active')
+    if (!active) return { url: null, storage: null, user: null, pending: 0 }
+    const { url, storage, user } = active
+    return { url, storage, user, pending: [...outputsToMove(state)].length }
+  }
+
+  /** Throws ProblemError `source_failed` if the actor's credentials cannot write there. */
+  async set(
+    actor: Actor,
+    body: { url: string | null; storage?: string | undefined },
+  ): Promise<OutputLocation> {
+    const { cluster, outputStorage } = this.#deps
+    authorize(actor, 'cluster:admin')
+    await cluster.barrier()
+    const target = body.url === null ? null : this.#targetOf(actor, body.url, body.storage)
+    if (target) await outputStorage.prepare(target)
+    await cluster.propose({ type: 'outputs.storage', target }, actor)
+    return this.get(actor, 'strong')
+  }
+
+  #targetOf(actor: Actor, url: string, named: string | undefined) {
+    const [state, user, { type, key }] = [this.#deps.cluster.state(), userOf(actor), locationOf(url)]
+    if (type === 'http' || type === 'path')
+      throw new ProblemError('invalid_spec', `${url} is not on a storage.`, {
+        hint: 'Use an s3://, hdfs://, abfs:// or nfs:// URL.',
+      })
+    const { id, spec } = storageFor(
+      state,
+      user,
+      url,
+      named ? [findResource(actor, state, 'storage', named)] : [],
+    )
+    // Several clusters can share a directory, and each deletes only its own files.
+    const own = [key, state.cluster.get(theCluster)?.id].filter(Boolean).join('/')
+    return { url, storage: id, spec, key: own, user }
+  }
+}
