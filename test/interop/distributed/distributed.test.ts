@@ -10,7 +10,7 @@ import { Hosts } from '../training/hosts.ts'
 
 const install = (...packages: string[]) => (needs.engine.skip ? undefined : condaEnvironment(...packages))
 const pytorch = install('pytorch-cpu=2.14.1', 'tqdm=4')
-const tensorflow = install('tensorflow-cpu=2.19.1')
+const tensorflow = install('tensorflow-cpu=2.19.1', 'boto3')
 const openMpi5 = install('openmpi=5.0.11', 'mpi4py', 'numpy')
 const openMpi4 = install('openmpi=4.1.6', 'mpi4py', 'numpy')
 const prefixes = [pytorch, tensorflow, openMpi5, openMpi4]

@@ -45,7 +45,7 @@ export async function startS3(host: Host) {
     forcePathStyle: true,
     credentials: { accessKeyId: credentials.access_key, secretAccessKey: credentials.secret_key },
   })
-  for (const Bucket of ['data', 'private', 'public'])
+  for (const Bucket of ['data', 'private', 'public', 'bucket'])
     await daemons.ready(() => client.createBucket({ Bucket }))
   client.destroy()
   return { url, secureUrl: `https://${host.address}:8443`, ca, credentials, reader, stop: daemons.stop }
