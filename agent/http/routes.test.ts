@@ -18,6 +18,7 @@ import { releaseBundle } from '../api/testing/releases.ts'
 import { admin } from '../api/testing/world.ts'
 import { exampleBodies, exampleParams, putExamples } from '../kinds/testing/examples.ts'
 import { fetch2, serve, type Served } from './testing/served.ts'
+import { dataRoutes } from '../../contract/api/routes/data.ts'
 
 let served: Served
 let userToken: string
@@ -120,6 +121,8 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'models.import': { source: 'hf://org/repo', hub: 'https://hub.invalid' },
   'models.edit_version': { stage: 'Staging', tags: { gone: null } },
   'models.set_alias': { version: 1 },
+  'downloads.create': { code: { sync_mode: 'git', url: 'https://git.lab/a.git' } },
+  'storages.login': { user: 'ana' },
   'outputStorage.set': { url: null },
   'volumeStorage.set': { shared_path: null },
   'endpoints.edit': { max_replicas: 2 },
@@ -146,6 +149,8 @@ const queries: Partial<Record<RouteId, Record<string, unknown>>> = {
   'workspace.read': { path: 'a.ipynb' },
   'workspace.save': { path: 'a.ipynb' },
   'workspace.event_file': { path: 'a', experiment: 'a', task: 'b' },
+  'datasets.preview': { path: 'a.csv' },
+  'datasets.download': { path: 'a.csv' },
   'runs.download': { path: 'a.txt' },
   'runs.upload': { path: 'a.txt' },
 }
@@ -243,6 +248,13 @@ describe('every route of the table', () => {
     if (id === 'volumes.download' || id === 'volumes.delete_conflict') {
       // No task has used the example.
       expect(await codeOf(response)).toBe('conflict')
+      return
+    }
+    if (id in dataRoutes && !id.startsWith('outputStorage.') && id !== 'datasets.lineage') {
+      // These need Docker. See test/docker/data.test.ts.
+      expect(await problemOf(response)).toMatchObject({
+        message: expect.stringContaining('has no Docker') as string,
+      })
       return
     }
     if (id === 'models.import') {

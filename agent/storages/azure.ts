@@ -33,8 +33,10 @@ export function openAzure(connection: Connection): Driver {
     async *list(key) {
       const [container, path] = splitBucket(key)
       const file = path ? await blob(key).getProperties().catch(ignoreMissing) : undefined
-      if (file && !isDirectory(file.metadata))
-        return yield { key, bytes: file.contentLength ?? 0, version: unquoted(file.etag) }
+      if (file && !isDirectory(file.metadata)) {
+        yield { key, bytes: file.contentLength ?? 0, version: unquoted(file.etag) }
+        return
+      }
       const options = { includeMetadata: true, ...(path && { prefix: `${path}/` }) }
       for await (const item of service.getContainerClient(container).listBlobsFlat(options)) {
         if (isDirectory(item.metadata) || item.name.endsWith('/')) continue

@@ -31,8 +31,10 @@ export function openS3(connection: Connection): Driver {
       // The answer to HEAD has no error code. The listing below gives the reason for a refusal.
       const file = Key ? await client.headObject({ Bucket, Key }).catch(ignore(403, 404)) : undefined
       // Some servers answer HEAD for a directory.
-      if (file && !file.ContentType?.includes('directory'))
-        return yield { key, bytes: file.ContentLength ?? 0, version: file.ETag ?? '' }
+      if (file && !file.ContentType?.includes('directory')) {
+        yield { key, bytes: file.ContentLength ?? 0, version: file.ETag ?? '' }
+        return
+      }
       for await (const page of paginateListObjectsV2({ client }, { Bucket, Prefix: Key && `${Key}/` }))
         for (const { Key: path = '/', Size = 0, ETag = '' } of page.Contents ?? [])
           if (!path.endsWith('/')) yield { key: `${Bucket}/${path}`, bytes: Size, version: ETag }

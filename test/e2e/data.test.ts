@@ -21,7 +21,11 @@ const pixel =
   'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg=='
 const clicks = 'country,clicks\nde,3\nfr,\nde,4\n'
 const small = { CPU: '0.2', Memory: '256Mi' }
-const file = (name: string, content: string | Buffer) => ({ name, mimeType: '', buffer: Buffer.from(content) })
+const file = (name: string, content: string | Buffer) => ({
+  name,
+  mimeType: '',
+  buffer: Buffer.from(content),
+})
 
 describe('data in the console', allOf(needs.engine, needs.chromium, commands('git', 'micromamba')), () => {
   let root: string
@@ -70,7 +74,11 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     within.getByRole('button', { name, exact: true }).click()
   const follow = (name: string) => ui.main.getByRole('link', { name, exact: true }).first().click()
   const choose = (name: string, within = ui.dialog) => within.getByRole('radiogroup').getByText(name).click()
-  const cells = () => ui.main.getByRole('region', { name: /^Preview of/ }).locator('td').allInnerTexts()
+  const cells = () =>
+    ui.main
+      .getByRole('region', { name: /^Preview of/ })
+      .locator('td')
+      .allInnerTexts()
   const accessible = async () => {
     expect([...(await axe(visit.page, visit.page.url())), ...(await tooWide(visit.page))]).toEqual([])
     await shot() // SHOT
@@ -79,7 +87,10 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
   const shot = () => visit.page.screenshot({ path: `/tmp/console-shots/en-${++count}.png` }) // SHOT
   async function fill(values: Record<string, string>) {
     for (const [label, value] of Object.entries(values))
-      await ui.dialog.getByLabel(label, { exact: true }).and(visit.page.locator(':not([type=radio])')).fill(value)
+      await ui.dialog
+        .getByLabel(label, { exact: true })
+        .and(visit.page.locator(':not([type=radio])'))
+        .fill(value)
   }
   async function save(verb = 'Save') {
     await shot() // SHOT
@@ -179,7 +190,9 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
   })
 
   it('follows the lineage from a dataset to what was made from it, and back', async () => {
-    await lab.client().call('models.register', { params: { model: 'net' }, body: { from: { experiment: 'newer' } } })
+    await lab
+      .client()
+      .call('models.register', { params: { model: 'net' }, body: { from: { experiment: 'newer' } } })
     await visit.goto('/datasets?do=new')
     await choose('Experiment')
     await fill({ Name: 'clean', 'Experiment outputs': 'newer/a.csv' })

@@ -1,4 +1,3 @@
-import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { cacheKeyOf, hasCached } from '../../state/datasets.ts'
 import type { KindTable } from '../table.ts'
 
@@ -8,7 +7,7 @@ export const datasetTable: KindTable<'dataset'> = {
   status: {
     initial: () => ({}),
     view({ nodes }, { spec }) {
-      const key = cacheKeyOf(spec as SpecOf<'dataset'>)
+      const key = cacheKeyOf(spec)
       return {
         cached_on: [...nodes.values()]
           .filter((node) => hasCached(node, key))

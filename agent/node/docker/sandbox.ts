@@ -6,13 +6,7 @@ import type { Duplex } from 'node:stream'
 import { getCACertificates } from 'node:tls'
 import type Docker from 'dockerode'
 import { limits, ProblemError } from '../../../contract/index.ts'
-import {
-  contentName,
-  type Operation,
-  type OutputOf,
-  type ProgramLine,
-  workPath,
-} from '../../sandbox/protocol.ts'
+import { contentName, type Operation, type ProgramLine, workPath } from '../../sandbox/protocol.ts'
 import type { Sandbox, SandboxOptions, SandboxRequest } from '../../sandbox/sandbox.ts'
 import { shippedFiles } from '../../shipped-files.ts'
 import type { Space } from '../../store/store.ts'
@@ -88,7 +82,7 @@ export class DockerSandbox implements Sandbox {
       await options.prepare?.(content)
       const signal = AbortSignal.any([options.signal, low.signal])
       const output = await this.#runProgram(request, root, options.onBytes, signal)
-      return await options.take(output as OutputOf<O>, content)
+      return await options.take(output, content)
     } finally {
       clearInterval(watch)
       await removeTree(root)

@@ -89,12 +89,12 @@ async function environmentOf({ url, login }: Request): Promise<NodeJS.ProcessEnv
     GIT_SSH_COMMAND: `ssh -F /dev/null -i /tmp/key -o UserKnownHostsFile=/tmp/known_hosts -o ServerAliveInterval=20 -o ${options.join(' -o ')}`,
     GIT_CONFIG_COUNT: String(config.length),
     ...Object.fromEntries(
-      config.flatMap(([key, value], at) => [
+      config.flatMap(([key, value], at): [string, string | undefined][] => [
         [`GIT_CONFIG_KEY_${at}`, key],
         [`GIT_CONFIG_VALUE_${at}`, value],
       ]),
     ),
-  } as NodeJS.ProcessEnv
+  }
 }
 
 /** A small repository can check out as a billion files. */
