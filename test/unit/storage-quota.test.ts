@@ -81,8 +81,10 @@ describe('storage usage', () => {
 
   it('of other users is visible only to admins', async () => {
     finished('other', 'ben', 40)
-    expect((await cli('admin', 'storage', 'list')).stdout).toMatch(/USER.*\nben +40 B.*\nadmin.*\nana/)
-    expect((await cli('ana', 'storage', 'list')).stdout).toMatch(/USER.*\nana.*\n$/)
+    expect((await cli('admin', 'storage', 'usage', '--all')).stdout).toMatch(
+      /USER.*\nben +40 B.*\nadmin.*\nana/,
+    )
+    expect((await cli('ana', 'storage', 'usage', '--all')).stdout).toMatch(/USER.*\nana.*\n$/)
     expect(await cli('ana', 'storage', 'usage', 'ben')).toMatchObject({ code: 4 })
     expect(await cli('admin', 'storage', 'usage', 'nobody')).toMatchObject({ code: 3 })
   })

@@ -23,7 +23,7 @@ export async function secretsOf(attempt: Attempt, context: RunnerContext): Promi
   if ((!uses.length && storages.every(({ path }) => path)) || !secretFor) return undefined
   const { secrets: folder } = folders.of(task.id, task.attempt)
   await makeFolder(folder)
-  const env = await giveStorages(attempt, context, folder)
+  const env = storages.length ? await giveStorages(attempt, context, folder) : {}
   for (const { name, env: variable, file = fileOfSecret(name), ticket } of uses) {
     if (ticket) {
       await giveTicket(attempt, context, name)
