@@ -168,7 +168,7 @@ export const t = texts({
   tasksAfter: ['Next tasks', '下一组任务'],
   rankOfTask: [
     (rank: number, task: string) => `Rank ${rank} (${task})`,
-    (rank, task) => `Rank ${rank}（${task}）`,
+    (rank, task) => `${rank} 号 rank（${task}）`,
   ],
   allTasks: ['All tasks', '全部任务'],
   logFilter: ['Only lines that contain…', '仅显示包含以下内容的行…'],
