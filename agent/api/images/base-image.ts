@@ -32,7 +32,7 @@ type Entry =
   | { type: 'Text'; mode: number; text: string }
 
 const commands = `
-  sh bash env basename cat cp cut date dd df dirname du echo expr false find grep head hostname id kill ln ls md5sum
+  sh bash env basename cat chmod cp cut date dd df dirname du echo expr false find grep head hostname id kill ln ls md5sum
   mkdir mkfifo mktemp mv nproc printf ps pwd readlink rm rmdir sed seq sha256sum sleep sort stat stty
   sync tail tar tee test timeout touch tr true uname uniq wc whoami xargs yes
 `
