@@ -44,7 +44,10 @@ export async function execIn(container: Docker.Container, asked: ExecRequest): P
     ...(window ? { ConsoleSize: [window.rows, window.columns] } : {}),
   })
   const stream = await exec.start({ hijack: true, stdin: true, Tty })
+  let size = window
+  let hasInput = false
   const resize: Execution['resize'] = async ({ columns, rows }) => {
+    size = { columns, rows }
     // One that has just ended has no window.
     if (Tty) await exec.resize({ h: rows, w: columns }).catch(() => undefined)
   }
@@ -53,6 +56,9 @@ export async function execIn(container: Docker.Container, asked: ExecRequest): P
   return {
     output: Tty ? plainOutput(stream) : framedOutput(stream),
     write: async (bytes) => {
+      // The first resize races with the start of the command: readline reads the size and writes it back.
+      if (size && !hasInput) await resize(size)
+      hasInput = true
       if (!stream.writable || stream.write(bytes)) return
       await Promise.race([once(stream, 'drain'), once(stream, 'close')]).catch(() => undefined)
     },
