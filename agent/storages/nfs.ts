@@ -25,6 +25,7 @@ const isMissing = (error: unknown) => ['ENOENT', 'ENOTDIR'].includes(errorCode(e
 
 export function openNfs(connection: Connection): Driver {
   const share = new Share(connection)
+  const mode = connection.isPrivate ? 0o600 : 0o666
   return {
     explain: (error, key) =>
       isMissing(error)
@@ -48,7 +49,7 @@ export function openNfs(connection: Connection): Driver {
       share.inParent(key, true, async (file, parent) => {
         const partial = `${file}.${randomUUID()}.partial`
         try {
-          await pipeline(body, createWriteStream(partial, { flags: 'wx', flush: true }))
+          await pipeline(body, createWriteStream(partial, { flags: 'wx', flush: true, mode }))
           await rename(partial, file)
           await parent.sync()
         } finally {
@@ -126,7 +127,9 @@ class Share {
       for await (const { name, parentPath } of await opendir(
         await this.#inside(path.join(await this.root(), key), key),
       )) {
-        const real = await this.#inside(path.join(parentPath, name), key).catch(() => undefined)
+        const real = await this.#inside(path.join(parentPath, name), path.join(key, name)).catch(
+          () => undefined,
+        )
         const info = real === undefined ? undefined : await stat(real)
         if (info)
           yield info.isDirectory()
@@ -140,6 +143,8 @@ class Share {
 
   async #inside(file: string, key: string): Promise<string> {
     const [root, real] = [await this.root(), await realpath(file)]
+    if (this.#connection.isPrivate && real !== path.join(root, key))
+      throw this.failed(`has a symlink in the path ${key}`, 'Use a directory without symlinks.')
     if (path.join(real, '/').startsWith(path.join(root, '/'))) return real
     throw this.failed(
       `has a symlink at ${key} that leads outside the share`,

@@ -6,6 +6,8 @@ export interface Connection extends StorageSpec {
   /** The storage's ID, for messages. */
   readonly id: string
   readonly credentials: StorageCredentials
+  /** For NFS, which the agent uses with its own rights: symlinks are refused, and other users cannot read new files. */
+  readonly isPrivate?: boolean
 }
 
 export interface RemoteFile {

@@ -75,7 +75,7 @@ export class OutputStorage {
     const value = secret?.sealed && (await this.#unseal(secret.sealed, resourceContext(secret)))
     const anonymous = spec.type === 'hdfs' ? { user } : {}
     const credentials = value ? parseCredentials(value) : anonymous
-    const remote = await openRemote({ id: storage, ...spec, credentials })
+    const remote = await openRemote({ id: storage, ...spec, credentials, isPrivate: true })
     this.#clients.set(name, { version, remote })
     return remote
   }
