@@ -1,6 +1,6 @@
 // Decides which storage a URL means, and which of a user's secrets belongs to a server.
 import { type Actor, isWithin, mountRulesFor, permits, ProblemError } from '../../contract/index.ts'
-import { type DataLocation, isBelowUrl, locationOf } from '../../contract/data/url.ts'
+import { type DataLocation, locationOf, urlPrefix } from '../../contract/data/url.ts'
 import type { SpecOf } from '../../contract/kinds/index.ts'
 import { resourceOf, resourceRefs, resourceTarget } from './references.ts'
 import { policyOf } from './rules/policy.ts'
@@ -46,11 +46,19 @@ function implicit<K extends 'secret' | 'storage'>(
     .sort((a, b) => order(a) - order(b) || (a.id < b.id ? -1 : 1)) as ResourceRow<SpecOf<K>>[]
 }
 
-/** Returns the user's secrets whose `url` covers a URL, the longest match first. */
-const secretsFor = (state: Readable, user: string, url: string): SecretRow[] =>
-  implicit(state, user, 'secret')
-    .filter(({ spec }) => spec.url && isBelowUrl(url, spec.url))
-    .sort((a, b) => (b.spec.url?.length ?? 0) - (a.spec.url?.length ?? 0))
+/** Returns a function that finds the user's secrets whose `url` covers a URL, the longest path first. */
+function secretFinder(state: Readable, user: string): (url: string) => SecretRow[] {
+  const secrets = implicit(state, user, 'secret')
+    .flatMap((row) => {
+      const prefix = row.spec.url && urlPrefix(row.spec.url)
+      return prefix ? [{ row, prefix }] : []
+    })
+    .sort((a, b) => b.prefix.length - a.prefix.length)
+  return (url) => {
+    const wanted = urlPrefix(url)
+    return secrets.filter(({ prefix }) => wanted?.startsWith(prefix)).map(({ row }) => row)
+  }
+}
 
 const isForStorage = ({ spec }: SecretRow) => spec.kind === 'storage' || spec.kind === 'keytab'
 
@@ -61,11 +69,11 @@ export const credentialsFor = (
   url: string,
   forGuests = false,
 ): SecretRow | undefined =>
-  secretsFor(state, user, url).find((row) => isForStorage(row) && (row.team || !forGuests))
+  secretFinder(state, user)(url).find((row) => isForStorage(row) && (row.team || !forGuests))
 
 /** Returns the user's token or SSH key for a git or web URL. */
 export const loginFor = (state: Readable, user: string, url: string): SecretRow | undefined =>
-  secretsFor(state, user, url).find((row) => !isForStorage(row))
+  secretFinder(state, user)(url).find((row) => !isForStorage(row))
 
 /** Returns a storage that the user can still read. Throws ProblemError `not_found`. */
 export function readableStorage(state: Readable, user: string, id: string): StorageRow {
@@ -97,8 +105,8 @@ export function storageSecretsOf(
 export function holds({ id, spec }: StorageRow, { type, authority, key }: DataLocation): boolean {
   if (spec.type !== type) return false
   if (type === 'nfs') return id.endsWith(`/${authority}`)
-  const hosts = [spec.url, spec.filesystem ?? ''].map((url) => URL.parse(url)?.hostname)
-  if (type === 'hdfs') return !authority || hosts.includes(authority.replace(/:\d+$/, ''))
+  const isNameNode = (url = '') => URL.parse(url)?.hostname === authority.replace(/:\d+$/, '')
+  if (type === 'hdfs') return !authority || isNameNode(spec.url) || isNameNode(spec.filesystem)
   if (type === 'azure' && authority && authority !== azureAccount(spec.url)) return false
   return !spec.buckets?.length || spec.buckets.includes(key.split('/')[0] ?? '')
 }
@@ -110,22 +118,32 @@ export function azureAccount(url: string): string {
 }
 
 /**
- * Returns the storages that a URL can mean. Those in `named` come before all others, then those that list the bucket,
- * and then those that the user has logged in to.
+ * Returns the storages that each URL can mean. Those in `named` come before all others, then those that list the bucket,
+ * and then those that the user has logged in to. Any teammate can add a storage that lists a bucket, so theirs replaces
+ * the user's or an admin's only after the user has logged in to it.
  */
 export function storagesFor(
   state: Readable,
   user: string,
-  url: string,
+  urls: readonly string[],
   named: readonly StorageRow[] = [],
 ): StorageRow[] {
-  const location = locationOf(url)
-  const fitting = (rows: readonly StorageRow[]) => rows.filter((row) => holds(row, location))
+  const [storages, secretsFor] = [implicit(state, user, 'storage'), secretFinder(state, user)]
+  const logins = new Map(storages.map((row) => [row, secretsFor(row.spec.url).find(isForStorage)]))
+  const isTrusted = (row: StorageRow) =>
+    row.owner === user || state.users.get(row.owner)?.role === 'admin' || logins.get(row)?.owner === user
   const preferring = (rows: StorageRow[], test: (row: StorageRow) => unknown) =>
     rows.some(test) ? rows.filter(test) : rows
-  if (fitting(named).length) return fitting(named)
-  const listed = preferring(fitting(implicit(state, user, 'storage')), ({ spec }) => spec.buckets?.length)
-  return preferring(listed, ({ spec }) => credentialsFor(state, user, spec.url))
+  function best(rows: StorageRow[]) {
+    const listed = preferring(rows, ({ spec }) => spec.buckets?.length)
+    return preferring(listed, (row) => logins.get(row))
+  }
+  return urls.map(locationOf).flatMap((location) => {
+    const fits = (row: StorageRow) => holds(row, location)
+    if (named.some(fits)) return named.filter(fits)
+    const fitting = storages.filter(fits)
+    return [...new Set([...best(fitting), ...best(fitting.filter(isTrusted))])]
+  })
 }
 
 /** Like `storagesFor`, but throws ProblemError `invalid_spec` unless there is exactly one. */
@@ -135,7 +153,7 @@ export function storageFor(
   url: string,
   named?: readonly StorageRow[],
 ): StorageRow {
-  const [only, ...others] = storagesFor(state, user, url, named)
+  const [only, ...others] = storagesFor(state, user, [url], named)
   if (only && !others.length) return only
   if (only)
     throw new ProblemError(

@@ -85,10 +85,14 @@ export function isLocalHost(host: string): boolean {
   )
 }
 
-/** Whether `url` is on the server of `scope`, at or below its path. User names are ignored. */
+/** Returns the server and path of a URL in a form that can be compared by prefix. User names are ignored. */
+export function urlPrefix(text: string): string | undefined {
+  const url = serverUrl(text)
+  return url ? `${url.protocol}//${url.host}${url.pathname.replace(/(\.git)?\/?$/, '')}/` : undefined
+}
+
+/** Whether `url` is on the server of `scope`, at or below its path. */
 export function isBelowUrl(url: string, scope: string): boolean {
-  const [inner, outer] = [serverUrl(url), serverUrl(scope)]
-  if (!inner || !outer || inner.protocol !== outer.protocol || inner.host !== outer.host) return false
-  const directory = ({ pathname }: URL) => `${pathname.replace(/(\.git)?\/?$/, '')}/`
-  return directory(inner).startsWith(directory(outer))
+  const outer = urlPrefix(scope)
+  return !!outer && !!urlPrefix(url)?.startsWith(outer)
 }

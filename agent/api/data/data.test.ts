@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type Actor, parseSpec } from '../../../contract/index.ts'
 import type { InputOf } from '../../../contract/kinds/index.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
@@ -55,6 +55,33 @@ describe('storages', () => {
     )
     await addStorage(admin, 'b', { buckets: ['data'] })
     expect((await submit(ana, reading)).spec.storages).toEqual([{ storage: 'admin/b' }])
+  })
+
+  test("a teammate cannot take over a user's bucket or credentials", async () => {
+    world.addTeam('lab', { ana: 'member', ben: 'member' })
+    const teammate = { ...ben, teams: { lab: 'member' } } as const
+    const other = 'https://ben.lab.example'
+    await addStorage(admin, 'lake')
+    await addSecret(ana, 'own')
+    await addSecret(teammate, 'bait', { team: 'lab', url: `${url}/?longer` })
+    expect.soft(credentialsFor(world.log.state, 'ana', url)?.id).toBe('ana/own')
+    await addStorage(teammate, 'trap', { team: 'lab', url: other, buckets: ['data'] })
+    await addSecret(teammate, 'trap', { team: 'lab', url: other })
+    await expect(submit(ana, reading)).rejects.toThrow('matches ben/trap and admin/lake')
+    await addSecret(ana, 'login', { url: other })
+    expect((await submit(ana, reading)).spec.storages).toEqual([{ storage: 'ben/trap' }])
+  })
+
+  test('the work does not grow with the product of URLs, storages and secrets', async () => {
+    for (let at = 0; at < 20; at++) {
+      await addStorage(ben, `s${at}`)
+      await addSecret(ben, `s${at}`, { url: `${url}/${at}` })
+    }
+    const parse = vi.spyOn(URL, 'parse')
+    onTestFinished(() => parse.mockRestore())
+    const command = Array.from({ length: 20 }, (_, at) => `s3://b${at}`)
+    await expect(submit(ben, { command })).rejects.toThrow('only one s3 storage')
+    expect(parse.mock.calls.length).toBeLessThan(200)
   })
 
   test('credentials are not taken from other members, or used as a token', async () => {

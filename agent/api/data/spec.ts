@@ -95,7 +95,7 @@ function withMentioned(
   named: readonly StorageRow[],
   urls: readonly string[],
 ): StorageRow[] {
-  const mentioned = urls.flatMap((url) => storagesFor(state, user, url, named))
+  const mentioned = storagesFor(state, user, urls, named)
   const extra = mentioned.filter(({ spec }) => !named.some((row) => row.spec.type === spec.type))
   const all = [...new Map([...named, ...extra].map((row) => [row.id, row])).values()]
   for (const [type, rows] of Map.groupBy(all, ({ spec }) => spec.type))
