@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
 import { request as httpRequest } from 'node:http'
+import { Readable } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Problem } from '../../contract/index.ts'
-import { disposition } from './files.ts'
+import { disposition, sendFile } from './files.ts'
 import { fetch2, serve, type Served } from './testing/served.ts'
 
 let served: Served
@@ -26,6 +27,15 @@ const get = (path: string, headers: Record<string, string> = {}, method = 'GET')
   served.fetch(`${base}/${path}`, { method, headers: { ...bearer, ...headers } })
 
 describe('a download', () => {
+  it('is closed if its HTTP/2 client left while it was being opened', async () => {
+    const body = Readable.from(['x'])
+    const chain = (): object => reply
+    const reply = { raw: { stream: { destroyed: true } }, headers: chain, type: chain, send: chain }
+    const file = { name: 'x', type: 'text/plain', attachment: true, open: async () => body }
+    await sendFile({ headers: {} } as never, reply as never, file)
+    expect(body.destroyed).toBe(true)
+  })
+
   it('is the file, as an attachment that no browser runs', async () => {
     const response = await get('out/log.txt')
     expect(response.status).toBe(200)

@@ -1,3 +1,4 @@
+import type { Http2ServerResponse } from 'node:http2'
 import { Readable } from 'node:stream'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { parse as parseRange } from 'range-parser'
@@ -33,7 +34,7 @@ export async function sendFile(
     ...(etag ? { etag, 'cache-control': 'private, no-cache' } : {}),
   })
   if (etag && matches(request.headers['if-none-match'], etag)) return reply.status(304).send()
-  if (file.bytes === undefined) return reply.type(file.type).send(await file.open())
+  if (file.bytes === undefined) return sendBody(reply.type(file.type), await file.open())
   return sendPart(request, reply, file, file.bytes, etag)
 }
 
@@ -51,7 +52,14 @@ async function sendPart(
   reply.type(file.type).header('content-length', end - start + 1)
   // A stream even where there is nothing to send: for no payload Fastify would answer the length 0.
   const isEmpty = bytes === 0 || request.method === 'HEAD'
-  return reply.send(isEmpty ? Readable.from([]) : await file.open(range))
+  return sendBody(reply, isEmpty ? Readable.from([]) : await file.open(range))
+}
+
+/** Fastify does not close the body if an HTTP/2 client has already left. */
+function sendBody(reply: FastifyReply, body: Readable): unknown {
+  if (!(reply.raw as unknown as Partial<Http2ServerResponse>).stream?.destroyed) return reply.send(body)
+  body.destroy()
+  return reply.send()
 }
 
 /** The bit of range-parser's result code that marks a malformed header. */
