@@ -111,6 +111,9 @@ export const limits = {
   /** One download of code or of `localize_artifacts`, after extraction, and its files. */
   fetchBytes: 16 * 1024 * MiB,
   fetchFiles: 200_000,
+  /** One path in a download, and all of its paths and symlink targets together. */
+  fetchPathBytes: 2 * KiB,
+  fetchNameBytes: 32 * MiB,
   /** Downloads of code that one user runs on one agent, and likewise previews and connection tests. */
   fetchesPerUser: 2,
   /** A preview of a dataset: entries of a directory, rows and columns of a table, and bytes read from a file. */
@@ -118,6 +121,8 @@ export const limits = {
   previewRows: 100,
   previewColumns: 200,
   previewBytes: 32 * MiB,
+  /** Files from storages and host paths that one agent holds in memory while one user downloads them. */
+  previewBytesPerUser: 128 * MiB,
   /** Shells that one user has open on one node. */
   shellsPerUser: 32,
   /** Connections that one user has open with `submarine port-forward` through one agent. */

@@ -36,12 +36,13 @@ export class DownloadService {
   async fetch(actor: Actor, request: FetchRequest): Promise<FetchProgress> {
     authorize(actor, 'experiment:create')
     const progress = { bytes: 0 }
-    const run = (cancelled: AbortSignal) => {
+    const run = async (cancelled: AbortSignal) => {
+      using limit = timeLimit()
       const { storages = [], code, artifact = '' } = request
       const onBytes = (total: number) => (progress.bytes = total)
-      const signal = AbortSignal.any([cancelled, timeLimit()])
+      const signal = AbortSignal.any([cancelled, limit.signal])
       const download = { deps: this.#deps, actor, storages, signal, onBytes }
-      return code ? fetchCode(download, code) : localize(download, artifact).then((upload) => ({ upload }))
+      return code ? await fetchCode(download, code) : { upload: await localize(download, artifact) }
     }
     const [{ bytes }, code] = await this.#jobs.poll(
       hash('sha256', JSON.stringify([actorName(actor), request])),
@@ -63,11 +64,12 @@ export async function withDownloads(
   spec: WorkloadSpec,
 ): Promise<WorkloadSpec> {
   if (!spec.localize_artifacts && (!spec.code || spec.code.upload)) return spec
+  using limit = timeLimit()
   const download = {
     deps,
     actor,
     storages: spec.storages?.map(({ storage }) => storage) ?? [],
-    signal: timeLimit(),
+    signal: limit.signal,
   }
   const code = spec.code && (await fetchCode(download, spec.code))
   const localized = []
@@ -86,11 +88,11 @@ export async function isOwnTree({ cluster }: ServiceDeps, actor: Actor, sha256: 
   return !!cluster.state().blobs.get(sha256)?.tree && (await mayUseUpload(cluster, actor, sha256))
 }
 
-function timeLimit(): AbortSignal {
+function timeLimit(): Disposable & { signal: AbortSignal } {
   const limit = new AbortController()
   const problem = new ProblemError('source_failed', 'The download did not finish within 2 hours.')
-  setTimeout(() => limit.abort(problem), downloadMs).unref()
-  return limit.signal
+  const timer = setTimeout(() => limit.abort(problem), downloadMs).unref()
+  return { signal: limit.signal, [Symbol.dispose]: () => clearTimeout(timer) }
 }
 
 async function fetchCode(download: Download, code: Code): Promise<Code> {

@@ -2,7 +2,14 @@ import { createHash } from 'node:crypto'
 import { constants } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { Readable } from 'node:stream'
-import { type Actor, limits, ProblemError, type Tree, type TreeEntry } from '../../../contract/index.ts'
+import {
+  type Actor,
+  formatBytes,
+  limits,
+  ProblemError,
+  type Tree,
+  type TreeEntry,
+} from '../../../contract/index.ts'
 import { Packer, smallestBlob } from '../../../contract/trees/packer.ts'
 import { comparePaths, decodeName } from '../../../contract/trees/path.ts'
 import { checkTreeSize, manifestLines } from '../../../contract/trees/upload.ts'
@@ -47,12 +54,19 @@ export async function storeDirectory(
   { signal, mtime_us }: { signal: AbortSignal; mtime_us?: number },
 ): Promise<Tree> {
   const entries: TreeEntry[] = []
+  let [bytes, nameBytes] = [0, 0]
   for await (const entry of listTree(root, { signal, skipSpecial: true })) {
     const mode = entry.type === 'file' && !(entry.mode & 0o100) ? 0o644 : 0o755
-    if (entries.push({ ...entry, mode, mtime_us: mtime_us ?? entry.mtime_us }) > limits.fetchFiles)
-      throw new ProblemError('too_large', `The download has more than ${limits.fetchFiles} files.`, {
-        hint: 'Mount large data in a task as a dataset.',
-      })
+    entries.push({ ...entry, mode, mtime_us: mtime_us ?? entry.mtime_us })
+    // A hard link takes no space in an archive or on the disk, but each one is read.
+    bytes += entry.bytes
+    nameBytes += entry.path.length + (entry.target?.length ?? 0)
+    if (entries.length > limits.fetchFiles) throw tooLarge(`more than ${limits.fetchFiles} files`)
+    if (bytes > limits.fetchBytes) throw tooLarge(`more than ${formatBytes(limits.fetchBytes)}`)
+    if (nameBytes > limits.fetchNameBytes)
+      throw tooLarge(`more than ${formatBytes(limits.fetchNameBytes)} of paths`)
+    if (Buffer.byteLength(entry.path) > limits.fetchPathBytes)
+      throw tooLarge(`a path of more than ${limits.fetchPathBytes} bytes`, 'Shorten the path.')
   }
   return storeTree(deps, actor, entries, async function* ({ path }) {
     const file = await open(
@@ -62,6 +76,9 @@ export async function storeDirectory(
     yield* file.createReadStream({ signal, highWaterMark: 2 ** 20 })
   })
 }
+
+const tooLarge = (what: string, hint = 'Mount large data in a task as a dataset.') =>
+  new ProblemError('too_large', `The download has ${what}.`, { hint })
 
 async function* inPieces(
   chunks: AsyncIterable<Uint8Array>,

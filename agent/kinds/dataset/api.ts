@@ -38,6 +38,10 @@ const mostExperiments = 200
 export class DatasetService extends ResourceService<'dataset'> {
   readonly #deps: ServiceDeps
   readonly #copies = new UserSlots(1, 'copies of outputs in progress on one agent', 8)
+  readonly #buffered = new UserSlots(
+    limits.previewBytesPerUser,
+    'bytes of dataset downloads open on one agent',
+  )
 
   constructor(deps: ServiceDeps) {
     super(deps, 'dataset')
@@ -77,7 +81,11 @@ export class DatasetService extends ResourceService<'dataset'> {
     )
     return {
       ...{ name: nameOf(path), bytes: content.length, etag: hash('sha256', content) },
-      open: async (range) => Readable.from([range ? content.subarray(range.start, range.end + 1) : content]),
+      open: async (range) => {
+        const release = this.#buffered.take(actor, content.length)
+        const part = range ? content.subarray(range.start, range.end + 1) : content
+        return Readable.from(piecesOf(part)).once('close', release)
+      },
     }
   }
 
@@ -191,6 +199,12 @@ export class DatasetService extends ResourceService<'dataset'> {
       ),
     }
   }
+}
+
+/** Small pieces keep a stream open until its client has read them. They are copies, so the last does not retain the file. */
+function* piecesOf(content: Buffer): Generator<Buffer> {
+  const size = 64 * 1024
+  for (let at = 0; at < content.length; at += size) yield Buffer.from(content.subarray(at, at + size))
 }
 
 async function fileIn(view: TreeView, path: string): Promise<TreeEntry> {

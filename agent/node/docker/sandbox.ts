@@ -10,6 +10,7 @@ import { contentName, type Operation, type ProgramLine, workPath } from '../../s
 import type { Sandbox, SandboxOptions, SandboxRequest } from '../../sandbox/sandbox.ts'
 import { shippedFiles } from '../../shipped-files.ts'
 import type { Space } from '../../store/store.ts'
+import { checkInodes } from '../../store/trees/restore.ts'
 import { removeTree } from '../files.ts'
 import type { Bind } from '../runtime.ts'
 import type { DockerEngine } from './engine.ts'
@@ -67,15 +68,13 @@ export class DockerSandbox implements Sandbox {
 
   async run<O extends Operation, T>(request: SandboxRequest<O>, options: SandboxOptions<O, T>): Promise<T> {
     const { directory, space } = this.#options
-    space.check()
+    const checkDisk = () => checkInodes(directory).then(() => space.check())
     await this.#cleared
     await mkdir(directory, { recursive: true, mode: 0o700 })
+    await checkDisk()
     const root = await mkdtemp(path.join(directory, 'run-'))
     const low = new AbortController()
-    const watch = setInterval(
-      () => void Promise.try(() => space.check()).catch((error) => low.abort(error)),
-      250,
-    )
+    const watch = setInterval(() => void checkDisk().catch((error) => low.abort(error)), 250)
     try {
       await prepareDirectory(root, request.user.uid)
       const content = path.join(root, 'work', contentName)

@@ -19,3 +19,18 @@ test('an entry expires a day after the end of its last use', async () => {
   await cache.evict()
   expect(await readdir(root)).toEqual(['served'])
 })
+
+test('nothing is evicted for a dataset that is larger than the disk', async () => {
+  const data = await mkdtemp(path.join(tmpdir(), 'tree-cache-'))
+  onTestFinished(() => rm(data, { recursive: true }))
+  const root = path.join(data, 'trees')
+  await mkdir(path.join(root, 'dataset-a-1'), { recursive: true })
+  const check = (_?: number, bytes = 0) => {
+    if (bytes) throw new Error('Not enough disk space.')
+  }
+  const cache = new TreeCache(data, { all: async () => [] }, { check })
+  await cache.evict(2 ** 60)
+  expect(await readdir(root)).toEqual(['dataset-a-1'])
+  await cache.evict(1024)
+  expect(await readdir(root)).toEqual([])
+})

@@ -5,6 +5,7 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import type { TreeEntry } from '../../../contract/index.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
+import { measureDisk } from '../../store/space.ts'
 import type { Space } from '../../store/store.ts'
 import type { TreeView } from '../../store/trees/view.ts'
 import { absent, removeTree } from '../files.ts'
@@ -89,6 +90,8 @@ export class TreeCache {
 
   /** Deletes entries that have been unused for long, and others, oldest first, until `bytes` more fit on the disk. */
   async evict(bytes = 0): Promise<void> {
+    // Data that can never fit must not cost other users their cached datasets.
+    if (bytes && bytes > measureDisk(path.dirname(this.#root)).total) return
     if (bytes) await this.#evicting
     return (this.#evicting ??= this.#evict(bytes).finally(() => (this.#evicting = undefined)))
   }

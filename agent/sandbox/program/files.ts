@@ -109,8 +109,10 @@ export async function download(
 export async function list({ source, path: inside }: InputOf<'list'>): Promise<OutputOf<'list'>> {
   const { reader, key } = await openSource(source)
   const items: OutputOf<'list'>['items'] = []
+  let size = 0
   for await (const { name, type, bytes } of reader.children(below(key, inside))) {
-    if (items.length === limits.previewEntries) return { items, truncated: true }
+    size += JSON.stringify(below(inside, name)).length
+    if (items.length === limits.previewEntries || size > limits.pageBytes) return { items, truncated: true }
     items.push({ path: below(inside, name), type, bytes })
   }
   if (items.length) return { items, truncated: false }

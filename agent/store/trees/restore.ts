@@ -58,7 +58,7 @@ async function isWritten({ bytes, mtime_us }: TreeEntry, at: Buffer): Promise<bo
 }
 
 /** Empty files take no bytes, and the disk guard does not watch a task before it has started. */
-async function checkInodes(at: Buffer): Promise<void> {
+export async function checkInodes(at: Buffer | string): Promise<void> {
   const { files, ffree, blocks, bsize } = await statfs(at)
   if (ffree < files * Math.min(0.25, floorOf(blocks * bsize) / (blocks * bsize)))
     throw new ProblemError('disk_low', `Not enough disk space: only ${ffree} inodes are free.`)

@@ -1,0 +1,15 @@
+import { expect, test, vi } from 'vitest'
+import { limits } from '../../../contract/api/limits.ts'
+import { list } from './files.ts'
+
+vi.mock('./http.ts', () => {
+  const children = () =>
+    Array.from({ length: 500 }, () => ({ name: 'a'.repeat(60_000), type: 'file', bytes: 1 }))
+  return { openUrl: () => ({ key: '', reader: { children } }) }
+})
+
+test('a listing with very long names ends early', async () => {
+  const page = await list({ source: { url: 'https://data.lab.example' }, path: '' })
+  expect(JSON.stringify(page).length).toBeLessThan(limits.pageBytes)
+  expect(page.truncated).toBe(true)
+})
