@@ -3,9 +3,9 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { LoopbackNetwork } from '../store/testing/peers.ts'
 import { openEnvelope } from './crypto/envelope.ts'
 import { KeyRing } from './crypto/key-ring.ts'
-import { newClusterKey } from './crypto/seal.ts'
+import { newClusterKey, sha256Of } from './crypto/seal.ts'
 import { credentialsContext, Sealer } from './sealer.ts'
-import type { NodeRow } from '../state/state.ts'
+import { type NodeRow, theCluster } from '../state/state.ts'
 import { emptyState } from '../state/transaction.ts'
 
 const key = newClusterKey()
@@ -17,10 +17,10 @@ beforeEach(() => {
 afterEach(() => network.close())
 
 /** Members 1 and 2 vote and have the key, 3 learns. */
-async function sealers(): Promise<Sealer[]> {
+async function sealers(tables: object = {}): Promise<Sealer[]> {
   const ids = ['node-1', 'node-2', 'node-3']
   const row = (id: string, at: number) => [id, { id, member: at + 1 } as NodeRow] as const
-  const state = { ...emptyState, nodes: ImmutableMap(ids.map(row)) }
+  const state = { ...emptyState, ...tables, nodes: ImmutableMap(ids.map(row)) }
   const made: Sealer[] = []
   for (const [at, node] of ids.entries()) {
     const peers = await network.join(node)
@@ -64,4 +64,42 @@ it('nothing else is opened for others: not what is bound to another context, nor
   const sealed = (await voter?.seal('a key', 'ca-key:c-1')) ?? ''
   await expect(learner?.open(sealed, 'ca-key:c-1')).rejects.toThrow()
   await expect(learner?.open(sealed, context)).rejects.toThrow()
+})
+
+it('opens a user’s secret for a learner only with a token that may use it, or for the output storage', async () => {
+  const secret = (name: string) => ({
+    kind: 'secret',
+    id: `ana/${name}`,
+    version: 2,
+    owner: 'ana',
+    visibility: 'private',
+    shares: [],
+    past: [],
+    refs: [],
+    spec: { kind: 'storage', url: `https://${name}.lab` },
+  })
+  const valid = { user: 'ana', expires_at: '2999-01-01T00:00:00Z' }
+  const refused = {
+    admin: { ...valid, user: 'admin' },
+    expired: { ...valid, expires_at: '2000-01-01T00:00:00Z' },
+    scoped: { ...valid, scopes: ['experiment:read'] },
+    monitoring: { ...valid, only: 'monitoring' },
+  }
+  const [, , learner] = await sealers({
+    users: ImmutableMap({ ana: { role: 'member' }, admin: { role: 'admin' } }),
+    tokens: ImmutableMap(Object.entries({ valid, ...refused })).mapKeys((token) => sha256Of(token)),
+    resources: ImmutableMap(['lake', 'outputs'].map((name) => [`secret:ana/${name}`, secret(name)] as const)),
+    cluster: ImmutableMap({
+      [theCluster]: { output_targets: [{ user: 'ana', spec: secret('outputs').spec }] },
+    }),
+  })
+  const open = async (name: string, token?: string) => {
+    const bound = `resource:secret:ana/${name}`
+    return learner?.open(await learner.seal('a key', bound), bound, token)
+  }
+  expect(await open('lake@2', 'valid')).toBe('a key')
+  expect(await open('outputs@2')).toBe('a key')
+  await expect(open('lake@1', 'valid')).rejects.toMatchObject({ code: 'forbidden' })
+  for (const token of [undefined, sha256Of('valid'), ...Object.keys(refused)])
+    await expect(open('lake@2', token)).rejects.toMatchObject({ code: 'forbidden' })
 })

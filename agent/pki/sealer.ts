@@ -6,7 +6,7 @@ import { ask } from '../store/peer-io.ts'
 import { sealEnvelope } from './crypto/envelope.ts'
 import type { KeyRing } from './crypto/key-ring.ts'
 import { seal as sealText } from './crypto/seal.ts'
-import { openForTask, type TaskSecret } from '../state/secret-access.ts'
+import { mayOpenForPeer, openForTask, type TaskSecret } from '../state/secret-access.ts'
 
 export { credentialsContext, providerContext } from '../state/sealed.ts'
 
@@ -17,6 +17,7 @@ export const loginContext = (provider: string, kind: 'browser' | 'device'): stri
 const Asked = z.object({
   text: z.string().max(100_000),
   context: z.string().regex(/^(registry|identity-provider|login|resource):/),
+  token: z.string().optional(),
 })
 
 const AskedForTask = z.object({ task: z.string(), attempt: z.int(), id: z.string() })
@@ -51,9 +52,10 @@ export class Sealer {
         const mine = keys.current()
         if (!asked.success) throw new ProblemError('invalid_request', z.prettifyError(asked.error))
         if (!mine) throw new ProblemError('no_leader', 'This agent has no cluster key.')
-        // A task's secret is asked for by its task.
-        if (what === 'open' && asked.data.context.startsWith('resource:')) throw new ProblemError('forbidden')
-        const { text, context } = asked.data
+        const { text, context, token } = asked.data
+        const isUserSecret = what === 'open' && context.startsWith('resource:')
+        if (isUserSecret && !mayOpenForPeer(cluster.state(), context, token, Date.now()))
+          throw new ProblemError('forbidden')
         response.end(what === 'seal' ? seal(mine, text, context) : keys.open(text, context))
       })
   }
@@ -62,14 +64,15 @@ export class Sealer {
     return this.#here('seal', text, context)
   }
 
-  open(sealed: string, context: string): Promise<string> {
-    return this.#here('open', sealed, context)
+  /** For a user's secret, a node without the cluster key needs the `token` of the request that it serves. */
+  open(sealed: string, context: string, token?: string): Promise<string> {
+    return this.#here('open', sealed, context, token)
   }
 
-  async #here(what: 'seal' | 'open', text: string, context: string): Promise<string> {
+  async #here(what: 'seal' | 'open', text: string, context: string, token?: string): Promise<string> {
     const key = this.#keys.current()
     if (key) return what === 'seal' ? seal(key, text, context) : this.#keys.open(text, context)
-    return this.#byVoter(`/secrets/${what}`, { text, context })
+    return this.#byVoter(`/secrets/${what}`, { text, context, token })
   }
 
   /** Returns the decrypted secret of a task on this node, in base64. */

@@ -9,13 +9,15 @@ import {
   type SecretUse,
 } from '../../contract/index.ts'
 import type { KeyRing } from '../pki/crypto/key-ring.ts'
+import { sha256Of } from '../pki/crypto/seal.ts'
+import { targetsOf } from './output-storage.ts'
 import { userActorOf } from './user-ids.ts'
 import { kerberosOf } from './rules/kerberos.ts'
 import { resourceId } from '../../contract/kinds/define.ts'
 import { resourceOf } from './references.ts'
 import { resourceContext } from './sealed.ts'
 import type { State } from './state.ts'
-import { mayUse, type SecretRow, storageSecretsOf } from './storages.ts'
+import { credentialsFor, mayUse, type SecretRow, storageSecretsOf } from './storages.ts'
 
 type Readable = Pick<State, 'resources' | 'users' | 'teams' | 'kerberos'>
 
@@ -76,6 +78,26 @@ function faultOfTicket(
       message: `the realm ${realm} of ${principal} is not configured; an admin can add it with \`submarine kerberos set\``,
     },
   ]
+}
+
+/**
+ * Returns whether a voter may decrypt a secret for another node outside of a task. Every node needs the credentials for
+ * stored logs and outputs. Any other secret requires a valid token that may use it. `now` is in milliseconds.
+ */
+export function mayOpenForPeer(
+  state: State,
+  context: string,
+  token: string | undefined,
+  now: number,
+): boolean {
+  const row = resourceOf(state, 'secret', /^resource:secret:(.+)@\d+$/.exec(context)?.[1] ?? '')
+  if (!row || resourceContext(row) !== context) return false
+  if (targetsOf(state).some(({ user, spec }) => credentialsFor(state, user, spec.url)?.id === row.id))
+    return true
+  const login = token === undefined ? undefined : state.tokens.get(sha256Of(token))
+  if (!login || login.only || Date.parse(login.expires_at) <= now) return false
+  const user = userActorOf(state, login.user)
+  return user !== undefined && mayUse({ ...user, ...(login.scopes && { scopes: login.scopes }) }, row)
 }
 
 export interface TaskSecret {

@@ -12,7 +12,7 @@ import { proven, type Range } from './blobs.ts'
 import { streamOf } from './peer-io.ts'
 
 type Target = Omit<OutputTarget, 'state'>
-type Unseal = (sealed: string, context: string) => Promise<string>
+type Unseal = (sealed: string, context: string, token?: string) => Promise<string>
 
 /** Tells the target from an empty mount point of NFS. */
 const marker = 'README.txt'
@@ -31,9 +31,10 @@ export class OutputStorage {
     this.#unseal = unseal
   }
 
-  /** Creates the directory of a target, which also tests the permission to write. */
-  async prepare(target: Target): Promise<void> {
-    await (await this.#client(target)).write(`${target.key}/${marker}`, Readable.from([Buffer.from(readme)]))
+  /** Creates the directory of a target, which also tests the permission to write. `token` is that of the target's user. */
+  async prepare(target: Target, token?: string): Promise<void> {
+    const remote = await this.#client(target, token)
+    await remote.write(`${target.key}/${marker}`, Readable.from([Buffer.from(readme)]))
   }
 
   /** Returns a client, if this node sees the directory that `prepare` has created. */
@@ -67,12 +68,12 @@ export class OutputStorage {
     return { remote: await this.#client(target), key: `${target.key}/${task}/${sha256}` }
   }
 
-  async #client({ storage, spec, key, user }: Target): Promise<Remote> {
+  async #client({ storage, spec, key, user }: Target, token?: string): Promise<Remote> {
     const secret = credentialsFor(this.#cluster.state(), user, spec.url)
     const [name, version] = [`${spec.url} ${key}`, JSON.stringify([spec, user, secret?.sealed])]
     const known = this.#clients.get(name)
     if (known?.version === version) return known.remote
-    const value = secret?.sealed && (await this.#unseal(secret.sealed, resourceContext(secret)))
+    const value = secret?.sealed && (await this.#unseal(secret.sealed, resourceContext(secret), token))
     const anonymous = spec.type === 'hdfs' ? { user } : {}
     const credentials = value ? parseCredentials(value) : anonymous
     const remote = await openRemote({ id: storage, ...spec, credentials, isPrivate: true })

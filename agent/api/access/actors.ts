@@ -50,6 +50,12 @@ export function asOfNow(state: State, actor: Actor): Actor {
   return { ...rest, role: row.role, ...(teams ? { teams } : {}) }
 }
 
+/** The token is not a field of the actor, because actors are written to the Raft log. */
+const bearerTokens = new WeakMap<Actor, string>()
+
+/** Returns the token that `TokenReader` resolved to this very object. The token proves a user's request to other nodes. */
+export const bearerTokenOf = (actor: Actor): string | undefined => bearerTokens.get(actor)
+
 /** Resolves tokens to actors. A user token is valid until it expires, and a task token while its attempt runs. */
 export class TokenReader {
   readonly #now: () => number
@@ -70,7 +76,10 @@ export class TokenReader {
       const user = state.users.get(row.user)
       if (!user || user.disabled || Date.parse(row.expires_at) <= this.#now()) return undefined
       this.#used(sha256)
-      return row.only === 'monitoring' ? { kind: 'monitor' } : userActorOf(state, user, row, sha256)
+      if (row.only === 'monitoring') return { kind: 'monitor' }
+      const actor = userActorOf(state, user, row, sha256)
+      bearerTokens.set(actor, token)
+      return actor
     }
     const task = this.#task(state, sha256)
     return task && { kind: 'task', task: task.id, workload: task.workload, attempt: task.attempt }

@@ -3,6 +3,7 @@ import pLimit from 'p-limit'
 import { type Actor, limits, type ProblemBody, ProblemError } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { groupsOf } from '../../node/mounts/groups.ts'
+import type { Sealer } from '../../pki/sealer.ts'
 import type { InputOf, Operation, OutputOf } from '../../sandbox/protocol.ts'
 import type { Sandbox, SandboxOptions } from '../../sandbox/sandbox.ts'
 import type { SecretReader } from '../../sandbox/sources.ts'
@@ -11,6 +12,7 @@ import { resourceContext } from '../../state/sealed.ts'
 import { mayUse } from '../../state/storages.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { ask } from '../../store/peer-io.ts'
+import { bearerTokenOf } from '../access/actors.ts'
 import { UserSlots } from '../access/user-slots.ts'
 
 /** Operations that leave no files, so that any node can run them. */
@@ -30,18 +32,14 @@ export const userOf = (actor: Actor): string => (actor.kind === 'user' ? actor.n
 export class Sandboxes {
   readonly #cluster: Cluster
   readonly #local: Sandbox | undefined
-  readonly #open: (sealed: string, context: string) => Promise<string>
+  readonly #open: Sealer['open']
   readonly #downloads = new UserSlots(limits.fetchesPerUser, 'downloads in progress on one agent', 16)
   readonly #queries = new UserSlots(limits.fetchesPerUser, 'previews in progress on one agent', 16)
   /** Each sandbox may take 1 GiB that the scheduler does not know of. */
   readonly #running = { downloads: pLimit(6), queries: pLimit(4) }
 
   /** `local` is absent on a node without Docker. */
-  constructor(
-    cluster: Cluster,
-    local: Sandbox | undefined,
-    open: (sealed: string, context: string) => Promise<string>,
-  ) {
+  constructor(cluster: Cluster, local: Sandbox | undefined, open: Sealer['open']) {
     this.#cluster = cluster
     this.#local = local
     this.#open = open
@@ -67,7 +65,7 @@ export class Sandboxes {
         throw new ProblemError('forbidden', `Permission denied: you may not use the secret ${row.id}.`, {
           hint: 'Use a token that allows secret:use, or ask the owner to share the secret.',
         })
-      return Buffer.from(await this.#open(row.sealed, resourceContext(row)), 'base64')
+      return Buffer.from(await this.#open(row.sealed, resourceContext(row), bearerTokenOf(actor)), 'base64')
     }
     return { state: this.#cluster.state(), user: userOf(actor), open }
   }

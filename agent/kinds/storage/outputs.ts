@@ -1,6 +1,7 @@
 import { type Actor, ProblemError } from '../../../contract/index.ts'
 import { locationOf } from '../../../contract/data/url.ts'
 import type { OutputLocation } from '../../../contract/kinds/storage.ts'
+import { bearerTokenOf } from '../../api/access/actors.ts'
 import { authorize } from '../../api/access/authorize.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { userOf } from '../../api/data/sandboxes.ts'
@@ -36,7 +37,7 @@ export class OutputLocationService {
     authorize(actor, 'cluster:admin')
     await cluster.barrier()
     const target = body.url === null ? null : this.#targetOf(actor, body.url, body.storage)
-    if (target) await outputStorage.prepare(target)
+    if (target) await outputStorage.prepare(target, bearerTokenOf(actor))
     await cluster.propose({ type: 'outputs.storage', target }, actor)
     return this.get(actor, 'strong')
   }

@@ -55,7 +55,8 @@ describe('storages and datasets', allOf(needs.engine, commands('micromamba', 'ja
     postgres = await startPostgres(host)
     admin = new User(hosts.env)
     ana = await User.member(hosts, 'ana')
-    bob = await User.member(hosts, 'bob')
+    // This node is a learner, so it has no cluster key to decrypt credentials with.
+    bob = await User.member(hosts, 'bob', 'gpu-2')
     chmodSync(share, 0o755)
     const mounts = [conda, jars].map((path) => ({ path, for: ['*'] }))
     await admin.ok(
@@ -243,6 +244,7 @@ print(psycopg.connect().execute("SELECT current_user").fetchone())`
     expect(await bob.fails(run)).toMatch(/Failed to mount ana\/cached@1[^]*submarine storage login/)
     expect(await bob.fails(['dataset', 'files', 'ana/cached'])).toContain('submarine storage login')
     await loginS3(bob, s3.reader)
+    await bob.ok(['dataset', 'files', 'ana/cached'])
     expect(await bob.ok(run)).toContain('new\n')
   })
 
