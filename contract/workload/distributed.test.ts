@@ -13,6 +13,8 @@ function read(input: object): ExperimentSpec {
 it.each([
   [{ nodes: 2, command: 'torchrun train.py' }, 'distributed-pytorch', ['worker 2'], 'host'],
   [{ nodes: 1, command: 'torchrun train.py' }, 'distributed-pytorch', ['worker 1'], undefined],
+  [{ nodes: 1, command: 'torchrun --standalone train.py' }, 'distributed-pytorch', ['worker 1'], undefined],
+  [{ nodes: 10, command: 'torchrun --nnodes 10 train.py --standalone' }, 'distributed-pytorch', ['worker 10'], 'host'],
   [{ nodes: 3, command: ['/opt/mpi/bin/mpirun', 'a.out'] }, 'mpi', ['worker 3'], 'host'],
   [{ nodes: 2, command: 'cd etl && spark-submit etl.py' }, 'spark', ['driver 1', 'executor 2'], 'host'],
   [{ nodes: 2, type: 'script', command: 'mpirun a.out' }, 'script', ['worker 2'], undefined],
@@ -30,6 +32,8 @@ it.each([
 // prettier-ignore
 it.each([
   [{ nodes: 2 }, '/command', 'expected a command'],
+  [{ nodes: 2, command: ['torchrun', '--standalone', 'train.py'] }, '/command', 'remove --standalone'],
+  [{ type: 'distributed-pytorch', worker: { replicas: 2, command: 'torchrun --nnodes=1 a.py' } }, '/worker/command', 'remove --nnodes=1'],
   [{ type: 'spark' }, '/command', 'expected a command'],
   [{ nodes: 2, command: 'x', worker: {} }, '/nodes', 'cannot be combined with roles'],
   [{ nodes: 2, command: 'x', array: '1-3' }, '/array', 'not allowed for type distributed-pytorch'],
