@@ -1,5 +1,6 @@
 import path from 'node:path'
 import { type Command, Option } from 'commander'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import {
   type Dataset,
@@ -80,10 +81,23 @@ export const datasetCommand: KindCommand<'dataset'> = {
             description,
           }
           show(await connection.client.call('datasets.put', { params: { dataset }, body }), options)
+          if (options.url ?? options.hostPath) await warnIfUnreadable(tool.terminal, connection, dataset)
         }),
       )
     readVerbs(group, tool)
   },
+}
+
+/** This is not an error, because the data may arrive later, or be meant for users with other credentials. */
+async function warnIfUnreadable(terminal: Terminal, { client }: Connection, dataset: string): Promise<void> {
+  try {
+    await client.call('datasets.files', { params: { dataset } })
+  } catch (error) {
+    if (error instanceof ProblemError)
+      terminal.err(
+        `warning: The dataset was saved, but its files could not be listed. ${plain(error.message)}\nhint: ${plain(error.hint)}\n`,
+      )
+  }
 }
 
 async function locationField(

@@ -210,6 +210,8 @@ function* piecesOf(content: Buffer): Generator<Buffer> {
 async function fileIn(view: TreeView, path: string): Promise<TreeEntry> {
   const entry = await view.find(path)
   if (entry?.type !== 'file')
-    throw new ProblemError('not_found', `File ${path.slice(0, 200)} not found in the dataset.`)
+    throw new ProblemError('not_found', `File ${path.slice(0, 200)} not found in the dataset.`, {
+      hint: 'Specify one file, not a directory. List the files with `submarine dataset files NAME [DIRECTORY]`.',
+    })
   return entry
 }

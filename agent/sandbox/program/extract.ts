@@ -16,6 +16,13 @@ const most = { files: limits.fetchFiles, bytes: limits.fetchBytes }
 /** The agent watches the free disk space. */
 const space = { check: () => undefined }
 
+/** The first bytes of files that are often mistaken for a supported archive. */
+const otherFormats = [
+  [/^\xfd7zXZ/, 'xz compression is not supported'],
+  [/^BZh\d/, 'bzip2 compression is not supported'],
+  [/^\s*<(!doctype|html)/i, 'the server sent a web page, such as a login page, instead of an archive'],
+] as const
+
 /** Downloads and extracts a tar (plain, gzip or zstd) or zip file. Throws ProblemError. */
 export async function extract(
   { source, sha256: expected }: InputOf<'extract'>,
@@ -34,11 +41,15 @@ export async function extract(
     throw new ProblemError('source_failed', `The SHA-256 of ${source.url} is ${sha256}, not ${expected}.`, {
       hint: 'The archive has changed. If you trust it, update `sha256`.',
     })
+  const head = await headOf(file)
   try {
-    await ((await isZip(file)) ? unzip(file, content) : unpack(createReadStream(file), content, space, most))
+    await (head.startsWith('PK\x03\x04')
+      ? unzip(file, content)
+      : unpack(createReadStream(file), content, space, most))
   } catch (error) {
-    throw new ProblemError('source_failed', `Failed to extract ${source.url}: ${(error as Error).message}.`, {
-      hint: 'Use a tar, tar.gz, tar.zst or zip file whose paths and links stay inside it. For a git repository, set `sync_mode: git`.',
+    const cause = otherFormats.find(([start]) => start.test(head))?.[1] ?? (error as Error).message
+    throw new ProblemError('source_failed', `Failed to extract ${source.url}: ${cause}.`, {
+      hint: 'Use a tar, tar.gz, tar.zst or zip file whose paths and links stay inside it. For a git repository, use --git or `sync_mode: git`.',
     })
   }
   const [only, ...others] = (await readdir(content, { withFileTypes: true })).filter(
@@ -47,9 +58,9 @@ export async function extract(
   return { sha256, ...(only?.isDirectory() && !others.length && { directory: only.name }) }
 }
 
-async function isZip(file: string): Promise<boolean> {
+async function headOf(file: string): Promise<string> {
   await using handle = await open(file)
-  return (await handle.read(Buffer.alloc(4))).buffer.toString('latin1') === 'PK\x03\x04'
+  return (await handle.read(Buffer.alloc(64))).buffer.toString('latin1')
 }
 
 async function unzip(file: string, directory: string): Promise<void> {

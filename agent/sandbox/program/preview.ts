@@ -38,6 +38,10 @@ export async function preview({ source, path: name }: InputOf<'preview'>): Promi
       truncated: rows.length > limits.previewRows || names.length > limits.previewColumns,
     }
   } catch (error) {
+    if ((error as Error).message.includes('Invalid unicode'))
+      throw new ProblemError('source_failed', `Failed to read ${name} as a table: the file is not UTF-8.`, {
+        hint: 'To preview or query the file, convert it with `iconv -f ENCODING -t UTF-8`. Tasks can read it as it is.',
+      })
     const [cause] = (error as Error).message.replaceAll(file, name).split('\n')
     throw new ProblemError('source_failed', `Failed to read ${name} as a table: ${cause}`, {
       hint: 'Check that the name matches the format. A Parquet file with very large row groups can be read only with `submarine sql`.',
