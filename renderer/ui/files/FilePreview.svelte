@@ -109,6 +109,9 @@
     white-space: pre-wrap;
     overflow-wrap: anywhere;
   }
+  small {
+    display: block;
+  }
   small,
   td code {
     font-weight: 400;
