@@ -212,7 +212,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
   })
 
   it('runs an archive on two ranks, and filters the log by rank', async () => {
-    git.commit('tool.git', { 'rank.sh': 'echo "hello from $SUBMARINE_TASK_INDEX"' })
+    git.commit('tool.git', { 'rank.sh': 'echo "hello from $RANK"' })
     execFileSync('tar', ['-czf', 'files/tool.tgz', '-C', 'tool.git', 'rank.sh'], { cwd: git.root })
     await lab.client().call('policy.set', { body: { host_network: ['*'] } })
     await visit.goto('/experiments/new')
