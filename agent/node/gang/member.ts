@@ -81,7 +81,7 @@ export async function withGang(
       ...(hostfile !== undefined && { SUBMARINE_NODE: seen.node }),
     },
     processes,
-    peers: { hostname: self.name, hosts: members.map(({ name, address }) => `${name}:${address}`) },
+    peers: { hostname: self.name, hosts: members.flatMap(hostEntries) },
     asks: { ...launch.asks, devices: [...new Set([...(launch.asks.devices ?? []), ...devices])] },
     binds: [
       ...(launch.binds ?? []),
@@ -90,6 +90,12 @@ export async function withGang(
     onNotes: async (more) => launch.onNotes?.([...notes, ...more]),
   }
 }
+
+/** PyTorch looks up the names of its peers by IPv4-mapped addresses, and would wait for a DNS server that is down. */
+const hostEntries = ({ name, address }: Member): string[] => [
+  `${name}:${address}`,
+  ...(address.includes(':') ? [] : [`${name}-ipv6:::ffff:${address}`]),
+]
 
 /** Returns the gang in rank order. If a peer has lost its place, this waits until the cluster stops the attempt. */
 async function placedTasks(

@@ -38,7 +38,7 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
   async function succeeded(words: string[]): Promise<string> {
     const { code, stdout, stderr } = await runCli(words, { env: hosts.env, cwd: project })
     expect(code, stdout + stderr).toBe(0)
-    return stdout
+    return stdout + stderr
   }
   const experiment = (name: string) => hosts.json<Experiment>('experiment', 'get', name)
   const nodesOf = async (name: string) => (await experiment(name)).tasks.map((task) => task.node_name).sort()
@@ -77,6 +77,7 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
     for (const output of outputs) {
       const losses = [...output.matchAll(/epoch \d loss ([\d.]+)/g)].map(([, loss]) => Number(loss))
       expect(losses).toHaveLength(6)
+      expect(output).not.toContain('hostname of the client socket cannot be retrieved')
       expect(losses.at(-1)).toBeLessThan((losses[0] ?? 0) / 100)
       // The ranks start with different weights and data, so only a working all-reduce makes them agree.
       const weights = [...output.matchAll(/rank \d of 2 weights (\S+)/g)].map(([, sum]) => sum)
