@@ -21,6 +21,12 @@ export interface Controller {
 export interface Reconciled {
   /** Proposed in order. If one is refused, the others are still proposed, and the ID is retried with back-off. */
   readonly commands?: readonly Command[]
+  /**
+   * Slow work, such as a submission that fetches code. It runs after the commands, and does not delay other IDs. The ID
+   * is not reconciled while it runs, and is retried with back-off if it rejects. It may outlast the leadership, so `apply`
+   * must refuse what two leaders would otherwise do twice.
+   */
+  readonly effect?: () => Promise<void>
   /** When to reconcile the ID again even if nothing changes, as wall-clock milliseconds. */
   readonly runAt?: number
 }

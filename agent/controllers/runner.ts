@@ -25,6 +25,8 @@ export class ControllerRunner {
   readonly #options: RunnerOptions
   readonly #queue = new Map<string, Work>()
   readonly #timers = new Map<string, NodeJS.Timeout>()
+  /** The keys whose effect is running, and whether they were affected again meanwhile. */
+  readonly #effects = new Map<string, boolean>()
   readonly #unsubscribe: (() => void)[]
   #isActive = false
   #running: Promise<void> | undefined
@@ -75,6 +77,7 @@ export class ControllerRunner {
     const key = keyOf(work)
     clearTimeout(this.#timers.get(key))
     this.#timers.delete(key)
+    if (this.#effects.has(key)) return void this.#effects.set(key, true)
     this.#queue.set(key, work)
     this.#running ??= this.#run()
   }
@@ -93,20 +96,39 @@ export class ControllerRunner {
         const work = this.#queue.get(key)
         this.#queue.delete(key)
         if (!work || (isCurrent && (await this.#succeeds(this.#reconcile(work), work)))) continue
-        this.#addLater({ ...work, failures: work.failures + 1 }, firstRetryMs * 2 ** work.failures)
+        this.#retry(work)
       }
     } while (this.#queue.size)
     this.#running = undefined
   }
 
   async #reconcile(work: Work): Promise<void> {
-    const { commands = [], runAt } = work.controller.reconcile(
+    const { commands = [], effect, runAt } = work.controller.reconcile(
       this.#options.cluster.state(),
       work.id,
       Date.now(),
     )
     await this.#proposeAll(commands)
+    if (effect && this.#isActive) void this.#runEffect(work, effect, runAt)
+    else this.#addAt(work, runAt)
+  }
+
+  async #runEffect(work: Work, effect: () => Promise<void>, runAt: number | undefined): Promise<void> {
+    const key = keyOf(work)
+    this.#effects.set(key, this.#queue.delete(key))
+    const hasSucceeded = await this.#succeeds(Promise.resolve().then(effect), work)
+    const isAffected = this.#effects.get(key)
+    this.#effects.delete(key)
+    if (hasSucceeded) this.#addAt(work, isAffected ? 0 : runAt)
+    else this.#retry(work)
+  }
+
+  #addAt(work: Work, runAt: number | undefined): void {
     if (runAt !== undefined) this.#addLater({ ...work, failures: 0 }, Math.max(0, runAt - Date.now()))
+  }
+
+  #retry(work: Work): void {
+    this.#addLater({ ...work, failures: work.failures + 1 }, firstRetryMs * 2 ** work.failures)
   }
 
   /** Throws the first error after every command has been tried. */

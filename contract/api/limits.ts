@@ -44,7 +44,19 @@ export const limits = {
   treeBytes: 256 * 1024 * MiB,
   treeBlobs: 8192,
   /** Inputs of one experiment. */
-  inputs: 32,
+  inputs: 256,
+  /** The steps of a pipeline and the trials of a sweep. */
+  pipelineSteps: 256,
+  sweepTrials: 2000,
+  /** The children of one pipeline or sweep, including the steps that a retry has replaced. */
+  children: 2500,
+  /** Levels of templates, pipelines and sweeps within each other. */
+  nesting: 8,
+  /** The parameters of a template or a sweep. */
+  parameters: 64,
+  /** A template as JSON, and the search space of a sweep. */
+  templateBytes: 32 * KiB,
+  searchSpaceBytes: 4 * KiB,
   /** The storage quota of a user, unless an admin sets another. */
   defaultStorageBytes: 1024 ** 4,
   /** A spec as JSON, after the shared command and variables are copied into every role. */

@@ -1,0 +1,85 @@
+// A document is what users submit: a spec, a pipeline, a sweep or a call of a template.
+import { z } from 'zod'
+import { resourceOf, resourceParts } from '../grammar/resources.ts'
+
+export type Document = Record<string, unknown>
+
+export const isDocument = (value: unknown): value is Document =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+
+const isShallow = (value: unknown, levels: number): boolean =>
+  typeof value !== 'object' ||
+  value === null ||
+  (levels > 0 && Object.values(value).every((inner) => isShallow(inner, levels - 1)))
+
+/** A document whose fields are checked later. Its depth is bounded, so it is safe to walk recursively. */
+export const Document = z
+  .record(z.string(), z.unknown(), { error: 'expected the fields of an experiment spec' })
+  .refine((document) => isShallow(document, 24), 'expected at most 24 levels of nesting')
+
+/** Removes the `experiment:` wrapper of the design's documents. `prefix` is the JSON pointer of the content. */
+export function unwrap(input: Document): { document: Document; prefix: string } {
+  const { experiment, ...others } = input
+  return isDocument(experiment) && !Object.keys(others).length
+    ? { document: experiment, prefix: '/experiment' }
+    : { document: input, prefix: '' }
+}
+
+/** Returns what a document describes. `spec` is an experiment with tasks of its own, which `parseSpec` reads. */
+export function formOf(input: unknown): 'sweep' | 'template' | 'pipeline' | 'spec' {
+  const { type, sweep, template, steps } = isDocument(input) ? unwrap(input).document : ({} as Document)
+  if (sweep !== undefined || type === 'sweep') return 'sweep'
+  if (template !== undefined || type === 'template') return 'template'
+  return steps !== undefined || type === 'pipeline' ? 'pipeline' : 'spec'
+}
+
+/** Returns the digests of the uploads that a document names at any depth, without duplicates. */
+export function uploadsIn(value: unknown): string[] {
+  if (typeof value !== 'object' || value === null) return []
+  const found = Object.entries(value as Document).flatMap(([key, inner]) =>
+    key === 'upload' && typeof inner === 'string' && /^[0-9a-f]{64}$/.test(inner) ? inner : uploadsIn(inner),
+  )
+  return [...new Set(found)]
+}
+
+export const pickFields = (document: Document, fields: readonly string[]): Document =>
+  Object.fromEntries(Object.entries(document).filter(([field]) => fields.includes(field)))
+
+export const omitFields = (document: Document, fields: readonly string[]): Document =>
+  Object.fromEntries(Object.entries(document).filter(([field]) => !fields.includes(field)))
+
+const lists = 'tags inputs datasets models mounts volumes secrets storages localize_artifacts constraints'
+/** Setting a field removes these others from the base: its alias, or the packages that were meant for another image. */
+const replaced = new Map([
+  ['command', 'parameter'],
+  ['parameter', 'command'],
+  ['resources', 'resource_constraint'],
+  ['resource_constraint', 'resources'],
+  ['environment', 'kernel'],
+])
+
+/** Applies overrides to a document. Variables and resources are merged by key, and lists such as `mounts` are joined. */
+export function merge(base: Document, overrides: Document): Document {
+  const dropped = Object.keys(overrides).flatMap((field) => replaced.get(field) ?? [])
+  const merged = { ...omitFields(base, dropped), ...overrides }
+  for (const field of lists.split(' ')) {
+    const both: unknown[] = [overrides[field], base[field]]
+    // The overrides come first, so that an error has the index that the user sees.
+    if (both.every((one) => Array.isArray(one)))
+      merged[field] = [...new Map(both.flat().map((item: unknown) => [JSON.stringify(item), item])).values()]
+  }
+  if (isDocument(base.env) && isDocument(overrides.env)) merged.env = { ...base.env, ...overrides.env }
+  const [before, after] = [resourceEntries(base.resources), resourceEntries(overrides.resources)]
+  if (before && after) {
+    const changed = after.map(([key]) => resourceOf(key))
+    const unchanged = before.filter(([key]) => !changed.includes(resourceOf(key)))
+    merged.resources = Object.fromEntries([...unchanged, ...after])
+  }
+  return merged
+}
+
+function resourceEntries(resources: unknown): [string, unknown][] | undefined {
+  if (isDocument(resources)) return Object.entries(resources)
+  const read = typeof resources === 'string' ? resourceParts(resources) : undefined
+  return read && 'parts' in read ? read.parts : undefined
+}
