@@ -135,6 +135,7 @@ export const eventCodes = {
   'experiment.stopped': { subject: 'experiment', meaning: 'The experiment was stopped.' },
   'experiment.stop_requested': { subject: 'experiment', meaning: 'A stop was requested.' },
   'experiment.preempted': { subject: 'experiment', meaning: 'The experiment was preempted and is requeued.' },
+  'experiment.retried': { subject: 'experiment', meaning: 'The pipeline was resumed from the steps that did not succeed.' },
   'experiment.edited': { subject: 'experiment', meaning: 'Its description or tags were changed.' },
   'experiment.extended': { subject: 'experiment', meaning: 'Its time limit was extended.' },
   'experiment.shared': { subject: 'experiment', meaning: 'Its sharing was changed.' },

@@ -11,6 +11,7 @@ import { seconds } from '../workload/scheduling-input.ts'
 import { ExperimentSpec } from '../workload/spec.ts'
 import { runStates, workloadKinds } from '../workload/states.ts'
 import { line, Name, ResourceVersion, Sha256, text, Time } from '../grammar/text.ts'
+import { Progress } from '../flows/children.ts'
 
 const State = z.enum(runStates).meta({ id: 'State' })
 
@@ -295,6 +296,10 @@ export const ExperimentSummary = z
       .describe('Tags that were set after submission. See also spec.tags.'),
     spec: z.object(
       ExperimentSpec.pick({ type: true, tags: true, team: true, queue: true, priority: true }).shape,
+    ),
+    parent: z.string().optional().describe('ID of the pipeline or sweep that it belongs to.'),
+    progress: Progress.optional().describe(
+      'Set for a pipeline or a sweep, which has children instead of tasks.',
     ),
     command: z.string().optional().describe('The command of its first role, cut off after 200 characters.'),
     state: State,

@@ -46,7 +46,7 @@ import { queueRoutes } from './routes/queues.ts'
 import { shellRoutes } from './routes/shells.ts'
 import { monitoringRoutes } from './routes/monitoring.ts'
 import { consistency, flag, page, pageOf, type Route } from './route.ts'
-import { ExperimentInput } from '../workload/spec.ts'
+import { flowRoutes, Submission } from './routes/flows.ts'
 import { runStates } from '../workload/states.ts'
 import { metricSources } from '../workload/task-use.ts'
 import { fileRoutes } from './routes/files.ts'
@@ -84,9 +84,9 @@ export const routes = {
   ...nodeRoutes,
 
   'experiments.create': {
-    method: 'POST', path: '/experiments', summary: 'Submit an experiment', access: 'experiment:create', idempotent: true,
+    method: 'POST', path: '/experiments', summary: 'Submit an experiment, a pipeline or a sweep, or run a template', access: 'experiment:create', idempotent: true,
     query: z.object({ dry_run: flag }),
-    body: ExperimentInput, status: 201, reply: Experiment,
+    body: Submission, status: 201, reply: Experiment,
     problems: ['storage_quota_exceeded', 'invalid_spec', 'never_fits', 'rate_limited', 'too_large', 'idempotency_mismatch', 'disk_low', 'busy', 'outcome_unknown'],
   },
   'demo.run': {
@@ -95,7 +95,7 @@ export const routes = {
   },
   'experiments.list': {
     method: 'GET', path: '/experiments', summary: 'List experiment summaries, newest first. A page may be short; continue with its token', access: 'experiment:read',
-    query: z.object({ ...page, ...consistency, state: z.enum(runStates).optional(), active: flag.describe('Return only pending and running experiments.'), owner: z.string().max(63).optional(), name: z.string().max(63).optional(), search: z.string().max(200).optional().describe('Return only experiments whose name, ID, owner or tags contain every word.') }),
+    query: z.object({ ...page, ...consistency, state: z.enum(runStates).optional(), active: flag.describe('Return only pending and running experiments.'), top_level: flag.describe('Leave out the steps of pipelines and the trials of sweeps.'), owner: z.string().max(63).optional(), name: z.string().max(63).optional(), search: z.string().max(200).optional().describe('Return only experiments whose name, ID, owner or tags contain every word.') }),
     status: 200, reply: pageOf(ExperimentSummary), problems: [],
   },
   'experiments.get': { method: 'GET', path: '/experiments/{experiment}', summary: 'Get an experiment with its tasks', access: 'experiment:read', query: z.object(consistency), status: 200, reply: Experiment, problems: ['not_found'] },
@@ -156,6 +156,7 @@ export const routes = {
   ...notebookRoutes,
   ...modelRoutes,
   ...volumeRoutes,
+  ...flowRoutes,
   ...dataRoutes,
   ...endpointRoutes,
   ...upgradeRoutes,

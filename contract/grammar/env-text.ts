@@ -12,10 +12,12 @@ interface Scalar {
 }
 
 /** Preserves environment values as written. YAML would otherwise turn 3.10 into 3.1, and 0012 into 12. */
-export function keepEnvText(document: Parsed): void {
-  keepTexts(document.getIn(['env'], true))
-  const roles = document.getIn(['roles'], true)
-  for (const { key } of pairsOf(roles)) keepTexts(document.getIn(['roles', key, 'env'], true))
+export function keepEnvText(document: Parsed, path: readonly unknown[] = []): void {
+  const at = (...keys: unknown[]) => document.getIn([...path, ...keys], true)
+  keepTexts(at('env'))
+  for (const { key } of pairsOf(at('roles'))) keepTexts(at('roles', key, 'env'))
+  if (at('experiment')) keepEnvText(document, [...path, 'experiment'])
+  for (let step = 0; at('steps', step); step++) keepEnvText(document, [...path, 'steps', step])
 }
 
 function keepTexts(env: unknown): void {

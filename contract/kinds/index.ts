@@ -7,11 +7,13 @@ import { notebookKind } from './notebook.ts'
 import { projectKind } from './project.ts'
 import { secretKind } from './secret.ts'
 import { storageKind } from './storage.ts'
+import { templateKind } from './template.ts'
 import { volumeKind } from './volume.ts'
 
 /** Every kind of resource, by name. CONTRIBUTING.md shows how to add one. */
 export const kinds = {
   project: projectKind,
+  template: templateKind,
   notebook: notebookKind,
   dataset: datasetKind,
   model: modelKind,

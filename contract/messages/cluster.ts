@@ -4,6 +4,7 @@ import { data } from './data.ts'
 import { devices } from './devices.ts'
 import { endpoints } from './endpoints.ts'
 import { events } from './events.ts'
+import { flows } from './flows.ts'
 import { gangs } from './gangs.ts'
 import { kernels } from './kernels.ts'
 import { models } from './models.ts'
@@ -27,6 +28,7 @@ export const { message, render } = catalog({
   ...data,
   ...mounts,
   ...gangs,
+  ...flows,
   ...servers,
   ...warnings,
 })

@@ -9,7 +9,7 @@ import { dataToInput } from '../data/spec-fields.ts'
 type RoleSpec = ExperimentSpec['roles'][string]
 
 /**
- * Converts a stored spec back to input, for editing or resubmitting. `parseSpec` returns the same spec, except that
+ * Converts a stored spec with roles back to input, for editing or resubmitting. `parseSpec` returns the same spec, except that
  * image names are resolved again.
  */
 export function specToInput(spec: ExperimentSpec): ExperimentInput {
@@ -40,7 +40,7 @@ export function specToInput(spec: ExperimentSpec): ExperimentInput {
           spec.notebook ? { ...worker, command: [] } : spec.query ? { ...worker, image: undefined } : worker,
         )
       : {}),
-    ...(type === 'script' ? {} : { type }),
+    ...(type === 'script' ? {} : { type: type as ExperimentInput['type'] }),
     ...(tags.length ? { tags } : {}),
     ...(timeout_seconds === undefined ? {} : { timeout: secondsText(timeout_seconds) }),
     ...(grace_seconds === undefined ? {} : { grace: secondsText(grace_seconds) }),

@@ -39,6 +39,8 @@ import { fieldError, invalid } from '../messages/validation.ts'
 import { Code, CodeInput } from '../data/sources.ts'
 import { dataFields, dataFieldsOf, dataInput, faultsOfData } from '../data/spec-fields.ts'
 import { faultsOfSql, sandboxImage } from '../data/sql.ts'
+import { Sweep } from '../flows/sweep.ts'
+import { isDocument } from '../flows/document.ts'
 
 /** The experiment types in the requirements (E2). `adhoc` is an alias of `script`. */
 export const experimentTypes = [
@@ -52,7 +54,7 @@ export const experimentTypes = [
   'template',
   'pipeline',
 ] as const
-/** What this version runs; the others are refused by name. */
+/** The types that have tasks. `contract/flows/` reads the others. */
 const supportedTypes = ['script', 'notebook', 'sql', ...distributedTypes] as const
 
 const EnvName = line(256).regex(/^[A-Za-z_][A-Za-z0-9_]*$/, invalid('variable'))
@@ -153,7 +155,7 @@ const SpecInput = z.strictObject({
   name: Name.describe('Name of the experiment. It does not have to be unique.'),
   description: text(8000).optional().describe('Description of the experiment. You can edit it later.'),
   type: z
-    .enum(supportedTypes, { error: (issue) => typeError(issue.input) })
+    .enum(supportedTypes, { error: `expected one of: ${experimentTypes.join(', ')}` })
     .default('script')
     .describe('Type of experiment.'),
   environment: Environment.optional().describe(
@@ -213,12 +215,6 @@ const SpecInput = z.strictObject({
     ),
 })
 
-function typeError(input: unknown): string {
-  if (typeof input === 'string' && (experimentTypes as readonly string[]).includes(input))
-    return `type "${input}" is not supported by this version; supported: ${supportedTypes.join(', ')}`
-  return `expected one of: ${experimentTypes.join(', ')}`
-}
-
 const Role = z.strictObject({
   replicas: z.int(),
   environment: z
@@ -251,7 +247,8 @@ export const ExperimentSpec = z
   .strictObject({
     name: Name,
     description: z.string().optional(),
-    type: z.enum(supportedTypes),
+    type: z.enum([...supportedTypes, 'pipeline', 'sweep', 'register', 'deploy']),
+    sweep: Sweep.optional(),
     kernel: Kernel.optional(),
     code: Code.optional(),
     tags: z.array(z.string()),
@@ -464,12 +461,12 @@ function readDesignSpelling(input: unknown): DesignReading {
   const errors: FieldError[] = []
   let value: unknown = input
   let prefix = ''
-  if (isObject(value) && Object.keys(value).length === 1 && 'experiment' in value) {
+  if (isDocument(value) && Object.keys(value).length === 1 && 'experiment' in value) {
     value = value.experiment
     prefix = '/experiment'
     moved.set('', prefix)
   }
-  if (!isObject(value)) return { value, moved, errors }
+  if (!isDocument(value)) return { value, moved, errors }
   const spec: Record<string, unknown> = { ...value }
   const written = (at: string) => moved.get(at) ?? prefix + at
   const rename = (
@@ -492,7 +489,7 @@ function readDesignSpelling(input: unknown): DesignReading {
   const readRole = (object: Record<string, unknown>, at: string) => {
     rename(object, at, 'parameter', 'command')
     rename(object, at, 'resource_constraint', 'resources', (v) =>
-      isObject(v) && Object.keys(v).length === 1 && 'res' in v ? v.res : v,
+      isDocument(v) && Object.keys(v).length === 1 && 'res' in v ? v.res : v,
     )
   }
   readRole(spec, '')
@@ -502,20 +499,20 @@ function readDesignSpelling(input: unknown): DesignReading {
   // These roles are implied, so their errors belong to the top level.
   if (spec.nodes !== undefined && !spec.roles)
     moved.set('/roles/worker', prefix).set('/roles/worker/replicas', `${prefix}/nodes`)
-  if (spec.type === 'spark' && !(isObject(spec.roles) && spec.roles['driver']))
+  if (spec.type === 'spark' && !(isDocument(spec.roles) && spec.roles['driver']))
     moved.set('/roles/driver', prefix)
   for (const role of topLevelRoles)
     if (Object.hasOwn(spec, role)) {
-      if (isObject(spec.roles) && Object.hasOwn(spec.roles, role))
+      if (isDocument(spec.roles) && Object.hasOwn(spec.roles, role))
         errors.push({ pointer: `${prefix}/${role}`, message: `role "${role}" is also defined under roles` })
-      spec.roles = { ...(isObject(spec.roles) ? spec.roles : {}), [role]: spec[role] }
+      spec.roles = { ...(isDocument(spec.roles) ? spec.roles : {}), [role]: spec[role] }
       moved.set(`/roles/${role}`, `${prefix}/${role}`)
       delete spec[role]
     }
-  if (isObject(spec.roles)) {
+  if (isDocument(spec.roles)) {
     const roles = (spec.roles = { ...spec.roles })
     for (const [name, role] of Object.entries(roles))
-      if (isObject(role)) {
+      if (isDocument(role)) {
         const copy = (roles[name] = { ...role })
         readRole(copy, `/roles/${name}`)
       }
@@ -532,6 +529,3 @@ function original(at: string, moved: ReadonlyMap<string, string>): string {
   }
   return at
 }
-
-const isObject = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)

@@ -1,0 +1,90 @@
+// Checks the values that a user gives to a template.
+import type { FieldError } from '../api/problem-schema.ts'
+import { pointer } from '../api/problem.ts'
+import { nearest } from '../grammar/nearest.ts'
+import type { TemplateParameter } from '../kinds/template.ts'
+import { type Document, isDocument } from './document.ts'
+import { Scalar, type Value } from './placeholders.ts'
+
+/** Returns the declared type, or else that of the default. undefined accepts any value. */
+export function typeOf({ type, default: usual }: TemplateParameter): TemplateParameter['type'] {
+  if (type ?? usual === undefined) return type
+  return Array.isArray(usual) ? 'list' : (typeof usual as 'string' | 'number' | 'boolean')
+}
+
+const nouns = {
+  string: 'a string',
+  integer: 'a whole number',
+  number: 'a number',
+  boolean: 'true or false',
+  list: 'a list of strings or numbers',
+  data: 'a location such as dataset://NAME, or a list of locations',
+  any: 'a string, a number, true, false or a list',
+}
+
+/** Converts a value to a parameter's type. Every type can be given as text, as on a command line. */
+export function readValue(
+  parameter: TemplateParameter,
+  given: unknown,
+): { value: Value } | { error: string } {
+  const type = typeOf(parameter)
+  const value = convert(type, given)
+  const { choices } = parameter
+  const got = JSON.stringify(given).slice(0, 60)
+  if (value === undefined) return { error: `expected ${nouns[type ?? 'any']}, not ${got}` }
+  const allowed = new Set(choices?.map(String))
+  if (choices && ![value].flat().every((one) => allowed.has(String(one))))
+    return { error: `expected one of ${choices.join(', ').slice(0, 200)}, not ${got}` }
+  return { value }
+}
+
+function convert(type: TemplateParameter['type'], given: unknown): Value | undefined {
+  const takesList = type === 'list' || type === 'data' || type === undefined
+  if (Array.isArray(given)) return takesList ? Scalar.array().safeParse(given).data : undefined
+  const scalar = Scalar.safeParse(given).data
+  if (scalar === undefined || type === undefined) return scalar
+  const text = String(scalar)
+  if (takesList && text.startsWith('[')) return convert(type, parseJson(text))
+  if (type === 'list') return [scalar]
+  if (type === 'boolean') return /^(true|false)$/i.test(text) ? /^t/i.test(text) : undefined
+  if (type === 'string' || type === 'data') return text
+  const number = text.trim() ? Number(text) : NaN
+  return (type === 'integer' ? Number.isSafeInteger(number) : Number.isFinite(number)) ? number : undefined
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
+
+const leavesOf = (given: Document, path: readonly string[] = []): { path: string[]; value: unknown }[] =>
+  Object.entries(given).flatMap(([key, value]) =>
+    isDocument(value) ? leavesOf(value, [...path, key]) : { path: [...path, key], value },
+  )
+
+/** Returns a value for every parameter. `given` has nested or dotted names, and errors point below /parameters. */
+export function readValues(parameters: readonly TemplateParameter[], given: Document) {
+  const declared = new Map(parameters.map((one) => [one.name, one]))
+  const leaves = new Map(leavesOf(given).map((leaf) => [leaf.path.join('.'), leaf]))
+  const values = new Map<string, Value>()
+  const errors: FieldError[] = []
+  const pointerOf = (name: string) =>
+    pointer(['parameters', ...(leaves.get(name)?.path ?? [name])]).slice(0, 300)
+  const refuse = (name: string, message: string) => errors.push({ pointer: pointerOf(name), message })
+  for (const name of [...leaves.keys()].filter((one) => !declared.has(one)).slice(0, 20)) {
+    const meant = nearest(name, declared.keys())
+    const known = [...declared.keys()].join(', ').slice(0, 300) || 'none'
+    refuse(name, `unknown parameter; ${meant ? `did you mean ${meant}?` : `the template has: ${known}`}`)
+  }
+  for (const [name, parameter] of declared) {
+    const value = leaves.get(name)?.value ?? parameter.default
+    const read = value === undefined ? { value: null } : readValue(parameter, value)
+    if ('error' in read) refuse(name, read.error)
+    else if (parameter.required && ![read.value].flat().join('')) refuse(name, 'a value is required')
+    else values.set(name, read.value)
+  }
+  return { values, errors, pointerOf }
+}

@@ -1,0 +1,172 @@
+// Fills {{name}} in a parsed document. A value never becomes YAML or shell syntax.
+import { z } from 'zod'
+import { limits } from '../api/limits.ts'
+import type { FieldError } from '../api/problem-schema.ts'
+import { pointer } from '../api/problem.ts'
+import { nearest } from '../grammar/nearest.ts'
+import { type Document, isDocument } from './document.ts'
+
+export const Scalar = z.union([z.string(), z.number(), z.boolean()])
+export type Scalar = z.output<typeof Scalar>
+/** null stands for an optional parameter without a value. */
+export type Value = Scalar | Scalar[] | null
+
+export const ParameterName = z
+  .string({ error: 'expected a name' })
+  .max(100)
+  .regex(/^[A-Za-z][\w-]*(\.[\w-]+)*$/, 'expected a name such as lr or training.batch_size')
+
+const placeholders = /(\\?)\{\{ ?([A-Za-z][\w.-]{0,99}) ?\}\}/g
+const plainWord = /^[\w@%+:,./-]+$/
+const shell = /(^|\/)(ba|da|z|k|a)?sh$/
+/** In these constructs, the shell interprets the content of a variable, or does not expand it. */
+const evaluates = /\b(eval|let|ssh|xargs|(?<![.-])(ba|da|z|k|a)?sh(?! +[\w./]+\.sh))\b|\(\(|\[\[|\$\[|<</
+
+/** Returns a document in which text that looks like a placeholder is escaped, so that it can become a template. */
+export function escapePlaceholders<T>(value: T): T {
+  if (typeof value === 'string') return value.replace(placeholders, '\\$&') as T
+  if (Array.isArray(value)) return value.map(escapePlaceholders) as T
+  if (!isDocument(value) || value.sweep) return value
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, escapePlaceholders(one)])) as T
+}
+
+/**
+ * Replaces the placeholders in the strings of a document. A string that is one placeholder takes the value's type. null
+ * removes a list item, or a field that is one placeholder. A sweep within the document retains its own placeholders.
+ */
+export function fill(document: Document, values: ReadonlyMap<string, Value>) {
+  const filler = new Filler(values)
+  const filled = filler.fill(document, { path: [], inSweep: false, isScript: false }) as Document
+  return { document: filled, used: filler.used, errors: filler.errors }
+}
+
+interface Place {
+  readonly path: readonly (string | number)[]
+  readonly inSweep: boolean
+  readonly isScript: boolean
+  readonly entrypoint?: unknown
+}
+
+class Filler {
+  readonly used = new Set<string>()
+  readonly errors: FieldError[] = []
+  readonly #values: ReadonlyMap<string, Value>
+  #bytes = 0
+
+  constructor(values: ReadonlyMap<string, Value>) {
+    this.#values = values
+  }
+
+  fill(node: unknown, place: Place): unknown {
+    if (typeof node === 'string') return this.#text(node, place)
+    if (Array.isArray(node)) return this.#list(node, place)
+    if (!isDocument(node)) return node
+    const inherited = {
+      inSweep: place.inSweep || 'sweep' in node,
+      entrypoint: node.entrypoint ?? place.entrypoint,
+    }
+    const isSpec = !place.path.some((key) => key === 'parameters' || key === 'env')
+    const entries = Object.entries(node).map(([key, inner]) => {
+      const isScript = isSpec && (key === 'command' || key === 'parameter')
+      return [key, this.fill(inner, { ...inherited, path: [...place.path, key], isScript })] as const
+    })
+    return Object.fromEntries(entries.filter(([, inner]) => inner !== undefined))
+  }
+
+  #list(items: unknown[], place: Place): unknown[] {
+    const before = place.isScript ? [place.entrypoint ?? []].flat() : []
+    const script = scriptIndex([...before, ...items]) - before.length
+    return items.flatMap((item, at) => {
+      const filled = this.fill(item, { ...place, path: [...place.path, at], isScript: at === script })
+      if (typeof item !== 'string') return [filled]
+      const lacksValue = [...item.matchAll(placeholders)].some(
+        ([, , name = '']) => this.#values.get(name) === null,
+      )
+      return lacksValue && at !== script ? [] : [filled].flat().map(String)
+    })
+  }
+
+  #text(text: string, place: Place): unknown {
+    const script = place.isScript ? new Script(text) : undefined
+    let whole: Value | undefined
+    const filled = text.replace(placeholders, (match, escape: string, name: string, at: number) => {
+      if (escape) return place.inSweep ? match : match.slice(1)
+      const value = this.#valueOf(name, place)
+      if (value === undefined) return match
+      if (match === text) whole = value
+      const words = [value ?? []].flat().map(String)
+      if (!script || words.every((word) => plainWord.test(word))) return words.join(' ')
+      if (script.isEvaluated)
+        this.#refuse(
+          place,
+          `the value of ${name} cannot contain spaces or special characters, because this script may evaluate it; pass it in "env" instead`,
+        )
+      return words.map((word) => script.reference(word, at)).join(' ')
+    })
+    if (script) return script.assignments.join('') + filled
+    if (whole === undefined || (whole !== null && place.path.at(-2) === 'env')) return filled
+    return whole ?? undefined
+  }
+
+  #valueOf(name: string, place: Place): Value | undefined {
+    if (this.#bytes > limits.specBytes || this.errors.length >= 20) return undefined
+    const value = this.#values.get(name)
+    if (value !== undefined) {
+      this.used.add(name)
+      this.#bytes += JSON.stringify(value).length
+      if (this.#bytes > limits.specBytes) this.#refuse(place, 'the values are too large for a spec')
+    } else if (!place.inSweep) {
+      const meant = nearest(name, this.#values.keys())
+      const remedy = meant ? `did you mean {{${meant}}}?` : `declare it, or write \\{{${name}}} for this text`
+      this.#refuse(place, `unknown parameter {{${name}}}; ${remedy}`)
+    }
+    return value
+  }
+
+  #refuse({ path }: Place, message: string): void {
+    this.errors.push({ pointer: pointer(path), message })
+  }
+}
+
+/** Returns the index of the script in a command such as `bash -lc SCRIPT`, or -1. */
+function scriptIndex(words: readonly unknown[]): number {
+  const after = (start: number, pattern: RegExp) =>
+    words.findIndex((word, at) => at > start && typeof word === 'string' && pattern.test(word))
+  const program = after(-1, shell)
+  const option = program < 0 ? -1 : after(program, /^-(?=[a-z]*c)[a-z]+$/)
+  // The word after -o names a shell option.
+  return option < 0 ? -1 : after(option, /^(?![-+]|(pipefail|errexit|nounset|xtrace)$)/)
+}
+
+/**
+ * Passes values to a shell script through variables that are set at its start. The script's quotes only decide how a
+ * variable is written, so a mistake in reading them cannot turn a value into code.
+ */
+class Script {
+  readonly assignments: string[] = []
+  readonly isEvaluated: boolean
+  readonly #text: string
+  #read = 0
+  #quote = ''
+
+  constructor(text: string) {
+    this.#text = text
+    this.isEvaluated = evaluates.test(text)
+  }
+
+  /** Returns the text that expands to `word` at an offset. Offsets must not decrease. */
+  reference(word: string, at: number): string {
+    for (; this.#read < at; this.#read++) {
+      const char = this.#text.charAt(this.#read)
+      if (char === '\\' && this.#quote !== "'") this.#read++
+      else if (char === this.#quote) this.#quote = ''
+      else if (!this.#quote && `"'`.includes(char)) this.#quote = char
+      else if (!this.#quote && char === '#' && !this.#text.charAt(this.#read - 1).trim()) this.#quote = '\n'
+    }
+    // The length makes the names differ if a sweep fills the result of a template.
+    const name = `_value${this.#text.length}_${this.assignments.length}`
+    this.assignments.push(`${name}='${word.replaceAll("'", `'\\''`)}'; `)
+    if (this.#quote === '"') return `\${${name}}`
+    return this.#quote === "'" ? `'"$${name}"'` : `"$${name}"`
+  }
+}

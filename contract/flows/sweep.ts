@@ -1,0 +1,168 @@
+// The field `sweep`, which turns a spec or a call of a template into a hyperparameter search.
+import { z } from 'zod'
+import { limits } from '../api/limits.ts'
+import { line } from '../grammar/text.ts'
+import type { Invalid } from '../messages/validation.ts'
+import { parsedBy } from '../workload/scheduling-input.ts'
+import { Document } from './document.ts'
+import { ParameterName, Scalar } from './placeholders.ts'
+
+/** These algorithms are Optuna's samplers. They run as a child of the sweep. */
+export const optunaAlgorithms = ['tpe', 'cmaes', 'qmc'] as const
+export const sweepAlgorithms = ['random', 'grid', ...optunaAlgorithms] as const
+
+const Range = z.strictObject({
+  type: z.enum(['uniform', 'loguniform', 'int', 'logint']),
+  low: z.number().min(-1e15),
+  high: z.number().max(1e15),
+})
+/** The values of one parameter. Ranges include both ends. */
+export const Distribution = z.union([
+  Range,
+  z.strictObject({ type: z.literal('choice'), values: z.array(Scalar) }),
+])
+export type Distribution = z.output<typeof Distribution>
+
+const expected =
+  'expected uniform:LOW:HIGH, loguniform:LOW:HIGH, int:LOW:HIGH, logint:LOW:HIGH or choice:A,B,C'
+
+/** Parses text such as `loguniform:1e-5:1e-1`. A list is a choice. */
+export function parseDistribution(input: string | Scalar[]): Distribution | Invalid {
+  if (typeof input !== 'string') {
+    const isValid = input.length > 0 && !input.includes('') && new Set(input).size === input.length
+    return isValid ? { type: 'choice', values: input } : { error: 'expected one or more different values' }
+  }
+  const [type = '', ...parts] = input.split(':')
+  if (type === 'choice') return parseDistribution(parts.join(':').split(',').map(readChoice))
+  const [low, high] = parts.map((part) => (part.trim() ? Number(part) : NaN))
+  const range = Range.safeParse({ type, low, high }).data
+  if (!range || parts.length !== 2) return { error: expected }
+  if (range.low >= range.high) return { error: 'LOW must be less than HIGH' }
+  if (type.startsWith('log') && range.low <= 0) return { error: `${type} requires a LOW above 0` }
+  if (type.endsWith('int') && ![low, high].every(Number.isInteger))
+    return { error: `${type} requires whole numbers` }
+  return range
+}
+
+/** Text such as 3.10 or 007 stays text, because the command would otherwise get another spelling. */
+function readChoice(part: string): Scalar {
+  const text = part.trim()
+  const isNumber = String(Number(text)) === text || /^-?\d(\.\d+)?e-\d+$/.test(text)
+  return isNumber && Number.isFinite(Number(text)) ? Number(text) : text
+}
+
+/** Returns how many values a distribution has. */
+export function sizeOf(one: Distribution): number {
+  if (one.type === 'choice') return one.values.length
+  return one.type.endsWith('int') ? one.high - one.low + 1 : Infinity
+}
+
+const isTexts = (input: unknown): input is string[] =>
+  Array.isArray(input) && input.every((one) => typeof one === 'string')
+
+const Space = z.preprocess(
+  (input) =>
+    isTexts(input)
+      ? Object.fromEntries(input.map((one) => one.split(/=(.*)/s, 2) as [string, string]))
+      : input,
+  z
+    .record(
+      ParameterName,
+      parsedBy(
+        z.union([line(2000), z.array(z.union([line(500), z.number(), z.boolean()]))], { error: expected }),
+        parseDistribution,
+      ),
+      { error: 'expected the parameters to search, such as {lr: "loguniform:1e-5:1e-1"}' },
+    )
+    .refine((space) => Object.keys(space).length > 0, 'expected at least one parameter')
+    .refine((space) => JSON.stringify(space).length <= limits.searchSpaceBytes, 'expected at most 4 KiB'),
+)
+
+const EarlyStopping = z.strictObject({
+  min_step: z.int().min(1).default(1).describe('The first step at which trials are compared.'),
+  reduction_factor: z
+    .int()
+    .min(2)
+    .max(100)
+    .default(3)
+    .describe('One in this many trials passes each comparison.'),
+})
+const Metric = line(250).min(1, 'expected the name of a metric')
+
+/** The settings of a sweep, with defaults filled in. */
+export const Sweep = z
+  .object({
+    parameters: z.record(z.string(), Distribution),
+    objective: z.object({ metric: z.string(), goal: z.enum(['minimize', 'maximize']) }).optional(),
+    algorithm: z.enum(sweepAlgorithms),
+    trials: z.int(),
+    parallel: z.int(),
+    seed: z.int().optional(),
+    early_stopping: EarlyStopping.optional(),
+    max_gpu_hours: z.number().optional(),
+  })
+  .meta({ id: 'Sweep' })
+export type Sweep = z.output<typeof Sweep>
+
+export const usesOptuna = ({ algorithm }: Pick<Sweep, 'algorithm'>): boolean =>
+  optunaAlgorithms.some((one) => one === algorithm)
+
+export const SweepFields = z.strictObject({
+  parameters: Space.describe('The distribution of each parameter. The spec uses a parameter as {{name}}.'),
+  minimize: Metric.optional().describe("The metric whose last value is a trial's result."),
+  maximize: Metric.optional(),
+  algorithm: z.enum(sweepAlgorithms).default('random'),
+  trials: z.int().min(1).max(limits.sweepTrials).optional().describe('Default: 20, or the whole grid.'),
+  parallel: z.int().min(1).max(256).default(4).describe('Trials that are pending or running at a time.'),
+  seed: z
+    .int()
+    .min(0)
+    .max(2 ** 32 - 1)
+    .optional(),
+  early_stopping: z
+    .union([z.boolean(), EarlyStopping], { error: 'expected true or {min_step, reduction_factor}' })
+    .optional()
+    .describe('Stop poor trials with ASHA.'),
+  max_gpu_hours: z
+    .number()
+    .positive()
+    .optional()
+    .describe('The sweep ends when its trials have used this much.'),
+  sampler: Document.optional().describe('Spec fields for the task that runs Optuna, such as `environment`.'),
+})
+
+/** The field `sweep`, as users write it. */
+export const SweepInput = SweepFields.transform(
+  ({ minimize, maximize, early_stopping, sampler: _, ...given }, ctx): Sweep => {
+    const refuse = (message: string, ...path: string[]) =>
+      ctx.issues.push({ code: 'custom', message, path, input: given })
+    const metric = minimize ?? maximize
+    if (minimize && maximize) refuse('cannot be combined with "minimize"', 'maximize')
+    if (!metric && (early_stopping || usesOptuna(given)))
+      refuse(
+        `${early_stopping ? 'early stopping' : given.algorithm} requires a metric to minimize or maximize`,
+        'minimize',
+      )
+    let trials = given.trials ?? 20
+    if (given.algorithm === 'grid') {
+      const [continuous] = Object.entries(given.parameters).find(([, one]) => sizeOf(one) === Infinity) ?? []
+      const size = Object.values(given.parameters).reduce((all, one) => all * sizeOf(one), 1)
+      trials = Math.min(size, given.trials ?? size)
+      if (continuous) refuse('a grid requires choice:A,B,C or int:LOW:HIGH', 'parameters', continuous)
+      else if (trials > limits.sweepTrials)
+        refuse(`the grid has ${size} points; the limit is ${limits.sweepTrials} trials`, 'parameters')
+    }
+    return {
+      ...given,
+      trials,
+      ...(metric && { objective: { metric, goal: minimize ? 'minimize' : 'maximize' } }),
+      ...(early_stopping && {
+        early_stopping: early_stopping === true ? EarlyStopping.parse({}) : early_stopping,
+      }),
+    }
+  },
+)
+
+/** The parameters of one trial. */
+export const TrialValues = z.record(z.string(), Scalar)
+export type TrialValues = z.output<typeof TrialValues>
