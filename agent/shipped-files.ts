@@ -23,6 +23,8 @@ export const shippedFiles = {
   pythonSdk: here('../sdk/python'),
   /** Only a packaged agent has it. Otherwise builds use the micromamba on the host's PATH. */
   micromamba: here('../dist/micromamba'),
+  /** One directory for each built-in template. */
+  templates: here('../resources/templates'),
   /** The demo experiment and its data. */
   demo: here('../resources/demo'),
   /** The CLI that users install from the cluster, and the directory of its installers. */

@@ -23,6 +23,7 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'runs.create': 'training code calls it',
   'runs.log': 'training code calls it',
   'runs.upload': 'training code calls it',
+  'sweeps.sample': 'the sampler of a sweep calls it',
   'workspace.list': 'sessions call it',
   'workspace.read': 'sessions call it',
   'workspace.save': 'sessions call it',

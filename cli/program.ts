@@ -7,6 +7,7 @@ import { clusterVerbs, eventVerbs, nodeVerbs } from './verbs/cluster.ts'
 import { completionVerb } from './verbs/completion.ts'
 import { cpVerb } from './verbs/cp.ts'
 import { envVerb } from './verbs/env.ts'
+import { sweepVerb } from './verbs/flows.ts'
 import { kernelVerbs } from './verbs/kernel.ts'
 import { tensorBoardVerb } from './verbs/tensorboard.ts'
 import { portForwardVerb } from './verbs/port-forward.ts'
@@ -89,6 +90,7 @@ export function createProgram(tool: Tool, version: string): Command {
   envVerb(program, tool)
   program.commandsGroup('Workload commands:')
   runVerb(program, tool)
+  sweepVerb(program, tool)
   serveVerb(program, tool)
   sqlVerb(program, tool)
   shortcutVerbs(program, tool)

@@ -58,6 +58,12 @@ import { DatasetService } from '../kinds/dataset/api.ts'
 import { StorageLogins } from '../kinds/storage/api.ts'
 import { DownloadService } from './data/downloads.ts'
 import { OutputLocationService } from '../kinds/storage/outputs.ts'
+import type { Controller } from '../controllers/controller.ts'
+import { TemplateService } from '../kinds/template/api.ts'
+import { flowController } from './flows/controller.ts'
+import { PipelineDriver } from './flows/pipeline.ts'
+import { FlowService } from './flows/service.ts'
+import { sweepDriver } from './flows/sweep.ts'
 
 export type { Consistency, ServiceDeps } from './context.ts'
 
@@ -75,6 +81,9 @@ export interface Services {
   readonly nodes: NodeService
   readonly gateways: ReturnType<typeof createGateways>
   readonly experiments: ExperimentService
+  readonly flows: FlowService
+  readonly flowController: Controller
+  readonly templates: TemplateService
   readonly demo: DemoService
   readonly explanations: ExplanationService
   readonly events: EventService
@@ -129,10 +138,12 @@ export function createServices(deps: ServiceDeps): Services {
   const clients = new OidcClients(deps.now ?? Date.now)
   const [images, blobs, experiments] = [createImages(deps), createBlobs(deps), createExperiments(deps)]
   const endpoints = new EndpointService(deps)
+  const templates = new TemplateService(deps)
   const notebooks = new NotebookService(deps)
   const [datasets, downloads] = [new DatasetService(deps), new DownloadService(deps)]
   const specialized: Partial<Record<KindName, unknown>> = {
     endpoint: endpoints,
+    template: templates,
     notebook: notebooks,
     dataset: datasets,
   }
@@ -157,6 +168,12 @@ export function createServices(deps: ServiceDeps): Services {
     nodes: createNodes(deps),
     gateways: createGateways(deps),
     experiments,
+    flows: new FlowService(deps),
+    flowController: flowController(deps, {
+      pipeline: new PipelineDriver(deps, models, endpoints),
+      sweep: sweepDriver(deps),
+    }),
+    templates,
     demo: createDemo(deps, { images, blobs, experiments }),
     explanations: createExplanations(deps),
     events: createEvents(deps),

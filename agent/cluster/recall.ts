@@ -1,5 +1,6 @@
-import { type Actor, ProblemError } from '../../contract/index.ts'
+import { type Actor, limits, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from './cluster.ts'
+import { workloadRefs } from '../state/references.ts'
 
 const system: Actor = { kind: 'system' }
 const mostTries = 5
@@ -20,4 +21,13 @@ export async function recall(cluster: Cluster, id: string): Promise<void> {
       if (!again) throw error
     }
   }
+}
+
+/** Restores the archived descendants of a live pipeline or sweep, so that a change can reach all of them. */
+export async function recallChildren(cluster: Cluster, id: string): Promise<void> {
+  if (!cluster.state().workloads.get(id)?.flow) return
+  for (const { workload } of await cluster.archive().find('parent', id, limits.children))
+    await recall(cluster, workload.id)
+  for (const row of workloadRefs.find(cluster.state().workloads, `workload:${id}`))
+    await recallChildren(cluster, row.id)
 }

@@ -82,6 +82,7 @@ export async function start(
   started.add(new LivenessLog(cluster, log), (it) => it.stop())
   const controllers = [
     drainController,
+    services.flowController,
     volumeController,
     buildController,
     endpointController(loads),

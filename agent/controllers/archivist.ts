@@ -6,6 +6,7 @@ import { unusedUploads } from '../state/rules/blobs.ts'
 import { isNextDay } from '../state/rules/event-days.ts'
 import { bytesOfRow, keptFinished } from '../state/rules/limits.ts'
 import type { Archived, WorkloadRow, State } from '../state/state.ts'
+import { isInActiveFlow } from '../state/flows.ts'
 
 const system: Actor = { kind: 'system' }
 
@@ -116,8 +117,10 @@ export class Archivist {
 
 /** Returns the workloads to archive so that about `keep` finished tasks remain, the least recently used first. */
 export function surplus(state: State, keep: number): string[] {
-  const over = [...state.workloads.values()].filter((row) => isFinal(row.state) && !row.build)
-  let many = over.reduce((sum, { tasks }) => sum + tasks.length, 0)
+  const over = [...state.workloads.values()].filter(
+    (row) => isFinal(row.state) && !row.build && !isInActiveFlow(state, row),
+  )
+  let many = over.reduce((sum, { tasks }) => sum + (tasks.length || 1), 0)
   // A few at once: each command is an entry of the log.
   let bytes = over.reduce((sum, row) => sum + bytesOfRow(row), 0)
   if (many <= keep + atOnce && bytes <= keptFinished.bytes) return []
@@ -126,7 +129,7 @@ export function surplus(state: State, keep: number): string[] {
     if (many <= keep && bytes <= keptFinished.bytes) break
     if (!mayGo(state, row)) continue
     ids.push(row.id)
-    many -= row.tasks.length
+    many -= row.tasks.length || 1
     bytes -= bytesOfRow(row)
   }
   return ids

@@ -23,6 +23,7 @@ import { ifMatch, lastEventId } from './headers.ts'
 import { originOf, userHandlers } from './user-handlers.ts'
 import { endedCookie, loginCookie } from './login-cookie.ts'
 import type { Handlers } from './call.ts'
+import { flowHandlers } from './flow-handlers.ts'
 import { dataHandlers } from './data-handlers.ts'
 
 /** Returns a handler for every route. Each one calls a service. */
@@ -144,6 +145,7 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     ...runHandlers(services),
     ...notebookHandlers(services, gateway.sessions),
     ...volumeHandlers(services),
+    ...flowHandlers(services),
     ...dataHandlers(services),
     ...endpointHandlers(services),
     'environmentSettings.get': ({ actor, query }) => services.builds.settings(actor, query.consistency),

@@ -8,6 +8,7 @@ import { projectTable } from './project/state.ts'
 import { secretTable } from './secret/state.ts'
 import { storageTable } from './storage/state.ts'
 import type { KindTable } from './table.ts'
+import { templateTable } from './template/state.ts'
 import { volumeTable } from './volume/state.ts'
 
 /** The table definition of every kind. The compiler reports a kind that is missing. */
@@ -20,6 +21,7 @@ export const kindTables: { readonly [K in KindName]: KindTable<K> } = {
   project: projectTable,
   secret: secretTable,
   storage: storageTable,
+  template: templateTable,
   volume: volumeTable,
 }
 

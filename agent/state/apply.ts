@@ -9,6 +9,7 @@ import * as blobs from './rules/blobs.ts'
 import { recordCalls } from './rules/calls.ts'
 import * as clusterKey from './rules/cluster-key.ts'
 import { extend } from './rules/extension.ts'
+import * as flows from './rules/flows.ts'
 import { nextDay } from './rules/event-days.ts'
 import * as eviction from './rules/eviction.ts'
 import { awaitKernels } from './rules/kernel-use.ts'
@@ -101,6 +102,10 @@ const rules: Rules = {
   'workload.extend': extend,
   'workload.stop': workloads.stop,
   'workload.delete': workloads.remove,
+  'workload.retry': flows.retry,
+  'flow.update': flows.update,
+  'flow.record': flows.record,
+  'flow.suggest': flows.suggest,
   'workloads.archive': archive.archive,
   'workload.recall': archive.recall,
   'workload.wait': workloads.queue,

@@ -17,6 +17,7 @@ import type { AttemptCommand } from './commands/attempt.ts'
 import type { AuthorityCommand } from './commands/ca.ts'
 import type { AuditCommand } from './commands/audit.ts'
 import type { EndpointCommand } from './commands/endpoints.ts'
+import type { FlowCommand } from './commands/flows.ts'
 import type { IdentityCommand } from './commands/identity.ts'
 import type { KerberosCommand } from './commands/kerberos.ts'
 import type { KernelCommand } from './commands/kernels.ts'
@@ -33,7 +34,7 @@ import type { Idempotency, ResourceCommand, SelectEnvironment } from './commands
 import type { UpgradeCommand } from './commands/upgrade.ts'
 import type { ModelCommand } from './commands/models.ts'
 import type { VolumeCommand } from './commands/volumes.ts'
-import type { Archived, BlobRow, EventRow, StoredOutput, TableName } from './state.ts'
+import type { Archived, BlobRow, ChildOf, EventRow, FlowOf, StoredOutput, TableName } from './state.ts'
 import type { OutputStorageCommand } from './commands/output-storage.ts'
 
 /**
@@ -79,6 +80,8 @@ export type Command =
       kind: WorkloadKind
       id: string
       parent?: string
+      child?: ChildOf
+      flow?: FlowOf
       spec: WorkloadSpec
       owner: string
       idempotency?: Idempotency
@@ -101,6 +104,7 @@ export type Command =
   | TaskReport
   /** What one node observed of several attempts at about the same time. */
   | { type: 'task.reports'; reports: readonly TaskReport[] }
+  | FlowCommand
   | AttemptCommand
   | AuditCommand
   | AuthorityCommand

@@ -13,10 +13,13 @@ export const buildsOf = ({ roles }: WorkloadRow['spec']): string[] =>
 
 /** Indexes workloads by what they refer to. Resources count only while the workload is active. */
 export const workloadRefs = new TableIndex<WorkloadRow>(
-  ({ parent, replica, build, session, owner, state, spec }) => {
+  ({ parent, flow, child, replica, build, session, owner, state, spec }) => {
     const refs: string[] = []
     if (build) refs.push('kind:build', `build-key:${build.key}`)
     if (parent) refs.push(`workload:${parent}`)
+    if (child && !child.replaced) refs.push(`child:${parent}/${child.name}`)
+    if (flow && !isFinal(state)) refs.push('flow:active')
+    for (const sha256 of flow?.uploads ?? []) refs.push(`blob:${sha256}`)
     if (replica) refs.push(`endpoint:${replica.endpoint}`)
     if (spec.code?.upload) refs.push(`blob:${spec.code.upload}`)
     if (session) refs.push(isFinal(state) ? 'session:ended' : 'session:active')

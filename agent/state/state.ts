@@ -34,6 +34,7 @@ export type * from './rows/queues.ts'
 export type * from './rows/images.ts'
 export type * from './rows/volumes.ts'
 export type * from './rows/endpoints.ts'
+export type * from './rows/flows.ts'
 export type * from './rows/tracking.ts'
 
 /**

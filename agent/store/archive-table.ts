@@ -14,7 +14,7 @@ export const archiveOrder = ({ created_at, id }: Pick<WorkloadRow, 'created_at' 
   `${created_at} ${id}`
 
 /** The indexes of archived experiments. */
-export type Finder = 'id' | 'name' | 'code' | 'dataset'
+export type Finder = 'id' | 'name' | 'code' | 'dataset' | 'parent'
 const found = (by: Finder, value: string) => `i!${by}!${safe(value)}!`
 
 /** Stores archived experiments and their indexes in the state database. */
@@ -27,12 +27,14 @@ export class ArchiveTable {
 
   /** Yields the database rows for a change. An undefined value deletes the row. */
   *rowsOf({ record, kept }: ArchiveChange): Generator<[key: string, value: Buffer | undefined]> {
-    const { id, name, spec } = record.workload
+    const { id, name, spec, parent, flow } = record.workload
     const order = archiveOrder(record.workload)
     yield [records + order, kept ? encode(record) : undefined]
     const upload = spec.code?.upload
     const finders = [found('id', id), found('name', name), ...(upload ? [found('code', upload)] : [])]
     finders.push(...datasetsOf(spec).map((dataset) => found('dataset', dataset)))
+    finders.push(...(flow?.uploads ?? []).map((sha256) => found('code', sha256)))
+    if (parent) finders.push(found('parent', parent))
     for (const finder of finders) yield [finder + order, kept ? keyOnly : undefined]
   }
 

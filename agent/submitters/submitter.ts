@@ -1,4 +1,5 @@
 import type { Actor, ExperimentSpec } from '../../contract/index.ts'
+import type { ChildOf } from '../state/state.ts'
 
 /**
  * How an experiment reaches a compute cluster. `docker` (the built-in cluster) is the first; services know only this,
@@ -17,5 +18,7 @@ export interface Submission {
   readonly id: string
   readonly spec: ExperimentSpec
   readonly owner: string
+  readonly parent?: string
+  readonly child?: ChildOf
   readonly idempotency?: { readonly key: string; readonly request_sha256: string }
 }

@@ -8,6 +8,7 @@ import { notebookCommand } from './notebook.ts'
 import { projectCommand } from './project.ts'
 import { secretCommand } from './secret.ts'
 import { storageCommand } from './storage.ts'
+import { templateCommand } from './template.ts'
 import { volumeCommand } from './volume.ts'
 
 /** The command of every kind. The compiler reports a kind that is missing. */
@@ -20,5 +21,6 @@ export const kindCommands: { readonly [K in KindName]: KindCommand<K> } = {
   project: projectCommand,
   secret: secretCommand,
   storage: storageCommand,
+  template: templateCommand,
   volume: volumeCommand,
 }

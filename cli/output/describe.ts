@@ -153,7 +153,8 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ['created', e.created_at],
     ['started', e.started_at ?? '-'],
     ['finished', e.finished_at ?? '-'],
-    ['image', imagesOf(e.spec)],
+    e.tasks.length ? ['image', imagesOf(e.spec)] : ['type', e.spec.type],
+    ...(e.parent ? [['parent', e.parent] as [string, string]] : []),
     ...Object.values(e.spec.roles).flatMap(({ kernels = [] }) =>
       kernels.map(({ name, build }): [string, string] => ['kernel', `${name} (${build ?? 'in the image'})`]),
     ),
@@ -163,6 +164,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ['description', plain(e.description) || '-'],
     ['tags', plain(tagsOf(e).join(', ')) || '-'],
   ])
+  if (!e.tasks.length) return head
   const columns: Column<Task>[] = [
     { title: 'TASK', cell: taskName },
     { title: 'STATE', cell: (t) => stateOf(terminal, t) },

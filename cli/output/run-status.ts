@@ -116,7 +116,7 @@ export class RunStatus {
 /** Says how many files a finished experiment saved and how to download them. Empty if it never started. */
 export function savedOutputsText({ id, tasks, started_at }: Experiment): string {
   const total = (key: 'files' | 'bytes') => tasks.reduce((sum, task) => sum + (task.artifacts?.[key] ?? 0), 0)
-  if (total('files') === 0) return started_at ? 'No output files were saved.\n' : ''
+  if (total('files') === 0) return started_at && tasks.length ? 'No output files were saved.\n' : ''
   const saved = `${counted(total('files'), 'output file')} (${formatBytes(total('bytes'))})`
   return `Saved ${saved}. To download: submarine cp ${id}:. ${id}\n`
 }

@@ -9,6 +9,7 @@ import { SpecError, UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
 import { yamlFixes } from '../../contract/grammar/yaml-fix.ts'
+import { formOf } from '../../contract/flows/document.ts'
 
 const largest = 1024 ** 2
 
@@ -28,6 +29,8 @@ export async function readSpecFile(terminal: Terminal, file: string): Promise<Sp
       `${file === '-' ? 'stdin' : file} does not contain an experiment spec.`,
       'Expected lines of the form "field: value", such as "command: python train.py".',
     )
+  // Only the cluster can check templates, pipelines and sweeps.
+  if (formOf(spec.input) !== 'spec') return spec
   const parsed = parseSpec(spec.input)
   if ('errors' in parsed) throw spec.explain(parsed.errors)
   return spec

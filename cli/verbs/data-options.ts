@@ -10,6 +10,7 @@ import { plain } from '../output/table.ts'
 import { withFields } from '../pack/upload.ts'
 import type { Terminal } from '../terminal.ts'
 import { repeated } from './options.ts'
+import { pickFields, unwrap } from '../../contract/flows/document.ts'
 
 export interface DataOptions {
   git?: string
@@ -90,8 +91,10 @@ export async function withDownloads(
   client: Client,
   input: ExperimentInput,
 ): Promise<ExperimentInput> {
-  const parsed = parseSpec(input)
-  if ('errors' in parsed) return input
+  const files = pickFields(unwrap(input).document, ['code', 'localize_artifacts', 'storages'])
+  const parsed = parseSpec({ name: 'files', command: 'true', ...files })
+  // In a sweep, a URL can differ for each trial.
+  if ('errors' in parsed || JSON.stringify(files).includes('{{')) return input
   const { code, localize_artifacts } = parsed.spec
   const storages = parsed.spec.storages?.map(({ storage }) => storage)
   const fetched = code && !code.upload ? { code: await download(terminal, client, { code, storages }) } : {}

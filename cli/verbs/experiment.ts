@@ -2,7 +2,6 @@ import path from 'node:path'
 import { type Command, Option } from 'commander'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import type { Experiment } from '../../contract/api/objects.ts'
-import { specToInput } from '../../contract/workload/spec-to-input.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import { isFinal, type RunState, runStates } from '../../contract/workload/states.ts'
@@ -29,10 +28,12 @@ import { describeArguments } from './help.ts'
 import { durationOption, oneOf, sinceOption, tagOption, integerOption } from './options.ts'
 import { collect } from './pages.ts'
 import { psVerb } from './ps.ts'
-import { findExperiment, findRank, findTask } from './resolve.ts'
+import { documentOf, findExperiment, findRank, findTask } from './resolve.ts'
 import { rerunVerb } from './rerun.ts'
 import { shareVerb } from './share.ts'
 import { withDownloads } from './data-options.ts'
+import { childrenTable } from '../output/children.ts'
+import { flowVerbs } from './flows.ts'
 
 export function experimentVerbs(program: Command, tool: Tool): void {
   const experiment = program.command('experiment').description('Submit and manage experiments')
@@ -44,6 +45,7 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   shareVerb(experiment, tool)
   extendVerb(experiment, tool)
   rerunVerb(experiment, tool)
+  flowVerbs(experiment, tool)
   stopVerb(experiment, tool)
   deleteVerb(experiment, tool)
   inspectionVerbs(experiment, tool)
@@ -152,6 +154,7 @@ function listVerbs(experiment: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const { state, owner, name, search } = options
         const filter = {
+          ...(!name && !search && { top_level: '1' as const }),
           ...(state && { state }),
           ...(owner && { owner }),
           ...(name && { name }),
@@ -171,13 +174,26 @@ function listVerbs(experiment: Command, tool: Tool): void {
     (id: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const found = await findExperiment(client, id, consistencyOf(options))
-        print(terminal, options.output, found, () => experimentDetails(terminal, found))
+        const children =
+          found.progress &&
+          (await client.call('experiments.children', {
+            params: { experiment: found.id },
+            query: consistencyOf(options),
+          }))
+        print(
+          terminal,
+          options.output,
+          found,
+          () =>
+            experimentDetails(terminal, found) +
+            (children ? `\n${childrenTable(found, children.items)}` : ''),
+        )
       }),
   )
   readVerb(experiment, 'spec <id>', "Print an experiment's spec, for use with `submit -f`").action(
     (id: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
-        const spec = specToInput((await findExperiment(client, id, consistencyOf(options))).spec)
+        const spec = await documentOf(client, await findExperiment(client, id, consistencyOf(options)))
         print(terminal, options.output === 'table' ? 'yaml' : options.output, spec, () => '')
       }),
   )
@@ -205,7 +221,7 @@ function logsVerb(experiment: Command, tool: Tool): void {
       '',
     )
     // An empty log alone does not tell that a task waits, or could not start.
-    if (lines > 0) return
+    if (lines > 0 || found.progress) return
     const now = await findExperiment(connection.client, found.id)
     if (now.reason) tool.terminal.err(`No log lines. ${stateLine(now)}\n`)
   }

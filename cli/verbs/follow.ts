@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import type { Experiment } from '../../contract/api/objects.ts'
@@ -12,6 +13,8 @@ import { type Format, printItem } from '../output/print.ts'
 import { RunStatus, savedOutputsText } from '../output/run-status.ts'
 import { askText } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
+import { isFinal } from '../../contract/workload/states.ts'
+import { childLine, nextSteps } from '../output/children.ts'
 
 /**
  * Prints log lines to the stream they came from, prefixed with the task if there are several. Returns their
@@ -19,12 +22,14 @@ import type { Terminal } from '../terminal.ts'
  */
 export async function printLogs(
   terminal: Terminal,
-  { client }: Connection,
+  connection: Connection,
   experiment: Experiment,
   query: LogQuery,
   format: Format = 'table',
   signal?: AbortSignal,
 ): Promise<number> {
+  if (experiment.progress) return printChildren(terminal, connection, experiment, { query, format, signal })
+  const { client } = connection
   const names = new Map(experiment.tasks.map((t) => [t.id, taskName(t)]))
   const prefix = (task: string) =>
     names.size > 1 && query.task === undefined ? terminal.paint('dim', `[${names.get(task) ?? task}] `) : ''
@@ -41,6 +46,40 @@ export async function printLogs(
     printer.close()
   }
   return items + printer.lines
+}
+
+/** Prints the changes of a pipeline's steps or a sweep's trials, and the logs of the steps, one step at a time. */
+async function printChildren(
+  terminal: Terminal,
+  connection: Connection,
+  { id, spec }: Experiment,
+  {
+    query,
+    format,
+    signal,
+    showLog = true,
+  }: { query: LogQuery; format?: Format; signal: AbortSignal | undefined; showLog?: boolean },
+): Promise<number> {
+  const { client } = connection
+  const request = (experiment: string) => ({ params: { experiment }, ...(signal && { signal }) })
+  const [shown, printed] = [new Map<string, string>(), new Set<string>()]
+  for (let lines = 0; ; await sleep(1000, undefined, { signal })) {
+    const flow = await client.call('experiments.get', request(id))
+    const { items } = await client.call('experiments.children', request(id))
+    for (const child of items) {
+      const status = `${child.state} ${child.reason?.code} ${child.value}`
+      if (!child.id || child.state === 'Accepted' || shown.get(child.id) === status) continue
+      shown.set(child.id, status)
+      terminal.err(childLine(flow, child))
+      if (!showLog || spec.sweep || !child.started_at || printed.has(child.id)) continue
+      printed.add(child.id)
+      const step = await client.call('experiments.get', request(child.id))
+      if (step.tasks.length || step.progress)
+        lines += await printLogs(terminal, connection, step, query, format, signal)
+    }
+    if (isFinal(flow.state)) terminal.err(nextSteps(flow, items))
+    if (isFinal(flow.state) || !query.follow) return lines
+  }
 }
 
 /**
@@ -63,7 +102,13 @@ export async function followToEnd(
   if (showLog) followBuilds(status.terminal, connection, experiment, over.signal).catch(() => undefined)
   const following = Promise.all([
     pollExperiment(client, id, status.show, over.signal),
-    showLog && printLogs(status.terminal, connection, experiment, { follow: true }, 'table', over.signal),
+    experiment.progress
+      ? printChildren(status.terminal, connection, experiment, {
+          query: { follow: true },
+          signal: over.signal,
+          showLog,
+        })
+      : showLog && printLogs(status.terminal, connection, experiment, { follow: true }, 'table', over.signal),
   ])
   // Following continues while the user is asked, so that no log line is lost.
   const untilEnd = async (signal: AbortSignal) => {

@@ -32,7 +32,12 @@ export function psVerb(program: Command, tool: Tool): void {
         // A token from the environment may belong to another user than the saved login.
         const owner =
           (terminal.env.SUBMARINE_TOKEN ? undefined : user) ?? (await client.call('me.get', {})).name
-        const filter = { owner, active: options.all ? '0' : '1', ...consistencyOf(options) } as const
+        const filter = {
+          owner,
+          active: options.all ? '0' : '1',
+          top_level: options.all ? '1' : '0',
+          ...consistencyOf(options),
+        } as const
         const page = await collect(
           (query) => client.call('experiments.list', { query: { ...query, ...filter } }),
           options.limit ?? (options.all ? 100 : Infinity),

@@ -4,7 +4,7 @@ import { specToInput } from '../../contract/workload/spec-to-input.ts'
 import { isFinal } from '../../contract/workload/states.ts'
 import { UsageError } from '../failure.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
-import { findExperiment } from './resolve.ts'
+import { documentOf, findExperiment } from './resolve.ts'
 import { follow } from './run.ts'
 import { withDownloads } from './data-options.ts'
 
@@ -16,7 +16,9 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
     .action((id: string, options: CommonOptions & { failed?: boolean; wait?: boolean }) =>
       connected(tool, options, async (connection) => {
         const found = await findExperiment(connection.client, id)
-        const input = specToInput(options.failed ? failedPart(found) : found.spec)
+        const input = options.failed
+          ? specToInput(failedPart(found))
+          : await documentOf(connection.client, found)
         const body = await withDownloads(tool.terminal, connection.client, input)
         const made = await connection.client.call('experiments.create', { body })
         await follow(tool.terminal, connection, made, {

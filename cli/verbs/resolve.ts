@@ -3,6 +3,8 @@ import type { Experiment, Task } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { taskName } from '../../contract/workload/tasks.ts'
 import { UsageError } from '../failure.ts'
+import { specToInput } from '../../contract/workload/spec-to-input.ts'
+import type { ExperimentInput } from '../../contract/workload/spec.ts'
 
 /** Finds an experiment by ID, or the newest one with that name. Throws ProblemError `not_found`. */
 export async function findExperiment(
@@ -53,3 +55,12 @@ export function findRank({ id, tasks }: Experiment, rank: number): Task {
       : `Its ranks are 0 to ${tasks.length - 1}, one per task.`,
   )
 }
+
+/** Returns an experiment in the form that can be submitted. The API object of a pipeline or a sweep has only a summary. */
+export const documentOf = async (
+  client: Client,
+  { id, spec, tasks }: Experiment,
+): Promise<ExperimentInput> =>
+  tasks.length
+    ? specToInput(spec)
+    : ((await client.call('experiments.document', { params: { experiment: id } })) as ExperimentInput)

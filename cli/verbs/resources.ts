@@ -35,14 +35,15 @@ function addKind(program: Command, tool: Tool, kind: KindName): void {
   const group = program.command(kind).description(command.summary)
   command.addVerbs(group, tool, show)
   const lacks = (verb: string) => !group.commands.some((added) => added.name() === verb)
-  readVerb(group, 'list', `List ${plural}`).action((options: CommonOptions) =>
-    connected(tool, options, async (connection) =>
-      showAll(
-        await collect((query) => api(connection).list({ ...query, ...consistencyOf(options) })),
-        options,
+  if (lacks('list'))
+    readVerb(group, 'list', `List ${plural}`).action((options: CommonOptions) =>
+      connected(tool, options, async (connection) =>
+        showAll(
+          await collect((query) => api(connection).list({ ...query, ...consistencyOf(options) })),
+          options,
+        ),
       ),
-    ),
-  )
+    )
   if (lacks('get'))
     readVerb(group, 'get', `Show ${one}`)
       .argument('<name>', versioned ? `${name}; add @VERSION for an earlier version` : name)

@@ -24,6 +24,7 @@ import { durationOption, integerOption, nameOption, repeated } from './options.t
 import { schedulingOf, type SchedulingOptions, schedulingOptions } from './scheduling-options.ts'
 import { taskFieldsOf, type TaskOptions, taskOptions } from './task-options.ts'
 import { codeOptions, dataFieldsOf, type DataOptions, dataOptions, withDownloads } from './data-options.ts'
+import { formOf } from '../../contract/flows/document.ts'
 
 export interface RunOptions
   extends CommonOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
@@ -147,11 +148,11 @@ export async function run(
   tool: Tool,
   command: string[],
   options: RunOptions,
-  more: Partial<ExperimentInput> = {},
+  more: Partial<ExperimentInput> & { sweep?: object } = {},
 ): Promise<void> {
   const { terminal } = tool
   const spec = { ...specOf(terminal, command, options), ...more }
-  refuseBadSpec(spec)
+  if (formOf(spec) === 'spec') refuseBadSpec(spec)
   const listing =
     options.upload && !spec.code
       ? await listDirectory(terminal, terminal.cwd, options.forceUpload)
@@ -220,7 +221,7 @@ async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): P
   })
 }
 
-function specOf(terminal: Terminal, command: string[], options: RunOptions): ExperimentInput {
+export function specOf(terminal: Terminal, command: string[], options: RunOptions): ExperimentInput {
   // A line in quotes is meant for a shell, as in a spec.
   const isLine = command.length === 1 && /\s/.test(command[0] ?? '') && !options.entrypoint
   return {

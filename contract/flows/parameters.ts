@@ -5,6 +5,7 @@ import { nearest } from '../grammar/nearest.ts'
 import type { TemplateParameter } from '../kinds/template.ts'
 import { type Document, isDocument } from './document.ts'
 import { Scalar, type Value } from './placeholders.ts'
+import type { Distribution } from './sweep.ts'
 
 /** Returns the declared type, or else that of the default. undefined accepts any value. */
 export function typeOf({ type, default: usual }: TemplateParameter): TemplateParameter['type'] {
@@ -65,8 +66,30 @@ const leavesOf = (given: Document, path: readonly string[] = []): { path: string
     isDocument(value) ? leavesOf(value, [...path, key]) : { path: [...path, key], value },
   )
 
-/** Returns a value for every parameter. `given` has nested or dotted names, and errors point below /parameters. */
-export function readValues(parameters: readonly TemplateParameter[], given: Document) {
+function readSwept(parameter: TemplateParameter, one: Distribution, placeholder: string) {
+  if (parameter.type === 'data') return { error: 'a parameter of the type data cannot be swept' }
+  if (parameter.type === 'integer' && one.type.endsWith('uniform'))
+    return { error: 'expected whole numbers; use int, logint or choice' }
+  const samples = one.type === 'choice' ? one.values : [one.low, one.high]
+  return (
+    samples.map((sample) => readValue(parameter, sample)).find((read) => 'error' in read) ?? {
+      value: placeholder,
+    }
+  )
+}
+
+/**
+ * Returns a value for every parameter. `given` has nested or dotted names, and errors point below /parameters. The
+ * parameters in a sweep's `space` stay placeholders.
+ */
+export function readValues(
+  parameters: readonly TemplateParameter[],
+  given: Document,
+  space: Record<string, Distribution> = {},
+) {
+  const swept = new Map<unknown, Distribution>(
+    Object.entries(space).map(([name, one]) => [`{{${name}}}`, one]),
+  )
   const declared = new Map(parameters.map((one) => [one.name, one]))
   const leaves = new Map(leavesOf(given).map((leaf) => [leaf.path.join('.'), leaf]))
   const values = new Map<string, Value>()
@@ -80,11 +103,16 @@ export function readValues(parameters: readonly TemplateParameter[], given: Docu
     refuse(name, `unknown parameter; ${meant ? `did you mean ${meant}?` : `the template has: ${known}`}`)
   }
   for (const [name, parameter] of declared) {
-    const value = leaves.get(name)?.value ?? parameter.default
-    const read = value === undefined ? { value: null } : readValue(parameter, value)
+    const value = leaves.get(name)?.value ?? (Object.hasOwn(space, name) ? `{{${name}}}` : parameter.default)
+    const distribution = swept.get(value)
+    const read = distribution
+      ? readSwept(parameter, distribution, value as string)
+      : value === undefined
+        ? { value: null }
+        : readValue(parameter, value)
     if ('error' in read) refuse(name, read.error)
     else if (parameter.required && ![read.value].flat().join('')) refuse(name, 'a value is required')
     else values.set(name, read.value)
   }
-  return { values, errors, pointerOf }
+  return { values, errors }
 }

@@ -17,7 +17,7 @@ export const ParameterName = z
   .regex(/^[A-Za-z][\w-]*(\.[\w-]+)*$/, 'expected a name such as lr or training.batch_size')
 
 const placeholders = /(\\?)\{\{ ?([A-Za-z][\w.-]{0,99}) ?\}\}/g
-const plainWord = /^[\w@%+:,./-]+$/
+const plainWord = /^([\w@%+:,./-]+|\{\{[\w.-]+\}\})$/
 const shell = /(^|\/)(ba|da|z|k|a)?sh$/
 /** In these constructs, the shell interprets the content of a variable, or does not expand it. */
 const evaluates = /\b(eval|let|ssh|xargs|(?<![.-])(ba|da|z|k|a)?sh(?! +[\w./]+\.sh))\b|\(\(|\[\[|\$\[|<</

@@ -11,11 +11,11 @@ import {
   type UserActor,
 } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { recall } from '../../cluster/recall.ts'
+import { recall, recallChildren } from '../../cluster/recall.ts'
 import type { ResourceRow, WorkloadRow, State, TaskRow } from '../../state/state.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { isKindName } from '../../../contract/kinds/index.ts'
-import { resourceOf, resourceTarget } from '../../state/references.ts'
+import { resourceOf, resourceRefs, resourceTarget } from '../../state/references.ts'
 import { sharingOf } from '../../state/visibility.ts'
 import { withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
@@ -72,6 +72,7 @@ export const mayRead = (actor: Actor, row: WorkloadRow): boolean =>
 /**
  * Whether the actor may run code that they name by its digest alone. Its uploaders may, and so may users with at least the
  * level `run` on an experiment that uses it. The level `read` is not enough: a command of one's own can print the files.
+ * The readers of a template may run its code.
  */
 export async function mayUseUpload(cluster: Cluster, actor: Actor, sha256: string): Promise<boolean> {
   const state = cluster.state()
@@ -80,8 +81,12 @@ export async function mayUseUpload(cluster: Cluster, actor: Actor, sha256: strin
   // Anyone who knows a manifest can upload it, so a tree also needs its content to be the actor's.
   const isUploaded = [sha256, ...(row.tree?.blobs ?? [])].every((blob) => hasUploaded(state, actor, blob))
   if (isUploaded || (actor.kind === 'user' && actor.role === 'admin')) return true
-  const mayRun = (each: WorkloadRow) => mayRunCodeOf(actor, each)
-  if (state.workloads.some((each) => each.spec.code?.upload === sha256 && mayRun(each))) return true
+  const templates = resourceRefs
+    .find(state.resources, `blob:${sha256}`)
+    .filter(({ kind }) => kind === 'template')
+  if (templates.some((one) => permits(actor, 'template:read', resourceTarget(one)))) return true
+  const mayRun = (each: WorkloadRow) => each.spec.code?.upload === sha256 && mayRunCodeOf(actor, each)
+  if (state.workloads.some(mayRun)) return true
   const old = await cluster.archive().find('code', sha256, 50)
   return old.some(({ workload: experiment }) => mayRun(experiment))
 }
@@ -135,6 +140,7 @@ export async function experimentFor(
 ): Promise<WorkloadRow> {
   const { row } = await findExperiment(cluster, actor, action, ref, consistency)
   await recall(cluster, row.id)
+  if (action === 'experiment:delete' || action === 'experiment:share') await recallChildren(cluster, row.id)
   return cluster.state().workloads.get(row.id) ?? row
 }
 

@@ -9,7 +9,7 @@ import { authorize, authorizeOwn, mayRead, workloadTarget } from '../access/auth
 import type { AuditService } from '../cluster/audit.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../context.ts'
 import { findResource } from '../resources.ts'
-import { newId } from '../workloads/experiments.ts'
+import { newId } from '../workloads/submit.ts'
 import { sessionSpec } from './spec.ts'
 
 export const userOf = (actor: Actor) => (actor.kind === 'user' ? actor.name : actor.kind)

@@ -10,7 +10,7 @@ import type { State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import type { ServiceDeps } from '../context.ts'
 import { present } from '../present.ts'
-import { readSpec, resolveSpec } from '../workloads/experiments.ts'
+import { readSpec, resolveSpec } from '../workloads/submit.ts'
 import { withDownloads } from '../data/downloads.ts'
 
 /** Returns the workload of a session, and starts the builds that it needs. Throws what a submission throws. */

@@ -12,7 +12,7 @@ import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { authorize, findExperiment } from '../access/authorize.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import type { ServiceDeps } from '../context.ts'
-import { newId } from '../workloads/experiments.ts'
+import { newId } from '../workloads/submit.ts'
 import { sessionView, userOf } from './sessions.ts'
 import { serverSpec } from './spec.ts'
 

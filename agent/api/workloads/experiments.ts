@@ -1,70 +1,43 @@
-import { createHash, randomBytes } from 'node:crypto'
-import {
-  experimentSearch,
-  isFinal,
-  limits,
-  parseSpec,
-  permits,
-  ProblemError,
-  summarizeTasks,
-} from '../../../contract/index.ts'
+import { experimentSearch, isFinal, limits, ProblemError } from '../../../contract/index.ts'
 import type {
   Actor,
   Experiment,
   ExperimentPatch,
-  ExperimentSpec,
   ExperimentSummary,
   RunState,
 } from '../../../contract/index.ts'
-import { fieldError, invalid } from '../../../contract/messages/validation.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
-import { withKernels } from '../../kinds/environment/kernels.ts'
-import { withNotebook } from '../../kinds/notebook/api.ts'
-import { archOf, imageToRun, isMadeOnHost } from '../../state/images.ts'
-import { tasksOfSpec } from '../../state/spec-tasks.ts'
-import type { WorkloadRow, State } from '../../state/state.ts'
-import { checkActive, sizeOfSpec } from '../../state/rules/limits.ts'
-import { checkQueue } from '../../state/rules/admission.ts'
-import { withEnvironments } from '../../kinds/environment/api.ts'
-import { withModels } from '../../kinds/model/api.ts'
-import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
-import { checkSecrets, placedSecrets } from '../../state/secret-access.ts'
-import { checkContainer } from '../../state/rules/policy.ts'
+import type { WorkloadRow } from '../../state/state.ts'
+import { sizeOfSpec } from '../../state/rules/limits.ts'
 import { workloadVersion } from '../../state/rules/status.ts'
-import { authorizeVolumes } from '../../kinds/volume/api.ts'
-import { checkSubmission } from '../../state/rules/storage.ts'
-import { waitForSpace } from '../../store/space.ts'
 import {
   authorize,
   authorizeOwn,
   experimentFor,
   findExperiment,
   mayRead,
-  mayUseUpload,
   tasksOf,
 } from '../access/authorize.ts'
-import { stateWith } from './archive.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency, spacePatienceMs } from '../context.ts'
-import { explainSpec } from './explanations.ts'
+import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { extend } from './extension.ts'
-import { withInputs } from './inputs.ts'
 import { listExperiments } from './list.ts'
 import type { Page, PageQuery } from '../paging.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import { experimentView } from '../views.ts'
-import { withDownloads } from '../data/downloads.ts'
-import { withData } from '../data/spec.ts'
+import { formOf } from '../../../contract/flows/document.ts'
+import { submitDocument } from '../flows/submit.ts'
+import { create, readSpec, viewOf } from './submit.ts'
 
 export interface ExperimentFilter {
   readonly state?: RunState | undefined
   readonly active?: boolean | undefined
+  readonly top_level?: boolean | undefined
   readonly owner?: string | undefined
   readonly name?: string | undefined
   readonly search?: string | undefined
 }
 
 export interface ExperimentService {
-  /** Submits an experiment. `input` is the raw request body, which `parseSpec` validates. */
+  /** Submits a spec, a pipeline, a sweep or the call of a template. `input` is the raw request body. */
   create(
     actor: Actor,
     input: unknown,
@@ -92,6 +65,8 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
   return {
     async create(actor, input, options) {
       authorize(actor, 'experiment:create')
+      if (formOf(input) !== 'spec')
+        return costly.run(actor, () => submitDocument(deps, actor, input, options))
       const spec = await readSpec(cluster, actor, input)
       const { tasks, bytes } = sizeOfSpec(spec)
       const submit = () => create(deps, actor, spec, options)
@@ -148,234 +123,12 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
   }
 }
 
-async function create(
-  deps: ServiceDeps,
-  actor: Actor,
-  asked: ExperimentSpec,
-  { dryRun, idempotencyKey }: { dryRun: boolean; idempotencyKey?: string | undefined },
-): Promise<Experiment> {
-  const { cluster, submitter, space } = deps
-  const owner = actor.kind === 'user' ? actor.name : actor.kind
-  const idempotency =
-    idempotencyKey && !dryRun
-      ? { key: idempotencyKeyOf(owner, idempotencyKey), request_sha256: digestOf(asked) }
-      : undefined
-  // A repeat is answered even if the cluster could not take the work again by now.
-  const earlier = idempotency && cluster.state().idempotency.get(idempotency.key)
-  if (earlier) {
-    if (earlier.request_sha256 !== idempotency.request_sha256) throw new ProblemError('idempotency_mismatch')
-    return viewOf(await stateWith(cluster, [earlier.made]), earlier.made)
-  }
-  const spec = await resolveSpec(deps, actor, asked)
-  if (dryRun) {
-    // Without a leader nobody knows how the nodes are: that no node answers would be no answer.
-    await cluster.barrier()
-    checkQueue(cluster.state(), spec)
-    checkActive(cluster.state(), owner, sizeOfSpec(spec))
-    checkSubmission(cluster.state(), owner, spec)
-    checkContainer(cluster.state(), spec, owner)
-    submitter.validate(spec, owner)
-    return {
-      ...preview(spec, owner, deps),
-      plan: await explainSpec(deps, actor, { id: 'dry-run', spec, owner }),
-    }
-  }
-  await waitForSpace(space, spacePatienceMs)
-  submitter.validate(spec, owner)
-  const fetched = await withDownloads(deps, actor, spec)
-  const id = newId((deps.now ?? Date.now)())
-  const exact = await withKernels(deps, actor, await pinnedTogether(deps, fetched), owner)
-  const made = await submitter.submit(
-    { id, spec: exact, owner, ...(idempotency ? { idempotency } : {}) },
-    actor,
-  )
-  return viewOf(cluster.state(), made.id)
-}
-
-/** Authorizes what a spec names, and pins it to its current version. Throws ProblemError `invalid_spec` or `forbidden`. */
-export async function resolveSpec(
-  deps: ServiceDeps,
-  actor: Actor,
-  asked: ExperimentSpec,
-): Promise<ExperimentSpec> {
-  const { cluster } = deps
-  await checkTeam(cluster, actor, asked)
-  await authorizeVolumes(cluster, actor, asked)
-  const withImages = await pinned(cluster, await withEnvironments(cluster, actor, asked))
-  const withFiles = await withModels(cluster, actor, await withInputs(deps, actor, withImages))
-  return withSecrets(
-    cluster,
-    actor,
-    await withNotebook(cluster, actor, await withData(cluster, actor, withFiles)),
-  )
-}
-
-/** Parses a spec whose code the actor may run. Throws ProblemError `invalid_spec`. */
-export async function readSpec(cluster: Cluster, actor: Actor, input: unknown): Promise<ExperimentSpec> {
-  const parsed = parseSpec(input)
-  if ('errors' in parsed) throw new ProblemError('invalid_spec', undefined, { errors: parsed.errors })
-  await checkCode(cluster, actor, parsed.spec)
-  return parsed.spec
-}
-
-/** Throws ProblemError `invalid_spec` unless the actor may run the spec's code. */
-export async function checkCode(cluster: Cluster, actor: Actor, { code }: ExperimentSpec): Promise<void> {
-  const upload = code?.upload
-  const known = async () => upload === undefined || (await mayUseUpload(cluster, actor, upload))
-  // It may have been uploaded to another agent a moment ago.
-  if (!(await known())) await cluster.barrier()
-  if (!(await known()))
-    throw new ProblemError('invalid_spec', undefined, {
-      errors: [
-        {
-          pointer: '/code/upload',
-          message:
-            'this code does not exist, or you may not run it. Upload your own code, or ask its owner to share the experiment with the level "run"',
-        },
-      ],
-    })
-}
-
-/** The token may allow less than its user. The user's permissions are checked again when the entry is applied. */
-export async function withSecrets(
-  cluster: Cluster,
-  actor: Actor,
-  spec: ExperimentSpec,
-  owner = actor.kind === 'user' ? actor.name : actor.kind,
-): Promise<ExperimentSpec> {
-  if (!spec.secrets) return spec
-  await cluster.barrier()
-  // Access comes first, because placing a secret reveals its kind.
-  checkSecrets(cluster.state(), spec.secrets, owner, actor)
-  const secrets = placedSecrets(cluster.state(), spec.secrets, owner)
-  checkSecrets(cluster.state(), secrets, owner, actor)
-  return { ...spec, secrets }
-}
-
-/** Work is charged to a team by its members alone. */
-export async function checkTeam(cluster: Cluster, actor: Actor, { team }: ExperimentSpec): Promise<void> {
-  if (team === undefined) return
-  // It may have been made, or joined, through another agent a moment ago: the answer is as new as that.
-  if (!cluster.state().teams.has(team)) await cluster.barrier()
-  if (!cluster.state().teams.has(team))
-    throw new ProblemError('invalid_spec', undefined, {
-      errors: [fieldError('/team', invalid('notFound', { kind: 'team', name: team }))],
-      hint: 'Run `submarine team list` to see all teams, or omit the team.',
-    })
-  if (!permits(actor, 'experiment:create', { team }))
-    throw new ProblemError('forbidden', `Permission denied: you are not a member of team ${team}.`, {
-      hint: 'Ask a team admin to add you with `submarine team add`.',
-    })
-}
-
-/**
- * Its imported images by digest: a name may be given to another image while it waits, between two tasks or before a
- * retry. As new as every import that was acknowledged, also by another agent.
- */
-export async function pinned(cluster: Cluster, spec: ExperimentSpec): Promise<ExperimentSpec> {
-  if (!Object.values(spec.roles).some(({ image }) => image !== undefined)) return spec
-  await cluster.barrier()
-  const state = cluster.state()
-  const roles = Object.entries(spec.roles).map(([name, role]) => {
-    const found = role.image === undefined ? undefined : imageToRun(state, role.image)
-    return [name, found ? { ...role, image_digest: found.digest, ...archOf(found) } : role] as const
-  })
-  return { ...spec, roles: Object.fromEntries(roles) }
-}
-
-/**
- * Tasks that work together run the same program: a tag may move between two of their hosts, or mean an older copy on one.
- * Where nobody tells its digest in a moment, each host looks it up by itself.
- */
-async function pinnedTogether(
-  { cluster, digestNow }: ServiceDeps,
-  spec: ExperimentSpec,
-): Promise<ExperimentSpec> {
-  if (!digestNow || spec.array || tasksOfSpec(spec).length < 2) return spec
-  const loose = Object.values(spec.roles).flatMap(({ image, image_digest }) =>
-    image === undefined || image_digest !== undefined || isMadeOnHost(cluster.state(), image) ? [] : [image],
-  )
-  const ask = async (image: string) => [image, await digestNow(image)] as const
-  const digests = new Map(await Promise.all([...new Set(loose)].map(ask)))
-  const roles = Object.entries(spec.roles).map(([name, role]) => {
-    const image_digest = digests.get(role.image ?? '')
-    return [name, image_digest ? { ...role, image_digest } : role] as const
-  })
-  return { ...spec, roles: Object.fromEntries(roles) }
-}
-
-function viewOf(state: State, id: string): Experiment {
-  const row = state.workloads.get(id)
-  if (!row) throw new ProblemError('not_found', `Experiment ${id} was created, but has since been deleted.`)
-  return experimentView(state, row)
-}
-
-/** What a submit would make; nothing is kept. */
-function preview(spec: ExperimentSpec, owner: string, { now = Date.now }: ServiceDeps): Experiment {
-  const id = 'dry-run'
-  const tasks = tasksOfSpec(spec).map(({ role, index, resources }) => ({
-    id: `${id}-${role}-${index}`,
-    workload: id,
-    role,
-    index,
-    state: 'Accepted' as const,
-    reason: null,
-    attempt: 0,
-    node: null,
-    node_name: null,
-    node_unreachable_since: null,
-    runtime: null,
-    isolation: null,
-    resources,
-    gpus: [],
-    exit_code: null,
-    started_at: null,
-    finished_at: null,
-    artifacts: null,
-    log: null,
-    resource_version: 0,
-  }))
-  return {
-    id,
-    name: spec.name,
-    owner,
-    description: spec.description ?? '',
-    tags: {},
-    spec,
-    state: 'Accepted',
-    reason: null,
-    stop_requested: false,
-    created_at: new Date(now()).toISOString(),
-    started_at: null,
-    finished_at: null,
-    ...summarizeTasks(tasks),
-    tasks,
-    resource_version: 0,
-  }
-}
-
-/** Grows with time and fits a host name, a container name and a file name: `exp-mh2k9c3x-7f3a1c`. */
-export const newId = (now: number, prefix = 'exp') =>
-  `${prefix}-${now.toString(36)}-${randomBytes(3).toString('hex')}`
-
-function matches(row: WorkloadRow, { state, active, owner, name }: ExperimentFilter): boolean {
+function matches(row: WorkloadRow, { state, active, top_level, owner, name }: ExperimentFilter): boolean {
   return (
     (state === undefined || row.state === state) &&
+    !(top_level && row.parent) &&
     !(active && isFinal(row.state)) &&
     (owner === undefined || row.owner === owner) &&
     (name === undefined || row.name === name)
   )
-}
-
-/** Digest of what a request means: two spellings of one spec are one request. */
-function digestOf(spec: ExperimentSpec): string {
-  return createHash('sha256').update(canonical(spec)).digest('hex')
-}
-
-/** JSON with sorted keys. Only read specs come here, so the depth is known and small. */
-function canonical(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(canonical).join(',')}]`
-  if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null'
-  const entries = Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1))
-  return `{${entries.map(([key, inner]) => `${JSON.stringify(key)}:${canonical(inner)}`).join(',')}}`
 }

@@ -37,7 +37,7 @@ export async function findOutput(
   actor: Actor,
   input: Output,
   refuse: (message: string) => Error,
-) {
+): Promise<NonNullable<Awaited<ReturnType<typeof sourceOf>>>> {
   const { row: newest, state } = await findExperiment(
     deps.cluster,
     actor,
@@ -48,6 +48,9 @@ export async function findOutput(
     const isMissing = error instanceof ProblemError && error.code === 'not_found'
     throw isMissing ? refuse(`experiment ${input.experiment} not found`) : error
   })
+  // The outputs of a sweep are those of its best trial, and a pipeline's are those of its last step.
+  const result = newest.flow?.progress.result
+  if (result) return findOutput(deps, actor, { ...input, experiment: result }, refuse)
   const found = await sourceOf(deps, actor, newest, state, input)
   if (found) return found
   const what = input.path === undefined ? 'has no saved outputs' : `has no saved output ${input.path}`

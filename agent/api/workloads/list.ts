@@ -40,7 +40,7 @@ export async function listExperiments(
       items.push(summary)
       bytes += jsonBytes(summary)
     }
-    if (isArchived) looks += row.tasks.length
+    if (isArchived) looks += row.tasks.length || 1
     if ((isMeant || isArchived) && (sincePause += row.tasks.length) >= atOnce) {
       sincePause = 0
       await othersFirst()

@@ -17,6 +17,7 @@ import { StartFailure } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import type { TreeSource } from './restore.ts'
+import { inputsPath } from '../../../contract/flows/pipeline.ts'
 
 /** Caches the inputs of an attempt and records their mounts. Throws StartFailure. */
 export async function provideInputs(
@@ -31,7 +32,8 @@ export async function provideInputs(
       const locate = async () => locateInput(blobs, await tasksOf(cluster, input.experiment), input)
       const found = await patiently(locate, context, signal)
       if (!found) throw new Error('The experiment or these outputs were deleted.')
-      await mount(attempt, context, { ...found, target: input.target }, source, signal)
+      const target = context.runtime.name === 'docker' ? input.target : linkTarget(input.target)
+      await mount(attempt, context, { ...found, target }, source, signal)
     } catch (error) {
       signal.throwIfAborted()
       const text = message('start.input', { input: formatInput(input), cause: (error as Error).message })
@@ -99,8 +101,13 @@ export async function provideKernels(
   }
 }
 
-/** Without a container there is no /models, so the models are linked below /code. */
-const linkTarget = (target: string): string => (isWithin(target, '/models') ? `/code${target}` : target)
+/** Without a container there is no /models or /inputs, so their content is linked below /code. */
+const linkTarget = (target: string): string =>
+  isWithin(target, '/models') || isWithin(target, inputsPath) ? `/code${target}` : target
+
+/** Returns the directory in which the step of a pipeline sees the outputs of earlier steps. */
+export const inputsDirectory = (runtime: string, codeFolder: string): string =>
+  runtime === 'docker' ? inputsPath : path.join(codeFolder, inputsPath)
 
 /** Returns SUBMARINE_MODEL: the directory of the first model, as the task sees it. */
 export function modelEnvironment(

@@ -22,7 +22,7 @@ import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { taskEnvironment, tokenDigest } from './environment.ts'
 import { prepareFiles } from './files.ts'
-import { modelEnvironment } from './inputs.ts'
+import { inputsDirectory, modelEnvironment } from './inputs.ts'
 import { withKernels } from './kernels.ts'
 import { withPythonServer } from './python-server.ts'
 import { appendNotes } from './notes.ts'
@@ -230,6 +230,7 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     onNotes: (notes) => noteOnce(attempt, context, notes),
     env: {
       ...taskEnvironment(task, workload, { url: api.url, token: record.token }),
+      ...(workload.child && { SUBMARINE_INPUTS: inputsDirectory(context.runtime.name, folder.code) }),
       ...modelEnvironment(workload.spec.models, context.runtime.name, folder.code),
     },
     resources: task.resources,

@@ -9,6 +9,7 @@ import type {
   RunState,
 } from '../../../contract/index.ts'
 import type { ReplicaOf } from './endpoints.ts'
+import type { ChildOf, FlowOf } from './flows.ts'
 import type { Versioned } from './versioned.ts'
 
 /** Anything that the cluster schedules. The scheduler and the nodes treat all kinds alike. */
@@ -17,6 +18,8 @@ export interface WorkloadRow extends Versioned {
   readonly kind: WorkloadKind
   /** ID of the workload that created this one. Stopping or deleting the parent does the same to its children. */
   readonly parent?: string
+  readonly flow?: FlowOf
+  readonly child?: ChildOf
   readonly replica?: ReplicaOf
   readonly build?: BuildOf
   readonly session?: SessionOf

@@ -5,6 +5,7 @@ import type { Transaction } from '../transaction.ts'
 import { tasksOf } from './status.ts'
 import { storedBytesOf } from './storage.ts'
 import { isOnStorage } from '../output-storage.ts'
+import { isInActiveFlow } from '../flows.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -22,6 +23,7 @@ export function archive(tx: Transaction, { ids }: Of<'workloads.archive'>): void
     const workload = tx.get('workloads', id)
     const tasks = workload ? tasksOf(tx, workload) : []
     if (!workload || ![workload, ...tasks].every(({ state }) => isFinal(state))) continue
+    if (isInActiveFlow(tx.state, workload)) continue
     const record = { workload, tasks }
     tx.archive({ record, kept: true })
     for (const task of workload.tasks) tx.delete('tasks', task)

@@ -32,9 +32,10 @@ function bytesOf(value: object | undefined): number {
 export const bytesOfRow = ({
   spec,
   tags,
+  flow,
   description = '',
-}: Pick<WorkloadRow, 'spec' | 'tags' | 'description'>): number =>
-  bytesOf(spec) + bytesOf(tags) + description.length
+}: Pick<WorkloadRow, 'spec' | 'tags' | 'flow' | 'description'>): number =>
+  bytesOf(spec) + bytesOf(tags) + bytesOf(flow?.document) + description.length
 
 export const sizeOfSpec = (spec: WorkloadSpec): Size => ({
   workloads: 1,
@@ -56,7 +57,7 @@ const plus = (a: Size, b: Size, sign = 1): Size => ({
 
 function withRow(before: Totals, row: WorkloadRow | undefined, sign: 1 | -1): Totals {
   if (!row) return before
-  const size = { workloads: 1, tasks: row.tasks.length, bytes: bytesOfRow(row) }
+  const size = { workloads: 1, tasks: row.tasks.length || 1, bytes: bytesOfRow(row) }
   return before.update(`${isFinal(row.state) ? 'finished' : 'active'} ${row.owner}`, none, (sum) =>
     plus(sum, size, sign),
   )

@@ -15,6 +15,7 @@ import { workloadVersion, tasksOf, workloadEvent } from './status.ts'
 import { userActorOf } from '../user-ids.ts'
 import { sharingOf } from '../visibility.ts'
 import { checkVersion } from './versions.ts'
+import { wholeFamily } from '../flows.ts'
 
 type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
 
@@ -36,7 +37,9 @@ export function shareWorkload(tx: Transaction, { id, sharing, if_version }: Of<'
     })
   checkSharing(tx, sharing, row.spec.team)
   if (JSON.stringify(row.sharing) === JSON.stringify(sharing)) return
-  tx.put('workloads', id, { ...row, sharing, ...(hasHadGuests(row) && { had_guests: true }) })
+  for (const one of row.flow ? wholeFamily(tx.state, row) : [row])
+    if (one.spec.team === row.spec.team)
+      tx.put('workloads', one.id, { ...one, sharing, ...(hasHadGuests(one) && { had_guests: true }) })
   workloadEvent(
     tx,
     row,

@@ -32,6 +32,8 @@ export function failGang(tx: Transaction, id: string): void {
 /** Derives the state, reason and times of a workload from its tasks. */
 export function updateStatus(tx: Transaction, id: string): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
+  // A pipeline or sweep ends when its controller says so.
+  if (workload.flow) return
   const tasks = tasksOf(tx, workload)
   const states = tasks.map((task) => task.state)
   const seen = workloadState(states, workload.spec.array !== undefined)
@@ -82,7 +84,11 @@ const latest = (times: readonly (string | null)[]) =>
 type NewState = Exclude<RunState, 'Accepted'>
 const lowerCase = (state: NewState) => state.toLowerCase() as Lowercase<NewState>
 
-function stateEvent(tx: Transaction, workload: Omit<WorkloadRow, 'resource_version'>, state: NewState): void {
+export function stateEvent(
+  tx: Transaction,
+  workload: Omit<WorkloadRow, 'resource_version'>,
+  state: NewState,
+): void {
   const { name, reason } = workload
   const text = message('workload.state', { name, state, cause: reason?.text })
   workloadEvent(tx, workload, lowerCase(state), text, reason)
@@ -111,7 +117,7 @@ export function taskEvent(
 
 /** Stops the pending tasks of a workload. The nodes see `stop_requested` and stop the others. */
 export function requestStop(tx: Transaction, workload: WorkloadRow, reason: StoredReason): void {
-  tx.put('workloads', workload.id, { ...workload, stop_requested: true })
+  tx.put('workloads', workload.id, { ...workload, stop_requested: true, ...(workload.flow && { reason }) })
   for (const task of tasksOf(tx, workload)) {
     if (isFinal(task.state) || holdsResources(task.state)) continue
     tx.put('tasks', task.id, { ...task, state: 'Stopped', reason, finished_at: tx.at })

@@ -25,10 +25,11 @@ export function usersOfUploads(
       users.set(part, (users.get(part) ?? new Set<string>()).add(owner))
   }
   for (const [sha256, owner] of archivedCode) add(sha256, owner)
-  for (const { spec, owner, state } of workloads.values())
+  for (const { spec, owner, state, flow } of workloads.values())
     for (const sha256 of [
       spec.code?.upload,
       spec.notebook_content,
+      ...(flow?.uploads ?? []),
       ...(isFinal(state) ? [] : dataUploadsOf(spec)),
     ])
       if (sha256) add(sha256, owner)

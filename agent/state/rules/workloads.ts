@@ -31,12 +31,14 @@ import { workloadVersion, updateStatus, requestStop, tasksOf, workloadEvent } fr
 import { checkVersion } from './versions.ts'
 import { checkVolumes, ensureHome } from './volume-use.ts'
 import { dataUploadsOf } from '../datasets.ts'
+import { wholeFamily } from '../flows.ts'
+import { addChild } from './flows.ts'
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
 export function create(
   tx: Transaction,
-  { id, kind, parent, spec, owner, idempotency }: Of<'workload.create'>,
+  { id, kind, parent, child, flow, spec, owner, idempotency }: Of<'workload.create'>,
 ): Results['workload.create'] {
   const earlier = replayOf(tx, idempotency, id)
   if (earlier !== undefined) return { id: earlier, made: false }
@@ -44,7 +46,7 @@ export function create(
   if (parent !== undefined) checkParent(tx, parent)
   checkQueue(tx.state, spec)
   if (tx.actor.startsWith('user:')) {
-    checkActive(tx.state, owner, sizeOfSpec(spec))
+    checkActive(tx.state, owner, { ...sizeOfSpec(spec), bytes: bytesOfRow({ spec, ...(flow && { flow }) }) })
     checkSubmission(tx.state, owner, spec)
   }
   checkOwnTeam(tx, owner, spec.team)
@@ -73,9 +75,13 @@ export function create(
     started_at: null,
     finished_at: null,
     tasks,
+    ...(parent && child && addChild(tx, parent, child, spec.team)),
+    ...(flow && { flow, state: 'Running', started_at: tx.at }),
     ...(spec.description ? { description: spec.description } : {}),
     // A server is not a job that ends, so only the queue's maximum applies to it.
-    ...(usual === null || kind === 'replica' || kind === 'session' ? {} : { usual_limit_seconds: usual }),
+    ...(usual === null || flow !== undefined || kind === 'replica' || kind === 'session'
+      ? {}
+      : { usual_limit_seconds: usual }),
   })
   workloadEvent(tx, { kind, id }, 'accepted', message('workload.accepted', { who: owner, name: spec.name }))
   awaitKernels(tx, { id })
@@ -192,7 +198,15 @@ export function remove(tx: Transaction, { id, if_version }: Of<'workload.delete'
     throw new ProblemError('conflict', `The kernel ${id} is in use.`, {
       hint: 'Stop the runs and sessions that use it, and delete the endpoints.',
     })
-  for (const row of [workload, ...descendantsOf(tx.state, id)]) {
+  if (workload.child)
+    throw new ProblemError(
+      'conflict',
+      `${workload.name} is part of the pipeline or sweep ${workload.parent}.`,
+      {
+        hint: 'Delete that instead. Registered models are not affected.',
+      },
+    )
+  for (const row of wholeFamily(tx.state, workload)) {
     if (!isFinal(row.state))
       throw new ProblemError('conflict', `${row.name} is still ${row.state}.`, { hint: 'Stop it first.' })
     for (const task of row.tasks) tx.delete('tasks', task)

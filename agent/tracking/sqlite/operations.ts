@@ -72,6 +72,18 @@ const operations = {
     return Object.fromEntries(rows.reverse().map(({ key, last }) => [key, last]))
   },
 
+  /** Returns the last value of a workload's metric, and its first value from each of the steps that it has reached. */
+  objective(db: Connection, workload: string, key: string, steps: readonly number[]) {
+    const row = db.get<SeriesRow>(
+      `SELECT series.* FROM ${taskSeries} AND key = ? ORDER BY runs.n DESC LIMIT 1`,
+      workload,
+      key,
+    )
+    if (!row) return undefined
+    const valueFrom = (from: number) => sample(db, row, { x: 'step', from, max_points: 2 })[0]?.[1] ?? NaN
+    return { last: row.last ?? NaN, at: steps.filter((step) => step <= row.step).map(valueFrom) }
+  },
+
   keys(db: Connection, project: number) {
     const keysIn = (table: string, order: string) =>
       db.column<string>(

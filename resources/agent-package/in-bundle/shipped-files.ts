@@ -15,6 +15,7 @@ export const shippedFiles = {
   tools: path.join(lib, 'tools'),
   pythonSdk: path.join(lib, 'python'),
   micromamba: path.join(lib, 'micromamba'),
+  templates: path.join(lib, 'templates'),
   demo: path.join(lib, 'demo'),
   cli: path.join(lib, 'cli/submarine.mjs'),
   cliInstallers: path.join(lib, 'cli'),

@@ -10,7 +10,7 @@ from ._client import Client, Collection, Resources, configure
 from ._code import upload_code
 from ._datasets import create_dataset
 from ._errors import SubmarineError
-from ._experiments import Experiment, create_environment, create_experiment, get_experiment, sql, tensorboard
+from ._experiments import Experiment, create_environment, create_experiment, get_experiment, run_template, sql, tensorboard
 from ._runs import ActiveRun, Run, flush, start_run
 
 _active = ActiveRun()
@@ -42,6 +42,7 @@ __all__ = [
     "log_metrics",
     "log_param",
     "log_params",
+    "run_template",
     "save_model",
     "set_tag",
     "sql",

@@ -69,6 +69,7 @@ class Client:
         self.notebooks = Resources(self, "notebooks")
         self.projects = Resources(self, "projects")
         self.secrets = Resources(self, "secrets")
+        self.templates = Resources(self, "templates")
         self.volumes = Resources(self, "volumes")
         self.datasets = Resources(self, "datasets")
         self.storages = Resources(self, "storages")

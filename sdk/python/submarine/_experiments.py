@@ -62,6 +62,20 @@ class Experiment:
         """Asks the cluster to stop all tasks."""
         self._client.experiments.stop(self.id)
 
+    def children(self) -> list[Json]:
+        """Returns the steps of a pipeline, or the trials of a sweep with their `parameters` and `value`."""
+        return list(self._client.experiments.children(self.id))
+
+    def best_trial(self) -> Json | None:
+        """Returns the item of `children` with the best result so far, or None."""
+        best = self.get().get("progress", {}).get("result")
+        return next((child for child in self.children() if best and child["id"] == best), None)
+
+    def retry(self) -> Experiment:
+        """Resumes a failed or stopped pipeline from the steps that did not succeed."""
+        self._client.experiments.retry(self.id)
+        return self
+
     def wait_for_finish(self, print_output: bool = False, timeout: float | None = None) -> str:
         """Waits for the final state, and returns it: "Succeeded", "Failed" or "Stopped".
 
@@ -75,6 +89,8 @@ class Experiment:
             current = self.get()
             state, reason = str(current["state"]), current["reason"]
             status = f"{current['name']}: {state}" + (f" ({reason['message']})" if reason else "")
+            if progress := current.get("progress"):
+                status += f", {progress['counts'].get('Succeeded', 0)} of {progress['total']} succeeded"
             if print_output:
                 self._print_log(current, positions)
                 if status != shown:
@@ -169,6 +185,7 @@ def create_experiment(
     `environment` is a name or {"image": ...}. `code` is a directory to upload, or the result of `upload_code`. Instead,
     the cluster can fetch `git` (URL or URL#REF) or `archive` (the URL or host path of a tar or zip file). `spec` takes the
     other fields of an experiment spec, such as resources="cpu=4, gpu=1", datasets=["imagenet:/data"] or nodes=2.
+    steps=[...] defines a pipeline, and sweep={...} a hyperparameter search.
     """
     if [code, git, archive].count(None) < 2:
         raise TypeError("create_experiment takes only one of code, git and archive.")
@@ -187,6 +204,17 @@ def sql(query: str, *, name: str = "query", client: Client | None = None, **spec
     database. `spec` also takes the other fields of an experiment spec, such as `resources`.
     """
     return create_experiment(name, type="sql", query=query, client=client, **spec).run()
+
+
+def run_template(
+    template: str, parameters: Mapping[str, Any] | None = None, *, client: Client | None = None, **spec: Any
+) -> Experiment:
+    """Submits a template, without waiting for it. Raises SubmarineError.
+
+    `parameters` has nested or dotted names. `spec` overrides fields of the template, such as resources="gpu=1".
+    """
+    client = client or default_client()
+    return Experiment(client, client.templates.expand(template, parameters=parameters or {}, **spec)).run()
 
 
 def get_experiment(id: str, *, client: Client | None = None) -> Experiment:
