@@ -85,9 +85,9 @@ async function prune(cluster: Cluster, actor: Actor, user: string): Promise<Prun
   const state = cluster.state()
   const code: [sha256: string, owner: string][] = []
   for await (const {
-    workload: { spec, owner },
+    workload: { spec, owner, flow },
   } of allWorkloads(cluster))
-    if (spec.code?.upload) code.push([spec.code.upload, owner])
+    for (const sha256 of flow?.uploads ?? [spec.code?.upload]) if (sha256) code.push([sha256, owner])
   const users = usersOfUploads(state, code)
   const unused = [...state.blobs]
     .filter(([sha256, row]) => payersOf(row).includes(user) && !users.get(sha256)?.has(user))

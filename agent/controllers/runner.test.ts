@@ -99,3 +99,17 @@ test('the drain controller evicts tasks at the deadline, and not before', async 
   await vi.advanceTimersByTimeAsync(10_000)
   expect(eviction()).toMatchObject({ cause: 'drained' })
 })
+
+test('runs one effect for an ID at a time, without delaying other IDs', async () => {
+  const slow = Promise.withResolvers<void>()
+  const ids = startWith(() => ({ effect: () => slow.promise }))
+  await vi.advanceTimersByTimeAsync(0)
+  world.addUser('ana')
+  await vi.advanceTimersByTimeAsync(0)
+  world.log.propose({ type: 'user.edit', name: 'ana', change: { role: 'viewer' } }, admin)
+  await vi.advanceTimersByTimeAsync(60_000)
+  expect(ids()).toEqual(['admin', 'ana'])
+  slow.resolve()
+  await vi.advanceTimersByTimeAsync(60_000)
+  expect(ids()).toEqual(['admin', 'ana', 'ana'])
+})

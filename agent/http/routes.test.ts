@@ -122,6 +122,9 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'models.edit_version': { stage: 'Staging', tags: { gone: null } },
   'models.set_alias': { version: 1 },
   'downloads.create': { code: { sync_mode: 'git', url: 'https://git.lab/a.git' } },
+  'experiments.retry': {},
+  'sweeps.sample': {},
+  'templates.expand': {},
   'storages.login': { user: 'ana' },
   'outputStorage.set': { url: null },
   'volumeStorage.set': { shared_path: null },
@@ -255,6 +258,11 @@ describe('every route of the table', () => {
       expect(await problemOf(response)).toMatchObject({
         message: expect.stringContaining('has no Docker') as string,
       })
+      return
+    }
+    if (id === 'experiments.retry' || id === 'sweeps.sample') {
+      // These need a pipeline or a sweep. See agent/api/flows/ and test/interop/sweeps/.
+      expect(await codeOf(response)).toBe(id === 'sweeps.sample' ? 'forbidden' : 'conflict')
       return
     }
     if (id === 'models.import') {

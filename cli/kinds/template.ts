@@ -146,7 +146,7 @@ async function set(
     }
     if (options.code && isDocument(body.experiment)) {
       const listing = await listDirectory(terminal, path.resolve(terminal.cwd, options.code))
-      showListing(terminal, listing, {})
+      showListing(terminal, listing, options)
       body.experiment.code = await uploadDirectory(terminal, connection, listing)
     }
     const saved = await client

@@ -42,7 +42,7 @@ export function flowVerbs(experiment: Command, tool: Tool): void {
         const document = file ? { code: stored.code, ...unwrap(file.input).document } : stored
         if (options.code) {
           const listing = await listDirectory(terminal, path.resolve(terminal.cwd, options.code))
-          showListing(terminal, listing, {})
+          showListing(terminal, listing, options)
           document.code = await uploadDirectory(terminal, connection, listing)
         }
         const body = (file ?? options.code) ? { document } : {}

@@ -44,6 +44,7 @@ def tell(trial, state, value, rungs, **_):
     study.tell(trial, value if state == "COMPLETE" else None, state=TrialState[state])
 
 
+print("Optuna", optuna.__version__)
 sweep = json.loads(sys.argv[1])
 space = {name: distribution(**fields) for name, fields in sweep["parameters"].items()}
 study = optuna.create_study(direction=sweep["objective"]["goal"], sampler=create_sampler(**sweep))

@@ -27,6 +27,21 @@ describe('the Python SDK', needs.python, () => {
   const runsOf = async (project: string) =>
     (await lab.client().call('runs.search', { body: { projects: [project] } })).items
 
+  test('sweeps a template, and retries a pipeline whose steps share files', async () => {
+    await python(`
+      small = {"resources": "cpu=0.1, memory=64Mi"}
+      command = ["python3", "-c", "import submarine; submarine.log_metric('loss', {{x}})"]
+      submarine.Client().templates.put("t", parameters=[{"name": "x"}], experiment={"command": command, "project": "swept"})
+      sweep = submarine.run_template("t", sweep={"parameters": {"x": [2, 1]}, "algorithm": "grid", "minimize": "loss"}, **small)
+      assert sweep.wait_for_finish(print_output=True) == "Succeeded"
+      assert sweep.best_trial()["parameters"] == {"x": 1}
+      second = {"name": "b", "needs": ["a"], "command": "cat $SUBMARINE_INPUTS/a/x ${lab.folder}/fixed"}
+      pipeline = submarine.create_experiment("p", steps=[{"name": "a", "command": "date >x"}, second], **small).run()
+      assert pipeline.wait_for_finish() == "Failed"
+      open("fixed", "w").close()
+      assert pipeline.retry().wait_for_finish() == "Succeeded"`)
+  })
+
   test('logs to one run without start_run, and sends everything at exit', async () => {
     const { stderr } = await python(`
       import argparse, atexit

@@ -4,6 +4,7 @@ import { type Document, formOf } from '../../../contract/flows/document.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
 import { recallChildren } from '../../cluster/recall.ts'
+import { findTemplate } from '../../kinds/template/api.ts'
 import { invalidSpec } from '../../kinds/template/expand.ts'
 import { type ChildRow, childrenOf, childState, isCurrentChild } from '../../state/flows.ts'
 import { workloadRefs } from '../../state/references.ts'
@@ -80,6 +81,7 @@ export class FlowService {
   async expand(actor: Actor, template: string, call: Document): Promise<Document> {
     authorize(actor, 'experiment:create')
     await this.#deps.cluster.barrier()
+    findTemplate(actor, this.#deps.cluster.state(), template)
     return this.#costly.run(actor, () => new Preparation(this.#deps, actor).expand({ ...call, template }))
   }
 

@@ -88,10 +88,10 @@ export function archiveDouble(records: readonly Archived[], applied = 0): Archiv
   return {
     applied,
     find: async (by, value) =>
-      all.filter(({ workload: { id, name, spec } }) =>
-        ({ id: [id], name: [name], code: [spec.code?.upload], dataset: datasetsOf(spec) })[by].includes(
-          value,
-        ),
+      all.filter(({ workload: { id, name, spec, parent } }) =>
+        ({ id: [id], parent: [parent], name: [name], code: [spec.code?.upload], dataset: datasetsOf(spec) })[
+          by
+        ].includes(value),
       ),
     newestFirst: (before = '\uffff') => ({
       async *[Symbol.asyncIterator]() {

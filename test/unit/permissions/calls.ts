@@ -101,6 +101,9 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'workspace.read': () => ({ query: { path: 'a.ipynb' } }),
   'workspace.save': () => ({ query: { path: 'a.ipynb' }, bytes: Buffer.from('{}') }),
   'workspace.move': () => ({ body: { from: 'a.ipynb', to: null } }),
+  'experiments.retry': () => ({ body: {} }),
+  'sweeps.sample': () => ({ body: {} }),
+  'templates.expand': () => ({ body: {} }),
   'workspace.idle': () => ({ body: { stops_in_seconds: 0 } }),
   'models.register': () => ({ body: { from: { experiment: idOf('own') } } }),
   // Naming another hub ends the import before it contacts any.
