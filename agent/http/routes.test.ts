@@ -321,7 +321,8 @@ describe('every route of the table', () => {
       if (id in runRoutes) return expect(own).toBe(id === 'runs.purge' ? 'forbidden' : 'ok')
       // This task is not a session, and cannot see one.
       if (route.path.includes('{session}')) return expect(own).toBe('not_found')
-      if (action === 'workspace:sync') return expect(own).toBe('forbidden')
+      if (action === 'workspace:sync' || id === 'sweeps.sample' || id === 'experiments.retry')
+        return expect(own).toBe('forbidden')
       // A running task has kept no files yet: it may ask, and there is nothing.
       const expected = ['experiments.artifact', 'experiments.artifact_batch', 'experiments.archive'].includes(
         id,

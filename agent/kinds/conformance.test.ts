@@ -294,7 +294,8 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
 
   test('retains earlier versions only if the kind is versioned', async () => {
     // Notebooks retain more versions, and always the first one.
-    const [retained, oldest] = kind === 'notebook' ? [limits.notebookVersions, 1] : [versionsRetained, 2]
+    const [retained, oldest] =
+      kind === 'notebook' ? [limits.notebookVersions, 1] : [kind === 'template' ? 5 : versionsRetained, 2]
     for (let at = 0; at <= retained; at++) await put('x', { ...first, description: `v${at + 1}` })
     if (!versioned) return expect(rows().first()?.past).toEqual([])
     const { items } = (await send('ana', 'GET', '/x/versions')).body

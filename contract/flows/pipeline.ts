@@ -116,5 +116,5 @@ function findCycle(steps: ReadonlyMap<string, Step>): string[] | undefined {
     }
     return undefined
   }
-  return visit(steps.keys(), [])
+  return visit([...steps.keys()].reverse(), [])
 }

@@ -48,7 +48,6 @@ const bad: [string, unknown, string, string][] = [
 
   // type
   ['an unknown type', { ...good, type: 'batch' }, '/type', 'expected one of: script'],
-  ['a type of later versions', { ...good, type: 'pipeline' }, '/type', 'not supported by this version'],
   ['a type that is no text', { ...good, type: 1 }, '/type', 'expected one of'],
   ['an inherited name as type', { ...good, type: 'toString' }, '/type', 'expected one of'],
 

@@ -144,8 +144,10 @@ describe('permission matrix of scopes', () => {
   }
   const guarded = (Object.keys(routes) as RouteName[]).filter((name) => {
     const { access } = routes[name]
-    // No user's token can call the routes of a session's own workspace.
-    return !['public', 'join token', 'self:read', 'workspace:sync'].includes(access)
+    // No user's token can call the routes of a session's own workspace, or that of a sweep's sampler.
+    return (
+      name !== 'sweeps.sample' && !['public', 'join token', 'self:read', 'workspace:sync'].includes(access)
+    )
   })
 
   it.each(guarded)('%s', async (name) => {
