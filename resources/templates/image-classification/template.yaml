@@ -1,0 +1,28 @@
+description: Fine-tune a Vision Transformer or another image model to classify images.
+parameters:
+  - { name: data, type: data, required: true, description: A directory with one subdirectory per label }
+  - name: model
+    type: data
+    default: google/vit-base-patch16-224
+    description: A Hugging Face name, or model://NAME
+  - { name: epochs, type: integer, default: 3, description: Number of epochs }
+  - { name: batch_size, type: integer, default: 16, description: Examples per step }
+  - { name: learning_rate, default: 0.00005, description: Peak learning rate }
+experiment:
+  environment: { image: "debian:12-slim" }
+  kernel:
+    channels: [conda-forge]
+    dependencies:
+      - python=3.13
+      - pytorch=2.14.1
+      - pip
+      - pip: [transformers==5.27.1, peft==0.22.0, accelerate==1.16.0, pillow]
+  resources: cpu=2, memory=8Gi
+  command:
+    - python
+    - train.py
+    - --data={{data}}
+    - --model={{model}}
+    - --epochs={{epochs}}
+    - --batch-size={{batch_size}}
+    - --learning-rate={{learning_rate}}

@@ -1,0 +1,62 @@
+"""Ranks models by cross-validation, trains the best one on all rows, and registers it."""
+
+import argparse
+import os
+import sys
+from pathlib import Path
+
+import pandas as pd
+import submarine
+from sklearn import compose, dummy, ensemble, impute, linear_model, model_selection, pipeline, preprocessing
+
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("--data", type=Path)
+parser.add_argument("--target")
+parser.add_argument("--register-as")
+parser.add_argument("--task", choices=["classification", "regression"])
+parser.add_argument("--folds", type=int)
+args = parser.parse_args()
+submarine.log_params(args)
+
+readers = {".csv": pd.read_csv, ".parquet": pd.read_parquet}
+files = [file for file in (args.data, *sorted(args.data.rglob("*"))) if file.is_file() and file.suffix in readers]
+if not files:
+    sys.exit(f"No .csv or .parquet files found in {args.data}.")
+table = pd.concat([readers[file.suffix](file) for file in files], ignore_index=True)
+if args.target not in table:
+    sys.exit(f"Column {args.target} not found. Set target to one of {list(table)}.")
+table = table.dropna(subset=args.target)
+target = table.pop(args.target)
+
+if args.task == "classification":
+    metric, Folds = "balanced_accuracy", model_selection.StratifiedKFold
+    Forest, Boosting = ensemble.RandomForestClassifier, ensemble.HistGradientBoostingClassifier
+    models = [dummy.DummyClassifier(), linear_model.LogisticRegression(max_iter=1000)]
+else:
+    metric, Folds = "r2", model_selection.KFold
+    Forest, Boosting = ensemble.RandomForestRegressor, ensemble.HistGradientBoostingRegressor
+    models = [dummy.DummyRegressor(), linear_model.RidgeCV()]
+models += [Forest(min_samples_leaf=size, n_jobs=-1, random_state=0) for size in (1, 5)]
+models += [Boosting(max_leaf_nodes=leaves, random_state=0) for leaves in (7, 31, 127)]
+
+numbers = pipeline.make_pipeline(impute.SimpleImputer(strategy="median"), preprocessing.StandardScaler())
+categories = preprocessing.OneHotEncoder(handle_unknown="infrequent_if_exist", max_categories=50, sparse_output=False)
+prepare = compose.make_column_transformer((numbers, list(table.select_dtypes("number"))), remainder=categories)
+search = model_selection.GridSearchCV(
+    pipeline.Pipeline([("prepare", prepare), ("model", models[0])]),
+    {"model": models},
+    scoring=metric,
+    cv=Folds(args.folds, shuffle=True, random_state=0),
+    error_score="raise",
+    verbose=2,
+).fit(table, target)
+
+scores = {metric: search.cv_results_["mean_test_score"], "std": search.cv_results_["std_test_score"]}
+leaderboard = pd.DataFrame({**scores, "model": map(str, models)}).sort_values(metric, ascending=False, kind="stable")
+leaderboard.to_csv(Path(os.environ["SUBMARINE_OUTPUT"], "leaderboard.csv"), index=False)
+print(leaderboard.to_string(index=False))
+submarine.log_metric(f"val/{metric}", search.best_score_)
+submarine.set_tag("best_model", search.best_params_["model"])
+submarine.save_model(search.best_estimator_, registered_model_name=args.register_as)
+if not submarine.flush():
+    sys.exit(f"Registering the model {args.register_as} failed. See the warning above.")
