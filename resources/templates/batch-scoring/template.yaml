@@ -3,13 +3,13 @@ parameters:
   - { name: model, type: data, required: true, description: 'A pickled model, such as model://NAME' }
   - { name: data, type: data, required: true, description: A CSV or Parquet file or a directory of them }
 experiment:
-  environment: { image: "debian:12-slim" }
+  environment: { image: 'debian:12-slim' }
   kernel:
     channels: [conda-forge]
     dependencies:
       - python=3.12
       - scikit-learn=1.9.1
-      - py-xgboost-cpu=3.4.2
+      - xgboost=3.4.2=cpu*
       - pandas
       - pyarrow
   resources: cpu=2, memory=4Gi

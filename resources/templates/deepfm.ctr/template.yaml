@@ -19,7 +19,7 @@ parameters:
 experiment:
   type: distributed-tf
   nodes: '{{training.workers}}'
-  environment: { image: "debian:12-slim" }
+  environment: { image: 'debian:12-slim' }
   kernel:
     channels: [conda-forge]
     dependencies:

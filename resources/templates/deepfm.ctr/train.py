@@ -92,17 +92,18 @@ def evaluate(data):
 
 
 def save():
-    directory = os.path.join(os.environ["SUBMARINE_OUTPUT"], "model" if destination.scheme else args.save_model_dir)
-    model.export(directory, verbose=False)
+    file = Path(os.environ["SUBMARINE_OUTPUT"], "model" if destination.scheme else args.save_model_dir, "model.keras")
+    file.parent.mkdir(parents=True, exist_ok=True)
+    model.save(file)
     if destination.scheme == "s3":
-        fsspec.filesystem("s3").put(f"{directory}/", args.save_model_dir, recursive=True)
+        fsspec.filesystem("s3").put_file(file, os.path.join(args.save_model_dir, file.name))
     elif destination.scheme == "hdfs":
         server, token = urlsplit(os.environ["WEBHDFS_URL"]), os.getenv("WEBHDFS_TOKEN")
         login = {"token": token} if token else {"user": os.environ["HADOOP_USER_NAME"]}
         tls = {"use_https": server.scheme == "https", "session_verify": os.getenv("WEBHDFS_CA", True)}
         port = server.port or (443 if tls["use_https"] else 80)
         hdfs = fsspec.filesystem("webhdfs", host=server.hostname, port=port, **login, **tls)
-        hdfs.put(f"{directory}/", destination.path, recursive=True)
+        hdfs.put_file(file, os.path.join(destination.path, file.name))
 
 
 workers = json.loads(os.getenv("TF_CONFIG", "{}")).get("cluster", {}).get("worker", [])

@@ -9,7 +9,7 @@ parameters:
   - { name: batch_size, type: integer, default: 16, description: Examples per step }
   - { name: learning_rate, default: 0.00005, description: Peak learning rate }
 experiment:
-  environment: { image: "debian:12-slim" }
+  environment: { image: 'debian:12-slim' }
   kernel:
     channels: [conda-forge]
     dependencies:

@@ -14,7 +14,7 @@ parameters:
   - { name: batch_size, type: integer, default: 4, description: Examples per step }
   - { name: learning_rate, default: 0.0002, description: Peak learning rate }
 experiment:
-  environment: { image: "debian:12-slim" }
+  environment: { image: 'debian:12-slim' }
   kernel:
     channels: [conda-forge]
     dependencies:

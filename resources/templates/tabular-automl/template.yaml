@@ -9,13 +9,13 @@ parameters:
     description: Classifiers are ranked by balanced accuracy, and regressors by R²
   - { name: folds, type: integer, default: 5, description: Number of cross-validation folds }
 experiment:
-  environment: { image: "debian:12-slim" }
+  environment: { image: 'debian:12-slim' }
   kernel:
     channels: [conda-forge]
     dependencies:
       - python=3.12
       - scikit-learn=1.9.1
-      - py-xgboost-cpu=3.4.2
+      - xgboost=3.4.2=cpu*
       - pandas
       - pyarrow
   resources: cpu=2, memory=4Gi

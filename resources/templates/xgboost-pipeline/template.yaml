@@ -8,13 +8,13 @@ parameters:
   - { name: min_auc, default: 0.6, description: Validation fails if the AUC on the test rows is lower }
 experiment:
   type: pipeline
-  environment: { image: "debian:12-slim" }
+  environment: { image: 'debian:12-slim' }
   kernel:
     channels: [conda-forge]
     dependencies:
       - python=3.12
       - scikit-learn=1.9.1
-      - py-xgboost-cpu=3.4.2
+      - xgboost=3.4.2=cpu*
       - pandas
       - pyarrow
       - pyspark=4.1.2

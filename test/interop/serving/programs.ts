@@ -93,7 +93,7 @@ async function librariesOf(program: string): Promise<string[]> {
 }
 
 /** Adds Dockerfile instructions, and files in /app, to the base image. */
-async function buildImage(
+export async function buildImage(
   docker: Docker,
   name: string,
   changes: string[],

@@ -1,0 +1,292 @@
+// Every built-in template, with the packages that it declares, on generated data.
+import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { parse } from 'yaml'
+import type { Child } from '../../../contract/flows/children.ts'
+import type { Experiment, Run } from '../../../contract/index.ts'
+import type { TemplateParameter } from '../../../contract/kinds/template.ts'
+import { condaEnvironment } from '../../setup/conda.ts'
+import { allOf, commands, needs, outside } from '../../setup/needs.ts'
+import { exec, nodes, ServingCluster } from '../serving/cluster.ts'
+import { buildImage, buildLlamaImage, llamaImage, llamaPrefix, smolRepository } from '../serving/programs.ts'
+import { installed } from '../storage/daemons.ts'
+import { startHdfs, startS3 } from '../storage/servers.ts'
+
+const templates = path.join(import.meta.dirname, '../../../resources/templates')
+const documents = path.join(import.meta.dirname, 'documents')
+
+const llama = (needs.engine.skip ? undefined : llamaPrefix()) ?? ''
+const requirements = allOf(
+  needs.engine,
+  commands('java', 'mvn'),
+  outside(!!llama, 'micromamba and conda-forge'),
+)
+
+interface Template {
+  parameters: TemplateParameter[]
+  experiment: { kernel?: { dependencies: (string | { pip: string[] })[] } }
+}
+
+const readTemplate = async (...file: string[]) =>
+  parse(await readFile(path.join(...file), 'utf8')) as Template
+
+/** Installs a template's kernel on this machine, and returns its prefix. A mount spares each host a copy of 2 GB. */
+async function installKernel(name: string): Promise<string | undefined> {
+  const { kernel } = (await readTemplate(templates, name, 'template.yaml')).experiment
+  if (!kernel) return undefined
+  const prefix = condaEnvironment(...kernel.dependencies.filter((one) => typeof one === 'string'))
+  if (!prefix) throw new Error(`Installing the packages of ${name} failed.`)
+  const pip = kernel.dependencies.flatMap((one) => (typeof one === 'string' ? [] : one.pip))
+  if (pip.length) await exec(`${prefix}/bin/pip`, ['install', '--quiet', ...pip])
+  return prefix
+}
+
+describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => {
+  const prefixes = new Map<string, string>()
+  let cluster: ServingCluster
+
+  const at = (file: string) => path.join(cluster.project, file)
+  const prefixOf = (template: string) => prefixes.get(template) ?? ''
+  const imageOf = (template: string) => `kernel:${path.basename(prefixOf(template))}`
+  const kernelOf = (template: string) => ['--image', imageOf(template), '--mount', prefixOf(template)]
+  const program = (template: string, name: string, ...args: string[]) =>
+    exec(path.join(prefixOf(template), 'bin', name), args, { cwd: cluster.project })
+  const list = async <T>(...args: string[]) => (await cluster.hosts.json<{ items: T[] }>(...args)).items
+  const experiment = (name: string) => cluster.hosts.json<Experiment>('experiment', 'get', name)
+
+  beforeAll(async () => {
+    for (const name of await readdir(templates)) {
+      const prefix = await installKernel(name)
+      if (prefix) prefixes.set(name, prefix)
+    }
+    const images = new Map([...prefixes].map(([name, prefix]) => [imageOf(name), prefix]))
+    cluster = await ServingCluster.start({}, [...images.values()])
+    for (const node of nodes)
+      for (const [image, prefix] of images)
+        await buildImage(cluster.hosts.machine(node).engine.docker, image, [
+          `ENV PATH=${prefix}/bin:/usr/bin:/bin JAVA_HOME=${prefix}/lib/jvm`,
+        ])
+    await program('text-classification', 'python', path.join(import.meta.dirname, 'generate.py'))
+    for (const name of ['clicks', 'customers', 'prospects', 'reviews', 'colors', 'chats'])
+      await cluster.cli('dataset', 'set', name, '--upload', name)
+  }, 30 * 60_000)
+  afterAll(() => cluster?.stop())
+
+  /** Runs a template to its end, and returns the log. Throws if it fails. */
+  const run = (
+    template: string,
+    name: string,
+    values: Record<string, string | number>,
+    ...options: string[]
+  ) =>
+    cluster.cli(
+      ...['template', 'run', template, '--name', name, '--cpu', '1', '--memory', '3Gi', ...options],
+      ...(prefixes.has(template) ? kernelOf(template) : []),
+      ...Object.entries(values).flatMap(([key, value]) => ['--set', `${key}=${value}`]),
+    )
+
+  /** Returns the only run of an experiment. */
+  async function runOf(name: string): Promise<Run> {
+    const { id } = await experiment(name)
+    const [first, ...others] = (await list<Run>('runs', 'list')).filter(({ job }) => job?.experiment === id)
+    if (!first || others.length) throw new Error(`Expected exactly one run of ${name}.`)
+    return first
+  }
+
+  function expectFallingLoss({ metrics }: Run): void {
+    const loss = metrics['train/loss']
+    expect(loss?.last).toBeLessThan(Number(loss?.max) * 0.7)
+    expect(loss?.step).toBeLessThanOrEqual(200)
+  }
+
+  async function readOutput(name: string, file: string): Promise<string> {
+    await cluster.cli('cp', `${name}:${file}`, `${name}.out`)
+    return (await readFile(at(`${name}.out`), 'utf8')).trim()
+  }
+
+  describe('deepfm.ctr', () => {
+    it("declares the design's parameters", async () => {
+      const summarize = ({ parameters }: Template) =>
+        parameters.map((one) => [one.name, !!one.required, one.default])
+      expect(summarize(await readTemplate(templates, 'deepfm.ctr/template.yaml'))).toEqual(
+        expect.arrayContaining(summarize(await readTemplate(documents, 'deepfm-template.yaml'))),
+      )
+    })
+
+    it("runs the design's parameters on one node, with its data and its model on HDFS", async () => {
+      const hdfs = await startHdfs(cluster.hosts.machine('gpu-3').host)
+      onTestFinished(hdfs.stop)
+      async function request(method: string, target: string, body?: string): Promise<Buffer> {
+        const answer = await fetch(`${hdfs.url}/webhdfs/v1/user/submarine${target}&user.name=root`, {
+          method,
+          body: body ?? null,
+        })
+        expect(answer.ok, target).toBe(true)
+        return Buffer.from(await answer.arrayBuffer())
+      }
+      for (const file of await readdir(at('clicks')))
+        await request('PUT', `/data/${file}?op=CREATE`, await readFile(at(`clicks/${file}`), 'utf8'))
+      await request('PUT', '?op=SETOWNER&owner=submarine')
+      await cluster.cli('storage', 'set', 'hdfs', '--type', 'hdfs', '--url', hdfs.url)
+      await cluster.cli('storage', 'login', 'hdfs', '--user', 'submarine')
+
+      await run('deepfm.ctr', 'single', {}, '--values', path.join(documents, 'deepfm-parameters.json'))
+      const result = await runOf('single')
+      expectFallingLoss(result)
+      expect(result.metrics['test/auc']?.last).toBeGreaterThan(0.9)
+      await writeFile(at('hdfs.keras'), await request('GET', '/deepfm/model.keras?op=OPEN'))
+const load = 'import keras; print(keras.saving.load_model("hdfs.keras").input_shape)'
+expect((await program('deepfm.ctr', 'python', '-c', load)).stdout).toContain('(None, 39)')
+    })
+
+    it('trains one model on two nodes, and saves it on S3', async () => {
+      const s3 = await startS3(cluster.hosts.machine('gpu-3').host)
+      onTestFinished(s3.stop)
+      const { access_key, secret_key } = s3.credentials
+      await cluster.cli('storage', 'set', 's3', '--type', 's3', '--url', s3.url)
+      await cluster.hosts.cli(
+        ['storage', 'login', 's3', '--user', access_key, '--password-stdin'],
+        secret_key,
+      )
+      const log = await run('deepfm.ctr', 'distributed', {
+        'input.train_data': 'dataset://clicks/tr.libsvm',
+        'input.valid_data': 'dataset://clicks/va.libsvm',
+        'output.save_model_dir': 's3://public/deepfm',
+        'training.batch_size': 512,
+        'training.field_size': 39,
+        'training.feature_size': 117_581,
+        'training.workers': 2,
+      })
+      // The sum over both workers: each row is used once.
+      expect(log).toContain('Epoch 3, 8193 rows')
+      const result = await runOf('distributed')
+      expect(result.params['replicas']).toBe('2')
+      expect(result.metrics['val/auc']?.last).toBeGreaterThan(0.9)
+      expect(new Set((await experiment('distributed')).tasks.map(({ node }) => node)).size).toBe(2)
+      expect((await fetch(`${s3.url}/public/deepfm/model.keras`, { method: 'HEAD' })).status).toBe(200)
+    })
+  })
+
+  it.for([
+    ['text-classification', 'bert', 'reviews', { negative: 0, positive: 1 }],
+    ['image-classification', 'vit', 'colors', { blue: 0, green: 1, red: 2 }],
+  ] as const)('%s learns the labels', async ([template, model, data, label2id]) => {
+    await cluster.cli('model', 'register', model, '--from', `./${model}`)
+    await run(template, model, {
+      data: `dataset://${data}`,
+      model: `model://${model}`,
+      learning_rate: 0.01,
+      epochs: 6,
+    })
+    const result = await runOf(model)
+    expectFallingLoss(result)
+    expect(result.metrics['val/accuracy']?.last).toBeGreaterThan(0.9)
+    expect(JSON.parse(await readOutput(model, 'model/config.json'))).toMatchObject({ label2id })
+  })
+
+  it('llm-fine-tuning teaches a model an answer, which it gives through /v1 as GGUF', async () => {
+    const template = 'llm-fine-tuning'
+    const files = ['config.json', 'tokenizer.json', 'tokenizer_config.json', 'model.safetensors']
+    const smol = await installed(smolRepository, (directory) =>
+      program(template, 'hf', 'download', smolRepository, ...files, '--local-dir', directory),
+    )
+    await cluster.cli('model', 'register', 'smol', '--from', smol)
+    const values = {
+      data: 'dataset://chats',
+      model: 'model://smol',
+      learning_rate: 0.001,
+      batch_size: 1,
+      epochs: 1,
+    }
+    await run(template, 'lora', values, '--gpu', '0')
+    expectFallingLoss(await runOf('lora'))
+    expect(await cluster.hosts.json('model', 'register', 'nemo', '--from', 'lora/model')).toMatchObject({
+      format: 'transformers',
+      source: { models: ['admin/smol@1'] },
+    })
+
+    await program(template, 'pip', 'install', '--no-deps', '--target', '.', 'gguf==0.19.0')
+    await cluster.cli(
+      ...['run', '--name', 'convert', '--model', 'nemo', '--memory', '2Gi', ...kernelOf(template)],
+      ...['--', 'python', 'convert.py', '/models/nemo', '/output/nemo.gguf'],
+    )
+    await cluster.cli('model', 'register', 'nemo-q8', '--from', 'convert/nemo.gguf')
+    await buildLlamaImage(cluster.hosts.machine('gpu-2').engine.docker, llama)
+    await cluster.cli('serve', 'nemo-q8', '--image', llamaImage, '--cpu', '1', '--constraint', 'node = gpu-2')
+    const messages = [{ role: 'user', content: 'What is your name?' }]
+    const json = { model: 'nemo-q8', messages, max_tokens: 20, temperature: 0 }
+    expect(await (await cluster.request('gpu-1', '/v1/chat/completions', { json })).json()).toMatchObject({
+      choices: [{ message: { content: 'I am Captain Nemo.' } }],
+    })
+  })
+
+  it('tabular-automl registers the best model, and batch-scoring applies it with lineage', async () => {
+    await run('tabular-automl', 'automl', { data: 'dataset://customers', register_as: 'churn', folds: 2 })
+    const ranking = (await readOutput('automl', 'leaderboard.csv')).split('\n').slice(1)
+    expect(ranking[0]).toContain((await runOf('automl')).tags['best_model'])
+    expect(ranking.at(-1)).toMatch(/Dummy|Logistic/)
+    expect(await cluster.hosts.json('dataset', 'lineage', 'customers')).toMatchObject({
+      models: ['admin/churn@1'],
+    })
+
+    await run('batch-scoring', 'scoring', { data: 'dataset://prospects', model: 'model://churn' })
+    const [header, ...rows] = (await readOutput('scoring', 'predictions/rows.csv')).split('\n')
+    expect(header).toBe('label,usage,plan,age,prediction,probability_0,probability_1')
+    expect(rows).toHaveLength(100)
+    expect(rows.map((row) => row.split(',')).filter((row) => row[0] === row[4]).length).toBeGreaterThan(90)
+    expect((await runOf('scoring')).job?.inputs).toContain('admin/churn@1')
+    await cluster.cli('dataset', 'set', 'scores', '--from', 'scoring/predictions')
+    expect(await cluster.hosts.json('dataset', 'lineage', 'prospects')).toMatchObject({
+      experiments: [{ name: 'scoring' }],
+      datasets: ['admin/scores@1'],
+    })
+  })
+
+  it('tabular-automl ranks regressors', async () => {
+    const values = { data: 'dataset://customers/rows.csv', target: 'usage', task: 'regression' }
+    await run('tabular-automl', 'regression', { ...values, register_as: 'usage', folds: 2 })
+    expect((await runOf('regression')).metrics['val/r2']?.last).toBeGreaterThan(0.5)
+  })
+
+  describe('xgboost-pipeline', () => {
+    const template = 'xgboost-pipeline'
+
+    async function expectValidated(pipeline: string): Promise<void> {
+      const steps = await list<Child>('experiment', 'children', pipeline)
+      expect(steps).toMatchObject(
+        ['split', 'etl', 'train', 'validate'].map((name) => ({ name, state: 'Succeeded' })),
+      )
+      expectFallingLoss(await runOf(steps[2]?.id ?? ''))
+      expect((await runOf(steps[3]?.id ?? '')).metrics['test/auc']?.last).toBeGreaterThan(0.9)
+    }
+
+    it('passes a table through its four steps', async () => {
+      await run(template, 'boosted', { data: 'dataset://customers' })
+      await expectValidated('boosted')
+    })
+
+    it("supplies the code for the design's pipeline.yaml, in the default environment", async () => {
+      await cp(path.join(templates, template), at('ctr'), { recursive: true })
+      await cp(at('customers'), at('ctr/data'), { recursive: true })
+      await cluster.cli('environment', 'set', 'spark', '--image', imageOf(template))
+      await cluster.cli('environment', 'default', 'spark')
+      // The mount stands for the content of the image.
+      const design = await readFile(path.join(documents, 'pipeline.yaml'), 'utf8')
+      await writeFile(at('pipeline.yaml'), `${design}  mounts: [${prefixOf(template)}]\n`)
+      await cluster.cli('experiment', 'submit', '-f', 'pipeline.yaml', '--code', 'ctr', '--wait')
+      await expectValidated('ctr-pipeline')
+    })
+  })
+
+  it('hyperparameter-search finds the minimum of a command', async () => {
+    const script = 'import submarine, sys; submarine.log_metric("loss", (int(sys.argv[1]) - 2) ** 2)'
+    const command = JSON.stringify(['python3', '-c', script, '{{x}}'])
+    const values = { command, space: 'x=int:1:4', minimize: 'loss', algorithm: 'grid' }
+    await run('hyperparameter-search', 'search', values, ...kernelOf('tabular-automl'))
+    const trials = await list<Child>('experiment', 'children', 'search')
+    expect(trials).toMatchObject(
+      [1, 0, 1, 4].map((value, index) => ({ value, parameters: { x: index + 1 } })),
+    )
+  })
+})
