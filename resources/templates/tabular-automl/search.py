@@ -1,10 +1,11 @@
-"""Ranks models by cross-validation, trains the best one on all rows, and registers it."""
+"""Ranks models by cross-validation, trains the best one on all rows, and saves it."""
 
 import argparse
 import os
 import sys
 from pathlib import Path
 
+import joblib
 import pandas as pd
 import submarine
 from sklearn import compose, dummy, ensemble, impute, linear_model, model_selection, pipeline, preprocessing
@@ -12,11 +13,11 @@ from sklearn import compose, dummy, ensemble, impute, linear_model, model_select
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--data", type=Path)
 parser.add_argument("--target")
-parser.add_argument("--register-as")
 parser.add_argument("--task", choices=["classification", "regression"])
 parser.add_argument("--folds", type=int)
 args = parser.parse_args()
 submarine.log_params(args)
+output = Path(os.environ["SUBMARINE_OUTPUT"])
 
 readers = {".csv": pd.read_csv, ".parquet": pd.read_parquet}
 files = [file for file in (args.data, *sorted(args.data.rglob("*"))) if file.is_file() and file.suffix in readers]
@@ -53,10 +54,9 @@ search = model_selection.GridSearchCV(
 
 scores = {metric: search.cv_results_["mean_test_score"], "std": search.cv_results_["std_test_score"]}
 leaderboard = pd.DataFrame({**scores, "model": map(str, models)}).sort_values(metric, ascending=False, kind="stable")
-leaderboard.to_csv(Path(os.environ["SUBMARINE_OUTPUT"], "leaderboard.csv"), index=False)
+leaderboard.to_csv(output / "leaderboard.csv", index=False)
 print(leaderboard.to_string(index=False))
 submarine.log_metric(f"val/{metric}", search.best_score_)
 submarine.set_tag("best_model", search.best_params_["model"])
-submarine.save_model(search.best_estimator_, registered_model_name=args.register_as)
-if not submarine.flush():
-    sys.exit(f"Registering the model {args.register_as} failed. See the warning above.")
+(output / "model").mkdir(exist_ok=True)
+joblib.dump(search.best_estimator_, output / "model/model.joblib")

@@ -9,6 +9,7 @@ parameters:
     description: Classifiers are ranked by balanced accuracy, and regressors by R²
   - { name: folds, type: integer, default: 5, description: Number of cross-validation folds }
 experiment:
+  type: pipeline
   environment: { image: 'debian:12-slim' }
   kernel:
     channels: [conda-forge]
@@ -19,11 +20,9 @@ experiment:
       - pandas
       - pyarrow
   resources: cpu=2, memory=4Gi
-  command:
-    - python
-    - search.py
-    - --data={{data}}
-    - --target={{target}}
-    - --register-as={{register_as}}
-    - --task={{task}}
-    - --folds={{folds}}
+  steps:
+    - name: search
+      outputs: [model]
+      command:
+        [python, search.py, '--data={{data}}', '--target={{target}}', '--task={{task}}', '--folds={{folds}}']
+    - { name: register, type: register, from: search/model, model: '{{register_as}}' }

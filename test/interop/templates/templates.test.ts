@@ -19,7 +19,7 @@ const documents = path.join(import.meta.dirname, 'documents')
 const llama = (needs.engine.skip ? undefined : llamaPrefix()) ?? ''
 const requirements = allOf(
   needs.engine,
-  commands('java', 'mvn'),
+  commands('java', 'mvn', 'curl'),
   outside(!!llama, 'micromamba and conda-forge'),
 )
 
@@ -54,6 +54,8 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     exec(path.join(prefixOf(template), 'bin', name), args, { cwd: cluster.project })
   const list = async <T>(...args: string[]) => (await cluster.hosts.json<{ items: T[] }>(...args)).items
   const experiment = (name: string) => cluster.hosts.json<Experiment>('experiment', 'get', name)
+  const stepOf = async (pipeline: string, step: string) =>
+    (await list<Child>('experiment', 'children', pipeline)).find(({ name }) => name === step)?.id ?? ''
 
   beforeAll(async () => {
     for (const name of await readdir(templates)) {
@@ -117,17 +119,12 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     it("runs the design's parameters on one node, with its data and its model on HDFS", async () => {
       const hdfs = await startHdfs(cluster.hosts.machine('gpu-3').host)
       onTestFinished(hdfs.stop)
-      async function request(method: string, target: string, body?: string): Promise<Buffer> {
-        const answer = await fetch(`${hdfs.url}/webhdfs/v1/user/submarine${target}&user.name=root`, {
-          method,
-          body: body ?? null,
-        })
-        expect(answer.ok, target).toBe(true)
-        return Buffer.from(await answer.arrayBuffer())
-      }
+      // A DataNode sends "100 Continue" unasked, which fetch refuses.
+      const curl = (target: string, ...options: string[]) =>
+        exec('curl', ['-fsSL', ...options, `${hdfs.url}/webhdfs/v1/user/submarine${target}&user.name=root`])
       for (const file of await readdir(at('clicks')))
-        await request('PUT', `/data/${file}?op=CREATE`, await readFile(at(`clicks/${file}`), 'utf8'))
-      await request('PUT', '?op=SETOWNER&owner=submarine')
+        await curl(`/data/${file}?op=CREATE`, '--upload-file', at(`clicks/${file}`))
+      await curl('?op=SETOWNER&owner=submarine', '--request', 'PUT')
       await cluster.cli('storage', 'set', 'hdfs', '--type', 'hdfs', '--url', hdfs.url)
       await cluster.cli('storage', 'login', 'hdfs', '--user', 'submarine')
 
@@ -135,9 +132,9 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
       const result = await runOf('single')
       expectFallingLoss(result)
       expect(result.metrics['test/auc']?.last).toBeGreaterThan(0.9)
-      await writeFile(at('hdfs.keras'), await request('GET', '/deepfm/model.keras?op=OPEN'))
-const load = 'import keras; print(keras.saving.load_model("hdfs.keras").input_shape)'
-expect((await program('deepfm.ctr', 'python', '-c', load)).stdout).toContain('(None, 39)')
+      await curl('/deepfm/model.keras?op=OPEN', '--output', at('hdfs.keras'))
+      const load = 'import keras; print(keras.saving.load_model("hdfs.keras").input_shape)'
+      expect((await program('deepfm.ctr', 'python', '-c', load)).stdout).toContain('(None, 39)')
     })
 
     it('trains one model on two nodes, and saves it on S3', async () => {
@@ -223,8 +220,9 @@ expect((await program('deepfm.ctr', 'python', '-c', load)).stdout).toContain('(N
 
   it('tabular-automl registers the best model, and batch-scoring applies it with lineage', async () => {
     await run('tabular-automl', 'automl', { data: 'dataset://customers', register_as: 'churn', folds: 2 })
-    const ranking = (await readOutput('automl', 'leaderboard.csv')).split('\n').slice(1)
-    expect(ranking[0]).toContain((await runOf('automl')).tags['best_model'])
+    const search = await stepOf('automl', 'search')
+    const ranking = (await readOutput(search, 'leaderboard.csv')).split('\n').slice(1)
+    expect(ranking[0]).toContain((await runOf(search)).tags['best_model'])
     expect(ranking.at(-1)).toMatch(/Dummy|Logistic/)
     expect(await cluster.hosts.json('dataset', 'lineage', 'customers')).toMatchObject({
       models: ['admin/churn@1'],
@@ -246,7 +244,7 @@ expect((await program('deepfm.ctr', 'python', '-c', load)).stdout).toContain('(N
   it('tabular-automl ranks regressors', async () => {
     const values = { data: 'dataset://customers/rows.csv', target: 'usage', task: 'regression' }
     await run('tabular-automl', 'regression', { ...values, register_as: 'usage', folds: 2 })
-    expect((await runOf('regression')).metrics['val/r2']?.last).toBeGreaterThan(0.5)
+    expect((await runOf(await stepOf('regression', 'search'))).metrics['val/r2']?.last).toBeGreaterThan(0.5)
   })
 
   describe('xgboost-pipeline', () => {
