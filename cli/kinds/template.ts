@@ -1,4 +1,3 @@
-import path from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
@@ -11,9 +10,7 @@ import { UsageError } from '../failure.ts'
 import { kernelField } from '../kernels/project.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
-import { listDirectory } from '../pack/listing.ts'
-import { showListing } from '../pack/notices.ts'
-import { uploadDirectory } from '../pack/upload.ts'
+import { uploadCode } from '../pack/code.ts'
 import { parseSpecText, textOf } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { withDownloads } from '../verbs/data-options.ts'
@@ -50,6 +47,7 @@ export const templateCommand: KindCommand<'template'> = {
         ).argument('<name>', nameHelp),
       ),
     )
+      .option('--code <dir>', "Upload this directory instead of the template's code")
       .addHelpText(
         'after',
         '\nExample:\n  submarine template run train --set data=dataset://clicks --set lr=0.01 --gpu 1',
@@ -144,11 +142,8 @@ async function set(
         await client.call('experiments.document', { params: { experiment: from } }),
       ),
     }
-    if (options.code && isDocument(body.experiment)) {
-      const listing = await listDirectory(terminal, path.resolve(terminal.cwd, options.code))
-      showListing(terminal, listing, options)
-      body.experiment.code = await uploadDirectory(terminal, connection, listing)
-    }
+    if (options.code && isDocument(body.experiment))
+      body.experiment.code = await uploadCode(terminal, connection, options.code, options)
     const saved = await client
       .call('templates.put', { params: { template }, body: { ...body, ...(team && { team }) } })
       .catch((error: unknown) => {
@@ -167,6 +162,7 @@ async function readDocument({ terminal }: Tool, name: string) {
 export interface TemplateRunOptions extends RunOptions {
   set?: Map<string, string | string[]>
   values?: string
+  code?: string
 }
 
 export const valueOptions = (command: Command): Command =>
@@ -206,6 +202,7 @@ export async function runTemplate(
     await client.call('experiments.create', { query: { dry_run: '1' }, body: document })
     if (options.dryRun)
       return print(terminal, options.output === 'table' ? 'yaml' : options.output, document, () => '')
+    if (options.code) document.code = await uploadCode(terminal, connection, options.code, options)
     const body = await withDownloads(terminal, client, document)
     await follow(terminal, connection, await client.call('experiments.create', { body }), options)
   })

@@ -1,4 +1,3 @@
-import path from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { limits } from '../../contract/api/limits.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
@@ -8,9 +7,7 @@ import { UsageError } from '../failure.ts'
 import { runTemplate, type TemplateRunOptions, valueOptions } from '../kinds/template.ts'
 import { childrenTable } from '../output/children.ts'
 import { print } from '../output/print.ts'
-import { listDirectory } from '../pack/listing.ts'
-import { showListing } from '../pack/notices.ts'
-import { uploadDirectory } from '../pack/upload.ts'
+import { uploadCode } from '../pack/code.ts'
 import { readSpecFile } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { integerOption } from './options.ts'
@@ -40,11 +37,7 @@ export function flowVerbs(experiment: Command, tool: Tool): void {
         const file = options.file === undefined ? undefined : await readSpecFile(terminal, options.file)
         const stored = await client.call('experiments.document', { params })
         const document = file ? { code: stored.code, ...unwrap(file.input).document } : stored
-        if (options.code) {
-          const listing = await listDirectory(terminal, path.resolve(terminal.cwd, options.code))
-          showListing(terminal, listing, options)
-          document.code = await uploadDirectory(terminal, connection, listing)
-        }
+        if (options.code) document.code = await uploadCode(terminal, connection, options.code, options)
         const body = (file ?? options.code) ? { document } : {}
         const retried = await client.call('experiments.retry', { params, body }).catch((error: unknown) => {
           throw file && error instanceof ProblemError && error.errors ? file.explain(error.errors) : error
