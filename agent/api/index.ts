@@ -64,6 +64,8 @@ import { flowController } from './flows/controller.ts'
 import { PipelineDriver } from './flows/pipeline.ts'
 import { FlowService } from './flows/service.ts'
 import { sweepDriver } from './flows/sweep.ts'
+import { NotificationService } from '../kinds/notification/api.ts'
+import { ScheduleService } from '../kinds/schedule/api.ts'
 
 export type { Consistency, ServiceDeps } from './context.ts'
 
@@ -112,6 +114,7 @@ export interface Services {
   readonly workspace: ReturnType<typeof createWorkspace>
   readonly models: ModelService
   readonly hubImports: HubImports
+  readonly notifications: NotificationService
   readonly volumes: VolumeService
   readonly datasets: DatasetService
   readonly storageLogins: StorageLogins
@@ -141,10 +144,13 @@ export function createServices(deps: ServiceDeps): Services {
   const templates = new TemplateService(deps)
   const notebooks = new NotebookService(deps)
   const [datasets, downloads] = [new DatasetService(deps), new DownloadService(deps)]
+  const notifications = new NotificationService(deps)
   const specialized: Partial<Record<KindName, unknown>> = {
     endpoint: endpoints,
     template: templates,
     notebook: notebooks,
+    notification: notifications,
+    schedule: new ScheduleService(deps, experiments),
     dataset: datasets,
   }
   const imageUploads = new ImageUploads(deps, images)
@@ -174,6 +180,7 @@ export function createServices(deps: ServiceDeps): Services {
       sweep: sweepDriver(deps),
     }),
     templates,
+    notifications,
     demo: createDemo(deps, { images, blobs, experiments }),
     explanations: createExplanations(deps),
     events: createEvents(deps),

@@ -36,6 +36,8 @@ import type { Stores } from './stores.ts'
 import { openUpgrade } from './upgrade.ts'
 import type { Wire } from './peers.ts'
 import { OutputMover } from '../store/output-mover.ts'
+import { notificationController } from '../kinds/notification/delivery-controller.ts'
+import { scheduleController } from '../kinds/schedule/submission-controller.ts'
 
 /** Starts the background work, after all parts have been created. */
 export async function start(
@@ -86,6 +88,8 @@ export async function start(
     volumeController,
     buildController,
     endpointController(loads),
+    scheduleController(cluster, services.experiments),
+    notificationController(services.notifications),
     upgradeController(cluster, log),
   ]
   started.add(startYielder(cluster, loads, log), (stop) => stop())

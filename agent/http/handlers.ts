@@ -25,6 +25,7 @@ import { endedCookie, loginCookie } from './login-cookie.ts'
 import type { Handlers } from './call.ts'
 import { flowHandlers } from './flow-handlers.ts'
 import { dataHandlers } from './data-handlers.ts'
+import { notificationHandlers } from './notification-handlers.ts'
 
 /** Returns a handler for every route. Each one calls a service. */
 export function createHandlers(services: Services, gateway: GatewayListener): Handlers {
@@ -146,6 +147,7 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     ...notebookHandlers(services, gateway.sessions),
     ...volumeHandlers(services),
     ...flowHandlers(services),
+    ...notificationHandlers(services),
     ...dataHandlers(services),
     ...endpointHandlers(services),
     'environmentSettings.get': ({ actor, query }) => services.builds.settings(actor, query.consistency),

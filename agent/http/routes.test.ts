@@ -127,6 +127,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'templates.expand': {},
   'storages.login': { user: 'ana' },
   'outputStorage.set': { url: null },
+  'notificationSettings.set': { webhook_hosts: [], smtp: null },
   'volumeStorage.set': { shared_path: null },
   'endpoints.edit': { max_replicas: 2 },
   'endpoints.rollback': { revision: 1 },

@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { createClient, limits, type Sharing, type WatchEvent } from '../../contract/index.ts'
 import { createOnly } from '../../contract/api/resource-client.ts'
 import { resourcesPerUser, versionsRetained } from '../../contract/kinds/define.ts'
+import { notificationLimits } from '../../contract/kinds/notification.ts'
 import { type KindName, kinds, type ResourceOf } from '../../contract/kinds/index.ts'
 import { admin } from '../api/testing/world.ts'
 import { serve, type Served } from '../http/testing/served.ts'
@@ -181,10 +182,11 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   })
 
   test('is listed in pages, up to the limit per user', async () => {
-    const names = Array.from({ length: resourcesPerUser }, (_, at) => `r${at}`)
+    const length = kind === 'notification' ? notificationLimits.perUser : resourcesPerUser
+    const names = Array.from({ length }, (_, at) => `r${at}`)
     for (const name of names) await put(name)
     expect((await put('more')).body).toMatchObject({ code: 'limit_exceeded' })
-    const one = (await send('ana', 'GET', '?page_size=150')).body
+    const one = (await send('ana', 'GET', `?page_size=${length - 2}`)).body
     const two = (await send('ana', 'GET', `?page_size=150&page_token=${one.next_page_token}`)).body
     expect([...one.items, ...two.items].map(({ name }) => name)).toEqual(names.toSorted())
     expect(two.next_page_token).toBeNull()

@@ -5,6 +5,8 @@ import { environmentTable } from './environment/state.ts'
 import { modelTable } from './model/state.ts'
 import { notebookTable } from './notebook/state.ts'
 import { projectTable } from './project/state.ts'
+import { notificationTable } from './notification/state.ts'
+import { scheduleTable } from './schedule/state.ts'
 import { secretTable } from './secret/state.ts'
 import { storageTable } from './storage/state.ts'
 import type { KindTable } from './table.ts'
@@ -19,6 +21,8 @@ export const kindTables: { readonly [K in KindName]: KindTable<K> } = {
   notebook: notebookTable,
   model: modelTable,
   project: projectTable,
+  notification: notificationTable,
+  schedule: scheduleTable,
   secret: secretTable,
   storage: storageTable,
   template: templateTable,

@@ -50,6 +50,8 @@ import * as volumes from './rules/volumes.ts'
 import type { State } from './state.ts'
 import { Transaction } from './transaction.ts'
 import { moved, setOutputStorage } from './output-storage.ts'
+import * as notifications from './rules/notifications.ts'
+import { recordTick } from '../kinds/schedule/state.ts'
 
 type Rule<C extends Command> = (tx: Transaction, command: C) => unknown
 type Rules = { [T in Command['type']]: Rule<Extract<Command, { type: T }>> }
@@ -182,6 +184,9 @@ const rules: Rules = {
   'endpoint.failed': replicas.failed,
   'endpoint.ready': replicas.ready,
   'endpoints.yield': replicas.yieldTo,
+  'schedule.tick': recordTick,
+  'notification.attempt': notifications.recordAttempt,
+  'notificationSettings.set': notifications.setSettings,
   'registry.put': images.putRegistry,
   'registry.remove': images.removeRegistry,
   'release.import': upgrade.importRelease,

@@ -36,6 +36,8 @@ import type { ModelCommand } from './commands/models.ts'
 import type { VolumeCommand } from './commands/volumes.ts'
 import type { Archived, BlobRow, ChildOf, EventRow, FlowOf, StoredOutput, TableName } from './state.ts'
 import type { OutputStorageCommand } from './commands/output-storage.ts'
+import type { NotificationCommand } from './commands/notifications.ts'
+import type { RecordTick } from './commands/schedules.ts'
 
 /**
  * Every change to the replicated state. Times, IDs and digests are part of the command, so all members reach the same
@@ -121,6 +123,8 @@ export type Command =
   | ResourceCommand
   | SelectEnvironment
   | KernelCommand
+  | NotificationCommand
+  | RecordTick
   | OutputStorageCommand
   | SessionCommand
   | TrackingCommand

@@ -13,6 +13,9 @@ export const credentialsContext = (host: string): string => `registry:${host}`
 /** What an identity provider's sealed secret is bound to. */
 export const providerContext = (name: string): string => `identity-provider:${name}`
 
+/** What the sealed SMTP password is bound to. */
+export const smtpContext = 'smtp-password'
+
 /** Binds a resource's sealed text to its kind, ID and version, so that it cannot be opened in place of another. */
 export const resourceContext = ({
   kind,
@@ -37,6 +40,8 @@ export function* sealedIn(state: SealedTables): Generator<SealedText> {
   for (const { name, sealed } of state.identityProviders.values())
     if (sealed !== null)
       yield { table: 'identityProviders', id: name, context: providerContext(name), sealed }
+  for (const [id, { sealed }] of state.notificationSettings)
+    if (sealed !== null) yield { table: 'notificationSettings', id, context: smtpContext, sealed }
   for (const [id, row] of state.resources)
     if (row.sealed) yield { table: 'resources', id, context: resourceContext(row), sealed: row.sealed }
 }
@@ -54,6 +59,8 @@ export function rewrapIn(tx: Transaction, key: string, made: Rewrapped): boolean
     tx.put(table, id, { ...tx.getOrThrow(table, id, 'cluster'), sealed_ca_key: sealed })
   else if (table === 'registries') tx.put(table, id, { ...tx.getOrThrow(table, id, 'registry'), sealed })
   else if (table === 'resources') tx.put(table, id, { ...tx.getOrThrow(table, id, 'resource'), sealed })
+  else if (table === 'notificationSettings')
+    tx.put(table, id, { ...tx.getOrThrow(table, id, 'settings'), sealed })
   else tx.put(table, id, { ...tx.getOrThrow(table, id, 'identity provider'), sealed })
   return true
 }

@@ -24,6 +24,7 @@ import type {
 import type { ImageRow, EngineImagesRow, ImageJobRow, ImagePolicyRow, RegistryRow } from './rows/images.ts'
 import type { ServingRuntimeRow } from './rows/serving-runtimes.ts'
 import type { ResourceRow } from './rows/resources.ts'
+import type { NotificationSettingsRow } from './rows/notifications.ts'
 
 export type * from './rows/resources.ts'
 export type * from './rows/cluster.ts'
@@ -75,6 +76,7 @@ export interface Rows {
   identityProviders: IdentityProviderRow
   resources: ResourceRow
   kerberos: KerberosRow
+  notificationSettings: NotificationSettingsRow
   runtimes: ServingRuntimeRow
   releases: ReleaseRow
   upgrade: UpgradeRow

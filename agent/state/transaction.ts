@@ -37,6 +37,7 @@ export const tableNames = [
   'identityProviders',
   'resources',
   'kerberos',
+  'notificationSettings',
   'runtimes',
   'releases',
   'upgrade',

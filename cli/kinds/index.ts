@@ -6,6 +6,8 @@ import type { KindCommand } from './kind-command.ts'
 import { modelCommand } from './model.ts'
 import { notebookCommand } from './notebook.ts'
 import { projectCommand } from './project.ts'
+import { notificationCommand } from './notification.ts'
+import { scheduleCommand } from './schedule.ts'
 import { secretCommand } from './secret.ts'
 import { storageCommand } from './storage.ts'
 import { templateCommand } from './template.ts'
@@ -19,6 +21,8 @@ export const kindCommands: { readonly [K in KindName]: KindCommand<K> } = {
   model: modelCommand,
   notebook: notebookCommand,
   project: projectCommand,
+  notification: notificationCommand,
+  schedule: scheduleCommand,
   secret: secretCommand,
   storage: storageCommand,
   template: templateCommand,

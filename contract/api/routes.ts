@@ -51,6 +51,7 @@ import { runStates } from '../workload/states.ts'
 import { metricSources } from '../workload/task-use.ts'
 import { fileRoutes } from './routes/files.ts'
 import { upgradeRoutes } from './routes/upgrade.ts'
+import { notificationRoutes } from './routes/notifications.ts'
 
 export const routes = {
   'version.get': { method: 'GET', path: '/version', summary: 'Get the agent version and the CA fingerprint', access: 'public', status: 200, reply: Version, problems: [] },
@@ -157,6 +158,7 @@ export const routes = {
   ...modelRoutes,
   ...volumeRoutes,
   ...flowRoutes,
+  ...notificationRoutes,
   ...dataRoutes,
   ...endpointRoutes,
   ...upgradeRoutes,

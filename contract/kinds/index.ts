@@ -5,6 +5,8 @@ import { environmentKind } from './environment.ts'
 import { modelKind } from './model.ts'
 import { notebookKind } from './notebook.ts'
 import { projectKind } from './project.ts'
+import { notificationKind } from './notification.ts'
+import { scheduleKind } from './schedule.ts'
 import { secretKind } from './secret.ts'
 import { storageKind } from './storage.ts'
 import { templateKind } from './template.ts'
@@ -19,6 +21,8 @@ export const kinds = {
   model: modelKind,
   endpoint: endpointKind,
   environment: environmentKind,
+  notification: notificationKind,
+  schedule: scheduleKind,
   secret: secretKind,
   volume: volumeKind,
   storage: storageKind,

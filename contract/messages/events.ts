@@ -78,6 +78,14 @@ const audienceZh = lookup({ team: '其团队', everyone: '所有人' })
 
 /** The sentences of events. `who` is the user or node that made the change; times are RFC 3339. */
 export const events = templates({
+  'cluster.notifications_set': [
+    ({ who }: Args<'who'>) => `${who} changed the notification settings`,
+    ({ who }) => `${who} 更改了通知设置`,
+  ],
+  'notification.test': [
+    ({ id }: Args<'id'>) => `Test message of the notification ${id}`,
+    ({ id }) => `通知 ${id} 的测试消息`,
+  ],
   'resource.created': [
     ({ who, kind, id }: Resource) => `${who} created ${noun(kind)} ${id}`,
     ({ who, kind, id }) => `${who} 创建了${wordZh(kind)} ${id}`,

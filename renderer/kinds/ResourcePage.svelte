@@ -74,7 +74,7 @@
     ...(definition.versioned ? [{ key: 'version', title: t.version, cell: versionButton }] : []),
     { key: 'sharing', title: t.sharedWith, cell: sharedWith },
     // An endpoint is only used by its own replicas, a job has its own version of a notebook, and a project lists its runs.
-    ...(['endpoint', 'notebook', 'project'].includes(kind)
+    ...(['endpoint', 'notebook', 'project', 'schedule', 'notification'].includes(kind)
       ? []
       : [{ key: 'used', title: t.usedBy, cell: usedBy }]),
     updatedColumn,

@@ -12,6 +12,8 @@ export const kindPages = {
   secrets: 'secret',
   volumes: 'volume',
   storages: 'storage',
+  schedules: 'schedule',
+  notifications: 'notification',
 } as const satisfies { [K in KindName as Kind<K>['plural']]: K }
 
 export const kindTitles: Readonly<Record<KindPage, string>> = texts({
@@ -24,6 +26,8 @@ export const kindTitles: Readonly<Record<KindPage, string>> = texts({
   secrets: ['Secrets', '机密'],
   volumes: ['Volumes', '存储卷'],
   storages: ['Storages', '外部存储'],
+  schedules: ['Schedules', '定时计划'],
+  notifications: ['Notifications', '通知'],
 })
 
 export type KindPage = keyof typeof kindPages

@@ -43,6 +43,8 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/environments', 'Environments', 'No environments'],
   ['/volumes', 'Volumes', 'No volumes'],
   ['/datasets', 'Datasets', 'No datasets'],
+  ['/schedules', 'Schedules', 'No schedules'],
+  ['/notifications', 'Notifications', 'No notifications'],
   ['/storages', 'Storages', 'No storages'],
   ['/secrets', 'Secrets', 'No secrets'],
   ['/users', 'Users', 'New user'],

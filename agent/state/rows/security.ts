@@ -15,6 +15,6 @@ export interface AuditHeadRow extends Versioned {
 
 /** The row that holds a sealed text. */
 export interface SealedPlace {
-  readonly table: 'cluster' | 'registries' | 'identityProviders' | 'resources'
+  readonly table: 'cluster' | 'registries' | 'identityProviders' | 'resources' | 'notificationSettings'
   readonly id: string
 }

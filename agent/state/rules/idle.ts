@@ -5,7 +5,9 @@ import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { evictGang } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
-import { failGang } from './status.ts'
+import { failGang, tasksOf } from './status.ts'
+import { notify } from './notifications.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 
 /** Records that a task is idle or busy again, and stops its gang if the spec has an idle limit. */
 export function idle(
@@ -24,6 +26,7 @@ export function idle(
     text: message('end.idle', { gpus: task.gpus.length > 0, seconds: idle_seconds }),
   }
   tx.event('task.idle', { kind: 'task', id }, message('about', { name: id, text: reason.text }), reason)
+  if (task.gpus.length) notifyOnce(tx, task, reason.text)
   const since = new Date(Date.parse(tx.at) - idle_seconds * 1000).toISOString()
   // A new leader counts anew: what was known before is the longer time.
   tx.put('tasks', id, { ...task, idle_since: task.idle_since ?? since })
@@ -33,6 +36,17 @@ export function idle(
   const { grace_seconds } = workloadFor(tx, task)
   evictGang(tx, task, { cause: 'idle', reason, grace_seconds, then: 'stop' })
   failGang(tx, task.workload)
+}
+
+/** Only the first task with idle GPUs reports for its workload. */
+function notifyOnce(tx: Transaction, task: TaskRow, text: Message): void {
+  const workload = tx.getOrThrow('workloads', task.workload, 'workload')
+  if (
+    !tasksOf(tx, workload).some(
+      ({ state, gpus, idle_since }) => state === 'Running' && gpus.length && idle_since,
+    )
+  )
+    notify(tx, workload.id, 'idle', message('about', { name: workload.name, text }))
 }
 
 /**

@@ -11,6 +11,7 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { WorkloadRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
+import { notify } from './notifications.ts'
 
 /**
  * Stops the rest of a gang if one of its tasks has failed, and updates the workload's status. Tasks of an array are
@@ -103,6 +104,7 @@ export function workloadEvent(
   reason: StoredReason | null = null,
 ): void {
   tx.event(`${kind}.${what}`, { kind, id }, text, reason)
+  notify(tx, id, what, text)
 }
 
 export function taskEvent(

@@ -72,6 +72,8 @@ class Client:
         self.templates = Resources(self, "templates")
         self.volumes = Resources(self, "volumes")
         self.datasets = Resources(self, "datasets")
+        self.schedules = Resources(self, "schedules")
+        self.notifications = Resources(self, "notifications")
         self.storages = Resources(self, "storages")
 
     def __getattr__(self, name: str) -> Collection:

@@ -111,6 +111,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'models.edit_version': () => ({ body: { stage: 'Staging' } }),
   'models.set_alias': () => ({ body: { version: 1 } }),
   'downloads.create': () => ({ body: { code: { url: 'https://git.lab.example/a.git' } } }),
+  'notificationSettings.set': () => ({ body: { webhook_hosts: [], smtp: null } }),
   'outputStorage.set': () => ({ body: { url: null } }),
   'storages.login': () => ({ body: { access_key: 'a', secret_key: 'b' } }),
   'datasets.preview': () => ({ query: { path: 'a.csv' } }),

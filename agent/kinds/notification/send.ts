@@ -1,0 +1,101 @@
+import { createHmac } from 'node:crypto'
+import { Agent, request } from 'undici'
+import { ProblemError } from '../../../contract/index.ts'
+import { notificationLimits, type NotificationSettings } from '../../../contract/kinds/notification.ts'
+import { render } from '../../../contract/messages/cluster.ts'
+import { guarded } from '../../outgoing.ts'
+import type { Notice } from '../../state/rows/notifications.ts'
+
+const { timeoutMs } = notificationLimits
+
+/** The sealed content of a webhook. */
+export interface Webhook {
+  readonly url: string
+  readonly signing_key: string
+}
+
+/** Throws ProblemError `forbidden` unless an admin has allowed the URL's host and port. */
+export function checkHost({ webhook_hosts }: NotificationSettings, url: string): void {
+  const { protocol, hostname, port } = new URL(url)
+  const host = protocol === 'https:' && !port ? hostname : `${hostname}:${port || 80}`
+  const allowed = webhook_hosts.map((entry) => entry.replace(/:443$/, ''))
+  if (!allowed.some((entry) => (entry.startsWith('*.') ? host.endsWith(entry.slice(1)) : host === entry)))
+    throw new ProblemError('forbidden', `Webhooks are not allowed to reach ${host}.`, {
+      hint: `Ask an admin to run \`submarine notification settings --allow-host ${host}\`.`,
+    })
+}
+
+/** Posts a notice, signed as Standard Webhooks 1.0 specifies. Redirects are errors, and the response is never shown. */
+export async function sendWebhook(
+  settings: NotificationSettings,
+  { url, signing_key }: Webhook,
+  notice: Notice,
+): Promise<void> {
+  checkHost(settings, url)
+  // Slack reads <…> as a link or a mention.
+  const text = render(notice.text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
+  const body = JSON.stringify({
+    text,
+    type: notice.event,
+    timestamp: notice.at,
+    data: notice.experiment ?? {},
+  })
+  const seconds = Math.floor(Date.now() / 1000)
+  const key = Buffer.from(signing_key.replace('whsec_', ''), 'base64')
+  const signature = createHmac('sha256', key).update(`${notice.id}.${seconds}.${body}`).digest('base64')
+  const headers = {
+    'content-type': 'application/json',
+    'webhook-id': notice.id,
+    'webhook-timestamp': String(seconds),
+    'webhook-signature': `v1,${signature}`,
+  }
+  const dispatcher = new Agent({ connect: guarded({}) })
+  try {
+    const reply = await request(url, {
+      method: 'POST',
+      headers,
+      body,
+      dispatcher,
+      signal: AbortSignal.timeout(timeoutMs),
+    })
+    await reply.body.dump()
+    if (reply.statusCode >= 300)
+      throw new Error(`${new URL(url).host} responded with HTTP ${reply.statusCode}.`)
+  } finally {
+    await dispatcher.destroy()
+  }
+}
+
+export async function sendEmail(
+  { smtp }: NotificationSettings,
+  password: string,
+  address: string | undefined,
+  notice: Notice,
+): Promise<void> {
+  if (!smtp)
+    throw new Error(
+      'The cluster has no SMTP server. Ask an admin to set one with `submarine notification settings`.',
+    )
+  if (!address) throw new Error("The owner's account has no email address. Ask an admin to add one.")
+  const { host, port, security, user, from } = smtp
+  const { createTransport } = await import('nodemailer')
+  const text = render(notice.text)
+  const details = notice.experiment ? `\nDetails: submarine experiment get ${notice.experiment.id}\n` : ''
+  await createTransport({
+    host,
+    port,
+    secure: security === 'tls',
+    requireTLS: security === 'starttls',
+    ignoreTLS: security === 'none',
+    ...(user && { auth: { user, pass: password } }),
+    connectionTimeout: timeoutMs,
+    greetingTimeout: timeoutMs,
+    socketTimeout: timeoutMs,
+  }).sendMail({
+    from,
+    to: { name: '', address },
+    subject: `[Submarine] ${text.slice(0, 120)}`,
+    text: `${text}\n${details}`,
+    headers: { 'Auto-Submitted': 'auto-generated' },
+  })
+}

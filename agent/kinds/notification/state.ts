@@ -1,0 +1,27 @@
+import { ProblemError } from '../../../contract/index.ts'
+import { notificationLimits } from '../../../contract/kinds/notification.ts'
+import type { NotificationStatus } from '../../state/rows/notifications.ts'
+import { notificationsOf, statusOf } from '../../state/rules/notifications.ts'
+import type { KindTable } from '../table.ts'
+
+export const notificationTable: KindTable<'notification'> = {
+  refs: () => [],
+  // The limit is lower than that of other kinds, because each event writes all of a user's notifications.
+  afterPut(tx, { owner }) {
+    if (notificationsOf(tx.state, owner).length > notificationLimits.perUser)
+      throw new ProblemError(
+        'limit_exceeded',
+        `A user can have at most ${notificationLimits.perUser} notifications.`,
+        {
+          hint: 'Delete some with `submarine notification delete NAME`.',
+        },
+      )
+  },
+  status: {
+    initial: (): NotificationStatus => ({ queue: [], failures: 0, dropped: 0, last_delivery: null }),
+    view(_, row) {
+      const { queue, dropped, last_delivery } = statusOf(row)
+      return { pending: queue.length, dropped, last_delivery }
+    },
+  },
+}

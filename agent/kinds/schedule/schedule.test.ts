@@ -1,0 +1,86 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { type Actor, ProblemError } from '../../../contract/index.ts'
+import { scheduleKind } from '../../../contract/kinds/schedule.ts'
+import { World } from '../../api/testing/world.ts'
+import { createExperiments, type ExperimentService } from '../../api/workloads/experiments.ts'
+import { ScheduleService } from './api.ts'
+import { scheduleController } from './submission-controller.ts'
+import { nextRun } from './cron.ts'
+
+const ana = { kind: 'user', name: 'ana', role: 'member' } as const
+const admin = { kind: 'user', name: 'admin', role: 'admin' } as const
+let world: World
+let experiments: ExperimentService
+let schedules: ScheduleService
+beforeEach(async () => {
+  world = await World.create(1)
+  world.addUser('ana')
+  const deps = world.deps(world.cluster, { now: () => Date.parse('2026-03-01T12:00Z') })
+  experiments = createExperiments(deps)
+  schedules = new ScheduleService(deps, experiments)
+})
+afterEach(() => world.close())
+
+const put = (more: object = {}, actor: Actor = ana) =>
+  schedules.put(actor, 'ana/x', scheduleKind.input.parse({ ...scheduleKind.examples[0], ...more }))
+const get = () => schedules.get(ana, 'x', { consistency: 'strong' })
+const tick = async (day: number) =>
+  scheduleController(world.cluster, experiments)
+    .reconcile(world.cluster.state(), 'ana/x', Date.UTC(2026, 2, day, 3))
+    .effect?.()
+const states = () => [...world.cluster.state().workloads.values()].map(({ state }) => state).sort()
+
+it.each([
+  ['skip', ['Accepted']],
+  ['allow', ['Accepted', 'Accepted']],
+  ['replace', ['Accepted', 'Stopped']],
+])('applies the overlap policy %s, and collapses missed ticks', async (overlap, expected) => {
+  await put({ overlap })
+  for (const day of [1, 2, 9, 9]) await tick(day)
+  expect(states()).toEqual(expected)
+  expect(await get()).toMatchObject({ next_run: '2026-03-10T02:00:00.000Z', last_runs: { length: 2 } })
+})
+
+it('submits once if two leaders fire, or if one fails between submitting and recording', async () => {
+  await put({ overlap: 'allow' })
+  await Promise.all([tick(2), tick(2)])
+  const create = experiments.create.bind(experiments)
+  vi.spyOn(experiments, 'create').mockImplementationOnce(async (...args) => {
+    await create(...args)
+    throw new ProblemError('outcome_unknown')
+  })
+  await expect(tick(3)).rejects.toThrow()
+  await tick(3)
+  expect(states()).toHaveLength(2)
+  expect((await get()).last_runs).toMatchObject([{ outcome: 'submitted' }, { outcome: 'submitted' }])
+})
+
+it("runs with the scopes of the owner's token, and records errors", async () => {
+  await put({ overlap: 'replace' }, { ...ana, scopes: ['schedule:create', 'experiment:create'] })
+  for (const day of [2, 3]) await tick(day)
+  expect((await get()).last_runs).toMatchObject([{ outcome: 'failed' }, { outcome: 'submitted' }])
+})
+
+it('lets an admin pause a schedule, but not change what it runs', async () => {
+  await put()
+  await expect(put({ experiment: { command: 'env' } }, admin)).rejects.toMatchObject({ code: 'forbidden' })
+  await put({ paused: true }, admin)
+  await tick(2)
+  expect(states()).toEqual([])
+})
+
+it.each([
+  [{ cron: '61 * * * *' }, '/cron'],
+  [{ cron: '0 0 31 2 *' }, '/cron'],
+  [{ time_zone: 'Mars' }, '/time_zone'],
+  [{ experiment: { name: 'report', command: 'true', priority: 'top' } }, '/experiment/priority'],
+])('refuses %j', (more, pointer) => expect(put(more)).rejects.toMatchObject({ errors: [{ pointer }] }))
+
+it.each([
+  ['2026-03-28T12:00Z', '2026-03-29T01:00'],
+  ['2026-10-24T12:00Z', '2026-10-25T00:30'],
+  ['2026-10-25T00:30Z', '2026-10-26T01:30'],
+  ['2026-10-25T01:10Z', '2026-10-26T01:30'],
+])('runs once on the days when summer time starts and ends (%s)', (now, next) => {
+  expect(nextRun({ cron: '30 2 * * *', time_zone: 'Europe/Berlin' }, Date.parse(now))).toContain(next)
+})

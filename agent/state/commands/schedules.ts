@@ -1,0 +1,9 @@
+import type { ScheduledRun } from '../../../contract/kinds/schedule.ts'
+
+/** Records a tick. The proposer computes `next_run`, because members can have different time zone data. */
+export interface RecordTick {
+  type: 'schedule.tick'
+  id: string
+  run: ScheduledRun
+  next_run: string | null
+}

@@ -1,0 +1,67 @@
+<script lang="ts">
+  import { untrack } from 'svelte'
+  import { createOnly } from '../../../contract/api/resource-client.ts'
+  import { getConsole } from '../../app/context.ts'
+  import FormDialog from '../../ui/FormDialog.svelte'
+  import TextFields from '../../ui/TextFields.svelte'
+  import { t as common } from '../../messages/resources.ts'
+  import { words } from '../../messages/words.ts'
+  import { eventNames, t, typeNames } from '../../messages/notifications.ts'
+  import {
+    newSigningKey,
+    type Notification,
+    notificationEvents,
+  } from '../../../contract/kinds/notification.ts'
+  import CodeBlock from '../../ui/CodeBlock.svelte'
+
+  /** `notification` is the one to update, or undefined to create one. */
+  const { notification, close }: { notification: Notification | undefined; close: () => void } = $props()
+  const { api, notices } = getConsole()
+  const before = untrack(() => notification)
+  const signing_key = newSigningKey()
+  let form = $state({ name: before?.id ?? '', type: before?.type ?? 'webhook', url: '' })
+  let events = $state<Notification['events']>(before?.events ?? ['end'])
+  const url = $derived(form.type === 'webhook' ? form.url.trim() : '')
+  const fields = $derived({
+    name: !before && { label: words.name, at: '/path/notification' },
+    type: !before && { label: t.destination, options: Object.entries(typeNames) },
+    url: form.type === 'webhook' && { label: t.url, hint: before ? t.unchanged : t.urlHint },
+  })
+
+  async function save(): Promise<undefined> {
+    const { id } = await api.call('notifications.put', {
+      params: { notification: form.name.trim() },
+      body: { type: form.type, events, ...(url && { url, signing_key }) },
+      headers: before ? {} : createOnly,
+    })
+    notices.good(common.saved(id))
+  }
+</script>
+
+<FormDialog
+  title={before ? common.editOne(before.id) : t.create}
+  {close}
+  {save}
+  lacking={!form.name.trim() || !events.length}
+>
+  <TextFields bind:form {fields} />
+  {#if form.type === 'email'}<p>{t.emailHint}</p>{/if}
+  {#if url}<p>{t.keyHint}</p>
+    <CodeBlock code={signing_key} />{/if}
+  <fieldset>
+    <legend>{t.events}</legend>
+    {#each notificationEvents as event (event)}
+      <label><input type="checkbox" value={event} bind:group={events} /> {eventNames[event]}</label>
+    {/each}
+  </fieldset>
+</FormDialog>
+
+<style>
+  fieldset {
+    display: grid;
+    gap: 0.5rem;
+    margin: 0;
+    padding: 0.5rem 0 0;
+    border: 0;
+  }
+</style>

@@ -1,0 +1,59 @@
+<script lang="ts">
+  import { untrack } from 'svelte'
+  import { createOnly } from '../../../contract/api/resource-client.ts'
+  import { getConsole } from '../../app/context.ts'
+  import FormDialog from '../../ui/FormDialog.svelte'
+  import TextFields from '../../ui/TextFields.svelte'
+  import { t as common } from '../../messages/resources.ts'
+  import { words } from '../../messages/words.ts'
+  import { overlapNames, t } from '../../messages/schedules.ts'
+  import { isDocument } from '../../../contract/flows/document.ts'
+  import type { Schedule } from '../../../contract/kinds/schedule.ts'
+  import { parseDocument, stringify } from 'yaml'
+
+  /** `schedule` is the one to update, or undefined to create one. */
+  const { schedule, close }: { schedule: Schedule | undefined; close: () => void } = $props()
+  const { api, notices } = getConsole()
+  const before = untrack(() => schedule)
+  let form = $state({
+    name: before?.id ?? '',
+    cron: before?.cron ?? '0 2 * * *',
+    time_zone: before?.time_zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone,
+    overlap: before?.overlap ?? 'skip',
+    experiment: before ? stringify(before.experiment) : '',
+    description: before?.description ?? '',
+  })
+  const fields = $derived({
+    name: !before && { label: words.name, at: '/path/schedule' },
+    cron: { label: t.cron, hint: t.cronHint },
+    time_zone: { label: t.timeZone },
+    overlap: { label: t.overlap, options: Object.entries(overlapNames) },
+    // Without `at`, errors are listed with their places in the document.
+    experiment: { label: t.experiment, hint: t.experimentHint, rows: 8, at: undefined },
+    description: { label: common.description, optional: true },
+  })
+
+  async function save(): Promise<string | undefined> {
+    const { name, ...values } = form
+    const parsed = parseDocument(values.experiment)
+    const experiment: unknown = parsed.errors.length ? undefined : parsed.toJS()
+    if (!isDocument(experiment)) return `${t.invalidYaml} ${parsed.errors[0]?.message ?? ''}`
+    const { id } = await api.call('schedules.put', {
+      params: { schedule: name.trim() },
+      body: { ...values, cron: values.cron.trim(), experiment, paused: before?.paused },
+      headers: before ? {} : createOnly,
+    })
+    notices.good(common.saved(id))
+    return undefined
+  }
+</script>
+
+<FormDialog
+  title={before ? common.editOne(before.id) : t.create}
+  {close}
+  {save}
+  isEditor
+  lacking={!form.name.trim()}
+>
+  <TextFields bind:form {fields} />
+</FormDialog>
