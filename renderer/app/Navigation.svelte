@@ -16,7 +16,9 @@
   import { href, type PageName, type PlainPage } from './routes.ts'
 
   const { cluster, login, router } = getConsole()
-  const active = $derived(cluster.experiments.filter((experiment) => !isFinal(experiment.state)).length)
+  const active = $derived(
+    cluster.experiments.filter(({ parent, state }) => !parent && !isFinal(state)).length,
+  )
 
   type Icon = Component<{ size?: number; strokeWidth?: number }>
   const kindIcons = import.meta.glob<Icon>('../kinds/*/icon.ts', { eager: true, import: 'icon' })
@@ -40,6 +42,7 @@
   const parents: Partial<Record<PageName, PlainPage>> = $derived({
     experiment: 'experiments',
     newExperiment: 'experiments',
+    newPipeline: 'experiments',
     compare: router.query('runs') ? 'projects' : 'experiments',
     run: 'projects',
     node: 'nodes',

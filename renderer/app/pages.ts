@@ -14,6 +14,7 @@ const loaders: Record<PageName, Loader> = {
   overview: () => Promise.resolve({ default: Overview }),
   experiments: () => import('../pages/experiments/ExperimentList.svelte'),
   newExperiment: () => import('../pages/experiments/NewExperiment.svelte'),
+  newPipeline: () => import('../pages/flows/PipelineBuilder.svelte'),
   compare: () => import('../pages/compare/ComparePage.svelte'),
   experiment: () => import('../pages/experiments/ExperimentDetail.svelte'),
   run: () => import('../pages/runs/RunPage.svelte'),
@@ -35,6 +36,7 @@ const loaders: Record<PageName, Loader> = {
 /** The permission that each form page requires. */
 const needs: Partial<Record<PageName, RouteId>> = {
   newExperiment: 'experiments.create',
+  newPipeline: 'experiments.create',
   addHosts: 'joinTokens.create',
 }
 

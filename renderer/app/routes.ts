@@ -5,6 +5,7 @@ export const paths = {
   overview: '/',
   experiments: '/experiments',
   newExperiment: '/experiments/new',
+  newPipeline: '/experiments/new-pipeline',
   compare: '/experiments/compare',
   experiment: '/experiments/{id}',
   run: '/runs/{id}',

@@ -73,8 +73,8 @@
     ...columns,
     ...(definition.versioned ? [{ key: 'version', title: t.version, cell: versionButton }] : []),
     { key: 'sharing', title: t.sharedWith, cell: sharedWith },
-    // An endpoint is only used by its own replicas, a job has its own version of a notebook, and a project lists its runs.
-    ...(['endpoint', 'notebook', 'project', 'schedule', 'notification'].includes(kind)
+    // An endpoint is only used by its own replicas, a job has its own copy of a notebook or template, and a project lists its runs.
+    ...(['endpoint', 'notebook', 'project', 'template', 'schedule', 'notification'].includes(kind)
       ? []
       : [{ key: 'used', title: t.usedBy, cell: usedBy }]),
     updatedColumn,

@@ -4,6 +4,7 @@ import { texts } from '../messages/language.ts'
 /** The kind that each page lists. The directory named after the kind holds its `Page.svelte` and `icon.ts`. */
 export const kindPages = {
   projects: 'project',
+  templates: 'template',
   notebooks: 'notebook',
   datasets: 'dataset',
   models: 'model',
@@ -18,6 +19,7 @@ export const kindPages = {
 
 export const kindTitles: Readonly<Record<KindPage, string>> = texts({
   projects: ['Projects', '项目'],
+  templates: ['Templates', '模板'],
   notebooks: ['Notebooks', '笔记本'],
   datasets: ['Datasets', '数据集'],
   models: ['Models', '模型'],

@@ -84,6 +84,7 @@ const fixedPages = texts({
   overview: ['Overview', '概览'],
   experiments: ['Experiments', '实验'],
   newExperiment: ['New experiment', '新建实验'],
+  newPipeline: ['New pipeline', '新建流水线'],
   compare: ['Compare experiments', '比较实验'],
   nodes: ['Nodes', '节点'],
   addHosts: ['Add hosts', '添加主机'],

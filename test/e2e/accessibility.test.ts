@@ -39,6 +39,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/queue?tab=storage', 'Queue', 'Largest experiments'],
   ['/models', 'Models', 'No models'],
   ['/endpoints', 'Endpoints', 'vllm'],
+  ['/templates', 'Templates', 'No saved templates'],
   ['/notebooks', 'Notebooks', 'No notebooks'],
   ['/environments', 'Environments', 'No environments'],
   ['/volumes', 'Volumes', 'No volumes'],

@@ -9,6 +9,7 @@
   import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
+  import SaveAsTemplate from '../../kinds/template/SaveAsTemplate.svelte'
   import { t } from '../../messages/experiments.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
@@ -22,6 +23,8 @@
   const { experiment }: { experiment: Experiment } = $props()
   const shell = getConsole()
   const isJob = $derived(!/^(ses|bld)-/.test(experiment.id))
+  const hasDocument = $derived(isJob && (experiment.tasks.length > 0 || !!experiment.progress))
+  const editor = $derived(experiment.spec.type === 'pipeline' ? 'newPipeline' : 'newExperiment')
   let asking = $state<'stop' | 'kill' | 'delete'>()
 
   onUrlAction({
@@ -46,13 +49,16 @@
 {#if canExtend(shell.login, experiment)}
   <Button icon={ClockPlus} onclick={() => (extending = true)}>{t.extend}</Button>
 {/if}
-{#if isJob && isFinal(experiment.state) && !experiment.spec.interactive && shell.login.may('experiments.create')}
+{#if hasDocument && isFinal(experiment.state) && !experiment.spec.interactive && shell.login.may('experiments.create')}
   <Button icon={RotateCw} busy={again} onclick={() => void repeat()}>{t.runAgain}</Button>
 {/if}
-{#if isJob && shell.login.may('experiments.create')}
-  <Button icon={CopyPlus} href={href('newExperiment', undefined, { from: experiment.id })}>{t.clone}</Button>
+{#if hasDocument && shell.login.may('experiments.create')}
+  <Button icon={CopyPlus} href={href(editor, undefined, { from: experiment.id })}>{t.clone}</Button>
+  <SaveAsTemplate {experiment} />
 {/if}
-{#if isJob && experiment.started_at}<TensorBoardButton experiments={[experiment.id]} />{/if}
+{#if isJob && experiment.tasks.length && experiment.started_at}<TensorBoardButton
+    experiments={[experiment.id]}
+  />{/if}
 {#if isJob}<ShareExperiment {experiment} />{/if}
 {#if canDelete(shell.login, experiment)}
   <Button kind="danger" icon={Trash2} onclick={() => (asking = 'delete')}>{words.delete}</Button>

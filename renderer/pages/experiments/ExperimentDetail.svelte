@@ -11,6 +11,7 @@
   import ProblemView from '../../ui/ProblemView.svelte'
   import Status from '../../ui/Status.svelte'
   import Tabs from '../../ui/Tabs.svelte'
+  import FlowOverview from '../flows/FlowOverview.svelte'
   import TerminalTab from '../terminal/TerminalTab.svelte'
   import ArtifactsTab from './ArtifactsTab.svelte'
   import EventsTab from './EventsTab.svelte'
@@ -36,7 +37,7 @@
   })
 
   const files = $derived(experiment?.tasks.reduce((sum, task) => sum + (task.artifacts?.files ?? 0), 0))
-  const tabs = $derived([
+  const allTabs = $derived([
     { key: 'overview', title: t.overview },
     { key: 'log', title: t.log },
     { key: 'artifacts', title: t.artifacts, note: files ? String(files) : undefined },
@@ -44,7 +45,10 @@
     { key: 'terminal', title: terminal.terminal },
     { key: 'spec', title: t.spec },
   ] as const)
-  const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? 'overview')
+  // A step that registers or deploys a model has neither tasks nor children.
+  const withoutTasks = $derived(experiment?.progress ? ['overview', 'events', 'spec'] : ['events'])
+  const tabs = $derived(allTabs.filter(({ key }) => experiment?.tasks.length || withoutTasks.includes(key)))
+  const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? tabs[0]!.key)
   const panels = {
     overview: OverviewTab,
     log: LogTab,
@@ -53,7 +57,7 @@
     terminal: TerminalTab,
     spec: SpecTab,
   }
-  const Panel = $derived(panels[current])
+  const Panel = $derived(current === 'overview' && experiment?.progress ? FlowOverview : panels[current])
 </script>
 
 {#if experiment}
@@ -68,7 +72,9 @@
     {#snippet below()}<ExperimentLine {experiment} /><Notes {experiment} />{/snippet}
     {#snippet actions()}<ExperimentActions {experiment} />{/snippet}
   </PageHead>
-  {#if current !== 'overview' || !isWaiting(experiment)}<StateReason {experiment} />{/if}
+  {#if current !== 'overview' || experiment.progress || !isWaiting(experiment)}<StateReason
+      {experiment}
+    />{/if}
   <Tabs
     label={t.tabs}
     {tabs}

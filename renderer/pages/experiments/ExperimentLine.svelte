@@ -3,10 +3,12 @@
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
+  import { t as flows } from '../../messages/flows.ts'
   import CopyButton from '../../ui/CopyButton.svelte'
   import Duration from '../../ui/Duration.svelte'
   import RichText from '../../ui/RichText.svelte'
   import Time from '../../ui/Time.svelte'
+  import { progressText } from '../flows/progress.ts'
   import { nodesOf } from './experiments.ts'
   import OomBadge from './OomBadge.svelte'
   import Tags from './Tags.svelte'
@@ -26,6 +28,16 @@
 <ul class="line">
   <li><span class="mono">{experiment.id}</span><CopyButton text={experiment.id} what={t.experimentId} /></li>
   <li>{experiment.owner}</li>
+  {#if experiment.parent}
+    {@const id = experiment.parent}
+    <li>
+      <RichText text={flows.partOf}>
+        {#snippet parent()}<a href={href('experiment', { id })}>{cluster.experiment(id)?.name ?? id}</a
+          >{/snippet}
+      </RichText>
+    </li>
+  {/if}
+  {#if experiment.progress}<li>{progressText(experiment)}</li>{/if}
   <li>
     <RichText text={t.submittedWhen}
       >{#snippet when()}<Time at={experiment.created_at} relative />{/snippet}</RichText

@@ -2,9 +2,13 @@
   import FlaskConical from '@lucide/svelte/icons/flask-conical'
   import Plus from '@lucide/svelte/icons/plus'
   import Search from '@lucide/svelte/icons/search'
+  import Sliders from '@lucide/svelte/icons/sliders-horizontal'
+  import Workflow from '@lucide/svelte/icons/workflow'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { filterNames, t } from '../../messages/experiments.ts'
+  import { pages } from '../../messages/app.ts'
+  import { t as flows } from '../../messages/flows.ts'
   import { words } from '../../messages/words.ts'
   import { clock } from '../../state/clock.svelte.ts'
   import Button from '../../ui/Button.svelte'
@@ -28,9 +32,11 @@
   const text = $derived(router.query('q'))
   const mine = $derived(router.query('mine') === '1')
   const today = $derived(new Date(clock.now).setHours(0, 0, 0, 0))
-  const found = $derived(search(cluster.experiments, text).filter((one) => !mine || login.owns(one)))
+  let isSweepOpen = $state(false)
+  const topLevel = $derived(cluster.experiments.filter(({ parent }) => !parent))
+  const found = $derived(search(topLevel, text).filter((one) => !mine || login.owns(one)))
   const rows = $derived(found.filter((experiment) => shows(filter, experiment, today)))
-  const metrics = $derived(metricsOf(cluster.experiments, cluster.results))
+  const metrics = $derived(metricsOf(topLevel, cluster.results))
   const metric = $derived(metrics.find((one) => one === router.query('metric')) ?? metrics[0])
   // Whoever comes back from comparing them finds them ticked.
   let ticked = $state.raw<ReadonlySet<string>>(new Set(listed(router.query('chosen'))))
@@ -56,7 +62,18 @@
 
 {#snippet firstSteps()}{@render newButton()}<DemoButton />{/snippet}
 
-<PageHead title={t.experiments} {...mayCreate ? { actions: newButton } : {}} />
+{#snippet newButtons()}
+  <Button icon={Workflow} href={href('newPipeline')}>{pages.newPipeline}</Button>
+  <Button icon={Sliders} onclick={() => (isSweepOpen = true)}>{flows.newSweep}</Button>
+  {@render newButton()}
+{/snippet}
+
+<PageHead title={t.experiments} {...mayCreate ? { actions: newButtons } : {}} />
+{#if isSweepOpen}
+  {#await import('../flows/SweepDialog.svelte') then { default: SweepDialog }}
+    <SweepDialog close={() => (isSweepOpen = false)} />
+  {/await}
+{/if}
 
 <div class="tools">
   <Choice

@@ -13,6 +13,7 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
+  import { progressText } from '../flows/progress.ts'
   import OomBadge from './OomBadge.svelte'
   import { nodesOf, resultOf, stateOrder } from './experiments.ts'
   import Tags from './Tags.svelte'
@@ -64,7 +65,9 @@
 {#snippet state(row: ExperimentSummary)}<Status state={row.state} /> <OomBadge of={row} />{/snippet}
 {#snippet name(row: ExperimentSummary)}<div class="name" title={row.name}>{row.name}</div>{/snippet}
 {#snippet command(row: ExperimentSummary)}
-  <div class="command"><code>{row.command || unknown}</code></div>
+  <div class="command">
+    {#if row.progress}{progressText(row)}{:else}<code>{row.command || unknown}</code>{/if}
+  </div>
   {#if row.state === 'Failed' && row.reason}<div class="reason">{localized(row.reason)}</div>{/if}
 {/snippet}
 {#snippet tags(row: ExperimentSummary)}<Tags tags={tagsOf(row)} />{/snippet}

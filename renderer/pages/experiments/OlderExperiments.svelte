@@ -45,6 +45,7 @@
         const query = {
           page_size: 200,
           page_token: next,
+          top_level: '1' as const,
           ...(text.trim() ? { search: text } : {}),
           ...(owner ? { owner } : {}),
         }
@@ -66,7 +67,7 @@
   {#if found.length}<Card title={t.older} flush><ExperimentTable label={t.older} rows={found} /></Card>{/if}
   {#if problem}<ProblemView {problem} />{/if}
   <p role="status">
-    {t.listed(cluster.experiments.length)}
+    {t.listed(cluster.experiments.filter(({ parent }) => !parent).length)}
     {#if next}<Button small {busy} onclick={() => void look()}>{text ? t.searchOlder : t.showOlder}</Button>
     {:else}{t.noneOlder}{/if}
   </p>

@@ -1,13 +1,21 @@
 <script lang="ts">
   import type { Experiment } from '../../../contract/api/objects.ts'
   import { specToInput } from '../../../contract/workload/spec-to-input.ts'
+  import { problemFrom } from '../../api/client.ts'
+  import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
   import Card from '../../ui/Card.svelte'
   import Choice from '../../ui/Choice.svelte'
+  import ProblemView from '../../ui/ProblemView.svelte'
   import CodeChanges from './CodeChanges.svelte'
   import SpecText from './SpecText.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()
+  const { api } = getConsole()
+  const flow = $derived(experiment.progress && experiment.id)
+  const document = $derived(
+    flow ? api.call('experiments.document', { params: { experiment: flow } }) : specToInput(experiment.spec),
+  )
   const formats = [
     { key: 'yaml', title: 'YAML' },
     { key: 'json', title: 'JSON' },
@@ -20,7 +28,8 @@
     {#snippet aside()}
       <Choice label={t.format} options={formats} current={format} select={(key) => (format = key)} />
     {/snippet}
-    <SpecText value={specToInput(experiment.spec)} {format} />
+    {#await document then value}<SpecText {value} {format} />
+    {:catch error}<ProblemView problem={problemFrom(error)} />{/await}
   </Card>
   <CodeChanges {experiment} />
 </div>

@@ -3,6 +3,7 @@ import type { AccessTarget } from '../../../contract/api/permission.ts'
 import { isFinal } from '../../../contract/workload/states.ts'
 import type { Console } from '../../app/context.ts'
 import { t } from '../../messages/experiments.ts'
+import { t as flows } from '../../messages/flows.ts'
 import type { Login } from '../../state/login.svelte.ts'
 import { countTasks } from './experiments.ts'
 
@@ -19,6 +20,13 @@ export const canStop = (login: Rights, experiment: ExperimentSummary): boolean =
   !isFinal(experiment.state) && !experiment.stop_requested && login.may('experiments.stop', asked(experiment))
 export const canDelete = (login: Rights, experiment: ExperimentSummary): boolean =>
   isFinal(experiment.state) && login.may('experiments.delete', asked(experiment))
+/** Only the owner can retry a pipeline, because its steps run as that user. */
+export const canRetry = (login: Rights & Pick<Login, 'owns'>, experiment: ExperimentSummary): boolean =>
+  experiment.spec.type === 'pipeline' &&
+  !experiment.parent &&
+  ['Failed', 'Stopped'].includes(experiment.state) &&
+  login.owns(experiment) &&
+  login.may('experiments.retry')
 /** Returns whether the user can raise the experiment's time limit. */
 export const canExtend = (login: Rights, experiment: ExperimentSummary): boolean =>
   typeof experiment.limit_seconds === 'number' &&
@@ -28,7 +36,9 @@ export const canExtend = (login: Rights, experiment: ExperimentSummary): boolean
 
 /** Returns the confirmation text that describes the effect of stopping the experiment. */
 export const stopEffect = (experiment: ExperimentSummary): string =>
-  t.stopEffect(countTasks(experiment, 'Running'), countTasks(experiment, 'Queued'))
+  experiment.progress
+    ? flows.stopEffect
+    : t.stopEffect(countTasks(experiment, 'Running'), countTasks(experiment, 'Queued'))
 
 /** Stops the experiments and reports each failure. Resolves to true if all requests succeeded. */
 export function stopAll(

@@ -44,7 +44,8 @@ export const isWaiting = ({ state }: Pick<ExperimentSummary | Task, 'state'>): b
 
 /** Returns whether any task is pending. Other tasks of a job array may already be running. */
 export const hasPendingTasks = (experiment: ExperimentSummary): boolean =>
-  isWaiting(experiment) || (!isFinal(experiment.state) && countTasks(experiment, 'Queued') > 0)
+  (isWaiting(experiment) && !experiment.progress) ||
+  (!isFinal(experiment.state) && countTasks(experiment, 'Queued') > 0)
 
 /** The number of its tasks that a filter shows. */
 export const countTasks = ({ task_counts }: ExperimentSummary, filter: StateFilter): number =>

@@ -20,7 +20,7 @@ export interface Explanation {
 /** Returns the reason for the experiment's state and a hint, or undefined if there is nothing to explain. */
 export function explain(experiment: Experiment): Explanation | undefined {
   const { state, tasks, stop_requested } = experiment
-  if (state === 'Succeeded') return undefined
+  if (state === 'Succeeded' && (tasks.length || !experiment.reason)) return undefined
   const silent = tasks.some((task) => task.node_unreachable_since !== null)
   if (stop_requested && !isFinal(state))
     return { text: silent ? t.stopPending : t.stopping, code: null, hint: null }

@@ -18,7 +18,7 @@ import { codeAsTyped, dataOf, fromData } from './form-data.ts'
 /** The form's values, as typed. */
 export interface FormValues {
   name: string
-  type: ExperimentSpec['type']
+  type: NonNullable<ExperimentInput['type']>
   query: string
   project: string
   tensorboard: 'enabled' | ''
@@ -324,7 +324,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
   const common: FormValues = {
     ...emptyForm(),
     name: spec.name,
-    type: spec.type,
+    type: spec.type as FormValues['type'],
     query: spec.query ?? '',
     project: spec.project ?? '',
     tensorboard: spec.tensorboard ?? '',

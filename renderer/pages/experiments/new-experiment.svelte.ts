@@ -1,5 +1,6 @@
 import type { Experiment } from '../../../contract/api/objects.ts'
 import type { ProblemError } from '../../../contract/api/problem.ts'
+import type { Document } from '../../../contract/flows/document.ts'
 import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
 import { type ExperimentInput, parseSpec } from '../../../contract/workload/spec.ts'
@@ -12,7 +13,7 @@ import type { Help } from '../../ui/yaml/schema.ts'
 import type { PickedFolder } from './folder.ts'
 import { emptyForm, type FormValues, fromInput, fromPartial, toInput } from './form.ts'
 import { type PlacedErrors, placeErrors } from './form-errors.ts'
-import { patched, readSpec, withoutPin } from './spec-text.ts'
+import { errorsOf, patched, readSpec, withoutPin } from './spec-text.ts'
 import { uploadCode } from './upload-code.ts'
 
 /** Stands for the digest of a folder that is sent on submit. */
@@ -209,7 +210,11 @@ export class NewExperiment {
       const { value } = await this.#api.read('experiments.get', { params: { experiment } })
       // Only the CLI can attach to an interactive experiment.
       const { interactive: _, ...spec } = value.spec
-      this.beginWith(specToInput(spec))
+      this.beginWith(
+        value.tasks.length
+          ? specToInput(spec)
+          : await this.#api.call('experiments.document', { params: { experiment } }),
+      )
     } catch (error) {
       this.#problem = problemFrom(error)
     }
@@ -222,7 +227,7 @@ export class NewExperiment {
   }
 
   /** Prefills the form from a spec. */
-  beginWith(input: ExperimentInput): void {
+  beginWith(input: Document): void {
     this.#put(patched('', {}, input))
   }
 
@@ -299,8 +304,7 @@ export class NewExperiment {
       }
       return false
     }
-    const parsed = parseSpec(input)
-    this.#errors = 'errors' in parsed ? placeErrors(parsed.errors, this.values.roles !== null) : noErrors
+    this.#errors = placeErrors(errorsOf(input), this.values.roles !== null)
     return faults.length === 0
   }
 

@@ -6,12 +6,17 @@ import { href } from '../../app/routes.ts'
 import { t } from '../../messages/experiments.ts'
 
 /** Resubmits an experiment with the same spec and name, and opens the new experiment. */
-export async function runAgain({ api, notices, router }: Console, { name, spec }: Experiment): Promise<void> {
+export async function runAgain(
+  { api, notices, router }: Console,
+  { id, name, spec, progress }: Experiment,
+): Promise<void> {
   try {
     // As in the CLI, the code stays pinned and `localize_artifacts` are fetched again.
     const localize_artifacts = spec.localize_artifacts?.map(({ url, target }) => ({ url, target }))
-    const fetched = await downloadsOf(api, { ...spec, localize_artifacts }, {})
-    const made = await api.call('experiments.create', { body: { ...specToInput(spec), ...fetched } })
+    const body = progress
+      ? await api.call('experiments.document', { params: { experiment: id } })
+      : { ...specToInput(spec), ...(await downloadsOf(api, { ...spec, localize_artifacts }, {})) }
+    const made = await api.call('experiments.create', { body })
     notices.good(t.submittedAgain(name))
     router.go(href('experiment', { id: made.id }))
   } catch (error) {

@@ -1,4 +1,7 @@
 import { type Document, isMap, isNode, isPair, isScalar, parseDocument } from 'yaml'
+import type { FieldError } from '../../../contract/api/problem-schema.ts'
+import { formOf, unwrap } from '../../../contract/flows/document.ts'
+import { parseSteps } from '../../../contract/flows/pipeline.ts'
 import { keepEnvText } from '../../../contract/grammar/env-text.ts'
 import { resourceOf } from '../../../contract/grammar/resources.ts'
 import { yamlFixes } from '../../../contract/grammar/yaml-fix.ts'
@@ -17,8 +20,22 @@ export interface Fault {
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Parses and validates a YAML spec. `input` is undefined if the text is not valid YAML. */
-export function readSpec(text: string): { readonly input: unknown; readonly faults: readonly Fault[] } {
+/** Validates a spec, or the graph of a pipeline. The server validates everything else. */
+export function errorsOf(input: unknown): readonly FieldError[] {
+  const form = formOf(input)
+  if (form === 'template' || form === 'sweep') return []
+  const pipeline = form === 'pipeline' ? unwrap(input as Fields) : undefined
+  const parsed = pipeline ? parseSteps(pipeline.document) : parseSpec(input)
+  return 'errors' in parsed
+    ? parsed.errors.map((one) => ({ ...one, pointer: (pipeline?.prefix ?? '') + one.pointer }))
+    : []
+}
+
+/** Parses and validates a YAML document. `input` is undefined if the text is not valid YAML. */
+export function readSpec(
+  text: string,
+  validate = errorsOf,
+): { readonly input: unknown; readonly faults: readonly Fault[] } {
   const doc = parseDocument(text)
   if (doc.errors.length) {
     const faults = doc.errors.map(({ code, pos: [from, to], message }) => ({
@@ -29,10 +46,14 @@ export function readSpec(text: string): { readonly input: unknown; readonly faul
     return { input: undefined, faults: withFixes(text, faults) }
   }
   keepEnvText(doc)
-  const input: unknown = doc.toJS() ?? {}
-  const parsed = parseSpec(input)
-  if ('spec' in parsed) return { input, faults: [] }
-  const faults = parsed.errors.map((error) => ({
+  let input: unknown
+  try {
+    input = doc.toJS() ?? {}
+  } catch (error) {
+    // The parser does not report unknown aliases.
+    return { input: undefined, faults: [{ from: 0, to: 1, message: (error as Error).message }] }
+  }
+  const faults = validate(input).map((error) => ({
     ...placeOf(doc, error.pointer, error.key === 'unknownField'),
     message: fieldErrorText(error, language),
   }))
@@ -79,14 +100,15 @@ function firstKey(node: unknown): readonly number[] | undefined {
 
 /**
  * Applies the differences between `before` and `after` to the YAML text, preserving comments and all other
- * content.
+ * content. `path` leads to the mapping that has the fields.
  */
-export function patched(text: string, before: Fields, after: Fields): string {
+export function patched(text: string, before: Fields, after: Fields, path: readonly string[] = []): string {
   const doc = parseDocument(text)
   if (doc.errors.length || (doc.contents !== null && !isMap(doc.contents))) return text
-  change(doc, [], before, after)
+  change(doc, path, before, after)
   // The form shows the type that `nodes` and the command implied, and both may just have changed.
-  if (after['type'] && !doc.has('type') && !doc.has('experiment')) doc.set('type', after['type'])
+  if (!path.length && after['type'] && !doc.has('type') && !doc.has('experiment'))
+    doc.set('type', after['type'])
   return doc.toString({ lineWidth: 0 })
 }
 

@@ -25,7 +25,9 @@
 
   const { cluster, login } = getConsole()
   const mayCreate = $derived(login.may('experiments.create'))
-  const mine = $derived(cluster.experiments.filter((experiment) => login.owns(experiment)))
+  const mine = $derived(
+    cluster.experiments.filter((experiment) => !experiment.parent && login.owns(experiment)),
+  )
   const shown = $derived(mine.slice(0, 8))
   let whole = $state(!isFirstSight)
 

@@ -9,7 +9,9 @@
   const { cluster, login } = getConsole()
   // Of others' work only admins are told, while the hosts are reserved for all of it.
   const seesAll = $derived(login.may('experiments.get'))
-  const running = $derived(cluster.experiments.filter(({ state }) => matches('Running', state)).length)
+  const running = $derived(
+    cluster.experiments.filter(({ state, progress }) => !progress && matches('Running', state)).length,
+  )
   const queued = $derived(cluster.experiments.filter(hasPendingTasks).length)
   const all = $derived(totals(cluster.nodes))
 </script>

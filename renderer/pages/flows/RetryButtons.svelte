@@ -1,0 +1,29 @@
+<script lang="ts">
+  import type { Experiment } from '../../../contract/api/objects.ts'
+  import { getConsole } from '../../app/context.ts'
+  import { href } from '../../app/routes.ts'
+  import { t } from '../../messages/flows.ts'
+  import { words } from '../../messages/words.ts'
+  import Button from '../../ui/Button.svelte'
+  import { canRetry } from '../experiments/actions.ts'
+
+  const { experiment }: { experiment: Experiment } = $props()
+  const { api, cluster, login, notices } = getConsole()
+  let busy = $state(false)
+
+  async function retry({ id, name }: Experiment) {
+    busy = true
+    const send = async () =>
+      cluster.show(await api.call('experiments.retry', { params: { experiment: id }, body: {} }))
+    await notices.outcome(send, t.retried(name), t.notRetried(name))
+    busy = false
+  }
+</script>
+
+{#if canRetry(login, experiment)}
+  <div class="toolbar">
+    <small>{t.retryHint}</small>
+    <Button href={href('newPipeline', undefined, { retry: experiment.id })}>{t.editAndRetry}</Button>
+    <Button kind="primary" {busy} onclick={() => void retry(experiment)}>{words.retry}</Button>
+  </div>
+{/if}

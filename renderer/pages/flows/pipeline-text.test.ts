@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest'
+import { addStep, readPipeline, removeStep, setLink } from './pipeline-text.ts'
+
+const text = 'experiment:\n  steps:\n    - name: a # first\n      env: { V: 3.10 }\n'
+const graphOf = (yaml: string) => readPipeline(yaml).steps.map(({ name, needs }) => [name, ...needs])
+
+test('adding, linking and removing a step preserves the rest of the text', () => {
+  const added = addStep(text, { name: 'b' })
+  const linked = setLink(added, readPipeline(added).steps[0]!, 'b', true)
+  expect(graphOf(linked)).toEqual([['a', 'b'], ['b']])
+  expect(removeStep(linked, readPipeline(linked).steps[1]!)).toBe(text)
+})
+
+test('an incomplete pipeline has a graph', () => {
+  const steps = 'steps: [null, {name: a, needs: 3}, {name: a}, {name: b, from: a/x, inputs: ["c:/in"]}]'
+  expect(graphOf(steps)).toEqual([['a'], ['b', 'c', 'a']])
+  expect(readPipeline('steps: *unknown').isReadable).toBe(false)
+})

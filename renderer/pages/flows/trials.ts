@@ -1,0 +1,38 @@
+import type { Experiment } from '../../../contract/api/objects.ts'
+import type { Child } from '../../../contract/flows/children.ts'
+import type { Scalar } from '../../../contract/flows/placeholders.ts'
+import type { Sweep } from '../../../contract/flows/sweep.ts'
+import { href } from '../../app/routes.ts'
+import { t } from '../../messages/flows.ts'
+import { figure, unknown } from '../../ui/format.ts'
+import type { Subject } from '../runs/subjects.ts'
+
+export const valueText = (value: Scalar = unknown): string =>
+  typeof value === 'number' && !Number.isInteger(value) ? figure(value) : String(value)
+
+/** Returns the trials among a sweep's children. Those that succeeded come first, in the order of their results. */
+export function ranked(children: readonly Child[], { objective }: Sweep): Child[] {
+  const sign = objective?.goal === 'maximize' ? -1 : 1
+  const cost = ({ state, value }: Child) =>
+    state === 'Succeeded' && value !== undefined ? sign * value : Number.MAX_VALUE
+  return children.filter(({ parameters }) => parameters).sort((a, b) => cost(a) - cost(b))
+}
+
+/** Returns a trial as charts need it. Its only metric is its result. */
+export function trialSubject({ owner, spec }: Experiment, trial: Child): Subject {
+  const [id, metric, last] = [trial.id ?? '', spec.sweep?.objective?.metric, trial.value]
+  return {
+    ...trial,
+    id,
+    owner,
+    name: t.trialName(trial.name),
+    href: href('experiment', { id }),
+    state: trial.state ?? 'Accepted',
+    experiment: id,
+    params: new Map(Object.entries(trial.parameters ?? {}).map(([key, value]) => [key, String(value)])),
+    settings: new Map(),
+    metrics: new Map(
+      metric && last !== undefined ? [[metric, { run: id, count: 1, last, min: last, max: last }]] : [],
+    ),
+  }
+}
