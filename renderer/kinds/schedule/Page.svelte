@@ -1,7 +1,7 @@
 <script lang="ts">
   import { pauseRequest, type Schedule } from '../../../contract/kinds/schedule.ts'
   import { getConsole } from '../../app/context.ts'
-  import { datasetHref, href, modelHref } from '../../app/routes.ts'
+  import { href } from '../../app/routes.ts'
   import { t } from '../../messages/schedules.ts'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
