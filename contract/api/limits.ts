@@ -54,6 +54,8 @@ export const limits = {
   nesting: 8,
   /** The parameters of a template or a sweep. */
   parameters: 64,
+  /** The items of a parameter that is a list. */
+  parameterItems: 4096,
   /** A template as JSON, and the search space of a sweep. */
   templateBytes: 32 * KiB,
   searchSpaceBytes: 4 * KiB,

@@ -42,6 +42,18 @@ export function uploadsIn(value: unknown): string[] {
   return [...new Set(found)]
 }
 
+/** Returns the names of the secrets that a document uses at any depth. */
+export function secretsIn(value: unknown): string[] {
+  if (typeof value !== 'object' || value === null) return []
+  return Object.entries(value as Document).flatMap(([key, inner]) => {
+    if (key !== 'secret' && key !== 'secrets') return key === 'env' ? [] : secretsIn(inner)
+    return [inner]
+      .flat()
+      .map((use) => (isDocument(use) ? use.name : use))
+      .filter((name) => typeof name === 'string')
+  })
+}
+
 export const pickFields = (document: Document, fields: readonly string[]): Document =>
   Object.fromEntries(Object.entries(document).filter(([field]) => fields.includes(field)))
 
@@ -58,6 +70,9 @@ const replaced = new Map([
   ['environment', 'kernel'],
 ])
 
+/** The list items `NAME` and `{name: NAME}` mean the same. */
+const keyOf = (item: unknown): string => JSON.stringify(typeof item === 'string' ? { name: item } : item)
+
 /** Applies overrides to a document. Variables and resources are merged by key, and lists such as `mounts` are joined. */
 export function merge(base: Document, overrides: Document): Document {
   const dropped = Object.keys(overrides).flatMap((field) => replaced.get(field) ?? [])
@@ -66,13 +81,13 @@ export function merge(base: Document, overrides: Document): Document {
     const both: unknown[] = [overrides[field], base[field]]
     // The overrides come first, so that an error has the index that the user sees.
     if (both.every((one) => Array.isArray(one)))
-      merged[field] = [...new Map(both.flat().map((item: unknown) => [JSON.stringify(item), item])).values()]
+      merged[field] = [...new Map(both.flat().map((item: unknown) => [keyOf(item), item])).values()]
   }
   if (isDocument(base.env) && isDocument(overrides.env)) merged.env = { ...base.env, ...overrides.env }
   const [before, after] = [resourceEntries(base.resources), resourceEntries(overrides.resources)]
   if (before && after) {
-    const changed = after.map(([key]) => resourceOf(key))
-    const unchanged = before.filter(([key]) => !changed.includes(resourceOf(key)))
+    const changed = new Set(after.map(([key]) => resourceOf(key)))
+    const unchanged = before.filter(([key]) => !changed.has(resourceOf(key)))
     merged.resources = Object.fromEntries([...unchanged, ...after])
   }
   return merged

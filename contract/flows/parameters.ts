@@ -1,4 +1,5 @@
 // Checks the values that a user gives to a template.
+import { limits } from '../api/limits.ts'
 import type { FieldError } from '../api/problem-schema.ts'
 import { pointer } from '../api/problem.ts'
 import { nearest } from '../grammar/nearest.ts'
@@ -18,7 +19,7 @@ const nouns = {
   integer: 'a whole number',
   number: 'a number',
   boolean: 'true or false',
-  list: 'a list of strings or numbers',
+  list: `a list of at most ${limits.parameterItems} strings or numbers`,
   data: 'a location such as dataset://NAME, or a list of locations',
   any: 'a string, a number, true, false or a list',
 }
@@ -41,7 +42,10 @@ export function readValue(
 
 function convert(type: TemplateParameter['type'], given: unknown): Value | undefined {
   const takesList = type === 'list' || type === 'data' || type === undefined
-  if (Array.isArray(given)) return takesList ? Scalar.array().safeParse(given).data : undefined
+  if (Array.isArray(given))
+    return takesList && given.length <= limits.parameterItems
+      ? Scalar.array().safeParse(given).data
+      : undefined
   const scalar = Scalar.safeParse(given).data
   if (scalar === undefined || type === undefined) return scalar
   const text = String(scalar)
@@ -61,9 +65,12 @@ function parseJson(text: string): unknown {
   }
 }
 
+/** Stops at a name that is too long for a parameter, because every leaf below it would repeat that name. */
 const leavesOf = (given: Document, path: readonly string[] = []): { path: string[]; value: unknown }[] =>
   Object.entries(given).flatMap(([key, value]) =>
-    isDocument(value) ? leavesOf(value, [...path, key]) : { path: [...path, key], value },
+    isDocument(value) && [...path, key].join('.').length < 100
+      ? leavesOf(value, [...path, key])
+      : { path: [...path, key], value },
   )
 
 function readSwept(parameter: TemplateParameter, one: Distribution, placeholder: string) {

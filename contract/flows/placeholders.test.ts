@@ -38,13 +38,17 @@ it.each(['printf "<%s>" {{v}}', 'printf "<%s>" "{{v}}"', "# it's\nprintf '<%s>' 
   },
 )
 
-it.each(['eval {{v}}', 'bash -c "echo {{v}}"', 'echo {{v}} | sh', 'echo $(({{v}}))'])(
-  'refuses special characters in %j',
-  (command) => {
-    expect(filled({ command }, { v: 'a;b' }).errors).toMatchObject([{ pointer: '/command' }])
-    expect(filled({ command }, { v: 3 }).errors).toEqual([])
-  },
-)
+it.each([
+  'eval {{v}}',
+  'trap "echo {{v}}" EXIT',
+  '$SHELL -c "echo {{v}}"',
+  'bash -c "echo {{v}}"',
+  'echo {{v}} | sh',
+  'echo $(({{v}}))',
+])('refuses special characters in %j', (command) => {
+  expect(filled({ command }, { v: 'a;b' }).errors).toMatchObject([{ pointer: '/command' }])
+  expect(filled({ command }, { v: 3 }).errors).toEqual([])
+})
 
 it('retains types, splices lists, and drops what has no value', () => {
   const document = {

@@ -20,7 +20,8 @@ const placeholders = /(\\?)\{\{ ?([A-Za-z][\w.-]{0,99}) ?\}\}/g
 const plainWord = /^([\w@%+:,./-]+|\{\{[\w.-]+\}\})$/
 const shell = /(^|\/)(ba|da|z|k|a)?sh$/
 /** In these constructs, the shell interprets the content of a variable, or does not expand it. */
-const evaluates = /\b(eval|let|ssh|xargs|(?<![.-])(ba|da|z|k|a)?sh(?! +[\w./]+\.sh))\b|\(\(|\[\[|\$\[|<</
+const evaluates =
+  /\b(eval|let|ssh|xargs|(?<![.-])(ba|da|z|k|a)?sh(?! +[\w./]+\.sh))\b|(?<![\w./-])(su|trap|watch) |\$\{?(SHELL|BASH)\b|\(\(|\[\[|\$\[|<</
 
 /** Returns a document in which text that looks like a placeholder is escaped, so that it can become a template. */
 export function escapePlaceholders<T>(value: T): T {
@@ -44,7 +45,7 @@ interface Place {
   readonly path: readonly (string | number)[]
   readonly inSweep: boolean
   readonly isScript: boolean
-  readonly entrypoint?: unknown
+  readonly entrypoint?: readonly string[] | undefined
 }
 
 class Filler {
@@ -63,7 +64,7 @@ class Filler {
     if (!isDocument(node)) return node
     const inherited = {
       inSweep: place.inSweep || 'sweep' in node,
-      entrypoint: node.entrypoint ?? place.entrypoint,
+      entrypoint: node.entrypoint === undefined ? place.entrypoint : endOf(node.entrypoint),
     }
     const isSpec = !place.path.some((key) => key === 'parameters' || key === 'env')
     const entries = Object.entries(node).map(([key, inner]) => {
@@ -74,7 +75,7 @@ class Filler {
   }
 
   #list(items: unknown[], place: Place): unknown[] {
-    const before = place.isScript ? [place.entrypoint ?? []].flat() : []
+    const before = place.isScript ? (place.entrypoint ?? []) : []
     const script = scriptIndex([...before, ...items]) - before.length
     return items.flatMap((item, at) => {
       const filled = this.fill(item, { ...place, path: [...place.path, at], isScript: at === script })
@@ -127,6 +128,14 @@ class Filler {
     this.errors.push({ pointer: pointer(path), message })
   }
 }
+
+/** Returns enough of an entrypoint to recognize a shell. It is read again for every command, so it must be short. */
+const endOf = (entrypoint: unknown): string[] =>
+  [entrypoint]
+    .flat()
+    .filter((word) => typeof word === 'string')
+    .slice(-32)
+    .map((word) => word.slice(-64))
 
 /** Returns the index of the script in a command such as `bash -lc SCRIPT`, or -1. */
 function scriptIndex(words: readonly unknown[]): number {

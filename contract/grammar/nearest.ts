@@ -7,7 +7,7 @@ export function nearest(word: string, known: Iterable<string>): string | undefin
   for (const one of known) {
     const most = Math.min(2, Math.floor(Math.min(word.length, one.length) / 3))
     if (Math.abs(word.length - one.length) > most) continue
-    const slips = distance(word.toLowerCase(), one.toLowerCase())
+    const slips = distance(word.toLowerCase(), one.toLowerCase(), most)
     if (slips > most || slips >= least) continue
     best = one
     least = slips
@@ -15,24 +15,16 @@ export function nearest(word: string, known: Iterable<string>): string | undefin
   return best
 }
 
-/** Optimal string alignment: insertions, deletions, other letters, and neighbours swapped. */
-function distance(a: string, b: string): number {
-  let [before, row]: [number[], number[]] = [[], Array.from({ length: b.length + 1 }, (_, at) => at)]
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= b.length; j++) {
-      const same = a[i - 1] === b[j - 1]
-      const swapped = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]
-      const ways = [at(row, j) + 1, at(next, j - 1) + 1, at(row, j - 1) + (same ? 0 : 1)]
-      next.push(Math.min(...ways, ...(swapped ? [at(before, j - 2) + 1] : [])))
-    }
-    before = row
-    row = next
-  }
-  return at(row, b.length)
+/** Counts insertions, deletions, other letters and swapped neighbours. It gives up above `most`, so it takes linear time. */
+function distance(a: string, b: string, most: number): number {
+  if (a === b) return 0
+  if (!most) return Infinity
+  let at = 0
+  while (a[at] === b[at]) at++
+  const skip = (inA: number, inB: number) => distance(a.slice(at + inA), b.slice(at + inB), most - 1)
+  const swapped = a[at] === b[at + 1] && a[at + 1] === b[at]
+  return 1 + Math.min(skip(1, 0), skip(0, 1), skip(1, 1), swapped ? skip(2, 2) : Infinity)
 }
-
-const at = (row: readonly number[], index: number): number => row[index] ?? Infinity
 
 /** Returns the field names that the schema allows at a path, including those of every union member. */
 export function fieldsAt(schema: unknown, path: readonly PropertyKey[]): string[] {

@@ -1,15 +1,31 @@
 // Expands the templates of a document, checks every experiment that it will submit, and fetches its code once.
 import { randomInt } from 'node:crypto'
 import { setImmediate as othersFirst } from 'node:timers/promises'
-import { type Actor, fieldErrors, jsonBytes, limits, pointer, ProblemError } from '../../../contract/index.ts'
-import { type Document, formOf, merge, omitFields, pickFields } from '../../../contract/flows/document.ts'
+import {
+  type Actor,
+  fieldErrors,
+  formatBytes,
+  jsonBytes,
+  limits,
+  pointer,
+  ProblemError,
+} from '../../../contract/index.ts'
+import {
+  type Document,
+  formOf,
+  merge,
+  omitFields,
+  pickFields,
+  secretsIn,
+} from '../../../contract/flows/document.ts'
 import { actionSteps, isAction, parseSteps, type Step } from '../../../contract/flows/pipeline.ts'
 import { usesOptuna } from '../../../contract/flows/sweep.ts'
 import { formatDatasetMount } from '../../../contract/kinds/dataset.ts'
-import { findTemplate } from '../../kinds/template/api.ts'
+import { findTemplate, type FoundTemplate } from '../../kinds/template/api.ts'
 import { expand, invalidSpec } from '../../kinds/template/expand.ts'
 import { resourceOf } from '../../state/references.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
+import { type Size, sizeOfSpec } from '../../state/rules/limits.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import type { ServiceDeps } from '../context.ts'
 import { withDownloads } from '../data/downloads.ts'
@@ -40,6 +56,7 @@ export class Preparation {
   readonly #actor: Actor
   readonly #uploads = new Map<string, string>()
   #bytes = 0
+  readonly #total = { tasks: 0, bytes: 0 }
   /** Set if the pipeline registers models, which need not exist yet. */
   #registers = false
 
@@ -76,7 +93,17 @@ export class Preparation {
       throw refuse('the templates produce too large a document')
     if (template.directory) expanded.code ??= { upload: await this.#upload(template.directory) }
     await othersFirst()
-    return this.expand(expanded, [...trail, name], template.owner)
+    const result = await this.expand(expanded, [...trail, name], template.owner)
+    if (this.#trusts(user) && !this.#trusts(template.owner)) checkConsent(template, document, result)
+    return result
+  }
+
+  #trusts(author: string | undefined): boolean {
+    return (
+      !author ||
+      author === userOf(this.#actor) ||
+      this.#deps.cluster.state().users.get(author)?.role === 'admin'
+    )
   }
 
   async #upload(directory: string): Promise<string> {
@@ -88,8 +115,8 @@ export class Preparation {
     return sha256
   }
 
-  /** Checks an expanded document, without changing anything. */
-  async check(document: Document): Promise<void> {
+  /** Checks an expanded document, without changing anything. It will be submitted `times` times. */
+  async check(document: Document, times = 1): Promise<void> {
     await othersFirst()
     if (formOf(document) === 'sweep') return this.#checkSweep(document)
     if (formOf(document) === 'pipeline') return this.#checkPipeline(document)
@@ -105,6 +132,17 @@ export class Preparation {
     checkQueue(cluster.state(), spec)
     checkContainer(cluster.state(), spec, owner)
     submitter.validate(spec, owner)
+    this.#count(sizeOfSpec(spec), times)
+  }
+
+  /** Children stay in memory until their flow ends. Too many would make `checkActive` refuse all work of the owner. */
+  #count(size: Size, times: number): void {
+    const [tasks, bytes] = [2 * limits.activeTasks, 2 * limits.activeBytes]
+    this.#total.tasks += size.tasks * times
+    this.#total.bytes += size.bytes * times
+    if (this.#total.tasks <= tasks && this.#total.bytes <= bytes) return
+    const message = `steps and trials are limited to ${tasks} tasks and ${formatBytes(bytes)} of specs in total; use fewer of them`
+    throw invalidSpec([{ pointer: '', message }])
   }
 
   async #checkSweep(document: Document): Promise<void> {
@@ -123,7 +161,8 @@ export class Preparation {
         throw invalidSpec([
           { pointer: '/sweep', message: 'cannot be used on a pipeline; add it to one of the steps' },
         ])
-      await this.check(trial.document)
+      // Each of the two extremes stands for half of the trials.
+      await this.check(trial.document, sweep.trials / 2)
     }
     if (usesOptuna(sweep))
       await located(
@@ -192,6 +231,15 @@ export class Preparation {
     }
     return formOf(pinned) === 'pipeline' ? mapSteps(pinned, (step) => this.pin(step, storages)) : pinned
   }
+}
+
+/** A template runs as its caller, so its author could otherwise read any of the caller's secrets. */
+function checkConsent({ id, owner }: FoundTemplate, call: Document, result: Document): void {
+  const named = new Set(secretsIn(call))
+  const secret = secretsIn(result).find((name) => !named.has(name) && !name.startsWith(`${owner}/`))
+  if (secret === undefined) return
+  const message = `${id} asks for the secret ${secret.slice(0, 130)}; if you trust ${owner}, pass it with --secret or in "secrets"`
+  throw invalidSpec([{ pointer: '/template', message }])
 }
 
 async function mapSteps(

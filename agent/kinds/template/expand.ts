@@ -1,6 +1,6 @@
 // Turns the call of a template into the document that the template describes.
 import { hash } from 'node:crypto'
-import { type FieldError, ProblemError } from '../../../contract/index.ts'
+import { type FieldError, jsonBytes, limits, ProblemError } from '../../../contract/index.ts'
 import { type Document, isDocument, merge } from '../../../contract/flows/document.ts'
 import { inputsPath } from '../../../contract/flows/pipeline.ts'
 import { readValues } from '../../../contract/flows/parameters.ts'
@@ -25,10 +25,15 @@ export function expand(template: FoundTemplate, call: Document, exists: Exists):
     : undefined
   const { values, errors } = readValues(template.parameters, given, space)
   if (errors.length) throw invalidSpec(errors)
-  let mounts: Document = {}
+  if (jsonBytes(given) > limits.specBytes)
+    throw invalidSpec([{ pointer: '/parameters', message: 'the values are too large for a spec' }])
+  const sources = new Map<string, Document>()
   const mount = (location: Scalar) => {
     const { path, fields } = mountOf(String(location), exists)
-    mounts = merge(fields, mounts)
+    if (Object.keys(fields).length && sources.set(JSON.stringify(fields), fields).size > limits.inputs)
+      throw invalidSpec([
+        { pointer: '/parameters', message: 'too many locations; name their directory instead' },
+      ])
     return path
   }
   for (const { name } of template.parameters.filter((one) => one.type === 'data')) {
@@ -40,6 +45,7 @@ export function expand(template: FoundTemplate, call: Document, exists: Exists):
     values,
   )
   if (filled.errors.length) throw invalidSpec(filled.errors)
+  const mounts = [...sources.values()].reduceRight(merge, {})
   const tag = `template=${template.id}${template.version ? `@${template.version}` : ''}`.slice(0, 64)
   const defaults = { name: template.id.replace(/.*\/|[._-]+$/g, ''), tags: [tag] }
   const retyped = type === undefined || type === 'template' ? {} : { type }

@@ -33,6 +33,8 @@ export function addChild(tx: Transaction, parent: string, child: ChildOf, team: 
 export function record(tx: Transaction, { id, parent, child, spec, end }: Of<'flow.record'>): void {
   const { owner, stop_requested } = activeFlow(tx, parent)
   if (stop_requested && end.state === 'Failed') return
+  // Refused children take memory too.
+  if (end.state === 'Failed') checkActive(tx.state, owner, { workloads: 0, tasks: 0, bytes: 0 })
   const times = { created_at: tx.at, started_at: tx.at, finished_at: tx.at }
   const row = { id, name: spec.name, owner, spec, stop_requested: false, tasks: [], ...times, ...end }
   finish(tx, { kind: 'experiment', ...row, ...addChild(tx, parent, child, spec.team) }, end)
