@@ -58,8 +58,8 @@ export interface ServiceDeps {
   }
   /** Encrypts a text with the cluster key, locally or on a voter. */
   readonly seal: (text: string, context: string) => Promise<string>
-  /** Decrypts the result of `seal` for the same context. */
-  readonly open: (sealed: string, context: string) => Promise<string>
+  /** Decrypts the result of `seal` for the same context. For a resource, a learner needs the request's token. */
+  readonly open: (sealed: string, context: string, token?: string) => Promise<string>
   /** Records denied requests from callers that are not logged in. */
   readonly anonymousDenials?: (note: AuditNote) => void
   /** Returns the load history of this node. */

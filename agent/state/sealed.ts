@@ -14,7 +14,7 @@ export const credentialsContext = (host: string): string => `registry:${host}`
 export const providerContext = (name: string): string => `identity-provider:${name}`
 
 /** What the sealed SMTP password is bound to. */
-export const smtpContext = 'smtp-password'
+export const smtpContext = 'smtp:password'
 
 /** Binds a resource's sealed text to its kind, ID and version, so that it cannot be opened in place of another. */
 export const resourceContext = ({

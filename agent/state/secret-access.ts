@@ -6,15 +6,16 @@ import {
   isFinal,
   ProblemError,
   realmOf,
+  permits,
   type SecretUse,
 } from '../../contract/index.ts'
 import type { KeyRing } from '../pki/crypto/key-ring.ts'
 import { sha256Of } from '../pki/crypto/seal.ts'
 import { targetsOf } from './output-storage.ts'
-import { userActorOf } from './user-ids.ts'
+import { delegateOf, userActorOf } from './user-ids.ts'
 import { kerberosOf } from './rules/kerberos.ts'
 import { resourceId } from '../../contract/kinds/define.ts'
-import { resourceOf } from './references.ts'
+import { resourceOf, resourceTarget } from './references.ts'
 import { resourceContext } from './sealed.ts'
 import type { State } from './state.ts'
 import { credentialsFor, mayUse, type SecretRow, storageSecretsOf } from './storages.ts'
@@ -82,7 +83,7 @@ function faultOfTicket(
 
 /**
  * Returns whether a voter may decrypt a secret for another node outside of a task. Every node needs the credentials for
- * stored logs and outputs. Any other secret requires a valid token that may use it. `now` is in milliseconds.
+ * stored logs and outputs. Any other secret, or a webhook, requires a valid token that may use it. `now` is in milliseconds.
  */
 export function mayOpenForPeer(
   state: State,
@@ -90,14 +91,18 @@ export function mayOpenForPeer(
   token: string | undefined,
   now: number,
 ): boolean {
-  const row = resourceOf(state, 'secret', /^resource:secret:(.+)@\d+$/.exec(context)?.[1] ?? '')
-  if (!row || resourceContext(row) !== context) return false
-  if (targetsOf(state).some(({ user, spec }) => credentialsFor(state, user, spec.url)?.id === row.id))
-    return true
   const login = token === undefined ? undefined : state.tokens.get(sha256Of(token))
-  if (!login || login.only || Date.parse(login.expires_at) <= now) return false
-  const user = userActorOf(state, login.user)
-  return user !== undefined && mayUse({ ...user, ...(login.scopes && { scopes: login.scopes }) }, row)
+  const user =
+    login && !login.only && Date.parse(login.expires_at) > now
+      ? delegateOf(state, login.user, login.scopes)
+      : undefined
+  const row = state.resources.get(/^resource:(.+)@\d+$/.exec(context)?.[1] ?? '')
+  if (!row || resourceContext(row) !== context) return false
+  if (row.kind === 'notification') return !!user && permits(user, 'notification:edit', resourceTarget(row))
+  if (row.kind !== 'secret') return false
+  if (targetsOf(state).some((target) => credentialsFor(state, target.user, target.spec.url)?.id === row.id))
+    return true
+  return !!user && mayUse(user, row as SecretRow)
 }
 
 export interface TaskSecret {

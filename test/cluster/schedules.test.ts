@@ -10,12 +10,13 @@ import { runCli } from '../../cli/testing/run-cli.ts'
 import { eventually, freePorts, Lab } from './lab.ts'
 
 let lab: Lab
-beforeAll(async () => void (lab = await Lab.start()), 180_000)
+// The CLI uses the fourth agent, a learner, which has no cluster key.
+beforeAll(async () => void (lab = await Lab.start({ agents: 4 })), 180_000)
 afterAll(() => lab?.stop())
 
 async function cli(line: string, input = '', code = 0) {
   const env = {
-    SUBMARINE_ADDRESS: lab.agents.find(({ running }) => running)?.url ?? '',
+    SUBMARINE_ADDRESS: lab.agents.findLast(({ running }) => running)?.url ?? '',
     SUBMARINE_TOKEN: lab.token,
   }
   const ended = await runCli(
@@ -100,4 +101,5 @@ it('fires once per tick, and loses no message, when leaders are killed', { timeo
       text: 'tick succeeded',
       data: { state: 'Succeeded' },
     })
+  await cli('notification test chat')
 })

@@ -117,4 +117,15 @@ it("gives secrets to another member's template only if the caller names them", a
     expect(await submit({ template: 'eve/t' }, ana)).toContain('asks for the secret')
     expect(await submit({ template: 'eve/t', secrets: [{ name: 'token' }] }, ana)).toBe('accepted')
   }
+  const experiment = { command: 'true', secrets: ['token'] }
+  await services.templates.put(ana, 'own', { parameters: [], experiment })
+  await services.templates.share(ana, 'own', {
+    visibility: 'private',
+    shares: [{ with: 'user:eve', level: 'write' }],
+  })
+  await services.templates.put(eve, 'ana/own', {
+    parameters: [],
+    experiment: { ...experiment, command: 'env' },
+  })
+  expect(await submit({ template: 'own' }, ana)).toContain('if you trust eve')
 })

@@ -65,21 +65,21 @@ export class Preparation {
     this.#actor = actor
   }
 
-  /** Replaces every call of a template. `trail` has the templates that led here, the last of which belongs to `user`. */
-  async expand(document: Document, trail: readonly string[] = [], user?: string): Promise<Document> {
+  /** Replaces every call of a template. `trail` has the templates that led here, the last of which is `caller`. */
+  async expand(document: Document, trail: readonly string[] = [], caller?: FoundTemplate): Promise<Document> {
     const refuse = (message: string) => invalidSpec([{ pointer: '/template', message }])
     const { template: ref, type, steps } = document
     if (trail.length > limits.nesting)
       throw refuse(`templates and pipelines are nested more than ${limits.nesting} levels deep`)
     if (ref === undefined && type !== 'template') {
       if (!Array.isArray(steps) || 'errors' in parseSteps(document)) return document
-      return mapSteps(document, (step) => this.expand(step, [...trail, ''], user))
+      return mapSteps(document, (step) => this.expand(step, [...trail, ''], caller))
     }
     if (typeof ref !== 'string') throw refuse('expected the name of a template')
     const state = this.#deps.cluster.state()
     const template = await located(
       () => '/template',
-      () => findTemplate(this.#actor, state, ref, user),
+      () => findTemplate(this.#actor, state, ref, caller?.owner),
     )
     const name = [template.id, template.version ?? []].flat().join('@')
     if (trail.includes(name))
@@ -93,8 +93,9 @@ export class Preparation {
       throw refuse('the templates produce too large a document')
     if (template.directory) expanded.code ??= { upload: await this.#upload(template.directory) }
     await othersFirst()
-    const result = await this.expand(expanded, [...trail, name], template.owner)
-    if (this.#trusts(user) && !this.#trusts(template.owner)) checkConsent(template, document, result)
+    const result = await this.expand(expanded, [...trail, name], template)
+    if (this.#trusts(caller?.editor) && !this.#trusts(template.editor))
+      checkConsent(template, document, result)
     return result
   }
 
@@ -234,11 +235,11 @@ export class Preparation {
 }
 
 /** A template runs as its caller, so its author could otherwise read any of the caller's secrets. */
-function checkConsent({ id, owner }: FoundTemplate, call: Document, result: Document): void {
+function checkConsent({ id, editor }: FoundTemplate, call: Document, result: Document): void {
   const named = new Set(secretsIn(call))
-  const secret = secretsIn(result).find((name) => !named.has(name) && !name.startsWith(`${owner}/`))
+  const secret = secretsIn(result).find((name) => !named.has(name) && !name.startsWith(`${editor}/`))
   if (secret === undefined) return
-  const message = `${id} asks for the secret ${secret.slice(0, 130)}; if you trust ${owner}, pass it with --secret or in "secrets"`
+  const message = `${id} asks for the secret ${secret.slice(0, 130)}; if you trust ${editor}, pass it with --secret or in "secrets"`
   throw invalidSpec([{ pointer: '/template', message }])
 }
 

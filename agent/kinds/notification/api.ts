@@ -6,6 +6,7 @@ import type {
   NotificationSettingsInput,
 } from '../../../contract/kinds/notification.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { bearerTokenOf } from '../../api/access/actors.ts'
 import { authorize } from '../../api/access/authorize.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
@@ -40,7 +41,7 @@ export class NotificationService extends ResourceService<'notification'> {
 
   /** Sends a notice once and records the result. Returns the error, or null. The caller must authorize the actor. */
   async deliver(actor: Actor, row: ResourceRow, notice: Notice): Promise<string | null> {
-    const error = await this.#send(row, notice).then(
+    const error = await this.#send(actor, row, notice).then(
       () => null,
       // If every address of a host refuses the connection, the error has only a code.
       (cause: NodeJS.ErrnoException) => (cause.message || String(cause.code)).slice(0, 300),
@@ -92,7 +93,7 @@ export class NotificationService extends ResourceService<'notification'> {
         throw new ProblemError('forbidden', `Only the owner can change the URL or the signing key of ${id}.`)
     }
     if (type === 'email') return { spec: { type, events }, data: {} }
-    const webhook = await this.#updatedWebhook(fields, before)
+    const webhook = await this.#updatedWebhook(actor, fields, before)
     return {
       spec: { type, events, host: new URL(webhook.url).host },
       seal: JSON.stringify(webhook),
@@ -101,11 +102,12 @@ export class NotificationService extends ResourceService<'notification'> {
   }
 
   async #updatedWebhook(
+    actor: Actor,
     fields: PutRequest<'notification'>['fields'],
     before: ResourceRow | undefined,
   ): Promise<Webhook> {
     // After a recovery without the cluster key, the stored values cannot be opened, and both must be given.
-    const stored = fields.url && fields.signing_key ? undefined : await this.#webhookOf(before)
+    const stored = fields.url && fields.signing_key ? undefined : await this.#webhookOf(actor, before)
     const { url = stored?.url, signing_key = stored?.signing_key } = fields
     if (!url || !signing_key) throw invalidField(url ? '/signing_key' : '/url', 'required for a new webhook')
     const { username, password } = new URL(url)
@@ -114,18 +116,18 @@ export class NotificationService extends ResourceService<'notification'> {
     return { url, signing_key }
   }
 
-  async #webhookOf(row: ResourceRow | undefined): Promise<Webhook | undefined> {
+  async #webhookOf(actor: Actor, row: ResourceRow | undefined): Promise<Webhook | undefined> {
     return row?.sealed
-      ? (JSON.parse(await this.#deps.open(row.sealed, resourceContext(row))) as Webhook)
+      ? (JSON.parse(await this.#deps.open(row.sealed, resourceContext(row), bearerTokenOf(actor))) as Webhook)
       : undefined
   }
 
-  async #send(row: ResourceRow, notice: Notice): Promise<void> {
+  async #send(actor: Actor, row: ResourceRow, notice: Notice): Promise<void> {
     const { cluster, open } = this.#deps
     const { settings, sealed } = settingsOf(cluster.state())
     const owner = cluster.state().users.get(row.owner)
     if (!owner || owner.disabled) throw new Error(`The user ${row.owner} is disabled or was deleted.`)
-    const webhook = await this.#webhookOf(row)
+    const webhook = await this.#webhookOf(actor, row)
     if (webhook) return sendWebhook(settings, webhook, notice)
     // Members cannot change their own address, so they cannot send email to others.
     return sendEmail(settings, sealed ? await open(sealed, smtpContext) : '', owner.email, notice)

@@ -18,6 +18,8 @@ import type { State } from '../../state/state.ts'
 export type FoundTemplate = SpecOf<'template'> & {
   id: string
   owner?: string
+  /** The user who saved this version. */
+  editor?: string
   version?: number
   directory?: string
 }
@@ -39,13 +41,13 @@ export function findTemplate(actor: Actor, state: State, ref: string, user = use
   const builtin = builtinTemplates().find(({ id, name }) => id === ref || (name === ref && !own))
   if (builtin) return builtin
   authorizeOwn(actor, 'template:read')
-  const { id, owner, version, spec } = findVersion(
+  const { id, owner, version, spec, updated_by } = findVersion(
     actor,
     state,
     'template',
     user === userOf(actor) ? ref : resourceId(user, ref),
   )
-  return { id, owner, version, ...spec }
+  return { id, owner, version, editor: updated_by.replace(/^user:/, ''), ...spec }
 }
 
 export class TemplateService extends ResourceService<'template'> {
