@@ -7,7 +7,7 @@ import type { Connection } from '../connection/open.ts'
 import { UsageError } from '../failure.ts'
 import { plain } from '../output/table.ts'
 import { listDirectory } from '../pack/listing.ts'
-import { showListing } from '../pack/notices.ts'
+import { showListing, warnOfRemovedCode } from '../pack/notices.ts'
 import { uploadDirectory, withFields } from '../pack/upload.ts'
 import { ifMissing } from '../serving/sources.ts'
 import { readSpecFile } from '../spec/read.ts'
@@ -38,7 +38,11 @@ export const scheduleCommand: KindCommand<'schedule'> = {
   ],
   omitted: ['VERSION'],
   addVerbs(group, tool, show) {
-    verb(group, 'set', 'Create or update a schedule\n\nOptions that you omit stay as they are.')
+    verb(
+      group,
+      'set',
+      'Create or update a schedule\n\nOptions that you omit stay as they are, but --file also replaces the code.',
+    )
       .argument(...nameArgument)
       .option('-f, --file <file>', 'Spec, pipeline, sweep or template call to submit')
       .option('--code <directory>', 'Upload a directory as the code of every run')
@@ -96,11 +100,13 @@ async function set({ terminal }: Tool, connection: Connection, schedule: string,
     })
   }
   const body = { cron, time_zone, overlap, paused: before.paused, experiment, description }
-  return client.call('schedules.put', { params: { schedule }, body }).catch((error: unknown) => {
+  const saved = await client.call('schedules.put', { params: { schedule }, body }).catch((error: unknown) => {
     if (!file || !(error instanceof ProblemError) || error.code !== 'invalid_spec' || !error.errors)
       throw error
     throw file.explain(
       error.errors.map((one) => ({ ...one, pointer: one.pointer.replace(/^\/experiment/, '') })),
     )
   })
+  warnOfRemovedCode(terminal, before.experiment, experiment)
+  return saved
 }

@@ -11,6 +11,8 @@ import { kernelField } from '../kernels/project.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { uploadCode } from '../pack/code.ts'
+import { warnOfRemovedCode } from '../pack/notices.ts'
+import { ifMissing } from '../serving/sources.ts'
 import { parseSpecText, textOf } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { withDownloads } from '../verbs/data-options.ts'
@@ -144,11 +146,13 @@ async function set(
     }
     if (options.code && isDocument(body.experiment))
       body.experiment.code = await uploadCode(terminal, connection, options.code, options)
+    const before = await client.call('templates.get', { params: { template } }).catch(ifMissing)
     const saved = await client
       .call('templates.put', { params: { template }, body: { ...body, ...(team && { team }) } })
       .catch((error: unknown) => {
         throw file && error instanceof ProblemError && error.errors ? file.explain(error.errors) : error
       })
+    warnOfRemovedCode(terminal, before?.experiment, body.experiment)
     show(saved, options)
   })
 }

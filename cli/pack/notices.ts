@@ -1,4 +1,5 @@
 import path from 'node:path'
+import { uploadsIn } from '../../contract/flows/document.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import { parentOf } from '../../contract/trees/path.ts'
@@ -87,4 +88,12 @@ function uploadPreview(entries: readonly LocalEntry[]): string {
   const files = entries.filter(isNotDirectory)
   const lines = files.map(({ path: at, bytes }) => `  ${formatBytes(bytes).padStart(10)}  ${plain(at)}\n`)
   return `Would upload ${counted(files.length, 'file')}, ${formatBytes(bytesOf(files))}:\n${lines.join('')}`
+}
+
+/** Warns if an update has removed the uploaded code of a template or a schedule. */
+export function warnOfRemovedCode(terminal: Terminal, before: unknown, after: unknown): void {
+  if (uploadsIn(before).length && !uploadsIn(after).length)
+    terminal.err(
+      'warning: This update removed the uploaded code. To include code, run the command again with --code DIR.\n',
+    )
 }
