@@ -12,7 +12,7 @@ import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool } from '../tool.ts'
 import { onlyRunning } from './exec.ts'
 import { orInterrupt } from './follow.ts'
-import { findExperiment, findRunning, findTask } from './resolve.ts'
+import { findResult, findRunning, findTask } from './resolve.ts'
 
 interface CpOptions extends Pick<CommonOptions, 'context'> {
   task?: string
@@ -98,7 +98,7 @@ async function download(
   options: CpOptions,
 ) {
   // A name means the newest experiment, so that a finished run's outputs are not mistaken for an older run's files.
-  const found = await findExperiment(connection.client, from.experiment)
+  const found = await findResult(terminal, connection.client, from.experiment)
   const destination = await destinationFor(terminal, from.path, given)
   const tasks = options.task === undefined ? found.tasks : [findTask(found, options.task)]
   if (tasks.some(({ state }) => state === 'Running'))

@@ -13,7 +13,7 @@ import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { downloadArchive } from '../transfer/archive.ts'
 import { downloadOutputs } from '../transfer/download.ts'
 import { collect } from './pages.ts'
-import { findExperiment, findTask } from './resolve.ts'
+import { findExperiment, findResult, findTask } from './resolve.ts'
 
 interface ArtifactOptions extends CommonOptions {
   download?: string
@@ -44,7 +44,7 @@ export function experimentFileVerbs(experiment: Command, tool: Tool): void {
     .addHelpText('after', artifactExamples)
     .action((id: string, path: string | undefined, options: ArtifactOptions) =>
       connected(tool, options, async (connection) => {
-        const found = await findExperiment(connection.client, id)
+        const found = await findResult(terminal, connection.client, id)
         await artifacts(
           terminal,
           connection,

@@ -3,6 +3,7 @@ import type { Experiment, Task } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { taskName } from '../../contract/workload/tasks.ts'
 import { UsageError } from '../failure.ts'
+import type { Terminal } from '../terminal.ts'
 import { specToInput } from '../../contract/workload/spec-to-input.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
 
@@ -29,6 +30,26 @@ export async function findRunning(client: Client, idOrName: string): Promise<Exp
   const query = { name: newest.name, owner: newest.owner, state: 'Running', page_size: 1 } as const
   const { items } = await client.call('experiments.list', { query })
   return items[0] ? findExperiment(client, items[0].id) : newest
+}
+
+/** Like `findExperiment`, but returns the best trial of a sweep, or the last step of a pipeline, which has its outputs. */
+export async function findResult(terminal: Terminal, client: Client, idOrName: string): Promise<Experiment> {
+  const named = await findExperiment(client, idOrName)
+  let found = named
+  while (found.progress?.result) found = await findExperiment(client, found.progress.result)
+  if (found.progress)
+    throw new ProblemError(
+      'not_found',
+      `${found.name} has no result. Its steps or trials have their own outputs.`,
+      {
+        hint: `Choose one from \`submarine experiment children ${found.id}\`.`,
+      },
+    )
+  if (found !== named)
+    terminal.err(
+      `Using the outputs of ${found.name}. For other steps or trials, see \`submarine experiment children ${named.id}\`.\n`,
+    )
+  return found
 }
 
 /** Finds a task by ID, by name such as `worker-0`, or by role if the role has one task. Throws UsageError. */

@@ -1,6 +1,6 @@
 // Schedules and notifications on real agents, with a real SMTP server and the reference verifier of Standard Webhooks.
 import { once } from 'node:events'
-import { mkdir, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { SMTPServer } from 'smtp-server'
@@ -53,6 +53,20 @@ it("sends email to the owner's address, also after a key rotation", async () => 
   await eventually('the email arrives', () => mails.length)
   expect(mails[0]).toMatch(/To: ana@example.org\r\nSubject: \[Submarine\] broken failed/)
 })
+
+it(
+  'downloads the best trial of a sweep that is the last step of a pipeline',
+  { timeout: 120_000 },
+  async () => {
+    const command = `echo {{x}} > $SUBMARINE_OUTPUT/x; python3 -c 'import submarine; submarine.log_metric("m", {{x}})'`
+    const sweep = { parameters: { x: [1, 3, 2] }, maximize: 'm', algorithm: 'grid' }
+    const steps = [{ name: 'tune', command, sweep, resources: 'cpu=0.1, memory=128Mi' }]
+    await cli('experiment submit -f - --wait', JSON.stringify({ name: 'flow', steps }))
+    await cli('cp flow:x best')
+    await cli('experiment artifacts flow.tune --download all')
+    for (const file of ['best', 'all/x']) expect(await readFile(`${lab.folder}/${file}`, 'utf8')).toBe('3\n')
+  },
+)
 
 it('fires once per tick, and loses no message, when leaders are killed', { timeout: 300_000 }, async () => {
   const [port] = await freePorts(1)

@@ -111,7 +111,10 @@ class Experiment:
 
     def download_outputs(self, directory: str | os.PathLike[str], path: str | None = None) -> list[Path]:
         """Downloads the output files, or those below `path`. If there are several tasks, each gets a subdirectory."""
-        api, root, has_many = self._client.experiments, Path(directory).resolve(), len(self.get()["tasks"]) > 1
+        current = self.get()
+        if result := current.get("progress", {}).get("result"):  # The best trial, or the last step.
+            return Experiment(self._client, self._spec, result).download_outputs(directory, path)
+        api, root, has_many = self._client.experiments, Path(directory).resolve(), len(current["tasks"]) > 1
         saved = []
         for file in api.artifacts(self.id, path=path):
             target = Path(root, file["task"] if has_many else "", file["path"]).resolve()
