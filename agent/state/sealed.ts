@@ -13,7 +13,7 @@ export const credentialsContext = (host: string): string => `registry:${host}`
 /** What an identity provider's sealed secret is bound to. */
 export const providerContext = (name: string): string => `identity-provider:${name}`
 
-/** What the sealed SMTP password is bound to. */
+/** The encryption context of the SMTP password. */
 export const smtpContext = 'smtp:password'
 
 /** Binds a resource's sealed text to its kind, ID and version, so that it cannot be opened in place of another. */

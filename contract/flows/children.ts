@@ -43,7 +43,7 @@ export const Child = z
   .meta({ id: 'Child' })
 export type Child = z.output<typeof Child>
 
-/** What the sampler of a sweep needs to know. */
+/** The state of a sweep, as its sampler sees it. */
 export const SamplerState = z.object({
   wanted: z.boolean().describe('Whether the sweep is waiting for the parameters of its next trial.'),
   trials: z

@@ -212,7 +212,7 @@ export function viewOf(state: State, id: string): Experiment {
   return experimentView(state, row)
 }
 
-/** What a submit would make; nothing is kept. */
+/** Returns the experiment that a submission would create, without storing it. */
 export function preview(spec: ExperimentSpec, owner: string, { now = Date.now }: ServiceDeps): Experiment {
   const id = 'dry-run'
   const tasks = tasksOfSpec(spec).map(({ role, index, resources }) => ({
