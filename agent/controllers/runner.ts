@@ -103,11 +103,11 @@ export class ControllerRunner {
   }
 
   async #reconcile(work: Work): Promise<void> {
-    const { commands = [], effect, runAt } = work.controller.reconcile(
-      this.#options.cluster.state(),
-      work.id,
-      Date.now(),
-    )
+    const {
+      commands = [],
+      effect,
+      runAt,
+    } = work.controller.reconcile(this.#options.cluster.state(), work.id, Date.now())
     await this.#proposeAll(commands)
     if (effect && this.#isActive) void this.#runEffect(work, effect, runAt)
     else this.#addAt(work, runAt)
