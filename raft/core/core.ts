@@ -203,9 +203,12 @@ export class Raft {
     return Math.max(0, Math.min(toTimeout, toHeartbeat, toCalm) - 1)
   }
 
-  /** Increases `patience`, because a timeout in that term expired too early. */
+  /**
+   * Increases `patience`, because a timeout in that term expired too early. A commit in that term or a later one proves
+   * that the timeouts are long enough: the cause was an outage, and longer timeouts would only delay the next failover.
+   */
   waitLonger(term: Term): void {
-    if (term <= this.#hastyTerm) return
+    if (term <= Math.max(this.#hastyTerm, this.log.term(this.log.committed) ?? 0)) return
     this.#hastyTerm = term
     this.patience = Math.min(MAX_PATIENCE, this.patience * 2)
     this.#calm = 0
@@ -367,7 +370,8 @@ export class Raft {
 
   /** Applies a committed configuration change. An invalid change has no effect on any member. */
   applyConf(change: ConfChange): ConfState {
-    this.switchConf(nextConf(this.conf, change))
+    // No entries are handed out while a snapshot is pending, so the change is older and the snapshot includes it.
+    if (!this.log.hasPendingSnapshot) this.switchConf(nextConf(this.conf, change))
     return this.conf
   }
 

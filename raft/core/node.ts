@@ -196,7 +196,7 @@ export class RaftNode {
 
   /**
    * Applies a configuration change. Call it for every committed config entry in order, including entries replayed
-   * after a restart.
+   * after a restart. If a newer snapshot has arrived meanwhile, its configuration stays in effect and is returned.
    */
   applyConf(change: ConfChange): ConfState {
     return this.#raft.applyConf(change)

@@ -5,39 +5,97 @@ import type { Message } from './types.ts'
 
 const electionTicks = 6
 
-/** The part of the time in which a majority followed a leader, when each message takes so many ticks. */
-function led({ members, delay, seed }: { members: number; delay: readonly [number, number]; seed: number }) {
-  const random = new Rng(seed)
-  const voters = Array.from({ length: members }, (_, i) => i + 1)
-  const nodes = voters.map((id) => {
-    const own = new Rng(seed, id)
-    return new One({ id, conf: { voters }, config: { electionTicks }, rng: () => own.float() })
-  })
-  const wires = new Map<string, { readonly at: number; readonly message: Message }[]>()
-  const send = (now: number, messages: readonly Message[]) => {
+/** Members connected as by TCP: messages stay in order, and arrive late instead of being lost during a cut. */
+class Network {
+  /** The member whose link is down, or 0. */
+  cut = 0
+  /** The range of ticks that a message takes. */
+  delay: readonly [number, number] = [0, 1]
+  readonly #members: One[]
+  readonly #random: Rng
+  readonly #wires = new Map<string, { readonly at: number; readonly message: Message }[]>()
+  #now = 0
+
+  constructor(members: number, seed: number) {
+    this.#random = new Rng(seed)
+    const voters = Array.from({ length: members }, (_, i) => i + 1)
+    this.#members = voters.map((id) => {
+      const own = new Rng(seed, id)
+      return new One({ id, conf: { voters }, config: { electionTicks }, rng: () => own.float() })
+    })
+  }
+
+  /** The connected leader that a majority follows. */
+  get leader() {
+    const nodes = this.#members.map(({ node }) => node)
+    const hasMajority = (id: number) => nodes.filter(({ leader }) => leader === id).length * 2 > nodes.length
+    return nodes.find(({ id, role }) => id !== this.cut && role === 'leader' && hasMajority(id))
+  }
+
+  /** Returns the fraction of the ticks with a leader. */
+  run(ticks: number): number {
+    let led = 0
+    for (const end = this.#now + ticks; this.#now < end; this.#now++) {
+      for (const wire of this.#wires.values())
+        while (wire[0] && wire[0].at <= this.#now) {
+          const { message } = wire[0]
+          if (message.from === this.cut || message.to === this.cut) break
+          wire.shift()
+          this.#send(this.#members[message.to - 1]!.step(message))
+        }
+      for (const one of this.#members) this.#send(one.tick())
+      if (this.leader) led++
+    }
+    return led / ticks
+  }
+
+  /** Cuts off the leader until another one has committed an entry. Returns the ticks that this took. */
+  failover(): number {
+    const { id, commitIndex } = this.leader!
+    this.cut = id
+    let ticks = 0
+    for (; ticks < 2000 && (this.leader?.commitIndex ?? 0) <= commitIndex; ticks++) this.run(1)
+    this.cut = 0
+    return ticks
+  }
+
+  #send(messages: readonly Message[]): void {
     for (const message of messages) {
       const name = `${message.from}-${message.to}`
-      const wire = wires.get(name) ?? []
-      wires.set(name, wire)
-      wire.push({ at: Math.max(wire.at(-1)?.at ?? 0, now + random.between(...delay)), message })
+      const wire = this.#wires.get(name) ?? []
+      this.#wires.set(name, wire)
+      wire.push({ at: this.#now + this.#random.between(...this.delay), message })
     }
   }
-  const ticks = 2000
-  let count = 0
-  for (let now = 0; now < ticks; now++) {
-    for (const wire of wires.values())
-      while (wire[0] && wire[0].at <= now) {
-        const { message } = wire.shift()!
-        const one = nodes[message.to - 1]!
-        one.node.step(message)
-        send(now, one.drain())
-      }
-    for (const one of nodes) send(now, one.tick())
-    const leader = nodes.find(({ node }) => node.role === 'leader')?.node.id
-    if (leader && nodes.filter(({ node }) => node.leader === leader).length * 2 > members) count++
-  }
-  return count / ticks
 }
+
+test.for([
+  { members: 3, pause: 1 },
+  { members: 3, pause: 30 },
+  { members: 5, pause: 1 },
+])('failover of $members members stays quick with $pause timeouts between cuts', ({ members, pause }) => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const network = new Network(members, seed)
+    network.delay = [0, 0]
+    network.run(100)
+    const ticks = Array.from({ length: 31 }, () => {
+      network.run(pause * electionTicks)
+      return network.failover()
+    })
+    // The median, because split votes take another timeout.
+    expect(ticks.toSorted((a, b) => a - b)[15], `seed ${seed}`).toBeLessThanOrEqual(2.5 * electionTicks)
+  }
+})
+
+test('a network that becomes slow still replaces a lost leader', () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const network = new Network(3, seed)
+    network.run(100)
+    network.delay = [10, 15]
+    expect(network.failover(), `seed ${seed}`).toBeLessThan(1000)
+    expect(network.run(1000), `seed ${seed}`).toBeGreaterThan(0.8)
+  }
+})
 
 test.for([
   { members: 3, delay: [0, 1], least: 0.99 },
@@ -45,11 +103,15 @@ test.for([
   { members: 5, delay: [4, 6], least: 0.9 },
   { members: 3, delay: [10, 15], least: 0.6 },
   { members: 5, delay: [10, 15], least: 0.6 },
+  { members: 3, delay: [0, 20], least: 0.6 },
 ] as const)(
   'somebody leads $members members when a message takes $delay.0 to $delay.1 ticks and a timeout is 6',
   ({ members, delay, least }) => {
-    for (let seed = 1; seed <= 10; seed++)
-      expect(led({ members, delay, seed }), `seed ${seed}`).toBeGreaterThan(least)
+    for (let seed = 1; seed <= 10; seed++) {
+      const network = new Network(members, seed)
+      network.delay = delay
+      expect(network.run(2000), `seed ${seed}`).toBeGreaterThan(least)
+    }
   },
 )
 
