@@ -3,9 +3,10 @@ import type { Logger } from 'pino'
 import { ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { trackingOf } from '../state/rules/tracking.ts'
-import type { StoredFile, TaskRow, TrackingWrite } from '../state/state.ts'
+import type { TaskRow, TrackingWrite } from '../state/state.ts'
 import { errorOf, type RunDatabase } from './database.ts'
 import { Replica } from './replica.ts'
+import type { RunBlob } from './sqlite/files.ts'
 import type { ArgsOf, Operation, ResultOf } from './sqlite/operations.ts'
 
 interface Queued extends PromiseWithResolvers<void> {
@@ -62,9 +63,9 @@ export class TrackingStore {
   }
 
   /** Yields one run file for each blob that is in use. */
-  async *blobs(): AsyncGenerator<StoredFile> {
+  async *blobs(): AsyncGenerator<RunBlob> {
     for (let after = this.isUsed ? '' : undefined; after !== undefined;) {
-      const files: StoredFile[] = await this.read('blobs', after)
+      const files: RunBlob[] = await this.read('blobs', after)
       yield* files
       after = files.at(-1)?.sha256
     }

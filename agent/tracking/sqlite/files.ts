@@ -6,7 +6,7 @@ import type { Connection } from './connection.ts'
 const inside = (path: string) =>
   path ? ([`${path}/`, `${path}0`] as const) : (['', Buffer.alloc(1)] as const)
 
-export function selectFiles(db: Connection, where: string, ...values: (string | number | Buffer)[]) {
+function selectFiles(db: Connection, where: string, ...values: (string | number | Buffer)[]) {
   return db
     .all<StoredFile & { holders: string }>(
       `SELECT path, sha256, bytes, holders FROM files WHERE ${where}`,
@@ -46,3 +46,16 @@ export function childrenOf(db: Connection, run: number, path: string, limit: num
   }
   return children
 }
+
+/** A blob of run files, with one of the runs that have it. */
+export type RunBlob = StoredFile & { readonly id: string; readonly owner: string; readonly project: number }
+
+/** Returns one file for each of the next digests. */
+export const blobsAfter = (db: Connection, after: string): RunBlob[] =>
+  db
+    .all<RunBlob & { holders: string }>(
+      `SELECT path, sha256, bytes, holders, id, owner, project FROM files CROSS JOIN runs ON n = run
+       WHERE sha256 > ? GROUP BY sha256 ORDER BY sha256 LIMIT 2000`,
+      after,
+    )
+    .map((row) => ({ ...row, holders: row.holders.split(',').filter(Boolean) }))

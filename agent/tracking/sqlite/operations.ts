@@ -1,7 +1,7 @@
 import { ProblemError } from '../../../contract/api/problem.ts'
 import type { Point } from '../points.ts'
 import type { Connection } from './connection.ts'
-import { childrenOf, fileOf, filesIn, selectFiles } from './files.ts'
+import { blobsAfter, childrenOf, fileOf, filesIn } from './files.ts'
 import { headerOf, runOf } from './runs.ts'
 import { search } from './search.ts'
 import { pageOfPoints, sample, seriesOf, type SeriesRow, type Window } from './series.ts'
@@ -125,9 +125,7 @@ const operations = {
        SELECT id FROM runs WHERE project IN (SELECT value FROM json_each(?)) LIMIT 100`,
       ...[time, JSON.stringify(projects)],
     ),
-  /** Returns one file for each of the next digests. */
-  blobs: (db: Connection, after: string) =>
-    selectFiles(db, 'sha256 > ? GROUP BY sha256 ORDER BY sha256 LIMIT 2000', after),
+  blobs: blobsAfter,
 }
 
 export type Operation = keyof typeof operations
