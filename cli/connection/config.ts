@@ -14,6 +14,8 @@ const Context = z.strictObject({
   addresses: z.array(z.string()).min(1),
   /** The cluster's CA certificate. Absent only for plain HTTP on localhost. */
   ca: z.string().optional(),
+  /** The SSH route to the agents, written like ProxyJump. Absent if they are reached directly. */
+  ssh: z.string().optional(),
   /** Absent until the first login. */
   user: z.string().optional(),
   token: z.string().optional(),

@@ -21,15 +21,17 @@ export const withTrustOptions = (command: Command): Command =>
 export async function trustedCa(
   terminal: Terminal,
   origin: string,
-  options: TrustOptions,
+  options: TrustOptions & { ssh?: string | undefined },
 ): Promise<CaCertificate> {
   if (options.ca && options.trustFingerprint)
     throw new UsageError('--ca and --trust-fingerprint cannot be used together.')
   if (options.ca) return readCa(String(await readInputFile(terminal, options.ca)), options.ca)
   const wanted = options.trustFingerprint && readFingerprint(options.trustFingerprint)
-  const shown = await fetchUnverifiedCa(origin).catch((error: unknown) => {
+  const shown = await fetchUnverifiedCa(origin, options.ssh).catch((error: unknown) => {
     if (error instanceof UsageError) throw error
-    throw new ProblemError('no_leader', `Cannot connect to an agent at ${origin}.`, {
+    const { cause } = error as Error
+    const why = options.ssh && cause instanceof Error ? ` (${cause.message})` : ''
+    throw new ProblemError('no_leader', `Cannot connect to an agent at ${origin}${why}.`, {
       hint: otherScheme(origin, error) ?? 'Check the address, and that the agent is running.',
       cause: error,
     })

@@ -18,6 +18,7 @@ export interface Connection {
 export interface Target {
   addresses: string[]
   ca?: string | undefined
+  ssh?: string | undefined
   token?: string | undefined
   user?: string | undefined
 }
@@ -72,6 +73,7 @@ function fromEnvironment(addresses: string[], config: Config, token?: string, ca
   const target: Target = {
     addresses,
     ca: ca ?? context?.ca,
+    ssh: context?.ssh,
     token: token ?? context?.token,
     user: token ? undefined : context?.user,
   }
@@ -87,6 +89,7 @@ function fromEnvironment(addresses: string[], config: Config, token?: string, ca
 const targetOf = (context: Context): Target => ({
   addresses: context.addresses,
   ca: context.ca,
+  ssh: context.ssh,
   token: context.token,
   user: context.user,
 })

@@ -5,11 +5,14 @@ import { Agent, fetch } from 'undici'
 import type { Send } from '../../contract/api/client.ts'
 import { imagePartBytes } from '../../contract/api/image-upload.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { connectThrough } from '../../onboarding/ssh/tunnel.ts'
 
 export interface TransportOptions {
   addresses: readonly string[]
   /** The only trusted CA certificate. The system's trust store is never used. */
   ca?: string | undefined
+  /** The SSH route to the agents, written like ProxyJump. Absent if they are reached directly. */
+  ssh?: string | undefined
   token?: string | undefined
   patienceMs?: number | undefined
   /** Retry timeout in milliseconds once an agent has responded, so that following survives restarts. */
@@ -45,7 +48,7 @@ export class Transport {
   constructor(options: TransportOptions) {
     this.#options = options
     this.#known = [...options.addresses]
-    this.#dispatcher = pinnedAgent(options.ca)
+    this.#dispatcher = pinnedAgent(options.ca, options.ssh)
   }
 
   get addresses(): readonly string[] {
@@ -60,6 +63,10 @@ export class Transport {
   /** The trusted CA certificate, in PEM format. */
   get ca(): string | undefined {
     return this.#options.ca
+  }
+
+  get ssh(): string | undefined {
+    return this.#options.ssh
   }
 
   get token(): string | undefined {
@@ -79,7 +86,7 @@ export class Transport {
   /** Adds agents to try when the known ones fail. */
   learn(addresses: readonly string[], ca?: string): void {
     for (const address of addresses) if (!this.#known.includes(address)) this.#known.push(address)
-    if (ca) this.#dispatcher = pinnedAgent(ca)
+    if (ca) this.#dispatcher = pinnedAgent(ca, this.ssh)
   }
 
   /** Returns a `Send` without failover, for work that only one agent can continue. */
@@ -215,9 +222,12 @@ async function fetchInTime(
  * Returns a dispatcher that trusts only this CA. Host names are not checked: the CA signs only this cluster's
  * agents, any agent may serve any request, and addresses change.
  */
-export function pinnedAgent(ca: string | undefined): Agent {
+export function pinnedAgent(ca: string | undefined, ssh?: string): Agent {
   return new Agent({
-    connect: { timeout: 3000, ...(ca ? { ca: [ca], checkServerIdentity: () => undefined } : {}) },
+    connect: connectThrough(ssh, {
+      timeout: 3000,
+      ...(ca ? { ca: [ca], checkServerIdentity: () => undefined } : {}),
+    }),
     headersTimeout: 120_000,
     bodyTimeout: streamIdleTimeoutMs,
   })

@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { Agent, fetch } from 'undici'
+import { connectThrough } from '../../onboarding/ssh/tunnel.ts'
 import { UsageError } from '../failure.ts'
 
 /** A CA certificate as PEM with its SHA-256 in lower-case hex. */
@@ -26,8 +27,8 @@ export function readCa(pem: string, source: string): CaCertificate {
  * Fetches an agent's CA certificate over an unverified connection, without sending credentials. The caller must
  * confirm its fingerprint before trusting it.
  */
-export async function fetchUnverifiedCa(origin: string): Promise<CaCertificate> {
-  const dispatcher = new Agent({ connect: { rejectUnauthorized: false, timeout: 5000 } })
+export async function fetchUnverifiedCa(origin: string, ssh?: string): Promise<CaCertificate> {
+  const dispatcher = new Agent({ connect: connectThrough(ssh, { rejectUnauthorized: false, timeout: 5000 }) })
   try {
     const response = await fetch(`${origin}/api/v2/ca.pem`, {
       dispatcher,

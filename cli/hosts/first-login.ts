@@ -26,11 +26,12 @@ export async function savedLogin(terminal: Terminal, cluster: string): Promise<C
  */
 export async function firstLogin(
   terminal: Terminal,
-  { cluster, origin, ca, user, password }: CreatedCluster,
+  created: CreatedCluster,
   chosen: string | undefined,
 ): Promise<void> {
+  const { cluster, password } = created
   const kept = await savedLogin(terminal, cluster.id)
-  const context = kept ?? (await logIn(terminal, { cluster, origin, ca, user, password }))
+  const context = kept ?? (await logIn(terminal, created))
   if (chosen === undefined) {
     // The summary repeats it, but a host that fails to join ends the command before the summary.
     terminal.err(`Password for admin: ${password}\n`)
@@ -48,13 +49,22 @@ export async function firstLogin(
 
 async function logIn(
   terminal: Terminal,
-  { cluster, origin, ca, user, password }: CreatedCluster,
+  { cluster, origin, ca, ssh, user, password }: CreatedCluster,
 ): Promise<Context> {
-  const { client, transport } = connect(terminal, { addresses: [origin], ca })
+  const { client, transport } = connect(terminal, { addresses: [origin], ca, ssh })
   const { token, expires_at } = await client
     .call('login.create', { body: { user, password } })
     .finally(() => transport.close())
-  const context: Context = { name: cluster.name, cluster, addresses: [origin], ca, user, token, expires_at }
+  const context: Context = {
+    name: cluster.name,
+    cluster,
+    addresses: [origin],
+    ca,
+    ssh,
+    user,
+    token,
+    expires_at,
+  }
   await saveConfig(terminal, withContext(await loadConfig(terminal), context))
   return context
 }

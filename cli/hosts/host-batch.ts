@@ -32,6 +32,8 @@ export interface HostBatchOptions extends SshOptions, BundleOptions {
 export interface CreateResult {
   readonly cluster: { readonly id: string; readonly name: string }
   readonly origin: string
+  /** The SSH route to the agents, written like ProxyJump. Absent if they are reached directly. */
+  readonly ssh?: string | undefined
   /** The SHA-256 of the cluster's CA certificate, in lower-case hex. */
   readonly ca_sha256: string
   /** The generated admin password. Null if the user chose one, or if an earlier run showed it. */
@@ -109,10 +111,12 @@ export async function createAll(
     const others = await withJoinMode(terminal, founder.cluster.id, (mode) =>
       joinEach(terminal, rest, mode, bundles),
     )
+    const { ca = '', name, ssh } = await savedContext(terminal, founder.cluster.id)
     return {
       cluster: founder.cluster,
       origin: `https://${founder.address}`,
-      ca_sha256: await savedFingerprint(terminal, founder.cluster.id),
+      ssh,
+      ca_sha256: readCa(ca, `Context ${name}`).sha256,
       password: password === undefined ? (told.created?.password ?? null) : null,
       nodes: [founder, ...others],
     }
@@ -158,11 +162,6 @@ async function joinEach(
 async function savedContext(terminal: Terminal, cluster: string): Promise<Context> {
   const config = await loadConfig(terminal)
   return findContext(config, config.contexts.find((one) => one.cluster.id === cluster)?.name ?? '')
-}
-
-async function savedFingerprint(terminal: Terminal, cluster: string): Promise<string> {
-  const { ca = '', name } = await savedContext(terminal, cluster)
-  return readCa(ca, `Context ${name}`).sha256
 }
 
 /** Runs `work` with a join mode that uses the saved login for this cluster. */

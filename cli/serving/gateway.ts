@@ -53,7 +53,7 @@ export async function verifiedOrigin(
 
 /** Sends a request with the user's login token. There is no deadline, because a model may have to start first. */
 async function request({ transport }: Connection, url: string, init: RequestInit): Promise<Response> {
-  const dispatcher = pinnedAgent(transport.ca).compose(
+  const dispatcher = pinnedAgent(transport.ca, transport.ssh).compose(
     (dispatch) => (options, handler) =>
       dispatch({ ...options, headersTimeout: 0, bodyTimeout: 0, reset: true }, handler),
   )

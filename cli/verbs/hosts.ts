@@ -47,7 +47,10 @@ export function hostVerbs(program: Command, cluster: Command, tool: Tool): void 
     .option('--yes', 'Skip confirmation prompts')
     .option('--keep-data', 'Keep the data directory for a later installation')
     .action((target: string, options: HostOptions & { keepData?: boolean }) => clean(tool, target, options))
-  const targets = { hosts: 'SSH destinations, such as user@host', host: 'SSH destination, such as user@host' }
+  const targets = {
+    hosts: 'SSH destinations, such as user@host or an alias from ~/.ssh/config',
+    host: 'SSH destination, such as user@host',
+  }
   for (const group of [cluster, host]) describeArguments(group, targets)
 }
 
@@ -55,7 +58,7 @@ const sshOptions = (command: Command): Command =>
   command
     .option(
       '-i, --identity <file>',
-      'SSH private key (default: try ssh-agent and the keys in ~/.ssh, then a password)',
+      'SSH private key (default: try ssh-agent and the keys that ssh uses, then a password)',
     )
     .option('--password-file <file>', 'Read the SSH password from the first line of this file')
     .option(

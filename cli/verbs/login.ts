@@ -29,6 +29,7 @@ interface LoginOptions extends CommonOptions, TrustOptions {
   passwordStdin?: boolean
   provider?: string
   name?: string
+  ssh?: string
 }
 
 export function loginVerbs(program: Command, tool: Tool): void {
@@ -38,6 +39,7 @@ export function loginVerbs(program: Command, tool: Tool): void {
     .option('--user <name>', "User name (default: admin, or the context's user if no address is given)")
     .option('--provider <name>', 'Log in through this OpenID Connect provider, with a browser on any device')
     .option('--password-stdin', 'Read the password from the first line of stdin')
+    .option('--ssh <host>', 'Reach the cluster through this SSH host, now and in later commands')
     .option('--name <context>', 'Name of the saved context (default: the cluster name)', nameOption)
     .addHelpText('after', '\nExample:\n  submarine login gpu-1:7460 --user ana')
     .action((address: string | undefined, options: LoginOptions) => login(tool, address, options))
@@ -69,7 +71,7 @@ async function resolveLoginTarget(
   // Over plain HTTP this machine's own agent is asked anew: it may be of another cluster by now.
   if (before?.ca && first.startsWith('https:') && !options.ca && !options.trustFingerprint)
     return { addresses: before.addresses, authority: readCa(before.ca, before.name), user, before }
-  const authority = await trustedCa(terminal, first, options)
+  const authority = await trustedCa(terminal, first, { ssh: before?.ssh, ...options })
   return { addresses: [first], authority, user, ...(before ? { before } : {}) }
 }
 
@@ -93,7 +95,7 @@ async function previousContext(terminal: Terminal, name: string | undefined): Pr
 async function login(tool: Tool, address: string | undefined, options: LoginOptions): Promise<void> {
   const { terminal } = tool
   const { addresses, authority, user, before } = await resolveLoginTarget(terminal, address, options)
-  const target: Target = { addresses, ca: authority.pem }
+  const target: Target = { addresses, ca: authority.pem, ssh: options.ssh ?? before?.ssh }
   const password = options.provider === undefined ? await passwordOf(terminal, user, options) : ''
   const { transport, client } = connect(terminal, target)
   try {
@@ -123,6 +125,7 @@ async function login(tool: Tool, address: string | undefined, options: LoginOpti
       cluster: version.cluster,
       addresses: [...new Set([...addresses, ...origins])],
       ca: authority.pem,
+      ssh: target.ssh,
       user: signedIn.user,
       token: signedIn.token,
       expires_at: signedIn.expires_at,

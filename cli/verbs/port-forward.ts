@@ -8,6 +8,7 @@ import type { Command } from 'commander'
 import { portForwardProtocol } from '../../contract/api/port-forward.ts'
 import { type Problem, ProblemError } from '../../contract/index.ts'
 import { taskName } from '../../contract/workload/tasks.ts'
+import { tlsThrough } from '../../onboarding/ssh/tunnel.ts'
 import type { Connection } from '../connection/open.ts'
 import { describeFailure, UsageError } from '../failure.ts'
 import { connected, type Tool } from '../tool.ts'
@@ -94,19 +95,15 @@ async function forward(
 
 /** Asks for the gateway each time, so that a new connection fails over to another agent. */
 export async function connectToPort(
-  { client, transport: { ca, token } }: Connection,
+  { client, transport: { ca, ssh, token } }: Connection,
   task: string,
   port: number,
 ): Promise<Socket> {
   const { url } = await client.call('gateway.get', {})
   const headers = { authorization: `Bearer ${token}`, connection: 'upgrade', upgrade: portForwardProtocol }
-  const options = {
-    headers,
-    agent: false,
-    timeout: 30_000,
-    ca: ca ?? [],
-    checkServerIdentity: () => undefined,
-  }
+  const trust = { ca: ca ?? [], checkServerIdentity: () => undefined }
+  const via = ssh ? { createConnection: () => tlsThrough(ssh, new URL(url), trust) } : { agent: false }
+  const options = { headers, timeout: 30_000, ...trust, ...via }
   const request = (url.startsWith('https:') ? https : http).get(
     new URL(`/tasks/${task}/ports/${port}`, url),
     options,

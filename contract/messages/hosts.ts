@@ -169,6 +169,24 @@ const errors = templates({
     ({ text }: Named<'text'>) => `Invalid SSH address ${text}.`,
     ({ text }) => `SSH 地址 ${text} 无效。`,
   ],
+  'ssh.badConfig': [
+    ({ host }: Named<'host'>) => `Failed to read the SSH configuration for ${host} with ssh -G.`,
+    ({ host }) => `无法通过 ssh -G 读取 ${host} 的 SSH 配置。`,
+  ],
+  'ssh.jumpHint': [
+    ({ host }: Named<'host'>) =>
+      `Check that ssh can log in to the jump host ${host}. Without a terminal, it needs a known host key and a login without prompts.`,
+    ({ host }) => `请确认 ssh 能登录跳板机 ${host}。没有终端时，其主机密钥必须已知，且登录无需交互。`,
+  ],
+  'ssh.noTunnel': [
+    ({ origin, reasons }: Named<'origin' | 'reasons'>) =>
+      `The agent is running, but ${origin} is not reachable directly or through SSH (${reasons}).`,
+    ({ origin, reasons }) => `Agent 正在运行，但无法直接或通过 SSH 访问 ${origin}（${reasons}）。`,
+  ],
+  'ssh.noTunnelHint': [
+    'Open ports 7460-7461 to this computer, or allow TCP forwarding and a login without prompts (a key or ControlMaster) on the host or its jump host. Then try again.',
+    '请向本机开放端口 7460-7461，或在该主机或其跳板机上允许 TCP 转发和免交互登录（密钥或 ControlMaster），然后重试。',
+  ],
   'ssh.cannotConnect': [
     (a: { host: string; port: number; reason: string }) =>
       `Cannot connect to ${a.host} port ${a.port}: ${a.reason}.`,

@@ -9,6 +9,8 @@ const Profile = z.strictObject({
   addresses: z.array(z.string()).min(1),
   /** PEM; the only authority trusted for this cluster. Absent for plain HTTP on this machine. */
   ca: z.string().optional(),
+  /** The SSH route to the agents, written like ProxyJump. Absent if they are reached directly. */
+  ssh: z.string().optional(),
   fingerprint: z.string().optional(),
 })
 export type Profile = z.infer<typeof Profile>

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { Agent, request } from 'undici'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { connectThrough } from '../../onboarding/ssh/tunnel.ts'
 
 export interface Authority {
   pem: string
@@ -60,9 +61,12 @@ export function readAuthority(text: string): Authority {
  * Trusts certificates of this CA and of nothing else. Names are not compared: the CA signs agents of this one
  * cluster only, any of which may answer any request, and hosts change their addresses.
  */
-export function pinnedAgent(ca: string | undefined): Agent {
+export function pinnedAgent(ca: string | undefined, ssh?: string): Agent {
   return new Agent({
-    connect: { timeout: 3000, ...(ca ? { ca: [ca], checkServerIdentity: () => undefined } : {}) },
+    connect: connectThrough(ssh, {
+      timeout: 3000,
+      ...(ca ? { ca: [ca], checkServerIdentity: () => undefined } : {}),
+    }),
     // Streams send keep-alive comments, so a longer pause means that the peer is dead.
     bodyTimeout: 45_000,
   })

@@ -41,11 +41,11 @@ export class Upstream {
   #at = 0
   #closed = false
   constructor(
-    profile: Pick<Profile, 'addresses' | 'ca'>,
+    profile: Pick<Profile, 'addresses' | 'ca' | 'ssh'>,
     { retryForMs = 10_000, note = () => undefined }: UpstreamOptions = {},
   ) {
     this.#addresses = [...profile.addresses]
-    this.#dispatcher = pinnedAgent(profile.ca)
+    this.#dispatcher = pinnedAgent(profile.ca, profile.ssh)
     this.#retryForMs = retryForMs
     this.#note = note
   }

@@ -6,7 +6,6 @@ import { message } from '../../contract/messages/hosts.ts'
 import { factsOf } from '../checks/facts.ts'
 import { HostError, messageOf } from '../host-error.ts'
 import type { Host } from '../ssh/host.ts'
-import { upload } from '../ssh/upload.ts'
 import { waitForNode, nodeOn, pauseAfter } from './member.ts'
 import {
   digestScript,
@@ -75,7 +74,7 @@ async function send({ host, bundle, show, setDetail: tell }: StepContext, file: 
     tell(message('install.alreadyInstalled'))
     return false
   }
-  await upload(host.client, { from: bundle.file, to: file, bytes: bundle.bytes }, (done) =>
+  await host.upload({ from: bundle.file, to: file, bytes: bundle.bytes }, (done) =>
     show({ type: 'bytes', step: 'upload', done, total: bundle.bytes }),
   )
   return true

@@ -6,6 +6,7 @@ import { factsOf } from '../checks/facts.ts'
 import { identityScript } from '../checks/presence.ts'
 import { HostError } from '../host-error.ts'
 import type { Host } from '../ssh/host.ts'
+import { tlsThrough } from '../ssh/tunnel.ts'
 import type { StepContext } from './installation.ts'
 import { caScript, aliveScript, logCommand, logScript, stateScript } from './on-host.ts'
 import type { Installed } from './step.ts'
@@ -43,9 +44,14 @@ export async function waitForNode(work: StepContext): Promise<Installed> {
   if (mode.kind === 'create') {
     const ca = (await host.run(caScript)).out
     const origin = `https://${advertise}`
-    await until(work, deadline, message('install.notReachable', { origin }), () => answers(origin, ca))
+    const route = await until(
+      work,
+      deadline,
+      message('install.notReachable', { origin }),
+      routeFinder(host, origin, ca),
+    )
     const password = factsOf((await host.run(stateScript)).out)('password')
-    await mode.logIn({ cluster, origin, ca, user: 'admin', password })
+    await mode.logIn({ cluster, origin, ca, user: 'admin', password, ...route })
   } else
     await until(
       work,
@@ -103,14 +109,39 @@ async function ended(host: Host, problem: Message): Promise<HostError> {
   })
 }
 
-/** Resolves to true if an agent with a certificate from the cluster's CA responds at `origin`. */
-const answers = (origin: string, ca: string): Promise<true | undefined> =>
+/** Returns a poll for the way to the agent: directly, through the jump host, or through the host's own SSH server. */
+function routeFinder(host: Host, origin: string, ca: string): () => Promise<{ ssh?: string } | undefined> {
+  const port = Number(new URL(origin).port).toString(16).padStart(4, '0')
+  let failures = 0
+  return async () => {
+    const listening = await host.run(`grep -qsi ':${port} [0:]* 0A' /proc/net/tcp /proc/net/tcp6`, {
+      asUser: true,
+    })
+    if (listening.code !== 0) return undefined
+    const reasons: string[] = []
+    for (const ssh of new Set([undefined, host.jump, host.target])) {
+      const status = await statusOf(origin, ca, ssh)
+      if (status === 200) return ssh === undefined ? {} : { ssh }
+      if (!(status instanceof Error)) return undefined
+      reasons.push(status.message)
+    }
+    // Many failed SSH logins could get this computer banned.
+    if (++failures < 3) return undefined
+    throw new HostError('step_failed', message('ssh.noTunnel', { origin, reasons: reasons.join('; ') }), {
+      hint: message('ssh.noTunnelHint'),
+    })
+  }
+}
+
+/** Returns the HTTP status of the agent at `origin`, which must have a certificate from the cluster's CA. */
+const statusOf = (origin: string, ca: string, ssh: string | undefined): Promise<number | undefined | Error> =>
   new Promise((resolve) => {
     const signal = AbortSignal.timeout(15_000)
+    const via = ssh ? { createConnection: () => tlsThrough(ssh, new URL(origin), { ca }) } : { agent: false }
     https
-      .get(`${origin}/api/v2/version`, { ca, signal, agent: false }, (response) => {
-        response.resume()
-        resolve(response.statusCode === 200 || undefined)
+      .get(`${origin}/api/v2/version`, { ca, signal, ...via }, (response) => {
+        response.destroy()
+        resolve(response.statusCode)
       })
-      .on('error', () => resolve(undefined))
+      .on('error', (error) => resolve(signal.aborted ? new Error('timed out') : error))
   })

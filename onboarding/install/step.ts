@@ -30,6 +30,8 @@ export interface CreatedCluster {
   readonly origin: string
   /** The cluster's CA certificate (PEM). It was read over SSH, so it needs no confirmation. */
   readonly ca: string
+  /** The SSH route to the agents, written like ProxyJump. Absent if they are reached directly. */
+  readonly ssh?: string
   readonly user: 'admin'
   /** The admin's initial password. The host stores it only until the first login has finished. */
   readonly password: string

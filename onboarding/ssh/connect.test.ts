@@ -1,7 +1,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { HostError } from '../host-error.ts'
 import { newHostKey, newKeys, type SshServer, startSshServer } from '../testing/ssh-server.ts'
 import { connect } from './connect.ts'
@@ -19,6 +19,7 @@ beforeEach(async () => {
   server = await startSshServer()
 })
 afterEach(async () => {
+  vi.unstubAllEnvs()
   for (const host of open.splice(0)) host.close()
   await server.close()
   await rm(folder, { recursive: true })
@@ -129,4 +130,23 @@ test('what the start files of the user print is no answer', async () => {
   expect(host).toMatchObject({ rights: 'root', address: '127.0.0.1' })
   expect((await host.run('uname', { onLine: (line) => lines.push(line) })).out).toBe('Linux\n')
   expect(lines).toEqual(['Linux'])
+})
+
+test.each([
+  '-oProxyCommand=id',
+  '-Fx@host',
+  'me@-v',
+  '$(id)',
+  '`id`@host',
+  'a;id',
+  "a'b@host",
+  'a,b',
+  'a\nb',
+])('rejects the destination %j', async (target) =>
+  expect(await refusal({ target })).toMatchObject({ code: 'bad_target' }),
+)
+
+test('logs in without OpenSSH installed', async () => {
+  vi.stubEnv('PATH', folder)
+  expect((await enter({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })).rights).toBe('root')
 })

@@ -1,5 +1,6 @@
-import os from 'node:os'
-import path from 'node:path'
+import { spawn } from 'node:child_process'
+import { isIP } from 'node:net'
+import type { Duplex } from 'node:stream'
 import ssh2, {
   type AnyAuthMethod,
   type AuthenticationType,
@@ -9,49 +10,89 @@ import ssh2, {
 import type { Message } from '../../contract/messages/catalog.ts'
 import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
+import { resolveTarget, type Target } from './config.ts'
 import { type HostKeyVerifier, hostKeyVerifier } from './host-key.ts'
-import { type Host, type Rights, runOn, tryPassword } from './host.ts'
+import { type Host, type Link, type Rights, runOn, tryPassword } from './host.ts'
 import { keysOf } from './known-hosts.ts'
 import { authMethods, type Login } from './login.ts'
-import { knownName, parseTarget, type Target } from './target.ts'
+import { openSshLink } from './openssh.ts'
+import { forward, streamOf } from './tunnel.ts'
+import { upload } from './upload.ts'
 
 /**
  * Logs in over SSH and verifies root access. Throws HostError. For these codes, the caller asks the user and connects again:
  * `host_key_unknown` (show `error.hostKey`, then pass `login.hostKey`), `passphrase_needed`, `login_refused` and
- * `sudo_password_needed`. Confirmed host keys are saved in `knownHosts`; those in `~/.ssh/known_hosts` are also trusted.
+ * `sudo_password_needed`. Confirmed host keys are saved in `knownHosts`; those that OpenSSH knows are also trusted.
  */
 export async function connect(login: Login, knownHosts: string): Promise<Host> {
-  const target = parseTarget(login.target)
-  const name = knownName(target)
-  const files = [knownHosts, path.join(os.homedir(), '.ssh/known_hosts')]
-  const key = hostKeyVerifier(name, await keysOf(name, files), login.hostKey, knownHosts)
-  const { methods, locked } = await authMethods(login, target.user)
-  const client = await logIn(target, key, methods, locked)
+  const target = await resolveTarget(login.target)
+  const link = await ssh2Link(login, target, knownHosts).catch(async (error: unknown) => {
+    const isImpostor = error instanceof HostError && error.code === 'host_key_changed'
+    const fallback = isImpostor ? undefined : await openSshLink(login)
+    if (!fallback) throw error
+    return fallback
+  })
   try {
-    await key.save()
-    const rights = await rightsOf(client, target, login.sudoPassword ?? login.password)
-    const run: Host['run'] = (script, options) => runOn(client, rights, script, options)
+    const rights = await rightsOf(link, target, login.sudoPassword ?? login.password)
+    const run: Host['run'] = (script, options) => runOn(link, rights, script, options)
     const { out } = await run('echo "$SSH_CONNECTION"', { asUser: true })
+    const address = out.trim().split(' ')[2] ?? ''
     return {
       target: login.target,
       user: target.user,
       rights: rights.kind,
-      address: out.trim().split(' ')[2] ?? target.host,
+      // The name may mean nothing to other nodes. The installer replaces loopback with one of the host's addresses.
+      address: isIP(address) ? address : '127.0.0.1',
+      jump: target.proxyJump,
       run,
-      client,
-      close: () => client.end(),
+      upload: link.upload,
+      close: link.close,
     }
   } catch (error) {
-    client.end()
+    link.close()
     throw error
   }
 }
 
+async function ssh2Link(login: Login, target: Target, knownHosts: string): Promise<Link> {
+  const known = await keysOf(target.knownName, [knownHosts, ...target.knownHosts])
+  const key = hostKeyVerifier(target.knownName, known, login.hostKey, knownHosts)
+  const { methods, locked } = await authMethods(login, target)
+  const proxy = proxyOf(target)
+  try {
+    const client = await logIn(target, proxy, key, { methods, locked })
+    const close = () => {
+      client.end()
+      proxy?.destroy()
+    }
+    await key.save().catch((error: unknown) => {
+      close()
+      throw error
+    })
+    return {
+      exec: (command, opened) => void client.exec(command, opened),
+      upload: (file, progress) => upload(client, file, progress),
+      close,
+    }
+  } catch (error) {
+    proxy?.destroy()
+    throw error
+  }
+}
+
+/** OpenSSH logs in to jump hosts, so their settings all apply, and they never get the target's password. */
+function proxyOf({ proxyJump, proxyCommand, host, port }: Target): Duplex | undefined {
+  if (proxyJump) return forward(proxyJump, host, port)
+  if (!proxyCommand) return undefined
+  const command = process.platform === 'win32' ? proxyCommand : `exec ${proxyCommand}`
+  return streamOf(spawn(command, { shell: true, windowsHide: true }))
+}
+
 function logIn(
   target: Target,
+  sock: Duplex | undefined,
   key: HostKeyVerifier,
-  methods: readonly AnyAuthMethod[],
-  locked: readonly string[],
+  { methods, locked }: Awaited<ReturnType<typeof authMethods>>,
 ): Promise<Client> {
   const client = new ssh2.Client()
   const taken: { refusal?: HostError; by?: readonly string[] } = {}
@@ -59,15 +100,19 @@ function logIn(
   return new Promise((resolve, reject) => {
     client.on('ready', () => resolve(client))
     // The listener stays after the login. A running command learns of errors through its own channel.
-    client.on('error', (error: Error & { level?: string }) =>
-      reject(taken.refusal ?? explain(error, target, { tried: methods, by: taken.by, locked })),
-    )
+    client.on('error', (error: Error & { level?: string }) => {
+      // After a failure of the SSH agent, ssh2 continues with the next method.
+      if (error.level !== 'agent')
+        reject(taken.refusal ?? explain(error, target, { tried: methods, by: taken.by, locked }))
+    })
     client.on('close', () => reject(unreachable(target, message('ssh.closed'))))
     client.connect({
       host: target.host,
       port: target.port,
       username: target.user,
-      readyTimeout: 20_000,
+      ...(sock && { sock }),
+      // A jump host may prompt on the terminal.
+      readyTimeout: sock ? 120_000 : 20_000,
       keepaliveInterval: 5_000,
       keepaliveCountMax: 4,
       algorithms: {
@@ -104,7 +149,7 @@ function explain(
       return new HostError('passphrase_needed', message('key.locked', { file: locked[0] }))
     const methods = by?.filter((one) => one !== 'none').join(', ')
     const hint = message('login_refused')
-    const at = { user: target.user, host: knownName(target) }
+    const at = { user: target.user, host: target.knownName }
     return new HostError(
       'login_refused',
       message(tried.length ? 'ssh.loginFailed' : 'ssh.noCredentials', at),
@@ -127,20 +172,23 @@ function explain(
   return unreachable(target, reason, error)
 }
 
-const unreachable = ({ host, port }: Target, reason: Message | string, cause?: Error): HostError =>
-  new HostError('unreachable', message('ssh.cannotConnect', { host, port, reason }), { cause })
+const unreachable = ({ host, port, proxyJump }: Target, reason: Message | string, cause?: Error): HostError =>
+  new HostError('unreachable', message('ssh.cannotConnect', { host, port, reason }), {
+    cause,
+    ...(proxyJump && { hint: message('ssh.jumpHint', { host: proxyJump }) }),
+  })
 
 /** Finds out how to become root, and uses the password only if sudo requires it. */
-async function rightsOf(client: Client, target: Target, password: string | undefined): Promise<Rights> {
-  const who = await runOn(client, { kind: 'root' }, 'id -u')
+async function rightsOf(link: Link, target: Target, password: string | undefined): Promise<Rights> {
+  const who = await runOn(link, { kind: 'root' }, 'id -u')
   if (who.out.trim() === '0') return { kind: 'root' }
-  const free = await runOn(client, { kind: 'sudo' }, 'id -u')
+  const free = await runOn(link, { kind: 'sudo' }, 'id -u')
   if (free.out.trim() === '0') return { kind: 'sudo' }
   const at = { user: target.user, host: target.host }
   if (free.code === 127)
     throw new HostError('sudo_refused', message('sudo.missing', at), { hint: message('sudo.missingHint') })
   if (password === undefined) throw new HostError('sudo_password_needed', message('sudo.passwordNeeded', at))
-  const asked = await tryPassword(client, password)
+  const asked = await tryPassword(link, password)
   if (asked.out.trim() === '0') return { kind: 'sudo password', password }
   if (/not in the sudoers|may not run sudo|not allowed/i.test(asked.err))
     throw new HostError('sudo_refused', message('sudo.denied', at), {

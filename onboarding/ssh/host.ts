@@ -1,6 +1,18 @@
-import type { Client, ClientChannel } from 'ssh2'
+import type { Duplex, Readable } from 'node:stream'
 import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
+import type { File } from './upload.ts'
+
+/** A remote command's stdin and stdout. It emits `exit` with the exit code. */
+type Channel = Duplex & { readonly stderr: Readable; close(): void }
+
+/** An SSH login, through ssh2 or the `ssh` program. */
+export interface Link {
+  readonly exec: (command: string, opened: (error: Error | undefined, channel: Channel) => void) => void
+  /** Uploads a file as the login user and reports the bytes sent. Throws HostError. */
+  readonly upload: (file: File, progress: (done: number) => void) => Promise<void>
+  readonly close: () => void
+}
 
 /** The exit code and output of a command. */
 export interface CommandResult {
@@ -23,7 +35,7 @@ export type Rights =
   { readonly kind: 'root' | 'sudo' } | { readonly kind: 'sudo password'; readonly password: string }
 
 /** An open SSH connection to a host, with root access. */
-export interface Host {
+export interface Host extends Omit<Link, 'exec'> {
   /** The address as the user gave it, such as `lab@10.0.0.5`. */
   readonly target: string
   readonly user: string
@@ -32,8 +44,8 @@ export interface Host {
   readonly address: string
   /** Runs a POSIX shell script, whatever the user's shell is. Throws HostError only on a timeout or a lost connection. */
   readonly run: (script: string, options?: RunOptions) => Promise<CommandResult>
-  readonly client: Client
-  readonly close: () => void
+  /** The host's ProxyJump setting. */
+  readonly jump?: string | undefined
 }
 
 /** Reads the whole script first, so that no command in it can eat the rest from stdin. */
@@ -50,7 +62,7 @@ const environment = 'PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin LC_ALL=C; export
 const begins = 'submarine: begins'
 
 export async function runOn(
-  client: Client,
+  link: Link,
   rights: Rights,
   script: string,
   options: RunOptions = {},
@@ -59,13 +71,13 @@ export async function runOn(
   const password = own.kind === 'sudo password' ? `${own.password}\n` : ''
   const input = `${password}${environment}echo '${begins}'\n${script}\n`
   const what = script.trim().split('\n')[0] ?? ''
-  return exchange(client, { command: `${prefix[own.kind]} ${shell}`, input, what }, options)
+  return exchange(link, { command: `${prefix[own.kind]} ${shell}`, input, what }, options)
 }
 
 /** Tests a sudo password. Nothing else is sent, because sudo would try each further line as another password. */
-export function tryPassword(client: Client, password: string): Promise<CommandResult> {
+export function tryPassword(link: Link, password: string): Promise<CommandResult> {
   const command = `${prefix['sudo password']} sh -c 'echo "${begins}"; id -u'`
-  return exchange(client, { command, input: `${password}\n`, what: 'sudo' })
+  return exchange(link, { command, input: `${password}\n`, what: 'sudo' })
 }
 
 interface Exchange {
@@ -76,11 +88,11 @@ interface Exchange {
 }
 
 async function exchange(
-  client: Client,
+  link: Link,
   { command, input, what }: Exchange,
   { onLine, timeoutMs = 60_000 }: RunOptions = {},
 ): Promise<CommandResult> {
-  const channel = await open(client, command)
+  const channel = await open(link, command)
   const ended = collect(channel, onLine)
   channel.end(input)
   let timer: NodeJS.Timeout | undefined
@@ -98,20 +110,17 @@ async function exchange(
   return Promise.race([ended, late]).finally(() => clearTimeout(timer))
 }
 
-const open = (client: Client, command: string): Promise<ClientChannel> =>
+const open = (link: Link, command: string): Promise<Channel> =>
   new Promise((resolve, reject) => {
     const lost = (cause?: Error) => reject(new HostError('connection_lost', message('ssh.lost'), { cause }))
     try {
-      client.exec(command, (error, channel) => (error ? lost(error) : resolve(channel)))
+      link.exec(command, (error, channel) => (error ? lost(error) : resolve(channel)))
     } catch (error) {
       lost(error as Error)
     }
   })
 
-function collect(
-  channel: ClientChannel,
-  onLine: ((line: string) => void) | undefined,
-): Promise<CommandResult> {
+function collect(channel: Channel, onLine: ((line: string) => void) | undefined): Promise<CommandResult> {
   const output = { out: '', err: '' }
   const read = (stream: NodeJS.ReadableStream, name: keyof typeof output) => {
     let rest = ''

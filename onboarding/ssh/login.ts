@@ -1,16 +1,15 @@
 import { readFile } from 'node:fs/promises'
-import os from 'node:os'
-import path from 'node:path'
 import type { AnyAuthMethod } from 'ssh2'
 import ssh2 from 'ssh2'
 import { message } from '../../contract/messages/hosts.ts'
 import { HostError } from '../host-error.ts'
+import type { Target } from './config.ts'
 
 /** The credentials for a host. Passwords are sent only to that host, and are never stored. */
 export interface Login {
-  /** `user@host` or `user@host:port`. */
+  /** `[user@]host[:port]`. The host may be an alias from `~/.ssh/config`. */
   readonly target: string
-  /** The path of a private key. Default: the SSH agent's keys and the standard files in `~/.ssh`. */
+  /** The path of a private key. Default: the SSH agent's keys and the files that `ssh` would use. */
   readonly identity?: string
   readonly passphrase?: string
   readonly password?: string
@@ -18,11 +17,9 @@ export interface Login {
   readonly sudoPassword?: string
   /** The fingerprint (`SHA256:…`) that the user confirmed for an unknown host. */
   readonly hostKey?: string
-  /** Socket of the SSH agent. Default: SSH_AUTH_SOCK; null: none. */
+  /** Socket of the SSH agent. Default: the one that `ssh` would use; null: none. */
   readonly agentSocket?: string | null
 }
-
-const usual = ['id_ed25519', 'id_ecdsa', 'id_rsa']
 
 /**
  * Returns the authentication methods in the order to try them, and the key files that need a passphrase. Explicit
@@ -30,8 +27,7 @@ const usual = ['id_ed25519', 'id_ecdsa', 'id_rsa']
  */
 export async function authMethods(
   login: Login,
-  user: string,
-  home = os.homedir(),
+  { user, identities, identitiesOnly, agent: configuredAgent }: Target,
 ): Promise<{ methods: AnyAuthMethod[]; locked: readonly string[] }> {
   const methods: AnyAuthMethod[] = []
   const locked: string[] = []
@@ -50,11 +46,11 @@ export async function authMethods(
         prompt: (_name, _instructions, _lang, prompts, finish) => finish(prompts.map(() => password)),
       },
     )
-  const agent = login.agentSocket === undefined ? process.env['SSH_AUTH_SOCK'] : login.agentSocket
-  if (agent) methods.push({ type: 'agent', username: user, agent })
+  const agent = login.agentSocket === undefined ? configuredAgent : login.agentSocket
+  // ssh2 cannot choose among an agent's keys. If the configured key is only there, the `ssh` program takes over.
+  if (agent && !identitiesOnly) methods.push({ type: 'agent', username: user, agent })
   if (login.identity === undefined)
-    for (const name of usual) {
-      const file = path.join(home, '.ssh', name)
+    for (const file of identities) {
       const key = await readKey(file, login.passphrase).catch(() => undefined)
       if (key !== undefined) add(key, file)
     }

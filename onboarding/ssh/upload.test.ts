@@ -6,7 +6,6 @@ import { expect, onTestFinished, test } from 'vitest'
 import { startSshServer } from '../testing/ssh-server.ts'
 import { connect } from './connect.ts'
 import { HostError } from '../host-error.ts'
-import { upload } from './upload.ts'
 
 const mib = 1024 * 1024
 
@@ -29,7 +28,7 @@ test('a file that was cut off is sent on from there', async () => {
   await writeFile(from, content)
   const file = { from, to, bytes: content.length }
   const first = await enter()
-  const cut = upload(first.client, file, (done) => void (done > 6 * mib && server.cut()))
+  const cut = first.upload(file, (done) => void (done > 6 * mib && server.cut()))
   await expect(cut).rejects.toMatchObject({ code: 'connection_lost' })
   const before = server.written()
   expect(before).toBeGreaterThan(5 * mib)
@@ -37,7 +36,7 @@ test('a file that was cut off is sent on from there', async () => {
 
   const second = await enter()
   const seen: number[] = []
-  await upload(second.client, file, (done) => seen.push(done))
+  await second.upload(file, (done) => seen.push(done))
   expect(content.equals(await readFile(to))).toBe(true)
   expect(server.written() - before).toBeLessThan(10 * mib)
   expect(seen[0]).toBeGreaterThan(3 * mib)
@@ -46,6 +45,6 @@ test('a file that was cut off is sent on from there', async () => {
   // What is longer than the file was something else.
   await truncate(to, content.length + 1)
   await expect(
-    upload(second.client, { ...file, to: path.join(folder, 'no/such') }, () => undefined),
+    second.upload({ ...file, to: path.join(folder, 'no/such') }, () => undefined),
   ).rejects.toBeInstanceOf(HostError)
 })

@@ -17,8 +17,8 @@ export const t = texts({
   addresses: ['Servers', '服务器'],
   address: ['lab@10.0.0.5', 'lab@10.0.0.5'],
   addressesHint: [
-    'One or more SSH addresses, separated by spaces. Example: `lab@10.0.0.5`.',
-    '一个或多个 SSH 地址，以空格分隔。例如 `lab@10.0.0.5`。',
+    'One or more SSH addresses or aliases from `~/.ssh/config`, separated by spaces. Example: `lab@10.0.0.5`.',
+    '一个或多个 SSH 地址或 `~/.ssh/config` 中的别名，以空格分隔。例如 `lab@10.0.0.5`。',
   ],
   addressWrong: [
     (word: string) => `“${word}” is not a valid address. Use user@host or user@host:port.`,

@@ -40,9 +40,9 @@ export function membershipOf(store: ProfileStore, cluster: CurrentCluster): Memb
   }
   return {
     selected: () => cluster.profile,
-    logIn: async ({ cluster: { id, name }, origin, ca, user, password }) => {
+    logIn: async ({ cluster: { id, name }, origin, ca, ssh, user, password }) => {
       const { fingerprint } = readAuthority(ca)
-      await store.put({ id, name, addresses: [origin], ca, fingerprint }, true)
+      await store.put({ id, name, addresses: [origin], ca, ssh, fingerprint }, true)
       await cluster.select(store.current)
       const signal = AbortSignal.timeout(timeoutMs)
       const { token } = await ask(id, (client) =>
