@@ -7,6 +7,7 @@ import { Heartbeat } from '../peers/heartbeat.ts'
 import { Renewals } from '../peers/renewals.ts'
 import { GpuWatch } from '../node/detect/gpu-watch.ts'
 import { amd, nvidia } from '../node/detect/gpus.ts'
+import { attachedGpus } from '../node/detect/pci.ts'
 import { detectInventory } from '../node/detect/inventory.ts'
 import { KernelLog } from '../node/detect/kernel-log.ts'
 import { LoadHistory } from '../node/detect/load-history.ts'
@@ -215,6 +216,7 @@ function gpuWatch(
   const kernel = new KernelLog()
   return new GpuWatch({
     vendors: { nvidia: nvidia(), amd: amd() },
+    attached: attachedGpus,
     owners: (devices) => owners.of(devices),
     kernelFaults: () => kernel.faults(),
     ...(sharedGpus ? { shared: sharedGpus } : {}),

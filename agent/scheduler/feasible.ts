@@ -258,7 +258,7 @@ function gpusThere({ view }: ClusterIndex, { need }: Shape): string {
   for (const { row } of view.nodeCaps)
     for (const { uuid, model, memory } of row.inventory?.gpus ?? []) {
       if (!row.gpus.includes(uuid)) continue
-      const name = `${model}${memory ? ` (${formatBytes(memory)})` : ''}`
+      const name = `${model} (${memory ? formatBytes(memory) : 'memory unknown'})`
       models.set(name, (models.get(name) ?? 0) + 1)
     }
   if (!models.size) return 'No node has allocatable GPUs. See `submarine node get NAME`.'

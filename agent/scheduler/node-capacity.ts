@@ -168,4 +168,4 @@ function closedByRow(row: NodeRow): StoredReason | null {
 
 /** Returns the unallocated memory of a shared device, in bytes. It is 0 while a task holds the device exclusively. */
 export const shareLeft = ({ gpu, occupants, promised }: Device): number =>
-  gpu?.shared && (occupants === 0 || promised > 0) ? gpu.memory - promised : 0
+  gpu?.shared && gpu.memory && (occupants === 0 || promised > 0) ? gpu.memory - promised : 0

@@ -60,7 +60,8 @@ const figure = (value: number | null | undefined, unit: string) =>
 
 function memoryOf({ gpu, usage }: Device): string {
   const used = usage?.memory_used ?? null
-  return used === null ? formatBytes(gpu.memory) : `${formatBytes(used)}/${formatBytes(gpu.memory)}`
+  const total = gpu.memory === null ? 'unknown' : formatBytes(gpu.memory)
+  return used === null ? total : `${formatBytes(used)}/${total}`
 }
 
 /** Summarizes the links to the other GPUs, such as `NV12×7` or `PHB×1 SYS×2`. */

@@ -22,7 +22,10 @@ export const Gpu = z
     index: z.int(),
     vendor: z.enum(['nvidia', 'amd']),
     model: z.string(),
-    memory: z.int().describe('Memory of the GPU or MIG instance, in bytes.'),
+    memory: z
+      .int()
+      .nullable()
+      .describe('Memory of the GPU or MIG instance, in bytes. Null if unknown, as with unified memory.'),
     driver: z.string().optional(),
     cuda: z.string().optional(),
     bus_id: z.string().optional().describe('PCI bus ID.'),

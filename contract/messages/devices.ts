@@ -50,6 +50,10 @@ export const devices = templates({
     ({ report }) =>
       `${report === undefined ? '已检测不到' : `驱动报告：${report}`}；请重启节点，并检查 GPU 的供电和插接`,
   ],
+  'gpu.jetson': [
+    'Jetson GPUs are not supported, because Docker cannot assign them by UUID; the node can run CPU tasks',
+    '不支持 Jetson GPU，因为 Docker 无法按 UUID 分配它们；此节点可以运行 CPU 任务',
+  ],
   'gpu.unseen': ['the node has not reported GPU usage yet', '节点尚未上报 GPU 使用情况'],
   'gpu.in_use': [
     ({ processes }: { processes: readonly string[] }) =>
@@ -85,6 +89,26 @@ export const devices = templates({
   'gpu.unreadable': [
     ({ cause }: Args<'cause'>) => `Failed to query the GPUs of this node: ${ended(cause)}`,
     ({ cause }) => `查询此节点的 GPU 失败：${cause}`,
+  ],
+  'gpu.fewer': [
+    ({ vendor, read, attached, reports }: Args<'vendor' | 'reports', 'read' | 'attached'>) =>
+      `Detected ${read} of ${attached} attached ${vendor.toUpperCase()} GPUs${reports && ` (${reports})`}. Check that the driver and ${vendor}-smi are installed, and look for GPU errors in dmesg.`,
+    ({ vendor, read, attached, reports }) =>
+      `已连接 ${attached} 个 ${vendor.toUpperCase()} GPU，检测到 ${read} 个${reports && `（${reports}）`}。请确认已安装驱动和 ${vendor}-smi，并在 dmesg 中查找 GPU 错误。`,
+  ],
+  'gpu.unlicensed': [
+    ({ bus }: Args<'bus'>) =>
+      `The vGPU at ${bus} is unlicensed, so the driver will slow it down. Check the nvidia-gridd service.`,
+    ({ bus }) => `${bus} 上的 vGPU 未获许可，驱动会限制其性能。请检查 nvidia-gridd 服务。`,
+  ],
+  'gpu.wsl': [
+    'WSL2 cannot restrict a container to some of its GPUs. A GPU task on this node fails unless it requests all of them.',
+    'WSL2 无法限制容器只使用部分 GPU。此节点上的 GPU 任务必须请求全部 GPU，否则会失败。',
+  ],
+  'gpu.share_unsized': [
+    ({ uuid }: Args<'uuid'>) =>
+      `${uuid} cannot be shared, because its memory size is unknown. Tasks can request the whole GPU.`,
+    ({ uuid }) => `${uuid} 的显存大小未知，因此无法共享。任务可以请求整个 GPU。`,
   ],
   'gpu.unknown_share': [
     ({ given }: Args<'given'>) => `--share-gpu ${given} does not match any GPU of this node.`,

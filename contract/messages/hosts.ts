@@ -111,6 +111,11 @@ const checks = templates({
     ({ gpus }) => `${gpus}，但没有驱动`,
   ],
   'gpu.why': ['Tasks cannot use these GPUs.', '任务无法使用这些 GPU。'],
+  'gpu.whyFewer': [
+    ({ gpus }: Named<'gpus'>) =>
+      `The host has ${gpus}, but the driver lists fewer. Look for GPU errors in dmesg.`,
+    ({ gpus }) => `主机有 ${gpus}，但驱动列出的数量更少。请在 dmesg 中查找 GPU 错误。`,
+  ],
   'gpu.whyAmd': [
     'Tasks cannot use these GPUs, because /dev/kfd does not exist. Load the amdgpu driver.',
     '/dev/kfd 不存在，任务无法使用这些 GPU。请加载 amdgpu 驱动。',

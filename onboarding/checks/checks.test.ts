@@ -105,6 +105,7 @@ test('cards are named; without a driver, or with one that does not fit, they are
     },
   )
   expect(evaluate(gpu, 'nvidia=2\namd=').what).toBe('2 NVIDIA GPUs, but no driver')
+  expect(evaluate(gpu, 'nvidia=2\nsmi=GPU 0: NVIDIA L4').state).toBe('warn')
   const mismatch = 'nvidia=1\nsmi=Failed to initialize NVML: Driver/library version mismatch'
   expect(evaluate(gpu, mismatch)).toMatchObject({ state: 'failed', command: 'reboot' })
   expect(evaluate(gpu, 'nvidia=\namd=')).toEqual({ state: 'ok', what: 'no GPU detected' })

@@ -48,12 +48,19 @@ export const gpu: Probe = {
     done
     echo "nvidia=$nvidia"; echo "amd=$amd"
     [ -e /dev/kfd ] && echo kfd=yes
+    PATH=$PATH:/usr/lib/wsl/lib
     command -v nvidia-smi >/dev/null && timeout 30 nvidia-smi -L 2>&1 | sed 's/ (UUID.*//; s/^/smi=/'`,
   evaluate: (output) => {
     const fact = factsOf(output)
     const cards = output.split('\n').flatMap((line) => /^smi=GPU \d+: (.*)/.exec(line)?.[1] ?? [])
     const found = (vendor: string) =>
       message('gpu.found', { count: Number(fact(vendor.toLowerCase())), vendor })
+    if (cards.length && cards.length < Number(fact('nvidia')))
+      return {
+        state: 'warn',
+        what: verbatim(listed(cards)),
+        why: message('gpu.whyFewer', { gpus: found('NVIDIA') }),
+      }
     if (cards.length) return { state: 'ok', what: verbatim(listed(cards)) }
     if (fact('nvidia'))
       return {
@@ -90,6 +97,7 @@ function listed(cards: readonly string[]): string {
 /** Checks that containers can use NVIDIA GPUs, through the NVIDIA runtime or the Container Device Interface. */
 export const toolkit: Probe = {
   script: `grep -qs 0x10de /sys/bus/pci/devices/*/vendor && [ -e /dev/nvidiactl ] && echo nvidia=yes
+    [ -x /usr/lib/wsl/lib/nvidia-smi ] && echo nvidia=yes
     command -v nvidia-ctk >/dev/null && echo toolkit=yes
     ls /etc/cdi /var/run/cdi 2>/dev/null | grep -qi nvidia && echo cdi=yes
     timeout 15 docker info --format '{{json .Runtimes}}' 2>/dev/null | grep -q '"nvidia"' && echo runtime=yes

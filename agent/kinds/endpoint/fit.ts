@@ -37,7 +37,7 @@ export function sizedFor(
   const loaded = model.bytes * runtime.memory_factor
   const keys = typeof resources === 'string' ? resources.split(/[,=]/) : Object.keys(resources ?? {})
   const devices = rows.flatMap(({ name, inventory }) =>
-    (inventory?.gpus ?? []).map((gpu) => ({ name: `${gpu.model} on ${name}`, bytes: gpu.memory })),
+    (inventory?.gpus ?? []).map((gpu) => ({ name: `${gpu.model} on ${name}`, bytes: gpu.memory ?? 0 })),
   )
   const given = role.gpu?.share ?? role.gpu?.memory
   // A MIG profile has a fixed size, and a GPU that uses the host's memory reports none.

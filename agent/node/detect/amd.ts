@@ -37,7 +37,7 @@ export function parseAmd(outputs: AmdOutputs): Found {
 }
 
 /** An array of objects with their `gpu`; from version 26 on inside `gpu_data`. */
-function byGpu(output: string): Map<number, Json> {
+export function byGpu(output: string): Map<number, Json> {
   const parsed = JSON.parse(output) as unknown
   const list = Array.isArray(parsed) ? parsed : (parsed as { gpu_data?: unknown } | null)?.gpu_data
   if (!Array.isArray(list)) throw new Error('unexpected output from amd-smi: not a list of GPUs')
@@ -71,7 +71,7 @@ function describe(index: number, uuid: string, entry: Json, fixed: Json): Gpu {
     index,
     vendor: 'amd',
     model: word(at(fixed, 'asic', 'market_name')) ?? word(at(fixed, 'board', 'product_name')) ?? 'AMD GPU',
-    memory: bytesOf(at(fixed, 'vram', 'size') ?? at(fixed, 'vram', 'vram_size')) ?? 0,
+    memory: bytesOf(at(fixed, 'vram', 'size') ?? at(fixed, 'vram', 'vram_size')),
     ...(driver ? { driver } : {}),
     ...(bus ? { bus_id: bus } : {}),
     ...(numa === null || numa < 0 ? {} : { numa }),

@@ -7,6 +7,8 @@ import { busKey, type Found, type GpuReading, type GpuUsage, type RawProcess } f
 
 export interface GpuWatchOptions {
   readonly vendors: Readonly<Record<Gpu['vendor'], Vendor>>
+  /** Counts the GPUs on the PCI bus. Called once per vendor. */
+  readonly attached?: (vendor: Gpu['vendor']) => Promise<number>
   /** Whose the processes of each device are. */
   readonly owners: (devices: readonly (readonly RawProcess[])[]) => Promise<GpuProcess[][]>
   /** By bus key. */
@@ -37,11 +39,13 @@ const nothing: GpuState = {
   warnings: [],
 }
 
+const driverDown: StoredReason = { code: 'driver_silent', text: message('gpu.driver_down') }
+
 interface Told {
   readonly vendor: Gpu['vendor']
   readonly answered: boolean
   readonly readings: readonly GpuReading[]
-  readonly warning?: Message
+  readonly warnings: readonly Message[]
 }
 
 /**
@@ -52,6 +56,7 @@ export class GpuWatch {
   readonly #options: GpuWatchOptions
   /** An index is its card's UUID from when it is first seen: the others move up when one falls off the bus. */
   #shared: readonly string[]
+  readonly #attached: Partial<Record<Gpu['vendor'], number>> = {}
   #state: GpuState | undefined
   #reading: Promise<GpuState> | undefined
 
@@ -91,7 +96,13 @@ export class GpuWatch {
       ),
       minors: new Map(readings.flatMap(({ gpu, minor }) => (minor === undefined ? [] : [[gpu.uuid, minor]]))),
       answered: new Set(told.flatMap(({ vendor, answered }) => (answered ? [vendor] : []))),
-      warnings: [...told.flatMap(({ warning }) => warning ?? []), ...this.#unknownShares(readings)],
+      warnings: [
+        ...told.flatMap(({ warnings }) => warnings),
+        ...this.#unknownShares(readings),
+        ...readings.flatMap(({ gpu }) =>
+          gpu.shared && gpu.memory === null ? message('gpu.share_unsized', { uuid: gpu.uuid }) : [],
+        ),
+      ],
     }
     this.#state = state
     if (before && !isDeepStrictEqual(before.gpus, state.gpus)) this.#options.onChange?.()
@@ -104,26 +115,25 @@ export class GpuWatch {
       const found = await ask()
       if (!found && known.length) throw new Error("the driver's management tool is no longer installed")
       const readings = found ? this.#judged(found, known) : []
-      return { vendor, answered: found !== undefined, readings }
+      const onBus = (this.#attached[vendor] ??= (await this.#options.attached?.(vendor)) ?? 0)
+      const warnings = [...(found?.warnings ?? []), ...shortfall(vendor, found, onBus)]
+      return { vendor, answered: found !== undefined && !found.timedOut, readings, warnings }
     } catch (error) {
       const warning = message('gpu.unreadable', { cause: (error as Error).message })
-      const silent = {
-        code: 'driver_silent',
-        text: message('gpu.driver_down'),
-      }
-      const readings = known.map((gpu) => unread(gpu, gpu.fault ?? silent, this.#minor(gpu)))
-      return { vendor, answered: false, readings, warning }
+      const readings = known.map((gpu) => unread(gpu, gpu.fault ?? driverDown, this.#minor(gpu)))
+      return { vendor, answered: false, readings, warnings: [warning] }
     }
   }
 
-  #judged({ readings, lost }: Found, known: readonly Gpu[]): GpuReading[] {
+  #judged(found: Found, known: readonly Gpu[]): GpuReading[] {
+    const { readings } = found
     const faults = this.#options.kernelFaults?.() ?? new Map<string, StoredReason>()
     this.#shared = this.#shared.map((given) => uuidAt(given, readings) ?? given)
     const present = readings.map((reading) => this.#withFault(this.#withShare(reading), faults))
     const here = new Set(present.map(({ gpu }) => gpu.uuid))
     // A slice that is gone was taken away by an admin, or with the GPU it was cut from.
     const gone = known.filter(({ uuid, mig }) => !here.has(uuid) && !(mig && here.has(mig.parent)))
-    return [...present, ...gone.map((gpu) => unread(gpu, lossOf(gpu, lost), this.#minor(gpu)))]
+    return [...present, ...gone.map((gpu) => unread(gpu, lossOf(gpu, found), this.#minor(gpu)))]
   }
 
   #withFault(reading: GpuReading, faults: ReadonlyMap<string, StoredReason>): GpuReading {
@@ -162,8 +172,19 @@ function uuidAt(index: string, readings: readonly GpuReading[]): string | undefi
   return gpu?.mig?.parent ?? gpu?.uuid
 }
 
-function lossOf(gpu: Gpu, lost: ReadonlyMap<string, string>): StoredReason {
+/** Warns if fewer GPUs were read than are attached. This includes GPUs that failed before the agent started. */
+function shortfall(vendor: Gpu['vendor'], found: Found | undefined, onBus: number): Message[] {
+  const read = found?.readings.filter(({ gpu }) => !gpu.mig).length ?? 0
+  const reports = [...(found?.lost ?? [])].map(([id, report]) => `${id}: ${report}`)
+  const attached = Math.max(onBus, found?.attached ?? 0, read + reports.length)
+  return read < attached
+    ? [message('gpu.fewer', { vendor, read, attached, reports: reports.join('; ') })]
+    : []
+}
+
+function lossOf(gpu: Gpu, { lost, timedOut }: Found): StoredReason {
   const report = gpu.bus_id === undefined ? undefined : lost.get(busKey(gpu.bus_id))
+  if (timedOut && report === undefined) return gpu.fault ?? driverDown
   return { code: 'gpu_lost', text: message('gpu.lost', { report }) }
 }
 

@@ -1,13 +1,17 @@
+import { existsSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
-import type { Gpu, GpuLink } from '../../../contract/index.ts'
-import { parseAmd } from './amd.ts'
+import type { GpuLink } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import { byGpu, parseAmd } from './amd.ts'
 import { hasSlices, parseNvidia } from './nvidia.ts'
 import { parseTopology, type Topology } from './nvidia-topology.ts'
 import { kfdProcesses } from './kfd.ts'
-import { busKey, type Found, type GpuReading } from './reading.ts'
+import { attachedGpus } from './pci.ts'
+import { indexes, outputIf, queryEach } from './query-each.ts'
+import type { Found, GpuReading } from './reading.ts'
 import { parseRocm } from './rocm.ts'
-import { ask } from './tool.ts'
+import { ask, failureOf, isThere } from './tool.ts'
 
 export interface Tools {
   readonly nvidiaSmi?: string
@@ -18,7 +22,12 @@ export interface Tools {
   readonly sysfs?: string
   /** Where NVIDIA's kernel driver lists its devices by bus id. */
   readonly driver?: string
+  /** The root under which WSL2, Jetson and ROCm have their files. */
+  readonly root?: string
 }
+
+/** Runs a vendor's tool. */
+type Smi = (...words: string[]) => Promise<string>
 
 /** Reads the GPUs of one vendor. Resolves to undefined if the vendor's driver is not installed. */
 export type Vendor = () => Promise<Found | undefined>
@@ -29,59 +38,71 @@ export type Vendor = () => Promise<Found | undefined>
  */
 export function nvidia(tools: Tools = {}): Vendor {
   let known: { of: string; topology: Topology } | undefined
+  let listing = ''
   return async () => {
-    const found = await readNvidia(tools)
-    if (!found) return undefined
-    const { readings, lost } = found
+    const { nvidiaSmi = 'nvidia-smi', root = '', timeoutMs } = tools
+    const wsl = `${root}/usr/lib/wsl/lib/nvidia-smi`
+    const program = await installed(nvidiaSmi, wsl)
+    if (!program) return existsSync(`${root}/etc/nv_tegra_release`) ? jetson : undefined
+    const smi = async (...words: string[]) => (await ask(program, words, timeoutMs)) ?? ''
+    // A failed GPU can cut the list short. The last complete list still names the other GPUs' MIG slices.
+    const list = () =>
+      smi('-L').then(
+        (output) => (listing = output),
+        (error: unknown) => `${failureOf(error).stdout}\n${listing}`,
+      )
+    const found = await readNvidia(smi, list, tools)
+    const { readings, lost, warnings = [] } = found
     const of = readings.map(({ gpu }) => gpu.uuid).join()
     if (known?.of !== of) {
       // It is worth having and no more: without it all sets of devices are alike.
-      const told = readings.length && !lost.size ? await smi(tools, ['topo', '-m']).catch(() => '') : ''
-      known = { of, topology: parseTopology(told ?? '') }
+      const told = readings.length && !lost.size ? await smi('topo', '-m').catch(() => '') : ''
+      known = { of, topology: parseTopology(told) }
     }
-    return { readings: await placed(readings, known.topology, tools.sysfs), lost }
+    return {
+      ...found,
+      readings: await placed(readings, known.topology, tools.sysfs),
+      warnings: readings.length > 1 && existsSync(wsl) ? [...warnings, message('gpu.wsl')] : warnings,
+    }
   }
 }
 
-const smi = ({ nvidiaSmi = 'nvidia-smi', timeoutMs }: Tools, words: readonly string[]) =>
-  ask(nvidiaSmi, words, timeoutMs)
-
-async function parsed(tools: Tools, xml: string): Promise<Found> {
-  return parseNvidia(xml, hasSlices(xml) ? await smi(tools, ['-L']) : '')
+/** JetPack 5 and older have no nvidia-smi. */
+const jetson: Found = {
+  readings: [],
+  lost: new Map(),
+  warnings: [message('gpu.fault', { gpu: 'GPU 0', cause: message('gpu.jetson') })],
 }
 
-/** nvidia-smi tells nothing at all while one device does not answer; then the others are asked for by themselves. */
-async function readNvidia(tools: Tools): Promise<Found | undefined> {
-  const lost = new Map<string, string>()
-  let rest: string[] = []
-  for (;;)
-    try {
-      const xml = await smi(tools, ['-q', '-x', ...(rest.length ? ['-i', rest.join()] : [])])
-      if (xml === undefined) return undefined
-      const found = await parsed(tools, xml)
-      return lost.size ? renumbered(found, lost) : found
-    } catch (error) {
-      const message = error instanceof Error ? error.message : ''
-      if (message.includes('No devices were found')) return { readings: [], lost }
-      const [, bus, words] = /device handle for GPU\s*([0-9a-f:.]+): (.+)/i.exec(message) ?? []
-      if (!bus || !words || lost.has(busKey(bus))) throw error
-      lost.set(busKey(bus), words)
-      rest = (await busIds(tools)).filter((one) => !lost.has(busKey(one)))
-      if (!rest.length) return { readings: [], lost }
-    }
+/** Returns the first program that exists. WSL2 and ROCm install theirs outside the PATH of a service. */
+async function installed(...programs: string[]): Promise<string | undefined> {
+  for (const program of programs) if (await isThere(program)) return program
+  return undefined
 }
 
-/** As the kernel's driver knows them, whether or not they answer. */
-async function busIds({ driver = '/proc/driver/nvidia/gpus' }: Tools): Promise<string[]> {
-  return readdir(driver).catch(() => [])
-}
-
-/** The driver numbers devices by their place on the bus, those that do not answer too. */
-function renumbered({ readings }: Found, lost: ReadonlyMap<string, string>): Found {
-  const buses = readings.flatMap(({ gpu }) => (gpu.bus_id === undefined ? [] : [busKey(gpu.bus_id)]))
-  const order = [...new Set([...buses, ...lost.keys()])].toSorted()
-  const index = (gpu: Gpu) => (gpu.bus_id === undefined ? gpu.index : order.indexOf(busKey(gpu.bus_id)))
-  return { readings: readings.map((one) => ({ ...one, gpu: { ...one.gpu, index: index(one.gpu) } })), lost }
+async function readNvidia(
+  smi: Smi,
+  list: () => Promise<string>,
+  { driver = '/proc/driver/nvidia/gpus' }: Tools,
+): Promise<Found> {
+  const parse = async (xml: string) => parseNvidia(xml, hasSlices(xml) ? await list() : '')
+  try {
+    return await parse(await smi('-q', '-x'))
+  } catch (error) {
+    // WSL2 has no kernel driver that lists the GPUs.
+    const ids = await readdir(driver).then(
+      (buses) => buses.toSorted(),
+      async () => indexes(new Set((await list()).match(/^\S.*/gm)).size),
+    )
+    const found = await queryEach(ids, (id) =>
+      smi('-q', '-x', '-i', id)
+        .catch(outputIf(/<\/nvidia_smi_log>/))
+        .then(parse),
+    )
+    // If no GPU responds, the driver may be at fault, and running tasks must not be stopped.
+    if (found.readings.length || /No devices were found|device handle/.test(String(error))) return found
+    throw error
+  }
 }
 
 async function placed(
@@ -112,35 +133,57 @@ async function placed(
 }
 
 /** Reads AMD GPUs with amd-smi, or with rocm-smi on older hosts. */
-export function amd({ amdSmi = 'amd-smi', rocmSmi = 'rocm-smi', timeoutMs, sysfs }: Tools = {}): Vendor {
+export function amd({
+  amdSmi = 'amd-smi',
+  rocmSmi = 'rocm-smi',
+  root = '',
+  timeoutMs,
+  sysfs,
+}: Tools = {}): Vendor {
   return async () => {
-    const found = (await readAmd(amdSmi, timeoutMs)) ?? (await readRocm(rocmSmi, timeoutMs, sysfs))
-    if (!found) return undefined
-    const readings = found.readings.map(async (reading) => {
+    const newer = await installed(amdSmi, `${root}/opt/rocm/bin/amd-smi`)
+    const program = newer ?? (await installed(rocmSmi, `${root}/opt/rocm/bin/rocm-smi`))
+    if (!program) return undefined
+    const smi = async (...words: string[]) => {
+      const output = ask(program, [...words, '--json'], timeoutMs)
+      // rocm-smi exits with an error if any one value is unavailable.
+      return (await output.catch(outputIf(words.includes('-g') ? /"gpu":/ : /"card\d+":/))) ?? ''
+    }
+    const query = newer ? (id?: string) => readAmd(smi, id) : (id?: string) => readRocm(smi, id, sysfs)
+    const found = await query().catch(async (error: unknown) => {
+      const listed = newer
+        ? await smi('list')
+            .then((list) => byGpu(list).size)
+            .catch(() => 0)
+        : 0
+      const each = await queryEach(indexes(listed || (await attachedGpus('amd', sysfs))), query)
+      if (!each.readings.length) throw error
+      return each
+    })
+    // The tools still list a failed GPU, but without any measurement.
+    const alive = found.readings.filter(
+      ({ gpu, usage }) => (gpu.memory ?? usage.temperature_c ?? usage.utilization_percent) !== null,
+    )
+    const readings = alive.map(async (reading) => {
       const device = await renderNode(reading.gpu.bus_id, sysfs)
       return device ? { ...reading, gpu: { ...reading.gpu, device } } : reading
     })
-    return { ...found, readings: await Promise.all(readings) }
+    return { attached: found.readings.length, ...found, readings: await Promise.all(readings) }
   }
 }
 
-async function readAmd(program: string, timeoutMs: number | undefined): Promise<Found | undefined> {
-  const verb = (name: string) => ask(program, [name, '--json'], timeoutMs)
-  const list = await verb('list')
-  if (list === undefined) return undefined
-  const [fixed, metric] = [await verb('static'), await verb('metric')]
-  const topology = await verb('topology').catch(() => undefined)
+async function readAmd(smi: Smi, id: string | undefined): Promise<Found> {
+  const verb = (name: string) => smi(name, ...(id ? ['-g', id] : []))
+  const [list, fixed, metric] = [await verb('list'), await verb('static'), await verb('metric')]
+  const topology = id ? undefined : await verb('topology').catch(() => undefined)
   const process = await verb('process').catch(() => undefined)
-  return parseAmd({ list, static: fixed ?? '', metric: metric ?? '', topology, process })
+  return parseAmd({ list, static: fixed, metric, topology, process })
 }
 
-async function readRocm(
-  program: string,
-  timeoutMs: number | undefined,
-  sysfs: string | undefined,
-): Promise<Found | undefined> {
-  const output = await ask(program, ['--showallinfo', '--json'], timeoutMs)
-  return output === undefined ? undefined : parseRocm(output, await kfdProcesses(sysfs))
+async function readRocm(smi: Smi, id: string | undefined, sysfs: string | undefined): Promise<Found> {
+  // --showallinfo includes neither the memory size nor the topology.
+  const output = await smi('--showallinfo', '--showmeminfo', 'vram', ...(id ? ['-d', id] : ['--showtopo']))
+  return parseRocm(output, await kfdProcesses(sysfs))
 }
 
 /** The kernel's folder of a device; the vendors spell its bus id in their own ways. */

@@ -5,6 +5,8 @@ import { child, type Element, number, text } from './nvidia-xml.ts'
 
 /** Returns the most serious fault of a device in the output of `nvidia-smi -q -x`. */
 export function faultOf(gpu: Element): StoredReason | undefined {
+  if (/\(nvgpu\)|\bThor\b/.test(text(gpu['product_name']) ?? ''))
+    return fault('gpu_unsupported', message('gpu.jetson'))
   return needsReset(gpu) ?? brokenMemory(gpu) ?? memoryErrors(gpu) ?? waitsForRepair(gpu)
 }
 

@@ -27,7 +27,7 @@ function sliceReading(gpu: Element, whole: GpuReading, slice: Element, { uuid, p
     gpu: {
       ...whole.gpu,
       uuid,
-      memory: bytes(memory?.['total']) ?? 0,
+      memory: bytes(memory?.['total']),
       mig: { parent: whole.gpu.uuid, profile },
     },
     usage: {

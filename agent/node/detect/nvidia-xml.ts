@@ -13,7 +13,9 @@ export function parseLog(xml: string): Element {
     attributeNamePrefix: '@',
     isArray: (name) => lists.has(name),
   })
-  const log = child(parser.parse(xml) as Element, 'nvidia_smi_log')
+  // Errors about one GPU may surround the document, or cut it short.
+  const whole = /<nvidia_smi_log>.*<\/nvidia_smi_log>/s.exec(xml)?.[0] ?? ''
+  const log = child(parser.parse(whole) as Element, 'nvidia_smi_log')
   if (!log) throw new Error('unexpected output from nvidia-smi: no nvidia_smi_log element')
   return log
 }
@@ -30,7 +32,7 @@ export function children(element: Element | undefined, name: string): Element[] 
 }
 
 const nothing =
-  /^(|N\/A|\[?N\/A\]?|\[?Not Supported\]?|\[?Unknown Error\]?|\[?GPU is lost\]?|\[?GPU requires reset\]?|Requested functionality has been deprecated)$/i
+  /^(|N\/A|\[?N\/A\]?|\[?Not Supported\]?|\[?Insufficient Permissions\]?|\[?Unknown Error\]?|\[?GPU is lost\]?|\[?GPU requires reset\]?|Requested functionality has been deprecated)$/i
 
 /** Returns a text value, or undefined if the device or driver does not provide it. */
 export function text(value: unknown): string | undefined {

@@ -1,4 +1,5 @@
 import type { Gpu } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { faultOf } from './nvidia-health.ts'
 import { cutIntoSlices } from './nvidia-mig.ts'
 import { bytes, child, children, type Element, number, parseLog, processesOf, text } from './nvidia-xml.ts'
@@ -17,7 +18,12 @@ export function parseNvidia(xml: string, listing = ''): Found {
     if (reading) readings.push(...cutIntoSlices(gpu, reading, listing))
     else lost.set(busKey(busOf(gpu)), lostWords(gpu))
   }
-  return { readings, lost }
+  const warnings = children(log, 'gpu').flatMap((gpu) => {
+    const product = child(gpu, 'vgpu_software_licensed_product') ?? child(gpu, 'grid_licensed_product')
+    const isUnlicensed = text(product?.['license_status'])?.startsWith('Unlicensed')
+    return isUnlicensed ? message('gpu.unlicensed', { bus: busOf(gpu) }) : []
+  })
+  return { readings, lost, attached: number(log['attached_gpus']) ?? 0, warnings }
 }
 
 /** Returns whether any device has MIG slices, whose UUIDs need a separate query. */
@@ -25,21 +31,24 @@ export function hasSlices(xml: string): boolean {
   return xml.includes('<mig_device>')
 }
 
-const busOf = (gpu: Element): string =>
-  text(child(gpu, 'pci')?.['pci_bus_id']) ?? (typeof gpu['@id'] === 'string' ? gpu['@id'] : '')
+const busOf = (gpu: Element): string => text(child(gpu, 'pci')?.['pci_bus_id']) ?? text(gpu['@id']) ?? ''
 
 /** What the driver writes in place of everything it cannot ask a device any more. */
 function lostWords(gpu: Element): string {
-  const words = [gpu['uuid'], child(gpu, 'fb_memory_usage')?.['total']].find((one) => typeof one === 'string')
+  const words = [gpu['uuid'], child(gpu, 'fb_memory_usage')?.['total']].find(isError)
   return typeof words === 'string' ? words.replace(/[[\]]/g, '') : 'not readable'
 }
 
-/** Nothing for a GPU that fell off its bus: the driver then has no UUID or memory to tell. */
+/** A size or a UUID has a digit or a dash. Other text is an error, unless it says that the value does not apply. */
+const isError = (value: unknown) =>
+  typeof value === 'string' && !/[\d-]|N\/A|Not Supported|Insufficient Permissions/i.test(value)
+
+/** Returns undefined for a failed GPU. A GPU with unified memory reports no size, but is healthy. */
 function readingOf(gpu: Element, index: number, log: Element): GpuReading | undefined {
   const uuid = text(gpu['uuid'])
   const memory = child(gpu, 'fb_memory_usage')
   const total = bytes(memory?.['total'])
-  if (!uuid || total === null) return undefined
+  if (!uuid || isError(uuid) || isError(memory?.['total'])) return undefined
   const [driver, cuda, bus] = [text(log['driver_version']), text(log['cuda_version']), busOf(gpu)]
   const fault = faultOf(gpu)
   const minor = number(gpu['minor_number'])

@@ -1,4 +1,5 @@
 import type { Gpu, GpuProcess, Usage } from '../../../contract/index.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 
 export type GpuUsage = Usage['gpus'][number]
 
@@ -20,6 +21,11 @@ export interface Found {
   readonly readings: readonly GpuReading[]
   /** Bus ids of devices that the driver cannot reach any more, and what it says of them. */
   readonly lost: ReadonlyMap<string, string>
+  /** The number of GPUs that the tool knows of, readable or not. */
+  readonly attached?: number
+  /** Whether a query timed out, so that a missing GPU may only be slow. */
+  readonly timedOut?: boolean
+  readonly warnings?: readonly Message[]
 }
 
 /** `00000000:3B:00.0`, `0000:3b:00.0` and a kernel message's `0000:3b:00` are the same device. */

@@ -4,7 +4,7 @@ import { busKey, type Found, type GpuReading, type RawProcess } from './reading.
 type Card = Readonly<Record<string, string>>
 
 /**
- * Parses the output of `rocm-smi --showallinfo --json`, for hosts without amd-smi. That output does not map processes
+ * Parses the output of `rocm-smi --json`, for hosts without amd-smi. That output does not map processes
  * to GPUs, so `processes` has them by bus key. The spelling of fields differs between versions 4 and 6.
  */
 export function parseRocm(
@@ -59,7 +59,7 @@ function describe(index: number, uuid: string, card: Card, system: Card): Gpu {
     index,
     vendor: 'amd',
     model: names.find((name) => name && !/^0x/.test(name)) ?? 'AMD GPU',
-    memory: figure(card, 'VRAM Total Memory (B)') ?? 0,
+    memory: figure(card, 'VRAM Total Memory (B)'),
     ...(driver ? { driver } : {}),
     ...(bus ? { bus_id: bus } : {}),
     ...(numa === null || numa < 0 ? {} : { numa }),

@@ -27,7 +27,10 @@ export async function ask(
   }
 }
 
-async function isThere(program: string): Promise<boolean> {
+/** Returns the details of an error that `ask` threw. */
+export const failureOf = (error: unknown): Partial<Failed> => (error as { cause?: Failed }).cause ?? {}
+
+export async function isThere(program: string): Promise<boolean> {
   const folders = program.includes('/') ? [''] : (process.env['PATH'] ?? '').split(':')
   const found = await Promise.all(
     folders.map((folder) =>

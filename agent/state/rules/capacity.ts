@@ -45,7 +45,7 @@ export function freeOf(node: NodeRow, occupants: readonly TaskRow[]): Free {
 function sharesOf(node: NodeRow, occupants: readonly TaskRow[]): Map<string, number> {
   const left = new Map<string, number>()
   const mayShare = (gpu: Gpu) => gpu.shared === true && node.gpus.includes(gpu.uuid)
-  for (const { uuid, memory } of node.inventory?.gpus.filter(mayShare) ?? []) left.set(uuid, memory)
+  for (const { uuid, memory } of node.inventory?.gpus.filter(mayShare) ?? []) left.set(uuid, memory ?? 0)
   for (const { gpus, gpu } of occupants)
     for (const uuid of gpus) {
       const before = left.get(uuid)
@@ -77,7 +77,7 @@ export function isKind(gpu: Gpu | undefined, need: GpuNeed): boolean {
   if (!gpu) return Object.values(need).every((asked) => asked === undefined)
   if (gpu.mig?.profile !== need.mig) return false
   if (need.share !== undefined && !gpu.shared) return false
-  if (need.memory !== undefined && gpu.memory < need.memory) return false
+  if (need.memory !== undefined && (gpu.memory === null || gpu.memory < need.memory)) return false
   return need.model === undefined || gpu.model.toLowerCase().includes(need.model.toLowerCase())
 }
 

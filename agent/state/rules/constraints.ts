@@ -46,7 +46,7 @@ function attributeOf(node: NodeRow, attribute: string): string | undefined {
 
 function gpuAttribute(gpu: Gpu, attribute: string): string | undefined {
   if (attribute === 'gpu.model') return gpu.model
-  if (attribute === 'gpu.memory') return String(gpu.memory)
+  if (attribute === 'gpu.memory') return gpu.memory?.toString()
   if (attribute === 'gpu.driver') return gpu.driver
   return attribute === 'gpu.cuda' ? gpu.cuda : undefined
 }

@@ -82,5 +82,5 @@ const devicesBy = (node: NodeRow | undefined) => new Map(node?.inventory?.gpus?.
 function partOf(known: ReadonlyMap<string, Gpu>, device: Gpu | undefined, need: GpuNeed | undefined): number {
   const whole = device?.mig ? known.get(device.mig.parent) : device
   const held = device?.mig ? device.memory : (need?.share ?? whole?.memory ?? 0)
-  return whole && whole.memory > 0 ? Math.min(1, Math.ceil((held / whole.memory) * 1024) / 1024) : 1
+  return whole?.memory && held !== null ? Math.min(1, Math.ceil((held / whole.memory) * 1024) / 1024) : 1
 }
