@@ -14,6 +14,7 @@ import { Upstream } from '../../main/desktop/upstream.ts'
 import { connect, type Login } from '../../onboarding/index.ts'
 import { pathWithSshConfig } from '../../onboarding/testing/ssh-config.ts'
 import { packageAgent } from '../../resources/agent-package/package.ts'
+import { freePorts } from '../cluster/lab.ts'
 import { type Lan, startLan } from '../docker/lan.ts'
 import { needs } from '../setup/needs.ts'
 import { type BareHost, startHost } from './host.ts'
@@ -143,6 +144,13 @@ describe('hosts behind an OpenSSH jump host', { ...needs.bareHosts, timeout: 600
       '-o',
       'json',
     ]
+    const rule = 'INPUT -p tcp --dport 7460 -j REJECT --reject-with tcp-reset'
+    await first.run(`iptables -A ${rule}`)
+    const blocked = await startCli(['cluster', 'create', 'one', ...options], { env, cwd: directory }).ended
+    expect(blocked.stderr).toMatch(
+      /not reachable directly or through SSH .*ssh bastion: .*refused.*ssh one: /,
+    )
+    await first.run(`iptables -D ${rule}`)
     const created = JSON.parse(
       await submarine(['cluster', 'create', 'one', 'two', ...options]),
     ) as CreateResult
@@ -177,10 +185,7 @@ describe('hosts behind an OpenSSH jump host', { ...needs.bareHosts, timeout: 600
     const task = startCli([...run, '--', 'node', '-e', server], { env, cwd: directory })
     onTestFinished(() => void task.kill())
     await task.saw('up1')
-    const probe = net.createServer()
-    await once(probe.listen(0, '127.0.0.1'), 'listening')
-    const { port } = probe.address() as net.AddressInfo
-    probe.close()
+    const [port] = await freePorts(1)
     const forward = startCli(['port-forward', 'web', `${port}:8000`], { env, cwd: directory })
     onTestFinished(() => void forward.kill())
     await forward.saw('Forwarding')
