@@ -68,7 +68,7 @@ export async function schedule(options: ScheduleOptions): Promise<Row[]> {
 function filled({ nodes, pending }: ScheduleOptions): Lab {
   const gpus = nodes * 8
   const lab = new Lab(hostsFor(gpus))
-  const jobs = generate({ seed: 1, days: 4, gpus, ...usualMix, cpuOnly: 0.05 })
+  const jobs = generate({ seed: 1, days: 4, gpus, ...usualMix, limited: 1, cpuOnly: 0.05 })
   const begun = lab.now
   let held = 0
   let next = 0
@@ -157,7 +157,7 @@ async function incremental(
   slices: Slices,
 ): Promise<{ begun: number[]; decisions: number[] }> {
   const rng = new Rng(7)
-  const more = generate({ seed: 2, days: 10, gpus: 512, ...usualMix }).map((job) => ({
+  const more = generate({ seed: 2, days: 10, gpus: 512, ...usualMix, limited: 1 }).map((job) => ({
     ...job,
     id: `new-${job.id}`,
   }))

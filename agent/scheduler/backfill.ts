@@ -27,6 +27,7 @@ export interface Placed {
 
 /** So many are tried, or taken back, in one step. */
 const endingsAtOnce = 32
+const hourMs = 3600_000
 
 /**
  * Returns a hold for the earliest time at which the gang fits, assuming that everything ends at its time limit and
@@ -98,7 +99,7 @@ class Aside {
 /** Ends one running task after the other on the view until the gang is on it. */
 function* firstRoom(
   context: PlaceContext,
-  { view, releases }: ClusterIndex,
+  { view, releases, lanes }: ClusterIndex,
   gang: Gang,
   { bounds, calendar, placed }: BackfillSlot,
   now: number,
@@ -116,18 +117,24 @@ function* firstRoom(
     return placeGang(context, gang, within(bounds, calendar.boundsAt(workload, at, gone)))
   }
   let last: Ending | undefined
-  let certain = true
+  // Estimates only choose the nodes. They do not extend the time that backfill may use.
+  let from = now
+  const found = (takes: Take[]): Found => {
+    const unknown = new Set(ended.filter(({ certain }) => !certain).map(nodeOf))
+    return { takes, at: from, certain: !takes.some(({ nodeCap }) => unknown.has(nodeCap.node)) }
+  }
   const others = [
     ...calendar.endsAgainst(workload).map((at) => ({ at, certain: true })),
-    ...placed.flatMap((one) => endingsOf(one, now)),
+    ...placed.flatMap(endingsOf),
   ]
+  const waited = now - (lanes.entry(workload.id)?.waitingSince ?? now)
   const aside = new Aside(view, gang)
   let looked = 0
-  for (const ending of endings(releases.from(now), others)) {
+  for (const ending of withEstimates(endings(releases.from(now), others), now, waited)) {
     // All that ends together ends before anything is tried.
     if (last && ending.at > last.at) {
       const takes = attempt(last.at)
-      if (takes) return { takes, at: last.at, certain }
+      if (takes) return found(takes)
     }
     const due = aside.add(ending)
     if (due) {
@@ -139,17 +146,43 @@ function* firstRoom(
       room.changed(due.nodeCap)
     }
     last = ending
-    certain &&= ending.certain
+    from = Math.max(from, ending.certain ? ending.at : now + unlimitedMs)
     if (looked++ % endingsAtOnce === 0) yield
   }
   const takes = last && attempt(last.at)
-  return takes && last && { takes, at: last.at, certain }
+  return takes && found(takes)
 }
 
-const endingsOf = ({ takes, end }: Placed, now: number): Ending[] =>
-  takes.map((take) =>
-    end === Infinity ? { take, at: now + unlimitedMs, certain: false } : { take, at: end, certain: true },
-  )
+const endingsOf = ({ takes, end }: Placed): Ending[] =>
+  takes.map((take) => ({ take, at: end, certain: end !== Infinity }))
+
+const nodeOf = ({ task, take }: Ending) => take?.nodeCap.node ?? task?.node
+
+/**
+ * Orders the tasks without a time limit, after all that ends within a day. Each is expected to run as long again as it
+ * has run, so a hold moves away from a task that never ends. The estimates add up on each node, because many tasks take
+ * longer to drain than few. Their number counts more as the gang waits, so the hold settles on a partly drained node.
+ */
+function* withEstimates(all: Iterable<Ending>, now: number, waited: number): Generator<Ending> {
+  const late: Ending[] = []
+  const unlimited: { ending: Ending; age: number }[] = []
+  for (const ending of all) {
+    const started = ending.task?.started_at
+    if (!ending.certain) unlimited.push({ ending, age: started ? Math.max(0, now - Date.parse(started)) : 0 })
+    else if (ending.at <= now + unlimitedMs) yield ending
+    else late.push(ending)
+  }
+  // Grows more slowly than the age of a task, which therefore wins in the end.
+  const perTask = Math.sqrt(Math.max(waited, hourMs) * hourMs)
+  const drained = new Map<string, number>()
+  for (const { ending, age } of unlimited.sort((a, b) => a.age - b.age)) {
+    const key = `${nodeOf(ending)} ${(ending.take ?? ending.task)?.gpus.length ? 'gpu' : 'cpu'}`
+    const at = (drained.get(key) ?? now + unlimitedMs) + age + perTask
+    drained.set(key, at)
+    late.push({ ...ending, at })
+  }
+  yield* late.sort((a, b) => a.at - b.at)
+}
 
 /** What runs, among the other endings, all in order. */
 function* endings(running: Iterable<Ending>, others: readonly Ending[]): Generator<Ending> {

@@ -88,10 +88,11 @@ export class HeldQuota {
   /** If everything ends at its limit. What this pass placed is taken to stay: the next one knows better. */
   #startOf(subject: string, { ask, earliest }: Claim): Start {
     let [at, change] = [earliest, nothingUsed]
-    for (const { task, at: end } of this.#index.releases.from(this.#now)) {
+    for (const { task, at: end, certain } of this.#index.releases.from(this.#now)) {
       const workload = this.#index.live.get(task.workload)?.workload
       if (!workload || !subjectsOf(workload).includes(subject)) continue
-      if (end > at && !this.#isOver(subject, ask, plus(this.#useOf(subject), change))) break
+      // Tasks without a time limit do not end together, so they leave no spare quota.
+      if ((end > at || !certain) && !this.#isOver(subject, ask, plus(this.#useOf(subject), change))) break
       at = Math.max(at, end)
       change = plus(change, givenBack(task))
     }

@@ -42,8 +42,6 @@ export interface NodeCapacity {
   disk: number
   /** Devices that nobody has. */
   gpu: number
-  /** Of these, the ones that are not shared. */
-  whole: number
   devices: Device[]
   /** Why it takes nothing at all; null when it does. */
   closed: StoredReason | null
@@ -78,7 +76,6 @@ export function newNodeCapacity(
     memory: 0,
     disk: 0,
     gpu: 0,
-    whole: 0,
     devices: [],
     closed: null,
     occupants: new Map(),
@@ -107,7 +104,6 @@ export function setRow(nodeCap: NodeCapacity, row: NodeRow, kindOf: (gpu: Gpu | 
     promised: 0,
     blocked: blocked.get(uuid) ?? null,
   }))
-  nodeCap.whole = nodeCap.devices.filter(({ gpu }) => !gpu?.shared).length
   for (const task of nodeCap.occupants.values()) occupy(nodeCap, task, task.gpus, 1)
 }
 
@@ -123,10 +119,7 @@ export function occupy(
   nodeCap.disk -= sign * resources.disk
   for (const device of nodeCap.devices)
     if (uuids.includes(device.uuid)) {
-      if (device.occupants === (sign === 1 ? 0 : 1)) {
-        nodeCap.gpu -= sign
-        if (!device.gpu?.shared) nodeCap.whole -= sign
-      }
+      if (device.occupants === (sign === 1 ? 0 : 1)) nodeCap.gpu -= sign
       device.occupants += sign
       device.promised += sign * (need?.share ?? 0)
     }

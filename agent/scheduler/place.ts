@@ -1,6 +1,7 @@
 import { continuedFrom } from '../state/rules/attempts.ts'
 import { meets } from '../state/rules/constraints.ts'
 import type { CapacityView, Take } from './capacity-view.ts'
+import { addedFragmentation } from './fragmentation.ts'
 import { type Gang, gpusOf, needsOneNode, type Part } from './gang.ts'
 import type { Shape } from './shape.ts'
 import type { Bound, NodeCapacity } from './node-capacity.ts'
@@ -210,7 +211,7 @@ function eachRoom(
     const bound = bounds.size ? bounds.get(index) : undefined
     const count = bound ? view.capacityWithin(shape, nodeCap, bound) : known
     if (count === 0) continue
-    const score = (suits[index] ??= suitability(shape, nodeCap))
+    const score = (suits[index] ??= suitability(view, shape, nodeCap))
     found(nodeCap, count, isNear ? score + nearness(wishes, shape, nodeCap) : score)
   }
 }
@@ -306,14 +307,12 @@ function nearness({ images, data }: Wishes, shape: Shape, { row }: NodeCapacity)
  * Higher is better: what the spec wishes for, then what leaves the node's free GPUs most useful for others, then the
  * tighter fit. A task without GPU stays off hosts that have some, where it can.
  */
-function suitability(shape: Shape, nodeCap: NodeCapacity): number {
+function suitability(view: CapacityView, shape: Shape, nodeCap: NodeCapacity): number {
   let value = 0
   for (const affinity of shape.affinities) if (meets(nodeCap.row, affinity)) value += affinity.weight * 1000
-  const free = nodeCap.whole
-  const gpus = gpusOf(shape)
-  if (gpus === 0) return value - (nodeCap.devices.length ? 500 + 10 * free : 0) - leftOver(shape, nodeCap)
-  if (shape.need?.share) return value - free
-  return value - 20 * (broken(free - gpus) - broken(free)) - 4 * (free - gpus) - leftOver(shape, nodeCap)
+  value -= 100 * addedFragmentation(view, shape, nodeCap) + leftOver(shape, nodeCap)
+  if (gpusOf(shape) > 0) return value - 4 * nodeCap.gpu
+  return value - (nodeCap.devices.length ? 500 + 10 * nodeCap.gpu : 0)
 }
 
 /** 0 when the task takes all that is left of the node's cores and memory, 1 when next to nothing. */
@@ -322,9 +321,6 @@ function leftOver(shape: Shape, { row, cpu, memory }: NodeCapacity): number {
   if (!allocatable) return 1
   return ((cpu - shape.cpu) / (allocatable.cpu * 1000) + (memory - shape.memory) / allocatable.memory) / 2
 }
-
-/** How many of so many free GPUs tasks of the usual sizes could not use: each size's remainder. */
-const broken = (free: number): number => (free % 2) * 0.5 + (free % 4) * 0.3 + (free % 8) * 0.2
 
 /** Nodes on which a task of it failed before, or could not even be started. */
 function failedOn({ tasks }: Gang): ReadonlySet<string> {

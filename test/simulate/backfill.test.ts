@@ -14,7 +14,7 @@ import { planner } from './policies.ts'
 function crowded(seed: number): Lab {
   const rng = new Rng(seed)
   const lab = new Lab(hostsFor(64))
-  for (const job of generate({ seed, days: 1, gpus: 64, ...usualMix }).slice(0, 120)) {
+  for (const job of generate({ seed, days: 1, gpus: 64, ...usualMix, limited: 1 }).slice(0, 120)) {
     lab.submit(job.id, specOf(job), job.owner)
     lab.now += 60_000
     for (const command of planner(lab)) {

@@ -10,7 +10,7 @@ export interface Job {
   readonly team: string | null
   readonly priority: PriorityClass
   readonly tasks: number
-  /** Of each task. */
+  /** Per task. A value below 1 is a fraction of a shared GPU. */
   readonly gpus: number
   readonly cpus: number
   readonly memoryGib: number
@@ -19,8 +19,15 @@ export interface Job {
   readonly limit: number | null
 }
 
-export function specOf(job: Job): ExperimentSpec {
-  const resources = { cpu: job.cpus, memory: job.memoryGib * GiB, gpu: job.gpus, disk: 0 }
+/** A fraction of a GPU becomes that fraction of `gpuMemoryGib`. */
+export function specOf(job: Job, gpuMemoryGib = 40): ExperimentSpec {
+  const share = job.gpus < 1 ? Math.floor(job.gpus * gpuMemoryGib * GiB) : 0
+  const resources = {
+    cpu: job.cpus,
+    memory: Math.round(job.memoryGib * GiB),
+    gpu: Math.ceil(job.gpus),
+    disk: 0,
+  }
   return {
     name: job.id,
     type: 'script',
@@ -29,7 +36,15 @@ export function specOf(job: Job): ExperimentSpec {
     grace_seconds: 30,
     ...(job.team === null ? {} : { team: job.team }),
     ...(job.limit === null ? {} : { timeout_seconds: job.limit }),
-    roles: { worker: { replicas: job.tasks, resources, command: ['train'], env: {} } },
+    roles: {
+      worker: {
+        replicas: job.tasks,
+        resources,
+        ...(share ? { gpu: { share } } : {}),
+        command: ['train'],
+        env: {},
+      },
+    },
   }
 }
 
@@ -43,6 +58,8 @@ export interface Mix {
   readonly usersPerTeam: number
   /** Of all jobs, without a GPU. */
   readonly cpuOnly: number
+  /** The fraction of jobs that have a time limit. */
+  readonly limited: number
 }
 
 export const usualMix = {
@@ -50,6 +67,7 @@ export const usualMix = {
   teams: ['bio', 'nlp', 'robots', 'vision'],
   usersPerTeam: 4,
   cpuOnly: 0.1,
+  limited: 0,
 }
 
 /** Hosts of eight GPUs each, the last with what is left. */
@@ -76,10 +94,10 @@ const sizes: readonly (readonly [weight: number, gpus: number, tasks: number])[]
 ]
 
 /**
- * What a lab submits: arrivals follow the day, run times are log-normal with many short failures, and limits are
- * stated two to five times too long.
+ * What a lab submits: arrivals follow the day, run times are log-normal with many short failures, and limits, if
+ * any, are two to five times too long.
  */
-export function generate({ seed, days, gpus, load, teams, usersPerTeam, cpuOnly }: Mix): Job[] {
+export function generate({ seed, days, gpus, load, teams, usersPerTeam, cpuOnly, limited }: Mix): Job[] {
   const rng = new Rng(seed)
   const drawn: Omit<Job, 'at' | 'id'>[] = []
   let work = 0
@@ -93,6 +111,7 @@ export function generate({ seed, days, gpus, load, teams, usersPerTeam, cpuOnly 
     ...job,
     id: `job-${String(at + 1).padStart(6, '0')}`,
     at: times[at] ?? 0,
+    limit: rng.float() < limited ? job.limit : null,
   }))
 }
 

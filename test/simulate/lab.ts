@@ -15,6 +15,8 @@ export interface HostSpec {
   readonly gpus: number
   readonly model: string
   readonly gpuMemoryGib: number
+  /** Whether tasks can share its GPUs. */
+  readonly shared?: boolean
   /** To the host's other GPUs, by position. */
   readonly links?: (from: number, to: number) => NonNullable<Gpu['links']>[string] | undefined
 }
@@ -134,6 +136,7 @@ function inventoryOf(node: string, host: HostSpec): Inventory {
       vendor: 'nvidia',
       model: host.model,
       memory: host.gpuMemoryGib * GiB,
+      ...(host.shared ? { shared: true } : {}),
       ...(host.links ? { links } : {}),
     }
   })

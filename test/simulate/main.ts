@@ -1,15 +1,17 @@
 import { readFile } from 'node:fs/promises'
 import { misused, readArguments } from '../setup/arguments.ts'
 import { runChecks } from './checks/report.ts'
-import { generate, hostsFor, type Job, usualMix } from './jobs.ts'
+import { generate, hostsFor, type Job, type Mix, usualMix } from './jobs.ts'
 import type { HostSpec } from './lab.ts'
 import { type Figures, sizes } from './meter.ts'
+import { allocatedAtFullDemand } from './packing.ts'
 import { fifo, firstFit, planner } from './policies.ts'
 import { Simulation } from './simulation.ts'
 import { readHosts, readTrace, TraceError } from './trace.ts'
 
 const usage = `Usage: npm run simulate -- --trace FILE.csv --nodes FILE.csv [--weights bio=1,nlp=2]
-       npm run simulate -- --generate [--seed 1] [--days 7] [--gpus 64] [--load 0.95] [--weights …]
+       npm run simulate -- --generate [--seed 1] [--days 7] [--gpus 64] [--load 0.95] [--limited 0] [--weights …]
+       npm run simulate -- --compare [--days 7] [--gpus 64] …       Compare with first fit for seeds 1, 2 and 3
        npm run simulate -- --check [NAME…] [--cases N] [--seed 1]   Check scheduler invariants on random cases
 
 See docs/simulate.md for the CSV columns.`
@@ -22,21 +24,31 @@ const { positionals, values } = readArguments(usage, {
   days: { type: 'string', default: '7' },
   gpus: { type: 'string', default: '64' },
   load: { type: 'string', default: String(usualMix.load) },
+  limited: { type: 'string', default: String(usualMix.limited) },
+  compare: { type: 'boolean', default: false },
   weights: { type: 'string', default: '' },
   check: { type: 'boolean', default: false },
   cases: { type: 'string' },
 })
 
+function mixOf(seed: number): Mix {
+  const limited = Number(values.limited)
+  if (!(limited >= 0 && limited <= 1)) misused(`--limited must be from 0 to 1, not ${values.limited}.`, usage)
+  return { ...usualMix, seed, days: number('days'), gpus: number('gpus'), load: number('load'), limited }
+}
+
 async function inputs(): Promise<{ hosts: HostSpec[]; jobs: Job[] }> {
-  if (values.generate) {
-    const [seed, days, gpus, load] = (['seed', 'days', 'gpus', 'load'] as const).map((name) => number(name))
-    const mix = { ...usualMix, seed: seed ?? 1, days: days ?? 1, gpus: gpus ?? 8, load: load ?? 1 }
-    return { hosts: hostsFor(mix.gpus), jobs: generate(mix) }
-  }
+  if (values.generate) return { hosts: hostsFor(number('gpus')), jobs: generate(mixOf(number('seed'))) }
   if (!values.trace || !values.nodes) return misused('Specify --trace and --nodes, or --generate.', usage)
   try {
     const hosts = readHosts(await readFile(values.nodes, 'utf8'))
-    return { hosts, jobs: readTrace(await readFile(values.trace, 'utf8')) }
+    const jobs = readTrace(await readFile(values.trace, 'utf8'))
+    if (jobs.some(({ gpus }) => gpus % 1) && !hosts.some(({ shared }) => shared))
+      misused(
+        'The trace has fractional GPUs, but no node shares its GPUs. Set the column shared to 1.',
+        usage,
+      )
+    return { hosts, jobs }
   } catch (error) {
     if (error instanceof TraceError || (error instanceof Error && 'code' in error))
       return misused(error.message, usage)
@@ -83,6 +95,37 @@ function rows(figures: Figures): [string, string][] {
   ]
 }
 
+function comparison(mix: Mix): string[][] {
+  const [hosts, jobs] = [hostsFor(mix.gpus), generate(mix)]
+  const runs = [
+    { name: 'first fit', policy: firstFit, jobs },
+    { name: 'planner', policy: planner, jobs },
+    {
+      name: 'planner, one user',
+      policy: planner,
+      jobs: jobs.map((job): Job => ({ ...job, owner: 'user', team: null, priority: 'normal' })),
+    },
+  ]
+  return runs.map(({ name, ...run }) => {
+    const { longestWait, largeWait, utilisation } = new Simulation({ hosts, ...run }).run().figures()
+    const allocated = percent(allocatedAtFullDemand(mix, run.policy))
+    return [
+      `seed ${mix.seed}, ${name}`,
+      hours(longestWait),
+      hours(largeWait),
+      percent(utilisation),
+      allocated,
+    ]
+  })
+}
+
+if (values.compare) {
+  printTable([
+    ['', 'longest wait', 'mean wait, 8+ GPUs', 'utilisation', 'shared GPUs allocated'],
+    ...[1, 2, 3].flatMap((seed) => comparison(mixOf(seed))),
+  ])
+  process.exit(0)
+}
 if (values.check) {
   const cases = values.cases === undefined ? {} : { cases: number('cases') }
   process.exit(runChecks({ names: positionals, seed: number('seed'), ...cases }, usage) ? 0 : 1)
@@ -95,15 +138,18 @@ const columns = Object.entries({ planner, FIFO: fifo, 'first fit': firstFit }).m
   name,
   rows: rows(new Simulation({ hosts, jobs, policy, weights }).run().figures(weights)),
 }))
-const lines = [
+printTable([
   ['', ...columns.map(({ name }) => name)],
   ...(columns[0]?.rows ?? []).map(([title], at) => [
     title,
     ...columns.map((column) => column.rows[at]?.[1] ?? ''),
   ]),
-]
-const widths = lines[0]?.map((_, at) => Math.max(...lines.map((line) => line[at]?.length ?? 0))) ?? []
-for (const line of lines)
-  console.log(
-    line.map((cell, at) => (at ? cell.padStart(widths[at] ?? 0) : cell.padEnd(widths[at] ?? 0))).join('  '),
-  )
+])
+
+function printTable(lines: readonly string[][]): void {
+  const widths = lines[0]?.map((_, at) => Math.max(...lines.map((line) => line[at]?.length ?? 0))) ?? []
+  for (const line of lines)
+    console.log(
+      line.map((cell, at) => (at ? cell.padStart(widths[at] ?? 0) : cell.padEnd(widths[at] ?? 0))).join('  '),
+    )
+}

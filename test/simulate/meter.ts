@@ -15,7 +15,7 @@ export const sizeOf = ({ gpus, tasks }: Pick<Job, 'gpus' | 'tasks'>): string =>
     ? 'no GPU'
     : tasks > 1
       ? 'several nodes'
-      : gpus === 1
+      : gpus <= 1
         ? '1 GPU'
         : gpus <= 4
           ? '2–4 GPUs'
@@ -26,6 +26,8 @@ export interface Figures {
   readonly utilisation: number
   readonly waits: ReadonlyMap<string, { readonly n: number; readonly mean: number; readonly p95: number }>
   readonly meanWait: number
+  /** The mean wait of jobs with at least eight GPUs in total. */
+  readonly largeWait: number
   readonly boundedSlowdown: number
   readonly fairnessError: number
   readonly jain: number
@@ -73,6 +75,8 @@ export class Meter {
     let unusable = 0
     for (const site of index.view.nodeCaps) {
       free += site.gpu
+      for (const { occupants, promised, gpu } of site.devices)
+        this.#busy += (promised && gpu ? promised / gpu.memory : occupants) * seconds
       for (const [size, weight] of [
         [1, 0.7],
         [2, 0.09],
@@ -82,13 +86,13 @@ export class Meter {
         unusable += weight * (site.gpu < size ? site.gpu : site.gpu % size)
     }
     const waits = [...index.lanes.byKey.values()].some(({ pool }) => pool === 'gpu')
-    this.#busy += (this.#gpus - free) * seconds
     this.#free += free * seconds
     this.#unusable += unusable * seconds
     if (waits) this.#idle += free * seconds
     this.#end += seconds * 1000
     for (const { workload, tasks } of index.live.values()) {
-      const gpus = tasks.reduce((sum, task) => sum + task.gpus.length, 0)
+      const fraction = Math.min(1, this.#records.get(workload.id)?.job.gpus ?? 1)
+      const gpus = tasks.reduce((sum, task) => sum + task.gpus.length * fraction, 0)
       const team = workload.team ?? ''
       this.#byTeam.set(team, (this.#byTeam.get(team) ?? 0) + gpus * seconds)
     }
@@ -131,6 +135,7 @@ export class Meter {
       utilisation: span ? this.#busy / span : 0,
       waits,
       meanWait: mean(all),
+      largeWait: mean(records.filter(({ job }) => job.gpus * job.tasks >= 8).map((one) => this.#wait(one))),
       boundedSlowdown: mean(records.map((one) => this.#slowdown(one))),
       fairnessError: Math.max(0, ...shares.map(({ had, due }) => Math.abs(had - due))),
       jain: jain(shares.map(({ had, due }) => had / due)),

@@ -72,8 +72,9 @@ export class Simulation {
   }
 
   #submit(job: Job): void {
-    const { spec = specOf } = this.#options
-    this.lab.submit(job.id, spec(job), job.owner)
+    const { spec, hosts } = this.#options
+    const gpuMemoryGib = hosts.find(({ shared }) => shared)?.gpuMemoryGib
+    this.lab.submit(job.id, spec?.(job) ?? specOf(job, gpuMemoryGib), job.owner)
     this.meter.submitted(job, this.lab.now)
   }
 

@@ -43,7 +43,7 @@ function disturb(lab: Lab, rng: Rng, until: number): void {
 it('a day and more of gangs, preemption and nodes that come and go: no device twice, nothing half placed, nothing left over', () => {
   const rng = new Rng(11)
   let [decisions, leaving] = [0, 0]
-  const jobs = generate({ seed: 11, days, gpus, ...usualMix, load: 1.1 })
+  const jobs = generate({ seed: 11, days, gpus, ...usualMix, load: 1.1, limited: 0.5 })
   const begun = Date.parse('2026-03-02T00:00:00Z')
   const until = begun + (jobs.at(-1)?.at ?? 0) * 1000 - 2 * 3600_000
   const simulation = new Simulation({

@@ -39,6 +39,8 @@ export function readTrace(text: string): Job[] {
     if (!priority)
       throw new TraceError(`line ${at}: class is ${line('class')}; expected ${priorityClasses.join(', ')}`)
     const gpus = numberIn(line, 'gpus', at, 0)
+    if (gpus > 1 && !Number.isInteger(gpus))
+      throw new TraceError(`line ${at}: gpus is ${gpus}; expected a whole number, or a fraction below 1`)
     const limit = line('limit_s')
     return {
       id: `job-${String(at).padStart(7, '0')}`,
@@ -47,7 +49,7 @@ export function readTrace(text: string): Job[] {
       team: line('team').replaceAll(/[^A-Za-z0-9._-]/g, '-') || null,
       priority,
       tasks: Math.round(numberIn(line, 'tasks', at, 1, '1')),
-      gpus: Math.round(gpus),
+      gpus,
       cpus: numberIn(line, 'cpus', at, 0.001, String(gpus ? gpus * 4 : 1)),
       memoryGib: numberIn(line, 'memory_gib', at, 0.001, String(gpus ? gpus * 32 : 2)),
       seconds: Math.max(1, numberIn(line, 'duration_s', at, 0)),
@@ -61,7 +63,7 @@ export function readHosts(text: string): HostSpec[] {
   const hosts = linesOf(text, 'file of nodes', ['cpus', 'memory_gib', 'gpus']).flatMap(
     ({ line, at }): HostSpec[] => {
       const count = Math.round(numberIn(line, 'count', at, 1, '1'))
-      const name = line('name', `node-${at}`)
+      const name = line('name', `host-${at}`)
       return Array.from({ length: count }, (_, each) => ({
         name: count > 1 ? `${name}-${each + 1}` : name,
         cpus: numberIn(line, 'cpus', at, 1),
@@ -69,6 +71,7 @@ export function readHosts(text: string): HostSpec[] {
         gpus: Math.round(numberIn(line, 'gpus', at, 0)),
         model: line('model', 'GPU'),
         gpuMemoryGib: numberIn(line, 'gpu_memory_gib', at, 1, '40'),
+        shared: numberIn(line, 'shared', at, 0, '0') > 0,
       }))
     },
   )

@@ -7,7 +7,7 @@ import { generate, hostsFor, type Job, usualMix } from '../../simulate/jobs.ts'
 import { fifo, planner } from '../../simulate/policies.ts'
 import { Simulation } from '../../simulate/simulation.ts'
 
-const mix = (seed: number): Job[] => generate({ seed, days: 1, gpus: 24, ...usualMix })
+const mix = (seed: number): Job[] => generate({ seed, days: 1, gpus: 24, ...usualMix, limited: 0.5 })
 
 describe('the planner in virtual time', () => {
   it('places whole gangs, gives no device twice, and is never refused', () => {
