@@ -22,6 +22,7 @@ import type { Submitter } from '../submitters/submitter.ts'
 import type { LiveEventFiles } from '../node/tfevents/live.ts'
 import type { Sandboxes } from './data/sandboxes.ts'
 import type { OutputStorage } from '../store/output-storage.ts'
+import type { ReplicationStatus } from '../store/replication-status.ts'
 
 /** The dependencies of the services. Tests pass doubles. */
 export interface ServiceDeps {
@@ -29,6 +30,7 @@ export interface ServiceDeps {
   readonly blobs: Blobs
   readonly streams: Streams
   readonly tracking: TrackingStore
+  readonly replication: ReplicationStatus
   readonly space: Space
   readonly submitter: Submitter
   readonly sandboxes: Sandboxes

@@ -23,6 +23,7 @@ import { sharingOf } from '../state/visibility.ts'
 import { limitOf } from '../state/workloads.ts'
 import { tasksOf } from './access/authorize.ts'
 import { isOnStorage } from '../state/output-storage.ts'
+import { replicaCount } from '../state/replication.ts'
 
 /** Returns the API view of a task, without secret and internal fields. */
 export function taskView(state: State, row: TaskRow): Task {
@@ -51,10 +52,10 @@ export function taskView(state: State, row: TaskRow): Task {
     finished_at: row.finished_at,
     artifacts: artifacts && {
       files: artifacts.files,
-      ...keptView(artifacts),
+      ...keptView(state, artifacts),
       ...(artifacts.as_of && { saved_at: artifacts.as_of }),
     },
-    log: row.log && keptView(row.log),
+    log: row.log && keptView(state, row.log),
     ...(row.results && isFinal(row.state) ? { results: { ...row.results } } : {}),
     ...(row.rank === undefined ? {} : { rank: row.rank }),
     ...(row.array_index === undefined ? {} : { array_index: row.array_index }),
@@ -76,9 +77,9 @@ export function taskView(state: State, row: TaskRow): Task {
   }
 }
 
-const keptView = (output: StoredOutput) => ({
+const keptView = (state: State, output: StoredOutput) => ({
   bytes: output.bytes,
-  copies: output.holders.length,
+  copies: replicaCount(state, output),
   ...(isOnStorage(output) && { on_storage: true }),
 })
 

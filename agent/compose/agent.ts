@@ -49,7 +49,7 @@ export async function compose(
     const kept = await openBlobStores(context, stores, wire, core)
     const host = await openHost(context, stores, wire, core, kept)
     const meter = started.add(new UsageMeter(core.cluster), (it) => it.close())
-    const monitor = openMonitor(context, wire, core, host, meter)
+    const monitor = openMonitor(context, wire, core, kept, host, meter)
     const api = await openApi(context, stores, wire, core, kept, host, monitor, meter)
     const begun = await start(context, stores, wire, core, kept, host, monitor, api)
     const outdated = watchReplicas(context, stores, core)

@@ -27,6 +27,7 @@ export function openMonitor(
   { started }: AgentContext,
   { held }: Wire,
   { cluster, raft }: Core,
+  { replication }: BlobStores,
   { usage }: Pick<Host, 'usage'>,
   { trafficOf }: UsageMeter,
 ): Monitor {
@@ -36,6 +37,7 @@ export function openMonitor(
       raftMetrics: () => raft.metrics(),
       usage,
       trafficOf,
+      replication: () => replication.latest(),
       certificate: () => held.credentials.cert,
       version: agentVersion,
     }),

@@ -8,13 +8,14 @@ import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
 import { OutputStorage } from '../store/output-storage.ts'
 import type { Core } from './cluster.ts'
+import { ReplicationStatus } from '../store/replication-status.ts'
 
 /** Opens the replicated stores for blobs and streams. */
 export async function openBlobStores(
   { folder, log, started }: AgentContext,
   { space, nodes }: Stores,
   { peers }: Wire,
-  { cluster, sealer }: Core,
+  { cluster, sealer, tracking }: Core,
 ) {
   const group = { peers, self: cluster.self.node, nodes: () => [...nodes().keys()] }
   const local = await LocalBlobs.open(folder.path, space)
@@ -30,7 +31,7 @@ export async function openBlobStores(
   started.add(streams, (it) => it.close())
   const incoming = await Incoming.open({ ...group, local, data: folder.path, space })
   started.add(incoming, (it) => it.close())
-  return { blobs, streams, incoming, outputStorage }
+  return { blobs, streams, incoming, outputStorage, replication: new ReplicationStatus(cluster, tracking) }
 }
 
 export type BlobStores = Awaited<ReturnType<typeof openBlobStores>>

@@ -25,6 +25,8 @@ import type { Monitor } from '../monitoring/monitor.ts'
 import { NodeReconciler } from '../node/reconcile.ts'
 import { Planner } from '../scheduler/planner.ts'
 import { surroundingsOf } from '../scheduler/surroundings.ts'
+import { Replicator } from '../store/replicator.ts'
+import { Scrubber } from '../store/scrubber.ts'
 import { RepairAndGc } from '../store/repair-and-gc.ts'
 import { formatAddress } from '../host-port.ts'
 import { taskHost } from '../node/docker/spec.ts'
@@ -101,6 +103,9 @@ export async function start(
   const surroundings = () => surroundingsOf(cluster, Date.now)
   started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
   started.add(new RepairAndGc({ cluster, ...kept, tracking, log }), (it) => it.stop()).start()
+  const scrubber = new Scrubber({ cluster, ...kept, tracking, log })
+  started.add(new Replicator({ cluster, tracking, scrubber, log }), (it) => it.stop()).start()
+  started.add(scrubber, (it) => it.stop()).start()
   started.add(new OutputMover({ cluster, ...kept, log }), (it) => it.stop())
   started.add(reporter, (it) => it.stop())
   void founded.then(() => reporter.start())

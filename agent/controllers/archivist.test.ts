@@ -125,7 +125,7 @@ describe('what ended long ago', () => {
     expect(world.log.archived.size).toBe(101)
   })
 
-  it('comes back when a node with a copy left, and is why the last one may not leave', async () => {
+  it('prevents the removal of the node with its last replica', async () => {
     for (const id of names(3, 'lost')) ended(id, log('node-2', 'node-3'))
     for (const id of names(200)) ended(id)
     await archivist.reconcile()
@@ -136,9 +136,5 @@ describe('what ended long ago', () => {
     expect(() => leave('node-2')).toThrow(
       'host-2 holds the only copy of the logs and outputs of archived experiments',
     )
-    await archivist.reconcile()
-    expect(names(3, 'lost').map((id) => world.log.state.workloads.has(id))).toEqual([true, true, true])
-    // Where they are seen by whoever makes copies.
-    expect(() => leave('node-2')).toThrow('host-2 holds the only copy of the logs and outputs of lost-')
   })
 })

@@ -1,11 +1,10 @@
 import { type Actor, isFinal, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { recall } from '../cluster/recall.ts'
-import { archiveOf, holdersIn } from '../state/rules/archive.ts'
+import { holdersIn } from '../state/rules/archive.ts'
 import { unusedUploads } from '../state/rules/blobs.ts'
 import { isNextDay } from '../state/rules/event-days.ts'
 import { bytesOfRow, keptFinished } from '../state/rules/limits.ts'
-import type { Archived, WorkloadRow, State } from '../state/state.ts'
+import type { WorkloadRow, State } from '../state/state.ts'
 import { isInActiveFlow } from '../state/flows.ts'
 
 const system: Actor = { kind: 'system' }
@@ -37,7 +36,6 @@ const uploadsKeptMs = 24 * 3600_000
 
 /**
  * On the leader, moves old finished workloads from memory to the archive, expires events, and deletes unused uploads.
- * It restores archived workloads whose outputs have lost a replica, so that they are replicated again.
  */
 export class Archivist {
   readonly #options: Required<ArchivistOptions>
@@ -69,8 +67,6 @@ export class Archivist {
       if (isNextDay(cluster.state(), now())) await cluster.propose({ type: 'events.day' }, system)
       for (const ids of inBatches(cluster.state(), surplus(cluster.state(), keep)))
         await cluster.propose({ type: 'workloads.archive', ids }, system)
-      const state = cluster.state()
-      if (state.tasks.size < 1.2 * keep && lacksCopies(state)) await this.#takeBack()
       await this.#forgetUploads()
     } catch (error) {
       // A ProblemError means that leadership changed. The next leader continues.
@@ -97,21 +93,6 @@ export class Archivist {
         system,
       )
     this.#uploadsLooked = performance.now()
-  }
-
-  /** Restores a batch of workloads that have too few replicas. Only the live tables are repaired. */
-  async #takeBack(): Promise<void> {
-    const { cluster, keep } = this.#options
-    const archive = cluster.archive()
-    const { nodes } = cluster.state()
-    const lonely: Archived[] = []
-    let tasks = 0
-    for await (const record of archive.newestFirst()) {
-      if (!holdersIn(record).some((key) => isLonely(nodes, key.split(',')))) continue
-      lonely.push(record)
-      if ((tasks += record.tasks.length) >= keep / 10) break
-    }
-    for (const { workload } of lonely) await recall(cluster, workload.id)
   }
 }
 
@@ -150,7 +131,7 @@ function* inBatches({ workloads }: State, ids: readonly string[]): Generator<str
 
 const touched = ({ resource_version, recalled = 0 }: WorkloadRow) => Math.max(resource_version, recalled)
 
-/** Only what is where it belongs: in the archive nobody makes second copies. */
+/** A workload that awaits a second replica stays, because live rows are cheaper to update. */
 function mayGo(state: State, workload: WorkloadRow): boolean {
   const tasks = workload.tasks.flatMap((id) => state.tasks.get(id) ?? [])
   // An endpoint deletes its own old replicas.
@@ -158,9 +139,6 @@ function mayGo(state: State, workload: WorkloadRow): boolean {
     return false
   return !holdersIn({ workload, tasks }).some((key) => isLonely(state.nodes, key.split(',')))
 }
-
-const lacksCopies = (state: State) =>
-  Object.keys(archiveOf(state).holders).some((key) => isLonely(state.nodes, key.split(',')))
 
 /** One copy is left although there could be two. Of what nobody has any more none can be made. */
 function isLonely(nodes: State['nodes'], holders: readonly string[]): boolean {

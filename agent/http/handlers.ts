@@ -49,6 +49,7 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     },
     'me.get': ({ actor }) => account.me(actor),
 
+    'cluster.replication': ({ actor, query }) => cluster.replication(actor, query),
     'cluster.get': ({ actor, query }) => cluster.get(actor, query),
     'joinTokens.create': ({ actor }) => cluster.createJoinToken(actor),
     'cluster.join': ({ body }) => cluster.join(body),

@@ -5,6 +5,7 @@ import type { State } from '../state/state.ts'
 import { queueOf, type Workload, workloads } from '../state/workloads.ts'
 import { replicaFamily } from './endpoints.ts'
 import { type Family, family, type Labels } from './family.ts'
+import type { Replication } from '../../contract/cluster/data.ts'
 
 const lives = ['ready', 'suspect', 'unreachable', 'unknown'] as const
 
@@ -139,4 +140,18 @@ function capacityFamilies(state: State): Family[] {
     count('allocatable_memory_bytes', 'Allocatable memory on all nodes.', total.memory),
     count('allocated_memory_bytes', 'Memory allocated to tasks.', held.memory),
   ]
+}
+
+export function dataFamilies(status: Replication | undefined): Family[] {
+  return (['items', 'bytes'] as const).map((unit) =>
+    family(
+      'gauge',
+      `submarine_cluster_data_at_risk_${unit}`,
+      `Stored data in ${unit} that has too few usable replicas (under_replicated) or none (unavailable).`,
+      (['under_replicated', 'unavailable'] as const).map((state) => ({
+        labels: { state },
+        value: status?.[state][unit],
+      })),
+    ),
+  )
 }

@@ -1,12 +1,13 @@
 import type { Usage } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { clusterFamilies } from './cluster.ts'
+import { clusterFamilies, dataFamilies } from './cluster.ts'
 import type { EndpointTraffic } from './endpoint-traffic.ts'
 import { trafficFamilies } from './endpoints.ts'
 import { counter, type Family, family, histogram } from './family.ts'
 import { hostFamilies } from './host.ts'
 import { processFamilies, watchLoop } from './process.ts'
 import { raftFamilies } from './raft.ts'
+import type { Replication } from '../../contract/cluster/data.ts'
 
 export interface MonitorOptions {
   readonly cluster: Cluster
@@ -17,6 +18,7 @@ export interface MonitorOptions {
   readonly certificate: () => string
   /** Returns what this agent's gateway has counted for an endpoint. */
   readonly trafficOf: (endpoint: string) => EndpointTraffic | undefined
+  readonly replication?: () => Replication | undefined
   readonly version: string
   /** Wall clock, ms. */
   readonly now?: () => number
@@ -70,6 +72,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       ...planner.families(),
       log.events(),
       ...clusterFamilies(cluster, now()),
+      ...(cluster.status().isLeader ? dataFamilies(options.replication?.()) : []),
     ],
     stop: () => {
       loop.stop()

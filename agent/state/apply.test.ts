@@ -104,6 +104,20 @@ const report = (id: string, state: TaskReport['state'], more: Partial<TaskReport
   ...more,
 })
 
+const logCopied = (sha256: string): Command => ({
+  type: 'holders.update',
+  changes: [
+    {
+      source: 'task',
+      id: 'e1-worker-0',
+      sha256,
+      key: { attempt: 1, kind: 'log' },
+      from: ['node-1'],
+      to: ['node-1', 'node-2'],
+    },
+  ],
+})
+
 describe('an experiment', () => {
   it('goes from Accepted to Succeeded and tells each step once', () => {
     const replica = cluster()
@@ -291,7 +305,7 @@ describe('an experiment', () => {
       log: { files: 1, bytes: 1, sha256: 'x', holders: ['node-1'] },
     })
     const before = replica.state.workloads.get('e1')?.resource_version ?? 0
-    replica.do({ type: 'task.copied', task: 'e1-worker-0', attempt: 1, kind: 'log', holders: ['node-2'] })
+    replica.do(logCopied('x'))
     expect(replica.state.workloads.get('e1')?.resource_version).toBe(before)
     const edit = (if_version: number): Command => ({
       type: 'workload.edit',
@@ -409,7 +423,7 @@ describe('removing a node', () => {
     expect(two.refused(remove('node-1'))).toBe('conflict')
     two.do(report('e1', 'Succeeded', { log: kept('node-1') }))
     expect(two.refused(remove('node-1'))).toBe('conflict')
-    two.do({ type: 'task.copied', task: 'e1-worker-0', attempt: 1, kind: 'log', holders: ['node-2'] })
+    two.do(logCopied(kept().sha256))
     two.do({ type: 'blob.create', sha256: 'b', bytes: 1, holders: ['node-1'] })
     expect(two.refused(remove('node-1'))).toBe('conflict')
     two.do({ type: 'blob.create', sha256: 'b', bytes: 1, holders: ['node-1', 'node-2'] })

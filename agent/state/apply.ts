@@ -14,6 +14,7 @@ import { nextDay } from './rules/event-days.ts'
 import * as eviction from './rules/eviction.ts'
 import { awaitKernels } from './rules/kernel-use.ts'
 import * as workloads from './rules/workloads.ts'
+import * as holders from './rules/holders.ts'
 import * as images from './rules/images.ts'
 import * as health from './rules/liveness.ts'
 import { reportPaths } from './rules/host-paths.ts'
@@ -120,7 +121,9 @@ const rules: Rules = {
   'task.reports': tasks.reports,
   'task.server': serverReport,
   'task.synced': synced,
-  'task.copied': tasks.copied,
+  'holders.update': holders.update,
+  'holders.update_archived': holders.updateArchived,
+  'node.damaged': holders.setDamaged,
   'task.moved': moved,
   'outputs.storage': setOutputStorage,
   'audit.note': () => undefined,
@@ -131,7 +134,6 @@ const rules: Rules = {
   'monitorToken.create': monitoring.createMonitorToken,
   'monitorTokens.revoke': monitoring.revokeMonitorTokens,
   'image.import': images.importImage,
-  'image.hold': images.hold,
   'image.remove': images.remove,
   'image.job': images.ask,
   'image.done': images.done,
@@ -163,14 +165,12 @@ const rules: Rules = {
   'model.delete_version': models.deleteVersion,
   'model.alias': models.alias,
   'model.rename': models.rename,
-  'model.copied': models.copied,
   'tracking.append': tracking.append,
   'tracking.trim': tracking.trim,
   'tracking.usage': tracking.setUsage,
   'volume.usage': volumes.usage,
   'volume.sync': volumes.sync,
   'volume.conflict': volumes.conflict,
-  'volume.copied': volumes.copied,
   'volume.delete_conflict': volumes.deleteConflict,
   'volumes.fence': volumes.fence,
   'volumes.storage': volumes.setStorage,

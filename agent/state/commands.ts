@@ -38,6 +38,7 @@ import type { Archived, BlobRow, ChildOf, EventRow, FlowOf, StoredOutput, TableN
 import type { OutputStorageCommand } from './commands/output-storage.ts'
 import type { NotificationCommand } from './commands/notifications.ts'
 import type { RecordTick } from './commands/schedules.ts'
+import type { HoldersCommand } from './commands/holders.ts'
 
 /**
  * Every change to the replicated state. Times, IDs and digests are part of the command, so all members reach the same
@@ -154,14 +155,7 @@ export type Command =
       outputs: StoredOutput
       replaces: string | null
     }
-  /** A further node now holds a finished attempt's log, metrics or artifacts. */
-  | {
-      type: 'task.copied'
-      task: string
-      attempt: number
-      kind: 'log' | 'metrics' | 'artifacts'
-      holders: readonly string[]
-    }
+  | HoldersCommand
 
 export interface Placement {
   readonly task: string

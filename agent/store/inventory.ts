@@ -4,6 +4,7 @@ import type { DataCategory } from '../../contract/cluster/data.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { blobsOf, hexOf } from '../state/images.ts'
 import { allModels, treesOfModel } from '../state/models.ts'
+import { isOnStorage } from '../state/output-storage.ts'
 import { projectByNumber } from '../state/projects.ts'
 import { payersOf } from '../state/rules/storage.ts'
 import { manifestOf } from '../state/rules/upgrade.ts'
@@ -142,6 +143,9 @@ export async function* blobsOfItem(blobs: Pick<Blobs, 'open'>, item: StoredItem)
   else if (item.form !== 'stream') yield item.sha256
   if (item.form === 'tree') for await (const [sha256] of blobsOfTree(blobs, item)) yield sha256
 }
+
+/** Whether the nodes must have the full number of replicas of an item. */
+export const needsReplicas = (item: StoredItem): boolean => !item.isFallback && !isOnStorage(item)
 
 const ownedBy = ({ id, owner, team }: ResourceRow) => ({ id, owner, team })
 

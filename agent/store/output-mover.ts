@@ -14,6 +14,7 @@ import type { ReplicatedBlobs } from './replicated-blobs.ts'
 import type { ReplicatedStreams } from './replicated-streams.ts'
 import type { StreamKey } from './store.ts'
 import { blobsOfTree } from './trees/manifest.ts'
+import { intactHolders } from '../state/replication.ts'
 
 export interface OutputMoverOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'status' | 'archive' | 'propose' | 'barrier'>
@@ -60,7 +61,7 @@ export class OutputMover {
     }
   }
 
-  /** The first replica node moves an item. One that fails does not hold up the others. */
+  /** The first reachable replica node moves an item. One that fails does not hold up the others. */
   async #moveAll(): Promise<void> {
     const { cluster, outputStorage } = this.#options
     const state = cluster.state()
@@ -69,7 +70,8 @@ export class OutputMover {
     if (!target) return
     const { node } = cluster.self
     const own = outputsToMove(state).filter(
-      ({ output }) => output.holders.find((id) => state.nodes.has(id)) === node,
+      ({ output }) =>
+        intactHolders(state, output).find((id) => !state.nodes.get(id)?.unreachable_since) === node,
     )
     let failure: unknown
     for (const { task, attempt, kind, output } of own) {

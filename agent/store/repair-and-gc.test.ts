@@ -1,13 +1,11 @@
 import { utimes } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
-import { buffer } from 'node:stream/consumers'
-import { setTimeout as delay } from 'node:timers/promises'
 import { Map as ImmutableMap } from 'immutable'
 import { pino } from 'pino'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Applied, Command } from '../state/commands.ts'
+import type { Applied } from '../state/commands.ts'
 import type {
   Archived,
   BlobRow,
@@ -29,15 +27,13 @@ import { Rig, until } from './testing/rig.ts'
 
 const log: StreamKey = { task: 't', attempt: 1, kind: 'log' }
 
-/** TEST DOUBLE of the replicated state: what the test lays into it; proposals are only noted. */
+/** TEST DOUBLE of the replicated state: what the test lays into it. */
 class StateDouble {
   state: State = emptyState
   behind = false
   afterRunFiles: (() => void) | undefined
-  readonly proposed: Command[] = []
   readonly archived: Archived[] = []
   readonly runFiles: StoredFile[] = []
-  readonly runWrites: TrackingWrite[] = []
   readonly listeners: ((applied: Applied) => void)[] = []
 
   nodes(...ids: string[]) {
@@ -85,7 +81,7 @@ class StateDouble {
     this.drop(task)
   }
 
-  as(node: string): Pick<Cluster, 'self' | 'state' | 'archive' | 'propose' | 'barrier' | 'onApplied'> {
+  as(node: string): Pick<Cluster, 'self' | 'state' | 'archive' | 'barrier' | 'onApplied'> {
     return {
       onApplied: (listener) => {
         this.listeners.push(listener)
@@ -94,10 +90,6 @@ class StateDouble {
       self: { node, member: 1 },
       state: () => this.state,
       archive: () => archiveDouble(this.archived),
-      propose: async (command: Command) => {
-        this.proposed.push(command)
-        return null as never
-      },
       barrier: async () => {
         if (this.behind) throw new Error('no leader')
       },
@@ -114,7 +106,7 @@ beforeEach(() => {
 })
 afterEach(() => rig.stop())
 
-function repairAndGcOf(node: string, patienceMs = 10_000, steady = () => now): RepairAndGc {
+function repairAndGcOf(node: string, steady = () => now): RepairAndGc {
   const { blobs, streams } = rig.agent(node)
   const quiet = pino({ level: 'silent' })
   return new RepairAndGc({
@@ -127,11 +119,9 @@ function repairAndGcOf(node: string, patienceMs = 10_000, steady = () => now): R
         yield* cluster.runFiles
         cluster.afterRunFiles?.()
       },
-      write: async (write) => void cluster.runWrites.push(write),
     },
     now: () => now,
     steady,
-    patienceMs,
   })
 }
 
@@ -157,112 +147,8 @@ async function collected(
   return { kept: { files: files.length, bytes: 1, sha256, holders: [node] }, files }
 }
 
-describe('repair', () => {
-  test('a sealed stream with one copy gets a second, and the cluster hears of it', async () => {
-    rig = await Rig.start('a')
-    const { streams } = rig.agent('a')
-    await streams.append(log, [{ n: 1 }], 1)
-    const { sha256, bytes, holders } = await streams.seal(log)
-    expect(holders).toEqual(['a'])
-    await rig.add('b')
-    cluster.nodes('a', 'b')
-    cluster.task({ log: { files: 1, bytes, sha256, holders } })
-    await repairAndGcOf('a').repair()
-    expect(cluster.proposed).toEqual([
-      { type: 'task.copied', task: 't', attempt: 1, kind: 'log', holders: ['a', 'b'] },
-    ])
-    expect((await rig.agent('b').streams.local.find(log))?.sealed).toEqual({ sha256, bytes })
-  })
-
-  test('a copy that is missing is no empty stream', async () => {
-    rig = await Rig.start('a', 'b')
-    cluster.nodes('a', 'b')
-    cluster.task({ log: { files: 1, bytes: 9, sha256: 'd', holders: ['a'] } })
-    await repairAndGcOf('a').repair()
-    expect(cluster.proposed).toEqual([])
-    expect(await rig.agent('a').streams.size(log)).toBeUndefined()
-  })
-
-  test('a stream that the last holder has lost it first gets from whoever is left with it', async () => {
-    rig = await Rig.start('a', 'b', 'c')
-    cluster.nodes('a', 'b', 'c')
-    const sealed = await sealedOn('b', log)
-    cluster.task({ log: { ...sealed, holders: ['a'] } })
-    await repairAndGcOf('a').repair()
-    expect(cluster.proposed).toMatchObject([{ type: 'task.copied', kind: 'log' }])
-    expect((await rig.agent('a').streams.local.find(log))?.sealed?.sha256).toBe(sealed.sha256)
-  })
-
-  test('artifacts go to one node, every file of them', async () => {
-    rig = await Rig.start('a', 'b', 'c', 'd')
-    cluster.nodes('a', 'b', 'c', 'd')
-    const { kept, files } = await collected('a', ...Array.from({ length: 30 }, (_, n) => `file ${n}`))
-    cluster.task({ artifacts: kept })
-    await repairAndGcOf('a').repair()
-    expect(cluster.proposed).toMatchObject([{ type: 'task.copied', kind: 'artifacts' }])
-    const [command] = cluster.proposed as Extract<Command, { type: 'task.copied' }>[]
-    const { blobs } = rig.agent(command!.holders[1]!)
-    for (const sha256 of [kept.sha256, ...files]) expect(await blobs.size(sha256)).toBeDefined()
-  })
-
-  test('what the last holder lacks itself, it first gets from whoever has it', async () => {
-    rig = await Rig.start('a', 'b', 'c')
-    cluster.nodes('a', 'b', 'c')
-    const { kept, files } = await collected('a', 'x', 'y')
-    await put('c', 'x')
-    await rig.agent('a').blobs.delete(files[0]!)
-    cluster.task({ artifacts: kept })
-    await repairAndGcOf('a').repair()
-    expect(cluster.proposed).toHaveLength(1)
-    expect(await buffer(rig.agent('a').blobs.read(files[0]!))).toEqual(Buffer.from('x'))
-  })
-
-  test('nothing is claimed while no other node takes a copy', async () => {
-    rig = await Rig.start('a', 'b')
-    cluster.nodes('a', 'b')
-    cluster.task({ artifacts: (await collected('a', 'x')).kept })
-    cluster.upload(await put('a', 'u'), 'a')
-    await rig.agent('b').peers.kill()
-    await repairAndGcOf('a', 50).repair()
-    expect(cluster.proposed).toEqual([])
-  })
-
-  test('an upload with one copy gets a second', async () => {
-    rig = await Rig.start('a', 'b')
-    cluster.nodes('a', 'b')
-    const sha256 = await put('a', 'u')
-    cluster.upload(sha256, 'a')
-    await repairAndGcOf('a').repair()
-    expect(cluster.proposed).toMatchObject([{ type: 'blob.create', sha256, holders: ['a', 'b'] }])
-  })
-})
-
-test('a large file has the time that it takes', async () => {
-  rig = await Rig.start('a', 'b')
-  cluster.nodes('a', 'b')
-  const sha256 = await put('a', 'x'.repeat(8 * 1024 ** 2))
-  cluster.upload(sha256, 'a')
-  rig.agent('b').peers.before = async ({ method }) => {
-    if (method === 'PUT') await delay(200)
-  }
-  await repairAndGcOf('a', 50).repair()
-  expect(cluster.proposed).toMatchObject([{ type: 'blob.create', sha256, holders: ['a', 'b'] }])
-})
-
 describe('images', () => {
   const putAll = (node: string) => Promise.all(['m', 'c', 'l1', 'l2'].map((text) => put(node, text)))
-
-  test('one that a single node keeps gets a second copy of every blob, on one node', async () => {
-    rig = await Rig.start('a', 'b', 'c')
-    cluster.nodes('a', 'b', 'c')
-    const blobs = await putAll('a')
-    cluster.image(blobs, 'a')
-    await repairAndGcOf('a').repair()
-    const [command] = cluster.proposed as Extract<Command, { type: 'image.hold' }>[]
-    expect(command).toMatchObject({ type: 'image.hold', digest: `sha256:${blobs[0]}` })
-    const second = rig.agent(command?.holders.find((node) => node !== 'a') ?? '')
-    for (const blob of blobs) expect(await second.blobs.size(blob)).toBeDefined()
-  })
 
   test('its blobs stay where they are kept; what only passed through goes after an hour', async () => {
     rig = await Rig.start('a', 'b')
@@ -340,7 +226,7 @@ describe('collect', () => {
     expect(await rig.agent('a').streams.size({ ...log, task: 'lost' })).toBeUndefined()
   })
 
-  test("replicates and retains a model's versions, and frees a deleted one", async () => {
+  test("retains a model's versions, and frees a deleted one", async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const [old, current] = [await collected('a', 'x', 'shared'), await collected('a', 'y', 'shared')]
@@ -353,11 +239,9 @@ describe('collect', () => {
     }
     setVersions(old.kept, current.kept)
     const repairAndGc = repairAndGcOf('a')
-    await repairAndGc.repair()
-    expect(cluster.proposed).toMatchObject(Array(2).fill({ type: 'model.copied', holders: ['a', 'b'] }))
     now += 2 * grace.unknown
     await repairAndGc.collect()
-    expect([await kept('a', old.files), await kept('b', old.files)].flat()).toEqual([true, true, true, true])
+    expect(await kept('a', old.files)).toEqual([true, true])
     setVersions(current.kept)
     await repairAndGc.collect()
     expect([await kept('a', old.files), await kept('a', current.files)].flat()).toEqual([
@@ -368,7 +252,7 @@ describe('collect', () => {
     ])
   })
 
-  test("replicates and retains a volume's sync and conflict copy until the volume is deleted", async () => {
+  test("retains a volume's sync and conflict copy until the volume is deleted", async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const [sync, conflict] = [await collected('a', 'x'), await collected('a', 'y')]
@@ -377,12 +261,10 @@ describe('collect', () => {
     const before = cluster.state
     cluster.state = { ...before, resources: before.resources.set('volume:ana/v', row as never) }
     const repairAndGc = repairAndGcOf('a')
-    await repairAndGc.repair()
-    expect(cluster.proposed).toMatchObject(Array(2).fill({ type: 'volume.copied', holders: ['a', 'b'] }))
     const files = [...sync.files, ...conflict.files]
     now += 2 * grace.unknown
     await repairAndGc.collect()
-    expect([await kept('a', files), await kept('b', files)].flat()).toEqual([true, true, true, true])
+    expect(await kept('a', files)).toEqual([true, true])
     cluster.state = before
     await repairAndGc.collect()
     expect(await kept('a', files)).toEqual([false, false])
@@ -393,7 +275,7 @@ describe('collect', () => {
     cluster.nodes('a')
     const upload = await put('a', 'u')
     let steady = 0
-    const repairAndGc = repairAndGcOf('a', 10_000, () => steady)
+    const repairAndGc = repairAndGcOf('a', () => steady)
     now += 5000 * grace.unknown
     for (const [after, left] of [
       [0, true],
@@ -491,28 +373,6 @@ describe('collect', () => {
   })
 })
 
-test('runs by itself once started, and stop waits for what is under way', async () => {
-  rig = await Rig.start('a', 'b')
-  cluster.nodes('a', 'b')
-  const sha256 = await put('a', 'u')
-  cluster.upload(sha256, 'a')
-  const { blobs, streams } = rig.agent('a')
-  let done: () => void
-  const copied = new Promise<void>((resolve) => (done = resolve))
-  const view = cluster.as('a')
-  const repairAndGc = new RepairAndGc({
-    cluster: { ...view, propose: async () => (done(), null as never) },
-    blobs,
-    streams,
-    log: pino({ level: 'silent' }),
-    repairEveryMs: 1,
-  })
-  repairAndGc.start()
-  await copied
-  await repairAndGc.stop()
-  expect(await rig.agent('b').blobs.size(sha256)).toBe(1)
-})
-
 test('frees what nobody needs although no other host takes the copies that are lacking', async () => {
   rig = await Rig.start('a', 'b')
   cluster.nodes('a', 'b')
@@ -528,9 +388,7 @@ test('frees what nobody needs although no other host takes the copies that are l
     log: pino({ level: 'silent' }),
     now: clock,
     steady: clock,
-    repairEveryMs: 1,
     collectEveryMs: 1,
-    patienceMs: 3600_000,
   })
   repairAndGc.start()
   await until(async () => (await blobs.size(unused)) === undefined)
@@ -562,14 +420,12 @@ test('a checkpoint that newer syncs have replaced is freed within a minute, and 
   expect(await Promise.all(checkpoints.map((sha256) => blobs.size(sha256)))).toEqual([undefined, 3, 5])
 })
 
-test('a run file gets a second replica, and is retained until its run is purged', async () => {
+test('a run file is retained until its run is purged', async () => {
   rig = await Rig.start('a', 'b')
   cluster.nodes('a', 'b')
   const sha256 = await put('a', 'plot')
   cluster.runFiles.push({ path: 'plot.png', sha256, bytes: 4, holders: ['a', 'removed'] })
   const loop = repairAndGcOf('a')
-  await loop.repair()
-  expect(cluster.runWrites).toEqual([{ type: 'copied', sha256, holders: ['a', 'b'] }])
   for (const size of [4, undefined]) {
     now += 2 * grace.unknown
     await loop.collect()

@@ -2,7 +2,7 @@ import { Map as ImmutableMap } from 'immutable'
 import { describe, expect, test } from 'vitest'
 import type { NodeRow, State, TaskRow } from '../state/state.ts'
 import { emptyState } from '../state/transaction.ts'
-import { grace, isUselessStream, lonelyUploads, manifestsOf, mayBeSwept, repairs } from './repair-plan.ts'
+import { grace, isUselessStream, manifestsOf, mayBeSwept } from './repair-plan.ts'
 
 const kept = (...holders: string[]) => ({ files: 1, bytes: 1, sha256: 'd1', holders })
 
@@ -15,37 +15,6 @@ function stateOf(nodes: string[], task: Partial<TaskRow> = {}): State {
     tasks: ImmutableMap([['t', row as TaskRow]]),
   }
 }
-
-describe('repairs', () => {
-  test.each<[string, string[], Partial<TaskRow>, string[]]>([
-    ['the only copy is here', ['a', 'b'], { log: kept('a') }, ['log']],
-    [
-      'all three kinds',
-      ['a', 'b'],
-      { log: kept('a'), metrics: kept('a'), artifacts: kept('a') },
-      ['log', 'metrics', 'artifacts'],
-    ],
-    ['the other holder was removed', ['a', 'b'], { log: kept('x', 'a') }, ['log']],
-    ['two copies', ['a', 'b', 'c'], { log: kept('a', 'b') }, []],
-    ['the only copy is elsewhere', ['a', 'b'], { log: kept('b') }, []],
-    ['nobody else exists', ['a'], { log: kept('a') }, []],
-    ['not over yet', ['a', 'b'], { state: 'Running', log: kept('a') }, []],
-    ['nothing kept', ['a', 'b'], {}, []],
-  ])('%s', (_, nodes, task, expected) => {
-    const found = repairs(stateOf(nodes, task), 'a')
-    expect(found.map(({ kind }) => kind)).toEqual(expected)
-    for (const repair of found) expect(repair).toMatchObject({ task: 't', attempt: 2, holders: ['a'] })
-  })
-})
-
-test('uploads with a single holder left are that one’s to copy', () => {
-  const blob = (...holders: string[]) => ({ bytes: 5, holders, created_at: '', resource_version: 1 })
-  const state: State = {
-    ...stateOf(['a', 'b']),
-    blobs: ImmutableMap({ one: blob('a'), two: blob('a', 'b'), other: blob('b'), lost: blob('a', 'gone') }),
-  }
-  expect(lonelyUploads(state, 'a').map(({ sha256 }) => sha256)).toEqual(['one', 'lost'])
-})
 
 describe('useless streams', () => {
   const now = 10 * grace.released

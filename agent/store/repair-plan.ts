@@ -1,24 +1,14 @@
 import { isFinal } from '../../contract/index.ts'
 import { blobsOf, hexOf } from '../state/images.ts'
 import { type ModelRow, treesOfModel } from '../state/models.ts'
-import type { ImageRow, ResourceRow, State, StoredOutput, StoredTree, TaskRow } from '../state/state.ts'
+import type { ResourceRow, State, StoredOutput, StoredTree, TaskRow } from '../state/state.ts'
 import { treesOfVolume, type VolumeRow } from '../state/volumes.ts'
 import type { HeldBlob } from './blobs.ts'
 import type { StreamKey } from './store.ts'
 import type { HeldStream } from './streams.ts'
 import { isOnStorage } from '../state/output-storage.ts'
+import { isSurplusOn } from '../state/replication.ts'
 
-/** An under-replicated item that this agent must copy. */
-export interface Repair {
-  readonly task: string
-  readonly attempt: number
-  readonly kind: 'log' | 'metrics' | 'artifacts'
-  readonly sha256: string
-  /** The replica nodes that are still in the cluster. */
-  readonly holders: readonly string[]
-}
-
-const kinds = ['log', 'metrics', 'artifacts'] as const
 const hour = 60 * 60_000
 
 /** How long unreferenced data is retained, in ms. */
@@ -29,38 +19,7 @@ export const grace = {
   unknown: 24 * hour,
 }
 
-/** The holders whose copies exist: a node that was removed took its copies along. */
-function present(state: State, holders: readonly string[]): string[] {
-  return holders.filter((node) => state.nodes.has(node))
-}
-
-/** Only the last holder repairs, so no two nodes do it at once. */
-function isLastHolder(state: State, self: string, holders: readonly string[]): boolean {
-  return state.nodes.size > 1 && holders.length === 1 && holders[0] === self
-}
-
-/**
- * Returns the repairs that this agent must do. It scans thousands of tasks, so it avoids allocating for healthy ones.
- */
-export function repairs(state: State, self: string): Repair[] {
-  const found: Repair[] = []
-  const look = (task: string, ended: Ended) => {
-    for (const kind of kinds) {
-      const kept = ended[kind]
-      if (!kept?.holders.includes(self)) continue
-      const holders = present(state, kept.holders)
-      if (isLastHolder(state, self, holders))
-        found.push({ task, attempt: ended.attempt, kind, sha256: kept.sha256, holders })
-    }
-  }
-  state.tasks.forEach((row) => {
-    if (row.past) for (const ended of row.past) look(row.id, ended)
-    if (isFinal(row.state)) look(row.id, row)
-  })
-  return found
-}
-
-type Ended = Pick<TaskRow, 'attempt'> & Partial<Pick<TaskRow, (typeof kinds)[number]>>
+type Ended = Pick<TaskRow, 'attempt'> & Partial<Pick<TaskRow, 'log' | 'metrics'>>
 
 /** What was kept of each attempt that is over. */
 function endedOf(row: TaskRow): Ended[] {
@@ -85,31 +44,10 @@ export function* streamsHeldBy(tasks: Iterable<TaskRow>, self: string): Generato
       }
 }
 
-/** Returns the uploads of which this agent has the only replica. */
-export function lonelyUploads(state: State, self: string): { sha256: string; bytes: number }[] {
-  return [...state.blobs]
-    .filter(([, row]) => isLastHolder(state, self, present(state, row.holders)))
-    .map(([sha256, row]) => ({ sha256, bytes: row.bytes }))
-}
-
 /** Returns the trees that a volume or a model retains. */
 export function treesOfResource(row: ResourceRow): StoredTree[] {
   if (row.kind === 'model') return treesOfModel(row as ModelRow)
   return row.kind === 'volume' ? treesOfVolume(row as VolumeRow) : []
-}
-
-/** Returns the trees of volumes and models of which this agent has the only replica. */
-export function lonelyTrees(state: State, self: string): { row: ResourceRow; tree: StoredTree }[] {
-  return [...state.resources.values()].flatMap((row) =>
-    treesOfResource(row)
-      .filter((tree) => isLastHolder(state, self, present(state, tree.holders)))
-      .map((tree) => ({ row, tree })),
-  )
-}
-
-/** Returns the imported images of which this agent has the only replica. */
-export function lonelyImages(state: State, self: string): ImageRow[] {
-  return [...state.images.values()].filter((row) => isLastHolder(state, self, present(state, row.holders)))
 }
 
 /** Yields the uploads and image blobs that this agent should store, each with all of its replica nodes. */
@@ -146,17 +84,17 @@ export function isUselessStream(
   if (!row) return true
   const kept = endedOf(row).find(({ attempt }) => attempt === held.attempt)?.[held.kind]
   if (!kept) return isForgotten(row, held.attempt)
-  const holders = present(state, kept.holders)
-  return isOnStorage(kept) || (holders.length >= 2 && !holders.includes(self))
+  return isOnStorage(kept) || isSurplusOn(state, self, kept)
 }
 
 /** Of a task that is started again and again only the newest attempts are remembered, and the one that it goes on from. */
 const isForgotten = ({ past = [] }: TaskRow, attempt: number): boolean =>
   attempt < (past.at(1)?.attempt ?? 0) && past.every((one) => one.attempt !== attempt)
 
-/** Whether a row refers to this digest directly. Files listed in manifests are not covered. */
-export function isNamed(state: State, manifests: ReadonlySet<string>, sha256: string): boolean {
-  return state.blobs.has(sha256) || manifests.has(sha256)
+/** Whether a row needs this blob on this node. Files listed in manifests are not covered. */
+export function isNamed(state: State, self: string, manifests: ReadonlySet<string>, sha256: string): boolean {
+  const holders = state.blobs.get(sha256)?.holders
+  return (!!holders && !isSurplusOn(state, self, { sha256, holders })) || manifests.has(sha256)
 }
 
 /** Returns the trees that a task retains on nodes: its outputs, those of earlier attempts, and their previous syncs. */

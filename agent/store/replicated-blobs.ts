@@ -48,7 +48,7 @@ export class ReplicatedBlobs implements Blobs {
   readonly #retryMs: number
   readonly #patienceMs: number
   readonly #closed = new AbortController()
-  readonly #replacing = new Set<string>()
+  readonly #replacing = new Map<string, Promise<void>>()
   /** Where many tasks end together, each file would open a connection of its own, and that takes longer than the file. */
   readonly #inTurn = pLimit(8)
 
@@ -59,21 +59,18 @@ export class ReplicatedBlobs implements Blobs {
     this.#retryMs = options.retryMs ?? 250
     this.#patienceMs = options.patienceMs ?? 30_000
     options.peers.serve('/blobs/', blobHandler(options.local))
-    options.local.onDamaged = (sha256) => void this.#replace(sha256)
+    options.local.onDamaged = (sha256) => void this.replace(sha256, []).catch(() => undefined)
   }
 
-  /** A damaged file by another node's copy. */
-  async #replace(sha256: string): Promise<void> {
-    if (this.#replacing.has(sha256)) return
-    this.#replacing.add(sha256)
-    try {
-      const { body } = await this.#openElsewhere(sha256, [], { start: 0, end: Infinity })
+  /** Stores another node's copy of a file. On failure, a corrupt local file stays: part of it may be useful. */
+  replace(sha256: string, holders: readonly string[]): Promise<void> {
+    const download = async () => {
+      const { body } = await this.#openElsewhere(sha256, holders, { start: 0, end: Infinity })
       await this.local.put(body, { sha256 }).finally(() => body.destroy())
-    } catch {
-      // Retain the only replica, because part of it may still be useful.
-    } finally {
-      this.#replacing.delete(sha256)
     }
+    const running = this.#replacing.get(sha256) ?? download().finally(() => this.#replacing.delete(sha256))
+    this.#replacing.set(sha256, running)
+    return running
   }
 
   put(source: Readable, promised?: { readonly sha256?: string }) {
@@ -115,6 +112,12 @@ export class ReplicatedBlobs implements Blobs {
       if (node) return [this.#group.self, node]
       if (!(await pause(wait, until))) return [this.#group.self]
     }
+  }
+
+  async copyTo(sha256: string, nodes: readonly string[]): Promise<void> {
+    const bytes = (await this.size(sha256)) ?? 0
+    const others = living(this.#group, othersOf(this.#group)).filter((node) => nodes.includes(node))
+    await Promise.all(others.map((node) => this.#give(node, sha256, bytes, this.#until())))
   }
 
   /** The first that has it on its disk now. */

@@ -101,7 +101,12 @@ export class ReplicatedStreams implements Streams {
   }
 
   /** Copies a sealed stream to this node. */
-  fetch(key: StreamKey, wanted: Wanted, signal: AbortSignal): Promise<void> {
+  async fetch(key: StreamKey, wanted: Wanted, signal: AbortSignal): Promise<void> {
+    if (!(await this.local.find(key))) await this.replace(key, wanted, signal)
+  }
+
+  /** Like `fetch`, but overwrites the local copy. */
+  replace(key: StreamKey, wanted: Wanted, signal: AbortSignal): Promise<void> {
     const until = AbortSignal.any([signal, this.#closed.signal])
     return fetchStream(this.local, this.#group, key, wanted, { signal: until, idleMs: this.#timing.idleMs })
   }

@@ -29,6 +29,8 @@ export interface Blobs {
    * node. By default, all files from this agent share a key.
    */
   replicate(sha256: string, signal?: AbortSignal, together?: string): Promise<string[]>
+  /** Sends a small file to those of the given nodes that respond. */
+  copyTo?(sha256: string, nodes: readonly string[]): Promise<void>
   /**
    * Reads a file locally or from a replica, with failover. `range` is inclusive, and `bytes` is the size of the whole
    * file. Throws ProblemError `node_unreachable` or `not_found`.

@@ -17,7 +17,6 @@ export async function fetchStream(
   { sha256, holders }: Wanted,
   { signal, idleMs }: { readonly signal: AbortSignal; readonly idleMs: number },
 ): Promise<void> {
-  if (await local.find(key)) return
   const others = othersOf(group)
   const named = others.filter((node) => holders.includes(node))
   let problem: unknown = new ProblemError('not_found', `Stream ${streamName(key)} not found on any agent.`)

@@ -68,14 +68,3 @@ it('puts concurrent writes into one log entry, and fails only the bad one', asyn
   expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected', 'fulfilled'])
   expect(world.log.state.trackingBatches.size).toBe(2)
 })
-
-it('knows which node has the only copy of a file', async () => {
-  const store = await open(0)
-  await store.write(create('a'))
-  await store.write({
-    type: 'put_file',
-    id: 'a',
-    file: { path: 'f', sha256: '0', bytes: 1, holders: ['node-2', 'removed'] },
-  })
-  expect([await store.dependsOn('node-2'), await store.dependsOn('node-3')]).toEqual([true, false])
-})

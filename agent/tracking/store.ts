@@ -71,13 +71,11 @@ export class TrackingStore {
     }
   }
 
-  /** Whether the other nodes would lose runs or run files without this node. */
+  /** Whether the other nodes would lose runs without this node. */
   async dependsOn(node: string): Promise<boolean> {
     const state = this.#cluster.state()
     const isOther = (one: string) => one !== node && state.nodes.has(one)
     if (!this.isUsed || state.nodes.size < 2) return false
-    for await (const { holders } of this.blobs())
-      if (holders.includes(node) && !holders.some(isOther)) return true
     const saved = [...(await this.replica.syncAll())]
     return !saved.some(([one, index]) => isOther(one) && index >= trackingOf(state).trimmed)
   }

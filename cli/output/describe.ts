@@ -14,6 +14,8 @@ import { nodeGpus } from './gpus.ts'
 import { type Column, plain, properties, table } from './table.ts'
 import { localTime } from './time.ts'
 import { formatDatasetMount } from '../../contract/kinds/dataset.ts'
+import type { Replication } from '../../contract/cluster/data.ts'
+import { replicationText } from './replication.ts'
 
 const stateStyle: Record<RunState, Style> = {
   Accepted: 'dim',
@@ -298,7 +300,8 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
   return head + nodeGpus(terminal, n)
 }
 
-export function clusterDetails(terminal: Terminal, c: Cluster): string {
+export function clusterDetails(terminal: Terminal, c: Cluster, replication: Replication | null): string {
+  const data = replicationText(replication)
   const leader = c.members.find((m) => m.leader)
   const head = properties([
     ['cluster', `${plain(c.name)} (${c.id})`],
@@ -306,6 +309,7 @@ export function clusterDetails(terminal: Terminal, c: Cluster): string {
     ['term', String(c.term)],
     ['log applied', `${c.applied_index} of ${c.commit_index}`],
     ['voters', `${c.voters} (tolerates ${counted(c.may_fail, 'node failure')})`],
+    ['data', replication?.state === 'replicated' ? data : terminal.paint('red', data)],
   ])
   const members = table<Cluster['members'][number]>(
     [

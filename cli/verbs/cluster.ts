@@ -23,6 +23,7 @@ import { backupVerbs } from './backup.ts'
 import { hostVerbs } from './hosts.ts'
 import { monitoringVerbs } from './monitoring.ts'
 import { recoveryVerbs } from './recovery.ts'
+import { dataSafetyText } from '../output/replication.ts'
 
 export function clusterVerbs(program: Command, tool: Tool): void {
   const cluster = program.command('cluster').description('Create and manage the cluster')
@@ -30,8 +31,13 @@ export function clusterVerbs(program: Command, tool: Tool): void {
     (options: CommonOptions) =>
       connected(tool, options, async (connection) => {
         const status = await connection.client.call('cluster.get', { query: consistencyOf(options) })
+        const replication = await connection.client
+          .call('cluster.replication', { query: consistencyOf(options) })
+          .catch(() => null)
         await refreshMembers(tool.terminal, connection)
-        print(tool.terminal, options.output, status, () => clusterDetails(tool.terminal, status))
+        print(tool.terminal, options.output, { ...status, replication }, () =>
+          clusterDetails(tool.terminal, status, replication),
+        )
       }),
   )
   verb(cluster, 'token', 'Create a single-use join token for a new node').action((options: CommonOptions) =>
@@ -115,6 +121,7 @@ export function nodeVerbs(program: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         // Look the node up first: after a lost response, a retry would no longer find it.
         const found = await client.call('nodes.get', { params: { node: name } })
+        tool.terminal.err(await dataSafetyText(client, found.id, 'remove'))
         const ends = found.tasks ? ` and fail its ${counted(found.tasks, 'task')}` : ''
         const question = () =>
           confirm(tool.terminal, `Permanently remove ${plain(found.name)} (${found.id})${ends}?`)

@@ -12,6 +12,7 @@ import { localTime } from '../output/time.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { durationOption, graceOption, nameOption } from './options.ts'
 import { collect } from './pages.ts'
+import { dataSafetyText } from '../output/replication.ts'
 
 /** Adds `node load`. */
 export function loadVerb(node: Command, tool: Tool): void {
@@ -102,7 +103,7 @@ function drainVerbs(node: Command, tool: Tool): void {
       'Drain a node for maintenance\n\nCordons the node. Tasks that are still running at the deadline are stopped and requeued.',
     ),
   )
-    .option('--power-off', "Prepare for power-off: hand over the node's voter and leader roles")
+    .option('--power-off', "Prepare for power-off: hand over the node's data and its voter and leader roles")
     .action((name: string, options: DrainOptions) =>
       connected(tool, options, async ({ client }) => {
         const request = { ...body(options), power_off: options.powerOff ?? false }
@@ -110,6 +111,7 @@ function drainVerbs(node: Command, tool: Tool): void {
         print(tool.terminal, options.output, done, () => `${drainText(done)}\n`)
         if (done.tasks && done.liveness === 'unreachable')
           tool.terminal.err(`warning: The node is unreachable. ${confirmDownHint(done.name)}\n`)
+        if (request.power_off) tool.terminal.err(await dataSafetyText(client, done.id, 'power off'))
         if (request.power_off && done.role === 'voter') tool.terminal.err(await noSpareVoterWarning(client))
       }),
     )

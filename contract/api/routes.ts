@@ -52,6 +52,7 @@ import { metricSources } from '../workload/task-use.ts'
 import { fileRoutes } from './routes/files.ts'
 import { upgradeRoutes } from './routes/upgrade.ts'
 import { notificationRoutes } from './routes/notifications.ts'
+import { Replication } from '../cluster/data.ts'
 
 export const routes = {
   'version.get': { method: 'GET', path: '/version', summary: 'Get the agent version and the CA fingerprint', access: 'public', status: 200, reply: Version, problems: [] },
@@ -62,6 +63,7 @@ export const routes = {
   'login.delete': { method: 'DELETE', path: '/login', summary: 'Log out', access: 'self:read', status: 204, problems: ['outcome_unknown'] },
   'me.get': { method: 'GET', path: '/me', summary: 'Get the current user', access: 'self:read', status: 200, reply: User, problems: [] },
 
+  'cluster.replication': { method: 'GET', path: '/cluster/replication', summary: 'Get the amount of stored data that is under-replicated or unavailable', access: 'cluster:read', query: z.object(consistency), status: 200, reply: Replication, problems: ['busy'] },
   'cluster.get': { method: 'GET', path: '/cluster', summary: 'Get the cluster’s members, leader and health', access: 'cluster:read', query: z.object(consistency), status: 200, reply: Cluster, problems: [] },
   'joinTokens.create': { method: 'POST', path: '/join-tokens', summary: 'Create a single-use join token', access: 'cluster:admin', status: 201, reply: JoinToken, problems: ['outcome_unknown'] },
   'cluster.join': { method: 'POST', path: '/cluster/join', summary: 'Join the cluster with a join token (used by agents)', access: 'join token', body: JoinRequest, status: 201, reply: JoinReply, problems: ['bad_credentials', 'already_exists', 'outcome_unknown'] },

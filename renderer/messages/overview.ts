@@ -53,5 +53,15 @@ export const t = texts({
     (node: string) => `${node} has no runtime and cannot run tasks`,
     (node) => `${node} 没有运行时，无法运行任何任务`,
   ],
+  underReplicated: [
+    (items: number, size: string) =>
+      `Under-replicated data: ${count(items, 'item')} (${size}) with only one usable replica`,
+    (items, size) => `数据副本不足：${items} 项（${size}）仅有一个可用副本`,
+  ],
+  dataUnavailable: [
+    (items: number, size: string) =>
+      `Unavailable data: ${count(items, 'item')} (${size}) without a usable replica`,
+    (items, size) => `数据不可用：${items} 项（${size}）没有可用副本`,
+  ],
   noFurtherVoter: ['The cluster cannot tolerate another voter failure', '集群无法再容忍投票成员故障'],
 })

@@ -3,6 +3,28 @@ rule_files: [alerts.yml]
 evaluation_interval: 15s
 
 tests:
+  - name: data lacks replicas
+    interval: 1m
+    input_series:
+      - { series: 'submarine_cluster_data_at_risk_items{state="under_replicated"}', values: '187x20' }
+      - { series: 'submarine_cluster_data_at_risk_items{state="unavailable"}', values: '0x10 3x10' }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: SubmarineDataUnderReplicated, exp_alerts: [] }
+      - { eval_time: 9m, alertname: SubmarineDataUnavailable, exp_alerts: [] }
+      - eval_time: 16m
+        alertname: SubmarineDataUnderReplicated
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: '187 stored items have only one usable replica'
+              description: 'Re-replication needs another reachable node with free disk space. Run submarine cluster status.'
+      - eval_time: 16m
+        alertname: SubmarineDataUnavailable
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: '3 stored items have no usable replica'
+              description: 'Start the unreachable nodes, and do not remove them. Run submarine cluster status.'
   - name: an agent that is down, and the cluster without a leader
     interval: 15s
     input_series:

@@ -107,6 +107,20 @@ groups:
 
   - name: submarine-queue
     rules:
+      - alert: SubmarineDataUnderReplicated
+        expr: max(submarine_cluster_data_at_risk_items{state="under_replicated"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} stored items have only one usable replica'
+          description: 'Re-replication needs another reachable node with free disk space. Run submarine cluster status.'
+      - alert: SubmarineDataUnavailable
+        expr: max(submarine_cluster_data_at_risk_items{state="unavailable"}) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} stored items have no usable replica'
+          description: 'Start the unreachable nodes, and do not remove them. Run submarine cluster status.'
       - alert: SubmarineWaitsLong
         expr: max by (queue) (submarine_cluster_oldest_wait_seconds) > 24 * 3600
         labels: { severity: info }

@@ -24,6 +24,7 @@ import { permits } from '../../../contract/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { warningsOf } from './warnings.ts'
+import type { Replication } from '../../../contract/cluster/data.ts'
 
 const joinTokenMs = 24 * 3600 * 1000
 
@@ -33,6 +34,7 @@ export interface ClusterService {
   /** Returns the CA certificate in PEM format. */
   ca(): string
   get(actor: Actor, query: { consistency: Consistency }): Promise<ClusterView>
+  replication(actor: Actor, query: { consistency: Consistency }): Promise<Replication>
   createJoinToken(actor: Actor): Promise<JoinToken>
   join(request: JoinRequest): Promise<JoinReply>
   backup(actor: Actor, request: BackupRequest): Promise<AsyncIterable<Uint8Array>>
@@ -76,6 +78,11 @@ export function createClusterService(deps: ServiceDeps): ClusterService {
       authorize(actor, 'cluster:read')
       await awaitConsistency(cluster, consistency)
       return clusterView(deps, own(), actor)
+    },
+    async replication(actor, { consistency }) {
+      authorize(actor, 'cluster:read')
+      await awaitConsistency(cluster, consistency)
+      return deps.replication.read({ exact: consistency === 'strong' && permits(actor, 'node:admin') })
     },
     async createJoinToken(actor) {
       authorize(actor, 'cluster:admin')

@@ -21,6 +21,8 @@ import { type Page, pageOf, type PageQuery, parseJson } from '../paging.ts'
 import { checkQuorumWithout } from './quorum.ts'
 import { nodeSeenBy } from '../access/redact.ts'
 import { livenessOf, nodeView } from '../views.ts'
+import { formatAmount } from '../../../contract/cluster/data.ts'
+import { tried } from '../../state/apply.ts'
 
 export interface NodeService {
   list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<Node>>
@@ -45,7 +47,14 @@ const loadPath = '/load/'
 const logPath = '/agent-log/'
 const mostBytes = 8 * 1024 * 1024
 
-export function createNodes({ cluster, tracking, load, agentLog, now = Date.now }: ServiceDeps): NodeService {
+export function createNodes({
+  cluster,
+  tracking,
+  replication,
+  load,
+  agentLog,
+  now = Date.now,
+}: ServiceDeps): NodeService {
   cluster.peers.serve(loadPath, async (_from, request, response) => {
     const span = LoadSpan.parse(request.url?.slice(loadPath.length))
     response.setHeader('content-type', 'application/json')
@@ -112,10 +121,24 @@ export function createNodes({ cluster, tracking, load, agentLog, now = Date.now 
       const { id, name } = nodeFor(cluster.state(), ref)
       checkQuorumWithout(cluster, id)
       if (!force && (await tracking.dependsOn(id)))
-        throw new ProblemError('conflict', `${name} holds the only copy of some runs or their files.`, {
+        throw new ProblemError('conflict', `${name} holds the only copy of some runs.`, {
           hint: 'While its agent is running, they are copied to another node. Use --force to discard them.',
         })
-      await cluster.propose({ type: 'node.remove', node: id, force }, actor)
+      const command = { type: 'node.remove', node: id, force } as const
+      const status = force ? undefined : await replication.read({ exact: true })
+      const only = status?.nodes.find((node) => node.id === id)?.only_replica
+      if (only?.items) {
+        // The rule's own refusals are more specific.
+        tried(cluster.state(), command, now())
+        throw new ProblemError(
+          'conflict',
+          `No other reachable node has ${formatAmount(only)} stored on ${name}.`,
+          {
+            hint: 'Start the unreachable nodes, or wait until `submarine cluster status` shows full replication. Use --force to discard the data.',
+          },
+        )
+      }
+      await cluster.propose(command, actor)
     },
     edit: (actor, ref, { name, labels }) =>
       operate(actor, ref, ({ id }) => [

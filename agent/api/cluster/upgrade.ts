@@ -16,6 +16,7 @@ import { readBundle } from '../../upgrade/bundle.ts'
 import { authorize } from '../access/authorize.ts'
 import { copiedTogether, limited, tooLarge, type Upload } from '../blobs.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { replicaCount } from '../../state/replication.ts'
 
 type Reading = { consistency: Consistency }
 
@@ -140,7 +141,9 @@ function releaseView(state: State, row: ReleaseRow): Release {
     state_level,
     files,
     bytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
-    copies: row.holders.filter((node) => state.nodes.has(node)).length,
+    copies: Math.min(
+      ...files.map(({ sha256 }) => replicaCount(state, { sha256, ...(state.blobs.get(sha256) ?? row) })),
+    ),
     imported_at: row.imported_at,
     imported_by: row.imported_by,
     resource_version: row.resource_version,

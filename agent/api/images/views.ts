@@ -1,8 +1,9 @@
 import type { Image } from '../../../contract/index.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { bytesOf, idsOf, keepersOf } from '../../state/images.ts'
+import { bytesOf, hexOf, idsOf, keepersOf } from '../../state/images.ts'
 import type { EngineImage, ImageRow, NodeRow, State } from '../../state/state.ts'
+import { replicaCount } from '../../state/replication.ts'
 
 type OnNode = Image['nodes'][number]
 
@@ -30,7 +31,7 @@ export function importedView(cluster: Cluster, state: State, row: ImageRow): Ima
     platforms: row.manifests.map(({ os, architecture }) => ({ os, architecture })),
     bytes: bytesOf(row),
     layers: row.manifests[0]?.layers.length ?? 0,
-    copies: holders.length,
+    copies: replicaCount(state, { sha256: hexOf(row.digest), holders }),
     created_at: row.created_at,
     imported_at: row.imported_at,
     imported_by: row.imported_by,

@@ -29,6 +29,7 @@ import { layerOf, savedArchive } from './image-archives.ts'
 import { releaseKey } from './releases.ts'
 import { BlobsDouble, SpaceDouble, StreamsDouble } from './store-double.ts'
 import { Sandboxes } from '../data/sandboxes.ts'
+import { ReplicationStatus } from '../../store/replication-status.ts'
 import { OutputStorage } from '../../store/output-storage.ts'
 
 export const GiB = 1024 ** 3
@@ -107,11 +108,13 @@ export class World {
   }
 
   deps(agent = this.cluster, more: Partial<ServiceDeps> = {}): ServiceDeps {
+    const tracking = more.tracking ?? trackingInMemory(agent)
     return {
       cluster: agent,
       blobs: this.blobs,
       streams: this.streams,
-      tracking: more.tracking ?? trackingInMemory(agent),
+      tracking,
+      replication: new ReplicationStatus(agent, tracking),
       space: this.space,
       submitter: createDockerSubmitter(agent),
       sandboxes: new Sandboxes(agent, undefined, async (sealed, context) => open(this.key, sealed, context)),

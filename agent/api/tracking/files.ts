@@ -117,6 +117,7 @@ export class RunFiles {
     )
     // If the files are on different nodes, the repair loop collects them on two.
     const holders = common.length ? common.sort() : [cluster.self.node]
+    await blobs.copyTo?.(manifest.sha256, holders)
     const ids =
       run.kind === 'run' ? { run: run.id, logged_model: null } : { run: run.source_run, logged_model: run.id }
     return {

@@ -25,6 +25,7 @@ import {
   started,
   type TreeQuery,
 } from '../tree-files.ts'
+import { replicaCount } from '../../state/replication.ts'
 
 interface Selection extends TreeQuery {
   readonly task?: string | undefined
@@ -166,7 +167,8 @@ async function page(
     const view = await TreeView.ofOutputs(deps.blobs, tree)
     const { entries, next } = await pageOfTree(view, query, query.page_size - items.length, at?.position)
     const { attempt } = withFiles(task)
-    items.push(...entries.map((entry) => ({ task: task.id, attempt, ...entry, copies: tree.holders.length })))
+    const copies = replicaCount(deps.cluster.state(), tree)
+    items.push(...entries.map((entry) => ({ task: task.id, attempt, ...entry, copies })))
     if (next) return result({ task: index, at: { tree: tree.sha256, position: next } })
   }
   return result()

@@ -60,7 +60,7 @@ test('its metrics are refused by every agent, also those that were already autho
   expect(series.map((each) => each.points.map(([step, value]) => [step, value]))).toEqual([[[1, 1]]])
 })
 
-test('how it ended, what it left and who copied that change nothing', () => {
+test('how it ended and what it left change nothing', () => {
   replace()
   const before = world.log.state
   const kept = world.keep({ 'model.bin': 'of the first attempt' })
@@ -77,7 +77,6 @@ test('how it ended, what it left and who copied that change nothing', () => {
       metrics: kept,
     },
     { type: 'task.report', ...of, state: 'Failed', reason: because('exit_code', 'it failed') },
-    { type: 'task.copied', task, attempt: 1, kind: 'artifacts', holders: ['node-1'] },
     { type: 'task.idle', task, attempt: 1, idle_seconds: 600 },
   ]
   for (const command of late)

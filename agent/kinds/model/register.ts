@@ -111,12 +111,13 @@ async function fromExperiment(deps: ServiceDeps, actor: Actor, from: Extract<Fro
   }
   const { sha256, bytes } = await deps.blobs.put(Readable.from([Buffer.from(lines.join(''))]))
   await copied(deps, sha256, bytes)
+  await deps.blobs.copyTo?.(sha256, view.tree.holders)
   const holder = view.tree.holders.find(isStorageHolder)
   if (holder) await deps.outputStorage.put(holder, sha256, deps.blobs.read(sha256))
   await recall(deps.cluster, row.id)
   const stored = sizes.values().reduce((sum, one) => sum + one, bytes)
   return {
-    // The content stays where the outputs are. Nodes fetch the manifest when they next collect garbage.
+    // The content stays where the outputs are.
     tree: { sha256, holders: view.tree.holders, stored },
     source: lineageOf(row, task, from.path),
     outputs: { task: task.id, sha256: view.tree.sha256 },

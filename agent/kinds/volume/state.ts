@@ -6,6 +6,7 @@ import { resourceKey, workloadRefs } from '../../state/references.ts'
 import { type State, theCluster, type VolumeStatus } from '../../state/state.ts'
 import { isDirty, needsNode, sharedPathOf, type VolumeRow } from '../../state/volumes.ts'
 import type { KindTable } from '../table.ts'
+import { replicaCount } from '../../state/replication.ts'
 
 export const volumeTable: KindTable<'volume'> = {
   refs: () => [],
@@ -57,7 +58,7 @@ function statusView(state: State, row: VolumeRow) {
     node: state.nodes.get(node ?? '')?.name ?? null,
     shared_path: sharedPathOf(row),
     synced_at: tree?.as_of ?? null,
-    replicas: tree?.holders.length ?? 0,
+    replicas: tree ? replicaCount(state, tree) : 0,
     warning: warningView(warning),
     conflicts: conflicts.map((one) => ({
       id: one.generation,

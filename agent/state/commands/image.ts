@@ -17,8 +17,6 @@ export type ImageCommand =
       /** Adds names to an image that another user imported, and changes nothing else of it. */
       names_only?: boolean
     }
-  /** Further nodes keep all its blobs. */
-  | { type: 'image.hold'; digest: string; holders: readonly string[] }
   /** Only the name, unless it is the last one or none is given. */
   | { type: 'image.remove'; digest: string; name?: string }
   /** These nodes shall bring the image into their engines, or remove it from them. */

@@ -21,5 +21,3 @@ export type ModelCommand =
   | { type: 'model.rename'; id: string; to: string; title?: string | undefined }
   /** A version of null removes the alias. */
   | { type: 'model.alias'; id: string; alias: string; version: number | null }
-  /** More nodes store a tree of the model. */
-  | { type: 'model.copied'; id: string; sha256: string; holders: readonly string[] }

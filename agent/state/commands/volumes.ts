@@ -24,8 +24,6 @@ export type VolumeCommand =
     })
   /** A lost node has returned. `tree` is null if it has no newer files. */
   | (VolumeReport & { type: 'volume.conflict'; tree: StoredTree | null; warning: Message | null })
-  /** More nodes store a tree of the volume. */
-  | { type: 'volume.copied'; id: string; sha256: string; holders: readonly string[] }
   | { type: 'volume.delete_conflict'; id: string; generation: number }
   /** Lets the unused volumes of a node move. The node must have been unreachable since `since`. */
   | { type: 'volumes.fence'; node: string; since: string }

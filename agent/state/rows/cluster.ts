@@ -70,8 +70,10 @@ export interface NodeRow extends Versioned {
   readonly gpus: readonly string[]
   /** Reported here too, but another node's: never handed out. */
   readonly refused_gpus?: readonly string[]
-  /** When the leader last heard from the node, if it is unreachable. This is for display only. */
+  /** When the leader last heard from the node, if it is unreachable. */
   readonly unreachable_since?: string | null
+  /** The digests of the stored items whose replica on this node is corrupt or incomplete, and not repaired yet. */
+  readonly damaged?: readonly string[]
   /** Why the node's state replica is not trusted, if it is not. */
   readonly state_differs?: Message | null
   readonly labels?: Readonly<Record<string, string>>

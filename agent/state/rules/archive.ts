@@ -1,6 +1,6 @@
 import { isFinal, ProblemError } from '../../../contract/index.ts'
 import type { Command } from '../commands.ts'
-import type { Archived, ArchiveRow, State } from '../state.ts'
+import type { Archived, ArchiveRow, State, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { tasksOf } from './status.ts'
 import { storedBytesOf } from './storage.ts'
@@ -49,6 +49,20 @@ export function recall(tx: Transaction, { record, read_at }: Of<'workload.recall
   for (const task of tasks) tx.restore('tasks', task.id, task)
   tx.restore('workloads', workload.id, { ...workload, recalled: tx.index })
   count(tx, [record], -1)
+}
+
+/** Changes the tasks of records that were read at the entry `readAt`. Throws ProblemError `busy` if they may be stale. */
+export function rewriteArchived(
+  tx: Transaction,
+  records: readonly Archived[],
+  readAt: number,
+  change: (task: TaskRow) => TaskRow,
+): void {
+  if (readAt < archiveOf(tx.state).recalled_at) throw new ProblemError('busy', 'The archive has changed.')
+  const changed = records.map(({ workload, tasks }) => ({ workload, tasks: tasks.map(change) }))
+  for (const record of changed) tx.archive({ record, kept: true })
+  count(tx, records, -1)
+  count(tx, changed, 1)
 }
 
 function count(tx: Transaction, records: readonly Archived[], sign: 1 | -1): void {

@@ -65,12 +65,6 @@ function takeName(tx: Transaction, name: string, digest: string, replaces: reado
   }
 }
 
-export function hold(tx: Transaction, { digest, holders }: Of<'image.hold'>): void {
-  const row = tx.getOrThrow('images', digest, 'image')
-  const more = holders.filter((node) => !row.holders.includes(node))
-  if (more.length) tx.put('images', digest, { ...row, holders: [...row.holders, ...more] })
-}
-
 export function remove(tx: Transaction, { digest, name }: Of<'image.remove'>): void {
   const row = tx.getOrThrow('images', digest, 'image')
   const normal = name === undefined ? undefined : normalImage(name)

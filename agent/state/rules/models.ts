@@ -167,12 +167,6 @@ export function rename(tx: Transaction, { id, to, title }: Of<'model.rename'>): 
   )
 }
 
-export function copied(tx: Transaction, { id, sha256, holders }: Of<'model.copied'>): void {
-  const row = modelOf(tx.state, id)
-  if (row)
-    setHolders(tx, row, (tree) => [...new Set([...tree.holders, ...(tree.sha256 === sha256 ? holders : [])])])
-}
-
 /** Replaces the replica nodes of every version. */
 export function setHolders(tx: Transaction, row: ModelRow, of: (tree: StoredTree) => string[]): void {
   const versions = row.status.versions.map((one) => ({

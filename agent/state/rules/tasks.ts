@@ -13,10 +13,9 @@ import { endAttempt, rankExited, requeueUnstarted } from './end-attempt.ts'
 import { mountUnavailable } from './host-paths.ts'
 import { noteUse } from './images.ts'
 import { lose, lossOf } from './loss.ts'
-import { withOutputs, withoutPrevious } from './outputs.ts'
+import { withOutputs } from './outputs.ts'
 import { failGang, taskEvent } from './status.ts'
 import { beginWriting } from './volume-use.ts'
-import { isOnStorage } from '../output-storage.ts'
 
 /** Applies a node's report about an attempt. States only move forward, so duplicate and late reports have no effect. */
 export function report(tx: Transaction, command: TaskReport): void {
@@ -120,25 +119,4 @@ function merge(task: TaskRow, command: TaskReport): TaskRow {
     log: command.log ?? task.log,
     metrics: command.metrics ?? task.metrics,
   }
-}
-
-/** Records more replicas of the output of a finished attempt. */
-export function copied(
-  tx: Transaction,
-  { task: id, attempt, kind, holders }: Extract<Command, { type: 'task.copied' }>,
-): void {
-  const task = tx.getOrThrow('tasks', id, 'task')
-  const past = task.past?.findIndex((one) => one.attempt === attempt) ?? -1
-  const of = past >= 0 ? task.past?.[past] : task.attempt === attempt ? task : undefined
-  const kept = of?.[kind]
-  if (!kept) throw new ProblemError('stale_attempt', `${id} is at attempt ${task.attempt}.`)
-  const more = holders.filter((node) => !kept.holders.includes(node))
-  if (!more.length || isOnStorage(kept)) return
-  const copies = { [kind]: { ...withoutPrevious(kept), holders: [...kept.holders, ...more] } }
-  if (past < 0) tx.put('tasks', id, { ...task, ...copies })
-  else
-    tx.put('tasks', id, {
-      ...task,
-      past: (task.past ?? []).map((one, at) => (at === past ? { ...one, ...copies } : one)),
-    })
 }

@@ -2,7 +2,7 @@ import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { VolumeCommand, VolumeReport } from '../commands/volumes.ts'
 import { resourceTarget } from '../references.ts'
-import { type StoredTree, theCluster } from '../state.ts'
+import { theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { isDirty, volumeKey, volumeOf, type VolumeRow } from '../volumes.ts'
 import { noticeDrained } from './drained.ts'
@@ -68,20 +68,6 @@ export function conflict(tx: Transaction, command: Of<'volume.conflict'>): void 
   setStatus(tx, row, { conflicts: conflicts.flatMap((one) => (one === awaited ? saved : [one])) })
   const text = message('volume.conflict_saved', { name: row.id, node: awaited.node_name, id: generation })
   if (tree) tx.event('volume.conflict_saved', subjectOf(row), text)
-}
-
-export function copied(tx: Transaction, { id, sha256, holders }: Of<'volume.copied'>): void {
-  const row = volumeOf(tx.state, id)
-  if (!row) throw stale(id)
-  const { status } = row
-  const withCopies = (tree: StoredTree | null) =>
-    tree?.sha256 === sha256 ? { ...tree, holders: [...new Set([...tree.holders, ...holders])] } : tree
-  const tree = withCopies(status.tree)
-  setStatus(tx, row, {
-    tree,
-    fallback: tree && tree.holders.length > 1 ? null : withCopies(status.fallback),
-    conflicts: status.conflicts.map((one) => ({ ...one, tree: withCopies(one.tree) })),
-  })
 }
 
 export function deleteConflict(tx: Transaction, { id, generation }: Of<'volume.delete_conflict'>): void {

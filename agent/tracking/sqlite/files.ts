@@ -50,12 +50,13 @@ export function childrenOf(db: Connection, run: number, path: string, limit: num
 /** A blob of run files, with one of the runs that have it. */
 export type RunBlob = StoredFile & { readonly id: string; readonly owner: string; readonly project: number }
 
-/** Returns one file for each of the next digests. */
+/** Returns one file for each of the next digests, with the holders of all files that have the digest. */
 export const blobsAfter = (db: Connection, after: string): RunBlob[] =>
   db
     .all<RunBlob & { holders: string }>(
-      `SELECT path, sha256, bytes, holders, id, owner, project FROM files CROSS JOIN runs ON n = run
+      `SELECT path, sha256, bytes, group_concat(DISTINCT holders) AS holders, id, owner, project
+       FROM files CROSS JOIN runs ON n = run
        WHERE sha256 > ? GROUP BY sha256 ORDER BY sha256 LIMIT 2000`,
       after,
     )
-    .map((row) => ({ ...row, holders: row.holders.split(',').filter(Boolean) }))
+    .map((row) => ({ ...row, holders: [...new Set(row.holders.split(','))].filter(Boolean) }))

@@ -1,5 +1,7 @@
 import type { Cluster } from '../../../contract/api/objects.ts'
 import type { Node } from '../../../contract/cluster/nodes.ts'
+import type { Replication } from '../../../contract/cluster/data.ts'
+import { formatBytes } from '../../../contract/grammar/bytes.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/overview.ts'
 import { localized, paired } from '../../messages/localized.ts'
@@ -19,10 +21,16 @@ export function clusterProblems(
   nodes: readonly Node[],
   info: Cluster | undefined,
   { isAdmin = false, demo = false } = {},
+  replication?: Pick<Replication, 'unavailable' | 'under_replicated'>,
 ): ClusterProblem[] {
   const found: ClusterProblem[] = []
   const add = (tone: ClusterProblem['tone'], key: string, text: string, verb: string, at: string) =>
     found.push({ tone, key, text, verb, at })
+  const { unavailable: none, under_replicated: few } = replication ?? {}
+  if (none?.items)
+    add('bad', 'unavailable', t.dataUnavailable(none.items, formatBytes(none.bytes)), t.nodes, href('nodes'))
+  if (few?.items)
+    add('warn', 'replicas', t.underReplicated(few.items, formatBytes(few.bytes)), t.nodes, href('nodes'))
   for (const node of nodes) {
     const at = href('node', { name: node.name })
     if (node.liveness === 'unreachable') add('bad', `${node.id}-silent`, t.unreachable(node.name), t.open, at)

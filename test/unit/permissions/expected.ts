@@ -18,6 +18,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'me.get': '401 401 +   +   +   +   +   +   +   403',
   'gateway.get': '401 401 +   +   +   +   +   +   +   +',
   'endpoints.invoke': '401 401 404 404 404 +   404 +   403 403',
+  'cluster.replication': '401 401 +   +   +   +   +   +   403 403',
   'cluster.get': '401 401 +   +   +   +   +   +   403 403',
   'joinTokens.create': '401 401 403 403 403 403 403 +   403 403',
   'cluster.join': '+   +   +   +   +   +   +   +   +   +',
