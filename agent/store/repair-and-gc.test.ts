@@ -116,7 +116,7 @@ function repairAndGcOf(node: string, steady = () => now): RepairAndGc {
     log: quiet,
     tracking: {
       async *blobs() {
-        yield* cluster.runFiles
+        yield* cluster.runFiles.map((file) => ({ ...file, id: 'r', owner: 'ana', project: 1 }))
         cluster.afterRunFiles?.()
       },
     },

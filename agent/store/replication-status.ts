@@ -7,9 +7,13 @@ import { inventory, type InventorySources, needsReplicas } from './inventory.ts'
 import { discard } from './peer-io.ts'
 
 /** The items that have the same intact holders. */
-type Group = DataAmount & { readonly holders: readonly string[] }
+type Group = DataAmount & {
+  readonly holders: readonly string[]
+  readonly examples: Replication['unavailable_examples']
+}
 
 const path = '/ping'
+const mostExamples = 10
 
 /** Reports how much of the stored data lacks replicas. */
 export class ReplicationStatus {
@@ -56,8 +60,9 @@ export class ReplicationStatus {
     for await (const item of inventory({ cluster, tracking: this.#tracking })) {
       if (!needsReplicas(item)) continue
       const holders = intactHolders(cluster.state(), item).sort()
-      const { items = 0, bytes = 0 } = groups.get(String(holders)) ?? {}
-      groups.set(String(holders), { holders, items: items + 1, bytes: bytes + item.bytes })
+      const { items = 0, bytes = 0, examples = [] } = groups.get(String(holders)) ?? {}
+      if (examples.length < mostExamples) examples.push({ category: item.category, id: item.id })
+      groups.set(String(holders), { holders, examples, items: items + 1, bytes: bytes + item.bytes })
       count++
     }
     const reuseUntil = count < 10_000 ? 0 : began + 20 * (performance.now() - began)
@@ -85,6 +90,9 @@ export class ReplicationStatus {
       total: sum(() => true),
       under_replicated,
       unavailable,
+      unavailable_examples: groups
+        .flatMap(({ holders, examples }) => (holders.some((node) => up.has(node)) ? [] : examples))
+        .slice(0, mostExamples),
       nodes: [...state.nodes.keys()].map((id) => ({
         id,
         reachable: up.has(id),

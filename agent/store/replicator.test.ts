@@ -174,6 +174,8 @@ test('ignores a change that is based on outdated holders', async () => {
 
 test('refuses to remove a node while the other holder does not respond', async () => {
   await upload('x', b, c)
+  const ready = { liveness: 'ready', silent_ms: 0, usage: null } as const
+  vi.spyOn(world.cluster.peers, 'liveness').mockReturnValue(new Map([a, b, c].map((node) => [node, ready])))
   world.agents[2]!.peers.unreachable = true
   await expect(createNodes(world.deps()).remove(admin, b, { force: false })).rejects.toThrow(
     'No other reachable node has 1 item (1 B) stored on host-2.',
@@ -186,7 +188,10 @@ test('does not count a corrupt log or manifest until the scrub has repaired it',
   for (const file of [logFile, fileOf(a, manifest)]) await writeFile(file, '{"l":"c"}\n')
   await lose(b)
   await scrubber.scrub()
-  expect((await status.read()).unavailable.items).toBe(2)
+  expect(await status.read()).toMatchObject({
+    unavailable: { items: 2 },
+    unavailable_examples: [{ category: 'logs', id: key.task }, { category: 'outputs' }],
+  })
   await restart(b)
   expect((await items()).map((item) => replicaCount(world.log.state, item))).toEqual([1, 1])
   await scrubber.retryDamaged()

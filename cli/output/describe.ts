@@ -325,7 +325,10 @@ export function clusterDetails(terminal: Terminal, c: Cluster, replication: Repl
     c.members,
   )
   const warnings = c.warnings.map((w) => `${terminal.paint('yellow', 'warning:')} ${plain(w)}\n`).join('')
-  return `${head}\n${members}${warnings}`
+  const lost = replication?.unavailable_examples.map(
+    ({ category, id }) => `unavailable: ${plain(id)} (${category})\n`,
+  )
+  return `${head}\n${members}${warnings}${lost?.join('') ?? ''}`
 }
 
 /** Formats an event as one line. The reason is appended unless the message already contains it. */

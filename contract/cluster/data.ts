@@ -32,6 +32,11 @@ export const Replication = z
     total: DataAmount.describe('An item is a log, an upload, an image, the outputs of a task, and so on.'),
     under_replicated: DataAmount.describe('Readable data with too few intact replicas on reachable nodes.'),
     unavailable: DataAmount.describe('Data without an intact replica on a reachable node.'),
+    unavailable_examples: z
+      .array(z.object({ category: DataCategory, id: z.string() }))
+      .describe(
+        'For admins: up to 10 tasks, runs, models, volumes, images or uploads with unavailable data.',
+      ),
     nodes: z.array(
       z.object({
         id: z.string(),

@@ -78,28 +78,30 @@ const handlers: Record<string, Handler> = {
   'GET cluster': ({ query, parts }) =>
     parts[1] === 'ca'
       ? authority
-      : strong(query) && {
-          id: 'c-7f3a91d2',
-          name: 'vision-lab',
-          created_at: now(),
-          leader: world.quorum ? 'node-1' : null,
-          term: 4,
-          commit_index: world.version,
-          applied_index: world.version,
-          voters: 3,
-          may_fail: 1,
-          warnings: [],
-          copy_age: world.quorum ? 0 : 12,
-          members: [...nodes.values()].map((node) => ({
-            member: node.member,
-            node: node.id,
-            name: node.name,
-            address: node.address,
-            role: 'voter',
-            leader: world.quorum && node.id === 'node-1',
-            reachable: node.liveness === 'ready',
-          })),
-        },
+      : parts[1] === 'replication'
+        ? replicated
+        : strong(query) && {
+            id: 'c-7f3a91d2',
+            name: 'vision-lab',
+            created_at: now(),
+            leader: world.quorum ? 'node-1' : null,
+            term: 4,
+            commit_index: world.version,
+            applied_index: world.version,
+            voters: 3,
+            may_fail: 1,
+            warnings: [],
+            copy_age: world.quorum ? 0 : 12,
+            members: [...nodes.values()].map((node) => ({
+              member: node.member,
+              node: node.id,
+              name: node.name,
+              address: node.address,
+              role: 'voter',
+              leader: world.quorum && node.id === 'node-1',
+              reachable: node.liveness === 'ready',
+            })),
+          },
   'GET nodes': ({ query }) => strong(query) && page([...nodes.values()]),
   'GET events': () => page(events.toReversed()),
   'GET experiments': ({ query, parts }) =>

@@ -82,7 +82,9 @@ export function createClusterService(deps: ServiceDeps): ClusterService {
     async replication(actor, { consistency }) {
       authorize(actor, 'cluster:read')
       await awaitConsistency(cluster, consistency)
-      return deps.replication.read({ exact: consistency === 'strong' && permits(actor, 'node:admin') })
+      const isAdmin = permits(actor, 'node:admin')
+      const status = await deps.replication.read({ exact: isAdmin && consistency === 'strong' })
+      return isAdmin ? status : { ...status, unavailable_examples: [] }
     },
     async createJoinToken(actor) {
       authorize(actor, 'cluster:admin')

@@ -6,15 +6,23 @@
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/overview.ts'
   import Card from '../../ui/Card.svelte'
+  import { poll, Reading } from '../../ui/read.svelte.ts'
   import { clusterProblems } from './problems.ts'
 
-  const { cluster, login } = getConsole()
+  const { api, cluster, login } = getConsole()
+  const replication = new Reading(() => api.call('cluster.replication', { query: { consistency: 'local' } }))
+  $effect(() => poll(replication, 5000))
   const icons = { bad: CircleX, warn: TriangleAlert, info: Info }
   const found = $derived(
-    clusterProblems(cluster.nodes, cluster.info, {
-      isAdmin: login.isAdmin,
-      demo: login.version?.demo ?? false,
-    }),
+    clusterProblems(
+      cluster.nodes,
+      cluster.info,
+      {
+        isAdmin: login.isAdmin,
+        demo: login.version?.demo ?? false,
+      },
+      replication.value,
+    ),
   )
 </script>
 

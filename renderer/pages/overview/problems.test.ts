@@ -202,3 +202,10 @@ test('a node tells of its own reservations, until they are over', () => {
   expect(told(course.starts_at)).toEqual([expect.stringContaining('Reservation course: 1 GPU for ana')])
   expect(told(course.ends_at)).toEqual([])
 })
+
+test('lists unavailable and under-replicated data', () => {
+  const data = { unavailable: { items: 1, bytes: 5 }, under_replicated: { items: 187, bytes: 1024 } }
+  const [first, second] = clusterProblems([], undefined, {}, data)
+  expect([first?.tone, second?.tone]).toEqual(['bad', 'warn'])
+  expect(second?.text).toContain('187 items (1 KiB)')
+})
