@@ -33,6 +33,17 @@ import { authority, backup, releases, upgrade } from './double-upgrade.ts'
 import { endShell, openShell, showShell, typeInShell } from './double-shell.ts'
 import { demoSpec, images, load, pastExperiments, runOf, seriesOf } from './double-data.ts'
 
+const none = { items: 0, bytes: 0 }
+const replicated = {
+  state: 'replicated',
+  target_replicas: 2,
+  total: none,
+  under_replicated: none,
+  unavailable: none,
+  unavailable_examples: [],
+  nodes: [],
+}
+
 const dist = process.env['CONSOLE_DIST'] ?? path.join(import.meta.dirname, '../dist')
 const csp =
   "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; connect-src 'self'; img-src 'self' data: blob:; font-src 'self'; worker-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
