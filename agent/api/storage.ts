@@ -1,10 +1,16 @@
-import type { PruneResult, StorageReport, StorageUsage } from '../../contract/cluster/storage.ts'
+import type { Retention, RetentionChange, RetentionPreview } from '../../contract/cluster/retention.ts'
+import type { DiskUsage, PruneResult, StorageReport, StorageUsage } from '../../contract/cluster/storage.ts'
 import { type Actor, limits, permits, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { retentionOf } from '../state/rules/retention.ts'
 import { payersOf, storageOf, storageParts, storedBytesOf } from '../state/rules/storage.ts'
 import { usersOfUploads } from '../state/rules/upload-release.ts'
-import type { Archived, State } from '../state/state.ts'
-import { authorize, tasksOf } from './access/authorize.ts'
+import type { State } from '../state/state.ts'
+import { teamsOf } from '../state/user-ids.ts'
+import { allWorkloads } from '../store/archive.ts'
+import { diskUsage } from '../store/disk-usage.ts'
+import { planRetention } from '../store/retention.ts'
+import { authorize } from './access/authorize.ts'
 import { UserSlots } from './access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from './context.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
@@ -15,12 +21,18 @@ export interface StorageService {
   report(actor: Actor, user: string): Promise<StorageReport>
   /** Releases the uploads that none of the user's workloads and resources uses. */
   prune(actor: Actor, user: string): Promise<PruneResult>
+  disks(actor: Actor): Promise<DiskUsage>
+  retention(actor: Actor, consistency: Consistency): Promise<Retention>
+  setRetention(actor: Actor, change: RetentionChange): Promise<Retention>
+  previewRetention(actor: Actor, change: RetentionChange): Promise<RetentionPreview>
 }
 
 const mostLargest = 20
+const mostPreviewed = 1000
 const uploadsPerCommand = 2000
 
-export function createStorage({ cluster }: ServiceDeps): StorageService {
+export function createStorage(deps: ServiceDeps): StorageService {
+  const { cluster, now = Date.now } = deps
   // A report or a prune reads the whole archive.
   const scans = new UserSlots(1, 'storage requests in progress on one agent', limits.requestsPerUser)
   async function scan<T>(actor: Actor, user: string, work: () => Promise<T>): Promise<T> {
@@ -49,6 +61,38 @@ export function createStorage({ cluster }: ServiceDeps): StorageService {
       authorize(actor, 'blob:create')
       return scan(actor, user, () => prune(cluster, actor, user))
     },
+    async disks(actor) {
+      authorize(actor, 'usage:read')
+      const isAdmin = permits(actor, 'quota:admin')
+      const teams = actor.kind === 'user' ? teamsOf(cluster.state(), actor.name) : []
+      return scans.run(actor, () =>
+        diskUsage(
+          deps,
+          ({ owner, team }) => isAdmin || isSelf(actor, owner ?? '') || teams.includes(team ?? ''),
+        ),
+      )
+    },
+    async retention(actor, consistency) {
+      authorize(actor, 'policy:read')
+      await awaitConsistency(cluster, consistency)
+      return retentionOf(cluster.state())
+    },
+    async setRetention(actor, change) {
+      authorize(actor, 'policy:admin')
+      await cluster.propose({ type: 'retention.set', change }, actor)
+      return retentionOf(cluster.state())
+    },
+    async previewRetention(actor, change) {
+      authorize(actor, 'policy:admin')
+      const all = await scans.run(actor, () =>
+        planRetention(deps, retentionOf(cluster.state(), change), now()),
+      )
+      const items = all
+        .sort((a, b) => b.bytes - a.bytes)
+        .slice(0, mostPreviewed)
+        .map(({ kind, source, id, name, owner, bytes }) => ({ kind, source, id, name, owner, bytes }))
+      return { count: all.length, bytes: all.reduce((sum, { bytes }) => sum + bytes, 0), items }
+    },
   }
 }
 
@@ -59,13 +103,6 @@ const usageOf = (state: State, user: string): StorageUsage => ({
   ...storageOf(state, user),
   ...storageParts(state, user),
 })
-
-/** Yields the workloads in memory and in the archive, as of one moment. */
-async function* allWorkloads(cluster: Cluster): AsyncGenerator<Archived> {
-  const state = cluster.state()
-  yield* cluster.archive().newestFirst()
-  for (const workload of state.workloads.values()) yield { workload, tasks: tasksOf(state, workload) }
-}
 
 async function largestOf(cluster: Cluster, user: string): Promise<StorageReport['largest']> {
   const largest: StorageReport['largest'] = []

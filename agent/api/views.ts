@@ -17,6 +17,7 @@ import { withFiles } from '../state/rules/attempts.ts'
 import { deviceFaults } from '../state/rules/devices.ts'
 import { add, nothing } from '../state/rules/capacity.ts'
 import { occupantsOf } from '../state/rules/allocations.ts'
+import { expiredOf } from '../state/rules/retention.ts'
 import { workloadVersion } from '../state/rules/status.ts'
 import type { EventRow, NodeRow, State, StoredOutput, TaskRow, WorkloadRow } from '../state/state.ts'
 import { sharingOf } from '../state/visibility.ts'
@@ -92,6 +93,8 @@ export function experimentView(state: State, row: WorkloadRow): Experiment {
     owner: row.owner,
     description: row.description ?? '',
     tags: row.tags ?? {},
+    ...(row.pinned && { pinned: true }),
+    ...(expiredOf(state, row) && { expired: expiredOf(state, row) }),
     spec: row.spec,
     ...(row.parent && { parent: row.parent }),
     ...(row.flow && { progress: row.flow.progress }),

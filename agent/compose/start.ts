@@ -9,6 +9,7 @@ import { startYielder } from '../kinds/endpoint/yielder.ts'
 import { buildController } from '../kinds/environment/controller.ts'
 import { volumeController } from '../kinds/volume/controller.ts'
 import { ControllerRunner } from '../controllers/runner.ts'
+import { startRetention } from '../store/retention.ts'
 import { startMaintenance } from '../tracking/maintenance.ts'
 import { upgradeController } from '../upgrade/coordinator.ts'
 import { Archivist } from '../controllers/archivist.ts'
@@ -96,6 +97,7 @@ export async function start(
   ]
   started.add(startYielder(cluster, loads, log), (stop) => stop())
   started.add(new ControllerRunner({ cluster, controllers, log }), (it) => it.stop())
+  started.add(startRetention({ cluster, tracking }, log), (stop) => stop())
   started.add(new Archivist({ cluster, log }), (it) => it.stop())
   started.add(startMaintenance(cluster, tracking, log), (stop) => stop())
   const sinceRenewed = (node: string) => renewals.sinceRenewed(node)

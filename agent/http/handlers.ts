@@ -161,6 +161,9 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     'environmentDefaults.set_cluster': ({ actor, body }) =>
       services.environmentDefaults.set(actor, 'cluster', body.environment),
 
+    'retention.get': ({ actor, query }) => services.storage.retention(actor, query.consistency),
+    'retention.set': ({ actor, body }) => services.storage.setRetention(actor, body),
+    'retention.preview': ({ actor, body }) => services.storage.previewRetention(actor, body),
     'policy.set': ({ actor, body }) => services.policy.set(actor, body),
     'kerberos.get': ({ actor, query }) => services.kerberos.get(actor, query),
     'kerberos.set': ({ actor, body }) => services.kerberos.set(actor, body),
@@ -214,6 +217,7 @@ function queueHandlers({ queues, usage, storage }: Services): Pick<Handlers, Que
     'prices.put': ({ actor, body }) => queues.putPrices(actor, body),
     'storage.list': ({ actor, query }) => storage.list(actor, query),
     'storage.get': ({ actor, params }) => storage.report(actor, params.user),
+    'storage.disks': ({ actor }) => storage.disks(actor),
     'storage.prune': ({ actor, params }) => storage.prune(actor, params.user),
     'usage.get': ({ actor, query }) => usage.report(actor, query),
     'usage.csv': async ({ actor, query }) => {

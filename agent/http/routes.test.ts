@@ -131,6 +131,8 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'volumeStorage.set': { shared_path: null },
   'endpoints.edit': { max_replicas: 2 },
   'endpoints.rollback': { revision: 1 },
+  'retention.set': { logs: { max_age: '90d' } },
+  'retention.preview': { outputs: { max_size: '2Ti' } },
   'policy.set': { mounts: [{ path: '/data', for: ['team:vision'] }], root: ['user:bea'] },
   'kerberos.set': {
     realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc.lab.example:88'], domains: ['.lab.example'] }],

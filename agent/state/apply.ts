@@ -13,6 +13,7 @@ import * as flows from './rules/flows.ts'
 import { nextDay } from './rules/event-days.ts'
 import * as eviction from './rules/eviction.ts'
 import { awaitKernels } from './rules/kernel-use.ts'
+import { expire, setRetention, setTeamStorage } from './rules/retention.ts'
 import * as workloads from './rules/workloads.ts'
 import * as holders from './rules/holders.ts'
 import * as images from './rules/images.ts'
@@ -140,6 +141,9 @@ const rules: Rules = {
   'image.policy': images.setPolicy,
   'node.images': images.report,
   'policy.set': policy.set,
+  'retention.set': setRetention,
+  'workload.expire': expire,
+  'teams.storage': setTeamStorage,
   'node.paths': reportPaths,
   'node.datasets': (tx, { node, datasets }) =>
     tx.put('nodes', node, { ...tx.getOrThrow('nodes', node, 'node'), datasets }),

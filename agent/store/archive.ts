@@ -1,6 +1,6 @@
 import { Map as ImmutableMap } from 'immutable'
 import { archiveOrder, type ArchiveTable, type Finder, type Reading } from './archive-table.ts'
-import type { Archived, TaskRow } from '../state/state.ts'
+import type { Archived, State, TaskRow } from '../state/state.ts'
 import type { ArchiveChange } from '../state/transaction.ts'
 import { datasetsOf } from '../state/datasets.ts'
 
@@ -108,4 +108,15 @@ async function* merged(
     yield record
   }
   yield* newer.slice(next)
+}
+
+/** Yields the workloads in memory and in the archive, as of one moment. */
+export async function* allWorkloads(cluster: {
+  state(): State
+  archive(): Archive
+}): AsyncGenerator<Archived> {
+  const state = cluster.state()
+  yield* cluster.archive().newestFirst()
+  for (const workload of state.workloads.values())
+    yield { workload, tasks: workload.tasks.flatMap((id) => state.tasks.get(id) ?? []) }
 }

@@ -69,7 +69,7 @@ export function imageBlobs(state: State, self: string): { kept: Set<string>; pas
 }
 
 /**
- * Whether a local stream can be deleted: its task was deleted, or its attempt has ended and it is stored
+ * Whether a local stream can be deleted: it has expired, its task was deleted, or its attempt has ended and it is stored
  * elsewhere. `archived` is its task, if that is in the archive.
  */
 export function isUselessStream(
@@ -79,8 +79,9 @@ export function isUselessStream(
   now: number,
   archived?: TaskRow,
 ): boolean {
-  if (now - held.touched < grace.released) return false
   const row: TaskRow | undefined = state.tasks.get(held.task) ?? archived
+  if (row?.expired?.[held.kind === 'log' ? 'logs' : 'metrics']) return true
+  if (now - held.touched < grace.released) return false
   if (!row) return true
   const kept = endedOf(row).find(({ attempt }) => attempt === held.attempt)?.[held.kind]
   if (!kept) return isForgotten(row, held.attempt)

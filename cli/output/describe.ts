@@ -165,6 +165,8 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ...schedulingOf(e.spec),
     ['description', plain(e.description) || '-'],
     ['tags', plain(tagsOf(e).join(', ')) || '-'],
+    ...(e.pinned ? [['pinned', 'yes'] as const] : []),
+    ...(e.expired ? [['expired', Object.keys(e.expired).join(', ')] as const] : []),
   ])
   if (!e.tasks.length) return head
   const columns: Column<Task>[] = [

@@ -30,6 +30,7 @@ import { collect } from './pages.ts'
 import { psVerb } from './ps.ts'
 import { documentOf, findExperiment, findRank, findTask } from './resolve.ts'
 import { rerunVerb } from './rerun.ts'
+import { pinVerbs } from './retention.ts'
 import { shareVerb } from './share.ts'
 import { withDownloads } from './data-options.ts'
 import { childrenTable } from '../output/children.ts'
@@ -42,6 +43,7 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   logsVerb(experiment, tool)
   execVerb(experiment, tool)
   editVerb(experiment, tool)
+  pinVerbs(experiment, tool)
   shareVerb(experiment, tool)
   extendVerb(experiment, tool)
   rerunVerb(experiment, tool)

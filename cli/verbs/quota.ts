@@ -69,7 +69,7 @@ export function quotaVerbs(program: Command, tool: Tool): void {
     .option('--disk <size>', 'Maximum disk space in use at a time, such as 500Gi', sizeOption)
     .option(
       '--storage <size>',
-      'Maximum size of a user’s uploads, outputs, volumes and models; "none" restores the default (1Ti)',
+      'Maximum size of stored data; "none" restores the default (1Ti for a user, unlimited for a team)',
       sizeOption,
     )
     .option('--running <n>', 'Maximum number of running workloads', countOption)

@@ -1,12 +1,18 @@
 import type { Command } from 'commander'
 import type { Client } from '../../contract/api/client.ts'
-import type { StorageReport, StorageUsage } from '../../contract/cluster/storage.ts'
+import {
+  diskGroups,
+  type DiskShare,
+  type StorageReport,
+  type StorageUsage,
+} from '../../contract/cluster/storage.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { collect } from './pages.ts'
+import { retentionVerbs } from './retention.ts'
 
 /** Adds the verbs of `submarine storage` that concern the nodes' own disks. */
 export function diskUsageVerbs(storage: Command, tool: Tool): void {
@@ -37,6 +43,19 @@ export function diskUsageVerbs(storage: Command, tool: Tool): void {
       print(terminal, options.output, result, () => `Freed ${formatBytes(result.freed)}\n`)
     }),
   )
+  verb(
+    storage,
+    'disks',
+    'Show stored data by team, user, category and node\n\nOnly admins see more than their own and their teams’ data.',
+  ).action((options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      const usage = await client.call('storage.disks', {})
+      print(terminal, options.output, usage, () =>
+        diskGroups.map((by) => diskTable(by, usage[by])).join('\n'),
+      )
+    }),
+  )
+  retentionVerbs(storage, tool)
   describeArguments(storage, { user: 'User name (default: you); only admins can name another user' })
 }
 
@@ -57,6 +76,18 @@ const usageTable = (rows: readonly StorageUsage[]) =>
     ],
     rows,
   )
+
+function diskTable(group: string, rows: readonly DiskShare[]): string {
+  const quota = ({ limit }: DiskShare) => (limit === null ? '' : ` of ${formatBytes(limit)}`)
+  return table<DiskShare>(
+    [
+      { title: group.toUpperCase(), cell: (row) => plain(row.name ?? '(none)') },
+      { title: 'SIZE', cell: (row) => formatBytes(row.bytes) + quota(row) },
+      { title: 'ON DISK', cell: (row) => formatBytes(row.disk_bytes) },
+    ],
+    rows,
+  )
+}
 
 function largestTable({ largest, used }: StorageReport): string {
   const experiments = table<StorageReport['largest'][number]>(

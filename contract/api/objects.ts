@@ -1,3 +1,4 @@
+import { Expired } from '../cluster/retention.ts'
 import { Explanation } from '../workload/scheduling.ts'
 import { z } from 'zod'
 import { entryFields } from '../trees/entry.ts'
@@ -276,6 +277,7 @@ const TagKey = line(100)
 export const ExperimentPatch = z
   .strictObject({
     description: text(8000).nullable().optional(),
+    pinned: z.boolean().optional(),
     tags: z.record(TagKey, text(1000).nullable()).nullable().optional(),
   })
   .meta({ id: 'ExperimentPatch' })
@@ -297,6 +299,11 @@ export const ExperimentSummary = z
     spec: z.object(
       ExperimentSpec.pick({ type: true, tags: true, team: true, queue: true, priority: true }).shape,
     ),
+    pinned: z
+      .boolean()
+      .optional()
+      .describe('Whether it and its children are exempt from the retention rules.'),
+    expired: Expired.optional(),
     parent: z.string().optional().describe('ID of the pipeline or sweep that it belongs to.'),
     progress: Progress.optional().describe(
       'Set for a pipeline or a sweep, which has children instead of tasks.',

@@ -29,6 +29,11 @@ export const problems = {
     'Delete experiments or volumes, run `submarine storage prune`, or ask an admin to raise the quota. `submarine storage usage` shows what takes the space.',
   ],
   not_found: [404, 'Not found', 'Check the name or ID. The object may have been deleted.'],
+  data_expired: [
+    410,
+    'Data expired',
+    'Run the experiment again. To retain results in the future, use `submarine experiment pin ID`.',
+  ],
   too_slow: [408, 'Request timed out', 'Try again, or use a faster connection.'],
   conflict: [
     409,

@@ -102,7 +102,7 @@ export const routes = {
     status: 200, reply: pageOf(ExperimentSummary), problems: [],
   },
   'experiments.get': { method: 'GET', path: '/experiments/{experiment}', summary: 'Get an experiment with its tasks', access: 'experiment:read', query: z.object(consistency), status: 200, reply: Experiment, problems: ['not_found'] },
-  'experiments.edit': { method: 'PATCH', path: '/experiments/{experiment}', summary: 'Update the description and tags of an experiment (RFC 7396 merge patch)', access: 'experiment:edit', body: ExperimentPatch, status: 200, reply: Experiment, problems: ['not_found', 'conflict', 'precondition_failed', 'busy', 'outcome_unknown'] },
+  'experiments.edit': { method: 'PATCH', path: '/experiments/{experiment}', summary: 'Update the description, tags and pin of an experiment (RFC 7396 merge patch)', access: 'experiment:edit', body: ExperimentPatch, status: 200, reply: Experiment, problems: ['not_found', 'conflict', 'precondition_failed', 'busy', 'outcome_unknown'] },
   'experiments.extend': { method: 'POST', path: '/experiments/{experiment}/extend', summary: 'Extend the time limit of an experiment, up to the maximum of its queue', access: 'experiment:edit', body: Extension, status: 200, reply: Experiment, problems: ['not_found', 'conflict', 'busy', 'outcome_unknown'] },
   'experiments.stop': { method: 'POST', path: '/experiments/{experiment}/stop', summary: 'Stop an experiment (SIGTERM, then SIGKILL after the grace period)', access: 'experiment:stop', query: z.object({ force: flag.describe('Send SIGKILL at once, without the grace period.') }), status: 200, reply: Experiment, problems: ['not_found', 'conflict', 'outcome_unknown'], idempotent: true },
   'experiments.delete': { method: 'DELETE', path: '/experiments/{experiment}', summary: 'Delete a finished experiment with its logs and artifacts; its runs stay', access: 'experiment:delete', status: 204, problems: ['not_found', 'conflict', 'precondition_failed', 'outcome_unknown'] },
@@ -122,7 +122,7 @@ export const routes = {
       follow: flag,
       live: flag.describe('Also send the rows that can still change, such as progress bars and a line without an end.'),
     }),
-    status: 200, reply: LogLine, stream: 'events', problems: ['not_found', 'node_unreachable'],
+    status: 200, reply: LogLine, stream: 'events', problems: ['not_found', 'data_expired', 'node_unreachable'],
   },
   'experiments.metrics': {
     method: 'GET', path: '/experiments/{experiment}/metrics', summary: 'Get the metric series of an experiment', access: 'metric:read',

@@ -69,7 +69,7 @@ export const QuotaUse = z
         cpu: z.number(),
         memory: z.int(),
         disk: z.int(),
-        storage: z.int().describe('Stored bytes. Counted only for users.'),
+        storage: z.int().describe('Stored bytes. Counted for users, and for teams with a storage quota.'),
         running: z.int(),
         gpu_hours_month: z.number(),
         money_month: z.number(),

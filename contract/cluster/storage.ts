@@ -39,3 +39,20 @@ export const PruneResult = z
   .object({ freed: z.int().describe('Bytes that no longer count against the quota.') })
   .meta({ id: 'PruneResult' })
 export type PruneResult = z.infer<typeof PruneResult>
+
+export const diskGroups = ['team', 'user', 'category', 'node'] as const
+export type DiskGroup = (typeof diskGroups)[number]
+
+const DiskShare = z
+  .object({
+    name: z.string().nullable().describe('Null for data without a team or an owner.'),
+    bytes: z.int().describe('Replicas count once.'),
+    disk_bytes: z.int().describe('All replicas on the nodes.'),
+    limit: z.int().nullable().describe('The storage quota of a team.'),
+  })
+  .meta({ id: 'DiskShare' })
+export type DiskShare = z.infer<typeof DiskShare>
+
+/** The same stored data grouped in four ways, the largest group first. */
+export const DiskUsage = z.record(z.enum(diskGroups), z.array(DiskShare)).meta({ id: 'DiskUsage' })
+export type DiskUsage = z.infer<typeof DiskUsage>

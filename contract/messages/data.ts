@@ -7,6 +7,18 @@ export const data = templates({
     ({ who }: Args<'who'>) => `${who} changed where logs and outputs are stored`,
     ({ who }) => `${who} 更改了日志和输出的存储位置`,
   ],
+  'cluster.retention_set': [
+    ({ who }: Args<'who'>) => `${who} changed the retention rules`,
+    ({ who }) => `${who} 更改了保留规则`,
+  ],
+  'workload.pinned': [
+    ({ who, name }: Args<'who' | 'name'>) => `${who} pinned ${name}`,
+    ({ who, name }) => `${who} 固定了 ${name}`,
+  ],
+  'workload.unpinned': [
+    ({ who, name }: Args<'who' | 'name'>) => `${who} unpinned ${name}`,
+    ({ who, name }) => `${who} 取消固定了 ${name}`,
+  ],
   'start.fetching_data': [
     ({ name, done }: Args<'name' | 'done'>) => `Copying ${name} to the node (${done} so far).`,
     ({ name, done }) => `正在将 ${name} 复制到节点（已完成 ${done}）。`,

@@ -110,10 +110,7 @@ const texts = templates({
     ({ most }: Most) => `expected at most the limit of ${most}`,
     ({ most }) => `应不超过上限 ${most}`,
   ],
-  storageSubject: [
-    'storage quotas are supported only for users (user:NAME or user:*)',
-    '存储配额仅适用于用户（user:NAME 或 user:*）',
-  ],
+  storageSubject: ['storage quotas are supported only for users and teams', '存储配额仅适用于用户和团队'],
   rateSubject: [
     'rate limits are supported only for users (user:NAME or user:*)',
     '速率限制仅适用于用户（user:NAME 或 user:*）',

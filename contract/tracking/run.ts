@@ -179,3 +179,8 @@ export const RunFile = z
   .object({ path: z.string(), type: z.enum(['file', 'directory']), bytes: z.int() })
   .meta({ id: 'RunFile' })
 export type RunFile = z.output<typeof RunFile>
+
+/** A run with this tag is exempt from the retention rules. */
+export const pinnedTag = 'submarine.pinned'
+/** The day on which a retention rule deleted the metric history of a run. */
+export const expiredTag = 'submarine.metric_history_expired'

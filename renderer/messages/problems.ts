@@ -31,6 +31,7 @@ const chinese: Readonly<Record<ProblemCode, readonly [title: string, hint: strin
     '已超出存储配额',
     '请在“队列”页面的“存储”标签页查看可删除的内容，或请管理员提高配额。',
   ],
+  data_expired: ['数据已过期', '请重新运行实验。今后如需保留结果，请固定实验。'],
   limit_exceeded: ['已达到每用户上限', '请等待先前的工作完成，或删除不再需要的内容。'],
   rate_limited: ['请求过于频繁', '请稍候再试。'],
   provider_failed: ['身份提供方出错', '集群管理员可在“安全”页面测试它，找出原因。'],

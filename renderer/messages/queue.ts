@@ -111,7 +111,7 @@ export const t = texts({
     'user:名称、team:名称 或 cluster。user:* 和 team:* 用于设置每个用户或团队的默认值。',
   ],
   expectedNumber: ['Enter a number, or leave empty.', '请输入数字，或留空。'],
-  storageHint: ['For users only. Empty: the default quota.', '仅适用于用户。留空则使用默认配额。'],
+  storageHint: ['For users and teams. Empty: the default quota.', '适用于用户和团队。留空则使用默认配额。'],
   noLimitHint: ['Leave empty for no limit.', '留空表示不限。'],
   guaranteedGpus: ['Guaranteed GPUs', '保障的 GPU 数'],
   guaranteedHint: ['Other users can borrow these GPUs while they are idle.', '空闲时可借给他人使用。'],

@@ -106,8 +106,8 @@ describe('the storage quota', () => {
     expect(limit()).toBe(2 ** 30)
   })
 
-  it.each(['team:*', 'cluster'])('cannot be set for %s', async (subject) => {
-    const { stderr } = await cli('admin', 'quota', 'set', subject, '--storage', '1Gi')
+  it('cannot be set for the cluster', async () => {
+    const { stderr } = await cli('admin', 'quota', 'set', 'cluster', '--storage', '1Gi')
     expect(stderr).toContain('storage quotas are supported only for users')
   })
 

@@ -18,7 +18,7 @@ import { free, thePrices } from '../../state/rules/prices.ts'
 import { monthUseOf } from '../../state/rules/budget.ts'
 import { usageOf } from '../../state/rules/allocations.ts'
 import { quotaOf } from '../../state/rules/fair-share.ts'
-import { storageOf } from '../../state/rules/storage.ts'
+import { storageOf, teamStorageOf } from '../../state/rules/storage.ts'
 import type { QueueRow, QuotaRow, State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { authorize } from '../access/authorize.ts'
@@ -237,7 +237,10 @@ function quotaView(state: State, subject: string, row: QuotaRow, now: number): Q
   const { gpu: held, cpu, memory, disk, running } = usageOf(state, subject)
   const gpu = hundredths(held)
   const { gpu_hours, money } = monthUseOf(state, subject, now)
-  const storage = subject.startsWith('user:') ? storageOf(state, subject.slice('user:'.length)).used : 0
+  const storage = (subject.startsWith('user:') ? storageOf : teamStorageOf)(
+    state,
+    subject.split(':')[1] ?? '',
+  ).used
   const use = {
     gpu,
     cpu: cpu / 1000,

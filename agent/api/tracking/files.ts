@@ -4,7 +4,8 @@ import { type Actor, limits, ProblemError, type TreeEntry } from '../../../contr
 import type { RunFile } from '../../../contract/tracking/run.ts'
 import { comparePaths, encodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import type { VersionContent } from '../../kinds/model/register.ts'
-import { checkStorage } from '../../state/rules/storage.ts'
+import { projectByNumber } from '../../state/projects.ts'
+import { checkStorage, checkTeamStorage } from '../../state/rules/storage.ts'
 import { trackingOf } from '../../state/rules/tracking.ts'
 import type { StoredFile } from '../../state/state.ts'
 import { waitForSpace } from '../../store/space.ts'
@@ -77,9 +78,12 @@ export class RunFiles {
 
   /** Resolves when the file is on two nodes. It counts against the storage quota of the run's owner. */
   async upload(actor: Actor, ref: string, path: string, body: Readable): Promise<void> {
-    const { blobs, space, maxUpload = 64 * 1024 ** 3 } = this.#deps
+    const { cluster, blobs, space, maxUpload = 64 * 1024 ** 3 } = this.#deps
     const caller = this.#runs.writer(actor)
-    const { id, owner } = await this.#runs.find(caller, ref, 'write')
+    const { id, owner, project } = await this.#runs.find(caller, ref, 'write')
+    // A running job must not lose its results because of other users' data.
+    if (actor.kind === 'user')
+      checkTeamStorage(cluster.state(), projectByNumber(cluster.state(), project)?.team)
     const incoming = { owner, bytes: 0 }
     const store = async () => {
       this.#incoming.add(incoming)

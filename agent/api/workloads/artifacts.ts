@@ -12,6 +12,7 @@ import {
 } from '../../../contract/index.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
+import { checkNotExpired } from '../../state/rules/retention.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { experimentFor, mayRunCodeOf, taskOf, tasksOf } from '../access/authorize.ts'
@@ -60,6 +61,7 @@ export function createArtifacts(deps: ServiceDeps): ArtifactService {
   const { cluster, blobs } = deps
   const select = async (actor: Actor, ref: string, task: string | undefined, sync = false) => {
     const row = await experimentFor(cluster, actor, 'artifact:read', ref)
+    checkNotExpired(cluster.state(), row, 'outputs')
     const tasks = () =>
       task === undefined ? tasksOf(cluster.state(), row) : [taskOf(cluster.state(), row, task)]
     const running = sync ? tasks().filter(({ state }) => state === 'Running') : []

@@ -1,5 +1,6 @@
 import { type Actor, type ExperimentSpec, isFinal, ProblemError } from '../../../contract/index.ts'
 import type { Input } from '../../../contract/workload/inputs.ts'
+import { expiredOf } from '../../state/rules/retention.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
 import { locateInput } from '../../store/trees/inputs.ts'
 import { experimentsNamed, findExperiment, tasksOf } from '../access/authorize.ts'
@@ -51,6 +52,8 @@ export async function findOutput(
   // The outputs of a sweep are those of its best trial, and a pipeline's are those of its last step.
   const result = newest.flow?.progress.result
   if (result) return findOutput(deps, actor, { ...input, experiment: result }, refuse)
+  if (expiredOf(state, newest)?.outputs)
+    throw refuse(`the outputs of experiment ${newest.name} (${newest.id}) have expired`)
   const found = await sourceOf(deps, actor, newest, state, input)
   if (found) return found
   const what = input.path === undefined ? 'has no saved outputs' : `has no saved output ${input.path}`

@@ -2,6 +2,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { z } from 'zod'
 import { parseSince } from '../../../contract/grammar/since.ts'
 import { type Actor, limits, type LogLine, permits, ProblemError } from '../../../contract/index.ts'
+import { checkNotExpired } from '../../state/rules/retention.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { workloadTarget, experimentFor, taskOf, tasksOf } from '../access/authorize.ts'
 import { asOfNow } from '../access/actors.ts'
@@ -45,6 +46,7 @@ export function createLogs({ cluster, streams }: ServiceDeps): LogService {
     async open(actor, ref, query, signal) {
       const row = await experimentFor(cluster, actor, 'log:read', ref)
       const state = cluster.state()
+      checkNotExpired(state, row, 'logs')
       const tasks = query.task === undefined ? tasksOf(state, row) : [taskOf(state, row, query.task)]
       const starts = startsOf(tasks, query)
       // Each open log has a read buffer. The request's signal aborts when its response closes.

@@ -52,7 +52,7 @@ export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQ
 
   function measured(actor: Actor, row: WorkloadRow, query: SeriesQuery): Promise<MetricSeries[]> {
     const state = cluster.state()
-    const begun = tasksOf(state, row).filter(({ attempt }) => attempt > 0)
+    const begun = tasksOf(state, row).filter(({ attempt, expired }) => attempt > 0 && !expired?.metrics)
     const streams = begun.map(({ id: task, attempt, ...stored }) => ({
       stream: { task, attempt, kind: 'metrics' } as const,
       nodes: nodesToAsk(state, stored, stored.metrics?.holders ?? []),

@@ -1,3 +1,4 @@
+import type { RetentionChange, RetentionKind } from '../../../contract/cluster/retention.ts'
 import type { ContainerPolicy } from '../../../contract/index.ts'
 import type { PathStatus } from '../rows/cluster.ts'
 
@@ -8,3 +9,7 @@ export type PolicyCommand =
   | { type: 'node.paths'; node: string; changes: Readonly<Record<string, PathStatus | null>> }
   /** Replaces the list of datasets in a node's cache. */
   | { type: 'node.datasets'; node: string; datasets: readonly string[] }
+  | { type: 'retention.set'; change: RetentionChange }
+  /** `lineage` has the IDs of the workload's ancestors, which may be archived. */
+  | { type: 'workload.expire'; id: string; kind: RetentionKind; lineage: readonly string[] }
+  | { type: 'teams.storage'; usage: readonly (readonly [team: string, bytes: number])[] }

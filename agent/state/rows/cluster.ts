@@ -1,3 +1,4 @@
+import type { Retention } from '../../../contract/cluster/retention.ts'
 import type { Event, Inventory, StoredReason, Resources } from '../../../contract/index.ts'
 import type { EnvironmentSettings } from '../../../contract/kinds/environment.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
@@ -29,6 +30,9 @@ export interface ClusterRow extends Versioned {
   readonly environment_settings?: EnvironmentSettings
   /** The owner of each origin, as `USER/` or `USER/SHARED-SESSION`. Entries are never removed or reordered. */
   readonly session_origins?: readonly string[]
+  readonly retention?: Retention
+  /** As last measured by the leader. Empty unless a team has a storage quota. */
+  readonly team_storage?: readonly (readonly [team: string, bytes: number])[]
   /** The directory, shared by all nodes, in which new volumes are stored. */
   readonly volume_path?: string | null
   /** The directories of deleted volumes that are still on shared storage. */

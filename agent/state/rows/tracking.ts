@@ -53,6 +53,8 @@ export type TrackingWrite = (
   | { type: 'copied'; sha256: string; holders: readonly string[] }
   | { type: 'task_ended'; task: string; status: string; reason: StoredReason | null; time: number }
   | { type: 'purge'; id: string }
+  /** Deletes the metric history of a run, unless the run is pinned or running. */
+  | { type: 'expire'; id: string }
   /** Replaces a write of an attempt that is no longer running. */
   | { type: 'stale' }
 ) & { sender?: { readonly task: string; readonly attempt: number } | undefined }

@@ -1,3 +1,4 @@
+import type { Expired } from '../../../contract/cluster/retention.ts'
 import type {
   WorkloadKind,
   WorkloadSpec,
@@ -33,6 +34,8 @@ export interface WorkloadRow extends Versioned {
   readonly tags?: Readonly<Record<string, string>>
   readonly state: RunState
   readonly reason: StoredReason | null
+  /** Exempts it and its descendants from the retention rules. */
+  readonly pinned?: boolean
   readonly stop_requested: boolean
   /** Its tasks are killed without a grace period. */
   readonly kill_requested?: boolean
@@ -132,6 +135,7 @@ export interface TaskRow extends Versioned {
   readonly artifacts: StoredOutput | null
   readonly log: StoredOutput | null
   readonly metrics: StoredOutput | null
+  readonly expired?: Expired
   /** The last values of up to 12 metrics, as of the end of its latest attempt. */
   readonly results?: Readonly<Record<string, number>>
   /** Which GPUs it takes, beside how many. */

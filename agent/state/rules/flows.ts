@@ -6,6 +6,7 @@ import { workloadRefs } from '../references.ts'
 import type { ChildOf, Ending, WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkActive } from './limits.ts'
+import { checkNotExpired } from './retention.ts'
 import { stateEvent, workloadEvent } from './status.ts'
 import { checkVersion } from './versions.ts'
 
@@ -79,7 +80,8 @@ export function retry(tx: Transaction, { id, flow, code }: Of<'workload.retry'>)
     throw new ProblemError('conflict', `${row.name} has been retried too often.`, {
       hint: 'Use `submarine experiment rerun`.',
     })
-  wholeFamily(tx.state, row)
+  for (const one of wholeFamily(tx.state, row))
+    if (one.state === 'Succeeded') checkNotExpired(tx.state, one, 'outputs')
   checkActive(tx.state, row.owner, { workloads: 1, tasks: 0, bytes: jsonBytes(flow) })
   for (const one of childrenOf(tx.state, id))
     if (childState(one) !== 'Succeeded')

@@ -20,7 +20,7 @@ import { withFiles } from './attempts.ts'
 import { replayOf } from './idempotency.ts'
 import { put, remove } from './resources.ts'
 import { recheckAccess } from './sharing.ts'
-import { checkAddedStorage } from './storage.ts'
+import { checkAddedStorage, checkTeamStorage } from './storage.ts'
 
 type Of<T extends ModelCommand['type']> = Extract<ModelCommand, { type: T }>
 
@@ -97,6 +97,7 @@ function addVersion(
   const before = tx.state
   save(tx, row, { versions: [...versions, added], last_version: version })
   checkAddedStorage(before, tx.state, row.owner)
+  checkTeamStorage(before, row.team)
   tx.event('model.version_added', subjectOf(row), message('model.version_added', about(tx, row, version)))
 }
 

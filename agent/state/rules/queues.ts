@@ -85,7 +85,7 @@ export function putQuota(tx: Transaction, { subject, change, if_version }: Of<'q
       guaranteed_gpu > 0 ? '/guaranteed_gpu' : '/weight',
       'not allowed for the quota of the cluster',
     )
-  if (limits.storage !== null && !subject.startsWith('user:'))
+  if (limits.storage !== null && subject === 'cluster')
     throw refusal('/limits/storage', invalid('storageSubject'))
   for (const rate of ['requests_per_minute', 'tokens_per_minute'] as const)
     if (limits[rate] !== null && !subject.startsWith('user:'))

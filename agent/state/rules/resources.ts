@@ -10,6 +10,7 @@ import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
 import { replayOf } from './idempotency.ts'
 import { checkSharing, recheckAccess } from './sharing.ts'
+import { checkTeamStorage } from './storage.ts'
 import { checkVersion } from './versions.ts'
 
 type Of<T extends ResourceCommand['type']> = Extract<ResourceCommand, { type: T }>
@@ -46,6 +47,8 @@ function putSpec(tx: Transaction, command: Of<'resource.put'>): void {
   if (before) tableOf(kind).checkSpec?.(tx, before, spec)
   const refs = tableOf(kind).refs(spec)
   for (const ref of refs) checkExists(tx, ref)
+  if (kind === 'dataset' && refs.some((ref) => ref.startsWith('blob:') && !before?.refs.includes(ref)))
+    checkTeamStorage(tx.state, (before ?? command).team)
   const earlier = before && kinds[kind].versioned ? [versionOf(before), ...before.past] : []
   const past = tableOf(kind).retain?.(earlier) ?? earlier.slice(0, versionsRetained - 1)
   tx.put('resources', resourceKey(command), {

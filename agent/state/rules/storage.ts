@@ -75,7 +75,34 @@ export function storedBytesOf(task: TaskRow): number {
 
 /** Like `checkStorage`, but allows an interactive workload with a volume, in which the user can delete files. */
 export function checkSubmission(state: State, user: string, spec: WorkloadSpec): void {
-  if (!spec.interactive || !volumeUses(spec).length) checkStorage(state, user)
+  if (spec.interactive && volumeUses(spec).length) return
+  checkStorage(state, user)
+  checkTeamStorage(state, spec.team)
+}
+
+/** Returns a team's stored bytes as last measured, and its storage quota in bytes if it has one. */
+export function teamStorageOf(
+  { cluster, quotas }: State,
+  team: string,
+): { used: number; limit: number | null } {
+  return {
+    used: cluster.first()?.team_storage?.find(([name]) => name === team)?.[1] ?? 0,
+    limit: quotas.get(`team:${team}`)?.limits.storage ?? quotas.get('team:*')?.limits.storage ?? null,
+  }
+}
+
+/** Throws ProblemError `storage_quota_exceeded` if the team is at its quota. */
+export function checkTeamStorage(state: State, team: string | null | undefined): void {
+  if (!team) return
+  const { used, limit } = teamStorageOf(state, team)
+  if (limit === null || used < limit) return
+  throw new ProblemError(
+    'storage_quota_exceeded',
+    `Team ${team} uses ${formatBytes(used)} of its ${formatBytes(limit)} storage quota.`,
+    {
+      hint: 'Delete experiments, models or datasets of the team, or ask an admin to raise the quota. `submarine storage disks` shows what takes the space.',
+    },
+  )
 }
 
 function uploadsByUser({ blobs }: State): Totals {

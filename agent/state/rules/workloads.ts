@@ -122,8 +122,18 @@ function addTask(tx: Transaction, workload: string, task: ReturnType<typeof task
 export function edit(tx: Transaction, { id, patch, if_version }: Of<'workload.edit'>): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
   checkVersion(id, workloadVersion(workload, tasksOf(tx, workload)), if_version)
+  const { pinned = !!workload.pinned } = patch
+  if (pinned !== !!workload.pinned) {
+    tx.put('workloads', id, { ...workload, pinned })
+    const text = message(pinned ? 'workload.pinned' : 'workload.unpinned', {
+      who: tx.who,
+      name: workload.name,
+    })
+    workloadEvent(tx, workload, 'edited', text)
+  }
   const { description = '', tags = {} } = workload
   const next = {
+    pinned,
     description: patch.description === undefined ? description : (patch.description ?? ''),
     tags: mergedTags(tags, patch.tags),
   }

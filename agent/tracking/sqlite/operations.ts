@@ -2,6 +2,7 @@ import { ProblemError } from '../../../contract/api/problem.ts'
 import type { Point } from '../points.ts'
 import type { Connection } from './connection.ts'
 import { blobsAfter, childrenOf, fileOf, filesIn } from './files.ts'
+import { expirableHistories, sizesByProject } from './retention.ts'
 import { headerOf, runOf } from './runs.ts'
 import { search } from './search.ts'
 import { pageOfPoints, sample, seriesOf, type SeriesRow, type Window } from './series.ts'
@@ -114,6 +115,8 @@ const operations = {
       )
       .map(({ owner, total }) => [owner, total] as const),
 
+  sizesByProject,
+  expirableHistories,
   hasRuns: (db: Connection, workload: string, task: string) =>
     !!db.get('SELECT 1 FROM runs WHERE workload = ? AND task = ? LIMIT 1', workload, task),
   awaitedTasks: (db: Connection) => db.column<string>('SELECT DISTINCT task FROM runs WHERE awaits_task'),

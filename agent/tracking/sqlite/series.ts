@@ -168,3 +168,12 @@ export function sample(db: Connection, series: SeriesRow, window: Window): Point
   if (all.length <= max_points || !first || !last) return all.sort(order)
   return [...new Set([first, ...buckets.flatMap((bucket) => bucket.points()), last])].sort(order)
 }
+
+/** Deletes all points of a run except the last of each series. The minimum and maximum stay in the summary. */
+export function dropHistory(db: Connection, run: number): void {
+  for (const { n, step, last, time } of db.all<SeriesRow>('SELECT * FROM series WHERE run = ?', run)) {
+    db.run('DELETE FROM chunks WHERE series = ?', n)
+    addChunk(db, n, [[step, last ?? NaN, time]])
+  }
+  db.run('UPDATE series SET count = 1 WHERE run = ?', run)
+}

@@ -2,13 +2,15 @@
 import { hash } from 'node:crypto'
 import { limits } from '../../../contract/api/limits.ts'
 import { type ProblemBody, ProblemError } from '../../../contract/api/problem.ts'
+import { expiredTag } from '../../../contract/tracking/run.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
 import type { Field, TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
 import { decodePoints, pointBytes } from '../points.ts'
 import type { Connection } from './connection.ts'
 import { fileOf, filesIn } from './files.ts'
+import { expirableHistories } from './retention.ts'
 import { headerOf, type RunHeader } from './runs.ts'
-import { appendPoints } from './series.ts'
+import { appendPoints, dropHistory } from './series.ts'
 
 type Of<T extends TrackingWrite['type']> = Extract<TrackingWrite, { type: T }>
 type Sizes = Partial<Pick<RunHeader, 'field_bytes' | 'data_bytes' | 'file_bytes' | 'files'>>
@@ -131,6 +133,15 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
       id,
     )
     for (const run of purged) addUsage(db, run.owner, -run.field_bytes - run.data_bytes, -run.file_bytes)
+  },
+
+  expire(db, { id }, time) {
+    const run = existing(db, id)
+    const [history] = expirableHistories(db, run.n - 1, run.n)
+    if (!history) return
+    dropHistory(db, run.n)
+    const field_bytes = setFields(db, run, [['tag', expiredTag, new Date(time).toISOString().slice(0, 10)]])
+    charge(db, run, { field_bytes, data_bytes: -history.bytes })
   },
 
   stale() {

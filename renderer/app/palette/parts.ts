@@ -43,6 +43,7 @@ const parts: readonly Part[] = [
   { page: 'queue', tab: 'usage', title: queue.usageTab },
   { page: 'queue', tab: 'usage', title: queue.prices, action: 'prices', needs: 'prices.put' },
   { page: 'queue', tab: 'storage', title: storage.storage },
+  { page: 'queue', tab: 'disks', title: storage.disks },
   { page: 'images', title: images.importImage, action: 'import', needs: 'images.import' },
   { page: 'images', title: images.pullImage, action: 'pull', needs: 'images.pull' },
   { page: 'images', tab: 'registries', title: images.registries },

@@ -2,6 +2,7 @@
   import CircleStop from '@lucide/svelte/icons/circle-stop'
   import ClockPlus from '@lucide/svelte/icons/clock-plus'
   import CopyPlus from '@lucide/svelte/icons/copy-plus'
+  import Pin from '@lucide/svelte/icons/pin'
   import RotateCw from '@lucide/svelte/icons/rotate-cw'
   import Trash2 from '@lucide/svelte/icons/trash-2'
   import type { Experiment } from '../../../contract/api/objects.ts'
@@ -11,6 +12,7 @@
   import { href } from '../../app/routes.ts'
   import SaveAsTemplate from '../../kinds/template/SaveAsTemplate.svelte'
   import { t } from '../../messages/experiments.ts'
+  import { t as storage } from '../../messages/storage.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Confirm from '../../ui/Confirm.svelte'
@@ -39,6 +41,12 @@
     await runAgain(shell, experiment)
     again = false
   }
+
+  function pin(pinned: boolean) {
+    const request = { params: { experiment: experiment.id }, body: { pinned } }
+    const edit = async () => shell.cluster.show(await shell.api.call('experiments.edit', request))
+    void shell.notices.outcome(edit, pinned ? storage.pinned : storage.unpinned, storage.notPinned)
+  }
 </script>
 
 {#if canStop(shell.login, experiment)}
@@ -59,6 +67,11 @@
 {#if isJob && experiment.tasks.length && experiment.started_at}<TensorBoardButton
     experiments={[experiment.id]}
   />{/if}
+{#if isJob && shell.login.may('experiments.edit', asked(experiment))}
+  <Button icon={Pin} onclick={() => pin(!experiment.pinned)}>
+    {experiment.pinned ? storage.unpin : storage.pin}
+  </Button>
+{/if}
 {#if isJob}<ShareExperiment {experiment} />{/if}
 {#if canDelete(shell.login, experiment)}
   <Button kind="danger" icon={Trash2} onclick={() => (asking = 'delete')}>{words.delete}</Button>

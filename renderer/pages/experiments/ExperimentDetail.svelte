@@ -1,7 +1,9 @@
 <script lang="ts">
+  import type { RetentionKind } from '../../../contract/cluster/retention.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
+  import { dataNames, t as storage } from '../../messages/storage.ts'
   import { t as terminal } from '../../messages/terminal.ts'
   import { FullExperiments } from '../../state/full-experiments.svelte.ts'
   import Button from '../../ui/Button.svelte'
@@ -57,6 +59,8 @@
     terminal: TerminalTab,
     spec: SpecTab,
   }
+  const shownData: Partial<Record<string, RetentionKind>> = { log: 'logs', artifacts: 'outputs' }
+  const data = $derived(shownData[current])
   const Panel = $derived(current === 'overview' && experiment?.progress ? FlowOverview : panels[current])
 </script>
 
@@ -83,7 +87,11 @@
     select={(key) => router.turnTo({ tab: key === 'overview' ? undefined : key })}
   />
   <div id="experiment-panel" role="tabpanel" aria-label={tabs.find(({ key }) => key === current)?.title}>
-    <Panel {experiment} />
+    {#if data && experiment.expired?.[data]}
+      <EmptyState title={storage.expired(dataNames[data], experiment.expired[data])}
+        >{storage.pinHint}</EmptyState
+      >
+    {:else}<Panel {experiment} />{/if}
   </div>
 {:else if problem?.code === 'not_found'}
   <EmptyState page title={t.notFound}>

@@ -1,9 +1,11 @@
 <script lang="ts">
   import type { Experiment } from '../../../contract/api/objects.ts'
+  import { retentionKinds } from '../../../contract/cluster/retention.ts'
   import { kernelPath } from '../../../contract/kernels/kernel.ts'
   import { isFinal } from '../../../contract/workload/states.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
+  import { dataNames, t as storage } from '../../messages/storage.ts'
   import Card from '../../ui/Card.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import { isWaiting } from './experiments.ts'
@@ -38,6 +40,7 @@
     ...(experiment.spec.localize_artifacts ?? []),
     ...kernels.values(),
   ])
+  const expired = $derived(experiment.expired ?? {})
   const running = $derived(!isFinal(experiment.state))
 
   $effect(() => {
@@ -47,12 +50,15 @@
 </script>
 
 <div class="tab">
-  {#if experiment.spec.query}<QueryResult {experiment} />{/if}
+  {#each retentionKinds as kind (kind)}
+    {#if expired[kind]}<p>{storage.expired(dataNames[kind], expired[kind])}</p>{/if}
+  {/each}
+  {#if experiment.spec.query && !expired.outputs}<QueryResult {experiment} />{/if}
   <ExperimentSummary {experiment} series={feed.series ?? []} />
   {#if isWaiting(experiment)}<PendingReason {experiment} />{/if}
-  {#if experiment.state === 'Failed'}<LatestLog {experiment} />{/if}
+  {#if experiment.state === 'Failed' && !expired.logs}<LatestLog {experiment} />{/if}
   <ExperimentMetrics {experiment} {running} />
-  {#if experiment.state !== 'Failed'}<LatestLog {experiment} />{/if}
+  {#if experiment.state !== 'Failed' && !expired.logs}<LatestLog {experiment} />{/if}
   {#if feed.problem}<ProblemView problem={feed.problem} />{/if}
   <ResourceUsage {experiment} series={feed.series ?? []} />
   <Card title={t.tasks} flush><TaskTable tasks={experiment.tasks} /></Card>

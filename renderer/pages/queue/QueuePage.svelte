@@ -4,6 +4,7 @@
   import { t as storage } from '../../messages/storage.ts'
   import PageHead from '../../ui/PageHead.svelte'
   import Tabs from '../../ui/Tabs.svelte'
+  import Disks from './Disks.svelte'
   import QueueTable from './QueueTable.svelte'
   import Quotas from './Quotas.svelte'
   import Reservations from './Reservations.svelte'
@@ -21,6 +22,7 @@
     { key: 'reservations', title: t.reservations },
     { key: 'usage', title: t.usageTab },
     { key: 'storage', title: storage.storage },
+    { key: 'disks', title: storage.disks },
   ] as const)
   const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? 'waiting')
   const panels = {
@@ -30,6 +32,7 @@
     reservations: Reservations,
     usage: Usage,
     storage: Storage,
+    disks: Disks,
   }
   const Panel = $derived(panels[current])
 </script>

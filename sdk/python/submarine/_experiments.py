@@ -58,6 +58,14 @@ class Experiment:
         """Returns the current `state`, `reason`, `tasks` and so on."""
         return dict(self._client.experiments.get(self.id))
 
+    def pin(self) -> None:
+        """Exempts the logs, outputs and metrics from the retention rules, also those of steps and trials."""
+        self._client.experiments.edit(self.id, pinned=True)
+
+    def unpin(self) -> None:
+        """Lets the retention rules apply again."""
+        self._client.experiments.edit(self.id, pinned=False)
+
     def stop(self) -> None:
         """Asks the cluster to stop all tasks."""
         self._client.experiments.stop(self.id)
@@ -92,7 +100,8 @@ class Experiment:
             if progress := current.get("progress"):
                 status += f", {progress['counts'].get('Succeeded', 0)} of {progress['total']} succeeded"
             if print_output:
-                self._print_log(current, positions)
+                if "logs" not in current.get("expired", {}):
+                    self._print_log(current, positions)
                 if status != shown:
                     print(shown := status, file=sys.stderr, flush=True)
             if state in _FINAL_STATES:

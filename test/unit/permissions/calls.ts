@@ -130,6 +130,8 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'endpoints.invoke': () => ({ body: { path: '/' } }),
   'shells.open': () => ({ body: {} }),
   'shells.input': () => ({ body: { sequence: 1, data: 'bHM=' } }),
+  'retention.set': () => ({ body: { logs: { max_age: '90d' } } }),
+  'retention.preview': () => ({ body: { logs: { max_age: '90d' } } }),
   'policy.set': () => ({ body: { root: ['team:bio'] } }),
   'kerberos.set': () => ({ body: { realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc.lab.example'] }] } }),
   'releases.import': () => ({ bytes: releaseBundle() }),

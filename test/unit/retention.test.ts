@@ -1,0 +1,205 @@
+import { Readable } from 'node:stream'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { createServices, type Services } from '../../agent/api/index.ts'
+import { admin, GiB, World } from '../../agent/api/testing/world.ts'
+import { ControllerRunner } from '../../agent/controllers/runner.ts'
+import type { Command } from '../../agent/state/commands.ts'
+import { storageOf } from '../../agent/state/rules/storage.ts'
+import { type DataSources, publishTeamUsage } from '../../agent/store/disk-usage.ts'
+import { applyRetention } from '../../agent/store/retention.ts'
+import { encodePoints } from '../../agent/tracking/points.ts'
+import type { RetentionChange } from '../../contract/cluster/retention.ts'
+import type { Actor } from '../../contract/index.ts'
+import { expiredTag, pinnedTag } from '../../contract/tracking/run.ts'
+
+const ana: Actor = { kind: 'user', name: 'ana', role: 'member', teams: { vision: 'member' } }
+const day = 86_400
+const week = { max_age: 7 * day }
+const everything = { logs: week, outputs: week, metrics: week }
+let world: World
+let sources: DataSources
+let services: Services
+
+beforeEach(async () => {
+  world = await World.create(2)
+  for (const name of ['ana', 'ben']) world.addUser(name)
+  world.addTeam('vision', { ana: 'member', ben: 'member' })
+  const deps = world.deps()
+  ;[sources, services] = [deps, createServices(deps)]
+})
+afterEach(async () => {
+  await services.close()
+  await world.close()
+})
+
+const propose = (command: Command) => world.log.propose(command, admin)
+const archiveAll = () => propose({ type: 'workloads.archive', ids: [...world.log.state.workloads.keys()] })
+const submit = (document: object) =>
+  services.experiments.create(ana, { name: 'job', ...document }, { dryRun: false })
+const get = (id: string) => services.experiments.get(admin, id, { consistency: 'strong' })
+const expired = async (id: string) =>
+  Object.keys((await get(id)).expired ?? {})
+    .sort()
+    .join()
+const pin = (id: string, pinned = true) => services.experiments.edit(ana, id, { pinned }, undefined)
+
+function finish(id: string): void {
+  world.run(id)
+  const stream = { files: 1, bytes: 10, sha256: 'd', holders: ['node-1', 'node-2'] }
+  const artifacts = { ...world.keep({ 'w.bin': id }), stored: GiB - 20 }
+  world.finish(`${id}-worker-0`, { artifacts, log: stream, metrics: stream })
+}
+function finished(id: string, more = {}): void {
+  world.submit(id, { owner: 'ana', ...more })
+  finish(id)
+}
+async function after(days: number, rules: RetentionChange = everything): Promise<void> {
+  await services.storage.setRetention(admin, rules)
+  await applyRetention(sources, world.now + days * day * 1000)
+}
+
+describe('retention', () => {
+  it('is off by default, and expires live and archived data by age', async () => {
+    finished('old')
+    archiveAll()
+    finished('live')
+    await after(9999, {})
+    await after(6, { outputs: week })
+    expect(storageOf(world.log.state, 'ana').used).toBe(2 * GiB)
+    await after(8, { logs: week })
+    expect([await expired('old'), await expired('live')]).toEqual(['logs,outputs', 'logs,outputs'])
+    expect(storageOf(world.log.state, 'ana').used).toBe(20)
+    expect(world.log.state.workloads.has('old')).toBe(false)
+    await expect(services.artifacts.archive(ana, 'old', {})).rejects.toThrow(/outputs of old .* expired on/)
+    await expect(submit({ command: 'true', inputs: ['old:/in'] })).rejects.toMatchObject({
+      errors: [{ message: 'the outputs of experiment old (old) have expired' }],
+    })
+  })
+
+  it('expires the oldest data by size after a day, without counting pinned data', async () => {
+    const ids = ['a', 'b', 'c', 'd']
+    for (const [at, id] of ids.entries()) {
+      const [task = ''] = world.submit(id, { owner: 'ana' })
+      world.run(id)
+      const end = {
+        finished_at: `2026-03-01T1${at}:00:00.000Z`,
+        artifacts: { ...world.keep({ id }), stored: GiB },
+      }
+      world.finish(task, end)
+    }
+    await pin('d')
+    await after(0.5, { outputs: { max_size: 2 * GiB } })
+    expect(await expired('a')).toBe('')
+    await after(2, {})
+    expect(await Promise.all(ids.map(expired))).toEqual(['outputs', '', '', ''])
+  })
+
+  it('retains inputs until their reader ends, and honours a pin that arrives after the plan', async () => {
+    finished('source')
+    const { id } = await submit({ command: 'true', inputs: ['source:/in'] })
+    archiveAll()
+    await after(8)
+    expect(await expired('source')).toBe('logs,metrics')
+    finish(id)
+    await pin(id)
+    propose({ type: 'workload.expire', id, kind: 'outputs', lineage: [] })
+    await after(8)
+    expect([await expired('source'), await expired(id)]).toEqual(['logs,metrics,outputs', ''])
+  })
+
+  it('retains the steps and future inputs of an active pipeline, and the steps of a pinned one', async ({
+    onTestFinished,
+  }) => {
+    const runner = new ControllerRunner({
+      cluster: world.cluster,
+      controllers: [services.flowController],
+      log: console,
+    })
+    onTestFinished(() => runner.stop())
+    const complete = async (name: string) => {
+      const find = () => world.log.state.workloads.find((row) => row.name === name)?.id ?? ''
+      await expect.poll(find, { timeout: 10_000 }).not.toBe('')
+      finish(find())
+      return find()
+    }
+    finished('exp-source')
+    const steps = [
+      { name: 'a', command: 'true' },
+      { name: 'b', command: 'true', needs: ['a'] },
+      { name: 'c', command: 'true', needs: ['b'], inputs: ['exp-source:/in'] },
+    ]
+    const { id } = await submit({ type: 'pipeline', steps })
+    const first = await complete('job.a')
+    await after(8)
+    expect([await expired(first), await expired('exp-source')]).toEqual(['', 'logs,metrics'])
+    for (const name of ['job.b', 'job.c']) await complete(name)
+    await expect.poll(async () => (await get(id)).state, { timeout: 10_000 }).toBe('Succeeded')
+    await pin(id)
+    archiveAll()
+    await after(8)
+    expect(await expired(first)).toBe('')
+    await pin(id, false)
+    await after(8)
+    expect(await expired(first)).toBe('logs,metrics,outputs')
+  })
+
+  it('reduces the history of ended runs to the last value, unless they are pinned', async () => {
+    const { tracking } = sources
+    const points = encodePoints(Array.from({ length: 500 }, (_, step) => [step, step, world.now]))
+    finished('exp-a')
+    await pin('exp-a')
+    const ids = ['ended', 'running', 'tagged', 'of-pinned']
+    for (const id of ids) {
+      const status = id === 'running' ? 'RUNNING' : 'FINISHED'
+      const job = id === 'of-pinned' ? ({ experiment: 'exp-a', task: 't' } as never) : null
+      const run = { id, name: id, project: 1, owner: 'ana', status, start_time: 0, job, source_run: null }
+      await tracking.write({ type: 'create', run: { ...run, kind: 'run' }, fields: [] })
+      const fields = id === 'tagged' ? [['tag', pinnedTag, 'yes'] as const] : []
+      await tracking.write({ type: 'log', id, fields, series: [['loss', points]] })
+    }
+    const lengths = () =>
+      Promise.all(ids.map(async (id) => (await tracking.read('history', id, 'loss', 999)).length))
+    await after(6)
+    expect(await lengths()).toEqual([500, 500, 500, 500])
+    await after(8)
+    expect(await lengths()).toEqual([1, 500, 500, 500])
+    expect(await tracking.read('run', 'ended', ['loss', expiredTag])).toMatchObject({
+      data_bytes: 24,
+      fields: [{ key: expiredTag }],
+      metrics: [['loss', { last: 499, min: 0 }]],
+    })
+  })
+})
+
+describe('teams', () => {
+  it('cannot submit at their storage quota, while accepted jobs still save outputs', async () => {
+    propose({ type: 'quota.put', subject: 'team:*', change: { limits: { storage: GiB } } })
+    const job = { command: 'true', team: 'vision' }
+    const { id } = await submit(job)
+    finished('big', { owner: 'ben', team: 'vision' })
+    archiveAll()
+    await publishTeamUsage(sources)
+    await expect(submit(job)).rejects.toThrow('Team vision uses 1 GiB of its 1 GiB storage quota.')
+    await submit({ command: 'true' })
+    finish(id)
+    expect((await get(id)).tasks[0]?.artifacts?.files).toBe(1)
+    await after(8)
+    await publishTeamUsage(sources)
+    await submit(job)
+  })
+
+  it('share their disk usage among members, who see no other data', async () => {
+    finished('shared', { owner: 'ben', team: 'vision' })
+    finished('private', { owner: 'ben' })
+    await services.blobs.create(ana, Readable.from([Buffer.from('code')]), {})
+    expect(await services.storage.disks(ana)).toMatchObject({
+      team: [
+        { name: 'vision', bytes: GiB, disk_bytes: 2 * GiB },
+        { name: null, bytes: 4 },
+      ],
+      user: [{ name: 'ben', bytes: GiB }, { name: 'ana' }],
+      node: [{ name: 'host-1', bytes: GiB + 4 }, { name: 'host-2' }],
+    })
+    expect((await services.storage.disks(admin)).user[0]?.bytes).toBe(2 * GiB)
+  })
+})
