@@ -22,6 +22,7 @@ import { checkPort, portTaken } from './port.ts'
 
 export type { AgentOptions } from './options.ts'
 export { openRecovery } from './recovery/recover.ts'
+export { backUpToDirectory } from './recovery/full-backup.ts'
 export { restoreBackup } from './recovery/restore.ts'
 export { newPassphraseKey } from './recovery/passphrase.ts'
 export { verifyBackup } from './recovery/verify.ts'

@@ -1,3 +1,7 @@
+import type { BackupRequest } from '../contract/api/objects.ts'
+import type { BackupFile, FullBackup } from '../contract/cluster/backup.ts'
+import type { StorageCredentials, StorageSpec } from '../contract/kinds/storage.ts'
+
 /** The part of the agent that the CLI calls. `agent/main.ts` exports it. */
 export interface AgentModule {
   readonly startAgent: (options: AgentOptions) => Promise<{ stop(): Promise<void> }>
@@ -6,7 +10,25 @@ export interface AgentModule {
   /** Derives the key for one backup from a passphrase, and returns it with the derivation parameters. */
   readonly newPassphraseKey: (passphrase: string) => Promise<{ key: Uint8Array; kdf: BackupKdf }>
   /** Checks the integrity of a backup file. With the passphrase, also checks its contents. */
-  readonly verifyBackup: (path: string, passphrase?: string) => Promise<BackupSummary>
+  readonly verifyBackup: (
+    path: string,
+    passphrase?: string,
+    options?: BackupReadOptions,
+  ) => Promise<BackupSummary>
+  /** Adds a full backup to a directory on this machine. */
+  readonly backUpToDirectory: (
+    options: {
+      directory: string
+      passphrase: string
+      series: string
+      retain: number
+      onProgress: (bytes: number) => void
+    },
+    source: {
+      make(request: BackupRequest): Promise<AsyncIterable<Buffer>>
+      file(file: BackupFile): Promise<AsyncIterable<Buffer>>
+    },
+  ) => Promise<FullBackup>
   /** Creates the data directory of a new cluster's first member from a backup. */
   readonly restoreBackup: (options: RestoreOptions) => Promise<Restored>
   /**
@@ -16,7 +38,13 @@ export interface AgentModule {
   readonly openRecovery: (data: string) => Promise<Recovery | { readonly finished: string }>
 }
 
-export interface RestoreOptions {
+export interface BackupReadOptions {
+  storage?: StorageSpec & { id: string; credentials: StorageCredentials }
+  backup?: string | undefined
+  onProgress?: (bytes: number) => void
+}
+
+export interface RestoreOptions extends BackupReadOptions {
   file: string
   passphrase: string
   data: string
@@ -35,6 +63,7 @@ export interface Restored {
   readonly lost_nodes: readonly string[]
   readonly failed_tasks: readonly string[]
   readonly same_authority: boolean
+  readonly missing: Readonly<Record<string, number>>
 }
 
 export interface Recovery {

@@ -2,7 +2,6 @@ import type {
   Actor,
   AgentLog,
   AgentLogQuery,
-  BackupRequest,
   JoinReply,
   JoinRequest,
   LoadSpan,
@@ -15,6 +14,7 @@ import type { AuditNote } from '../state/commands/audit.ts'
 import type { TaskRow } from '../state/state.ts'
 import type { Family } from '../monitoring/family.ts'
 import type { Blobs, Space, Streams } from '../store/store.ts'
+import type { Backups } from '../recovery/backups.ts'
 import type { TrackingStore } from '../tracking/store.ts'
 import type { openBaseImage } from './images/base-image.ts'
 import type { RunIn } from './shells/sessions.ts'
@@ -40,8 +40,7 @@ export interface ServiceDeps {
   readonly hashPassword: (password: string) => Promise<string>
   /** Admits a host: checks its join token, signs its certificate and adds it as a member. */
   readonly admit: (request: JoinRequest) => Promise<JoinReply>
-  /** Returns an encrypted backup of the state. */
-  readonly backup: (request: BackupRequest) => Promise<AsyncIterable<Uint8Array>>
+  readonly backups: Pick<Backups, 'make' | 'file'>
   /** Rotates the cluster key and re-encrypts everything that the old key protects. */
   readonly rotateKey: (actor: Actor) => Promise<void>
   /** Rotates the certificate authority. */

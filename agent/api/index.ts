@@ -33,6 +33,7 @@ import { createNodes, type NodeService } from './cluster/nodes.ts'
 import { createQueues, type QueueService } from './cluster/queues.ts'
 import { createAccount, type AccountService } from './users/account.ts'
 import { createEnvironmentDefaults, type EnvironmentDefaultService } from '../kinds/environment/api.ts'
+import { BackupService } from './cluster/backups.ts'
 import { EndpointService } from '../kinds/endpoint/api.ts'
 import { ModelService } from '../kinds/model/api.ts'
 import { HubImports } from '../kinds/model/hub/imports.ts'
@@ -118,6 +119,7 @@ export interface Services {
   readonly volumes: VolumeService
   readonly datasets: DatasetService
   readonly storageLogins: StorageLogins
+  readonly backups: BackupService
   readonly outputLocation: OutputLocationService
   readonly downloads: DownloadService
   readonly endpoints: EndpointService
@@ -211,6 +213,7 @@ export function createServices(deps: ServiceDeps): Services {
     volumes: new VolumeService(deps),
     datasets,
     storageLogins: new StorageLogins(deps),
+    backups: new BackupService(deps),
     outputLocation: new OutputLocationService(deps),
     downloads,
     endpoints,

@@ -10,6 +10,7 @@ import { runIn } from '../node/run-in.ts'
 import { openBaseImage } from '../api/images/base-image.ts'
 import { createServices } from '../api/index.ts'
 import { shippedFiles } from '../shipped-files.ts'
+import { Backups } from '../recovery/backups.ts'
 import { createDockerSubmitter } from '../submitters/docker.ts'
 import { agentVersion } from '../version.ts'
 import type { AgentContext } from './context.ts'
@@ -48,9 +49,9 @@ export function openMonitor(
 /** Starts the API and the console. Returns its services, and the loopback address, if one was requested. */
 export async function openApi(
   context: AgentContext,
-  { space }: Stores,
+  { space, machine }: Stores,
   wire: Wire,
-  { cluster, admission, backups, sealer, rotation, authority, demand, tracking }: Core,
+  { cluster, admission, clusterKey, sealer, rotation, authority, demand, tracking }: Core,
   kept: BlobStores,
   { runtimes, load, images, sandbox, syncNow, liveEventFiles, connect }: Host,
   monitor: Monitor,
@@ -80,7 +81,14 @@ export async function openApi(
     hashPassword,
     admit: (request) => admission.admit(request),
     ...sealing,
-    backup: ({ key, kdf }) => backups.make({ key: Buffer.from(key, 'base64url'), kdf }),
+    backups: new Backups({
+      cluster,
+      ...kept,
+      tracking,
+      clusterKey,
+      image: () => machine.snapshot(),
+      version: agentVersion,
+    }),
     rotateKey: (actor) => rotation.rotate(actor),
     authority,
     certificate: () => held.credentials.cert,

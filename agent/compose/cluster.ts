@@ -17,10 +17,8 @@ import { Sealer } from '../pki/sealer.ts'
 import { ClusterSigner } from '../pki/signer.ts'
 import { type State, theCluster } from '../state/state.ts'
 import { dropDistrusted } from '../peers/tls.ts'
-import { Backups } from '../recovery/backups.ts'
 import { DiskDatabase } from '../tracking/database.ts'
 import { TrackingStore } from '../tracking/store.ts'
-import { agentVersion } from '../version.ts'
 import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
@@ -79,13 +77,6 @@ export async function openCluster(context: AgentContext, { machine, raftLog, spa
   const authority = new CaRotation({ cluster, keys })
   const runs = started.add(await DiskDatabase.open(folder.path, space), (it) => it.close())
   const tracking = started.add(new TrackingStore(cluster, runs, log), (it) => it.replica.stop())
-  const backups = new Backups({
-    cluster,
-    image: () => machine.snapshot(),
-    runs: () => tracking.export(),
-    clusterKey: keys.current,
-    version: agentVersion,
-  })
   const sealer = new Sealer(cluster, keys)
   const admission = new Admission(cluster, signer)
   const loads = new LoadTable(cluster)
@@ -100,7 +91,7 @@ export async function openCluster(context: AgentContext, { machine, raftLog, spa
     rotation,
     authority,
     voters,
-    backups,
+    clusterKey: keys.current,
     tracking,
     sealer,
     admission,

@@ -88,6 +88,7 @@ export async function start(
   const controllers = [
     drainController,
     services.flowController,
+    services.backups.controller,
     volumeController,
     buildController,
     endpointController(loads),

@@ -13,6 +13,7 @@ import { notebookHandlers } from './notebook-handlers.ts'
 import { runHandlers } from './run-handlers.ts'
 import { volumeHandlers } from './volume-handlers.ts'
 import { resourceHandlers } from './resource-handlers.ts'
+import { backupHandlers } from './backup-handlers.ts'
 import { servingRuntimeHandlers } from './serving-runtime-handlers.ts'
 import { auditHandlers } from './audit.ts'
 import { cliHandlers } from './cli-handlers.ts'
@@ -59,6 +60,7 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     'cluster.rotate_ca': ({ actor }) => cluster.rotateCa(actor),
     'cluster.set_voters': ({ actor, body }) => cluster.limitVoters(actor, body),
     'cluster.finish_ca': ({ actor }) => cluster.finishCa(actor),
+    ...backupHandlers(services),
     'cluster.backup': async ({ actor, body }) => {
       const bytes = await cluster.backup(actor, body)
       await services.audit.note(actor, backupTaken)

@@ -66,6 +66,8 @@ const directory = LdapSettings.parse({ kind: 'ldap', urls: ['ldap://127.0.0.1:1'
 const bodies: Partial<Record<RouteId, unknown>> = {
   'login.create': { user: 'admin', password: 'wrong' },
   'cluster.join': { secret: 's', request: 'PEM', name: 'host-9', address: '10.0.0.9:7460' },
+  'backups.start': { url: 's3://none/backups', passphrase: 'a long enough passphrase' },
+  'backups.file': { sha256: 'a'.repeat(64), holders: [] },
   'cluster.backup': {
     key: 'A'.repeat(43),
     kdf: { name: 'argon2id', salt: 'A'.repeat(22), memory: 8192, passes: 1, parallelism: 1 },

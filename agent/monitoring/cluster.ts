@@ -19,11 +19,21 @@ export function clusterFamilies(cluster: Cluster, now: number): Family[] {
     ...capacityFamilies(state),
     replicaFamily(state),
     count('users', 'Accounts.', state.users.size),
+    count(
+      'backup_failed',
+      '1 if the last scheduled backup failed, or is more than a day late.',
+      Number(hasBackupFailed(state, now)),
+    ),
   ]
 }
 
 const count = (name: string, help: string, value: number) =>
   family('gauge', `submarine_cluster_${name}`, help, value)
+
+function hasBackupFailed({ backups }: State, now: number): boolean {
+  const { error, next_run } = backups.get('scheduled') ?? {}
+  return !!error || now - Date.parse(next_run ?? '') > 86_400_000
+}
 
 function queueFamilies(state: State, now: number): Family[] {
   const all = workloads(state)

@@ -16,7 +16,7 @@ export const loginContext = (provider: string, kind: 'browser' | 'device'): stri
 
 const Asked = z.object({
   text: z.string().max(100_000),
-  context: z.string().regex(/^(registry|identity-provider|login|smtp|resource):/),
+  context: z.string().regex(/^(backup|registry|identity-provider|login|smtp|resource):/),
   token: z.string().optional(),
 })
 
@@ -53,7 +53,7 @@ export class Sealer {
         if (!asked.success) throw new ProblemError('invalid_request', z.prettifyError(asked.error))
         if (!mine) throw new ProblemError('no_leader', 'This agent has no cluster key.')
         const { text, context, token } = asked.data
-        const isUserSecret = what === 'open' && context.startsWith('resource:')
+        const isUserSecret = what === 'open' && /^(resource|backup):/.test(context)
         if (isUserSecret && !mayOpenForPeer(cluster.state(), context, token, Date.now()))
           throw new ProblemError('forbidden')
         response.end(what === 'seal' ? seal(mine, text, context) : keys.open(text, context))

@@ -1,5 +1,6 @@
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
+import type { Readable } from 'node:stream'
 import { z } from 'zod'
 import { ProblemError } from '../../contract/index.ts'
 
@@ -99,9 +100,14 @@ async function* chunksOf(content: AsyncIterable<Uint8Array>): AsyncGenerator<Buf
   if (size) yield Buffer.concat(parts)
 }
 
-/** A backup file whose checksum has been verified. */
-export interface CheckedBackup {
+/** A backup file that can be read several times. `path` names it in messages. */
+export interface BackupInput {
   readonly path: string
+  readonly open: () => Readable
+}
+
+/** A backup file whose checksum has been verified. */
+export interface CheckedBackup extends BackupInput {
   readonly header: BackupHeader
   readonly bytes: number
   readonly sha256: string
@@ -110,8 +116,13 @@ export interface CheckedBackup {
 /**
  * Verifies a backup's checksum. Throws ProblemError if the file is not a backup, or is truncated, corrupt or too new.
  */
-export async function checkBackup(path: string): Promise<CheckedBackup> {
-  const reader = new FileReader(path)
+export async function checkBackup(file: string | BackupInput): Promise<CheckedBackup> {
+  const input =
+    typeof file === 'string'
+      ? { path: file, open: () => createReadStream(file, { highWaterMark: 1 << 18 }) }
+      : file
+  const { path } = input
+  const reader = new FileReader(input)
   try {
     const { header } = await readHead(reader)
     for (;;) {
@@ -123,22 +134,24 @@ export async function checkBackup(path: string): Promise<CheckedBackup> {
     const digest = reader.digest()
     if (!(await reader.take(digestBytes)).equals(digest)) throw damaged(path)
     if (!(await reader.ended())) throw damaged(path)
-    return { path, header, bytes: reader.bytes, sha256: digest.toString('hex') }
+    return { ...input, header, bytes: reader.bytes, sha256: digest.toString('hex') }
   } finally {
     reader.close()
   }
 }
 
 /** Yields the decrypted content of a verified backup. Throws ProblemError `bad_credentials` if the key is wrong. */
-export async function* readBackup({ path }: CheckedBackup, key: Uint8Array): AsyncGenerator<Buffer> {
-  const reader = new FileReader(path)
+export async function* readBackup(backup: CheckedBackup, key: Uint8Array): AsyncGenerator<Buffer> {
+  const { path } = backup
+  const reader = new FileReader(backup)
   try {
-    const { header, head } = await readHead(reader)
-    const own = fileKey(key, header.nonce)
+    const { head } = await readHead(reader)
+    const own = fileKey(key, backup.header.nonce)
     const bound = sha256(head)
     for (let at = 0; ; at++) {
       const length = (await reader.take(4)).readUInt32LE(0)
       if (length === 0) return
+      if (length > mostFrame) throw damaged(path)
       const sealed = await reader.take(length)
       const cipher = createDecipheriv('aes-256-gcm', own, frameNonce(at), tag).setAAD(bound)
       cipher.setAuthTag(sealed.subarray(-16))
@@ -212,8 +225,8 @@ class FileReader {
   #rest: Buffer = Buffer.alloc(0)
   bytes = 0
 
-  constructor(path: string) {
-    const stream = createReadStream(path, { highWaterMark: 1 << 18 })
+  constructor({ path, open }: BackupInput) {
+    const stream = open()
     this.path = path
     this.#chunks = stream[Symbol.asyncIterator]() as AsyncIterator<Buffer>
     this.#close = () => stream.destroy()

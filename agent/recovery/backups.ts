@@ -1,10 +1,17 @@
+import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import { ProblemError } from '../../contract/index.ts'
+import type { BackupFile } from '../../contract/cluster/backup.ts'
+import { type BackupRequest, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { keyId } from '../pki/crypto/envelope.ts'
 import { open, seal } from '../pki/crypto/seal.ts'
 import { theCluster } from '../state/state.ts'
-import { type Kdf, newNonce, writeBackup } from './backup-file.ts'
+import { blobsOfItem, inventory } from '../store/inventory.ts'
+import { ask, chunksOf, discard, living } from '../store/peer-io.ts'
+import type { Blobs } from '../store/store.ts'
+import { type LocalStreams, streamName } from '../store/streams.ts'
+import type { TrackingStore } from '../tracking/store.ts'
+import { newNonce, writeBackup } from './backup-file.ts'
 import { keyForClusterKey } from './passphrase.ts'
 
 /** Returns the encryption context of the cluster key in a backup. */
@@ -15,12 +22,20 @@ const keyBytes = 32
 export const openedKey = (key: Uint8Array, sealed: string, cluster: string): Buffer =>
   Buffer.from(open(key, sealed, backupKeyContext(cluster)), 'base64')
 
+/** An item of the inventory, as a full backup lists it. */
+export interface BackupItem extends BackupFile {
+  readonly label: string
+  /** The digests of all its files, or null if its manifest could not be read. */
+  readonly files: readonly string[] | null
+}
+
 export interface BackupsOptions {
   readonly cluster: Cluster
   /** Returns a snapshot of the state at the latest applied entry, as JSON lines. */
   readonly image: () => { readonly index: number; readonly data: AsyncIterable<Uint8Array> }
-  /** Returns the run database as a file, if the cluster has runs. */
-  readonly runs?: () => Promise<AsyncIterable<Buffer> | undefined>
+  readonly tracking?: Pick<TrackingStore, 'export' | 'blobs'>
+  readonly blobs: Pick<Blobs, 'open'>
+  readonly streams: { readonly local: Pick<LocalStreams, 'find'> }
   /** Returns the cluster key, which only voters have. */
   readonly clusterKey: () => Buffer | undefined
   readonly version: string
@@ -38,8 +53,9 @@ export class Backups {
   }
 
   /** Returns a consistent backup that includes every acknowledged write. */
-  async make({ key, kdf }: { key: Uint8Array; kdf: Kdf }): Promise<AsyncIterable<Uint8Array>> {
-    const { cluster, image, runs, version } = this.#options
+  async make({ kdf, full, ...request }: BackupRequest): Promise<AsyncIterable<Uint8Array>> {
+    const { cluster, image, tracking, version } = this.#options
+    const key = Buffer.from(request.key, 'base64url')
     await cluster.barrier()
     const wrapping = keyForClusterKey(key)
     const sealedKey = await this.#sealedKey(wrapping)
@@ -49,6 +65,9 @@ export class Backups {
       throw new ProblemError('busy', 'The cluster key was rotated during the backup.', { hint: 'Try again.' })
     if (!row) throw new ProblemError('busy', 'This agent has not received the cluster state yet.')
     const { index, data } = image()
+    const items = full ? this.#items() : undefined
+    // The first step takes the inventory's snapshot, which must be of the same log entry.
+    await items?.next()
     const header = {
       format: 1,
       cluster: { id: row.id, name: row.name },
@@ -58,7 +77,42 @@ export class Backups {
       kdf,
       nonce: newNonce(),
     } as const
-    return writeBackup(header, key, contentOf(sealedKey, data, runs))
+    return writeBackup(header, key, contentOf(sealedKey, data, tracking, items))
+  }
+
+  /** Reads a file from any replica, without storing it on this node. */
+  async file({ sha256, holders, stream }: BackupFile): Promise<Readable> {
+    const { cluster, blobs, streams } = this.#options
+    if (!stream) return (await blobs.open(sha256, holders)).body
+    const local = await streams.local.find(stream)
+    if (local?.sealed?.sha256 === sha256) return Readable.from(local.bytes(0, local.size))
+    const request = { method: 'GET', path: `/streams/${streamName(stream)}?from=0` } as const
+    for (const node of living(
+      cluster,
+      holders.filter((one) => one !== cluster.self.node),
+    )) {
+      const response = await ask(cluster.peers, node, request).catch(() => undefined)
+      if (response?.headers['x-sealed'] === sha256)
+        return Readable.from(chunksOf(response.body, 30_000, new AbortController().signal))
+      if (response) discard(response)
+    }
+    throw new ProblemError('node_unreachable', `No reachable agent has stream ${streamName(stream)}.`)
+  }
+
+  /** Yields undefined, and then the items on nodes. That excludes what is on a storage, or was lost earlier. */
+  async *#items(): AsyncGenerator<BackupItem | undefined> {
+    const { cluster, blobs } = this.#options
+    const { nodes } = cluster.state()
+    let count = 0
+    for await (const item of inventory(this.#options)) {
+      if (!count++) yield undefined
+      const holders = item.holders.filter((node) => nodes.has(node))
+      if (!holders.length) continue
+      const common = { sha256: item.sha256, holders, label: `${item.category} of ${item.id}` }
+      yield item.form === 'stream'
+        ? { ...common, stream: item.key, files: [item.sha256] }
+        : { ...common, files: await Array.fromAsync(blobsOfItem(blobs, item)).catch(() => null) }
+    }
   }
 
   async #sealedKey(key: Buffer): Promise<string> {
@@ -87,18 +141,27 @@ const line = (value: object) => Buffer.from(JSON.stringify(value) + '\n')
 async function* contentOf(
   sealedKey: string,
   image: AsyncIterable<Uint8Array>,
-  runs: BackupsOptions['runs'],
+  tracking: BackupsOptions['tracking'],
+  items: AsyncGenerator<BackupItem | undefined> | undefined,
 ): AsyncGenerator<Uint8Array> {
-  yield line({ cluster_key: sealedKey })
-  let lines = 0
-  for await (const chunk of image) {
-    for (const byte of chunk) if (byte === 0x0a) lines += 1
-    yield chunk
+  try {
+    yield line({ cluster_key: sealedKey })
+    let lines = 0
+    for await (const chunk of image) {
+      for (const byte of chunk) if (byte === 0x0a) lines += 1
+      yield chunk
+    }
+    // The database is copied after the state, so it has every batch that the state no longer has.
+    for await (const chunk of (await tracking?.export()) ?? []) {
+      lines += 1
+      yield line({ runs: (chunk as Buffer).toString('base64') })
+    }
+    for await (const item of items ?? []) {
+      lines += 1
+      yield line({ item })
+    }
+    yield line({ end: lines })
+  } finally {
+    await items?.return(undefined)
   }
-  // The database is copied after the state, so it has every batch that the state no longer has.
-  for await (const chunk of (await runs?.()) ?? []) {
-    lines += 1
-    yield line({ runs: chunk.toString('base64') })
-  }
-  yield line({ end: lines })
 }

@@ -3,8 +3,8 @@ import { openEnvelope } from '../pki/crypto/envelope.ts'
 import { type History, type ImageLine, isHistory, readImage, Tables } from '../store/snapshot.ts'
 import { type State, theCluster } from '../state/state.ts'
 import { caKeyContext } from '../pki/signer.ts'
-import { type CheckedBackup, checkBackup, readBackup } from './backup-file.ts'
-import { openedKey } from './backups.ts'
+import { type BackupInput, type CheckedBackup, checkBackup, readBackup } from './backup-file.ts'
+import { type BackupItem, openedKey } from './backups.ts'
 import { keyForClusterKey, passphraseKey } from './passphrase.ts'
 
 /** A backup that has been decrypted and checked for completeness. */
@@ -18,18 +18,24 @@ export interface OpenedBackup extends CheckedBackup {
   readonly history: () => AsyncGenerator<History>
   /** Reads the run database from the file again. It is empty if the cluster had no runs. */
   readonly runs: () => AsyncGenerator<Buffer>
+  /** Reads the list of stored data, which only a full backup has. */
+  readonly items: () => AsyncGenerator<BackupItem>
 }
 
 type Line =
-  ImageLine | { readonly cluster_key: string } | { readonly runs: string } | { readonly end: number }
+  | ImageLine
+  | { readonly cluster_key: string }
+  | { readonly runs: string }
+  | { readonly item: BackupItem }
+  | { readonly end: number }
 
 /** Opens a backup. Throws ProblemError if it is invalid, truncated, corrupt or too new, or the passphrase is wrong. */
-export async function openBackup(path: string, passphrase: string): Promise<OpenedBackup> {
-  const checked = await checkBackup(path)
+export async function openBackup(file: string | BackupInput, passphrase: string): Promise<OpenedBackup> {
+  const checked = await checkBackup(file)
   const key = await passphraseKey(passphrase, checked.header.kdf)
   const { state, sealedKey, eventCount } = await readState(checked, key)
   const row = state.cluster.get(theCluster)
-  if (!row || row.id !== checked.header.cluster.id) throw incomplete(path)
+  if (!row || row.id !== checked.header.cluster.id) throw incomplete(checked.path)
   const clusterKey = openedKey(keyForClusterKey(key), sealedKey, row.id)
   const caKey = openEnvelope(clusterKey, row.sealed_ca_key, caKeyContext(row.id))
   return {
@@ -40,6 +46,7 @@ export async function openBackup(path: string, passphrase: string): Promise<Open
     eventCount,
     history: () => historyOf(checked, key),
     runs: () => runsOf(checked, key),
+    items: () => itemsOf(checked, key),
   }
 }
 
@@ -57,7 +64,7 @@ async function readState(
     if ('cluster_key' in line) sealedKey = line.cluster_key
     else if ('end' in line) end = line.end
     else if ('event' in line) events += 1
-    else if ('audit' in line || 'archived' in line || 'runs' in line) others += 1
+    else if ('audit' in line || 'archived' in line || 'runs' in line || 'item' in line) others += 1
     else {
       rows += 1
       tables.add(line.table, line.key, line.row)
@@ -73,6 +80,10 @@ async function* historyOf(backup: CheckedBackup, key: Buffer): AsyncGenerator<Hi
 
 async function* runsOf(backup: CheckedBackup, key: Buffer): AsyncGenerator<Buffer> {
   for await (const line of linesOf(backup, key)) if ('runs' in line) yield Buffer.from(line.runs, 'base64')
+}
+
+export async function* itemsOf(backup: CheckedBackup, key: Buffer): AsyncGenerator<BackupItem> {
+  for await (const line of linesOf(backup, key)) if ('item' in line) yield line.item
 }
 
 const incomplete = (path: string) =>

@@ -184,6 +184,7 @@ function nameOf(table: SealedPlace['table'], id: string): string | undefined {
   if (table === 'notificationSettings') return 'SMTP password'
   const kinds = {
     cluster: undefined,
+    backups: undefined,
     registries: 'registry',
     identityProviders: 'identity provider',
   } as const

@@ -5,6 +5,8 @@ import { archiveOf, theArchive } from '../state/rules/archive.ts'
 import { allModels } from '../state/models.ts'
 import { setHolders } from '../state/rules/models.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
+import { manifestOf } from '../state/rules/upgrade.ts'
+import { hexOf, isImageMissing } from '../state/images.ts'
 import { failGang, taskEvent } from '../state/rules/status.ts'
 import { replaceVolumeNodes } from '../state/rules/volume-use.ts'
 import {
@@ -17,7 +19,7 @@ import {
 } from '../state/state.ts'
 import { Transaction } from '../state/transaction.ts'
 import type { StoredEvent } from '../store/state-db.ts'
-import { isStorageHolder } from '../state/output-storage.ts'
+import { isOnStorage, isStorageHolder } from '../state/output-storage.ts'
 
 /** Describes a single-member cluster that continues from a known state. */
 export interface NewGroup {
@@ -32,6 +34,8 @@ export interface NewGroup {
   readonly node: { readonly name: string; readonly address: string }
   /** The old node whose tasks and files survive on this host. If absent, all data on nodes is considered lost. */
   readonly survivor?: string
+  /** The digests of the items that a full backup has put on this host, and how many archived items they cover. */
+  readonly restored?: { readonly digests: ReadonlySet<string>; readonly archived: number }
   /** Whether the old cluster's logins and tokens stay valid. */
   readonly keepTokens: boolean
   readonly event: { readonly code: EventCode; readonly text: Message }
@@ -70,12 +74,13 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   for (const key of tx.state.joinTokens.keys()) tx.delete('joinTokens', key)
   if (!group.keepTokens) for (const key of tx.state.tokens.keys()) tx.delete('tokens', key)
   const lostNodes = replaceNodes(tx, group, member, node)
-  const here = copiesHere(group.survivor, node)
+  const here = copiesHere(group, node)
   keepWhatIsHere(tx, here)
   keepEngine(tx, here)
   keepReservations(tx, here)
-  keepArchive(tx, here)
-  replaceVolumeNodes(tx, (was) => here.holders([was])[0] ?? null, lostNodes)
+  keepArchive(tx, here, group.restored?.archived ? [[node, group.restored.archived]] : [])
+  stopBackups(tx)
+  replaceVolumeNodes(tx, (was) => here.holders([was])[0] ?? null, lostNodes, here.holdersOf)
   const failedTasks = failLost(tx, group, node)
   const { state: next, events } = tx.end()
   const stored = events.map((event) => {
@@ -114,15 +119,17 @@ function replaceNodes(tx: Transaction, group: NewGroup, member: number, id: stri
 }
 
 /** Copies on lost hosts do not count any more; the survivor's are the new node's. */
-function copiesHere(survivor: string | undefined, node: string) {
+function copiesHere({ survivor, restored }: NewGroup, node: string) {
   const nodeNow = (was: string | null) => (was !== null && was === survivor ? node : was)
   const holders = (were: readonly string[]) =>
     survivor !== undefined && were.includes(survivor) ? [node] : were.filter(isStorageHolder)
+  const holdersOf = (item: Pick<StoredOutput, 'sha256' | 'holders'>) =>
+    restored?.digests.has(item.sha256) && !isOnStorage(item) ? [node] : holders(item.holders)
   const keep = (kept: StoredOutput | null): StoredOutput | null =>
     kept && {
       ...kept,
-      holders: holders(kept.holders),
-      ...(kept.previous && { previous: { ...kept.previous, holders: holders(kept.previous.holders) } }),
+      holders: holdersOf(kept),
+      ...(kept.previous && { previous: { ...kept.previous, holders: holdersOf(kept.previous) } }),
     }
   const attempt = <T extends TaskRow | PastAttempt>(row: T): T => ({
     ...row,
@@ -135,7 +142,7 @@ function copiesHere(survivor: string | undefined, node: string) {
     ...attempt(row),
     ...(row.past ? { past: row.past.map(attempt) } : {}),
   })
-  return { nodeNow, holders, task }
+  return { nodeNow, holders, holdersOf, task }
 }
 type Here = ReturnType<typeof copiesHere>
 
@@ -143,17 +150,32 @@ function keepWhatIsHere(tx: Transaction, here: Here): void {
   for (const task of tx.state.tasks.values())
     if (task.node || task.past || task.artifacts || task.log || task.metrics)
       tx.put('tasks', task.id, here.task(task))
-  for (const [key, blob] of tx.state.blobs) {
-    const holders = here.holders(blob.holders)
+  const { blobs } = tx.state
+  const holdersOfBlob = (sha256: string) =>
+    here.holdersOf({ sha256, holders: blobs.get(sha256)?.holders ?? [] })
+  const hasAll = (parts: readonly string[] = []) => parts.every((part) => holdersOfBlob(part).length)
+  for (const [key, blob] of blobs) {
+    const holders = hasAll(blob.tree?.blobs) ? holdersOfBlob(key) : []
     if (holders.length) tx.put('blobs', key, { ...blob, holders })
     else tx.delete('blobs', key)
   }
   // An image without copies keeps its name: engines may have it, and nobody else's is to be run instead.
   for (const [key, image] of tx.state.images)
-    tx.put('images', key, { ...image, holders: here.holders(image.holders) })
-  for (const row of allModels(tx.state)) setHolders(tx, row, ({ holders }) => here.holders(holders))
-  for (const [key, release] of tx.state.releases)
-    tx.put('releases', key, { ...release, holders: here.holders(release.holders) })
+    tx.put('images', key, { ...image, holders: here.holdersOf({ ...image, sha256: hexOf(key) }) })
+  for (const row of allModels(tx.state)) setHolders(tx, row, here.holdersOf)
+  for (const [key, release] of tx.state.releases) {
+    const files = manifestOf(release).files.map(({ sha256 }) => sha256)
+    tx.put('releases', key, { ...release, holders: hasAll(files) ? holdersOfBlob(files[0] ?? '') : [] })
+  }
+}
+
+/** This cluster may be a test copy or lack data, so its backups must not become the newest ones unnoticed. */
+function stopBackups(tx: Transaction): void {
+  const error =
+    'The schedule was stopped by a restore or recovery. Set it again with `submarine cluster backup URL --cron`.'
+  for (const [id, row] of tx.state.backups)
+    if (row.cron) tx.put('backups', id, { ...row, next_run: null, copied_bytes: null, sealed: null, error })
+    else tx.delete('backups', id)
 }
 
 /** What the survivor's engine has, and was asked for. A lost host's would never be done, and be waited for ever. */
@@ -177,10 +199,10 @@ function keepReservations(tx: Transaction, here: Here): void {
 }
 
 /** What is known of the archive, as its records will be. */
-function keepArchive(tx: Transaction, here: Here): void {
+function keepArchive(tx: Transaction, here: Here, restored: [node: string, count: number][]): void {
   if (!tx.get('archive', theArchive)) return
   const archive = archiveOf(tx.state)
-  const holders = new Map<string, number>()
+  const holders = new Map(restored)
   for (const [key, count] of Object.entries(archive.holders))
     for (const now of here.holders(key.split(','))) holders.set(now, (holders.get(now) ?? 0) + count)
   const images = Object.entries(archive.images).flatMap(([key, at]) => {
@@ -221,7 +243,13 @@ function reasonToFail(
     return task.node === node
       ? undefined
       : { code: 'node_lost', text: message('lost.outcome', { cause: lost }) }
-  const upload = tx.get('workloads', task.workload)?.spec.code?.upload
+  const spec = tx.get('workloads', task.workload)?.spec
+  const { image } =
+    Object.values(spec?.roles ?? {}).find(
+      ({ image_digest }) => image_digest && isImageMissing(tx.state, image_digest),
+    ) ?? {}
+  if (image) return { code: 'image_missing', text: message('lost.image', { image, cause: lost }) }
+  const upload = spec?.code?.upload
   if (upload === undefined || tx.get('blobs', upload)) return undefined
   return { code: 'code_lost', text: message('lost.code', { cause: lost }) }
 }

@@ -50,10 +50,14 @@ async function made(): Promise<Buffer> {
   const backups = new Backups({
     cluster: log.agent('node-1'),
     image,
+    blobs: { open: () => Promise.reject(new Error('no files')) },
+    streams: { local: { find: async () => undefined } },
     clusterKey: () => authority.clusterKey,
     version: '1',
   })
-  return buffer(await backups.make({ key: await passphraseKey(passphrase, kdf), kdf }))
+  return buffer(
+    await backups.make({ key: (await passphraseKey(passphrase, kdf)).toString('base64url'), kdf }),
+  )
 }
 
 /** Restores these bytes and answers all that is on the disk afterwards, two folders above the new data folder too. */

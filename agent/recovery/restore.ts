@@ -1,9 +1,12 @@
 import { message } from '../../contract/messages/cluster.ts'
 import { addressesOf, defaultName } from '../address.ts'
 import { checkUnused, initFolder } from '../store/data-directory/data-folder.ts'
+import { isOnStorage } from '../state/output-storage.ts'
+import { nodeIdOf } from '../state/rules/nodes.ts'
+import { itemsOfTask, liveItems } from '../store/inventory.ts'
 import { theCluster } from '../state/state.ts'
 import { DiskDatabase } from '../tracking/database.ts'
-import { openBackup } from './content.ts'
+import type { OpenedBackup } from './content.ts'
 import {
   credentialsOf,
   indexGap,
@@ -13,9 +16,10 @@ import {
   sizes,
   writeLog,
 } from './new-group.ts'
-import { regroup } from './regroup.ts'
+import { regroup, type Regrouped } from './regroup.ts'
+import { findBackup, type ReadOptions, saverFor } from './restore-files.ts'
 
-export interface Restore {
+export interface Restore extends ReadOptions {
   readonly file: string
   readonly passphrase: string
   readonly data: string
@@ -39,6 +43,8 @@ export interface Restored {
   readonly lost_nodes: readonly string[]
   readonly failed_tasks: readonly string[]
   readonly same_authority: boolean
+  /** The number of stored items that were not restored, by category. */
+  readonly missing: Readonly<Record<string, number>>
 }
 
 /**
@@ -49,7 +55,7 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
   const { file, passphrase, data, newCluster, name = defaultName(), now = new Date() } = options
   const { advertise: address } = addressesOf(options)
   await checkUnused(data)
-  const backup = await openBackup(file, passphrase)
+  const backup = await findBackup(file, passphrase, options)
   const { header, state, clusterKey, caKey } = backup
   const old = state.cluster.get(theCluster)
   const cluster = { id: newClusterId(), name: header.cluster.name }
@@ -57,13 +63,10 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
     ? await newAuthority(cluster.name)
     : { ca: { cert: old?.ca ?? '', key: caKey }, clusterKey }
   const index = header.index + indexGap
-  const group = regroup(state, index, now.toISOString(), {
-    cluster: { ...cluster, ca: authority.ca.cert, ...sealedBy(authority, cluster.id) },
-    node: { name, address },
-    keepTokens: !newCluster,
-    event: { code: 'cluster.restored', text: message('cluster.restored', { at: header.taken_at }) },
-  })
-  const { member, node } = group
+  const member = old?.next_member ?? 1
+  const node = nodeIdOf(member)
+  const missing: Record<string, number> = {}
+  let group!: Regrouped
   await initFolder(data, {
     identity: {
       cluster: cluster.id,
@@ -76,8 +79,25 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
     credentials: await credentialsOf(authority, { cluster: cluster.id, member, name, address }),
     clusterKey: authority.clusterKey,
     prepare: async (folders) => {
+      const digests = (await backup.readFiles?.(await saverFor(data)))?.intact ?? new Set<string>()
+      let archived = 0
+      for await (const item of itemsIn(backup))
+        if (isOnStorage(item) || item.isFallback) continue
+        else if (!digests.has(item.sha256)) missing[item.category] = (missing[item.category] ?? 0) + 1
+        else if (item.source === 'task' && !state.tasks.has(item.id)) archived += 1
+      group = regroup(state, index, now.toISOString(), {
+        cluster: { ...cluster, ca: authority.ca.cert, ...sealedBy(authority, cluster.id) },
+        node: { name, address },
+        restored: { digests, archived },
+        keepTokens: !newCluster,
+        event: { code: 'cluster.restored', text: message('cluster.restored', { at: header.taken_at }) },
+      })
       await writeLog(folders.log, { cluster: cluster.id, index, term: 1 }, group, backup.history)
-      if (state.tracking.size) await (await DiskDatabase.open(data)).replace(backup.runs())
+      if (!state.tracking.size) return
+      const runs = await DiskDatabase.open(data)
+      await runs.replace(backup.runs())
+      const lost = await runs.call('resetHolders', node, digests).finally(() => runs.close())
+      if (lost) missing['run_artifacts'] = lost
     },
   })
   return {
@@ -89,5 +109,14 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
     lost_nodes: group.lostNodes,
     failed_tasks: group.failedTasks,
     same_authority: !newCluster,
+    missing,
   }
+}
+
+/** Yields the data that a backup's state and archive refer to. */
+async function* itemsIn({ state, history }: OpenedBackup) {
+  yield* liveItems(state)
+  for await (const one of history())
+    if ('archived' in one)
+      for (const task of one.archived.tasks) yield* itemsOfTask(task, one.archived.workload)
 }

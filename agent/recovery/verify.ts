@@ -1,6 +1,11 @@
+import { Readable } from 'node:stream'
+import { finished } from 'node:stream/promises'
+import { ProblemError } from '../../contract/index.ts'
 import { tableNames } from '../state/transaction.ts'
 import { type BackupHeader, checkBackup } from './backup-file.ts'
-import { type OpenedBackup, openBackup } from './content.ts'
+import type { OpenedBackup } from './content.ts'
+import { describeItems } from './full-backup.ts'
+import { findBackup, type ReadOptions } from './restore-files.ts'
 import { sizes } from './new-group.ts'
 
 /** A summary of a backup. Without the passphrase, only the header and checksum are checked. */
@@ -16,9 +21,24 @@ export interface BackupSummary {
   readonly contents: Readonly<Record<string, number>> | null
 }
 
-export async function verifyBackup(path: string, passphrase?: string): Promise<BackupSummary> {
-  const opened = passphrase === undefined ? undefined : await openBackup(path, passphrase)
-  const { bytes, sha256, header } = opened ?? (await checkBackup(path))
+/** Reads every file of a full backup, and throws ProblemError `invalid_request` unless all are intact. */
+export async function verifyBackup(
+  file: string,
+  passphrase?: string,
+  options: ReadOptions = {},
+): Promise<BackupSummary> {
+  const opened = passphrase === undefined ? undefined : await findBackup(file, passphrase, options)
+  const { path, bytes, sha256, header } = opened ?? (await checkBackup(file))
+  const { missing = [] } =
+    (await opened?.readFiles?.((content) => finished(Readable.from(content).resume()))) ?? {}
+  if (missing.length)
+    throw new ProblemError(
+      'invalid_request',
+      `Backup ${path} has missing or corrupt files in ${describeItems(missing)}.`,
+      {
+        hint: 'The rest can be restored. Create a new backup in another directory.',
+      },
+    )
   const contents = opened ? countsOf(opened) : null
   const { cluster, index, taken_at, agent } = header
   return { path, bytes, sha256, cluster, index, taken_at, agent, contents }

@@ -28,6 +28,7 @@ import { serverReport } from './rules/readiness.ts'
 import { synced } from './rules/outputs.ts'
 import * as placement from './rules/placement.ts'
 import * as preemption from './rules/preemption.ts'
+import * as backups from './rules/backups.ts'
 import * as models from './rules/models.ts'
 import * as monitoring from './rules/monitoring.ts'
 import * as queues from './rules/queues.ts'
@@ -193,6 +194,10 @@ const rules: Rules = {
   'notificationSettings.set': notifications.setSettings,
   'registry.put': images.putRegistry,
   'registry.remove': images.removeRegistry,
+  'backup.start': backups.start,
+  'backup.cancel': backups.cancel,
+  'backup.progress': backups.progress,
+  'backup.end': backups.end,
   'release.import': upgrade.importRelease,
   'upgrade.start': upgrade.start,
   'upgrade.turn': upgrade.turn,

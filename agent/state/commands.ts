@@ -25,6 +25,7 @@ import type { MonitoringCommand } from './commands/monitoring.ts'
 import type { NodeCommand } from './commands/node.ts'
 import type { ImageCommand } from './commands/image.ts'
 import type { QueueCommand } from './commands/queues.ts'
+import type { BackupCommand } from './commands/backups.ts'
 import type { DeleteRuntime, PutRuntime } from './commands/serving-runtimes.ts'
 import type { SessionCommand } from './commands/sessions.ts'
 import type { TrackingCommand } from './commands/tracking.ts'
@@ -126,6 +127,7 @@ export type Command =
   | KernelCommand
   | NotificationCommand
   | RecordTick
+  | BackupCommand
   | OutputStorageCommand
   | SessionCommand
   | TrackingCommand

@@ -131,6 +131,17 @@ export function hasImage(state: Pick<State, 'images' | 'engineImages'>, node: st
   return imagesOn(state, node).has(name.startsWith('sha256:') ? name : normalImage(name))
 }
 
+/** Returns whether an image was imported, but neither an agent nor an engine has it any more. */
+export function isImageMissing(
+  state: Pick<State, 'images' | 'engineImages' | 'nodes'>,
+  name: string,
+): boolean {
+  const row = imageFor(state, name)
+  return (
+    !!row && !keepersOf(state, row).length && !state.nodes.some(({ id }) => hasImage(state, id, row.digest))
+  )
+}
+
 /** Returns whether a node has an image of this name that was built or loaded locally, and so has no registry digest. */
 export function isMadeOnHost({ engineImages }: Pick<State, 'engineImages'>, name: string): boolean {
   const normal = normalImage(name)

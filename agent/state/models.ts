@@ -5,7 +5,9 @@ import { resourceOf, resourceRefs, resourceTarget } from './references.ts'
 import type { ResourceRow, State, StoredTree } from './state.ts'
 import { userActorOf } from './user-ids.ts'
 
-export interface StoredVersion extends Readonly<Omit<ModelVersion, 'model' | 'aliases' | 'files' | 'bytes'>> {
+export interface StoredVersion extends Readonly<
+  Omit<ModelVersion, 'model' | 'aliases' | 'files' | 'bytes' | 'missing'>
+> {
   readonly tree: StoredTree
   /** Covers the names and content of the files, but not their times or how they are stored. */
   readonly digest: string
@@ -72,5 +74,12 @@ export function readableVersion(state: State, user: string, ref: string): Stored
 /** Returns a version as the API shows it. */
 export function versionView(row: ModelRow, { tree, digest: _, ...fields }: StoredVersion): ModelVersion {
   const aliases = aliasesOf(row, fields.version).sort()
-  return { model: row.id, ...fields, aliases, files: tree.files, bytes: tree.bytes }
+  return {
+    model: row.id,
+    ...fields,
+    aliases,
+    files: tree.files,
+    bytes: tree.bytes,
+    ...(!tree.holders.length && { missing: true }),
+  }
 }

@@ -7,6 +7,9 @@ import type { Transaction } from './transaction.ts'
 /** What the sealed CA key is bound to, so that no other sealed text can stand in its place. */
 export const caKeyContext = (cluster: string): string => `ca-key:${cluster}`
 
+/** The encryption context of the passphrase of full backups. */
+export const backupContext = 'backup:passphrase'
+
 /** What a registry's sealed credentials are bound to. */
 export const credentialsContext = (host: string): string => `registry:${host}`
 
@@ -35,6 +38,8 @@ export function* sealedIn(state: SealedTables): Generator<SealedText> {
   const own = state.cluster.get(theCluster)
   if (own)
     yield { table: 'cluster', id: theCluster, context: caKeyContext(own.id), sealed: own.sealed_ca_key }
+  for (const [id, { sealed }] of state.backups)
+    if (sealed !== null) yield { table: 'backups', id, context: backupContext, sealed }
   for (const { host, sealed } of state.registries.values())
     if (sealed !== null) yield { table: 'registries', id: host, context: credentialsContext(host), sealed }
   for (const { name, sealed } of state.identityProviders.values())
@@ -57,6 +62,7 @@ export function rewrapIn(tx: Transaction, key: string, made: Rewrapped): boolean
   const sealed = rewrapped(before, key, made)
   if (table === 'cluster')
     tx.put(table, id, { ...tx.getOrThrow(table, id, 'cluster'), sealed_ca_key: sealed })
+  else if (table === 'backups') tx.put(table, id, { ...tx.getOrThrow(table, id, 'backup'), sealed })
   else if (table === 'registries') tx.put(table, id, { ...tx.getOrThrow(table, id, 'registry'), sealed })
   else if (table === 'resources') tx.put(table, id, { ...tx.getOrThrow(table, id, 'resource'), sealed })
   else if (table === 'notificationSettings')

@@ -11,6 +11,7 @@ import type {
   BlobRow,
   IdempotencyRow,
 } from './rows/workloads.ts'
+import type { BackupRow } from './rows/backups.ts'
 import type {
   QueueRow,
   QuotaRow,
@@ -78,6 +79,7 @@ export interface Rows {
   kerberos: KerberosRow
   notificationSettings: NotificationSettingsRow
   runtimes: ServingRuntimeRow
+  backups: BackupRow
   releases: ReleaseRow
   upgrade: UpgradeRow
   tracking: TrackingRow

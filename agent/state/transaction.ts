@@ -39,6 +39,7 @@ export const tableNames = [
   'kerberos',
   'notificationSettings',
   'runtimes',
+  'backups',
   'releases',
   'upgrade',
   'archive',

@@ -33,13 +33,13 @@ export class OutputStorage {
 
   /** Creates the directory of a target, which also tests the permission to write. `token` is that of the target's user. */
   async prepare(target: Target, token?: string): Promise<void> {
-    const remote = await this.#client(target, token)
+    const remote = await this.client(target, token)
     await remote.write(`${target.key}/${marker}`, Readable.from([Buffer.from(readme)]))
   }
 
   /** Returns a client, if this node sees the directory that `prepare` has created. */
   async connect(target: Target): Promise<Remote> {
-    const remote = await this.#client(target)
+    const remote = await this.client(target)
     const { body } = await remote.read(`${target.key}/${marker}`)
     body.destroy()
     return remote
@@ -65,10 +65,11 @@ export class OutputStorage {
     const [, index, task] = /^storage:(\d+)\/(.+)$/.exec(holder) ?? []
     const target = targetsOf(this.#cluster.state())[Number(index)]
     if (!target) throw new ProblemError('internal', `Unknown location ${holder}.`)
-    return { remote: await this.#client(target), key: `${target.key}/${task}/${sha256}` }
+    return { remote: await this.client(target), key: `${target.key}/${task}/${sha256}` }
   }
 
-  async #client({ storage, spec, key, user }: Target, token?: string): Promise<Remote> {
+  /** Returns a client with the credentials of the target's user. A learner needs that user's `token`, except for outputs. */
+  async client({ storage, spec, key, user }: Target, token?: string): Promise<Remote> {
     const secret = credentialsFor(this.#cluster.state(), user, spec.url)
     const [name, version] = [`${spec.url} ${key}`, JSON.stringify([spec, user, secret?.sealed])]
     const known = this.#clients.get(name)

@@ -26,7 +26,7 @@ export function ranked(key: string, nodes: readonly string[]): string[] {
 }
 
 /** Filters out unreachable nodes, unless none would be left. The leader's view may be wrong or missing. */
-export function living(group: Group, nodes: readonly string[]): readonly string[] {
+export function living(group: Pick<Group, 'peers'>, nodes: readonly string[]): readonly string[] {
   const judged = group.peers.liveness()
   const alive = nodes.filter((node) => judged.get(node)?.liveness !== 'unreachable')
   return alive.length > 0 ? alive : nodes

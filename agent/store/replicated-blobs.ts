@@ -3,6 +3,7 @@ import pLimit from 'p-limit'
 import { ProblemError } from '../../contract/index.ts'
 import { blobHandler } from './blob-handler.ts'
 import { Damaged, type LocalBlobs, proven, type Range } from './blobs.ts'
+import { missingData } from '../../contract/cluster/backup.ts'
 import type { Blobs } from './store.ts'
 import {
   ask,
@@ -169,7 +170,14 @@ export class ReplicatedBlobs implements Blobs {
     if (here !== undefined) return { bytes: here, body: this.local.read(sha256, range) }
     const [{ outputStorage }, holder] = [this.#group, holders.find(isStorageHolder)]
     if (holder && outputStorage) return outputStorage.open(holder, sha256, range)
-    return this.#openElsewhere(sha256, holders, range)
+    return this.#openElsewhere(sha256, holders, range).catch((error: unknown) => {
+      if (!isAbsent(error) || this.#group.nodes().some((node) => holders.includes(node))) throw error
+      throw missingData(
+        `File ${sha256.slice(0, 12)}`,
+        'Upload it again, or rerun the job that created it.',
+        'not_found',
+      )
+    })
   }
 
   async #openElsewhere(

@@ -18,6 +18,7 @@ const quick = new Set<Operation>([
   'apply',
   'applied',
   'skipTo',
+  'resetHolders',
   'sync',
   'header',
   'run',

@@ -40,12 +40,14 @@ const pairsText = (pairs: Readonly<Record<string, string | number>>) =>
       .join(', '),
   )
 
+const sizeOf = ({ bytes, missing }: ModelVersion) => formatBytes(bytes) + (missing ? ' (missing)' : '')
+
 export const modelCommand: KindCommand<'model'> = {
   summary: 'Manage models and their versions',
   columns: [
     { title: 'VERSION', cell: ({ latest }) => String(latest?.version ?? '-') },
     { title: 'FORMAT', cell: ({ latest }) => latest?.format ?? '-' },
-    { title: 'SIZE', cell: ({ latest }) => (latest ? formatBytes(latest.bytes) : '-') },
+    { title: 'SIZE', cell: ({ latest }) => (latest ? sizeOf(latest) : '-') },
     { title: 'ALIASES', cell: ({ aliases }) => pairsText(aliases) || '-' },
   ],
   addVerbs(group, tool, show) {
@@ -79,7 +81,7 @@ const versionColumns: Column<ModelVersion>[] = [
   { title: 'ALIASES', cell: ({ aliases }) => plain(aliases.join(', ')) || '-' },
   { title: 'STAGE', cell: ({ stage }) => stage },
   { title: 'FORMAT', cell: ({ format }) => format },
-  { title: 'SIZE', cell: ({ bytes }) => formatBytes(bytes) },
+  { title: 'SIZE', cell: sizeOf },
   { title: 'SOURCE', cell: ({ source }) => plain(sourceText(source)) },
   {
     title: 'CREATED',
@@ -88,7 +90,7 @@ const versionColumns: Column<ModelVersion>[] = [
 ]
 
 function details(version: ModelVersion): string {
-  const { source, files, bytes, file } = version
+  const { source, files, file } = version
   const run = source.kind === 'experiment' ? source : undefined
   const pairs: [string, string | null | undefined][] = [
     ['model', `${version.model}@${version.version}`],
@@ -97,7 +99,7 @@ function details(version: ModelVersion): string {
     ['stage', version.stage],
     ['tags', pairsText(version.tags)],
     ['format', version.format + (file ? ` (${file})` : '')],
-    ['size', `${formatBytes(bytes)} in ${counted(files, 'file')}`],
+    ['size', `${sizeOf(version)} in ${counted(files, 'file')}`],
     ['source', sourceText(source)],
     ['commit', run?.git && run.git.commit + (run.git.dirty ? ' with uncommitted changes' : '')],
     ['image', run?.image],

@@ -34,7 +34,7 @@ interface SetOptions extends CommonOptions {
   description?: string
 }
 
-interface LoginOptions extends CommonOptions {
+export interface LoginOptions extends CommonOptions {
   user?: string
   token?: boolean
   passwordStdin?: boolean
@@ -147,9 +147,9 @@ function outputsVerb(group: Command, tool: Tool): void {
 }
 
 /** Standard input has one line for each value that is not the user name. */
-async function credentialsOf(
+export async function credentialsOf(
   terminal: Terminal,
-  { id, type }: Storage,
+  { id, type }: Pick<Storage, 'id' | 'type'>,
   { user, token, passwordStdin }: LoginOptions,
 ) {
   const fields = credentialSets[type].at(token ? -1 : 0)

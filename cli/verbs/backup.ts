@@ -4,6 +4,8 @@ import { open, readFile, rename, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { counted } from '../../contract/grammar/counted.ts'
 import type { Client } from '../../contract/api/client.ts'
+import { limits } from '../../contract/api/limits.ts'
+import { BackupJobInput, defaultRetainedBackups } from '../../contract/cluster/backup.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import type { AgentModule, BackupSummary } from '../agent-module.ts'
@@ -12,60 +14,90 @@ import { print } from '../output/print.ts'
 import { plain, properties } from '../output/table.ts'
 import { askPassword } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
-import { type CommonOptions, connected, type Tool, verb, withOutput } from '../tool.ts'
+import { connected, type Tool, verb, withOutput } from '../tool.ts'
+import {
+  backupJobVerbs,
+  type FullOptions,
+  isUrl,
+  readingBackup,
+  type SourceOptions,
+  takeFullBackup,
+  withBackupSource,
+} from './full-backup.ts'
 
 export interface PassphraseOptions {
   passphraseFile?: string
 }
 
-interface BackupOptions extends CommonOptions, PassphraseOptions {
+interface BackupOptions extends FullOptions, PassphraseOptions {
+  full?: boolean
   overwrite?: boolean
 }
 
 export const passphraseOption = (command: Command) =>
   command.option('--passphrase-file <file>', 'Read the passphrase from the first line of this file')
 
-/** Adds `cluster backup` and `cluster backup verify`. */
+/** Adds `cluster backup` and its subcommands. */
 export function backupVerbs(cluster: Command, tool: Tool): void {
   const backup = passphraseOption(
-    verb(cluster, 'backup', 'Back up the cluster state to an encrypted file').argument(
-      '[file]',
-      'Backup file to create',
+    verb(cluster, 'backup', 'Create an encrypted backup of the cluster').argument(
+      '[destination]',
+      'File, directory (with --full), or URL on a storage, such as s3://BUCKET/backups',
     ),
   )
     .option('--overwrite', 'Overwrite the file if it exists')
+    .option('--full', 'Include all stored data (implied by a URL)')
+    .option('--retain <count>', 'Number of full backups to retain', Number, defaultRetainedBackups)
+    .option('--cron <expression>', 'Repeat the backup to a storage on a schedule, such as "0 2 * * *"')
+    .option('--time-zone <zone>', 'Time zone of the schedule (default: UTC)')
+    .option('--storage <name>', 'Use this storage, if the URL matches several')
     .addHelpText('after', notInBackup)
-    .action((file: string | undefined, options: BackupOptions) => {
+    .action(async (file: string | undefined, options: BackupOptions) => {
       if (!file)
         throw new UsageError('No backup file specified.', 'For example: submarine cluster backup lab.backup')
+      if (options.cron && !isUrl(file))
+        throw new UsageError(
+          'Scheduled backups need a storage that every node can reach.',
+          'Use a URL such as s3://BUCKET/backups or nfs://STORAGE/backups.',
+        )
+      if (!BackupJobInput.shape.retain.safeParse(options.retain).success)
+        throw new UsageError(`--retain must be a whole number from 1 to ${limits.retainedBackups}.`)
+      if (options.full || isUrl(file))
+        return takeFullBackup(tool, file, await newPassphrase(tool.terminal, options), options)
       return takeBackup(tool, path.resolve(tool.terminal.cwd, file), options)
     })
-  passphraseOption(withOutput(backup.command('verify').argument('<file>', 'Backup file')))
+  backupJobVerbs(backup, tool)
+  passphraseOption(withOutput(withBackupSource(backup.command('verify'))))
     .description(
-      'Verify a backup file\n\nWith --passphrase-file, also decrypts the backup and summarizes its contents.',
+      'Verify a backup\n\nWith --passphrase-file, also decrypts the backup and summarizes its contents.',
     )
     // Options that the verb above knows too are read by it.
     .action(async (file: string, _own: object, command: Command) => {
-      const options = command.optsWithGlobals<CommonOptions & PassphraseOptions>()
+      const options = command.optsWithGlobals<SourceOptions & PassphraseOptions>()
       const { terminal } = tool
-      const passphrase = options.passphraseFile
-        ? await passphraseFrom(options.passphraseFile, terminal)
-        : undefined
+      const isFull =
+        isUrl(file) || (await stat(path.resolve(terminal.cwd, file)).catch(() => undefined))?.isDirectory()
+      const passphrase =
+        isFull || options.passphraseFile ? await knownPassphrase(terminal, options) : undefined
       const agent = await tool.loadAgent()
-      const summary = await agent.verifyBackup(path.resolve(terminal.cwd, file), passphrase)
+      const summary = await readingBackup(tool, file, options, (at, how) =>
+        agent.verifyBackup(at, passphrase, how),
+      )
       print(terminal, options.output, summary, () => summaryText(summary))
     })
 }
 
 const notInBackup = `
 A backup contains users, experiments, tasks, nodes, events and the cluster's
-keys, encrypted with your passphrase. It does not contain logs,
-artifacts or uploaded code, which are files in the nodes' data directories.`
+keys, encrypted with your passphrase. A full backup also contains logs,
+outputs, code, images, models, volumes, datasets and notebooks. It copies only
+the files that the destination lacks.`
 
 async function takeBackup(tool: Tool, file: string, options: BackupOptions): Promise<void> {
   const { terminal } = tool
   const there = await stat(file).catch(() => undefined)
-  if (there?.isDirectory()) throw new UsageError(`${file} is a directory.`, 'Specify a file name.')
+  if (there?.isDirectory())
+    throw new UsageError(`${file} is a directory.`, 'Specify a file name, or use --full.')
   if (there && !options.overwrite)
     throw new UsageError(
       `${file} already exists.`,
@@ -79,7 +111,7 @@ async function takeBackup(tool: Tool, file: string, options: BackupOptions): Pro
   const summary = await connected(tool, options, ({ client }) => save(client, agent, file, passphrase))
   print(terminal, options.output, summary, () => summaryText(summary))
   terminal.err(
-    'The backup does not contain logs, artifacts or uploaded code. Store the passphrase separately.\n',
+    'The backup does not contain logs, artifacts or uploaded code; --full includes them. Store the passphrase separately.\n',
   )
 }
 

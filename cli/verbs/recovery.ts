@@ -7,9 +7,10 @@ import { plain, properties, table } from '../output/table.ts'
 import { requireConfirmation, confirmByTyping, confirmationRequired } from '../prompt.ts'
 import { type CommonOptions, type Tool, withOutput } from '../tool.ts'
 import { knownPassphrase, type PassphraseOptions, passphraseOption } from './backup.ts'
+import { readingBackup, type SourceOptions, withBackupSource } from './full-backup.ts'
 import { hostPortOption, nameOption } from './options.ts'
 
-interface RestoreOptions extends Pick<CommonOptions, 'output'>, PassphraseOptions {
+interface RestoreOptions extends SourceOptions, PassphraseOptions {
   data: string
   name?: string
   advertise?: string
@@ -26,7 +27,7 @@ interface RecoverOptions extends Pick<CommonOptions, 'output'> {
  * lost.
  */
 export function recoveryVerbs(cluster: Command, tool: Tool): void {
-  passphraseOption(withOutput(cluster.command('restore').argument('<file>', 'Backup file')))
+  passphraseOption(withOutput(withBackupSource(cluster.command('restore'))))
     .description(
       "Restore a cluster from a backup (offline)\n\nRun this on the host that will be the first node. It creates that node's data directory.",
     )
@@ -49,8 +50,8 @@ export function recoveryVerbs(cluster: Command, tool: Tool): void {
 
 const restoreHelp = `
 Users, experiments and events are restored. Tasks that were running are marked
-as failed, and the other nodes must rejoin with new join tokens. Logs,
-artifacts and uploaded code are not in a backup and are not restored.
+as failed, and the other nodes must rejoin with new join tokens. Only a full
+backup restores stored data, such as logs, outputs, images and models.
 
 Never start the old nodes with their old data directories again, unless you
 used --new-cluster.`
@@ -68,17 +69,22 @@ async function restore(tool: Tool, file: string, options: RestoreOptions): Promi
   const { name, advertise, newCluster = false } = options
   const passphrase = await knownPassphrase(terminal, options)
   const agent = await tool.loadAgent()
-  const restored = await agent.restoreBackup({
-    file: path.resolve(terminal.cwd, file),
-    passphrase,
-    data: path.resolve(terminal.cwd, options.data),
-    newCluster,
-    ...(name ? { name } : {}),
-    ...(advertise ? { advertise } : {}),
-  })
+  const restored = await readingBackup(tool, file, options, (at, how) =>
+    agent.restoreBackup({
+      ...how,
+      file: at,
+      passphrase,
+      data: path.resolve(terminal.cwd, options.data),
+      newCluster,
+      ...(name ? { name } : {}),
+      ...(advertise ? { advertise } : {}),
+    }),
+  )
   print(terminal, options.output, restored, () => restoredText(restored))
   terminal.err(
-    'Logs, artifacts and uploaded code were not in the backup and were not restored.\n' +
+    (Object.keys(restored.missing).length
+      ? 'Data that the backup could not provide is marked as missing. Import or upload it again.\n'
+      : '') +
       nextSteps(options.data, restored.same_authority) +
       (newCluster
         ? 'The original cluster is not affected, and its nodes can keep running.\n'
@@ -100,6 +106,12 @@ function restoredText(restored: Restored): string {
     ['node', `${plain(restored.name)} (${restored.node})`],
     ['backup created', plain(restored.taken_at)],
     ['contents', `${counted(restored.users, 'user')}, ${counted(restored.experiments, 'experiment')}`],
+    [
+      'missing data',
+      Object.entries(restored.missing)
+        .map(([category, count]) => `${category.replace('_', ' ')}: ${count}`)
+        .join(', ') || 'none',
+    ],
     ['must rejoin', plain(restored.lost_nodes.join(', ')) || 'none'],
     ['failed tasks', failedText(restored.failed_tasks)],
   ])

@@ -13,6 +13,8 @@ export const limits = {
   /** Requests of one user that one agent handles at a time, and further ones that wait for their turn. */
   requestsPerUser: 32,
   waitingRequestsPerUser: 512,
+  /** Full backups that are retained in one series. */
+  retainedBackups: 365,
   /** The body of a request to an endpoint. */
   gatewayBodyBytes: 64 * MiB,
   /** Bodies of more than 64 KiB that one gateway has in memory, in total and for one user. */

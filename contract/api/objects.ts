@@ -139,6 +139,7 @@ export const BackupRequest = z
       .string()
       .regex(/^[A-Za-z0-9_-]{43}$/, 'expected 32 bytes as base64url')
       .describe('32 bytes derived from the passphrase, base64url.'),
+    full: z.boolean().optional().describe('Also list the stored files, for a full backup.'),
     kdf: z.strictObject({
       name: z.literal('argon2id'),
       salt: z.string().regex(/^[A-Za-z0-9_-]{16,100}$/, 'expected base64url'),

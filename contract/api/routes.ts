@@ -36,6 +36,7 @@ import { userRoutes } from './routes/users.ts'
 import { kerberosRoutes } from './routes/kerberos.ts'
 import { policyRoutes } from './routes/policy.ts'
 import { environmentRoutes } from './routes/environments.ts'
+import { backupRoutes } from './routes/backups.ts'
 import { endpointRoutes } from './routes/endpoints.ts'
 import { modelRoutes } from './routes/models.ts'
 import { dataRoutes } from './routes/data.ts'
@@ -69,6 +70,7 @@ export const routes = {
   'cluster.join': { method: 'POST', path: '/cluster/join', summary: 'Join the cluster with a join token (used by agents)', access: 'join token', body: JoinRequest, status: 201, reply: JoinReply, problems: ['bad_credentials', 'already_exists', 'outcome_unknown'] },
 
   'cluster.backup': { method: 'POST', path: '/cluster/backup', summary: 'Download an encrypted backup of the cluster state, without the files stored on nodes', access: 'cluster:admin', body: BackupRequest, status: 200, stream: 'bytes', problems: ['busy', 'node_unreachable'] },
+  ...backupRoutes,
   'cluster.set_voters': { method: 'PUT', path: '/cluster/voters', summary: 'Set the maximum number of voters', access: 'cluster:admin', body: VoterLimit, status: 200, reply: VoterLimit, problems: ['outcome_unknown'] },
   'cluster.rotate_key': { method: 'POST', path: '/cluster/key/rotate', summary: 'Rotate the cluster key and re-encrypt the data that it protects', access: 'cluster:admin', status: 204, problems: ['busy', 'conflict', 'node_unreachable', 'outcome_unknown'] },
   'cluster.authority': { method: 'GET', path: '/cluster/ca', summary: 'Get the certificate authority (CA) and the progress of its rotation', access: 'cluster:admin', query: z.object(consistency), status: 200, reply: Authority, problems: [] },

@@ -91,6 +91,7 @@ export const ModelVersion = z
     file: z.string().nullable().describe('Path of the file that a runtime loads. null: the whole directory.'),
     files: z.int(),
     bytes: z.int().describe('Total size of the files.'),
+    missing: z.boolean().optional().describe('The files were not restored with the cluster.'),
     description: z.string(),
     tags: Tags,
     stage: z.enum(modelStages),

@@ -14,17 +14,19 @@ const ScheduledRun = z.object({
 })
 export type ScheduledRun = z.output<typeof ScheduledRun>
 
+export const CronExpression = line(200)
+  .regex(
+    /^(@[a-z]+|[\w*,/#-]+( +[\w*,/#-]+){4})$/,
+    'expected five cron fields, such as "0 2 * * *", or @daily',
+  )
+  .describe('Minute, hour, day of the month, month and day of the week.')
+
 /** Submits an experiment at recurring times, as the schedule's owner. */
 export const scheduleKind = defineKind({
   kind: 'schedule',
   plural: 'schedules',
   spec: {
-    cron: line(200)
-      .regex(
-        /^(@[a-z]+|[\w*,/#-]+( +[\w*,/#-]+){4})$/,
-        'expected five cron fields, such as "0 2 * * *", or @daily',
-      )
-      .describe('Minute, hour, day of the month, month and day of the week.'),
+    cron: CronExpression,
     time_zone: line(64).default('UTC').describe('An IANA time zone, such as Europe/Berlin.'),
     overlap: z
       .enum(overlapPolicies)

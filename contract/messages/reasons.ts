@@ -188,6 +188,11 @@ export const reasons = templates({
     ({ cause }: Cause) => `The outcome of the task is unknown. ${cause}.`,
     ({ cause }) => `任务的结果未知。${cause}。`,
   ],
+  'lost.image': [
+    ({ image, cause }: Args<'image'> & Cause) =>
+      `The imported image ${image} was lost. ${cause}. Import it again.`,
+    ({ image, cause }) => `导入的镜像 ${image} 已丢失。${cause}。请重新导入。`,
+  ],
   'lost.code': [
     ({ cause }: Cause) => `The uploaded code was lost. ${cause}.`,
     ({ cause }) => `上传的代码已丢失。${cause}。`,

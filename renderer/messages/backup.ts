@@ -8,8 +8,8 @@ export const t = texts({
   ],
   lastBackup: ['Last backup: {when} by {who}.', '上次备份：{when}，由 {who} 创建。'],
   noBackup: [
-    'No backup is recorded in the audit log. If all nodes are lost, you need a backup to restore the cluster.',
-    '审计日志中没有备份记录。如果所有节点都丢失，只能通过备份恢复集群。',
+    'No backup has been downloaded yet. If all nodes are lost, you need a backup to restore the cluster.',
+    '尚未下载过备份。如果所有节点都丢失，只能通过备份恢复集群。',
   ],
   downloadBackup: ['Download backup', '下载备份'],
   passphrase: ['Passphrase', '口令'],
@@ -25,6 +25,37 @@ export const t = texts({
     (file: string) => `Downloaded ${file}. To verify it, run \`submarine cluster backup verify\`.`,
     (file) => `已下载 ${file}。可运行 \`submarine cluster backup verify\` 进行验证。`,
   ],
+
+  fullBackups: ['Full backups', '完整备份'],
+  fullDescription: [
+    'A full backup also contains logs, outputs, code, images, models, volumes, datasets and notebooks. It is encrypted, and copies only new files.',
+    '完整备份还包含日志、输出、代码、镜像、模型、卷、数据集和笔记本。备份经过加密，且只复制新文件。',
+  ],
+  backUpToStorage: ['Back up to a storage', '备份到存储'],
+  scheduled: [(cron: string) => `Scheduled (${cron})`, (cron) => `定时（${cron}）`],
+  manual: ['Manual', '手动'],
+  lastSuccess: ['Last success:', '上次成功：'],
+  nextBackup: ['Next backup:', '下次备份：'],
+  running: [(size: string) => `Running: ${size} copied`, (size) => `进行中：已复制 ${size}`],
+  removeJob: ['Remove backup job', '移除备份作业'],
+  removeJobEffect: [
+    'The job stops and does not run again. Finished backups stay on the storage.',
+    '该作业将停止且不再运行。已完成的备份仍保留在存储中。',
+  ],
+  destination: ['Destination', '目标位置'],
+  schedule: ['Schedule', '定时计划'],
+  scheduleHint: [
+    (zone: string) =>
+      `A cron expression in ${zone}, which replaces the current schedule. Leave it empty to back up once.`,
+    (zone) => `cron 表达式（${zone}），将替换当前计划。留空则只备份一次。`,
+  ],
+  retain: ['Backups to retain', '保留的备份数'],
+  storedPassphraseHint: [
+    (shortest: number) =>
+      `At least ${shortest} characters. You need it to restore, so store it outside the cluster.`,
+    (shortest) => `至少 ${shortest} 个字符。恢复时需要此口令，请在集群之外保管。`,
+  ],
+  missing: ['Files missing', '文件已丢失'],
 
   ca: ['Certificate authority (CA)', '证书颁发机构（CA）'],
   loadingCa: ['CA details', 'CA 信息'],

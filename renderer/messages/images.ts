@@ -35,7 +35,10 @@ export const t = texts({
   ],
   inProgress: [(nodes: number) => `, ${nodes} in progress`, (nodes) => `，${nodes} 个进行中`],
   failed: [(nodes: number) => `, ${nodes} failed`, (nodes) => `，${nodes} 个失败`],
-  replicaCount: [(replicas: number) => count(replicas, 'replica'), (replicas) => `${replicas} 个副本`],
+  replicaCount: [
+    (replicas: number) => (replicas ? count(replicas, 'replica') : 'Missing: import it again'),
+    (replicas) => (replicas ? `${replicas} 个副本` : '已丢失：请重新导入'),
+  ],
   notReplicated: ['not replicated', '无副本'],
 
   notPulled: [(image: string) => `Failed to pull ${image}`, (image) => `无法拉取 ${image}`],

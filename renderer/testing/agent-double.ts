@@ -274,6 +274,7 @@ const handlers: Record<string, Handler> = {
   }),
   'GET releases': () => ({ items: releases }),
   'GET upgrade': () => upgrade([...nodes.values()]),
+  'GET cluster/backups': () => ({ jobs: [] }),
   'GET audit': () => page([backup]),
   'GET queues': () =>
     page(

@@ -144,8 +144,17 @@ tests:
           series: 'submarine_cluster_oldest_wait_seconds{instance="a", queue="default"}',
           values: '0x20 90000x20',
         }
+      - { series: 'submarine_cluster_backup_failed{instance="a"}', values: '0x20 1x20' }
     alert_rule_test:
       - { eval_time: 9m, alertname: SubmarineQueueStands, exp_alerts: [] }
+      - { eval_time: 9m, alertname: SubmarineBackupFailed, exp_alerts: [] }
+      - eval_time: 25m
+        alertname: SubmarineBackupFailed
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 'The scheduled backup failed or is late'
+              description: 'Run submarine cluster backup status to see the cause.'
       - eval_time: 25m
         alertname: SubmarineQueueStands
         exp_alerts:

@@ -134,6 +134,12 @@ groups:
         annotations:
           summary: 'Jobs are pending but the scheduler is not running'
           description: 'The scheduler normally runs every few seconds. Check the agent log on the leader.'
+      - alert: SubmarineBackupFailed
+        expr: max(submarine_cluster_backup_failed) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'The scheduled backup failed or is late'
+          description: 'Run submarine cluster backup status to see the cause.'
       - alert: SubmarineRequestsFail
         expr: sum by (instance) (rate(submarine_http_request_duration_seconds_count{status=~"5.."}[5m])) / sum by (instance) (rate(submarine_http_request_duration_seconds_count[5m])) > 0.05
         for: 5m

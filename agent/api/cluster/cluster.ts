@@ -58,7 +58,7 @@ export interface ClusterService {
 }
 
 export function createClusterService(deps: ServiceDeps): ClusterService {
-  const { cluster, space, admit, backup, now = Date.now } = deps
+  const { cluster, space, admit, backups, now = Date.now } = deps
   const document = Object.freeze(openApi(deps.version))
   const replacedCa = replacedCas()
 
@@ -99,7 +99,7 @@ export function createClusterService(deps: ServiceDeps): ClusterService {
     join: (request) => admit(request),
     async backup(actor, request) {
       authorize(actor, 'cluster:admin')
-      return backup(request)
+      return backups.make(request)
     },
     async limitVoters(actor, limit) {
       authorize(actor, 'cluster:admin')

@@ -9,11 +9,13 @@ import { livenessOf } from '../views.ts'
 /** Warnings about the cluster's health, the most serious first. Only admins get the errors of others' tasks. */
 export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
   const nodes = [...cluster.state().nodes.values()].toSorted((a, b) => a.member - b.member)
+  const error = cluster.state().backups.get('scheduled')?.error
   return [
     ...aboutLeader(cluster, nodes),
     ...aboutSize(cluster, nodes),
     ...aboutNodes(cluster, nodes, isAdmin),
     ...aboutAuthority(cluster),
+    ...(isAdmin && error ? [message('warning.backup', { error })] : []),
   ]
 }
 

@@ -5,6 +5,7 @@ import { parseDataUrl } from '../../../contract/data/url.ts'
 import { type DatasetMount, datasetName } from '../../../contract/kinds/dataset.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { State } from '../../state/state.ts'
+import { missingData } from '../../../contract/cluster/backup.ts'
 import {
   credentialsFor,
   hostPathOf,
@@ -74,6 +75,8 @@ function pinDataset(state: State, actor: Actor, { dataset, target }: DatasetMoun
   authorizeOwn(actor, 'dataset:read')
   const { id, version, spec } = findVersion(actor, state, 'dataset', dataset)
   const pinned = { dataset: `${id}@${version}`, target }
+  if (spec.upload && !state.blobs.has(spec.upload))
+    throw missingData(`Dataset ${pinned.dataset}`, 'Upload its files again.')
   if (!spec.url) return { ...pinned, upload: spec.upload }
   const storage = spec.storage ? readableStorage(state, userOf(actor), spec.storage) : undefined
   const path = hostPathOf(spec.url, storage)

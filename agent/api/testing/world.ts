@@ -124,7 +124,10 @@ export class World {
       hashPassword: async (given) => given,
       seal: async (text, context) => seal(this.key, text, context),
       open: async (sealed, context) => open(this.key, sealed, context),
-      backup: async () => Readable.from([Buffer.from('a backup')]),
+      backups: {
+        make: async () => Readable.from([Buffer.from('a backup')]),
+        file: async () => Readable.from([Buffer.from('a file')]),
+      },
       admit: async ({ name }): Promise<JoinReply> => ({
         cluster: { id: 'c-1', name: 'lab' },
         member: 9,

@@ -5,7 +5,7 @@ import { fieldError, invalid } from '../../../contract/messages/validation.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { withKernels } from '../../kinds/environment/kernels.ts'
 import { withNotebook } from '../../kinds/notebook/api.ts'
-import { archOf, imageToRun, isMadeOnHost } from '../../state/images.ts'
+import { archOf, imageToRun, isImageMissing, isMadeOnHost } from '../../state/images.ts'
 import { tasksOfSpec } from '../../state/spec-tasks.ts'
 import type { ChildOf, State } from '../../state/state.ts'
 import { checkActive, sizeOfSpec } from '../../state/rules/limits.ts'
@@ -13,6 +13,7 @@ import { checkQueue } from '../../state/rules/admission.ts'
 import { withEnvironments } from '../../kinds/environment/api.ts'
 import { withModels } from '../../kinds/model/api.ts'
 import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
+import { missingData } from '../../../contract/cluster/backup.ts'
 import { checkSecrets, placedSecrets } from '../../state/secret-access.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { authorizeVolumes } from '../../kinds/volume/api.ts'
@@ -180,6 +181,8 @@ export async function pinned(cluster: Cluster, spec: ExperimentSpec): Promise<Ex
   const state = cluster.state()
   const roles = Object.entries(spec.roles).map(([name, role]) => {
     const found = role.image === undefined ? undefined : imageToRun(state, role.image)
+    if (found && isImageMissing(state, found.digest))
+      throw missingData(`Image ${role.image}`, 'Import it again with `submarine image import`.')
     return [name, found ? { ...role, image_digest: found.digest, ...archOf(found) } : role] as const
   })
   return { ...spec, roles: Object.fromEntries(roles) }

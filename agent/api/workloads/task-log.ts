@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { isFinal, type LogLine, ProblemError } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskRow } from '../../state/state.ts'
+import { missingData } from '../../../contract/cluster/backup.ts'
 import type { LogRecord, StreamRecord, Streams } from '../../store/store.ts'
 import { nodesToAsk } from '../access/authorize.ts'
 
@@ -65,6 +66,13 @@ export class TaskLog {
     let from = start.from ?? 0
     let tail = start.from === undefined ? start.tail : undefined
     if (tail === 0 && !follow) return
+    const row = this.#row()
+    const ran = row && (pastOf(row, attempt) ?? row)
+    // An error would also hide the logs of the other tasks and attempts.
+    if (ran?.log?.holders.length === 0 && from === 0 && start.before === undefined) {
+      const l = `[submarine] ${missingData('This log', '').message}`
+      return yield lineOf(this.#task, attempt, { next: 1, value: { t: ran.finished_at, s: 'e', l } })
+    }
     while (!this.#signal.aborted) {
       const wasOver = this.#isOver(attempt)
       const patience = () => (from === 0 && this.#keptNothing(attempt) ? nothingSaidMs : lastWordsMs)

@@ -12,7 +12,8 @@ import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { findResource, type PutRequest, ResourceService } from '../../api/resources.ts'
 import type { EndpointCommand } from '../../state/commands/endpoints.ts'
-import { type ResolvedModel, resolveModel } from '../../state/models.ts'
+import { type ResolvedModel, readableVersion, resolveModel } from '../../state/models.ts'
+import { missingData } from '../../../contract/cluster/backup.ts'
 import { resourceTarget } from '../../state/references.ts'
 import { checkDelegated, type Release } from '../../state/rules/revisions.ts'
 import type { State } from '../../state/state.ts'
@@ -76,6 +77,8 @@ function findModel(actor: Actor, state: State, owner: string, ref: string): Reso
   if (!user || !permits(user, 'model:read', resourceTarget(row)))
     throw new ProblemError('forbidden', `Model ${row.id} is not shared with the endpoint's owner, ${owner}.`)
   const found = resolveModel(state, ref.replace(name, row.id))
+  if (readableVersion(state, owner, ref.replace(name, row.id))?.tree.holders.length === 0)
+    throw missingData(`Model ${ref}`, 'Register its files again.')
   if (found) return found
   throw new ProblemError(
     'not_found',

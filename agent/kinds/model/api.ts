@@ -20,6 +20,7 @@ import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/
 import type { PageQuery } from '../../api/paging.ts'
 import { authorizePut, findResource } from '../../api/resources.ts'
 import { callerOf, confinedError, reaches } from '../../api/tracking/caller.ts'
+import { missingData } from '../../../contract/cluster/backup.ts'
 import type { RunFiles } from '../../api/tracking/files.ts'
 import {
   archiveDownload,
@@ -179,6 +180,8 @@ export async function withModels(
     try {
       const { model, version } = splitModelRef(mount.model)
       const row = await findModel(cluster, actor, model, 'read', at ? 'local' : 'strong')
+      if (!existing(row, version).tree.holders.length)
+        throw missingData(`Model ${mount.model}`, 'Register its files again.')
       models.push({ ...mount, model: `${row.id}@${existing(row, version).version}` })
     } catch (error) {
       if (!(error instanceof ProblemError) || error.code !== 'not_found') throw error

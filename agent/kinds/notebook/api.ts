@@ -5,6 +5,7 @@ import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { emptyNotebook } from '../../../contract/kinds/notebook.ts'
 import { isNotebookFile, notebookCommand, notebookFileOf } from '../../../contract/workload/notebook-job.ts'
 import { authorizeOwn, mayUseUpload } from '../../api/access/authorize.ts'
+import { missingData } from '../../../contract/cluster/backup.ts'
 import { tooLarge } from '../../api/blobs.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { findVersion, type PutRequest, ResourceService } from '../../api/resources.ts'
@@ -50,10 +51,12 @@ export function contentOf(
     name: notebookFileOf(id).replace(/^.*\//, ''),
     bytes,
     etag: content ?? hash('sha256', emptyNotebook),
-    open: async (range) =>
-      content
-        ? (await blobs.open(content, holders, range)).body
-        : Readable.from([Buffer.from(emptyNotebook).subarray(range?.start, (range?.end ?? bytes) + 1)]),
+    async open(range) {
+      if (!content)
+        return Readable.from([Buffer.from(emptyNotebook).subarray(range?.start, (range?.end ?? bytes) + 1)])
+      if (!holders.length) throw missingData(`Notebook ${id}`, 'Import it again.', 'not_found')
+      return (await blobs.open(content, holders, range)).body
+    },
   }
 }
 
@@ -73,6 +76,7 @@ export async function withNotebook(
     throw isMissing ? new ProblemError('invalid_spec', error.message, { hint: error.hint }) : error
   })
   if (!stored.content) throw new ProblemError('invalid_spec', `Notebook ${id} is empty.`)
+  if (!cluster.state().blobs.has(stored.content)) throw missingData(`Notebook ${id}`, 'Import it again.')
   const [notebook, parameters] = [`${id}@${version}`, { ...stored.parameters, ...spec.parameters }]
   const run = { command: notebookCommand(notebook, parameters), workdir: '/code' }
   const roles = Object.entries(spec.roles).map(([name, role]) => [name, { ...role, ...run }] as const)

@@ -7,7 +7,7 @@ import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/
 import { userOf } from '../../api/data/sandboxes.ts'
 import { findResource } from '../../api/resources.ts'
 import { outputsToMove, targetsOf } from '../../state/output-storage.ts'
-import { theCluster } from '../../state/state.ts'
+import { type State, theCluster } from '../../state/state.ts'
 import { storageFor } from '../../state/storages.ts'
 
 /** Lets admins choose where the logs and outputs of ended workloads are stored. */
@@ -36,26 +36,28 @@ export class OutputLocationService {
     const { cluster, outputStorage } = this.#deps
     authorize(actor, 'cluster:admin')
     await cluster.barrier()
-    const target = body.url === null ? null : this.#targetOf(actor, body.url, body.storage)
+    const state = cluster.state()
+    const target = body.url === null ? null : targetOf(state, actor, body.url, body.storage)
+    // Several clusters can share a directory, and each deletes only its own files.
+    if (target) target.key = [target.key, state.cluster.get(theCluster)?.id].filter(Boolean).join('/')
     if (target) await outputStorage.prepare(target, bearerTokenOf(actor))
     await cluster.propose({ type: 'outputs.storage', target }, actor)
     return this.get(actor, 'strong')
   }
+}
 
-  #targetOf(actor: Actor, url: string, named: string | undefined) {
-    const [state, user, { type, key }] = [this.#deps.cluster.state(), userOf(actor), locationOf(url)]
-    if (type === 'http' || type === 'path')
-      throw new ProblemError('invalid_spec', `${url} is not on a storage.`, {
-        hint: 'Use an s3://, hdfs://, abfs:// or nfs:// URL.',
-      })
-    const { id, spec } = storageFor(
-      state,
-      user,
-      url,
-      named ? [findResource(actor, state, 'storage', named)] : [],
-    )
-    // Several clusters can share a directory, and each deletes only its own files.
-    const own = [key, state.cluster.get(theCluster)?.id].filter(Boolean).join('/')
-    return { url, storage: id, spec, key: own, user }
-  }
+/** Resolves the URL of a directory that agents write to with the actor's credentials. */
+export function targetOf(state: State, actor: Actor, url: string, named: string | undefined) {
+  const [user, { type, key }] = [userOf(actor), locationOf(url)]
+  if (type === 'http' || type === 'path')
+    throw new ProblemError('invalid_spec', `${url} is not on a storage.`, {
+      hint: 'Use an s3://, hdfs://, abfs:// or nfs:// URL.',
+    })
+  const { id, spec } = storageFor(
+    state,
+    user,
+    url,
+    named ? [findResource(actor, state, 'storage', named)] : [],
+  )
+  return { url, storage: id, spec, key, user }
 }

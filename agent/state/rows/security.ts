@@ -15,6 +15,7 @@ export interface AuditHeadRow extends Versioned {
 
 /** The row that holds a sealed text. */
 export interface SealedPlace {
-  readonly table: 'cluster' | 'registries' | 'identityProviders' | 'resources' | 'notificationSettings'
+  readonly table:
+    'cluster' | 'backups' | 'registries' | 'identityProviders' | 'resources' | 'notificationSettings'
   readonly id: string
 }

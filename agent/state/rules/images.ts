@@ -28,12 +28,12 @@ export function importImage(tx: Transaction, command: Of<'image.import'>): void 
     media_type,
     manifests,
     names: union(before?.names, names),
-    holders: union(before?.holders, command.holders),
     created_at,
     imported_at: tx.at,
     imported_by: tx.actor,
     last_used_at: before?.last_used_at ?? null,
     ...(command.names_only && before ? { ...before, names: union(before.names, names) } : {}),
+    holders: union(before?.holders, command.holders),
     ...(before?.named_by || namers.length ? { named_by: Object.fromEntries(namers) } : {}),
   })
   tx.event(

@@ -4,7 +4,7 @@ import { defaultVolumeBytes, homeVolume, volumeUses } from '../../../contract/ki
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Placement } from '../commands.ts'
 import { resourceKey } from '../references.ts'
-import type { State, TaskRow, VolumeStatus, WorkloadRow } from '../state.ts'
+import type { State, StoredTree, TaskRow, VolumeStatus, WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import {
   allVolumes,
@@ -159,9 +159,10 @@ export function replaceVolumeNodes(
   tx: Transaction,
   idNow: (node: string) => string | null,
   gone: readonly string[],
+  holdersNow = (tree: StoredTree) => tree.holders.flatMap((holder) => idNow(holder) ?? []),
 ): void {
   const kept = (tree: VolumeStatus['tree']) => {
-    const holders = tree?.holders.flatMap((holder) => idNow(holder) ?? []) ?? []
+    const holders = tree ? holdersNow(tree) : []
     return tree && holders.length ? { ...tree, holders } : null
   }
   for (const row of allVolumes(tx.state)) {

@@ -12,7 +12,7 @@ function selectFiles(db: Connection, where: string, ...values: (string | number 
       `SELECT path, sha256, bytes, holders FROM files WHERE ${where}`,
       ...values,
     )
-    .map((row): StoredFile => ({ ...row, holders: row.holders.split(',') }))
+    .map((row): StoredFile => ({ ...row, holders: row.holders.split(',').filter(Boolean) }))
 }
 
 export const fileOf = (db: Connection, run: number, path: string): StoredFile | undefined =>

@@ -23,6 +23,12 @@ const operations = {
   applied,
   skipTo: (db: Connection, index: number) => void db.run('UPDATE progress SET applied = ?', index),
   exportTo: (db: Connection, file: string) => void db.run('VACUUM INTO ?', file),
+  /** After a restore, records that one node has the files with these digests. Returns the number of other files. */
+  resetHolders(db: Connection, node: string, digests: ReadonlySet<string>) {
+    db.run("UPDATE files SET holders = ''")
+    for (const sha256 of digests) db.run('UPDATE files SET holders = ? WHERE sha256 = ?', node, sha256)
+    return db.column<number>("SELECT count(*) FROM files WHERE holders = ''")[0]
+  },
   /** Makes everything durable, with one synced commit. Returns the applied index. */
   sync(db: Connection) {
     const [version = 0] = db.column<number>('PRAGMA user_version')

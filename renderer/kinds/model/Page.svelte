@@ -5,6 +5,7 @@
   import { words } from '../../messages/words.ts'
   import Tags from '../../pages/experiments/Tags.svelte'
   import { bytes, unknown } from '../../ui/format.ts'
+  import { t as backup } from '../../messages/backup.ts'
   import ResourcePage from '../ResourcePage.svelte'
   import { icon } from './icon.ts'
   import ModelDetail from './ModelDetail.svelte'
@@ -20,7 +21,7 @@
 
 {#snippet latest({ latest }: Model)}{latest?.version ?? unknown}<small>{latest?.format}</small>{/snippet}
 {#snippet aliases(one: Model)}<Tags tags={Object.keys(one.aliases)} />{/snippet}
-{#snippet size(one: Model)}{bytes(one.latest?.bytes)}{/snippet}
+{#snippet size(one: Model)}{one.latest?.missing ? backup.missing : bytes(one.latest?.bytes)}{/snippet}
 
 <ResourcePage
   kind="model"

@@ -8,6 +8,7 @@
   import { tagText } from '../../pages/experiments/notes.ts'
   import Tags from '../../pages/experiments/Tags.svelte'
   import Button from '../../ui/Button.svelte'
+  import { t as backup } from '../../messages/backup.ts'
   import Card from '../../ui/Card.svelte'
   import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import { bytes } from '../../ui/format.ts'
@@ -55,7 +56,7 @@
   {:else if key === 'stage'}{stages[one.stage]}
   {:else if key === 'tags'}<Tags tags={Object.entries(one.tags).map(tagText)} />
   {:else if key === 'format'}{one.format}
-  {:else if key === 'size'}{bytes(one.bytes)}
+  {:else if key === 'size'}{one.missing ? backup.missing : bytes(one.bytes)}
   {:else}<Time at={one.created_at} />{/if}
 {/snippet}
 {#snippet actions(one: ModelVersion)}

@@ -1,10 +1,12 @@
 <script lang="ts">
   import KeyRotation from './KeyRotation.svelte'
   import Backup from './Backup.svelte'
+  import FullBackups from './FullBackups.svelte'
 </script>
 
 <div class="column">
   <Backup />
+  <FullBackups />
   <KeyRotation />
 </div>
 
