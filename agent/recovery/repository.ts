@@ -3,7 +3,8 @@ import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:
 import { posix } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer, json } from 'node:stream/consumers'
-import { createGunzip, createGzip } from 'node:zlib'
+import { promisify } from 'node:util'
+import { createGzip, gunzip } from 'node:zlib'
 import pMap from 'p-map'
 import { z } from 'zod'
 import { ProblemError } from '../../contract/index.ts'
@@ -133,9 +134,7 @@ export class Repository {
     for (const { name } of [...old, ...abandoned]) await this.delete(name)
     for (const { name, index } of await this.#backups()) {
       if (!index) return
-      const lines = await buffer(
-        Readable.from(this.#read(`backups/${name}.${index}`)).compose(createGunzip()),
-      )
+      const lines = await promisify(gunzip)(await buffer(this.#read(`backups/${name}.${index}`)))
       for (let at = 0; at < lines.length; at += 65) unused.delete(lines.toString('latin1', at, at + 64))
     }
     // This includes the partial files that a crash leaves, and excludes files that are not ours.

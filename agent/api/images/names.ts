@@ -34,7 +34,7 @@ export const ownsImage = (actor: Actor, row: ImageRow): boolean =>
 export function mayName(state: State, actor: Actor, image: Contained): boolean {
   const same = state.images.get(image.digest)
   const added = image.names.map(normalImage).filter((name) => !same?.names.includes(name))
-  if (same && !added.length) return ownsImage(actor, same)
+  if (same && !added.length) return ownsImage(actor, same) || !same.holders.length
   for (const name of added) {
     checkPrefix(state, actor, name)
     const holder = state.images.find((row) => row.names.includes(name))
