@@ -66,7 +66,7 @@ const directory = LdapSettings.parse({ kind: 'ldap', urls: ['ldap://127.0.0.1:1'
 const bodies: Partial<Record<RouteId, unknown>> = {
   'login.create': { user: 'admin', password: 'wrong' },
   'cluster.join': { secret: 's', request: 'PEM', name: 'host-9', address: '10.0.0.9:7460' },
-  'backups.start': { url: 's3://none/backups', passphrase: 'a long enough passphrase' },
+  'backups.start': { url: 's3://none/backups', storage: 'none', passphrase: 'a long enough passphrase' },
   'backups.file': { sha256: 'a'.repeat(64), holders: [] },
   'cluster.backup': {
     key: 'A'.repeat(43),
@@ -239,8 +239,8 @@ describe('every route of the table', () => {
       expect(await codeOf(response)).toBe('bad_credentials')
       return
     }
-    if (id === 'login.device' || id === 'login.poll') {
-      // A directory has no pages of its own.
+    if (id === 'login.device' || id === 'login.poll' || id === 'backups.start') {
+      // A directory has no pages of its own, and the backup names no real storage.
       expect(await codeOf(response)).toBe('not_found')
       return
     }

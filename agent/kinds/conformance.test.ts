@@ -233,9 +233,16 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     onTestFinished(() => rm(directory, { recursive: true }))
     const kdf = { name: 'argon2id', salt: 'A'.repeat(22), memory: 8192, passes: 1, parallelism: 1 } as const
     const image = () => ({ index: log.index, data: imageLines(log.state, []) })
-    const backups = new Backups({ cluster, image, clusterKey: () => key, version: '1' })
+    const stores = {
+      blobs: { open: () => Promise.reject(new Error('no files')) },
+      streams: { local: { find: async () => undefined } },
+    }
+    const backups = new Backups({ cluster, ...stores, image, clusterKey: () => key, version: '1' })
     const file = path.join(directory, 'backup')
-    await writeFile(file, await backups.make({ key: await passphraseKey('passphrase', kdf), kdf }))
+    await writeFile(
+      file,
+      await backups.make({ key: (await passphraseKey('passphrase', kdf)).toString('base64url'), kdf }),
+    )
     expect((await openBackup(file, 'passphrase')).state.resources.toObject()).toEqual(rows().toObject())
   })
 

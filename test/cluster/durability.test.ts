@@ -1,8 +1,10 @@
 import { hash } from 'node:crypto'
-import { readFile, writeFile } from 'node:fs/promises'
+import { appendFile, glob, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { layerOf, savedArchive } from '../../agent/api/testing/image-archives.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
-import { eventually, Lab } from './lab.ts'
+import { type Agent, eventually, Lab } from './lab.ts'
 import { destroy, fullyReplicated, replicaFiles, type Seeded, seedData, verifyData } from './stored-data.ts'
 
 let lab: Lab
@@ -56,4 +58,73 @@ it('repairs a flipped bit in a blob that nothing reads', async () => {
   await writeFile(file, content.replace('p', 'q'))
   await eventually('the scrub has repaired it', async () => (await readFile(file, 'utf8')) === content)
   await verifyData(lab.client(), seeded)
+})
+
+const passphrase = ['--passphrase-file', 'passphrase']
+
+/** Destroys all hosts, and starts a new one from a backup. Returns the number of missing items by category. */
+async function restore(backup: string): Promise<unknown> {
+  await Promise.all(lab.agents.map(destroy))
+  await lab.newPorts()
+  const [first] = lab.agents as [Agent]
+  const node = ['--data', first.data, '--name', first.name, '--advertise', `127.0.0.1:${first.tls}`]
+  const ended = await runCli(['cluster', 'restore', backup, ...passphrase, ...node, '-o', 'json'], {
+    cwd: lab.folder,
+  })
+  expect(ended.code, ended.stderr).toBe(0)
+  const restored = JSON.parse(ended.stdout) as { node: string; missing: unknown }
+  first.node = restored.node
+  await first.start()
+  await lab.ready(1)
+  return restored.missing
+}
+
+it('all hosts are destroyed, and a full backup restores all of it on new ones', async () => {
+  await writeFile(join(lab.folder, 'passphrase'), 'a long enough passphrase\n', { mode: 0o600 })
+  for (const args of [['state.backup'], ['full', '--full']]) {
+    const { code, stderr } = await cli('cluster', 'backup', ...args, ...passphrase)
+    expect(code, stderr).toBe(0)
+  }
+  expect((await cli('cluster', 'backup', 'full', '--full', ...passphrase)).stdout).toContain(' 0 B new')
+  expect(await restore('full')).toEqual({})
+  await verifyData(lab.client(), seeded)
+  for (const agent of lab.agents.slice(1, 3)) await lab.join(agent)
+  await lab.ready(3)
+  await fullyReplicated(lab)
+  await destroy(lab.agents[0] as Agent)
+  await verifyData(lab.client(), seeded)
+})
+
+it('marks the data that a backup of the state alone lacks, until it is imported again', async () => {
+  const { length } = seeded
+  expect(await restore('state.backup')).toMatchObject({
+    images: length,
+    logs: length,
+    models: length,
+    run_artifacts: length,
+  })
+  const [{ name, text, experiment, run }] = seeded as [Seeded]
+  const client = lab.client()
+  const missing = 'is missing: its nodes were lost'
+  const submit = async (...options: string[]) =>
+    (await cli('run', '--no-upload', '--detach', ...options, '--', 'true')).stderr
+  expect(await submit('--image', `${name}:1`)).toContain(`Image ${name}:1 ${missing}`)
+  expect(await submit('--model', `${name}:/model`)).toContain(missing)
+  expect(await submit('--input', `${name}/score:/in`)).toContain(missing)
+  expect((await lab.logOf(experiment)).join()).toContain(missing)
+  await expect(client.raw('notebooks.content', { params: { notebook: name } })).rejects.toThrow(missing)
+  await expect(client.raw('runs.download', { params: { run }, query: { path: 'plot' } })).rejects.toThrow(
+    missing,
+  )
+  for (const kind of ['image', 'model']) expect((await cli(kind, 'list')).stdout).toContain('missing')
+  const image = savedArchive([{ names: [`${name}:1`], layers: [layerOf(text)] }])
+  await client.raw('images.import', {}, new Blob([new Uint8Array(image)]))
+  expect(await submit('--image', `${name}:1`)).not.toContain(missing)
+})
+
+it('restores the rest of a backup that has a corrupt file', async () => {
+  const [file = ''] = await Array.fromAsync(glob(`${lab.folder}/full/data/*/*`))
+  await appendFile(file, 'x')
+  expect((await cli('cluster', 'backup', 'verify', 'full', ...passphrase)).stderr).toContain('corrupt files')
+  expect(await restore('full')).not.toEqual({})
 })

@@ -28,7 +28,9 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'cluster.join': () => ({
     body: { secret: 'none', request: 'PEM', name: 'host-9', address: '10.0.0.9:7460' },
   }),
-  'backups.start': () => ({ body: { url: 's3://none/backups', passphrase: 'a long enough passphrase' } }),
+  'backups.start': () => ({
+    body: { url: 's3://none/backups', storage: 'none', passphrase: 'a long enough passphrase' },
+  }),
   'backups.file': () => ({ body: { sha256: 'a'.repeat(64), holders: [] } }),
   'cluster.backup': () => ({
     body: {
