@@ -5,7 +5,7 @@ import type { buildConnector } from 'undici'
 import { parseTarget, routeArguments } from './target.ts'
 
 /** Joins a program's stdin and stdout. If the program fails, the stream fails with the end of its stderr. */
-export function streamOf(child: ChildProcessWithoutNullStreams): Duplex {
+export function streamOf(child: ChildProcessWithoutNullStreams, prefix = ''): Duplex {
   let errors = ''
   const stream = new Duplex({
     read: () => void child.stdout.resume(),
@@ -25,7 +25,7 @@ export function streamOf(child: ChildProcessWithoutNullStreams): Duplex {
   child.on('close', (code) => {
     const reason = errors.replace(/\.?\s*$/, '').replace(/\.?[\r\n]+/g, '; ')
     if (code === 0) stream.push(null)
-    else stream.destroy(new Error(reason || `${child.spawnfile} exited with code ${code}`))
+    else stream.destroy(new Error(prefix + (reason || `${child.spawnfile} exited with code ${code}`)))
   })
   return stream.once('end', () => stream.destroy())
 }
@@ -33,7 +33,10 @@ export function streamOf(child: ChildProcessWithoutNullStreams): Duplex {
 /** Opens a TCP connection with `ssh -W`. `route` lists SSH destinations, separated by commas as in ProxyJump. */
 export function forward(route: string, host: string, port: number, options: string[] = []): Duplex {
   const to = `[${parseTarget(host).host}]:${port}`
-  return streamOf(spawn('ssh', [...options, '-W', to, ...routeArguments(route)], { windowsHide: true }))
+  return streamOf(
+    spawn('ssh', [...options, '-W', to, ...routeArguments(route)], { windowsHide: true }),
+    `ssh ${route}: `,
+  )
 }
 
 /** Opens a TLS connection through an SSH route. It never prompts, because a command opens many connections. */
@@ -46,7 +49,7 @@ export function tlsThrough(
   const secure = tls.connect({ ...options, host: hostname.replace(/[[\]]/g, ''), socket })
   // Short enough to fail over to another agent within one command.
   const timer = setTimeout(() => secure.destroy(new Error(`timed out through ssh ${route}`)), 9000)
-  socket.prependListener('error', ({ message }) => secure.destroy(new Error(`ssh ${route}: ${message}`)))
+  socket.on('error', (error) => secure.destroy(error))
   secure.once('secureConnect', () => clearTimeout(timer))
   return secure.once('close', () => {
     clearTimeout(timer)
