@@ -76,7 +76,7 @@ export class Meter {
     for (const site of index.view.nodeCaps) {
       free += site.gpu
       for (const { occupants, promised, gpu } of site.devices)
-        this.#busy += (promised && gpu ? promised / gpu.memory : occupants) * seconds
+        this.#busy += (promised && gpu?.memory ? promised / gpu.memory : occupants) * seconds
       for (const [size, weight] of [
         [1, 0.7],
         [2, 0.09],
