@@ -3,8 +3,6 @@ import { formatAddress, parseAddress } from './host-port.ts'
 import type { AgentOptions } from './options.ts'
 import { ProblemError } from '../contract/index.ts'
 
-export const defaultBind = '0.0.0.0:7460'
-
 /** Returns the address to listen on and the address to advertise. Throws ProblemError `invalid_request`. */
 export function addressesOf(options: Pick<AgentOptions, 'bind' | 'advertise' | 'gatewayPort'>): {
   host: string
@@ -13,7 +11,7 @@ export function addressesOf(options: Pick<AgentOptions, 'bind' | 'advertise' | '
   /** If it is 0, the gateway sets it once it listens. */
   gatewayPort: number
 } {
-  const bind = parseAddress(options.bind ?? defaultBind)
+  const bind = parseAddress(options.bind ?? `0.0.0.0:${parseAddress(options.advertise ?? '')?.port ?? 7460}`)
   if (!bind)
     throw new ProblemError('invalid_request', `Invalid --bind address ${options.bind}: expected HOST:PORT.`)
   const advertise = options.advertise ?? formatAddress(isAny(bind.host) ? ownAddress() : bind.host, bind.port)

@@ -15,9 +15,9 @@ export function formatAddress(host: string, port: number): string {
   return isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`
 }
 
-/** Returns the TLS connection options for an address. The server name must not be an IP address (RFC 6066 §3). */
+/** Returns the TLS connection options for an address. Without a server name, an agent presents the cluster's certificate. */
 export function tlsEndpoint(address: string): { host: string; port: number; servername: string } {
   const parsed = parseAddress(address)
   if (!parsed) throw new Error(`invalid address ${address}: expected HOST:PORT`)
-  return { ...parsed, servername: isIP(parsed.host) ? '' : parsed.host }
+  return { ...parsed, servername: '' }
 }

@@ -9,7 +9,7 @@ export interface AgentOptions {
   readonly name?: string
   /** The HOST:PORT to advertise. The default is the first non-loopback address and the port of `bind`. */
   readonly advertise?: string
-  /** The HOST:PORT to listen on. The default is 0.0.0.0:7460. */
+  /** The HOST:PORT to listen on. The default is 0.0.0.0 with the port of `advertise`, or 7460. */
   readonly bind?: string
   /** The gateway's port, or 0 for any free port. The default is the port of `bind` plus 1. */
   readonly gatewayPort?: number

@@ -24,6 +24,7 @@ import { createDirectories } from './users/directories.ts'
 import { OidcClients } from './identity/oidc.ts'
 import { ProviderSecrets } from './identity/secrets.ts'
 import { createIdentityProviders, type IdentityProviderService } from './users/identity-providers.ts'
+import { createPublicAccess } from './cluster/public-access.ts'
 import { createGateways } from './cluster/gateways.ts'
 import { createImages, type ImageService } from './images/images.ts'
 import { createLogs, type LogService } from './workloads/logs.ts'
@@ -82,6 +83,7 @@ export interface Services {
   readonly cluster: ClusterService
   readonly cliInstaller: CliInstallerService
   readonly nodes: NodeService
+  readonly publicAccess: ReturnType<typeof createPublicAccess>
   readonly gateways: ReturnType<typeof createGateways>
   readonly experiments: ExperimentService
   readonly flows: FlowService
@@ -174,6 +176,7 @@ export function createServices(deps: ServiceDeps): Services {
     cliInstaller: createCliInstaller(deps, cluster),
     audit,
     nodes: createNodes(deps),
+    publicAccess: createPublicAccess(deps),
     gateways: createGateways(deps),
     experiments,
     flows: new FlowService(deps),

@@ -3,6 +3,7 @@ import { AnonymousDenials } from '../cluster/audit/anonymous-denials.ts'
 import { hashPassword, verifyPassword } from '../pki/crypto/seal.ts'
 import type { UsageMeter } from '../gateway/usage-meter.ts'
 import { createHttp } from '../http/server.ts'
+import { upgradeToGateway } from '../http/gateway-path.ts'
 import { listenLoopback } from '../http/listeners.ts'
 import { createMonitor, type Monitor } from '../monitoring/monitor.ts'
 import { taskHost } from '../node/docker/spec.ts'
@@ -131,9 +132,12 @@ export async function openApi(
   })
   started.add(api, (it) => it.close())
   http.handle(api.handler)
+  const upgrade = upgradeToGateway(gateway.listener)
+  http.http1.on('upgrade', upgrade)
   started.add(listener, (it) => it.close())
   await listener.listen(address.host, address.port)
-  const loopback = httpLoopback === undefined ? undefined : await listenLoopback(httpLoopback, api.handler)
+  const loopback =
+    httpLoopback === undefined ? undefined : await listenLoopback(httpLoopback, api.handler, upgrade)
   started.add(loopback, (it) => it?.close())
   // This comes last, so that a gateway on port 0 cannot take one of the other ports.
   await gateway.listen()

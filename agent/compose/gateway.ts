@@ -4,6 +4,7 @@ import { GatewayListener } from '../gateway/listener.ts'
 import { type PortForwardDeps, PortForwards } from '../gateway/port-forward.ts'
 import { SessionGateway, type SessionGatewayDeps } from '../gateway/sessions/gateway.ts'
 import { secureContext } from '../peers/listener.ts'
+import { siteCertificate } from '../pki/site-certificate.ts'
 import { portTaken } from '../port.ts'
 import type { AgentContext } from './context.ts'
 import type { Wire } from './peers.ts'
@@ -19,15 +20,23 @@ export function openGateway(
     new GatewayListener(new Gateway(deps), new SessionGateway(deps), new PortForwards(deps)),
     (it) => it.close(0),
   )
-  gate.renewed = () => listener.reload(secureContext(held.credentials))
+  const site = siteCertificate(deps.cluster, deps.open, (err) =>
+    log.warn({ err }, 'cannot load the TLS certificate'),
+  )
+  started.add(
+    every(30_000, () => void site.refresh()),
+    (stop) => stop(),
+  )
+  const tls = () => ({ ...secureContext(held.credentials), SNICallback: site.select })
+  gate.selectCertificate = site.select
+  gate.renewed = () => listener.reload(tls())
   const listen = async () => {
     // Requests in flight may finish before the API's port closes.
     started.add(listener, (it) => it.close())
     const failed = (option: string) => (error: unknown) => {
       throw portTaken(error, option)
     }
-    const tls = secureContext(held.credentials)
-    await listener.listen(address.host, address.gatewayPort, tls).catch(failed('--gateway-port'))
+    await listener.listen(address.host, address.gatewayPort, tls()).catch(failed('--gateway-port'))
     address.gatewayPort = listener.ports.tls
     const forSessions = () =>
       listener.listenForSessions((port, err) => log.warn({ err, port }, 'cannot open the port of a session'))

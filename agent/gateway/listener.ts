@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type Server, ServerResponse } from 'node:http'
 import { type AddressInfo, createServer as createTcp, type Server as TcpServer, type Socket } from 'node:net'
-import { duplexPair } from 'node:stream'
+import { type Duplex, duplexPair } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { createServer as createTls, type SecureContextOptions, Server as TlsServer } from 'node:tls'
 import type { Invocation, InvocationEvent } from '../../contract/api/routes/gateway.ts'
@@ -16,6 +16,8 @@ const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 1
 /** `requestTimeout` limits only how long a request takes to arrive. */
 const timeouts = { headersTimeout: 20_000, requestTimeout: 300_000, keepAliveTimeout: 75_000 }
 
+export const isUpgrade = (request: IncomingMessage): boolean => isWebSocket(request) || isPortForward(request)
+
 /** The gateway's ports: TLS for all clients, and plain HTTP on loopback for the demo. */
 export class GatewayListener {
   readonly ports = { tls: 0, loopback: 0 }
@@ -26,18 +28,25 @@ export class GatewayListener {
   readonly #sockets = new Map<string | undefined, Set<Socket>>()
   readonly #pipelining = new WeakSet<Socket>()
   readonly #sessionPorts = new Set<number>()
+  /** Connections from the console's origin, which must never serve a session. */
+  readonly #fromApi = new WeakSet<Duplex>()
+  /** The session origins of connections from `submarine port-forward`. */
+  readonly #forwarded = new WeakMap<Duplex, number>()
   #tls: { host: string; context: SecureContextOptions } | undefined
   #isClosing = false
 
   constructor(gateway: Gateway, sessions: SessionGateway, forwards?: PortForwards) {
     this.sessions = sessions
     this.#gateway = gateway
-    const shouldUpgradeCallback = (request: IncomingMessage) => isWebSocket(request) || isPortForward(request)
-    const options = { ...timeouts, connectionsCheckingInterval: 5000, shouldUpgradeCallback }
+    const options = { ...timeouts, connectionsCheckingInterval: 5000, shouldUpgradeCallback: isUpgrade }
     this.#http = createServer(options, (request, response) => this.#request(request, response))
     this.#http.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) =>
-      forwards && isPortForward(request)
-        ? void forwards.handle(request, socket, head)
+      forwards && isPortForward(request) && !this.#forwarded.has(socket)
+        ? void forwards.handle(request, socket, head, (origin) => {
+            this.#fromApi.delete(socket)
+            this.#forwarded.set(socket, origin)
+            this.#http.emit('connection', socket)
+          })
         : this.#upgrade(request, socket, head),
     )
   }
@@ -71,6 +80,22 @@ export class GatewayListener {
     for (const server of this.#servers) if (server instanceof TlsServer) server.setSecureContext(context)
   }
 
+  /** Opens a connection to the gateway within this process. */
+  connect(): Duplex {
+    const [near, far] = duplexPair()
+    near.once('close', () => far.destroy())
+    this.#fromApi.add(far.once('close', () => near.push(null)))
+    this.#http.emit('connection', far)
+    return near
+  }
+
+  /** Takes over an upgrade request that arrived on the API's port. */
+  upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+    this.#fromApi.add(socket)
+    this.#track(socket as Socket)
+    if (!socket.destroyed) this.#http.emit('upgrade', request, socket, head)
+  }
+
   /** Sends a request through the gateway within this process. Throws ProblemError if the response breaks off. */
   async *invoke(
     token: string,
@@ -78,12 +103,7 @@ export class GatewayListener {
     { method, path, body }: Invocation,
     signal: AbortSignal,
   ): AsyncGenerator<InvocationEvent> {
-    const [near, far] = duplexPair()
-    near.once('close', () => far.destroy())
-    this.#http.emit(
-      'connection',
-      far.once('close', () => near.push(null)),
-    )
+    const near = this.connect()
     const json = body === undefined ? '' : JSON.stringify(body)
     const content = json
       ? { 'content-type': 'application/json', 'content-length': Buffer.byteLength(json) }
@@ -152,7 +172,12 @@ export class GatewayListener {
   }
 
   #handle(request: IncomingMessage, response: ServerResponse): void {
-    if (!this.sessions.handle(request, response, this.#sessionPorts.has(request.socket.localPort ?? 0)))
+    const { socket } = request
+    const via = {
+      isSessionPort: this.#sessionPorts.has(socket.localPort ?? 0),
+      forwarded: this.#forwarded.get(socket),
+    }
+    if (this.#fromApi.has(socket) || !this.sessions.handle(request, response, via))
       this.#gateway.handle(request, response)
   }
 

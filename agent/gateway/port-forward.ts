@@ -26,6 +26,8 @@ const auditMs = 600_000
 /** Over TLS, a client that was killed looks like one that has only finished sending. */
 const halfOpenMs = 600_000
 
+const switching = `HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: ${portForwardProtocol}\r\n\r\n`
+
 export const isPortForward = ({ headers }: IncomingMessage): boolean =>
   headers.upgrade === portForwardProtocol
 
@@ -40,9 +42,14 @@ export class PortForwards {
   }
 
   /** Answers an upgrade request with status 101 or a problem. Never throws. */
-  async handle({ url = '', headers }: IncomingMessage, client: Socket, head: Buffer): Promise<void> {
+  async handle(
+    { url = '', headers }: IncomingMessage,
+    client: Socket,
+    head: Buffer,
+    serveSession: (origin: number) => void,
+  ): Promise<void> {
     const { identify, connect, audit } = this.#deps
-    const [, id = '', port = ''] = /^\/tasks\/([\w.-]{1,200})\/ports\/([1-9]\d{0,4})$/.exec(url) ?? []
+    const [, id = '', port = ''] = /^\/tasks\/([\w.-]{1,200})\/ports\/([1-9]\d{0,4}|session)$/.exec(url) ?? []
     const token = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? ''
     const actorNow = (): Actor => identify(token) ?? { kind: 'anonymous' }
     const [actor, address = '', closed] = [actorNow(), client.remoteAddress, new AbortController()]
@@ -57,15 +64,14 @@ export class PortForwards {
       if (isFinal(task.state))
         throw new ProblemError('not_found', `Task ${id} has ended.`, { hint: 'Choose a running task.' })
       client.once('close', this.#slots.take(actor))
+      if (port === 'session') return serveSession(this.#switchToSession(task, client))
       const stream = await connect({ task: id, attempt: task.attempt, port: +port }, closed.signal)
       stream.allowHalfOpen = true
       await withOrigin({ address }, () => this.#audit(actor, task, +port)).catch((error: unknown) => {
         stream.destroy()
         throw error
       })
-      client.write(
-        `HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: ${portForwardProtocol}\r\n\r\n`,
-      )
+      client.write(switching)
       client.once('end', () => client.setTimeout(halfOpenMs, () => client.destroy()))
       splice(client, stream)
       if (!closed.signal.aborted)
@@ -83,6 +89,14 @@ export class PortForwards {
       )
       client.destroySoon()
     }
+  }
+
+  /** Returns the session's origin. Its gateway authenticates each request on the connection. */
+  #switchToSession({ id, workload }: TaskRow, client: Socket): number {
+    const session = this.#deps.cluster.state().workloads.get(workload)?.session
+    if (!session) throw new ProblemError('not_found', `Task ${id} is not a session.`)
+    client.write(switching)
+    return session.origin
   }
 
   #authorize(actor: Actor, id: string): TaskRow {

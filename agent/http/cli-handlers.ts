@@ -1,13 +1,14 @@
 import type { cliRoutes } from '../../contract/api/routes/cli.ts'
 import type { Services } from '../api/index.ts'
 import type { Handlers } from './call.ts'
-import { requestOrigin } from './guard.ts'
+import { entryOf } from './guard.ts'
 
-export function cliHandlers({ cliInstaller }: Services): Pick<Handlers, keyof typeof cliRoutes> {
+export function cliHandlers(services: Services): Pick<Handlers, keyof typeof cliRoutes> {
+  const { cliInstaller } = services
   return {
-    'cli.commands': ({ request, encrypted }) => cliInstaller.commands(requestOrigin(request, encrypted)),
-    'cli.file': async ({ request, encrypted, params }) => ({
-      ...(await cliInstaller.file(requestOrigin(request, encrypted), params.asset)),
+    'cli.commands': ({ request }) => cliInstaller.commands(entryOf(request, services)),
+    'cli.file': async ({ request, params }) => ({
+      ...(await cliInstaller.file(entryOf(request, services), params.asset)),
       name: params.asset,
       type: params.asset.endsWith('.html') ? 'text/html' : 'application/octet-stream',
       attachment: true,

@@ -2,7 +2,8 @@ import type { gatewayRoutes } from '../../contract/api/routes/gateway.ts'
 import type { Services } from '../api/index.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
 import type { Handlers } from './call.ts'
-import { requestOrigin } from './guard.ts'
+import { entryOf } from './guard.ts'
+import { gatewayPath } from './gateway-path.ts'
 
 export function gatewayHandlers(
   services: Services,
@@ -11,11 +12,17 @@ export function gatewayHandlers(
   return {
     'gateway.get': ({ actor, request, encrypted }) => {
       const port = encrypted ? listener.ports.tls : listener.ports.loopback
+      const { origin, isForwarded, needsCa } = entryOf(request, services)
+      // Any other name could be a tunnel or proxy that leads only to this port.
+      const isDirect = encrypted ? services.cluster.addresses().includes(new URL(origin).host) : !isForwarded
       return {
-        url: requestOrigin(request, encrypted).replace(/\d+$/, String(port)),
+        url: isDirect ? origin.replace(/\d+$/, String(port)) : new URL(gatewayPath, origin).href,
+        needs_ca: needsCa,
         urls: services.gateways.urls(actor),
       }
     },
+    'publicAccess.get': ({ actor, query }) => services.publicAccess.get(actor, query.consistency),
+    'publicAccess.update': ({ actor, body }) => services.publicAccess.update(actor, body),
     'endpoints.invoke': ({ actor, credential, params, body, signal }) => {
       const id = services.gateways.callable(actor, params.endpoint)
       async function* events() {

@@ -2,6 +2,7 @@ import { request as httpRequest } from 'node:http'
 import { hostname } from 'node:os'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Problem } from '../../contract/index.ts'
+import { admin } from '../api/testing/world.ts'
 import { serve, type Served } from './testing/served.ts'
 
 let served: Served
@@ -52,18 +53,15 @@ describe('the Host a request names', () => {
     '%s was advertised, or is a node’s address',
     async (host) => expect(await at(host)).toBe('200'),
   )
+  it.each(['localhost', 'localhost:8443', '10.0.0.9:7460', 'lab.example'])(
+    '%s may be a tunnel or NAT',
+    async (host) => expect(await at(host)).toBe('200'),
+  )
   it.each([
     'evil.example',
     'evil.example:PORT',
     'localhost.evil.example:PORT',
     '127.0.0.1.evil.example:PORT',
-    'localhost',
-    'localhost:1',
-    '10.0.0.1',
-    '10.0.0.1:7461',
-    '10.0.0.9:7460',
-    'lab.example',
-    'lab.example:80',
     '0.0.0.0:PORT',
     'user@localhost:PORT',
     'localhost:PORT,evil.example',
@@ -116,4 +114,19 @@ describe('what changes something', () => {
   it('is not reading', async () => {
     expect(await send('GET', cookie(), '/api/v2/me')).toBe('200')
   })
+})
+
+it('accepts the name of a public URL as the host, and only its exact origin for changes', async () => {
+  served.world.log.propose({ type: 'publicAccess.update', change: { urls: ['https://ml.lab'] } }, admin)
+  expect([await at('ml.lab'), await at('s0.ml.lab')]).toEqual(['200', 'foreign_host'])
+  const from = (origin: string) =>
+    send('POST', {
+      cookie: `submarine_login=${token}`,
+      origin,
+      referer: origin,
+      'x-forwarded-host': new URL(origin).host,
+    })
+  expect(await from('https://ml.lab')).toBe('201')
+  for (const origin of ['https://ml.lab:17000', 'http://ml.lab', 'http://evil.example'])
+    expect(await from(origin)).toBe('foreign_origin')
 })

@@ -1,22 +1,18 @@
 import { isIP } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import type { FastifyRequest } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
+import type { Services } from '../api/index.ts'
+import { formatAddress } from '../host-port.ts'
 
 /** All but what is read by programs: the console's pages may be linked to from anywhere. */
 const isPage = /^\/(?!(?:mlflow\/)?api(?:[/?]|$)|metrics(?:[/?]|$))/
 const changing = new Set(['POST', 'PUT', 'PATCH', 'DELETE'])
 
 export interface GuardDeps {
-  /** Returns the cluster's known HOST:PORT addresses: advertised, bound, and those of all nodes. */
-  readonly hosts: () => Iterable<string>
-  /** This machine's host names, which are accepted with any port. */
-  readonly names: ReadonlySet<string>
-}
-
-interface Connection {
-  readonly localAddress?: string | undefined
-  readonly localPort?: number | undefined
-  readonly encrypted?: boolean
+  /** This machine's names and the addresses of all nodes, as HOST or HOST:PORT. */
+  readonly hosts: readonly string[]
+  readonly publicUrls: readonly string[]
 }
 
 /**
@@ -24,41 +20,61 @@ interface Connection {
  * rebinding. Only the console's origin may make changes, which prevents cross-site request forgery.
  */
 export function guard(request: FastifyRequest, deps: GuardDeps): void {
-  const connection: Connection = request.raw.socket
-  const scheme = connection.encrypted ? 'https' : 'http'
   const host = hostOf(request)
-  checkHost(host, scheme, connection, deps)
-  if (changing.has(request.method)) checkOrigin(request, `${scheme}://${host}`)
-  else if (!isPage.test(request.url)) checkReader(request, `${scheme}://${host}`)
+  checkHost(host, deps)
+  const own = [`${schemeOf(request)}://${host}`, ...deps.publicUrls]
+  if (changing.has(request.method)) checkOrigin(request, own)
+  else if (!isPage.test(request.url)) checkReader(request, own)
 }
+
+const schemeOf = ({ raw }: FastifyRequest) => ((raw.socket as TLSSocket).encrypted ? 'https' : 'http')
 
 const hostOf = ({ headers }: FastifyRequest) =>
   (headers.host ?? String(headers[':authority'] ?? '')).toLowerCase()
 
-/** Returns the origin that the client used, always with its port. It holds only the characters of a host name or address. */
-export function requestOrigin(request: FastifyRequest, encrypted: boolean): string {
-  const scheme = encrypted ? 'https' : 'http'
-  const asked = split(hostOf(request), scheme)
-  if (!asked) throw new ProblemError('foreign_host')
-  return `${scheme}://${isIP(asked.name) === 6 ? `[${asked.name}]` : asked.name}:${asked.port}`
+/** How a client reaches this agent. */
+export interface Entry {
+  /** Always with its port. It holds only the characters of a host name or address. */
+  readonly origin: string
+  /** Whether a tunnel or proxy is in between, so that the agent's other ports are not at this name. */
+  readonly isForwarded: boolean
+  /** Whether the client sees a certificate of the cluster's CA. */
+  readonly needsCa: boolean
 }
 
-function checkHost(
-  host: string,
-  scheme: string,
-  { localAddress = '', localPort }: Connection,
-  { hosts, names }: GuardDeps,
-): void {
-  const asked = split(host, scheme)
-  if (asked) {
-    const here = asked.port === localPort
-    if (here && (isLoopback(asked.name) || asked.name === plain(localAddress) || names.has(asked.name)))
-      return
-    for (const known of hosts()) {
-      const allowed = split(known.toLowerCase(), scheme)
-      if (allowed?.name === asked.name && allowed.port === asked.port) return
-    }
+export function entryOf(
+  request: FastifyRequest,
+  { publicAccess, cluster }: Pick<Services, 'publicAccess' | 'cluster'>,
+): Entry {
+  const [scheme, { headers }] = [schemeOf(request), request]
+  const { localPort, servername } = request.raw.socket as TLSSocket
+  const publicUrl = publicUrlOf(request, publicAccess.urls())
+  const asked = split(publicUrl ? new URL(publicUrl).host : hostOf(request), scheme)
+  if (!asked) throw new ProblemError('foreign_host')
+  const address = formatAddress(asked.name, asked.port)
+  const isProxied = !!publicUrl && (servername !== asked.name || 'x-forwarded-for' in headers)
+  return {
+    origin: `${scheme}://${address}`,
+    isForwarded: asked.port !== localPort && !cluster.addresses().includes(address),
+    needsCa: scheme === 'https' && !isProxied && !publicAccess.hasCertificate(asked.name),
   }
+}
+
+/** A proxy may replace the Host header. Anyone can forge the others, so they only choose among the public URLs. */
+function publicUrlOf(request: FastifyRequest, urls: readonly string[]): string | undefined {
+  if (schemeOf(request) === 'http') return undefined
+  const { referer = '', 'x-forwarded-host': forwarded = hostOf(request) } = request.headers
+  const named = [referer, `https://${String(forwarded)}`].map((url) => URL.parse(url)?.origin ?? '')
+  return named.find((url) => urls.includes(url)) ?? urls.find((url) => new URL(url).hostname === forwarded)
+}
+
+/** DNS rebinding needs a name that the attacker controls, so any port and any IP address is safe. */
+function checkHost(host: string, { hosts, publicUrls }: GuardDeps): void {
+  const nameOf = (one: string) => split(one.toLowerCase().replace('https://', ''), 'https')?.name
+  const name = split(host, 'https')?.name ?? ''
+  // Some browsers let any site reach loopback through 0.0.0.0.
+  if (isIP(name) && name !== '0.0.0.0') return
+  if (['localhost', ...hosts, ...publicUrls].some((known) => nameOf(known) === name)) return
   throw new ProblemError(
     'foreign_host',
     `This agent does not serve the host name ${host.slice(0, 260) || '(no host)'}.`,
@@ -73,18 +89,10 @@ function split(host: string, scheme: string): { name: string; port: number } | u
   return { name, port: match[3] ? Number(match[3]) : scheme === 'https' ? 443 : 80 }
 }
 
-/** Names that only this machine answers to. */
-function isLoopback(name: string): boolean {
-  return name === 'localhost' || name === '::1' || (isIP(name) === 4 && name.startsWith('127.'))
-}
-
-/** IPv4 as a dual-stack socket shows it: `::ffff:10.0.0.1`. */
-const plain = (address: string) => address.toLowerCase().replace(/^::ffff:(?=\d+\.)/, '')
-
-function checkOrigin({ headers }: FastifyRequest, own: string): void {
+function checkOrigin({ headers }: FastifyRequest, own: readonly string[]): void {
   const { origin } = headers
   const site = headers['sec-fetch-site']
-  if (origin !== undefined && origin.toLowerCase() !== own)
+  if (origin !== undefined && !own.includes(origin.toLowerCase()))
     throw new ProblemError(
       'foreign_origin',
       `Cross-origin requests from ${origin.slice(0, 260)} are not allowed to make changes.`,
@@ -100,9 +108,9 @@ function checkOrigin({ headers }: FastifyRequest, own: string): void {
 }
 
 /** Streams and handshakes too: another site's page reads nothing here, though its visitor's browser would ask for it. */
-function checkReader({ headers }: FastifyRequest, own: string): void {
+function checkReader({ headers }: FastifyRequest, own: readonly string[]): void {
   const { origin } = headers
-  if (origin !== undefined && origin.toLowerCase() !== own)
+  if (origin !== undefined && !own.includes(origin.toLowerCase()))
     throw new ProblemError(
       'foreign_origin',
       `Cross-origin requests from ${origin.slice(0, 260)} are not allowed.`,

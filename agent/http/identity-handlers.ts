@@ -3,6 +3,7 @@ import { type identityRoutes, ProblemError, type LoginReply } from '../../contra
 import type { Begun } from '../api/users/browser-login.ts'
 import type { Services } from '../api/index.ts'
 import type { Call, Handlers } from './call.ts'
+import { entryOf } from './guard.ts'
 import { ifMatch } from './headers.ts'
 import { originOf } from './user-handlers.ts'
 import {
@@ -16,11 +17,9 @@ import {
 type BrowserCall = Pick<Call<'login.begin'>, 'request' | 'reply' | 'encrypted'>
 
 /** Returns the handlers for identity providers and browser logins. */
-export function identityHandlers({
-  identityProviders,
-  browserLogin,
-  cluster,
-}: Services): Pick<Handlers, keyof typeof identityRoutes> {
+export function identityHandlers(services: Services): Pick<Handlers, keyof typeof identityRoutes> {
+  const { identityProviders, browserLogin, cluster, publicAccess } = services
+  const ownOrigin = ({ request }: BrowserCall) => new URL(entryOf(request, services).origin).origin
   return {
     'identityProviders.public': () => identityProviders.loginMethods(),
     'identityProviders.list': ({ actor, query }) => identityProviders.list(actor, query),
@@ -31,7 +30,7 @@ export function identityHandlers({
     'identityProviders.delete': ({ actor, params }) => identityProviders.delete(actor, params.provider),
     'identityProviders.check': (call) => {
       const others = cluster.addresses().map((address) => `https://${address}`)
-      const origins = [ownOrigin(call), ...others]
+      const origins = [ownOrigin(call), ...publicAccess.urls(), ...others]
       return identityProviders.check(call.actor, call.params.provider, call.body, origins)
     },
 
@@ -91,9 +90,5 @@ async function forBrowsers({ reply, request, encrypted }: BrowserCall, work: () 
 function setCookies(reply: FastifyReply, ...cookies: readonly string[]): void {
   reply.header('set-cookie', [...cookies])
 }
-
-/** The host is one that the guard has found to be ours. */
-const ownOrigin = ({ request, encrypted }: Pick<BrowserCall, 'request' | 'encrypted'>): string =>
-  `${encrypted ? 'https' : 'http'}://${request.headers.host ?? String(request.headers[':authority'] ?? '')}`
 
 const queryOf = (url: string): string => (url.includes('?') ? url.slice(url.indexOf('?')) : '')

@@ -11,6 +11,8 @@ import {
   type ServerHttp2Session,
 } from 'node:http2'
 import { once } from 'node:events'
+import { isUpgrade } from '../gateway/listener.ts'
+import { isForGateway, type upgradeToGateway } from './gateway-path.ts'
 
 /** HTTP timeouts, in milliseconds. */
 export interface Patience {
@@ -22,6 +24,8 @@ export interface Patience {
   readonly check: number
 }
 const patience: Patience = { head: 20_000, idle: 120_000, check: 5_000 }
+
+const shouldUpgradeCallback = (request: IncomingMessage) => isForGateway(request) && isUpgrade(request)
 
 /** Creates the HTTP/1.1 and HTTP/2 servers. The handler is attached later, before the port opens. */
 export function httpServers({ head, idle, check }: Patience = patience): {
@@ -38,7 +42,7 @@ export function httpServers({ head, idle, check }: Patience = patience): {
   }
   // An image may be on its way for hours: how long a body may take is for the routes to say.
   const http1 = createHttp1(
-    { headersTimeout: head, requestTimeout: 0, connectionsCheckingInterval: check },
+    { headersTimeout: head, requestTimeout: 0, connectionsCheckingInterval: check, shouldUpgradeCallback },
     answer,
   )
   const http2 = createHttp2({ settings: { maxConcurrentStreams: 256 } }, answer)
@@ -75,8 +79,9 @@ export type Handler = (
 export async function listenLoopback(
   port: number,
   handler: Handler,
+  upgrade: ReturnType<typeof upgradeToGateway>,
 ): Promise<{ port: number; close(): Promise<void> }> {
-  const server = createHttp1(handler)
+  const server = createHttp1({ shouldUpgradeCallback }, handler).on('upgrade', upgrade)
   server.listen(port, '127.0.0.1')
   await once(server, 'listening')
   return {

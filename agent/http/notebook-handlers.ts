@@ -3,10 +3,10 @@ import type { Services } from '../api/index.ts'
 import type { SessionGateway } from '../gateway/sessions/gateway.ts'
 import type { Handlers } from './call.ts'
 import { attachment, inert } from './file-handlers.ts'
-import { requestOrigin } from './guard.ts'
+import { entryOf } from './guard.ts'
 
 export const notebookHandlers = (
-  { notebooks, sessions, workspace, tensorBoards, eventFiles }: Services,
+  { notebooks, sessions, workspace, tensorBoards, eventFiles, publicAccess, cluster }: Services,
   gateway: SessionGateway,
 ): Pick<Handlers, keyof typeof notebookRoutes> => ({
   'notebooks.content': async ({ actor, params }) =>
@@ -14,9 +14,13 @@ export const notebookHandlers = (
   'sessions.list': ({ actor, query }) => sessions.list(actor, query.consistency),
   'sessions.create': ({ actor, body }) => sessions.create(actor, body),
   'sessions.get': ({ actor, params, query }) => sessions.get(actor, params.session, query.consistency),
-  'sessions.open': async ({ actor, params, body, credential, request, encrypted }) => {
+  'sessions.open': async ({ actor, params, body, credential, request }) => {
     const { row, page } = await sessions.open(actor, params.session, body.notebook)
-    return { url: await gateway.link(row, page, credential?.token ?? '', requestOrigin(request, encrypted)) }
+    const { origin, isForwarded } = entryOf(request, { publicAccess, cluster })
+    return {
+      url: await gateway.link(row, page, credential?.token ?? '', origin),
+      needs_forward: isForwarded && !publicAccess.hasSessionUrl(),
+    }
   },
   'tensorboards.create': ({ actor, body }) => tensorBoards.create(actor, body),
   'workspace.event_files': ({ actor }) => eventFiles.list(actor),

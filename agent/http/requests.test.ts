@@ -135,7 +135,7 @@ describe('every answer', () => {
       const { headers } = await served.fetch(path)
       expect(headers.get('content-security-policy')).toBe(csp)
       expect(headers.get('x-content-type-options')).toBe('nosniff')
-      expect(headers.get('referrer-policy')).toBe('no-referrer')
+      expect(headers.get('referrer-policy')).toBe('same-origin')
       expect(headers.get('strict-transport-security')).toBeNull()
       expect(headers.get('x-request-id')).toMatch(/^[0-9a-f]{16}$/)
     },

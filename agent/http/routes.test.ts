@@ -111,6 +111,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'environmentSettings.set': { pip_index: 'https://mirror.lab/simple' },
   'sessions.create': { environment: { image: 'python:3.12' } },
   'sessions.open': {},
+  'publicAccess.update': { urls: [] },
   'runs.search': {},
   'runs.create': {},
   'runs.edit': { status: 'FINISHED' },

@@ -23,6 +23,7 @@ import { auditDenial } from './audit.ts'
 import { limitBodies, usualBodyMs } from './pace.ts'
 import { sendProblem, toProblem } from './problems.ts'
 import { type ConsoleDeps, serveConsole } from './static.ts'
+import { isForGateway, relayToGateway } from './gateway-path.ts'
 
 export interface HttpDeps extends ConsoleDeps {
   readonly log: Logger
@@ -49,7 +50,9 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
   const app = fastify({
     serverFactory: (handle) => {
       handler = (request, response) =>
-        handle(request as IncomingMessage, response as ServerResponse<IncomingMessage>)
+        isForGateway(request)
+          ? relayToGateway(request, response as ServerResponse, deps.gateway)
+          : handle(request as IncomingMessage, response as ServerResponse<IncomingMessage>)
       return createServer()
     },
     loggerInstance: log,
@@ -80,15 +83,15 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
 }
 
 function addHooks(app: FastifyInstance, deps: HttpDeps): void {
-  const names = new Set([hostname().toLowerCase(), `${hostname().toLowerCase()}.local`])
-  const hosts = () => [...deps.hosts, ...deps.services.cluster.addresses()]
+  const names = [hostname(), `${hostname()}.local`, ...deps.hosts]
+  const { cluster, publicAccess } = deps.services
   app.addHook('onRequest', async (request, reply) => {
     reply.headers({ ...securityHeaders, 'x-request-id': request.id })
-    guard(request, { hosts, names })
+    guard(request, { hosts: [...names, ...cluster.addresses()], publicUrls: publicAccess.urls() })
     checkAddress(request.url)
     if (!request.url.startsWith('/api/')) return
     reply.header('cache-control', 'no-store')
-    const ca = deps.services.cluster.replacedCa()
+    const ca = cluster.replacedCa()
     if (ca !== undefined) reply.header('submarine-ca', ca)
   })
   app.addHook('onResponse', async (request, reply) => {

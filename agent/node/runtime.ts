@@ -139,6 +139,8 @@ export interface Launch {
   readonly person: Person
   /** It is one of several tasks, which may talk to each other. */
   readonly gang?: boolean
+  /** The names and addresses that the task must reach without a proxy. */
+  readonly clusterHosts?: readonly string[]
   /** For a rank: its container's host name, and the `NAME:ADDRESS` entries of its gang for /etc/hosts. */
   readonly peers?: { readonly hostname: string; readonly hosts: readonly string[] }
   /** The number of processes that share its CPUs. Default: 1. */

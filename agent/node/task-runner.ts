@@ -21,6 +21,7 @@ import { keepSynced } from './task/sync.ts'
 import { unsavedNotes } from './task/unsaved.ts'
 import { keepUse } from './task/use.ts'
 import { ScalarCollector } from './tfevents/collector.ts'
+import { publicAccessOf } from '../state/public-access.ts'
 
 /**
  * Runs one attempt from its placement to its final report. Each step is recorded before it is taken, so a new runner
@@ -195,7 +196,8 @@ export class TaskRunner {
   /** Resolves when the whole log is stored, or when no more of it could be read for a while after the task ended. */
   async #followLog(found: Found, signal: AbortSignal): Promise<void> {
     const { timing, api, cluster, node } = this.#context
-    const address = cluster.state().nodes.get(node)?.address
+    const [publicUrl] = publicAccessOf(cluster.state()).urls
+    const address = publicUrl ? new URL(publicUrl).host : cluster.state().nodes.get(node)?.address
     const rewrite = (line: string) => withConsoleLinks(line, api.url, address)
     let progressed = false
     const onProgress = () => (progressed = true)

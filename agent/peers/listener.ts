@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Server } from 'node:http'
 import type { Http2Server } from 'node:http2'
 import type { AddressInfo, Socket } from 'node:net'
-import { createServer, type Server as TlsServer, type TLSSocket } from 'node:tls'
+import { createServer, type Server as TlsServer, type TlsOptions, type TLSSocket } from 'node:tls'
 import { bundle, certificatesIn, type Credentials } from '../pki/crypto/ca.ts'
 import { alpn, dropDistrusted, type Log, proofOf, type WireProtocol } from './tls.ts'
 
@@ -25,6 +25,7 @@ export interface ListenerOptions {
    * on the others.
    */
   readonly admits?: (member: number) => boolean
+  readonly selectCertificate?: TlsOptions['SNICallback']
   readonly log: Log
   readonly handshakeTimeoutMs?: number
   /** Tunnels do not count. They have their own limit, so that they cannot crowd out Raft or blobs. */
@@ -47,6 +48,7 @@ export class Listener {
     this.#server = createServer(
       {
         ...secureContext(options.credentials),
+        SNICallback: options.selectCertificate,
         requestCert: true,
         rejectUnauthorized: false,
         ALPNProtocols: [...Object.values(alpn), 'h2', 'http/1.1'],

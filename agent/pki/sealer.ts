@@ -16,7 +16,7 @@ export const loginContext = (provider: string, kind: 'browser' | 'device'): stri
 
 const Asked = z.object({
   text: z.string().max(100_000),
-  context: z.string().regex(/^(backup|registry|identity-provider|login|smtp|resource):/),
+  context: z.string().regex(/^(backup|registry|identity-provider|login|smtp|tls|resource):/),
   token: z.string().optional(),
 })
 

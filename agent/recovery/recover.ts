@@ -181,6 +181,7 @@ function planOf({ folder, machine, end, row, lastWritten }: Survivor): RecoveryP
 /** The authority's own key is made anew. */
 function nameOf(table: SealedPlace['table'], id: string): string | undefined {
   if (table === 'resources') return id.replace(':', ' ')
+  if (table === 'publicAccess') return 'TLS certificate of the public URLs'
   if (table === 'notificationSettings') return 'SMTP password'
   const kinds = {
     cluster: undefined,

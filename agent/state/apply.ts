@@ -53,6 +53,7 @@ import * as volumes from './rules/volumes.ts'
 import type { State } from './state.ts'
 import { Transaction } from './transaction.ts'
 import { moved, setOutputStorage } from './output-storage.ts'
+import { updatePublicAccess } from './rules/public-access.ts'
 import * as notifications from './rules/notifications.ts'
 import { recordTick } from '../kinds/schedule/state.ts'
 
@@ -190,6 +191,7 @@ const rules: Rules = {
   'endpoint.ready': replicas.ready,
   'endpoints.yield': replicas.yieldTo,
   'schedule.tick': recordTick,
+  'publicAccess.update': updatePublicAccess,
   'notification.attempt': notifications.recordAttempt,
   'notificationSettings.set': notifications.setSettings,
   'registry.put': images.putRegistry,

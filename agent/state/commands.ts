@@ -37,6 +37,7 @@ import type { ModelCommand } from './commands/models.ts'
 import type { VolumeCommand } from './commands/volumes.ts'
 import type { Archived, BlobRow, ChildOf, EventRow, FlowOf, StoredOutput, TableName } from './state.ts'
 import type { OutputStorageCommand } from './commands/output-storage.ts'
+import type { PublicAccessFields } from './rows/public-access.ts'
 import type { NotificationCommand } from './commands/notifications.ts'
 import type { RecordTick } from './commands/schedules.ts'
 import type { HoldersCommand } from './commands/holders.ts'
@@ -126,6 +127,7 @@ export type Command =
   | SelectEnvironment
   | KernelCommand
   | NotificationCommand
+  | { type: 'publicAccess.update'; change: Partial<PublicAccessFields> }
   | RecordTick
   | BackupCommand
   | OutputStorageCommand

@@ -19,6 +19,9 @@ export const providerContext = (name: string): string => `identity-provider:${na
 /** The encryption context of the SMTP password. */
 export const smtpContext = 'smtp:password'
 
+/** The encryption context of the private key of the site's TLS certificate. */
+export const siteKeyContext = 'tls:key'
+
 /** Binds a resource's sealed text to its kind, ID and version, so that it cannot be opened in place of another. */
 export const resourceContext = ({
   kind,
@@ -47,6 +50,8 @@ export function* sealedIn(state: SealedTables): Generator<SealedText> {
       yield { table: 'identityProviders', id: name, context: providerContext(name), sealed }
   for (const [id, { sealed }] of state.notificationSettings)
     if (sealed !== null) yield { table: 'notificationSettings', id, context: smtpContext, sealed }
+  for (const [id, { sealed }] of state.publicAccess)
+    if (sealed !== null) yield { table: 'publicAccess', id, context: siteKeyContext, sealed }
   for (const [id, row] of state.resources)
     if (row.sealed) yield { table: 'resources', id, context: resourceContext(row), sealed: row.sealed }
 }
@@ -65,7 +70,7 @@ export function rewrapIn(tx: Transaction, key: string, made: Rewrapped): boolean
   else if (table === 'backups') tx.put(table, id, { ...tx.getOrThrow(table, id, 'backup'), sealed })
   else if (table === 'registries') tx.put(table, id, { ...tx.getOrThrow(table, id, 'registry'), sealed })
   else if (table === 'resources') tx.put(table, id, { ...tx.getOrThrow(table, id, 'resource'), sealed })
-  else if (table === 'notificationSettings')
+  else if (table === 'notificationSettings' || table === 'publicAccess')
     tx.put(table, id, { ...tx.getOrThrow(table, id, 'settings'), sealed })
   else tx.put(table, id, { ...tx.getOrThrow(table, id, 'identity provider'), sealed })
   return true

@@ -25,6 +25,7 @@ import type {
 import type { ImageRow, EngineImagesRow, ImageJobRow, ImagePolicyRow, RegistryRow } from './rows/images.ts'
 import type { ServingRuntimeRow } from './rows/serving-runtimes.ts'
 import type { ResourceRow } from './rows/resources.ts'
+import type { PublicAccessRow } from './rows/public-access.ts'
 import type { NotificationSettingsRow } from './rows/notifications.ts'
 
 export type * from './rows/resources.ts'
@@ -77,6 +78,7 @@ export interface Rows {
   identityProviders: IdentityProviderRow
   resources: ResourceRow
   kerberos: KerberosRow
+  publicAccess: PublicAccessRow
   notificationSettings: NotificationSettingsRow
   runtimes: ServingRuntimeRow
   backups: BackupRow

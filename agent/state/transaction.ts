@@ -37,6 +37,7 @@ export const tableNames = [
   'identityProviders',
   'resources',
   'kerberos',
+  'publicAccess',
   'notificationSettings',
   'runtimes',
   'backups',

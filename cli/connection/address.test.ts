@@ -5,7 +5,7 @@ describe('addresses', () => {
   it.each([
     ['lab-1', 'https://lab-1:7460'],
     ['lab-1:9000', 'https://lab-1:9000'],
-    ['https://lab-1', 'https://lab-1:7460'],
+    ['https://lab-1', 'https://lab-1:443'],
     ['https://lab-1:443/', 'https://lab-1:443'],
     ['::1', 'https://[::1]:7460'],
     ['[fd00::2]:99', 'https://[fd00::2]:99'],

@@ -21,11 +21,12 @@ export function originOf(input: string): string {
   if (url.protocol === 'http:' && !isLoopback(url.hostname))
     throw new UsageError(
       `Plain HTTP is only allowed for localhost, not for ${url.hostname}.`,
-      `Use https://${url.hostname}.`,
+      `Use https://${url.hostname}:${url.port || defaultPort}.`,
     )
   // new URL() drops a port that is the scheme's own; ours differs, so it is read from the text.
   const port = /:(\d+)$/.exec(host)?.[1]
-  return `${url.protocol}//${url.hostname}:${port ?? (url.protocol === 'http:' ? 80 : defaultPort)}`
+  const standard = url.protocol === 'http:' ? 80 : 443
+  return `${url.protocol}//${url.hostname}:${port ?? (host.includes('://') ? standard : defaultPort)}`
 }
 
 const notAnAddress = (input: string) =>

@@ -16,6 +16,8 @@ const Context = z.strictObject({
   ca: z.string().optional(),
   /** The SSH route to the agents, written like ProxyJump. Absent if they are reached directly. */
   ssh: z.string().optional(),
+  /** The address that had a publicly trusted certificate at login, such as that of a reverse proxy. */
+  public_origin: z.string().optional(),
   /** Absent until the first login. */
   user: z.string().optional(),
   token: z.string().optional(),

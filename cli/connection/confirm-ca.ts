@@ -5,7 +5,14 @@ import { readInputFile } from '../input-file.ts'
 import { confirm } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
 import { isLoopback } from './address.ts'
-import { type CaCertificate, fetchUnverifiedCa, formatFingerprint, readCa, readFingerprint } from './trust.ts'
+import {
+  type CaCertificate,
+  fetchPublicCa,
+  fetchUnverifiedCa,
+  formatFingerprint,
+  readCa,
+  readFingerprint,
+} from './trust.ts'
 
 export interface TrustOptions {
   ca?: string
@@ -17,7 +24,7 @@ export const withTrustOptions = (command: Command): Command =>
     .option('--ca <file>', 'Trust the CA certificate in this file')
     .option('--trust-fingerprint <sha256>', 'Trust the CA certificate with this SHA-256 fingerprint')
 
-/** A CA is trusted through a file, a fingerprint or the user's confirmation, never through the network alone. */
+/** A CA is trusted through a file, a fingerprint, a publicly trusted server or the user's confirmation. */
 export async function trustedCa(
   terminal: Terminal,
   origin: string,
@@ -27,15 +34,17 @@ export async function trustedCa(
     throw new UsageError('--ca and --trust-fingerprint cannot be used together.')
   if (options.ca) return readCa(String(await readInputFile(terminal, options.ca)), options.ca)
   const wanted = options.trustFingerprint && readFingerprint(options.trustFingerprint)
-  const shown = await fetchUnverifiedCa(origin, options.ssh).catch((error: unknown) => {
-    if (error instanceof UsageError) throw error
-    const { cause } = error as Error
-    const why = options.ssh && cause instanceof Error ? ` (${cause.message})` : ''
-    throw new ProblemError('no_leader', `Cannot connect to an agent at ${origin}${why}.`, {
-      hint: otherScheme(origin, error) ?? 'Check the address, and that the agent is running.',
-      cause: error,
-    })
-  })
+  const shown =
+    (await fetchPublicCa(origin, options.ssh)) ??
+    (await fetchUnverifiedCa(origin, options.ssh).catch((error: unknown) => {
+      if (error instanceof UsageError || error instanceof ProblemError) throw error
+      const { cause } = error as Error
+      const why = options.ssh && cause instanceof Error ? ` (${cause.message})` : ''
+      throw new ProblemError('no_leader', `Cannot connect to an agent at ${origin}${why}.`, {
+        hint: otherScheme(origin, error) ?? 'Check the address, and that the agent is running.',
+        cause: error,
+      })
+    }))
   if (wanted !== undefined) {
     if (wanted === shown.sha256) return shown
     throw new ProblemError(
@@ -44,6 +53,7 @@ export async function trustedCa(
       { hint: 'The connection may be intercepted. Ask your admin for the correct fingerprint.' },
     )
   }
+  if (shown.public_origin) return shown
   // A loopback connection cannot be intercepted from the network.
   if (origin.startsWith('http:') && isLoopback(new URL(origin).hostname)) return shown
   terminal.err(`SHA-256 fingerprint of the cluster's CA certificate:\n  ${formatFingerprint(shown.sha256)}\n`)

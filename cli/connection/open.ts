@@ -19,6 +19,7 @@ export interface Target {
   addresses: string[]
   ca?: string | undefined
   ssh?: string | undefined
+  public_origin?: string | undefined
   token?: string | undefined
   user?: string | undefined
 }
@@ -74,22 +75,25 @@ function fromEnvironment(addresses: string[], config: Config, token?: string, ca
     addresses,
     ca: ca ?? context?.ca,
     ssh: context?.ssh,
+    public_origin: ca ? undefined : context?.public_origin,
     token: token ?? context?.token,
     user: token ? undefined : context?.user,
   }
   const https = addresses.find((address) => address.startsWith('https:'))
-  if (https && !target.ca)
-    throw new UsageError(
-      `No CA certificate is configured for ${https}.`,
-      "Set SUBMARINE_CA to the path of the cluster's CA certificate, or run `submarine login`.",
-    )
-  return target
+  if (!https || target.ca) return target
+  // Port 443 suggests a reverse proxy.
+  if (https.endsWith(':443')) return { ...target, public_origin: https }
+  throw new UsageError(
+    `No CA certificate is configured for ${https}.`,
+    "Set SUBMARINE_CA to the path of the cluster's CA certificate, or run `submarine login`.",
+  )
 }
 
 const targetOf = (context: Context): Target => ({
   addresses: context.addresses,
   ca: context.ca,
   ssh: context.ssh,
+  public_origin: context.public_origin,
   token: context.token,
   user: context.user,
 })

@@ -17,7 +17,9 @@ export async function refreshCa(terminal: Terminal, { client, transport }: Conne
   if (told.sha256 !== replacedBy || !isNewer(told, held)) return
   const config = await loadConfig(terminal)
   const contexts = config.contexts.filter(
-    ({ ca, addresses }) =>
+    ({ ca, addresses, public_origin }) =>
+      // A public server has not proven that it belongs to the cluster of other contexts.
+      (!transport.publicOrigin || transport.publicOrigin === public_origin) &&
       ca !== undefined &&
       readCa(ca, 'a context').sha256 === held.sha256 &&
       addresses.some((address) => transport.addresses.includes(address)),

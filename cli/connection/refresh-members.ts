@@ -14,7 +14,7 @@ export async function refreshMembers(terminal: Terminal, { client, transport }: 
   if (!context?.ca) return
   const members = await memberOrigins(client)
   const { addresses } = context
-  const order = [transport.answering, ...members, addresses[0], addresses.at(-1)]
+  const order = [transport.answering, context.public_origin, ...members, addresses[0], addresses.at(-1)]
   const fresh = [...new Set(order.filter((address) => address !== undefined))]
   if (fresh.join() === addresses.join()) return
   context.addresses = fresh

@@ -1,18 +1,21 @@
 import { randomInt, randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Agent, fetch } from 'undici'
+import { Agent, fetch, Pool } from 'undici'
 import type { Send } from '../../contract/api/client.ts'
 import { imagePartBytes } from '../../contract/api/image-upload.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { connectThrough } from '../../onboarding/ssh/tunnel.ts'
+import { tlsOptions } from './trust.ts'
 
 export interface TransportOptions {
   addresses: readonly string[]
-  /** The only trusted CA certificate. The system's trust store is never used. */
+  /** The cluster's CA certificate. */
   ca?: string | undefined
   /** The SSH route to the agents, written like ProxyJump. Absent if they are reached directly. */
   ssh?: string | undefined
+  /** The only address that is verified with the system's CAs instead. */
+  public_origin?: string | undefined
   token?: string | undefined
   patienceMs?: number | undefined
   /** Retry timeout in milliseconds once an agent has responded, so that following survives restarts. */
@@ -48,7 +51,7 @@ export class Transport {
   constructor(options: TransportOptions) {
     this.#options = options
     this.#known = [...options.addresses]
-    this.#dispatcher = pinnedAgent(options.ca, options.ssh)
+    this.#dispatcher = pinnedAgent(options.ca, options.ssh, options.public_origin)
   }
 
   get addresses(): readonly string[] {
@@ -69,6 +72,10 @@ export class Transport {
     return this.#options.ssh
   }
 
+  get publicOrigin(): string | undefined {
+    return this.#options.public_origin
+  }
+
   get token(): string | undefined {
     return this.#options.token
   }
@@ -86,7 +93,7 @@ export class Transport {
   /** Adds agents to try when the known ones fail. */
   learn(addresses: readonly string[], ca?: string): void {
     for (const address of addresses) if (!this.#known.includes(address)) this.#known.push(address)
-    if (ca) this.#dispatcher = pinnedAgent(ca, this.ssh)
+    if (ca) this.#dispatcher = pinnedAgent(ca, this.ssh, this.publicOrigin)
   }
 
   /** Returns a `Send` without failover, for work that only one agent can continue. */
@@ -156,7 +163,9 @@ export class Transport {
   ): Promise<{ response: Response; passing: boolean } | undefined> {
     const origin = this.#known[at % this.#known.length] ?? ''
     try {
-      const response = await fetchInTime(origin + path, init, this.#dispatcher, deadline)
+      // The Referer tells the agent its public URL if a proxy replaces the Host header.
+      const headers = { ...(init.headers as Record<string, string>), referer: origin }
+      const response = await fetchInTime(origin + path, { ...init, headers }, this.#dispatcher, deadline)
       const why =
         response.status === 503 ? retryableCodes.exec(await response.clone().text())?.[1] : undefined
       this.#noteAge(response.headers.get('submarine-age'))
@@ -218,16 +227,14 @@ async function fetchInTime(
   }
 }
 
-/**
- * Returns a dispatcher that trusts only this CA. Host names are not checked: the CA signs only this cluster's
- * agents, any agent may serve any request, and addresses change.
- */
-export function pinnedAgent(ca: string | undefined, ssh?: string): Agent {
+/** Returns a dispatcher that verifies servers as `tlsOptions` says. */
+export function pinnedAgent(ca: string | undefined, ssh?: string, publicOrigin?: string): Agent {
   return new Agent({
-    connect: connectThrough(ssh, {
-      timeout: 3000,
-      ...(ca ? { ca: [ca], checkServerIdentity: () => undefined } : {}),
-    }),
+    factory(origin, options) {
+      const tls = tlsOptions(String(origin), ca, publicOrigin)
+      const connect = connectThrough(ssh, { timeout: 3000, ...tls })
+      return new Pool(origin, { ...options, connect })
+    },
     headersTimeout: 120_000,
     bodyTimeout: streamIdleTimeoutMs,
   })

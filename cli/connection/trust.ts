@@ -1,12 +1,34 @@
 import { X509Certificate } from 'node:crypto'
+import { getCACertificates } from 'node:tls'
 import { Agent, fetch } from 'undici'
 import { connectThrough } from '../../onboarding/ssh/tunnel.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { UsageError } from '../failure.ts'
 
 /** A CA certificate as PEM with its SHA-256 in lower-case hex. */
 export interface CaCertificate {
   pem: string
   sha256: string
+  /** The address that the certificate came from, if the system's CAs verified it. */
+  public_origin?: string | undefined
+}
+
+const systemCas = () => [...getCACertificates('default'), ...getCACertificates('system')]
+
+/**
+ * Returns how to verify the server at `url`. With the cluster's CA, host names are not checked: it signs only this
+ * cluster's agents, and addresses change. Asking for `localhost` keeps an agent from presenting the site's certificate.
+ */
+export function tlsOptions(url: string, ca: string | undefined, publicOrigin: string | undefined) {
+  if (publicOrigin && new URL(url).origin === new URL(publicOrigin).origin) return { ca: systemCas() }
+  return ca ? { ca: [ca], servername: 'localhost', checkServerIdentity: () => undefined } : {}
+}
+
+/** Fetches the cluster's CA certificate from a server that the system's CAs verify. Returns undefined for any other. */
+export async function fetchPublicCa(origin: string, ssh?: string): Promise<CaCertificate | undefined> {
+  if (!origin.startsWith('https:')) return undefined
+  const found = await fetchCa(origin, ssh, { ca: systemCas() }).catch(() => undefined)
+  return found && { ...found, public_origin: origin }
 }
 
 export function readCa(pem: string, source: string): CaCertificate {
@@ -27,14 +49,18 @@ export function readCa(pem: string, source: string): CaCertificate {
  * Fetches an agent's CA certificate over an unverified connection, without sending credentials. The caller must
  * confirm its fingerprint before trusting it.
  */
-export async function fetchUnverifiedCa(origin: string, ssh?: string): Promise<CaCertificate> {
-  const dispatcher = new Agent({ connect: connectThrough(ssh, { rejectUnauthorized: false, timeout: 5000 }) })
+export const fetchUnverifiedCa = (origin: string, ssh?: string) =>
+  fetchCa(origin, ssh, { rejectUnauthorized: false })
+
+async function fetchCa(origin: string, ssh: string | undefined, tls: object): Promise<CaCertificate> {
+  const dispatcher = new Agent({ connect: connectThrough(ssh, { ...tls, timeout: 5000 }) })
   try {
     const response = await fetch(`${origin}/api/v2/ca.pem`, {
       dispatcher,
       redirect: 'error',
       signal: AbortSignal.timeout(10_000),
     })
+    if (response.status === 421) throw new ProblemError('foreign_host')
     if (!response.ok) throw new Error(`HTTP ${response.status}`)
     return readCa((await response.text()).slice(0, 64 * 1024), `${origin}/api/v2/ca.pem`)
   } finally {
@@ -58,3 +84,12 @@ export function readFingerprint(text: string): string {
 
 export const formatFingerprint = (sha256: string): string =>
   sha256.toUpperCase().match(/../g)?.join(':') ?? sha256
+
+/** Whether the server at `url` has a certificate that the system's CAs verify. */
+export async function isPubliclyTrusted(url: string): Promise<boolean> {
+  const dispatcher = new Agent({ connect: { ca: systemCas() } })
+  const init = { method: 'HEAD', dispatcher, signal: AbortSignal.timeout(3000) }
+  const response = await fetch(url, { ...init, redirect: 'manual' }).catch(() => undefined)
+  await dispatcher.destroy()
+  return !!response
+}

@@ -8,7 +8,7 @@ import { configPath } from '../connection/config.ts'
 import { makeDirectory } from '../connection/directory.ts'
 import type { Connection } from '../connection/open.ts'
 import { pinnedAgent } from '../connection/transport.ts'
-import { readCa } from '../connection/trust.ts'
+import { isPubliclyTrusted, readCa } from '../connection/trust.ts'
 import { Exit, exitCode } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -34,7 +34,7 @@ export async function verifiedOrigin(
   url: string,
   urls: readonly string[],
 ): Promise<{ origin: string; ca?: string }> {
-  if (!ca || url.startsWith('http:')) return { origin: url }
+  if (!ca || url.startsWith('http:') || (await isPubliclyTrusted(url))) return { origin: url }
   const directory = path.resolve(path.dirname(configPath(terminal.env)))
   const file = path.join(directory, `ca-${readCa(ca, 'The login').sha256.slice(0, 8)}.pem`)
   await makeDirectory(directory, 0o700)
@@ -53,7 +53,7 @@ export async function verifiedOrigin(
 
 /** Sends a request with the user's login token. There is no deadline, because a model may have to start first. */
 async function request({ transport }: Connection, url: string, init: RequestInit): Promise<Response> {
-  const dispatcher = pinnedAgent(transport.ca, transport.ssh).compose(
+  const dispatcher = pinnedAgent(transport.ca, transport.ssh, transport.publicOrigin).compose(
     (dispatch) => (options, handler) =>
       dispatch({ ...options, headersTimeout: 0, bodyTimeout: 0, reset: true }, handler),
   )

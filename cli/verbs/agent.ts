@@ -78,7 +78,11 @@ function startOptions(command: Command): Command {
       "Address that other nodes use to reach this one (default: the --bind address, or this host's first IPv4 address)",
       hostPortOption,
     )
-    .option('--bind <host:port>', 'Address to listen on (default: 0.0.0.0:7460)', hostPortOption)
+    .option(
+      '--bind <host:port>',
+      'Address to listen on (default: 0.0.0.0 with the --advertise port, or 7460)',
+      hostPortOption,
+    )
     .option(
       '--gateway-port <port>',
       'Port for requests to endpoints, or 0 for any free port (default: the --bind port plus 1)',

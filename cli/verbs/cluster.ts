@@ -22,6 +22,7 @@ import { loadVerb, nodeOperationVerbs } from './node-operations.ts'
 import { backupVerbs } from './backup.ts'
 import { hostVerbs } from './hosts.ts'
 import { monitoringVerbs } from './monitoring.ts'
+import { publicAccessVerb } from './public-access.ts'
 import { recoveryVerbs } from './recovery.ts'
 import { dataSafetyText } from '../output/replication.ts'
 
@@ -81,6 +82,7 @@ export function clusterVerbs(program: Command, tool: Tool): void {
   )
   hostVerbs(program, cluster, tool)
   rotateCaVerb(cluster, tool)
+  publicAccessVerb(cluster, tool)
   monitoringVerbs(cluster, tool)
   backupVerbs(cluster, tool)
   recoveryVerbs(cluster, tool)

@@ -59,16 +59,19 @@ export function contextVerbs(program: Command, tool: Tool): void {
 
 async function addContext(terminal: Terminal, address: string, options: TrustOptions): Promise<void> {
   const origin = originOf(address)
-  const { pem: ca, sha256 } = await trustedCa(terminal, origin, options)
-  const { client, transport } = connect(terminal, { addresses: [origin], ca })
+  const { pem: ca, sha256, public_origin } = await trustedCa(terminal, origin, options)
+  const { client, transport } = connect(terminal, { addresses: [origin], ca, public_origin })
   const { cluster } = await client.call('version.get', {}).finally(() => transport.close())
   const config = await loadConfig(terminal)
   // Any server can claim a cluster's ID, so only the CA decides whether a saved token may go to this address.
-  const same = config.contexts.filter((saved) => saved.ca && readCa(saved.ca, saved.name).sha256 === sha256)
+  // A public server does not prove that the CA is its own, so it gets a context of its own.
+  const same = config.contexts
+    .filter((saved) => !public_origin || saved.public_origin === public_origin)
+    .filter((saved) => saved.ca && readCa(saved.ca, saved.name).sha256 === sha256)
   const known = same.find(({ name }) => name === config.current) ?? same[0]
   const context: Context = known
     ? { ...known, addresses: [...new Set([origin, ...known.addresses])] }
-    : { name: unusedName(config, cluster.name), cluster, addresses: [origin], ca }
+    : { name: unusedName(config, cluster.name), cluster, addresses: [origin], ca, public_origin }
   await saveConfig(terminal, withContext(config, context))
   const next = context.token === undefined ? ' To log in, run: submarine login' : ''
   terminal.err(`Using cluster ${plain(cluster.name)} at ${origin}.${next}\n`)

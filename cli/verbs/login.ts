@@ -34,7 +34,7 @@ interface LoginOptions extends CommonOptions, TrustOptions {
 
 export function loginVerbs(program: Command, tool: Tool): void {
   withTrustOptions(withOutput(program.command('login')))
-    .argument('[address]', 'HOST[:PORT] of any node (default: the current context)')
+    .argument('[address]', 'HOST[:PORT] of any node, or a public URL (default: the current context)')
     .description('Log in to a cluster')
     .option('--user <name>', "User name (default: admin, or the context's user if no address is given)")
     .option('--provider <name>', 'Log in through this OpenID Connect provider, with a browser on any device')
@@ -70,7 +70,12 @@ async function resolveLoginTarget(
   const [first = ''] = before?.addresses ?? [originOf(address ?? '')]
   // Over plain HTTP this machine's own agent is asked anew: it may be of another cluster by now.
   if (before?.ca && first.startsWith('https:') && !options.ca && !options.trustFingerprint)
-    return { addresses: before.addresses, authority: readCa(before.ca, before.name), user, before }
+    return {
+      addresses: before.addresses,
+      authority: { ...readCa(before.ca, before.name), public_origin: before.public_origin },
+      user,
+      before,
+    }
   const authority = await trustedCa(terminal, first, { ssh: before?.ssh, ...options })
   return { addresses: [first], authority, user, ...(before ? { before } : {}) }
 }
@@ -95,7 +100,12 @@ async function previousContext(terminal: Terminal, name: string | undefined): Pr
 async function login(tool: Tool, address: string | undefined, options: LoginOptions): Promise<void> {
   const { terminal } = tool
   const { addresses, authority, user, before } = await resolveLoginTarget(terminal, address, options)
-  const target: Target = { addresses, ca: authority.pem, ssh: options.ssh ?? before?.ssh }
+  const target: Target = {
+    addresses,
+    ca: authority.pem,
+    ssh: options.ssh ?? before?.ssh,
+    public_origin: authority.public_origin,
+  }
   const password = options.provider === undefined ? await passwordOf(terminal, user, options) : ''
   const { transport, client } = connect(terminal, target)
   try {
@@ -126,6 +136,7 @@ async function login(tool: Tool, address: string | undefined, options: LoginOpti
       addresses: [...new Set([...addresses, ...origins])],
       ca: authority.pem,
       ssh: target.ssh,
+      public_origin: authority.public_origin,
       user: signedIn.user,
       token: signedIn.token,
       expires_at: signedIn.expires_at,

@@ -227,12 +227,19 @@ async function open(
       exitCode.failure,
       `error: Session ${session.name} (${session.id}) failed. ${plain(session.reason?.message ?? '')}`,
     )
-  const { url } = await client.call('sessions.open', { params, body: { notebook: options.notebook } })
+  const { url, needs_forward } = await client.call('sessions.open', {
+    params,
+    body: { notebook: options.notebook },
+  })
   terminal.err(
     `Session ${session.name} is ready. This link works once; \`submarine notebook open ${session.name}\` creates another.\n`,
   )
   print(terminal, options.output, { ...session, url }, () => `${url}\n`)
-  if (options.browser && terminal.interactive) openBrowser(terminal, url)
+  if (needs_forward)
+    terminal.err(
+      `note: Your tunnel or proxy may not lead to this port. Use \`submarine port-forward ${session.id}\`.\n`,
+    )
+  else if (options.browser && terminal.interactive) openBrowser(terminal, url)
 }
 
 /** On a server without a display, the link would only be exposed to other users in the process list. */

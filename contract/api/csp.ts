@@ -22,6 +22,6 @@ export const csp = [
 export const securityHeaders: Readonly<Record<string, string>> = {
   'content-security-policy': csp,
   'x-content-type-options': 'nosniff',
-  'referrer-policy': 'no-referrer',
+  'referrer-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
 }

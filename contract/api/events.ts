@@ -19,6 +19,7 @@ export const eventCodes = {
   'cluster.default_environment_set': { subject: 'cluster', meaning: "An admin set or removed the cluster's default environment." },
   'cluster.environment_settings': { subject: 'cluster', meaning: 'An admin changed the environment settings.' },
   'cluster.volume_storage_set': { subject: 'cluster', meaning: 'An admin changed where new volumes are stored.' },
+  'cluster.public_access_set': { subject: 'cluster', meaning: 'An admin changed the public URLs or the TLS certificate.' },
   'cluster.notifications_set': { subject: 'cluster', meaning: 'An admin changed the notification settings.' },
   'cluster.output_storage_set': { subject: 'cluster', meaning: 'An admin changed where logs and outputs are stored.' },
   'cluster.retention_set': { subject: 'cluster', meaning: 'An admin changed the retention rules.' },

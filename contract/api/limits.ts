@@ -143,6 +143,9 @@ export const limits = {
   shellsPerUser: 32,
   /** Connections that one user has open with `submarine port-forward` through one agent. */
   forwardsPerUser: 128,
+  publicUrls: 32,
+  /** The site's certificate chain, and its key. */
+  pemBytes: 32 * 1024,
   /** Images in one archive, platforms in one index, and names of one image. */
   imageParts: 64,
   /** One part of a resumable image upload. */

@@ -16,11 +16,15 @@ export const problems = {
     'Wrong user name or password',
     'Check your user name and password. Both are case-sensitive.',
   ],
-  foreign_origin: [403, 'Cross-origin request blocked', 'Open the console directly at the agent’s address.'],
+  foreign_origin: [
+    403,
+    'Cross-origin request blocked',
+    'Behind a reverse proxy, an admin must add its URL with `submarine cluster public --add URL`.',
+  ],
   foreign_host: [
     421,
     'Unknown host name',
-    'Use the address that the agent was started with, or add this one with --advertise.',
+    'Use the node’s address, or ask an admin to add this name with `submarine cluster public --add URL`.',
   ],
   forbidden: [403, 'Permission denied', 'Ask a cluster admin for access.'],
   storage_quota_exceeded: [

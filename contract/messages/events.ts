@@ -78,6 +78,10 @@ const audienceZh = lookup({ team: '其团队', everyone: '所有人' })
 
 /** The sentences of events. `who` is the user or node that made the change; times are RFC 3339. */
 export const events = templates({
+  'cluster.public_access_set': [
+    ({ who }: Args<'who'>) => `${who} changed the public URLs or the TLS certificate`,
+    ({ who }) => `${who} 更改了公开 URL 或 TLS 证书`,
+  ],
   'cluster.notifications_set': [
     ({ who }: Args<'who'>) => `${who} changed the notification settings`,
     ({ who }) => `${who} 更改了通知设置`,

@@ -22,6 +22,11 @@ export const warnings = templates({
     ({ nodes, need, voters }) =>
       `${nodes.join('、')} 不可达。如果再有投票节点故障，在 ${voters} 个投票节点中有 ${need} 个恢复运行之前，将无法进行任何更改。`,
   ],
+  'warning.certificate': [
+    ({ date }: Args<'date'>) =>
+      `The TLS certificate of the public URLs is valid only until ${date}. Install a new one.`,
+    ({ date }) => `公开 URL 的 TLS 证书有效期仅到 ${date}。请安装新证书。`,
+  ],
   'warning.one_node': [
     ({ name }: Args<'name'>) =>
       `${name} is the only node. The cluster tolerates no node failure, and all data has only one copy. Add two more nodes.`,

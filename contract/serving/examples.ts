@@ -83,9 +83,10 @@ export function pythonExample(endpoint: Served, access: ExampleAccess): string {
 export function tritonExample({ name, path }: Served, access: ExampleAccess): string {
   const ca = caOf(access)
   const tls = `, ssl=True,\n    ssl_context_factory=lambda: ssl.create_default_context(cafile=${literal(ca)})`
+  const trusted = access.gateway.startsWith('https:') ? ', ssl=True' : ''
   return `import os, numpy, tritonclient.http as triton${ca ? '\nfrom gevent import ssl' : ''}
 
-client = triton.InferenceServerClient(${literal(access.gateway.replace(/^\w+:\/\//, '') + path)}${ca ? tls : ''})
+client = triton.InferenceServerClient(${literal(access.gateway.replace(/^\w+:\/\//, '') + path)}${ca ? tls : trusted})
 headers = {"Authorization": "Bearer " + os.environ[${literal(apiKeyVariable)}]}
 # Replace the model's name, and the input's name, type and values, with your own.
 data = numpy.array([[1, 2, 3, 4]], numpy.float32)

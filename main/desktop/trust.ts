@@ -65,6 +65,8 @@ export function pinnedAgent(ca: string | undefined, ssh?: string): Agent {
   return new Agent({
     connect: connectThrough(ssh, {
       timeout: 3000,
+      // Under a public name, the agent would present the site's certificate.
+      servername: 'localhost',
       ...(ca ? { ca: [ca], checkServerIdentity: () => undefined } : {}),
     }),
     // Streams send keep-alive comments, so a longer pause means that the peer is dead.

@@ -1,7 +1,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { Duplex } from 'node:stream'
 import tls from 'node:tls'
-import type { buildConnector } from 'undici'
+import { buildConnector } from 'undici'
 import { parseTarget, routeArguments } from './target.ts'
 
 /** Joins a program's stdin and stdout. If the program fails, the stream fails with the end of its stderr. */
@@ -58,11 +58,16 @@ export function tlsThrough(
 }
 
 /** Returns the `connect` option of an undici Agent. Without a route, the Agent connects directly. */
-export function connectThrough<T extends tls.ConnectionOptions>(
+export function connectThrough(
   route: string | undefined,
-  options: T,
-): T | buildConnector.connector {
-  if (route === undefined) return options
+  options: tls.ConnectionOptions,
+): buildConnector.connector {
+  if (route === undefined) {
+    const connect = buildConnector(options as buildConnector.BuildOptions)
+    const { servername } = options
+    // undici prefers the request's host name to that of the options.
+    return (address, done) => connect({ ...address, ...(servername && { servername }) }, done)
+  }
   return (address, done) => {
     const socket = tlsThrough(route, address, options).on('error', () => undefined)
     const fail = (error: Error) => done(error, null)

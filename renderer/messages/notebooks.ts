@@ -38,6 +38,10 @@ export const t = texts({
   start: ['Start session', '启动会话'],
   open: ['Open', '打开'],
   openInLab: ['Open in JupyterLab', '在 JupyterLab 中打开'],
+  needsForward: [
+    (id: string) => `To open the session through your tunnel or proxy, run: submarine port-forward ${id}`,
+    (id) => `要通过隧道或代理打开会话，请运行：submarine port-forward ${id}`,
+  ],
   notOpened: ['Could not open the session', '无法打开会话'],
   invite: ['Invite', '邀请'],
   stop: ['Stop', '停止'],

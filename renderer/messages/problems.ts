@@ -10,8 +10,14 @@ const chinese: Readonly<Record<ProblemCode, readonly [title: string, hint: strin
   unsupported: ['此版本不支持该功能', '请去掉相关部分，或使用更新的版本。'],
   unauthenticated: ['未登录', '请登录控制台，或运行 `submarine login`。'],
   bad_credentials: ['用户名或密码错误', '请检查用户名和密码，注意区分大小写。'],
-  foreign_origin: ['跨域请求已被拦截', '请直接通过 Agent 的地址打开控制台。'],
-  foreign_host: ['未知的主机名', '请使用 Agent 启动时指定的地址；可用 --advertise 添加其他地址。'],
+  foreign_origin: [
+    '跨域请求已被拦截',
+    '使用反向代理时，管理员须用 `submarine cluster public --add URL` 添加其 URL。',
+  ],
+  foreign_host: [
+    '未知的主机名',
+    '请使用节点的地址，或请管理员用 `submarine cluster public --add URL` 添加此名称。',
+  ],
   forbidden: ['权限不足', '请联系集群管理员。'],
   not_found: ['未找到', '请检查名称或 ID。该对象可能已被删除。'],
   too_slow: ['请求超时', '请换用更快的网络连接后重试。'],

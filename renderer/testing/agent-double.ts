@@ -74,6 +74,7 @@ const handlers: Record<string, Handler> = {
     ca_sha256: createHash('sha256').update('double').digest('hex'),
     demo: true,
   }),
+  'GET public-access': () => ({ urls: [], certificate: null }),
   'GET ca.pem': () => Buffer.from('-----BEGIN CERTIFICATE-----\n(double)\n-----END CERTIFICATE-----\n'),
   'GET cli': () => ({ unix: 'curl … | sh', windows: 'curl.exe … | Out-String | Invoke-Expression' }),
   'POST login': ({ body, response }) => {

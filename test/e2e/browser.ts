@@ -34,12 +34,13 @@ const withoutFeatures = [
 ]
 
 /** Debian's Chromium without a window. `env` is all of its environment. */
-export function launch(env: NodeJS.ProcessEnv = process.env): Promise<Browser> {
+export function launch(env: NodeJS.ProcessEnv = process.env, more: string[] = []): Promise<Browser> {
   return engine.launch({
     executablePath: chromium(),
     headless: true,
     env,
     args: [
+      ...more,
       '--no-sandbox',
       '--disable-gpu',
       '--disable-quic',

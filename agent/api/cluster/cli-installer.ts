@@ -20,10 +20,15 @@ interface InstallerFile {
 }
 
 /** `origin` is the address at which the client reached this agent. It must be safe inside single quotes. */
+interface Entry {
+  readonly origin: string
+  readonly needsCa: boolean
+}
+
 export interface CliInstallerService {
-  commands(origin: string): CliInstallCommands
+  commands(entry: Entry): CliInstallCommands
   /** Returns an installer, the CLI, the Python SDK or this agent's Node.js. Throws ProblemError `not_found`. */
-  file(origin: string, name: string): Promise<InstallerFile>
+  file(entry: Entry, name: string): Promise<InstallerFile>
 }
 
 export function createCliInstaller(
@@ -33,15 +38,17 @@ export function createCliInstaller(
   let wheel: Buffer | undefined
 
   /** The client does not have the CA yet, so curl skips that check and requires this agent's public key instead. */
-  function curlOptions(origin: string): string {
-    const pin = origin.startsWith('https:') ? ` -k --pinnedpubkey 'sha256//${keyDigest(certificate())}'` : ''
+  function curlOptions({ origin, needsCa }: Entry): string {
+    // The Referer tells the agent its public URL if a proxy replaces the Host header.
+    if (!needsCa && origin.startsWith('https:')) return `-e '${origin}'`
+    const pin = needsCa ? ` -k --pinnedpubkey 'sha256//${keyDigest(certificate())}'` : ''
     return `--noproxy '*'${pin}`
   }
 
-  async function installer(origin: string, name: string): Promise<InstallerFile> {
+  async function installer(entry: Entry, name: string): Promise<InstallerFile> {
     const values: Record<string, string> = {
-      ORIGIN: origin,
-      CURL_OPTIONS: curlOptions(origin),
+      ORIGIN: entry.origin,
+      CURL_OPTIONS: curlOptions(entry),
       CA_SHA256: cluster.version().ca_sha256,
       NODE_PLATFORM: `${process.platform}-${process.arch}`,
       NODE_VERSION: process.version,
@@ -52,15 +59,15 @@ export function createCliInstaller(
   }
 
   return {
-    commands(origin) {
-      const download = (name: string) => `-fsS ${curlOptions(origin)} '${origin}/api/v2/cli/${name}'`
+    commands(entry) {
+      const download = (name: string) => `-fsS ${curlOptions(entry)} '${entry.origin}/api/v2/cli/${name}'`
       return {
         unix: `curl ${download('install.sh')} | sh`,
         windows: `curl.exe ${download('install.ps1')} | Out-String | Invoke-Expression`,
       }
     },
-    async file(origin, name) {
-      if (name === 'install.sh' || name === 'install.ps1') return installer(origin, name)
+    async file(entry, name) {
+      if (name === 'install.sh' || name === 'install.ps1') return installer(entry, name)
       if (name === 'node') return fromDisk(process.execPath, 'Restart the agent.')
       if (name === 'submarine.mjs') return fromDisk(shippedFiles.cli, 'Run `npm run build` on its host.')
       if (name === 'python.html') return fromMemory(Buffer.from(wheelIndex))

@@ -5,6 +5,7 @@ import { withoutCertificate } from '../../state/rules/ca.ts'
 import { type NodeRow, type State, theCluster } from '../../state/state.ts'
 import { deviceFaults } from '../../state/rules/devices.ts'
 import { livenessOf } from '../views.ts'
+import { publicAccessOf } from '../../state/public-access.ts'
 
 /** Warnings about the cluster's health, the most serious first. Only admins get the errors of others' tasks. */
 export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
@@ -16,7 +17,14 @@ export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
     ...aboutNodes(cluster, nodes, isAdmin),
     ...aboutAuthority(cluster),
     ...(isAdmin && error ? [message('warning.backup', { error })] : []),
+    ...aboutCertificate(cluster),
   ]
+}
+
+function aboutCertificate(cluster: Cluster): Message[] {
+  const end = publicAccessOf(cluster.state()).certificate?.expires_at
+  const isDue = end && Date.parse(end) < Date.now() + 14 * 86_400_000
+  return isDue ? [message('warning.certificate', { date: end.slice(0, 10) })] : []
 }
 
 function aboutAuthority(cluster: Cluster): Message[] {

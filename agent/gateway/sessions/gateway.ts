@@ -9,7 +9,7 @@ import { environmentSettingsOf } from '../../state/kernels.ts'
 import { type SessionRow, sessionsOf } from '../../state/sessions.ts'
 import type { GatewayDeps } from '../gateway.ts'
 import { pageHeaders } from '../headers.ts'
-import { isOwnRequest, type Origin, originOf, originUrl } from './origins.ts'
+import { isOwnRequest, type Origin, originOf, originUrl, type Via } from './origins.ts'
 import { Passes } from './passes.ts'
 import { relay } from './relay.ts'
 
@@ -49,8 +49,8 @@ export class SessionGateway {
   }
 
   /** Answers a request and returns true if it is for the origin of a session. */
-  handle(request: IncomingMessage, response: ServerResponse, isSessionPort: boolean): boolean {
-    const origin = originOf(this.#deps.cluster.state(), request, isSessionPort)
+  handle(request: IncomingMessage, response: ServerResponse, via: Via): boolean {
+    const origin = originOf(this.#deps.cluster.state(), request, via)
     if (!origin) return false
     const ticket = /^\/open\/([\w-]+)$/.exec(request.url ?? '')?.[1]
     const served = ticket ? this.#enter(ticket, origin, response) : this.#serve(request, response, origin)

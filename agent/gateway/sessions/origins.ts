@@ -22,12 +22,19 @@ export interface Origin {
   readonly url: string
 }
 
+export interface Via {
+  readonly isSessionPort: boolean
+  /** The origin to which `submarine port-forward` opened the connection. */
+  readonly forwarded: number | undefined
+}
+
 /** Returns the origin that a request is for, or undefined if it is not for sessions. */
 export function originOf(
   state: State,
   { headers: { host = '' }, socket }: IncomingMessage,
-  isSessionPort: boolean,
+  { isSessionPort, forwarded }: Via,
 ): Origin | undefined {
+  if (forwarded !== undefined) return { number: forwarded, url: `http://${host}` }
   const { session_url } = environmentSettingsOf(state)
   if (session_url) {
     const number = Number(/^s(\d{1,4})\./.exec(host)?.[1])

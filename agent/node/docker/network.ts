@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type Docker from 'dockerode'
-import { messageOf, statusOf } from './engine.ts'
+import { gone, messageOf, statusOf } from './engine.ts'
 import { labels } from './spec.ts'
 import type { Owner } from './owner.ts'
 
@@ -48,16 +48,29 @@ export const isAboutNetwork = (error: unknown): boolean =>
   [400, 404].includes(statusOf(error) ?? 0) &&
   /network sdc-\w+ (not found|is ambiguous)/.test(messageOf(error))
 
+const mtuOption = 'com.docker.network.driver.mtu'
+
+const mtuOf = async (docker: Docker, network: string) =>
+  (await docker.getNetwork(network).inspect().catch(gone))?.Options?.[mtuOption] ?? '1500'
+
 async function findOrMake(docker: Docker, name: string, owner: Owner, person: string | undefined) {
-  const there = await find(docker, name)
-  if (there) return there
+  // The engine applies its `mtu` setting only to its default network.
+  const mtu = await mtuOf(docker, 'bridge')
+  if (await find(docker, name)) {
+    if ((await mtuOf(docker, name)) === mtu) return name
+    await removeIfUnused(docker, name)
+    if (await find(docker, name)) return name
+  }
   const make = () =>
     docker.createNetwork({
       Name: name,
       CheckDuplicate: true,
       Driver: 'bridge',
       Labels: { [labels.cluster]: owner.cluster, [labels.node]: owner.node },
-      Options: { 'com.docker.network.bridge.enable_icc': String(person !== undefined) },
+      Options: {
+        'com.docker.network.bridge.enable_icc': String(person !== undefined),
+        ...(mtu !== '1500' && { [mtuOption]: mtu }),
+      },
     })
   try {
     await make()

@@ -13,6 +13,7 @@ import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
 import { enteredByUser } from './enter-workdir.ts'
 import type { ImageSetup } from './image-setup.ts'
 import type { Owner } from './owner.ts'
+import { proxyVariables } from '../task/proxy.ts'
 
 /** The capabilities of the engine's host that affect containers. */
 export interface Host {
@@ -106,8 +107,13 @@ export function containerSpec(
 ): ContainerCreateOptions & { name: string } {
   const { command, toAll } = host.setup ?? stoppable(launch.command)
   const [program, ...words] = [...firstBootstrap(launch, !host.setup?.ownCode), ...command]
+  const own = environment(launch, host)
   // The engine's init is tini.
-  const env = { ...environment(launch, host), ...(toAll && { TINI_KILL_PROCESS_GROUP: '1' }) }
+  const env = {
+    ...own,
+    ...proxyVariables(launch, { ...host.setup?.imageEnv, ...own }),
+    ...(toAll && { TINI_KILL_PROCESS_GROUP: '1' }),
+  }
   const spec = {
     name: containerName(launch.task, launch.attempt),
     Image: image,

@@ -31,6 +31,7 @@ import { type Vendor, visibleDevices, withoutDeviceVariables } from '../task/vis
 import { createWorkdir, unsavedWorkdirNote, workdirOf } from '../task/workdir.ts'
 import { groupCounters, groupPids } from './counters.ts'
 import { bootId, isAlive, signalGroup } from './proc.ts'
+import { proxyVariables } from '../task/proxy.ts'
 
 export interface ProcessOptions {
   /** Holds a folder for each attempt. */
@@ -201,7 +202,7 @@ function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaun
     attempt,
     command: [...(launch.entrypoint ?? []), ...stoppable(command).command],
     cwd,
-    env: withTracking(env, shippedFiles.pythonSdk),
+    env: withTracking({ ...env, ...proxyVariables(launch, env) }, shippedFiles.pythonSdk),
   }
 }
 

@@ -29,6 +29,7 @@ import { appendNotes } from './notes.ts'
 import { withHostAccess } from './host-access.ts'
 import { secretsOf } from './secrets.ts'
 import { withServer } from './server.ts'
+import { clusterHosts } from './proxy.ts'
 import { pullProgressReporter } from './pull-progress.ts'
 import { withQuery } from './sql.ts'
 
@@ -236,6 +237,7 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     resources: task.resources,
     gpus: task.gpus,
     person: { name: workload.owner, uid: uidOf(cluster.state(), workload.owner) },
+    clusterHosts: clusterHosts(cluster.state(), api.url),
     gang: worksTogether(workload.spec),
     interactive: workload.spec.interactive,
     asks: containerAsks(workload.spec),

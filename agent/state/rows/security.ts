@@ -16,6 +16,12 @@ export interface AuditHeadRow extends Versioned {
 /** The row that holds a sealed text. */
 export interface SealedPlace {
   readonly table:
-    'cluster' | 'backups' | 'registries' | 'identityProviders' | 'resources' | 'notificationSettings'
+    | 'cluster'
+    | 'backups'
+    | 'registries'
+    | 'identityProviders'
+    | 'resources'
+    | 'notificationSettings'
+    | 'publicAccess'
   readonly id: string
 }

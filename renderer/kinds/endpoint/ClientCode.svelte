@@ -1,6 +1,7 @@
 <script lang="ts">
   import { urlOf } from '../../../contract/api/client.ts'
   import { routes } from '../../../contract/api/routes.ts'
+  import type { GatewayUrls } from '../../../contract/api/routes/gateway.ts'
   import type { Endpoint } from '../../../contract/kinds/endpoint.ts'
   import {
     apiKeyVariable,
@@ -15,10 +16,10 @@
   import Card from '../../ui/Card.svelte'
   import RichText from '../../ui/RichText.svelte'
 
-  const { endpoint, gateway }: { endpoint: Endpoint; gateway: string } = $props()
+  const { endpoint, gateway }: { endpoint: Endpoint; gateway: GatewayUrls } = $props()
   const { api, notices } = getConsole()
   let key = $state<string>()
-  const access = $derived({ gateway, ca: 'ca.pem' })
+  const access = $derived({ gateway: gateway.url, ...(gateway.needs_ca && { ca: 'ca.pem' }) })
   const examples = $derived({
     curl: curlExample(endpoint, access),
     Python: pythonExample(endpoint, access),
@@ -40,7 +41,7 @@
     <p role="status"><RichText text={key ? t.keyCreated : t.keyHint} /></p>
     {#if key}<CodeBlock code="export {apiKeyVariable}={key}" />{/if}
   </Card>
-  {#if gateway.startsWith('https:')}
+  {#if gateway.needs_ca}
     <Card title="CA">
       {#snippet aside()}<Button small download href={urlOf(routes['ca.get'], {})}>{t.downloadCa}</Button
         >{/snippet}

@@ -74,7 +74,7 @@
     {:else if tab === 'chat'}<Chat {id} />
     {:else if tab === 'try'}<TryIt {endpoint} />
     {:else if tab === 'logs'}<ReplicaLog {endpoint} />
-    {:else if gateway.value}<ClientCode {endpoint} gateway={gateway.value.url} />{/if}
+    {:else if gateway.value}<ClientCode {endpoint} gateway={gateway.value} />{/if}
   {/snippet}
 </DetailPage>
 {#if scaled}

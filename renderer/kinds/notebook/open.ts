@@ -1,3 +1,4 @@
+import { ProblemError } from '../../../contract/api/problem.ts'
 import type { Console } from '../../app/context.ts'
 import { t } from '../../messages/notebooks.ts'
 
@@ -8,8 +9,13 @@ export async function openSession(
   notebook?: string,
 ): Promise<void> {
   try {
-    const { url } = await api.call('sessions.open', { params: { session }, body: { notebook } })
-    window.open(url, '_blank', 'noreferrer')
+    const { url, needs_forward } = await api.call('sessions.open', {
+      params: { session },
+      body: { notebook },
+    })
+    if (needs_forward)
+      notices.bad(t.notOpened, new ProblemError('conflict', t.needsForward(session), { hint: '' }))
+    else window.open(url, '_blank', 'noreferrer')
   } catch (error) {
     notices.bad(t.notOpened, error)
   }

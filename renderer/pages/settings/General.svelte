@@ -15,6 +15,7 @@
   import CommandLine from './CommandLine.svelte'
   import Installers from './Installers.svelte'
   import Members from './Members.svelte'
+  import PublicAccess from './PublicAccess.svelte'
 
   const { login, cluster } = getConsole()
   const version = $derived(login.version)
@@ -58,6 +59,7 @@
   </Card>
   <Card title={t.fromTerminal}><CommandLine /></Card>
   <Installers />
+  {#if login.may('publicAccess.update')}<PublicAccess />{/if}
   {#if login.isAdmin}<div class="whole"><Members /></div>{/if}
 </div>
 

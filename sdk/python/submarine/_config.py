@@ -21,18 +21,20 @@ class Config:
     saved_ca: str | None
     #: How long to retry while the cluster is unreachable, in seconds.
     patience: float
+    #: The address that had a publicly trusted certificate at login.
+    public_origin: str | None = None
 
     @property
     def is_task(self) -> bool:
         return self.token.startswith("task-")
 
-    def tls(self) -> ssl.SSLContext:
-        if self.ca_file:
-            return ssl.create_default_context(cafile=self.ca_file)
-        context = ssl.create_default_context(cadata=self.saved_ca)
-        # The CA of a login signs only this cluster's agents, and the CLI reaches them under any name.
-        context.check_hostname = not self.saved_ca
-        return context
+    def tls(self, address: str) -> tuple[ssl.SSLContext, str | None]:
+        """Returns the context that verifies an address, and the server name to ask for."""
+        if not self.ca_file and (not self.saved_ca or address == self.public_origin):
+            return ssl.create_default_context(), urlsplit(address).hostname
+        # Every agent's certificate has this name. Under a public name, the agent would present the site's certificate.
+        saved = None if self.ca_file else self.saved_ca
+        return ssl.create_default_context(cafile=self.ca_file, cadata=saved), "localhost"
 
 
 def load_config(api: str | None = None, token: str | None = None, ca: str | None = None) -> Config:
@@ -53,7 +55,8 @@ def load_config(api: str | None = None, token: str | None = None, ca: str | None
     if ca and not os.path.isfile(ca):
         raise SubmarineError("not_configured", f"CA certificate {ca} not found. Check SUBMARINE_CA.")
     patience = float(env.get("SUBMARINE_PATIENCE_SECONDS") or 60)
-    return Config(addresses, token.strip(), ca and os.path.abspath(ca), login.get("ca"), patience)
+    ca_file = ca and os.path.abspath(ca)
+    return Config(addresses, token.strip(), ca_file, login.get("ca"), patience, login.get("public_origin"))
 
 
 def _origins(text: str) -> list[str]:
@@ -62,7 +65,8 @@ def _origins(text: str) -> list[str]:
         url = urlsplit(address if "://" in address else f"https://{address}")
         if url.scheme != "https" and url.hostname not in ("localhost", "127.0.0.1", "::1"):
             raise SubmarineError("not_configured", f"Refusing to send a token to {address} unencrypted. Use https://.")
-        origins.append(f"{url.scheme}://{url.netloc}" + ("" if url.port or "://" in address else ":7460"))
+        port = 7460 if "://" not in address else 443 if url.scheme == "https" else 80
+        origins.append(f"{url.scheme}://{url.netloc}" + ("" if url.port else f":{port}"))
     return origins
 
 

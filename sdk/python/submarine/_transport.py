@@ -9,7 +9,7 @@ import time
 import uuid
 from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, field
-from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection, IncompleteRead
+from http.client import HTTPConnection, HTTPException, HTTPResponse, IncompleteRead
 from pathlib import Path
 from shutil import copyfileobj
 from typing import Any, Callable, Iterator, Mapping, TypeVar
@@ -105,7 +105,7 @@ class Transport:
 
     def _exchange(self, address: str, request: Request, stack: ExitStack) -> HTTPResponse:
         body = request.body
-        headers = {"Authorization": f"Bearer {self.config.token}", "Idempotency-Key": request.key}
+        headers = {"Authorization": f"Bearer {self.config.token}", "Idempotency-Key": request.key, "Referer": address}
         if isinstance(body, (bytes, Path)):
             headers["Content-Type"] = "application/octet-stream"
         elif body is not None:
@@ -123,10 +123,13 @@ class Transport:
 
     def _connect(self, address: str) -> HTTPConnection:
         scheme, host = address.split("://")
-        connection = HTTPSConnection(host, context=self.config.tls()) if scheme == "https" else HTTPConnection(host)
+        connection = HTTPConnection(host)
         # Large blocks matter, because the thread competes with training for the GIL after each one.
         connection.timeout, connection.blocksize = 5, 1024**2
         connection.connect()
+        if scheme == "https":
+            context, name = self.config.tls(address)
+            connection.sock = context.wrap_socket(connection.sock, server_hostname=name)
         connection.sock.settimeout(120)
         return connection
 

@@ -99,6 +99,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'environmentDefaults.set_cluster': () => ({ body: { environment: null } }),
   'environmentSettings.set': () => ({ body: {} }),
   'sessions.create': () => ({ body: { environment: { image: 'python:3.12' } } }),
+  'publicAccess.update': () => ({ body: { urls: [] } }),
   'sessions.open': () => ({ body: {} }),
   'tensorboards.create': () => ({ body: { experiments: [idOf('own')] } }),
   'workspace.event_file': () => ({ query: { experiment: 'a', task: 'b', path: 'c' } }),

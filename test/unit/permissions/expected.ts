@@ -16,6 +16,8 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'login.create': '+   +   +   +   +   +   +   +   +   +',
   'login.delete': '401 401 +   +   +   +   +   +   +   403',
   'me.get': '401 401 +   +   +   +   +   +   +   403',
+  'publicAccess.get': '401 401 403 403 403 403 403 +   403 403',
+  'publicAccess.update': '401 401 403 403 403 403 403 +   403 403',
   'gateway.get': '401 401 +   +   +   +   +   +   +   +',
   'endpoints.invoke': '401 401 404 404 404 +   404 +   403 403',
   'cluster.replication': '401 401 +   +   +   +   +   +   403 403',

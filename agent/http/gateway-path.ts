@@ -1,0 +1,59 @@
+// Serves the gateway on the API's port too, for tunnels and proxies. See docs/decisions/0029-tunnels-and-proxies.md.
+import { type IncomingMessage, request as httpRequest, type ServerResponse } from 'node:http'
+import type { Http2ServerRequest } from 'node:http2'
+import type { Duplex } from 'node:stream'
+import type { GatewayListener } from '../gateway/listener.ts'
+
+export const gatewayPath = '/gateway'
+
+export const isForGateway = ({ url = '' }: { url?: string | undefined }): boolean =>
+  url.startsWith(`${gatewayPath}/`)
+
+const endToEnd = ({ headers }: IncomingMessage | Http2ServerRequest) =>
+  Object.fromEntries(
+    Object.entries(headers).filter(
+      ([name]) => !/^(:.*|connection|keep-alive|transfer-encoding|upgrade|expect)$/.test(name),
+    ),
+  )
+
+/** The gateway speaks only HTTP/1.1, so the request is sent again within this process. */
+export function relayToGateway(
+  request: IncomingMessage | Http2ServerRequest,
+  response: ServerResponse,
+  gateway: GatewayListener,
+): void {
+  const socket = gateway.connect()
+  const fail = () => void response.destroy()
+  response.once('close', () => socket.destroy())
+  const respond = (answer: IncomingMessage) => {
+    try {
+      response.writeHead(answer.statusCode ?? 502, endToEnd(answer)).flushHeaders()
+      answer.on('error', fail).pipe(response)
+    } catch {
+      // HTTP/2 forbids some statuses and headers that a replica can send.
+      fail()
+    }
+  }
+  const framing = request.headers['content-length'] ? {} : { 'transfer-encoding': 'chunked' }
+  const headers = {
+    host: String(request.headers[':authority'] ?? ''),
+    ...endToEnd(request),
+    ...framing,
+    connection: 'keep-alive',
+  }
+  const path = request.url?.slice(gatewayPath.length)
+  try {
+    const sent = httpRequest(
+      { method: request.method, path, headers, createConnection: () => socket },
+      respond,
+    )
+    request.pipe(sent.on('error', () => response.headersSent || fail()))
+  } catch {
+    fail()
+  }
+}
+
+/** Returns the listener for WebSockets and port forwarding. */
+export const upgradeToGateway =
+  (gateway: GatewayListener) => (request: IncomingMessage, socket: Duplex, head: Buffer) =>
+    gateway.upgrade(Object.assign(request, { url: request.url?.slice(gatewayPath.length) }), socket, head)

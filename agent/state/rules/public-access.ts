@@ -1,0 +1,17 @@
+import { message } from '../../../contract/messages/cluster.ts'
+import { publicAccessOf } from '../public-access.ts'
+import type { PublicAccessFields } from '../rows/public-access.ts'
+import { theCluster } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+import { checkKey } from './cluster-key.ts'
+
+export function updatePublicAccess(
+  tx: Transaction,
+  { change }: { change: Partial<PublicAccessFields> },
+): void {
+  checkKey(tx, change.sealed ?? null)
+  tx.put('publicAccess', theCluster, { ...publicAccessOf(tx.state), ...change })
+  const { id } = tx.getOrThrow('cluster', theCluster, 'cluster')
+  const code = 'cluster.public_access_set'
+  tx.event(code, { kind: 'cluster', id }, message(code, { who: tx.who }))
+}
