@@ -44,7 +44,7 @@ export class GatewayListener {
       forwards && isPortForward(request) && !this.#forwarded.has(socket)
         ? void forwards.handle(request, socket, head, (origin) => {
             this.#fromApi.delete(socket)
-            this.#forwarded.set(socket, origin)
+            this.#forwarded.set(socket.setMaxListeners(30), origin)
             this.#http.emit('connection', socket)
           })
         : this.#upgrade(request, socket, head),
@@ -91,7 +91,8 @@ export class GatewayListener {
 
   /** Takes over an upgrade request that arrived on the API's port. */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    this.#fromApi.add(socket)
+    // Each server that the socket passes through adds its listeners.
+    this.#fromApi.add(socket.setMaxListeners(30))
     this.#track(socket as Socket)
     if (!socket.destroyed) this.#http.emit('upgrade', request, socket, head)
   }
