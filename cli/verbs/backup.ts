@@ -71,9 +71,7 @@ export function backupVerbs(cluster: Command, tool: Tool): void {
     .description(
       'Verify a backup\n\nWith --passphrase-file, also decrypts the backup and summarizes its contents.',
     )
-    // Options that the verb above knows too are read by it.
-    .action(async (file: string, _own: object, command: Command) => {
-      const options = command.optsWithGlobals<SourceOptions & PassphraseOptions>()
+    .action(async (file: string, options: SourceOptions & PassphraseOptions) => {
       const { terminal } = tool
       const isFull =
         isUrl(file) || (await stat(path.resolve(terminal.cwd, file)).catch(() => undefined))?.isDirectory()

@@ -79,11 +79,10 @@ async function resultOf(
   })
 }
 
-/** Adds `status` and `cancel`. Options that `backup` knows too are parsed by it. */
+/** Adds `status` and `cancel`. */
 export function backupJobVerbs(backup: Command, tool: Tool): void {
   verb(backup, 'status', 'Show the schedule and the results of backups to a storage').action(
-    (_own: object, command: Command) => {
-      const options = command.optsWithGlobals<CommonOptions>()
+    (options: CommonOptions) => {
       return connected(tool, options, async ({ client }) => {
         const status = await client.call('backups.get', {})
         print(
@@ -97,8 +96,8 @@ export function backupJobVerbs(backup: Command, tool: Tool): void {
   )
   verb(backup, 'cancel', 'Remove the schedule, or stop a manual backup to a storage')
     .addArgument(new Argument('<job>', 'Backup job').choices(['scheduled', 'manual']))
-    .action((id: BackupJob['id'], _own: object, command: Command) =>
-      connected(tool, command.optsWithGlobals<CommonOptions>(), async ({ client }) => {
+    .action((id: BackupJob['id'], options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
         await client.call('backups.cancel', { query: { id } })
         tool.terminal.err(`Cancelled the ${id} backup. Finished backups stay on the storage.\n`)
       }),

@@ -513,6 +513,24 @@ describe('the console', needs.chromium, () => {
     opened.expect(/./)
   })
 
+  it('schedules full backups, and shows their result', async () => {
+    await lab
+      .client()
+      .call('storages.put', { params: { storage: 'share' }, body: { type: 'nfs', url: lab.folder } })
+    const { page } = await at('/settings?tab=recovery', 'Settings')
+    const dialog = page.getByRole('dialog')
+    await page.getByRole('button', { name: 'Back up to a storage' }).click()
+    await dialog.getByLabel('Destination').fill('nfs://share/backups')
+    await dialog.getByLabel('Passphrase', { exact: true }).fill('a long passphrase')
+    await dialog.getByLabel('Confirm passphrase').fill('a long passphrase')
+    await dialog.getByRole('button', { name: 'Save' }).click()
+    await page.getByText('Last success:').waitFor(later)
+    await page.getByRole('button', { name: 'Remove backup job' }).click()
+    await dialog.getByRole('button', { name: 'Remove backup job' }).click()
+    await page.getByText('nfs://share/backups').waitFor({ state: 'detached' })
+    await lab.client().call('storages.delete', { params: { storage: 'share' } })
+  })
+
   it('gives an admin a backup that opens, and says why a release is refused', async () => {
     const opened = await at('/settings?tab=recovery', 'Settings')
     const { page } = opened

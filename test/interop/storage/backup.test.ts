@@ -52,7 +52,6 @@ describe('backups on a storage', { ...allOf(needs.engine, commands('micromamba')
     )
     await pipeline(await image().get(), createWriteStream(at('image.tar')))
     await admin.ok(['image', 'import', at('image.tar'), '--name', 'lab/tools:1'])
-    await expect.poll(() => admin.json('volume', 'get', 'home'), patience).toMatchObject({ replicas: 2 })
   }, 900_000)
   afterAll(async () => {
     await s3?.stop()
@@ -60,6 +59,7 @@ describe('backups on a storage', { ...allOf(needs.engine, commands('micromamba')
   })
 
   it('runs on a schedule, warns of a failure, and survives a key rotation', async () => {
+    await expect.poll(() => admin.json('volume', 'get', 'home'), patience).toMatchObject({ replicas: 2 })
     await login(s3.reader)
     expect(await atLearner.fails(backup())).toContain('AccessDenied')
     await login(s3.credentials)

@@ -29,7 +29,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
     body: { secret: 'none', request: 'PEM', name: 'host-9', address: '10.0.0.9:7460' },
   }),
   'backups.start': () => ({
-    body: { url: 's3://none/backups', storage: 'none', passphrase: 'a long enough passphrase' },
+    body: { url: 'nfs://unmounted/backups', passphrase: 'a long enough passphrase' },
   }),
   'backups.file': () => ({ body: { sha256: 'a'.repeat(64), holders: [] } }),
   'cluster.backup': () => ({

@@ -25,7 +25,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'joinTokens.create': '401 401 403 403 403 403 403 +   403 403',
   'cluster.join': '+   +   +   +   +   +   +   +   +   +',
   'backups.get': '401 401 403 403 403 403 403 +   403 403',
-  'backups.start': '401 401 403 403 403 403 403 404 403 403',
+  'backups.start': '401 401 403 403 403 403 403 +   403 403',
   'backups.cancel': '401 401 403 403 403 403 403 +   403 403',
   'backups.file': '401 401 403 403 403 403 403 +   403 403',
   'cluster.backup': '401 401 403 403 403 403 403 +   403 403',

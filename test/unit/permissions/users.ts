@@ -86,6 +86,7 @@ export async function openScene(): Promise<Scene> {
   world.addSession('ana', 'lab')
   await addRun(served)
   await served.services.registries.add(admin, { host: 'registry.example', insecure: false })
+  await served.services.resources('storage').put(admin, 'unmounted', { type: 'nfs', url: '/mnt/unmounted' })
   await served.services.queues.reserve(admin, {
     name: 'res-1',
     holders: ['user:ana'],
