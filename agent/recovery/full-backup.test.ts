@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import { gzipSync } from 'node:zlib'
 import { beforeEach, expect, test } from 'vitest'
 import { newNonce, writeBackup } from './backup-file.ts'
 import { type BackupSource, localDirectory, writeFullBackup } from './full-backup.ts'
@@ -72,6 +73,16 @@ test('prunes no data while another backup runs, or if an index is corrupt', asyn
   await backUp([['ours']])
   writeFileSync(join(root, 'backups', `${running}.complete`), '')
   await expect(backUp([['ours']])).rejects.toThrow()
+  expect(stored()).toHaveLength(2)
+})
+
+test('backups that are dated in the future do not replace real ones', async () => {
+  const first = await backUp([['first']])
+  for (const year of [2998, 2999])
+    for (const suffix of ['backup', 'complete'])
+      writeFileSync(join(root, 'backups', `${year}0101T000000000Z-lab.${suffix}`), gzipSync(''))
+  const second = await backUp([['second']])
+  expect(await repository.backups()).toEqual(expect.arrayContaining([first.name, second.name]))
   expect(stored()).toHaveLength(2)
 })
 

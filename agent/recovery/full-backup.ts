@@ -75,7 +75,7 @@ export async function writeFullBackup(
       const digests = new Set(items.flatMap(({ files }) => files ?? []))
       await repository.finish(name, digests, !missing.length)
       isFinished = true
-      await repository.prune(series, retain)
+      await repository.prune(series, retain, name)
       if (missing.length) throw incomplete(name, missing)
       return {
         name,

@@ -124,10 +124,11 @@ export class Repository {
   }
 
   /** Deletes the old backups of a series, and the files that no backup lists. Incomplete backups never replace complete ones. */
-  async prune(series: string, retain: number): Promise<void> {
+  async prune(series: string, retain: number, newest: string): Promise<void> {
     const unused = await this.#list('data')
     const all = await this.#backups()
-    const own = all.filter(({ name, index }) => index && name.endsWith(`Z-${series}`))
+    // A later date can come from a wrong clock, and must not make the new backup count as old.
+    const own = all.filter(({ name, index }) => index && name <= newest && name.endsWith(`Z-${series}`))
     const complete = own.filter(({ index }) => index === 'complete').slice(0, retain)
     const old = own.slice(retain).filter((one) => !complete.includes(one))
     const abandoned = all.filter(({ name, index }) => !index && name < timeStamp(Date.now() - abandonedMs))

@@ -198,3 +198,12 @@ test('does not count a corrupt log or manifest until the scrub has repaired it',
   expect((await status.read()).state).toBe('replicated')
   expect(await readFile(logFile, 'utf8')).toBe('{"l":"a"}\n')
 })
+
+test('a failed copy for another item with the same content leaves the replica marked as damaged', async () => {
+  const sha256 = await upload('x', a)
+  await writeFile(fileOf(a, sha256), 'y')
+  await scrubber.scrub()
+  const other = { ...(await items())[0]!, holders: [b] }
+  await expect(scrubber.ensureOn(a, other, new AbortController().signal)).rejects.toThrow()
+  expect(world.log.state.nodes.get(a)?.damaged).toEqual([sha256])
+})

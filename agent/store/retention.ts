@@ -81,9 +81,11 @@ export async function planRetention(sources: DataSources, rules: Retention, now:
     .sort((a, b) => b.ended - a.ended)
     .filter(({ kind, bytes, ended }) => {
       const { max_age, max_size } = rules[kind]
-      totals[kind] += bytes
+      const limit = max_size ?? Infinity
+      // An item that can never fit must not push out everybody's older data.
+      if (bytes <= limit) totals[kind] += bytes
       // Users get a day to download or pin a result, however large it is.
-      const isSurplus = totals[kind] > (max_size ?? Infinity) && now - ended > dayMs
+      const isSurplus = Math.max(bytes, totals[kind]) > limit && now - ended > dayMs
       return isSurplus || now - ended > (max_age ?? Infinity) * 1000
     })
     .reverse()

@@ -156,7 +156,7 @@ export class Scrubber {
       failures.push(error)
     }
     this.#stopped.signal.throwIfAborted()
-    await this.#mark(item.sha256, isHolder && failures.length > 0)
+    if (isHolder || !failures.length) await this.#mark(item.sha256, failures.length > 0)
     if (failures.length) throw failures[0]
   }
 

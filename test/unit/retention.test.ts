@@ -94,6 +94,17 @@ describe('retention', () => {
     expect(await Promise.all(ids.map(expired))).toEqual(['outputs', '', '', ''])
   })
 
+  it('attack: one output above the size limit does not expire all older ones', async () => {
+    for (const [at, id] of ['small', 'huge'].entries()) {
+      const [task = ''] = world.submit(id, { owner: 'ana' })
+      world.run(id)
+      const artifacts = { ...world.keep({ id }), stored: id === 'huge' ? 3 * GiB : GiB }
+      world.finish(task, { finished_at: `2026-03-01T1${at}:00:00.000Z`, artifacts })
+    }
+    await after(2, { outputs: { max_size: 2 * GiB } })
+    expect([await expired('small'), await expired('huge')]).toEqual(['', 'outputs'])
+  })
+
   it('retains inputs until their reader ends, and honours a pin that arrives after the plan', async () => {
     finished('source')
     const { id } = await submit({ command: 'true', inputs: ['source:/in'] })
