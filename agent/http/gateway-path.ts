@@ -22,6 +22,9 @@ export function relayToGateway(
   response: ServerResponse,
   gateway: GatewayListener,
 ): void {
+  // The console's policy trusts scripts and styles of its own origin, and users control what a replica sends.
+  if (/script|style|work/.test(String(request.headers['sec-fetch-dest'])))
+    return void response.writeHead(403).end()
   const socket = gateway.connect()
   const fail = () => void response.destroy()
   response.once('close', () => socket.destroy())

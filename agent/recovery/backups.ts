@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type { BackupFile } from '../../contract/cluster/backup.ts'
-import { type BackupRequest, ProblemError } from '../../contract/index.ts'
+import { type BackupRequest, permits, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { keyId } from '../pki/crypto/envelope.ts'
 import { open, seal } from '../pki/crypto/seal.ts'
@@ -13,6 +13,7 @@ import { type LocalStreams, streamName } from '../store/streams.ts'
 import type { TrackingStore } from '../tracking/store.ts'
 import { newNonce, writeBackup } from './backup-file.ts'
 import { keyForClusterKey } from './passphrase.ts'
+import { userOfToken } from '../state/secret-access.ts'
 
 /** Returns the encryption context of the cluster key in a backup. */
 export const backupKeyContext = (cluster: string) => `backup:${cluster}`
@@ -48,17 +49,21 @@ export class Backups {
   constructor(options: BackupsOptions) {
     this.#options = options
     options.cluster.peers.serve('/backup-key', async (_from, request, response) => {
-      response.end(this.#sealHere(await buffer(request)))
+      // The body is the key and then an admin's token. A learner must not get the cluster key on its own.
+      const body = await buffer(request)
+      const user = userOfToken(options.cluster.state(), body.subarray(keyBytes).toString(), Date.now())
+      if (!user || !permits(user, 'cluster:admin')) throw new ProblemError('forbidden')
+      response.end(this.#sealHere(body.subarray(0, keyBytes)))
     })
   }
 
-  /** Returns a consistent backup that includes every acknowledged write. */
-  async make({ kdf, full, ...request }: BackupRequest): Promise<AsyncIterable<Uint8Array>> {
+  /** Returns a consistent backup that includes every acknowledged write. A learner needs the admin's `token`. */
+  async make({ kdf, full, ...request }: BackupRequest, token = ''): Promise<AsyncIterable<Uint8Array>> {
     const { cluster, image, tracking, version } = this.#options
     const key = Buffer.from(request.key, 'base64url')
     await cluster.barrier()
     const wrapping = keyForClusterKey(key)
-    const sealedKey = await this.#sealedKey(wrapping)
+    const sealedKey = await this.#sealedKey(wrapping, token)
     const row = cluster.state().cluster.get(theCluster)
     const isNow = row?.key === undefined || row.key === keyId(openedKey(wrapping, sealedKey, row.id))
     if (!isNow)
@@ -115,12 +120,16 @@ export class Backups {
     }
   }
 
-  async #sealedKey(key: Buffer): Promise<string> {
+  async #sealedKey(key: Buffer, token: string): Promise<string> {
     const { cluster, clusterKey } = this.#options
     if (clusterKey()) return this.#sealHere(key)
     const { leader } = cluster.status()
     if (!leader) throw new ProblemError('no_leader')
-    const { body } = await cluster.peers.request(leader, { method: 'POST', path: '/backup-key', body: key })
+    const { body } = await cluster.peers.request(leader, {
+      method: 'POST',
+      path: '/backup-key',
+      body: Buffer.concat([key, Buffer.from(token)]),
+    })
     return (await buffer(body)).toString()
   }
 

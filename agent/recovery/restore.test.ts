@@ -3,7 +3,7 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, test, onTestFinished } from 'vitest'
 import { createCa } from '../pki/crypto/ca.ts'
 import { newClusterKey } from '../pki/crypto/seal.ts'
 import { imageLines } from '../store/snapshot.ts'
@@ -29,7 +29,7 @@ beforeEach(async () => {
 })
 
 /** A backup of a cluster in which somebody, who had its passphrase, gave everything names that climb. */
-async function made(): Promise<Buffer> {
+async function made(via: 'voter' | 'learner' = 'voter'): Promise<Buffer> {
   const log = new LogDouble()
   const authority = { ca: await createCa('lab'), clusterKey: newClusterKey() }
   const { sealed_ca_key } = sealedBy(authority, 'c1')
@@ -47,14 +47,17 @@ async function made(): Promise<Buffer> {
   log.propose(create, { kind: 'system' })
   const users = log.state.users.set(up, { ...log.state.users.get('admin'), name: up } as never)
   const image = () => ({ index: log.index, data: imageLines({ ...log.state, users }, []) })
-  const backups = new Backups({
-    cluster: log.agent('node-1'),
-    image,
-    blobs: { open: () => Promise.reject(new Error('no files')) },
-    streams: { local: { find: async () => undefined } },
-    clusterKey: () => authority.clusterKey,
-    version: '1',
-  })
+  const backupsOn = (node: string, key?: Buffer) =>
+    new Backups({
+      cluster: log.agent(node),
+      image,
+      blobs: { open: () => Promise.reject(new Error('no files')) },
+      streams: { local: { find: async () => undefined } },
+      clusterKey: () => key,
+      version: '1',
+    })
+  const backups = { voter: backupsOn('node-1', authority.clusterKey), learner: backupsOn('node-2') }[via]
+  onTestFinished(() => log.close())
   return buffer(
     await backups.make({ key: (await passphraseKey(passphrase, kdf)).toString('base64url'), kdf }),
   )
@@ -118,4 +121,8 @@ test.each([
 ])('attack: a backup with %s is refused, and nothing is written', async (_, bytes, message) => {
   await expect(restored(bytes())).rejects.toThrow(message)
   expect(await readdir(root)).toEqual(['backup'])
+})
+
+it("does not give the cluster key to a learner without an admin's token", async () => {
+  await expect(made('learner')).rejects.toMatchObject({ code: 'forbidden' })
 })

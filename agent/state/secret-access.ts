@@ -91,11 +91,7 @@ export function mayOpenForPeer(
   token: string | undefined,
   now: number,
 ): boolean {
-  const login = token === undefined ? undefined : state.tokens.get(sha256Of(token))
-  const user =
-    login && !login.only && Date.parse(login.expires_at) > now
-      ? delegateOf(state, login.user, login.scopes)
-      : undefined
+  const user = userOfToken(state, token, now)
   const row = state.resources.get(/^resource:(.+)@\d+$/.exec(context)?.[1] ?? '')
   if (!row || resourceContext(row) !== context) return false
   if (row.kind === 'notification') return !!user && permits(user, 'notification:edit', resourceTarget(row))
@@ -103,6 +99,14 @@ export function mayOpenForPeer(
   if (targetsOf(state).some((target) => credentialsFor(state, target.user, target.spec.url)?.id === row.id))
     return true
   return !!user && mayUse(user, row as SecretRow)
+}
+
+/** Returns the user of an unrestricted token that a peer has passed on. */
+export function userOfToken(state: State, token: string | undefined, now: number) {
+  const login = token === undefined ? undefined : state.tokens.get(sha256Of(token))
+  return login && !login.only && Date.parse(login.expires_at) > now
+    ? delegateOf(state, login.user, login.scopes)
+    : undefined
 }
 
 export interface TaskSecret {

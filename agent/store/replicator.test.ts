@@ -86,7 +86,7 @@ async function finished(...nodes: string[]) {
     sealed = await (await streams.local.file(key)).seal()
   }
   const artifacts = await tree('weights', ...nodes)
-  world.finish(task, { log: { files: 1, ...sealed!, holders: nodes }, artifacts })
+  world.finish(task, { log: { files: 1, ...sealed, holders: nodes }, artifacts })
   return { key, manifest: artifacts.sha256 }
 }
 

@@ -63,7 +63,7 @@ export function connectThrough(
   options: tls.ConnectionOptions,
 ): buildConnector.connector {
   if (route === undefined) {
-    const connect = buildConnector(options as buildConnector.BuildOptions)
+    const connect = buildConnector(options)
     const { servername } = options
     // undici prefers the request's host name to that of the options.
     return (address, done) => connect({ ...address, ...(servername && { servername }) }, done)

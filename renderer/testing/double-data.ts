@@ -38,7 +38,9 @@ export const gpu = {
     return {
       uuid: card.uuid,
       utilization_percent: held ? 62 + 34 * sway : card.index === 3 ? 37 : 0,
-      memory_used: Math.round(held ? card.memory * 0.71 : card.index === 3 ? card.memory * 0.3 : 0.4 * GiB),
+      memory_used: Math.round(
+        held ? (card.memory ?? 0) * 0.71 : card.index === 3 ? (card.memory ?? 0) * 0.3 : 0.4 * GiB,
+      ),
       temperature_c: held ? 68 : 39,
       power_w: held ? 262 : 24,
     }

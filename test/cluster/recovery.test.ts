@@ -342,6 +342,10 @@ describe('recovery from one host', () => {
       const copy = await fetch(learner.url + path, { headers: { authorization: `Bearer ${here.token}` } })
       return copy.ok && isFinal(((await copy.json()) as { state: typeof done.state }).state)
     })
+    const passphrase = join(here.folder, 'passphrase')
+    await writeFile(passphrase, 'a long enough passphrase', { mode: 0o600 })
+    const backup = ['cluster', 'backup', join(here.folder, 'learner.backup'), '--passphrase-file', passphrase]
+    expect(await submarine({ url: learner.url, token: here.token }, ...backup)).toMatchObject({ code: 0 })
     await Promise.all([voter.kill(), learner.kill()])
     await rm(voter.data, { recursive: true })
     const recovered = await submarine(undefined, 'cluster', 'recover', '--from-data', learner.data, '--yes')

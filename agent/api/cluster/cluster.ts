@@ -25,6 +25,7 @@ import { render } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { warningsOf } from './warnings.ts'
 import type { Replication } from '../../../contract/cluster/data.ts'
+import { bearerTokenOf } from '../access/actors.ts'
 
 const joinTokenMs = 24 * 3600 * 1000
 
@@ -99,7 +100,7 @@ export function createClusterService(deps: ServiceDeps): ClusterService {
     join: (request) => admit(request),
     async backup(actor, request) {
       authorize(actor, 'cluster:admin')
-      return backups.make(request)
+      return backups.make(request, bearerTokenOf(actor))
     },
     async limitVoters(actor, limit) {
       authorize(actor, 'cluster:admin')

@@ -71,7 +71,8 @@ export class TaskLog {
     // An error would also hide the logs of the other tasks and attempts.
     if (ran?.log?.holders.length === 0 && from === 0 && start.before === undefined) {
       const l = `[submarine] ${missingData('This log', '').message}`
-      return yield lineOf(this.#task, attempt, { next: 1, value: { t: ran.finished_at, s: 'e', l } })
+      yield lineOf(this.#task, attempt, { next: 1, value: { t: ran.finished_at, s: 'e', l } })
+      return
     }
     while (!this.#signal.aborted) {
       const wasOver = this.#isOver(attempt)
