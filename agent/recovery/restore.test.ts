@@ -123,6 +123,6 @@ test.each([
   expect(await readdir(root)).toEqual(['backup'])
 })
 
-it("does not give the cluster key to a learner without an admin's token", async () => {
+test("does not give the cluster key to a learner without an admin's token", async () => {
   await expect(made('learner')).rejects.toMatchObject({ code: 'forbidden' })
 })
