@@ -57,7 +57,7 @@ async function made(via: 'voter' | 'learner' = 'voter'): Promise<Buffer> {
       version: '1',
     })
   const backups = { voter: backupsOn('node-1', authority.clusterKey), learner: backupsOn('node-2') }[via]
-  onTestFinished(() => log.close())
+  if (via === 'learner') onTestFinished(() => log.close())
   return buffer(
     await backups.make({ key: (await passphraseKey(passphrase, kdf)).toString('base64url'), kdf }),
   )
