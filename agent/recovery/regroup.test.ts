@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import { message } from '../../contract/messages/cluster.ts'
 import { allModels, treesOfModel } from '../state/models.ts'
 import { recall } from '../state/rules/archive.ts'
+import { retentionOf } from '../state/rules/retention.ts'
 import type { Archived, StoredOutput } from '../state/state.ts'
 import { type Replica, cluster, hour } from '../cluster/testing/replica.ts'
 import { Transaction } from '../state/transaction.ts'
@@ -43,6 +44,14 @@ it('goes on to keep the layers of images that are here', () => {
   const { state, node } = recovered(lab)
   expect(state.images.get(digest('1'))?.holders).toEqual([node])
   expect([...imageBlobs(state, node).kept]).toHaveLength(3)
+})
+
+it('removes the retention rules in a restore, but not in a recovery', () => {
+  const lab = cluster([1])
+  lab.do({ type: 'retention.set', change: { outputs: { max_age: 60 } } })
+  const { state } = regroup(lab.state, 1000, at, { ...group, restored: { digests: new Set(), archived: 0 } })
+  expect(retentionOf(state).outputs.max_age).toBeNull()
+  expect(retentionOf(recovered(lab).state).outputs.max_age).toBe(60)
 })
 
 it("counts the survivor's copies of model versions", () => {

@@ -58,7 +58,7 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   const row = tx.getOrThrow('cluster', theCluster, 'cluster')
   const member = row.next_member
   const node = nodeIdOf(member)
-  const { former_ca: _, ca_links, ...kept } = row
+  const { former_ca: _, ca_links, retention, ...kept } = row
   // Who trusts an older authority goes on to follow, unless this one has nothing to do with it.
   const links = ca_links && row.ca === group.cluster.ca ? { ca_links } : {}
   // The original cluster may still be running, and its newer outputs must not be deleted as unused.
@@ -66,6 +66,8 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   tx.put('cluster', theCluster, {
     ...kept,
     ...links,
+    // A backup has older data and lacks newer pins, so its rules would delete data right after the restore.
+    ...(retention && !group.restored && { retention }),
     ...(output_targets && { output_targets }),
     ...group.cluster,
     next_member: member + 1,

@@ -86,6 +86,7 @@ async function restore(tool: Tool, file: string, options: RestoreOptions): Promi
       ? 'Data that the backup could not provide is marked as missing. Import or upload it again.\n'
       : '') +
       nextSteps(options.data, restored.same_authority) +
+      'Retention rules and scheduled backups are off. Set them when you have checked the data.\n' +
       (newCluster
         ? 'The original cluster is not affected, and its nodes can keep running.\n'
         : 'Never start the old nodes with their old data directories again.\n'),
