@@ -289,7 +289,7 @@ const whyOf = ({ reasons }: Failures) => [...reasons].map(([origin, why]) => `${
 
 function fail(failures: Failures): never {
   const hint = failures.untrusted.size
-    ? "An agent's certificate is not signed by this cluster's CA. If the cluster was recreated, run `submarine login` again."
+    ? "An agent's certificate is not signed by this cluster's CA. If the cluster was recreated, run `submarine login` again. For a reverse proxy, set NODE_EXTRA_CA_CERTS to the file of its CA, and log in without --ca."
     : 'Check that the agents are running and reachable from this machine. Set SUBMARINE_PATIENCE_SECONDS to retry for longer.'
   throw new ProblemError('no_leader', `Cannot reach any agent (${whyOf(failures)}).`, { hint })
 }

@@ -13,7 +13,7 @@ export interface CaCertificate {
   public_origin?: string | undefined
 }
 
-const systemCas = () => [...getCACertificates('default'), ...getCACertificates('system')]
+export const systemCas = () => [...getCACertificates('default'), ...getCACertificates('system')]
 
 /**
  * Returns how to verify the server at `url`. With the cluster's CA, host names are not checked: it signs only this

@@ -35,11 +35,7 @@ export async function verifiedOrigin(
   urls: readonly string[],
 ): Promise<{ origin: string; ca?: string }> {
   if (!ca || url.startsWith('http:') || (await isPubliclyTrusted(url))) return { origin: url }
-  const directory = path.resolve(path.dirname(configPath(terminal.env)))
-  const file = path.join(directory, `ca-${readCa(ca, 'The login').sha256.slice(0, 8)}.pem`)
-  await makeDirectory(directory, 0o700)
-    .then(() => writeFile(file, ca))
-    .catch(() => terminal.err(`warning: Cannot save the cluster's CA certificate as ${file}.\n`))
+  const file = await saveCa(terminal, readCa(ca, 'The login').sha256.slice(0, 8), ca)
   const dispatcher = new Agent({ connect: { ca } })
   const probe = (origin: string) =>
     fetch(origin, { method: 'HEAD', dispatcher, signal: AbortSignal.timeout(probeMs) }).then(() => origin)
@@ -49,6 +45,16 @@ export async function verifiedOrigin(
   await dispatcher.destroy()
   if (!found) terminal.err(`warning: Cannot verify a connection to ${url}. ${firewallHint}\n`)
   return { origin: found ?? url, ca: file }
+}
+
+/** Saves CA certificates next to the login file, and returns the path. */
+export async function saveCa(terminal: Terminal, name: string, pem: string): Promise<string> {
+  const directory = path.resolve(path.dirname(configPath(terminal.env)))
+  const file = path.join(directory, `ca-${name}.pem`)
+  await makeDirectory(directory, 0o700)
+    .then(() => writeFile(file, pem))
+    .catch(() => terminal.err(`warning: Cannot save the CA certificate as ${file}.\n`))
+  return file
 }
 
 /** Sends a request with the user's login token. There is no deadline, because a model may have to start first. */

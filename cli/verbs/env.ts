@@ -1,7 +1,8 @@
 import { type Command, Option } from 'commander'
 import { memberOrigins } from '../connection/open.ts'
+import { systemCas } from '../connection/trust.ts'
 import { print } from '../output/print.ts'
-import { verifiedOrigin } from '../serving/gateway.ts'
+import { saveCa, verifiedOrigin } from '../serving/gateway.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { createTemporaryToken } from './api-key.ts'
 
@@ -33,13 +34,16 @@ export function envVerb(program: Command, tool: Tool): void {
         const { client, transport } = connection
         const members = await memberOrigins(client)
         const { origin, ca } = await verifiedOrigin(terminal, connection, transport.answering ?? '', members)
+        // MLflow ignores the system's trust store, which may have the company CA that signed a public name.
+        const trusted =
+          ca ?? (origin.startsWith('https:') && (await saveCa(terminal, 'system', systemCas().join('\n'))))
         const made = await createTemporaryToken(client, tracking)
         if (!made)
           terminal.err('warning: Cannot create a token, so the variables include your current one.\n')
         const variables = {
           MLFLOW_TRACKING_URI: `${origin}/mlflow`,
           MLFLOW_TRACKING_TOKEN: made?.token ?? transport.token ?? '',
-          ...(ca && { MLFLOW_TRACKING_SERVER_CERT_PATH: ca }),
+          ...(trusted && { MLFLOW_TRACKING_SERVER_CERT_PATH: trusted }),
           MLFLOW_DISABLE_TELEMETRY: 'true',
         }
         print(terminal, options.output, variables, () =>

@@ -116,7 +116,7 @@ async function login(tool: Tool, address: string | undefined, options: LoginOpti
         'internal',
         'The agent reports a CA certificate that differs from the trusted one.',
         {
-          hint: 'Ask your admin for the correct fingerprint.',
+          hint: "Ask your admin for the cluster's CA certificate or fingerprint. For the CA of a reverse proxy, set NODE_EXTRA_CA_CERTS instead of --ca.",
         },
       )
     const signedIn = await (options.provider === undefined

@@ -129,6 +129,9 @@ describe(
         )
         expect(await site.sh(unix.replace('| sh', ''))).toContain(`context add '${url}`)
         const only = await logIn(url)
+        await site.sh(
+          `eval "$(${only} $submarine env)"; curl -fsS --cacert "$MLFLOW_TRACKING_SERVER_CERT_PATH" ${url}/api/v2/ca.pem`,
+        )
         expect(await site.sh(`${only} $submarine endpoint call echo --path / --data [42]`)).toBe('[42]\n')
         expect(
           await site.sh(`${only} python3 -c 'import submarine; print(submarine.Client().gateway.get())'`),
