@@ -23,7 +23,7 @@ export function imageTable(images: readonly Image[]): string {
     { title: 'ID', cell: ({ id }) => id.slice('sha256:'.length, 19) },
     { title: 'ARCH', cell: platformsOf },
     { title: 'SIZE', cell: ({ bytes }) => formatBytes(bytes) },
-    { title: 'REPLICAS', cell: ({ imported, copies }) => (imported ? `${copies || 'missing'}` : '-') },
+    { title: 'REPLICAS', cell: ({ imported, copies }) => (imported ? `${copies || 'unavailable'}` : '-') },
     ...nodes.map(({ node, name }) => ({
       title: plain(name),
       cell: (image: Image) => {
@@ -45,7 +45,12 @@ export function imageDetails(image: Image): string {
     ],
     ['size', formatBytes(image.bytes)],
     ['layers', image.layers === null ? '-' : `${image.layers}`],
-    ['replicas', image.imported ? `${image.copies || 'missing (import it again)'}` : 'none (not imported)'],
+    [
+      'replicas',
+      image.imported
+        ? `${image.copies || 'unavailable (start any unreachable nodes, or import it again)'}`
+        : 'none (not imported)',
+    ],
     ['created', image.created_at ?? '-'],
     ['imported', image.imported_at ? `${image.imported_at} by ${plain(image.imported_by ?? '-')}` : '-'],
     ['last used', image.last_used_at ?? '-'],

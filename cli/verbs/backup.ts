@@ -82,6 +82,7 @@ export function backupVerbs(cluster: Command, tool: Tool): void {
         agent.verifyBackup(at, passphrase, how),
       )
       print(terminal, options.output, summary, () => summaryText(summary))
+      if (isFull) terminal.err('All files of this backup are intact.\n')
     })
 }
 

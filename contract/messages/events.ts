@@ -286,9 +286,9 @@ export const events = templates({
   ],
   'node.drained': [
     ({ name, next }: Args<'name'> & { next: 'reboot' | 'power-off' | 'maintenance' }) =>
-      `${name} is drained and ready for ${next}`,
+      `${name} has been drained for ${next}`,
     ({ name, next }) =>
-      `${name} 已排空，可以${{ reboot: '重启', 'power-off': '关机', maintenance: '维护' }[next]}`,
+      `${name} 已排空（原因：${{ reboot: '重启', 'power-off': '关机', maintenance: '维护' }[next]}）`,
   ],
   'node.reboot_notice': [
     ({ who, name, deadline, note }: Args<'who' | 'name' | 'deadline' | 'note'>) =>

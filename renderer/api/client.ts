@@ -138,5 +138,7 @@ export function problemText(error: unknown, some?: readonly FieldError[]): strin
     return field === undefined || field === 'with' ? fault : `${field}: ${fault}`
   })
   if (faults.length) return faults.join('; ')
-  return [message, hint].filter(Boolean).join(language === 'zh' ? '。' : '. ')
+  return [hint ? message.replace(/[.。]$/, '') : message, hint]
+    .filter(Boolean)
+    .join(language === 'zh' ? '。' : '. ')
 }

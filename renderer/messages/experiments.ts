@@ -199,6 +199,7 @@ export const t = texts({
   inputs: ['Inputs', '输入'],
   inputSource: ['Source', '来源'],
   inputTarget: ['Mounted at (read-only)', '挂载位置（只读）'],
+  noReplica: ['No reachable replica', '没有可访问的副本'],
   oneReplica: ['1 replica', '1 个副本'],
   oneReplicaHint: [
     'A second replica is created when another node is available',

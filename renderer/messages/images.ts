@@ -36,8 +36,8 @@ export const t = texts({
   inProgress: [(nodes: number) => `, ${nodes} in progress`, (nodes) => `，${nodes} 个进行中`],
   failed: [(nodes: number) => `, ${nodes} failed`, (nodes) => `，${nodes} 个失败`],
   replicaCount: [
-    (replicas: number) => (replicas ? count(replicas, 'replica') : 'Missing: import it again'),
-    (replicas) => (replicas ? `${replicas} 个副本` : '已丢失：请重新导入'),
+    (replicas: number) => (replicas ? count(replicas, 'replica') : 'No reachable replica'),
+    (replicas) => (replicas ? `${replicas} 个副本` : '没有可访问的副本'),
   ],
   notReplicated: ['not replicated', '无副本'],
 

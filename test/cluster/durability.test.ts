@@ -116,7 +116,8 @@ it('marks the data that a backup of the state alone lacks, until it is imported 
   await expect(client.raw('runs.download', { params: { run }, query: { path: 'plot' } })).rejects.toThrow(
     missing,
   )
-  for (const kind of ['image', 'model']) expect((await cli(kind, 'list')).stdout).toContain('missing')
+  expect((await cli('image', 'list')).stdout).toContain('unavailable')
+  expect((await cli('model', 'list')).stdout).toContain('missing')
   const image = savedArchive([{ names: [`${name}:1`], layers: [layerOf(text)] }])
   await client.raw('images.import', {}, new Blob([new Uint8Array(image)]))
   expect(await submit('--image', `${name}:1`)).not.toContain(missing)

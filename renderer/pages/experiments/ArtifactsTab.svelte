@@ -8,7 +8,6 @@
   import { t } from '../../messages/experiments.ts'
   import { t as models } from '../../messages/models.ts'
   import Badge from '../../ui/Badge.svelte'
-  import { t as backup } from '../../messages/backup.ts'
   import Button from '../../ui/Button.svelte'
   import CopyButton from '../../ui/CopyButton.svelte'
   import EmptyState from '../../ui/EmptyState.svelte'
@@ -54,7 +53,7 @@
       {#if saved.saved_at}<span>{t.lastSaved} <Time at={saved.saved_at} relative /></span>{/if}
       <span class="replicas">
         {#if saved.on_storage}{t.onStorage}
-        {:else if saved.copies === 0}<Badge tone="warn">{backup.missing}</Badge>
+        {:else if saved.copies === 0}<Badge tone="warn">{t.noReplica}</Badge>
         {:else if saved.copies < 2}<Badge tone="warn" title={t.oneReplicaHint}>{t.oneReplica}</Badge>
         {:else}{t.replicaCount(saved.copies)}{/if}
       </span>
