@@ -80,7 +80,7 @@ async function finished(...nodes: string[]) {
   const [task = ''] = world.submit('exp')
   world.run('exp')
   const key = { task, attempt: 1, kind: 'log' } as const
-  let sealed
+  let sealed = { sha256: '', bytes: 0 }
   for (const { streams } of nodes.map((node) => rig.agent(node))) {
     await streams.local.append(key, Buffer.from('{"l":"a"}\n'), true)
     sealed = await (await streams.local.file(key)).seal()

@@ -291,7 +291,7 @@ export class World {
 
   finish(
     task: string,
-    kept: { log?: StoredOutput; metrics?: StoredOutput; artifacts?: StoredOutput } = {},
+    kept: { log?: StoredOutput; metrics?: StoredOutput; artifacts?: StoredOutput; finished_at?: string } = {},
   ): void {
     const { attempt = 0, node } = this.log.state.tasks.get(task) ?? {}
     this.log.propose(
