@@ -298,7 +298,8 @@ export const ExperimentSummary = z
       .record(z.string(), z.string())
       .describe('Tags that were set after submission. See also spec.tags.'),
     spec: z.object(
-      ExperimentSpec.pick({ type: true, tags: true, team: true, queue: true, priority: true }).shape,
+      ExperimentSpec.pick({ type: true, tags: true, team: true, cluster: true, queue: true, priority: true })
+        .shape,
     ),
     pinned: z
       .boolean()

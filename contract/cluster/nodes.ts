@@ -88,7 +88,7 @@ export const GpuProcess = z
   .meta({ id: 'GpuProcess' })
 export type GpuProcess = z.infer<typeof GpuProcess>
 
-export const RuntimeName = z.enum(['docker', 'process']).meta({ id: 'RuntimeName' })
+export const RuntimeName = z.enum(['docker', 'process', 'remote']).meta({ id: 'RuntimeName' })
 export type RuntimeName = z.infer<typeof RuntimeName>
 /** Returns the isolation that a runtime gives its tasks. */
 export const isolationOf = (runtime: RuntimeName): 'container' | 'none' =>

@@ -20,6 +20,7 @@ export const QueueInput = z
       .optional()
       .describe('Time limit for experiments that do not set one.'),
     constraints: ConstraintList.optional(),
+    cluster: Name.nullable().optional().describe('Compute cluster for work that names none.'),
     open: z.boolean('expected true or false').optional(),
   })
   .meta({ id: 'QueueInput' })

@@ -62,6 +62,7 @@ export const Deployment = z.object({
     .union([z.string(), z.record(z.string(), z.union([Scalar, z.record(z.string(), Scalar)]))])
     .optional()
     .describe("Resources of each replica. Unless set, the memory is estimated from the model's size."),
+  cluster: Name.optional().describe('Compute cluster to run on.'),
   queue: Name.optional(),
   priority: PriorityClass.optional(),
   constraints: z.array(z.string()).optional().describe('Node constraints, such as gpu.model = A100.'),

@@ -116,6 +116,9 @@ export const schedulingInput = {
     .regex(refPattern, 'expected NAME or OWNER/NAME')
     .optional()
     .describe('Project for its runs. Your own is created if needed.'),
+  cluster: Name.optional().describe(
+    'Compute cluster to run on. Default: the queue’s, or else your default, or else local.',
+  ),
   queue: Name.optional().describe('Queue to submit to. Default: the default queue.'),
   priority: PriorityClass.optional().describe(
     'Priority: low, normal or high. Default: the queue’s priority.',

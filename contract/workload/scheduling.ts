@@ -83,6 +83,7 @@ export type TaskArray = z.infer<typeof TaskArray>
 export const schedulingFields = {
   team: Name.optional(),
   project: z.string().optional(),
+  cluster: Name.optional().describe('The compute cluster that runs it. Absent for the built-in cluster.'),
   queue: Name.optional().describe('Default: the default queue.'),
   priority: PriorityClass.optional().describe('Default: the queue’s priority.'),
   preemptible: z.boolean().optional().describe('Default: true only for low priority.'),
@@ -117,6 +118,7 @@ export const Queue = z
     max_runtime_seconds: z.int().nullable().describe('Maximum time limit. Null means no limit.'),
     default_runtime_seconds: z.int().nullable().describe('Time limit for experiments that do not set one.'),
     constraints: z.array(Constraint).describe('Constraints added to every experiment in the queue.'),
+    cluster: Name.nullable().optional().describe('Compute cluster for work that names none.'),
     open: z.boolean().describe('Whether the queue accepts new experiments.'),
     waiting: z.int().describe('Number of pending experiments.'),
     running: z.int(),

@@ -58,12 +58,19 @@ export function summaryOf({
   plan: ___,
   ...summary
 }: Experiment): ExperimentSummary {
-  const { type, tags, team, queue, priority } = spec
+  const { type, tags, team, cluster, queue, priority } = spec
   const { entrypoint = [], command = [] } = Object.values(spec.roles)[0] ?? {}
   const text = commandText([...entrypoint, ...command])
   return {
     ...summary,
     command: text.length > 200 ? `${text.slice(0, 200).toWellFormed()}…` : text,
-    spec: { type, tags, ...(team && { team }), ...(queue && { queue }), ...(priority && { priority }) },
+    spec: {
+      type,
+      tags,
+      ...(team && { team }),
+      ...(cluster && { cluster }),
+      ...(queue && { queue }),
+      ...(priority && { priority }),
+    },
   }
 }
