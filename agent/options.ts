@@ -23,6 +23,10 @@ export interface AgentOptions {
    */
   readonly foreignGpuMemory?: number
   readonly defaultImage?: string
+  /** The directory of submitter plug-ins, with one subdirectory for each. */
+  readonly submitterDir?: string
+  /** Lets the credentials of compute clusters run programs and read files on this host. */
+  readonly trustComputeCredentials?: boolean
   readonly dockerSocket?: string
   readonly docker: boolean
   readonly processRuntime: boolean

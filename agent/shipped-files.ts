@@ -10,6 +10,11 @@ export const shippedFiles = {
   shim: here('./node/process/shim.ts'),
   pathWalker: here('./node/mounts/walker.ts'),
   trackingWorker: here('./tracking/sqlite/worker.ts'),
+  submitterHost: here('./submitters/child.ts'),
+  /** One directory for each built-in submitter. */
+  submitters: here('./submitters'),
+  /** The program that runs beside each task on a compute cluster. */
+  remoteHelper: here('../resources/remote'),
   /** The program for untrusted data: the parts of `root` that its container mounts, and its entry point in them. */
   sandbox: {
     root: here('..'),

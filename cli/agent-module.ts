@@ -137,6 +137,8 @@ export interface AgentOptions {
   share?: { cpu?: number; memory?: number; gpus?: string[] }
   sharedGpus?: string[]
   foreignGpuMemory?: number
+  submitterDir?: string
+  trustComputeCredentials?: boolean
   defaultImage?: string
   dockerSocket?: string
   docker: boolean

@@ -19,6 +19,7 @@ import type { TrackingStore } from '../tracking/store.ts'
 import type { openBaseImage } from './images/base-image.ts'
 import type { RunIn } from './shells/sessions.ts'
 import type { Submitter } from '../submitters/submitter.ts'
+import type { Submitters } from '../submitters/processes.ts'
 import type { LiveEventFiles } from '../node/tfevents/live.ts'
 import type { Sandboxes } from './data/sandboxes.ts'
 import type { OutputStorage } from '../store/output-storage.ts'
@@ -33,6 +34,7 @@ export interface ServiceDeps {
   readonly replication: ReplicationStatus
   readonly space: Space
   readonly submitter: Submitter
+  readonly submitters: Pick<Submitters, 'validate' | 'check'>
   readonly sandboxes: Sandboxes
   readonly outputStorage: OutputStorage
   /** Checks a password. Without a hash (unknown user), it takes the same time and returns false. */

@@ -66,6 +66,7 @@ import { flowController } from './flows/controller.ts'
 import { PipelineDriver } from './flows/pipeline.ts'
 import { FlowService } from './flows/service.ts'
 import { sweepDriver } from './flows/sweep.ts'
+import { ComputeService } from '../kinds/compute/api.ts'
 import { NotificationService } from '../kinds/notification/api.ts'
 import { ScheduleService } from '../kinds/schedule/api.ts'
 
@@ -117,6 +118,7 @@ export interface Services {
   readonly workspace: ReturnType<typeof createWorkspace>
   readonly models: ModelService
   readonly hubImports: HubImports
+  readonly computes: ComputeService
   readonly notifications: NotificationService
   readonly volumes: VolumeService
   readonly datasets: DatasetService
@@ -149,7 +151,9 @@ export function createServices(deps: ServiceDeps): Services {
   const notebooks = new NotebookService(deps)
   const [datasets, downloads] = [new DatasetService(deps), new DownloadService(deps)]
   const notifications = new NotificationService(deps)
+  const computes = new ComputeService(deps)
   const specialized: Partial<Record<KindName, unknown>> = {
+    compute: computes,
     endpoint: endpoints,
     template: templates,
     notebook: notebooks,
@@ -185,6 +189,7 @@ export function createServices(deps: ServiceDeps): Services {
       sweep: sweepDriver(deps),
     }),
     templates,
+    computes,
     notifications,
     demo: createDemo(deps, { images, blobs, experiments }),
     explanations: createExplanations(deps),

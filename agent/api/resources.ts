@@ -16,6 +16,7 @@ import {
 } from '../../contract/kinds/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { tableOf } from '../kinds/index.ts'
+import { activeOn, computeOf } from '../state/computes.ts'
 import { resourceOf, resourceRefs, resourceTarget, workloadRefs, resourceKey } from '../state/references.ts'
 import { idempotencyKeyOf } from '../state/rules/idempotency.ts'
 import { resourceContext } from '../state/sealed.ts'
@@ -186,7 +187,7 @@ export async function authorizePut<K extends KindName>(
   authorize(actor, `${kind}:create`, { team })
   await cluster.barrier()
   const state = cluster.state()
-  const id = idOf(actor, kind, ref)
+  const id = idOf(actor, state, kind, ref)
   const before = resourceOf(state, kind, id)
   const isOwn = actor.kind === 'user' && id.startsWith(`${actor.name}/`)
   if (before || !isOwn)
@@ -196,7 +197,7 @@ export async function authorizePut<K extends KindName>(
 
 /** Returns a resource that the actor may see. Throws ProblemError `not_found` or `invalid_request`. */
 export function findResource<K extends KindName>(actor: Actor, state: State, kind: K, ref: string) {
-  const row = resourceOf(state, kind, idOf(actor, kind, ref))
+  const row = resourceOf(state, kind, idOf(actor, state, kind, ref))
   if (row && mayKnowResource(actor, row)) return row
   // A bare name never resolves to another user's resource, because any user could claim that name.
   const others = resourceRefs
@@ -235,7 +236,10 @@ export function findVersion<K extends KindName>(actor: Actor, state: State, kind
 
 const userOf = (actor: Actor): string => (actor.kind === 'user' ? actor.name : actor.kind)
 
-function idOf(actor: Actor, kind: KindName, ref: string): string {
+function idOf(actor: Actor, state: State, kind: KindName, ref: string): string {
+  // Only admins can claim the name of a compute cluster, so it needs no owner.
+  const compute = kind === 'compute' && computeOf(state, ref)
+  if (compute) return compute.id
   if (refPattern.test(ref)) return resourceId(userOf(actor), ref)
   const message = 'expected NAME or OWNER/NAME, with at most 63 letters, digits, ".", "_" or "-" in each part'
   throw new ProblemError('invalid_request', undefined, { errors: [{ pointer: `/path/${kind}`, message }] })
@@ -249,8 +253,9 @@ export function resourceView<K extends KindName>(
 ): ResourceOf<K> {
   const { id, owner, team, description, version, sharing, created_at, updated_at, updated_by } = row
   const named = namesFor(actor, state)
-  const users = workloadRefs
-    .find(state.workloads, resourceKey(row))
+  const users = (
+    row.kind === 'compute' ? activeOn(state, row) : workloadRefs.find(state.workloads, resourceKey(row))
+  )
     .filter((workload) => !isFinal(workload.state))
     .sort((a, b) => a.created_at.localeCompare(b.created_at))
     .slice(0, 100)

@@ -17,6 +17,7 @@ import { Sealer } from '../pki/sealer.ts'
 import { ClusterSigner } from '../pki/signer.ts'
 import { type State, theCluster } from '../state/state.ts'
 import { dropDistrusted } from '../peers/tls.ts'
+import { Submitters } from '../submitters/processes.ts'
 import { DiskDatabase } from '../tracking/database.ts'
 import { TrackingStore } from '../tracking/store.ts'
 import type { AgentContext } from './context.ts'
@@ -78,6 +79,8 @@ export async function openCluster(context: AgentContext, { machine, raftLog, spa
   const runs = started.add(await DiskDatabase.open(folder.path, space), (it) => it.close())
   const tracking = started.add(new TrackingStore(cluster, runs, log), (it) => it.replica.stop())
   const sealer = new Sealer(cluster, keys)
+  const submitters = new Submitters({ ...context.options, cluster, open: sealer.open.bind(sealer) })
+  started.add(submitters, (it) => it.close())
   const admission = new Admission(cluster, signer)
   const loads = new LoadTable(cluster)
   const demand = started.add(new DemandReporter(cluster, loads), (it) => it.stop())
@@ -94,6 +97,7 @@ export async function openCluster(context: AgentContext, { machine, raftLog, spa
     clusterKey: keys.current,
     tracking,
     sealer,
+    submitters,
     admission,
   }
 }

@@ -150,6 +150,7 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     ...notebookHandlers(services, gateway.sessions),
     ...volumeHandlers(services),
     ...flowHandlers(services),
+    'computes.check': ({ actor, params }) => services.computes.check(actor, params.compute),
     ...notificationHandlers(services),
     ...dataHandlers(services),
     ...endpointHandlers(services),

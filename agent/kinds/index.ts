@@ -1,4 +1,5 @@
 import type { KindName } from '../../contract/kinds/index.ts'
+import { computeTable } from './compute/state.ts'
 import { datasetTable } from './dataset/state.ts'
 import { endpointTable } from './endpoint/state.ts'
 import { environmentTable } from './environment/state.ts'
@@ -25,6 +26,7 @@ export const kindTables: { readonly [K in KindName]: KindTable<K> } = {
   schedule: scheduleTable,
   secret: secretTable,
   storage: storageTable,
+  compute: computeTable,
   template: templateTable,
   volume: volumeTable,
 }

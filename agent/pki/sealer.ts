@@ -47,14 +47,14 @@ export class Sealer {
       response.end(openForTask(cluster.state(), from, asked.data, keys))
     })
     for (const what of ['seal', 'open'] as const)
-      cluster.peers.serve(`/secrets/${what}`, async (_from, request, response) => {
+      cluster.peers.serve(`/secrets/${what}`, async (from, request, response) => {
         const asked = Asked.safeParse(JSON.parse(await textOf(request)))
         const mine = keys.current()
         if (!asked.success) throw new ProblemError('invalid_request', z.prettifyError(asked.error))
         if (!mine) throw new ProblemError('no_leader', 'This agent has no cluster key.')
         const { text, context, token } = asked.data
         const isUserSecret = what === 'open' && /^(resource|backup):/.test(context)
-        if (isUserSecret && !mayOpenForPeer(cluster.state(), context, token, Date.now()))
+        if (isUserSecret && !mayOpenForPeer(cluster.state(), from, context, token, Date.now()))
           throw new ProblemError('forbidden')
         response.end(what === 'seal' ? seal(mine, text, context) : keys.open(text, context))
       })

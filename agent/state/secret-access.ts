@@ -11,6 +11,7 @@ import {
 } from '../../contract/index.ts'
 import type { KeyRing } from '../pki/crypto/key-ring.ts'
 import { sha256Of } from '../pki/crypto/seal.ts'
+import { supervises } from './computes.ts'
 import { targetsOf } from './output-storage.ts'
 import { delegateOf, userActorOf } from './user-ids.ts'
 import { kerberosOf } from './rules/kerberos.ts'
@@ -83,10 +84,12 @@ function faultOfTicket(
 
 /**
  * Returns whether a voter may decrypt a secret for another node outside of a task. Every node needs the credentials for
- * stored logs and outputs. Any other secret, or a webhook, requires a valid token that may use it. `now` is in milliseconds.
+ * stored logs and outputs. Any other secret, or a webhook, requires a valid token that may use it. A compute cluster
+ * requires an admin's token, or a task there that the node supervises. `now` is in milliseconds.
  */
 export function mayOpenForPeer(
   state: State,
+  node: string,
   context: string,
   token: string | undefined,
   now: number,
@@ -95,6 +98,7 @@ export function mayOpenForPeer(
   const row = state.resources.get(/^resource:(.+)@\d+$/.exec(context)?.[1] ?? '')
   if (!row || resourceContext(row) !== context) return false
   if (row.kind === 'notification') return !!user && permits(user, 'notification:edit', resourceTarget(row))
+  if (row.kind === 'compute') return (!!user && permits(user, 'compute:edit')) || supervises(state, node, row)
   if (row.kind !== 'secret') return false
   if (targetsOf(state).some((target) => credentialsFor(state, target.user, target.spec.url)?.id === row.id))
     return true

@@ -70,7 +70,7 @@ export interface Finding {
 /** A call that throws is repeated later, unless the error has `permanent: true`. */
 export interface Submitter {
   /** Tests the connection, the permissions, the GPUs, and whether a job there can reach an agent. */
-  check(): Promise<Finding[]>
+  check(progress?: (step: string) => void): Promise<Finding[]>
   /** Creates what is missing of a job. A repeated call never starts anything twice. */
   submit(job: Job): Promise<void>
   /** Returns every job of `owner` of which anything exists. Throws if the engine cannot tell. */

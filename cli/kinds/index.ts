@@ -1,4 +1,5 @@
 import type { KindName } from '../../contract/kinds/index.ts'
+import { computeCommand } from './compute.ts'
 import { datasetCommand } from './dataset.ts'
 import { endpointCommand } from './endpoint.ts'
 import { environmentCommand } from './environment.ts'
@@ -25,6 +26,7 @@ export const kindCommands: { readonly [K in KindName]: KindCommand<K> } = {
   schedule: scheduleCommand,
   secret: secretCommand,
   storage: storageCommand,
+  compute: computeCommand,
   template: templateCommand,
   volume: volumeCommand,
 }

@@ -29,6 +29,8 @@ export interface StartOptions {
   shareGpus?: string
   shareGpu?: string[]
   foreignGpuMemory?: number
+  submitterDir?: string
+  trustComputeCredentials?: boolean
   defaultImage?: string
   dockerSocket?: string
   docker: boolean
@@ -109,6 +111,8 @@ function startOptions(command: Command): Command {
       'Treat a GPU as busy when an external process uses at least this much of its memory (default: 300Mi)',
       bytesOption,
     )
+    .option('--submitter-dir <directory>', 'Load submitter plug-ins from this directory')
+    .option('--trust-compute-credentials', 'Let a kubeconfig run programs and read files on this host')
     .option('--default-image <image>', 'Image for tasks that do not specify one')
     .option('--docker-socket <path>', 'Path of the Docker Engine socket (default: /var/run/docker.sock)')
     .option('--no-docker', 'Do not use Docker')
@@ -164,6 +168,8 @@ export function readStartOptions(options: StartOptions, cwd: string): AgentOptio
     ...(share ? { share } : {}),
     ...(options.shareGpu ? { sharedGpus: options.shareGpu } : {}),
     ...(options.foreignGpuMemory === undefined ? {} : { foreignGpuMemory: options.foreignGpuMemory }),
+    ...(options.submitterDir ? { submitterDir: options.submitterDir } : {}),
+    ...(options.trustComputeCredentials ? { trustComputeCredentials: true } : {}),
     ...(defaultImage ? { defaultImage } : {}),
     ...(dockerSocket ? { dockerSocket } : {}),
     docker: options.docker,

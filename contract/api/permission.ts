@@ -104,7 +104,7 @@ const needs = {
   'audit:read': 'cluster-admin',
 } as const satisfies Record<string, Requirement>
 
-/** Every kind of resource has these actions, such as `secret:edit`. */
+/** Every kind of resource has these actions, such as `secret:edit`. Only admins change compute clusters. */
 export const resourceNeeds = {
   read: 'read',
   create: 'member',
@@ -120,6 +120,7 @@ export const fixedActions = Object.keys(needs) as [Action, ...Action[]]
 /** The list of kinds is not imported here, because its schemas would slow down the console's first load. */
 const requirementOf = (action: Action): Requirement =>
   needs[action as keyof typeof needs] ??
+  (action.startsWith('compute:') && action !== 'compute:read' ? 'cluster-admin' : undefined) ??
   resourceNeeds[action.split(':')[1] as keyof typeof resourceNeeds] ??
   'cluster-admin'
 

@@ -52,6 +52,7 @@ import { runStates } from '../workload/states.ts'
 import { metricSources } from '../workload/task-use.ts'
 import { fileRoutes } from './routes/files.ts'
 import { upgradeRoutes } from './routes/upgrade.ts'
+import { computeRoutes } from './routes/computes.ts'
 import { notificationRoutes } from './routes/notifications.ts'
 import { Replication } from '../cluster/data.ts'
 
@@ -162,6 +163,7 @@ export const routes = {
   ...modelRoutes,
   ...volumeRoutes,
   ...flowRoutes,
+  ...computeRoutes,
   ...notificationRoutes,
   ...dataRoutes,
   ...endpointRoutes,

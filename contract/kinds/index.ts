@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import { computeKind } from './compute.ts'
 import { datasetKind } from './dataset.ts'
 import { endpointKind } from './endpoint.ts'
 import { environmentKind } from './environment.ts'
@@ -26,6 +27,7 @@ export const kinds = {
   secret: secretKind,
   volume: volumeKind,
   storage: storageKind,
+  compute: computeKind,
 }
 
 export type KindName = keyof typeof kinds

@@ -110,7 +110,13 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
     version,
     { codeSplitting: true },
   )
-  return cli.union(shim).union(watchdog).union(walker).union(copier).union(tracking).union(sandbox)
+  const submitters = [await bundle('submitter-host', 'agent/submitters/child.ts', outDir, version)]
+  for (const name of ['submitters/k8s', 'submitters/yarn'])
+    submitters.push(await bundle('index', `agent/${name}/index.ts`, path.join(outDir, name), version))
+  return [shim, watchdog, walker, copier, tracking, sandbox, ...submitters].reduce(
+    (all, one) => all.union(one),
+    cli,
+  )
 }
 
 /** Bundles the CLI that agents serve to users into one file, submarine.mjs. */

@@ -85,7 +85,7 @@ async function stageCommon(tree: string, version: string, releaseKey: string): P
   for (const name of ['install.sh', 'install.ps1'])
     await copyFile(path.join(root, 'resources/cli-installer', name), path.join(lib, 'cli', name))
   await copyFile(path.join(root, 'resources/serving/model_server.py'), path.join(lib, 'model_server.py'))
-  for (const name of ['tools', 'templates'])
+  for (const name of ['tools', 'templates', 'remote'])
     await cp(path.join(root, 'resources', name), path.join(lib, name), { recursive: true })
   await cp(path.join(root, 'sdk/python/submarine'), path.join(lib, 'python/submarine'), {
     recursive: true,

@@ -117,6 +117,7 @@ export class World {
       replication: new ReplicationStatus(agent, tracking),
       space: this.space,
       submitter: createDockerSubmitter(agent),
+      submitters: { validate: async () => undefined, check: async () => [] },
       sandboxes: new Sandboxes(agent, undefined, async (sealed, context) => open(this.key, sealed, context)),
       outputStorage: new OutputStorage(agent, async (sealed, context) => open(this.key, sealed, context)),
       // The hash of a double's password is the password.

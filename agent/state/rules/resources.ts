@@ -123,9 +123,9 @@ export function remove(tx: Transaction, command: Of<'resource.delete'>): void {
   drop(tx, row)
 }
 
-/** Deletes a user's personal resources, even those in use. Team resources stay. */
+/** Deletes a user's personal resources, even those in use. Team resources and compute clusters stay. */
 export function removeOwnedBy(tx: Transaction, owner: string): void {
-  for (const row of ownedBy(tx, owner)) if (row.team === null) drop(tx, row)
+  for (const row of ownedBy(tx, owner)) if (row.team === null && row.kind !== 'compute') drop(tx, row)
 }
 
 /** Before a team is deleted, gives its resources back to the members who created them. The others are left to admins. */

@@ -74,6 +74,7 @@ class Client:
         self.datasets = Resources(self, "datasets")
         self.schedules = Resources(self, "schedules")
         self.notifications = Resources(self, "notifications")
+        self.computes = Resources(self, "computes")
         self.storages = Resources(self, "storages")
 
     def __getattr__(self, name: str) -> Collection:

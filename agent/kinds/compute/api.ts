@@ -1,0 +1,54 @@
+import type { Actor } from '../../../contract/index.ts'
+import type { ComputeCheck } from '../../../contract/kinds/compute.ts'
+import { bearerTokenOf } from '../../api/access/actors.ts'
+import { UserSlots } from '../../api/access/user-slots.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { PolledJobs } from '../../api/polled-jobs.ts'
+import { type PutRequest, ResourceService } from '../../api/resources.ts'
+import type { ComputeRow } from '../../state/computes.ts'
+import type { Finding } from '../../submitters/interface.ts'
+import { credentialsOf } from '../../submitters/processes.ts'
+import { invalidField } from '../invalid-field.ts'
+
+export class ComputeService extends ResourceService<'compute'> {
+  readonly #deps: ServiceDeps
+  readonly #checks = new PolledJobs<{ step: string }, Finding[]>(15_000)
+  readonly #slots = new UserSlots(4, 'checks of compute clusters in progress on one agent')
+
+  constructor(deps: ServiceDeps) {
+    super(deps, 'compute')
+    this.#deps = deps
+  }
+
+  /** A check that its client abandons still runs to its end, so that it can delete its test job. */
+  async check(actor: Actor, ref: string): Promise<ComputeCheck> {
+    const row = (await this.authorized(actor, ref, 'edit')) as ComputeRow
+    const { open, submitters } = this.#deps
+    const progress = { step: 'Checking the connection' }
+    const [{ step }, findings] = await this.#checks.poll(`${row.id}@${row.resource_version}`, progress, () =>
+      this.#slots.run(actor, async () =>
+        submitters
+          .check(
+            row.spec,
+            await credentialsOf(row, open, bearerTokenOf(actor)),
+            (now) => (progress.step = now),
+          )
+          .catch((error: Error): Finding[] => [
+            { name: 'Submitter', status: 'failed', detail: error.message },
+          ]),
+      ),
+    )
+    return { step, findings }
+  }
+
+  protected override async prepare(actor: Actor, { fields, before }: PutRequest<'compute'>) {
+    const { open, submitters } = this.#deps
+    const { credentials: given, ...rest } = fields
+    if (before && before.spec.submitter !== rest.submitter)
+      throw invalidField('/submitter', 'cannot be changed; add another compute cluster')
+    const credentials = given ?? (before ? await credentialsOf(before, open, bearerTokenOf(actor)) : {})
+    const spec = { ...rest, credential_names: Object.keys(credentials).sort() }
+    await this.#slots.run(actor, () => submitters.validate(spec, credentials))
+    return { spec, seal: JSON.stringify(credentials), data: {} }
+  }
+}

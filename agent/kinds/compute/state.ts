@@ -1,0 +1,35 @@
+import { ProblemError } from '../../../contract/index.ts'
+import { localClusterNames } from '../../../contract/kinds/compute.ts'
+import { activeOn, computeName, type ComputeRow, computesOf } from '../../state/computes.ts'
+import type { ResourceRow, State } from '../../state/state.ts'
+import type { KindTable } from '../table.ts'
+
+/** After a change of one of these settings, a submitter would no longer find its jobs. */
+const locationKeys = ['context', 'namespace', 'url', 'webhdfs', 'user', 'principal']
+
+export const computeTable: KindTable<'compute'> = {
+  refs: () => [],
+  afterPut({ state }, row) {
+    const name = computeName(row)
+    const isTaken = computesOf(state).some((other) => other.id !== row.id && computeName(other) === name)
+    if (isTaken || localClusterNames.includes(name))
+      throw new ProblemError('conflict', `A compute cluster named ${name} already exists.`, {
+        hint: 'Choose another name.',
+      })
+  },
+  checkSpec({ state }, before, { settings }) {
+    const key = locationKeys.find((one) => settings[one] !== (before as ComputeRow).spec.settings[one])
+    if (key) checkIdle(state, before, `change the ${key} of`)
+  },
+  checkDelete: ({ state }, row) => checkIdle(state, row, 'delete'),
+}
+
+function checkIdle(state: State, row: ResourceRow, verb: string): void {
+  const ids = activeOn(state, row).map(({ id }) => id)
+  if (ids.length)
+    throw new ProblemError(
+      'conflict',
+      `Cannot ${verb} the compute cluster ${computeName(row)}. It is in use by: ${ids.slice(0, 5).join(', ')}.`,
+      { hint: 'Stop those workloads, or wait until they end.' },
+    )
+}

@@ -1,0 +1,26 @@
+import { isFinal } from '../../contract/index.ts'
+import type { SpecOf } from '../../contract/kinds/index.ts'
+import { resourceRefs } from './references.ts'
+import type { ResourceRow, State, WorkloadRow } from './state.ts'
+
+export type ComputeRow = ResourceRow<SpecOf<'compute'>>
+
+export const computesOf = (state: Pick<State, 'resources'>) =>
+  resourceRefs.find(state.resources, 'kind:compute') as ComputeRow[]
+
+/** Returns the name without its owner. It is unique, and `spec.cluster` holds it. */
+export const computeName = ({ id }: Pick<ResourceRow, 'id'>): string => id.slice(id.indexOf('/') + 1)
+
+/** Looks up a compute cluster by its name or ID. */
+export const computeOf = (state: Pick<State, 'resources'>, ref: string): ComputeRow | undefined =>
+  computesOf(state).find((row) => row.id === ref || computeName(row) === ref)
+
+/** Returns the workloads on a compute cluster that have not ended. */
+export const activeOn = (state: Pick<State, 'workloads'>, row: ResourceRow): WorkloadRow[] =>
+  [...state.workloads.values()].filter((one) => one.spec.cluster === computeName(row) && !isFinal(one.state))
+
+/** Whether a node supervises a task on a compute cluster. An ended task counts, because its job must be deleted. */
+export const supervises = (state: State, node: string, row: ResourceRow): boolean =>
+  state.tasks.some(
+    (task) => task.node === node && state.workloads.get(task.workload)?.spec.cluster === computeName(row),
+  )

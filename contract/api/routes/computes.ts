@@ -1,0 +1,15 @@
+import { ComputeCheck } from '../../kinds/compute.ts'
+import type { Route } from '../route.ts'
+
+/** The routes that compute clusters have besides the routes of every kind. */
+export const computeRoutes = {
+  'computes.check': {
+    method: 'POST',
+    path: '/computes/{compute}/check',
+    summary: 'Check a compute cluster; repeat the request on the same agent until it returns the findings',
+    access: 'compute:edit',
+    status: 200,
+    reply: ComputeCheck,
+    problems: ['not_found', 'limit_exceeded'],
+  },
+} as const satisfies Record<string, Route>
