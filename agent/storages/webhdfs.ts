@@ -27,9 +27,13 @@ const Listing = z.object({
 const Failure = z.object({ RemoteException: z.object({ exception: z.string() }) })
 
 type Parameters = Record<string, string> & { op: string }
+type SendArguments = [method: string, url: URL, body?: Readable]
+type Send = (...request: SendArguments) => Promise<IncomingMessage>
+type Server = Pick<Connection, 'id' | 'url' | 'credentials'>
 
 export function openWebHdfs(connection: Connection): Driver {
-  const api = new WebHdfs(connection)
+  const agent = guardedAgent(connection.url, connection.ca)
+  const api = new WebHdfs(connection, (...request) => sendToStorage(agent, ...request))
   const remove = (key: string) => api.call('DELETE', key, { op: 'DELETE' })
   const find = (key: string) =>
     api.status(key).catch((error: unknown) => {
@@ -80,7 +84,7 @@ async function* walk(
     yield* walk(api, key ? `${key}/${entry.pathSuffix}` : entry.pathSuffix, entry)
 }
 
-async function* entriesOf(api: WebHdfs, key: string) {
+export async function* entriesOf(api: WebHdfs, key: string) {
   let after: string | undefined = ''
   while (after !== undefined) {
     const answer = await api.call('GET', key, { op: 'LISTSTATUS_BATCH', ...(after && { startAfter: after }) })
@@ -91,13 +95,14 @@ async function* entriesOf(api: WebHdfs, key: string) {
   }
 }
 
-class WebHdfs {
-  readonly #connection: Connection
-  readonly #agent: http.Agent
+export class WebHdfs {
+  readonly #connection: Server
+  readonly #send: Send
 
-  constructor(connection: Connection) {
+  /** `send` throws for an error status, and does not follow redirects. */
+  constructor(connection: Server, send: Send) {
     this.#connection = connection
-    this.#agent = guardedAgent(connection.url, connection.ca)
+    this.#send = send
   }
 
   async status(key: string) {
@@ -135,27 +140,33 @@ class WebHdfs {
     else if (credentials.user) target.searchParams.set('user.name', credentials.user)
     return target
   }
-
-  /** Throws a Refusal for an error status. */
-  async #send(method: string, url: URL, body?: Readable): Promise<IncomingMessage> {
-    const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-      const headers = body ? { 'content-type': 'application/octet-stream' } : {}
-      const { request } = url.protocol === 'https:' ? https : http
-      const sent = request(url, { method, headers, agent: this.#agent }, resolve).on('error', reject)
-      if (body) pipeline(body, sent, (error) => error && reject(error))
-      else sent.end()
-    })
-    const status = answer.statusCode ?? 0
-    if (status < 300 || status === 307) return answer
-    const failure = Failure.safeParse(await readJson(answer).catch(() => undefined))
-    throw Object.assign(new Error(`HTTP ${status}`), {
-      status,
-      code: failure.data?.RemoteException.exception,
-    })
-  }
 }
 
-async function readJson(answer: IncomingMessage): Promise<unknown> {
+/** Throws a Refusal for an error status. */
+async function sendToStorage(agent: http.Agent, ...[method, url, body]: SendArguments) {
+  const answer = await send(url, { method, agent }, body)
+  const status = answer.statusCode ?? 0
+  if (status < 300 || status === 307) return answer
+  const failure = Failure.safeParse(await readJson(answer).catch(() => undefined))
+  throw Object.assign(new Error(`HTTP ${status}`), { status, code: failure.data?.RemoteException.exception })
+}
+
+/** Sends one request. Node's `fetch` fails on a DataNode's response to a streamed upload. */
+export function send(
+  url: URL,
+  options: https.RequestOptions & { headers?: http.OutgoingHttpHeaders },
+  body?: Readable,
+): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    const headers = { ...(body && { 'content-type': 'application/octet-stream' }), ...options.headers }
+    const { request } = url.protocol === 'https:' ? https : http
+    const sent = request(url, { ...options, headers }, resolve).on('error', reject)
+    if (body) pipeline(body, sent, (error) => error && reject(error))
+    else sent.end()
+  })
+}
+
+export async function readJson(answer: IncomingMessage): Promise<unknown> {
   const parts: Buffer[] = []
   let bytes = 0
   for await (const part of answer as AsyncIterable<Buffer>) {

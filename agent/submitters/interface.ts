@@ -1,5 +1,6 @@
 // The interface between the agent and an external engine. A submitter is a directory whose `index.ts` or `index.js`
 // exports a SubmitterFactory as its default. It runs in its own process, so all arguments and results are JSON.
+import type { KerberosSettings } from '../../contract/index.ts'
 
 /** A registered compute cluster. The submitter defines the keys of `settings` and `credentials`. */
 export interface Connection {
@@ -10,6 +11,8 @@ export interface Connection {
   /** The host's configuration lets credentials run programs and read files. */
   readonly trustsCredentials: boolean
   readonly helper: Helper
+  /** The realms of `submarine kerberos set`. */
+  readonly kerberos?: KerberosSettings
 }
 
 /**

@@ -11,17 +11,19 @@ const realm = 'LAB.TEST'
 export class TestRealm {
   readonly realm = realm
   readonly #folder: string
+  readonly #host: string
   readonly #port: number
   #process: ChildProcess | undefined
 
-  private constructor(folder: string, port: number) {
+  private constructor(folder: string, host: string, port: number) {
+    this.#host = host
     this.#folder = folder
     this.#port = port
   }
 
-  static async start(): Promise<TestRealm> {
+  static async start(host = '127.0.0.1'): Promise<TestRealm> {
     const folder = await mkdtemp(path.join(tmpdir(), 'submarine-realm-'))
-    const made = new TestRealm(folder, await freePort())
+    const made = new TestRealm(folder, host, await freePort())
     await writeFile(
       path.join(folder, 'krb5.conf'),
       `[libdefaults]\n  default_realm = ${realm}\n  dns_lookup_kdc = false\n[realms]\n  ${realm} = {\n    kdc = ${made.kdc}\n  }\n`,
@@ -34,7 +36,7 @@ export class TestRealm {
 
   /** The address of the KDC. */
   get kdc(): string {
-    return `127.0.0.1:${this.#port}`
+    return `${this.#host}:${this.#port}`
   }
 
   /** Runs a kadmin command, for example to create a principal. */
@@ -44,7 +46,7 @@ export class TestRealm {
 
   /** Creates a keytab with a new key, which invalidates the principal's earlier keytabs. */
   async keytab(principal: string): Promise<Buffer> {
-    const file = path.join(this.#folder, `${principal}.keytab`)
+    const file = path.join(this.#folder, `${encodeURIComponent(principal)}.keytab`)
     await rm(file, { force: true })
     this.admin(`ktadd -k ${file} ${principal}`)
     return readFile(file)
@@ -56,7 +58,7 @@ export class TestRealm {
     const child = spawn('/usr/sbin/krb5kdc', args, { stdio: 'ignore', env: { ...this.#env(), ...env } })
     this.#process = child
     const deadline = performance.now() + 20_000
-    while (!(await answers(this.#port))) {
+    while (!(await answers(this.#host, this.#port))) {
       if (child.exitCode !== null) throw new Error(`krb5kdc ended with ${child.exitCode}`)
       if (performance.now() > deadline) throw new Error('krb5kdc does not answer')
       await new Promise((resolve) => setTimeout(resolve, 50))
@@ -114,9 +116,9 @@ async function freePort(): Promise<number> {
   return port
 }
 
-const answers = (port: number) =>
+const answers = (host: string, port: number) =>
   new Promise<boolean>((resolve) => {
-    const socket = connect(port, '127.0.0.1')
+    const socket = connect(port, host)
     socket.once('connect', () => {
       socket.destroy()
       resolve(true)

@@ -15,11 +15,8 @@ export async function hadoopJars(): Promise<string> {
   return path.join(prefix, 'lib')
 }
 
-/**
- * Starts a NameNode and a DataNode. `credentials` is the user that owns /data, and `reader` may only read it. `url` is
- * WebHDFS, and `filesystem` is for Hadoop's own clients. `settings` are added to the configuration.
- */
-export async function startHdfs(host: Host, settings: Record<string, string> = {}) {
+/** Starts a NameNode and a DataNode without waiting for them. `java` returns the command line of another daemon. */
+export async function launchHdfs(host: Host, settings: Record<string, string>, javaOptions: string[] = []) {
   const jars = await hadoopJars()
   const daemons = new Daemons(host)
   const url = `http://${host.address}:9870`
@@ -44,12 +41,22 @@ export async function startHdfs(host: Host, settings: Record<string, string> = {
     ...['java', '-Xmx400m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'],
     ...[`-Djava.io.tmpdir=${daemons.directory}`, `-Djdk.net.hosts.file=${conf}/hosts`],
     ...['--add-opens=java.base/java.lang=ALL-UNNAMED', '-cp', `${conf}:${jars}/*`],
-    `org.apache.hadoop.hdfs.server.${main}`,
+    ...javaOptions,
+    `org.apache.${main}`,
   ]
-  const [command = '', ...args] = host.command([...java('namenode.NameNode'), '-format'])
+  const [command = '', ...args] = host.command([...java('hadoop.hdfs.server.namenode.NameNode'), '-format'])
   await exec(command, args)
-  daemons.start(java('namenode.NameNode'))
-  daemons.start(java('datanode.DataNode'))
+  daemons.start(java('hadoop.hdfs.server.namenode.NameNode'))
+  daemons.start(java('hadoop.hdfs.server.datanode.DataNode'))
+  return { daemons, conf, java, url, filesystem }
+}
+
+/**
+ * Starts a NameNode and a DataNode. `credentials` is the user that owns /data, and `reader` may only read it. `url` is
+ * WebHDFS, and `filesystem` is for Hadoop's own clients. `settings` are added to the configuration.
+ */
+export async function startHdfs(host: Host, settings: Record<string, string> = {}) {
+  const { daemons, url, filesystem } = await launchHdfs(host, settings)
   const asRoot = async (request: string) => {
     const answer = await fetch(`${url}/webhdfs/v1/${request}&user.name=root`, { method: 'PUT' })
     if (!answer.ok) throw new Error(await answer.text())
@@ -69,7 +76,7 @@ async function configure(directory: string, settings: Record<string, string>): P
   const properties = Object.entries(settings).map(
     ([name, value]) => `<property><name>${name}</name><value>${value}</value></property>`,
   )
-  for (const name of ['core-site.xml', 'hdfs-site.xml'])
+  for (const name of ['core-site.xml', 'hdfs-site.xml', 'yarn-site.xml', 'capacity-scheduler.xml'])
     await writeFile(path.join(conf, name), `<configuration>${properties.join('\n')}</configuration>`)
   const logging = [
     'log4j.rootLogger=WARN,console',

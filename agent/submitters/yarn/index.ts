@@ -1,0 +1,21 @@
+import pMap from 'p-map'
+import type { Connection, Submitter } from '../interface.ts'
+import { check, isRecentProbe } from './check.ts'
+import { Jobs } from './jobs.ts'
+
+// eslint-disable-next-line import-x/no-default-export -- The submitter interface requires it.
+export default function yarnSubmitter(connection: Connection): Submitter {
+  const jobs = new Jobs(connection)
+  return {
+    check: () => check(jobs),
+    submit: (job) => jobs.submit(job),
+    async observe() {
+      const names = (await jobs.staging.jobs()).filter((name) => !isRecentProbe(name))
+      return pMap(names, async (name) => ({ name, replicas: await jobs.statuses(name) }), { concurrency: 8 })
+    },
+    logs: (replica) => jobs.logs(replica),
+    // YARN reports what it allocated, not what was used.
+    usage: async () => null,
+    stop: (job) => jobs.stop(job),
+  }
+}
