@@ -1,0 +1,121 @@
+import { randomBytes } from 'node:crypto'
+import { setTimeout } from 'node:timers/promises'
+import type { Finding, Helper } from '../interface.ts'
+import { type Api, ignore } from './api.ts'
+import { helperPod, keys, objectName, ownedBy, type Settings } from './objects.ts'
+import { readReplicas } from './status.ts'
+
+type Result = [status: Finding['status'], detail: string]
+
+const needed = {
+  jobs: ['create', 'list', 'delete'],
+  services: ['create', 'list', 'delete'],
+  secrets: ['create'],
+  pods: ['list', 'delete'],
+  'pods/log': ['get'],
+  events: ['list'],
+}
+const probeSeconds = 90
+
+/** Runs the checks in order, up to the first that fails. */
+export async function check(api: Api, settings: Settings, helper: Helper): Promise<Finding[]> {
+  const steps = {
+    Connection: () => version(api),
+    Permissions: () => permissions(api),
+    GPUs: () => gpus(api, settings.gpu_resource),
+    Agents: () => probe(api, settings, helper),
+  }
+  const findings: Finding[] = []
+  for (const [name, step] of Object.entries(steps)) {
+    const [status, detail] = await step().catch((error: Error): Result => ['failed', error.message])
+    findings.push({ name, status, detail })
+    if (status === 'failed') break
+  }
+  return findings
+}
+
+async function version(api: Api): Promise<Result> {
+  const { minor, gitVersion } = await api.call<{ minor: string; gitVersion: string }>('GET', '/version')
+  // Older versions drop backoffLimitPerIndex, and would run a failed pod again.
+  if (parseInt(minor) < 29)
+    return ['failed', `Kubernetes ${gitVersion} is too old. Upgrade it to 1.29 or newer.`]
+  return ['ok', `Connected to Kubernetes ${gitVersion}.`]
+}
+
+async function permissions(api: Api): Promise<Result> {
+  const { namespace } = api
+  const missing: string[] = []
+  for (const [name, verbs] of Object.entries(needed)) {
+    const [resource, subresource] = name.split('/')
+    for (const verb of verbs) {
+      const resourceAttributes = {
+        namespace,
+        group: name === 'jobs' ? 'batch' : '',
+        resource,
+        subresource,
+        verb,
+      }
+      const { status } = await api.call<{ status: { allowed: boolean } }>(
+        'POST',
+        '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
+        { spec: { resourceAttributes } },
+      )
+      if (!status.allowed) missing.push(`${verb} ${name}`)
+    }
+  }
+  if (missing.length === 0) return ['ok', `The account can run jobs in namespace ${namespace}.`]
+  return [
+    'failed',
+    `Missing in namespace ${namespace}: ${missing.join(', ')}. Apply the Role in docs/guide/kubernetes.md.`,
+  ]
+}
+
+async function gpus(api: Api, resource: string): Promise<Result> {
+  type Nodes = { items: { status: { allocatable?: Record<string, string> } }[] }
+  const nodes = await api.call<Nodes>('GET', '/api/v1/nodes').catch(ignore(403))
+  if (!nodes) return ['warning', 'Cannot count the GPUs, because the account may not list nodes.']
+  const counts = nodes.items.map(({ status }) => Number(status.allocatable?.[resource] ?? 0))
+  const total = counts.reduce((sum, count) => sum + count, 0)
+  if (total > 0) return ['ok', `${total} allocatable, at most ${Math.max(...counts)} on one node.`]
+  return ['warning', `No node offers ${resource}. Install the device plugin, or set gpu_resource.`]
+}
+
+async function probe(api: Api, settings: Settings, helper: Helper): Promise<Result> {
+  const name = objectName(`check-${randomBytes(6).toString('hex')}`)
+  const job = await api.create('jobs', {
+    metadata: { name },
+    spec: {
+      completionMode: 'Indexed',
+      completions: 1,
+      backoffLimit: 0,
+      // With these, Kubernetes deletes the probe even if this process is killed.
+      activeDeadlineSeconds: 2 * probeSeconds,
+      ttlSecondsAfterFinished: 60,
+      template: { spec: helperPod(settings, name, 65534, ['--probe']) },
+    },
+  })
+  try {
+    await api.create('secrets', { metadata: ownedBy('Job', job), stringData: helper.files })
+    for (const deadline = Date.now() + probeSeconds * 1000; ; await setTimeout(1000)) {
+      const { replicas, pods } = await readReplicas(api, `${keys.jobUid}=${job.metadata.uid}`)
+      const { state, exitCode, cause, detail = '' } = replicas[0] ?? {}
+      if (exitCode === 0) return ['ok', 'A test pod reached an agent.']
+      if (cause === 'image_pull')
+        return [
+          'failed',
+          `Cannot pull ${settings.helper_image}. Set helper_image or image_pull_secret. ${detail}`,
+        ]
+      if (state === 'ended' && pods[0]) {
+        const log = (await api.log(pods[0], 'helper')).trim()
+        return [
+          'failed',
+          `A test pod reached no agent. Open the firewall, or set --agent-url. ${log || detail}`,
+        ]
+      }
+      if (Date.now() > deadline)
+        return ['failed', `A test pod did not finish in ${probeSeconds} seconds. ${detail}`]
+    }
+  } finally {
+    await api.delete('jobs', name)
+  }
+}

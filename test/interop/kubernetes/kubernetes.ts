@@ -1,0 +1,135 @@
+// A real one-node Kubernetes in its own namespaces, set up by the commands in the guide.
+//
+// To keep one running between test runs, start `node cli/node24.js test/interop/kubernetes/kubernetes.ts`, and set the
+// variable that it prints.
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, existsSync, openSync, readFileSync, realpathSync } from 'node:fs'
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { buildBaseImage } from '../../../agent/api/images/base-image.ts'
+import { condaEnvironment } from '../../setup/conda.ts'
+
+const exec = promisify(execFile)
+const guide = readFileSync(path.join(import.meta.dirname, '../../../docs/guide/kubernetes.md'), 'utf8')
+const firstBlock = (language: string) => guide.split('```' + language)[1]?.split('```')[0] ?? ''
+
+function install(...packages: string[]): string {
+  const prefix = condaEnvironment(...packages)
+  if (!prefix) throw new Error(`Installing ${packages.join(', ')} failed.`)
+  return realpathSync(prefix)
+}
+
+export class Kubernetes {
+  readonly directory: string
+  /** A conda environment that every container sees, which spares an image of 2 GB. */
+  readonly pytorch = install('pytorch-cpu=2.14.1', 'tqdm=4')
+  readonly #env: Record<string, string>
+  /** Resolves when the namespaces are gone. Undefined if another process started them. */
+  #exited: Promise<unknown> | undefined
+
+  private constructor(directory: string) {
+    this.directory = directory
+    const parts = ['server', 'node', 'client'].map((part) => `kubernetes-${part}=1.34.3`)
+    this.#env = {
+      PATH: `${install(...parts, 'etcd=3.4.16', 'coredns=1.8.4')}/bin:${process.env['PATH']}`,
+      HOME: directory,
+      KUBECONFIG: this.#path('admin.kubeconfig'),
+    }
+  }
+
+  static async start(): Promise<Kubernetes> {
+    const running = process.env['TEST_KUBERNETES']
+    if (running) return new Kubernetes(running)
+    const kubernetes = new Kubernetes(await mkdtemp('/tmp/kube-'))
+    await kubernetes.#boot().catch(async (error: unknown) => {
+      await kubernetes.stop()
+      throw error
+    })
+    return kubernetes
+  }
+
+  /** Runs a script on the node, where kubectl is an admin. Returns its stdout. */
+  async sh(script: string): Promise<string> {
+    const enter = ['--target', this.#init(), '--net', '--mount', '--pid', '--wd']
+    return (await exec('nsenter', [...enter, 'sh', '-ec', script], { env: this.#env })).stdout.trim()
+  }
+
+  /** Connects the node to the test network (lan.ts) of an address. Returns the service account's kubeconfig. */
+  async connect(neighbor: string): Promise<string> {
+    const address = neighbor.replace(/\d+$/, '200')
+    const bridge = `subm${neighbor.split('.')[2]}`
+    await this.sh(`ip link delete ${bridge} || true`)
+    const cable = `link add ${bridge}k${this.directory.slice(-6)} up master ${bridge} type veth peer name ${bridge} netns ${this.#init()}`
+    await exec('ip', cable.split(' '))
+    await this.sh(`ip address add ${address}/24 dev ${bridge}; ip link set ${bridge} up`)
+    return (await this.sh('cat submarine.kubeconfig')).replace('10.99.0.1', address)
+  }
+
+  async importImage(archive: NodeJS.ReadableStream): Promise<void> {
+    await writeFile(this.#path('image.tar'), archive)
+    await this.sh('ctr --namespace k8s.io images import image.tar')
+  }
+
+  /** Kills the API server, and starts it again after the action. */
+  async duringOutage(action: () => Promise<void>): Promise<void> {
+    await this.sh('touch outage; kill -KILL $(cat kube-apiserver.pid)')
+    await action().finally(() => this.sh('rm outage; until kubectl get --raw /readyz; do sleep 1; done'))
+  }
+
+  async stop(): Promise<void> {
+    if (!this.#exited) return
+    const init = this.#init()
+    if (init) process.kill(Number(init), 'SIGKILL')
+    await this.#exited
+    await exec('find', [
+      '/sys/fs/cgroup',
+      '-ignore_readdir_race',
+      '-type',
+      'd',
+      '-path',
+      `*/${path.basename(this.directory)}*`,
+      '-delete',
+    ])
+    await rm(this.directory, { recursive: true, force: true })
+  }
+
+  #path(name: string): string {
+    return path.join(this.directory, name)
+  }
+
+  /** Returns the ID of the first process in the namespaces, or '' if it has ended. */
+  #init(): string {
+    const pid = readFileSync(this.#path('unshare.pid'), 'utf8')
+    return existsSync(`/proc/${pid}`) ? readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim() : ''
+  }
+
+  async #boot(): Promise<void> {
+    await buildBaseImage({ out: this.#path('node.tar'), language: 'node' })
+    const log = openSync(this.#path('node.log'), 'a')
+    const isolated = '--pdeathsig KILL unshare --net --uts --pid --mount-proc --kill-child bash'.split(' ')
+    const script = [path.join(import.meta.dirname, 'node.sh'), path.basename(this.directory), this.pytorch]
+    const child = spawn('setpriv', [...isolated, ...script], {
+      cwd: this.directory,
+      env: this.#env,
+      stdio: ['ignore', log, log],
+    })
+    closeSync(log)
+    this.#exited = once(child, 'exit')
+    await writeFile(this.#path('unshare.pid'), `${child.pid}`)
+    for (const deadline = Date.now() + 300_000; !existsSync(this.#path('ready')); await setTimeout(250))
+      if (child.exitCode !== null || Date.now() > deadline)
+        throw new Error(`Kubernetes did not start:\n${await readFile(this.#path('node.log'), 'utf8')}`)
+    await writeFile(this.#path('submarine.yaml'), firstBlock('yaml'))
+    await this.sh(firstBlock('sh'))
+  }
+}
+
+if (import.meta.main) {
+  const kubernetes = await Kubernetes.start()
+  console.log(`export TEST_KUBERNETES=${kubernetes.directory}`)
+  await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
+  await kubernetes.stop()
+}
