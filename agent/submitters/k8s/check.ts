@@ -18,12 +18,20 @@ const needed = {
 const probeSeconds = 90
 
 /** Runs the checks in order, up to the first that fails. */
-export async function check(api: Api, settings: Settings, helper: Helper): Promise<Finding[]> {
+export async function check(
+  api: Api,
+  settings: Settings,
+  helper: Helper,
+  progress?: (step: string) => void,
+): Promise<Finding[]> {
   const steps = {
     Connection: () => version(api),
     Permissions: () => permissions(api),
     GPUs: () => gpus(api, settings.gpu_resource),
-    Agents: () => probe(api, settings, helper),
+    Agents: () => {
+      progress?.('Starting a test pod')
+      return probe(api, settings, helper)
+    },
   }
   const findings: Finding[] = []
   for (const [name, step] of Object.entries(steps)) {

@@ -24,7 +24,7 @@ export default function kubernetes(connection: Connection): Submitter {
   const partOf = (job: string) => ({ labelSelector: `${ours},${keys.job}=${job}` })
 
   return {
-    check: () => check(api, settings, helper),
+    check: (progress) => check(api, settings, helper, progress),
 
     async submit(job) {
       if (!settings.default_image && job.roles.some(({ image }) => !image)) {

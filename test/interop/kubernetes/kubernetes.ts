@@ -11,6 +11,13 @@ import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { buildBaseImage } from '../../../agent/api/images/base-image.ts'
 import { condaEnvironment } from '../../setup/conda.ts'
+import { allOf, commands, needs, outside } from '../../setup/needs.ts'
+
+export const needsKubernetes = allOf(
+  needs.engine,
+  commands('micromamba', 'ctr'),
+  outside(existsSync('/sys/fs/cgroup/cpuset'), 'a machine with cgroup v1'),
+)
 
 const exec = promisify(execFile)
 const guide = readFileSync(path.join(import.meta.dirname, '../../../docs/guide/kubernetes.md'), 'utf8')
@@ -66,6 +73,13 @@ export class Kubernetes {
     await exec('ip', cable.split(' '))
     await this.sh(`ip address add ${address}/24 dev ${bridge}; ip link set ${bridge} up`)
     return (await this.sh('cat submarine.kubeconfig')).replace('10.99.0.1', address)
+  }
+
+  /** Lists the objects that the submitter has created. */
+  objects(): Promise<string> {
+    return this.sh(
+      'kubectl -n ml get jobs,pods,services,secrets --field-selector metadata.name!=submarine-token -o name',
+    )
   }
 
   async importImage(archive: NodeJS.ReadableStream): Promise<void> {

@@ -1,0 +1,113 @@
+// The submitter alone, with a stand-in for the helper.
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import type { Job, JobRole, Submitter } from '../../../agent/submitters/interface.ts'
+import createSubmitter from '../../../agent/submitters/k8s/index.ts'
+import { type Bridge, claimBridge } from '../../docker/lan.ts'
+import { Kubernetes, needsKubernetes } from './kubernetes.ts'
+
+const slow = { timeout: 90_000, interval: 1000 }
+const files = {
+  'helper.mjs': `import fs from 'node:fs'
+    if (process.argv[2] === '--probe') throw 'no route'
+    console.log(fs.readFileSync(process.argv[3], 'utf8'))
+    if (process.env.JOB_COMPLETION_INDEX !== '0') setInterval(() => {}, 1000)`,
+  'run.sh': 'id -u; df -m --output=size /dev/shm; [ $JOB_COMPLETION_INDEX = 0 ] && exit 3; sleep 600',
+}
+const job = (role: Partial<JobRole>): Job => ({
+  name: 'train',
+  workload: 'w1',
+  user: { name: 'ana', uid: 20001 },
+  roles: [
+    {
+      name: 'worker',
+      image: 'node:24-slim',
+      cpu: 0.1,
+      memory: 200 * 2 ** 20,
+      gpus: 0,
+      directories: ['/output'],
+      tokens: ['first', 'second'],
+      ...role,
+    },
+  ],
+})
+
+describe('the Kubernetes submitter', { ...needsKubernetes, timeout: 240_000 }, () => {
+  let kubernetes: Kubernetes
+  let bridge: Bridge
+  let kubeconfig: string
+  let submitter: Submitter
+  const connect = (settings = {}, owner = 'ours') =>
+    createSubmitter({
+      owner,
+      settings: { namespace: 'ml', ...settings },
+      credentials: { kubeconfig },
+      trustsCredentials: false,
+      helper: { files },
+    })
+  const replicas = async () => (await submitter.observe())[0]?.replicas
+
+  beforeAll(async () => {
+    kubernetes = await Kubernetes.start()
+    bridge = await claimBridge()
+    kubeconfig = await kubernetes.connect(`${bridge.prefix}.1`)
+    submitter = connect()
+  }, 1_200_000)
+  afterEach(async () => {
+    await submitter.stop('train')
+    await expect.poll(() => kubernetes.objects(), slow).toBe('')
+    expect(await submitter.observe()).toEqual([])
+  }, 120_000)
+  afterAll(async () => {
+    await kubernetes?.stop()
+    await bridge?.remove()
+  })
+
+  it.each([
+    [{ namespace: 'default' }, 'Missing in namespace default: create jobs'],
+    [{ helper_image: 'localhost/missing' }, 'Cannot pull localhost/missing'],
+    [{}, 'no route'],
+  ])('says what is missing with the settings %j', async (settings, detail) => {
+    expect((await connect(settings).check()).at(-1)).toMatchObject({
+      status: 'failed',
+      detail: expect.stringContaining(detail),
+    })
+  })
+
+  it('starts each pod once, and lets it outlive a failed sibling', async () => {
+    await Promise.all([submitter.submit(job({})), connect().submit(job({}))])
+    await kubernetes.sh(
+      "kubectl -n ml wait jobs --all --timeout 90s --for 'jsonpath={.status.failedIndexes}=0'",
+    )
+    const other = connect({}, 'theirs')
+    await other.stop('train')
+    expect(await other.observe()).toEqual([])
+    await expect.poll(replicas, slow).toMatchObject([{ state: 'ended', exitCode: 3 }, { state: 'running' }])
+    await expect
+      .poll(() => submitter.logs({ job: 'train', role: 'worker', index: 1 }), slow)
+      .toMatch(/20001\n.*\s+100\nsecond/)
+    expect(await kubernetes.sh('kubectl -n ml get pods -o yaml')).not.toContain('serviceAccountToken')
+
+    await kubernetes.sh('kubectl -n ml delete pods --all')
+    await submitter.submit(job({}))
+    await expect
+      .poll(replicas, slow)
+      .toMatchObject([{ state: 'ended' }, { state: 'ended', cause: 'evicted' }])
+    expect(await kubernetes.objects()).not.toContain('pod/')
+  })
+
+  it('waits for quota, and then for GPUs', async () => {
+    const offer = (gpus: number) =>
+      kubernetes.sh(
+        `kubectl patch node kube-1 --subresource status -p '{"status":{"capacity":{"nvidia.com/gpu":"${gpus}"}}}'`,
+      )
+    onTestFinished(async () => void (await offer(0)))
+    await kubernetes.sh('kubectl -n ml create quota none --hard pods=0')
+    await submitter.submit(job({ gpus: 2, tokens: ['only'] }))
+    await expect.poll(replicas, slow).toMatchObject([{ state: 'pending', cause: 'quota' }])
+    await kubernetes.sh('kubectl -n ml delete quota none')
+    await expect.poll(replicas, slow).toMatchObject([{ cause: 'unschedulable' }])
+    await offer(2)
+    await expect.poll(replicas, slow).toMatchObject([{ exitCode: 3 }])
+    expect((await submitter.check())[2]?.detail).toBe('2 allocatable, at most 2 on one node.')
+  })
+})
