@@ -18,7 +18,6 @@ import type { Backups } from '../recovery/backups.ts'
 import type { TrackingStore } from '../tracking/store.ts'
 import type { openBaseImage } from './images/base-image.ts'
 import type { RunIn } from './shells/sessions.ts'
-import type { Submitter } from '../submitters/submitter.ts'
 import type { Submitters } from '../submitters/processes.ts'
 import type { LiveEventFiles } from '../node/tfevents/live.ts'
 import type { Sandboxes } from './data/sandboxes.ts'
@@ -33,7 +32,6 @@ export interface ServiceDeps {
   readonly tracking: TrackingStore
   readonly replication: ReplicationStatus
   readonly space: Space
-  readonly submitter: Submitter
   readonly submitters: Pick<Submitters, 'validate' | 'check'>
   readonly sandboxes: Sandboxes
   readonly outputStorage: OutputStorage

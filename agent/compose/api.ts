@@ -12,7 +12,6 @@ import { openBaseImage } from '../api/images/base-image.ts'
 import { createServices } from '../api/index.ts'
 import { shippedFiles } from '../shipped-files.ts'
 import { Backups } from '../recovery/backups.ts'
-import { createDockerSubmitter } from '../submitters/docker.ts'
 import { agentVersion } from '../version.ts'
 import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
@@ -76,7 +75,6 @@ export async function openApi(
     ...kept,
     tracking,
     space,
-    submitter: createDockerSubmitter(cluster),
     submitters,
     sandboxes: new Sandboxes(cluster, sandbox, sealing.open).serve(),
     verifyPassword,

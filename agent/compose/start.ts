@@ -4,6 +4,7 @@ import type { RuntimeName } from '../../contract/index.ts'
 import { isLoopback } from '../address.ts'
 import type { Services } from '../api/index.ts'
 import { drainController } from '../controllers/drains.ts'
+import { remoteController } from '../controllers/remote.ts'
 import { endpointController } from '../kinds/endpoint/controller.ts'
 import { startYielder } from '../kinds/endpoint/yielder.ts'
 import { buildController } from '../kinds/environment/controller.ts'
@@ -87,6 +88,7 @@ export async function start(
   started.add(new LivenessLog(cluster, log), (it) => it.stop())
   const controllers = [
     drainController,
+    remoteController(cluster),
     services.flowController,
     services.backups.controller,
     volumeController,

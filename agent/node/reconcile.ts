@@ -5,7 +5,7 @@ import type { Logger } from 'pino'
 import { holdsResources, type RuntimeName } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Applied } from '../state/commands.ts'
-import { occupantsOf } from '../state/rules/allocations.ts'
+import { tasksOn } from '../state/rules/allocations.ts'
 import type { WorkloadRow, TaskRow } from '../state/state.ts'
 import { limitOf } from '../state/workloads.ts'
 import { archivedTask } from '../store/archive.ts'
@@ -226,7 +226,7 @@ export class NodeReconciler {
 
   #lookAtAll(): void {
     this.#mine.clear()
-    for (const { id } of occupantsOf(this.#options.cluster.state(), this.#options.nodeId)) this.#mine.add(id)
+    for (const { id } of tasksOn(this.#options.cluster.state(), this.#options.nodeId)) this.#mine.add(id)
   }
 
   #look(id: string, row: TaskRow | undefined): void {

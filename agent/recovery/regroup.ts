@@ -233,16 +233,12 @@ function failLost(tx: Transaction, { event }: NewGroup, node: string): string[] 
 
 function reasonToFail(
   tx: Transaction,
-  task: {
-    readonly state: Parameters<typeof isFinal>[0]
-    readonly node: string | null
-    readonly workload: string
-  },
+  task: TaskRow,
   node: string,
   lost: Message,
 ): StoredReason | undefined {
   if (holdsResources(task.state))
-    return task.node === node
+    return task.node === node || task.runtime === 'remote'
       ? undefined
       : { code: 'node_lost', text: message('lost.outcome', { cause: lost }) }
   const spec = tx.get('workloads', task.workload)?.spec

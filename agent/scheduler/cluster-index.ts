@@ -82,6 +82,7 @@ export class ClusterIndex {
 
   #setWorkload(state: State, id: string): void {
     const workload = workloadOf(state, id)
+    if (workload?.cluster) return
     const tasks = workload ? workload.tasks.flatMap((task) => state.tasks.get(task) ?? []) : []
     const row = state.workloads.get(id)
     this.#setLive(

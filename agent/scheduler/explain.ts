@@ -19,6 +19,7 @@ import type { NodeCapacity } from './node-capacity.ts'
 import type { Surroundings } from './surroundings.ts'
 import { FairShareQueue } from './fair-share-queue.ts'
 import { reasonsOn, type Verdict, verdicts } from './pending-reasons.ts'
+import { planRemote } from './remote.ts'
 
 /** So many of those ahead, and of those who hold what is asked for, are named. */
 const mostNamed = 10
@@ -37,6 +38,7 @@ export function* explainSteps(
 ): Generator<void, Explanation, void> {
   const workload = workloadOf(state, id)
   if (!workload) throw new Error(`Workload ${id} not found.`)
+  if (workload.cluster) return yield* explainRemote(state, surroundings, workload)
   const index = yield* ClusterIndex.build(state)
   const entry = index.lanes.entry(id)
   if (!entry) return settled(state, workload)
@@ -88,6 +90,19 @@ export function* explainSteps(
     help: help.map((text) => render(text)),
     help_texts: help,
   }
+}
+
+/** A compute cluster does not say when it will start a job, so there is no estimate. */
+function* explainRemote(state: State, surroundings: Surroundings, workload: Workload): Generator<void, Explanation, void> {
+  const base = { ...settled(state, workload), nodes: [], placements: [], cluster: workload.cluster }
+  for (const step of planRemote(state, surroundings)) {
+    yield
+    if (step.type === 'task.adopt' || step.id !== workload.id) continue
+    if (step.type === 'workload.place') return { ...base, placeable: true }
+    return { ...base, reason: reasonView(step.reason), rules: [reasonView(step.reason)] }
+  }
+  const starting = workload.tasks.map((id) => state.tasks.get(id)).find((task) => task?.state === 'Starting' && task.reason)
+  return { ...base, reason: base.reason ?? reasonView(starting?.reason) }
 }
 
 /** Explains a workload that is not in the queue: it runs, has ended, or waits for its kernel. */

@@ -14,9 +14,9 @@ import { add, lacking, nothing } from '../state/rules/capacity.ts'
 import { meets } from '../state/rules/constraints.ts'
 import { nothingUsed } from '../state/rules/allocations.ts'
 import { askOf, overLimits } from '../state/rules/quota.ts'
-import type { NodeRow, State } from '../state/state.ts'
+import type { NodeRow, State, TaskRow } from '../state/state.ts'
 import { isVolumeConstraint } from '../state/volumes.ts'
-import { queueOf, workloadOf } from '../state/workloads.ts'
+import { queueOf, type Workload, workloadOf } from '../state/workloads.ts'
 import { ClusterIndex } from './cluster-index.ts'
 import { runtimeFor, whyNoRuntime } from './fit.ts'
 import { type Gang, gangOf, gpusOf, type Part, waitingGangs } from './gang.ts'
@@ -54,14 +54,19 @@ export function checkFeasible(state: State, spec: WorkloadSpec, owner: string, n
   }
   const gang = workload && waitingGangs(workload, [...asked.tasks.values()], index.shapes)[0]
   if (!gang) return
-  const quota = overLimits(state, gang.workload, askOf(state, gang.tasks, true), () => nothingUsed)
+  checkWithinQuota(state, gang.workload, gang.tasks)
+  const { constraints } = queueOf(state, gang.workload.queue)
+  for (const part of gang.parts) checkPart(index, gang, part, spec, constraints)
+  if (!fits(index, gang)) throw tooMany(index, gang)
+}
+
+/** Throws ProblemError `never_fits` if tasks that start together exceed a quota by themselves. */
+export function checkWithinQuota(state: State, workload: Pick<Workload, 'owner' | 'team'>, tasks: readonly Pick<TaskRow, 'resources' | 'gpu'>[]): void {
+  const quota = overLimits(state, workload, askOf(state, tasks, true), () => nothingUsed)
   if (quota)
     throw new ProblemError('never_fits', `Unschedulable. ${render(quota.text)}`, {
       hint: 'Request fewer resources, or ask an admin to raise the quota. See `submarine quota list`.',
     })
-  const { constraints } = queueOf(state, gang.workload.queue)
-  for (const part of gang.parts) checkPart(index, gang, part, spec, constraints)
-  if (!fits(index, gang)) throw tooMany(index, gang)
 }
 
 const nothingRuns: Pick<State, 'workloads' | 'tasks'> = {

@@ -83,7 +83,7 @@ export function* findYield(
 
 function offersOf(state: State, endpoint: EndpointRow, neededAt: NeededAt, now: number): Offer[] {
   const { spec, status, id } = endpoint
-  const ready = replicasOf(state, id).filter((one) => one.state === 'ready')
+  const ready = replicasOf(state, id).filter((one) => one.state === 'ready' && !one.workload.spec.cluster)
   const main = mainRevision(endpoint)
   const offers = ready
     .filter(({ revision }) => revision !== main && trafficOf(endpoint, main) === 100)
@@ -110,7 +110,7 @@ function waitersOf(state: State, now: number): Waiter[] {
   return [...state.workloads.values()].flatMap((row) => {
     if (isFinal(row.state) || row.stop_requested || Date.parse(row.nominated?.until ?? '') > now) return []
     const tasks = row.tasks.flatMap((id) => state.tasks.get(id) ?? [])
-    if (!tasks.some(waits)) return []
+    if (row.spec.cluster || !tasks.some(waits)) return []
     const served = tasks.map(
       ({ started_at, past }) => started_at ?? past?.at(-1)?.finished_at ?? row.created_at,
     )

@@ -56,6 +56,7 @@ import { moved, setOutputStorage } from './output-storage.ts'
 import { updatePublicAccess } from './rules/public-access.ts'
 import * as notifications from './rules/notifications.ts'
 import { recordTick } from '../kinds/schedule/state.ts'
+import { adopt } from './rules/remote.ts'
 
 type Rule<C extends Command> = (tx: Transaction, command: C) => unknown
 type Rules = { [T in Command['type']]: Rule<Extract<Command, { type: T }>> }
@@ -119,6 +120,7 @@ const rules: Rules = {
   'workload.preempt': preemption.preempt,
   'workload.evict': eviction.evictTasks,
   'task.lost': loss.taskLost,
+  'task.adopt': adopt,
   'task.idle': idle.idle,
   'task.report': tasks.report,
   'task.reports': tasks.reports,

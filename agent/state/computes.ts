@@ -1,6 +1,7 @@
-import { isFinal } from '../../contract/index.ts'
+import { type Actor, permits } from '../../contract/index.ts'
+import { localClusterNames } from '../../contract/kinds/compute.ts'
 import type { SpecOf } from '../../contract/kinds/index.ts'
-import { resourceRefs } from './references.ts'
+import { resourceRefs, resourceTarget, workloadRefs } from './references.ts'
 import type { ResourceRow, State, WorkloadRow } from './state.ts'
 
 export type ComputeRow = ResourceRow<SpecOf<'compute'>>
@@ -17,10 +18,18 @@ export const computeOf = (state: Pick<State, 'resources'>, ref: string): Compute
 
 /** Returns the workloads on a compute cluster that have not ended. */
 export const activeOn = (state: Pick<State, 'workloads'>, row: ResourceRow): WorkloadRow[] =>
-  [...state.workloads.values()].filter((one) => one.spec.cluster === computeName(row) && !isFinal(one.state))
+  workloadRefs.find(state.workloads, `compute:${computeName(row)}`)
 
 /** Whether a node supervises a task on a compute cluster. An ended task counts, because its job must be deleted. */
 export const supervises = (state: State, node: string, row: ResourceRow): boolean =>
   state.tasks.some(
     (task) => task.node === node && state.workloads.get(task.workload)?.spec.cluster === computeName(row),
   )
+
+export const isLocal = (name: string): boolean => localClusterNames.includes(name)
+
+/** Returns a compute cluster if the actor may run work on it. */
+export function usableCompute(state: State, actor: Actor | undefined, name: string): ComputeRow | undefined {
+  const row = computeOf(state, name)
+  return row && actor && permits(actor, 'compute:read', resourceTarget(row)) ? row : undefined
+}

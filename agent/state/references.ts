@@ -24,6 +24,7 @@ export const workloadRefs = new TableIndex<WorkloadRow>(
     if (spec.code?.upload) refs.push(`blob:${spec.code.upload}`)
     if (session) refs.push(isFinal(state) ? 'session:ended' : 'session:active')
     if (isFinal(state)) return refs
+    if (spec.cluster) refs.push('remote:active', `compute:${spec.cluster}`)
     for (const { experiment } of spec.inputs ?? []) refs.push(`outputs:${experiment}`)
     for (const id of session?.tensorboard ?? []) refs.push(`outputs:${id}`)
     if (spec.notebook_content) refs.push(`blob:${spec.notebook_content}`)

@@ -38,6 +38,8 @@ export interface Workload {
   readonly team: string | null
   /** Who besides its owner may know of it. */
   readonly visibility: Visibility
+  /** Its compute cluster, unless it runs on our own nodes. */
+  readonly cluster?: string | undefined
   readonly queue: string
   readonly priority: PriorityClass
   readonly preemptible: boolean
@@ -141,6 +143,7 @@ function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Work
     owner: row.owner,
     team: spec.team ?? null,
     visibility: sharingOf(row).visibility,
+    cluster: spec.cluster,
     queue: queue.name,
     priority,
     preemptible: spec.preemptible ?? priority === 'low',
@@ -159,7 +162,7 @@ function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Work
       ...pathKeysOf(row).map(pathConstraint),
     ],
     affinities: [...(spec.affinities ?? []), ...cacheAffinities(spec)],
-    loss_policy: spec.loss_policy ?? (retries.limit > 0 ? { kind: 'lease', seconds: 600 } : { kind: 'hold' }),
+    loss_policy: lossPolicyOf(spec, retries),
     retries,
     restart,
     interactive: spec.interactive,
@@ -168,6 +171,12 @@ function make(row: WorkloadRow, queue: Omit<QueueRow, 'resource_version'>): Work
     code: spec.code?.upload ?? null,
     tasks: row.tasks,
   }
+}
+
+/** A remote task outlives its supervisor, so it has no lease. */
+function lossPolicyOf({ cluster, loss_policy }: WorkloadRow['spec'], retries: Retries): LossPolicy {
+  if (cluster) return { kind: 'hold' }
+  return loss_policy ?? (retries.limit > 0 ? { kind: 'lease', seconds: 600 } : { kind: 'hold' })
 }
 
 const forTickets: Constraint = { attribute: 'kerberos', operator: 'exists', values: [] }

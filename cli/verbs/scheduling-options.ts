@@ -5,6 +5,7 @@ import { durationOption, graceOption, repeated } from './options.ts'
 
 /** The scheduling options of `run`. */
 export interface SchedulingOptions {
+  cluster?: string
   queue?: string
   team?: string
   project?: string
@@ -30,6 +31,7 @@ const retriesOption = (text: string): number => {
 /** Adds the scheduling options that `run` and `serve` share. */
 export function queueOptions(command: Command): Command {
   return command
+    .option('--cluster <name>', 'Compute cluster to run on, or "local" (default: set by the queue or `compute use`)')
     .option('--queue <name>', 'Queue to submit to (default: "default")')
     .option('--team <name>', 'Team whose quota and fair share to use')
     .option('--project <name>', 'Project for its runs (default: your project "default")')
@@ -84,6 +86,7 @@ export function schedulingOf(options: SchedulingOptions): Partial<ExperimentInpu
   const { queue, team, priority, preemptible, grace, retries, restart, array, constraint, prefer, even } =
     options
   const fields = {
+    cluster: options.cluster,
     queue,
     team,
     project: options.project,

@@ -69,6 +69,8 @@ export const limits = {
   placeholderBytes: 16 * KiB,
   roles: 64,
   replicasPerRole: 256,
+  /** Tasks that are starting or running on one compute cluster. */
+  remoteTasks: 256,
   /** One user's pending and running experiments, their tasks, and their specs, descriptions and tags. */
   activeExperiments: 2000,
   activeTasks: 10_240,

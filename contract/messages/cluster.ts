@@ -12,6 +12,7 @@ import { mounts } from './mounts.ts'
 import { reasons } from './reasons.ts'
 import { servers } from './servers.ts'
 import { scheduler } from './scheduler.ts'
+import { supervision } from './supervision.ts'
 import { volumes } from './volumes.ts'
 import { warnings } from './warnings.ts'
 
@@ -30,6 +31,7 @@ export const { message, render } = catalog({
   ...gangs,
   ...flows,
   ...servers,
+  ...supervision,
   ...warnings,
 })
 

@@ -47,7 +47,7 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['plan-loop',   'scheduler/planner.ts scheduler/slices.ts', 'base state interface monitoring scheduler'],
     ['scheduler',   'scheduler/',             'state interface'],
     ['submitters',  'submitters/',            'base state interface scheduler'],
-    ['controllers', 'controllers/ kinds/*/controller.ts', 'base state interface'],
+    ['controllers', 'controllers/ kinds/*/controller.ts', 'base state interface scheduler'],
     ['upgrade',     'upgrade/',               'base state interface store controllers'],
     ['node',        'node/',                  'base crypto distributed storages sandbox state interface store pki'],
     ['api',         'api/ kinds/ compat/',    'base crypto storages sandbox state interface store peers pki recovery monitoring scheduler plan-loop submitters controllers upgrade node'],

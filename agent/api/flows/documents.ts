@@ -66,6 +66,7 @@ export function samplerDocument({ nodes }: State, document: Document): Document 
       JSON.stringify(sweep),
     ],
     resources: { cpu: 0.25, memory: '256Mi' },
+    cluster: 'local',
     retries: 5,
   }
   return merge(

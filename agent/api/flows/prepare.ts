@@ -35,6 +35,7 @@ import { authorizePut } from '../resources.ts'
 import { readSpec, resolveSpec } from '../workloads/submit.ts'
 import { graphFields, inheritedBy, readSweep, samplerDocument, trialDocument } from './documents.ts'
 import { extremesOf } from './search.ts'
+import { checkRunnable } from '../workloads/compute.ts'
 
 /** Runs `work`, and passes the pointer of each of its errors through `move`. */
 export async function located<T>(move: (pointer: string) => string, work: () => T | Promise<T>): Promise<T> {
@@ -121,7 +122,7 @@ export class Preparation {
     await othersFirst()
     if (formOf(document) === 'sweep') return this.#checkSweep(document)
     if (formOf(document) === 'pipeline') return this.#checkPipeline(document)
-    const [{ cluster, submitter }, owner] = [this.#deps, userOf(this.#actor)]
+    const [{ cluster }, owner] = [this.#deps, userOf(this.#actor)]
     const asked = await readSpec(cluster, this.#actor, document)
     if (asked.interactive)
       throw invalidSpec([{ pointer: '/interactive', message: 'not allowed in a pipeline or a sweep' }])
@@ -132,7 +133,7 @@ export class Preparation {
     )
     checkQueue(cluster.state(), spec)
     checkContainer(cluster.state(), spec, owner)
-    submitter.validate(spec, owner)
+    checkRunnable(cluster.state(), spec, owner)
     this.#count(sizeOfSpec(spec), times)
   }
 

@@ -126,6 +126,7 @@ export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
     sharing: sharingOf(row),
     reason: reasonView(reason),
     node: node?.name ?? null,
+    ...(row.spec.cluster && { cluster: row.spec.cluster }),
     environment: environment ?? image,
     stops_at:
       state === 'ready' && session.warning?.attempt === task.attempt ? session.warning.stops_at : null,

@@ -12,25 +12,30 @@ import type { ServiceDeps } from '../context.ts'
 import { present } from '../present.ts'
 import { readSpec, resolveSpec } from '../workloads/submit.ts'
 import { withDownloads } from '../data/downloads.ts'
+import { checkRunnable, chooseCluster } from '../workloads/compute.ts'
 
 /** Returns the workload of a session, and starts the builds that it needs. Throws what a submission throws. */
-export function sessionSpec(
+export async function sessionSpec(
   deps: ServiceDeps,
   actor: Actor,
   { id, owner }: { id: string; owner: string },
   { size, shared, idle_seconds, ...input }: SessionInput,
 ): Promise<WorkloadSpec> {
+  await deps.cluster.barrier()
+  // Volumes are on our own nodes, so a remote session works in /code.
+  const remote = chooseCluster(deps.cluster.state(), actor, input)
   const fields = {
     ...input,
+ cluster: remote ?? 'local',
     resources: { ...sessionSizes[size], ...input.resources },
     command: [
       labProgram,
       '{host}',
       '{port}',
       String(idle_seconds),
-      shared ? 'shared' : input.code ? 'code' : 'home',
+      shared ? 'shared' : (input.code ?? remote) ? 'code' : 'home',
     ],
-    home: !shared,
+    home: !shared && !remote,
     sync_interval: 60,
     grace: 30,
   }
@@ -44,7 +49,7 @@ export async function serverSpec(
   { id, owner, shared, role }: { id: string; owner: string; shared: boolean; role: string },
   input: Record<string, unknown> & Pick<SessionInput, 'queue'>,
 ): Promise<WorkloadSpec> {
-  const { cluster, submitter } = deps
+  const { cluster } = deps
   const asked = present({
     ...input,
     entrypoint: [],
@@ -55,7 +60,7 @@ export async function serverSpec(
   if (shared) checkShareable(cluster.state(), resolved, owner)
   checkQueue(cluster.state(), resolved)
   checkContainer(cluster.state(), resolved, owner)
-  submitter.validate(resolved, owner)
+  checkRunnable(cluster.state(), resolved, owner, 'server')
   const server = { health_path: `/sessions/${id}/api`, start_seconds: 600, drain_seconds: 0 }
   const roles = { [role]: { ...(resolved.roles['worker'] as RoleSpec), server } }
   const fetched = await withDownloads(deps, actor, resolved)

@@ -33,11 +33,11 @@ export class TensorBoardService {
    */
   async create(actor: Actor, input: TensorBoardInput): Promise<Session> {
     authorize(actor, 'experiment:create')
-    const { cluster, submitter } = this.#deps
+    const { cluster } = this.#deps
     return this.#starts.run(actor, async () => {
       const row = await this.#ensure(actor, input)
       const others = this.#activeOf(row.owner).filter(({ id }) => id !== row.id)
-      for (const { id } of others.slice(0, 1 - mostPerUser)) await submitter.stop(id, actor, false)
+      for (const { id } of others.slice(0, 1 - mostPerUser)) await cluster.propose({ type: 'workload.stop', id }, actor)
       return sessionView(cluster.state(), row)
     })
   }
@@ -92,6 +92,7 @@ export class TensorBoardService {
           String(input.idle_seconds),
         ],
         resources: { cpu: 0.5, memory: '1Gi', ...input.resources },
+        cluster: 'local',
         queue: input.queue,
       },
     )

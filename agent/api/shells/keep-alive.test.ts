@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { keepAliveGraceSeconds, parseSpec } from '../../../contract/index.ts'
-import { createDockerSubmitter } from '../../submitters/docker.ts'
+import { checkRunnable } from '../workloads/compute.ts'
 import { admin, World } from '../testing/world.ts'
 import { KeepAlives, sweepSeconds } from './keep-alive.ts'
 
@@ -58,7 +58,7 @@ it('refuses an interactive experiment with several tasks or attempts, or without
   expect(() => specOf({ interactive: true, array: '1-3', retries: 2 })).toThrow('/array,/retries')
   expect(() => specOf({ interactive: true, roles: { worker: { replicas: 2 } } })).toThrow('/roles')
   for (const node of ['node-1', 'node-2']) world.report(node, { runtimes: ['process'] })
-  expect(() => createDockerSubmitter(world.cluster).validate(specOf({ interactive: true }), 'admin')).toThrow(
+  expect(() => checkRunnable(world.log.state, specOf({ interactive: true }), 'admin')).toThrow(
     'an interactive experiment runs in a container, but no node has a Docker Engine',
   )
 })

@@ -21,7 +21,6 @@ import { KeyRing } from '../../pki/crypto/key-ring.ts'
 import { newClusterKey, newToken, open, seal } from '../../pki/crypto/seal.ts'
 import { caKeyContext } from '../../state/sealed.ts'
 import type { StoredOutput } from '../../state/state.ts'
-import { createDockerSubmitter } from '../../submitters/docker.ts'
 import { trackingInMemory } from '../../tracking/testing/memory.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type ClusterDouble, LogDouble } from './cluster-double.ts'
@@ -116,7 +115,6 @@ export class World {
       tracking,
       replication: new ReplicationStatus(agent, tracking),
       space: this.space,
-      submitter: createDockerSubmitter(agent),
       submitters: { validate: async () => undefined, check: async () => [] },
       sandboxes: new Sandboxes(agent, undefined, async (sealed, context) => open(this.key, sealed, context)),
       outputStorage: new OutputStorage(agent, async (sealed, context) => open(this.key, sealed, context)),

@@ -56,7 +56,7 @@ export interface ExperimentService {
 }
 
 export function createExperiments(deps: ServiceDeps): ExperimentService {
-  const { cluster, submitter } = deps
+  const { cluster } = deps
   const costly = new UserSlots(
     1,
     'large submissions and dry runs in progress on one agent',
@@ -104,7 +104,7 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
     async stop(actor, ref, { force } = { force: false }) {
       const { id, state, stop_requested } = await experimentFor(cluster, actor, 'experiment:stop', ref)
       // A repeat of a stop that was acknowledged to nobody, perhaps: it is stopping, or has.
-      if (!stop_requested || (force && !isFinal(state))) await submitter.stop(id, actor, force)
+      if (!stop_requested || (force && !isFinal(state))) await cluster.propose({ type: 'workload.stop', id, ...(force ? { force } : {}) }, actor)
       return viewOf(cluster.state(), id)
     },
     async delete(actor, ref, ifVersion) {

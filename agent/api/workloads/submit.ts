@@ -28,6 +28,7 @@ import { experimentView } from '../views.ts'
 import { withDownloads } from '../data/downloads.ts'
 import { withData } from '../data/spec.ts'
 import type { Idempotency } from '../../state/commands/resources.ts'
+import { checkRunnable, withCluster } from './compute.ts'
 
 export interface CreateOptions {
   readonly dryRun: boolean
@@ -64,7 +65,7 @@ export async function create(
   asked: ExperimentSpec,
   options: CreateOptions,
 ): Promise<Experiment> {
-  const { cluster, submitter, space } = deps
+  const { cluster, space } = deps
   const owner = actor.kind === 'user' ? actor.name : actor.kind
   const idempotency = idempotencyOf(owner, asked, options)
   const earlier = await earlierResult(cluster, idempotency)
@@ -77,19 +78,19 @@ export async function create(
     checkActive(cluster.state(), owner, sizeOfSpec(spec))
     checkSubmission(cluster.state(), owner, spec)
     checkContainer(cluster.state(), spec, owner)
-    submitter.validate(spec, owner)
+    checkRunnable(cluster.state(), spec, owner)
     return {
       ...preview(spec, owner, deps),
       plan: await explainSpec(deps, actor, { id: 'dry-run', spec, owner }),
     }
   }
   await waitForSpace(space, spacePatienceMs)
-  submitter.validate(spec, owner)
+  checkRunnable(cluster.state(), spec, owner)
   const fetched = await withDownloads(deps, actor, spec)
   const id = newId((deps.now ?? Date.now)())
   const exact = await withKernels(deps, actor, await pinnedTogether(deps, fetched), owner)
-  const made = await submitter.submit(
-    { id, spec: exact, owner, ...options.lineage, ...(idempotency ? { idempotency } : {}) },
+  const made = await cluster.propose(
+    { type: 'workload.create', kind: 'experiment', id, spec: exact, owner, ...options.lineage, ...(idempotency ? { idempotency } : {}) },
     actor,
   )
   return viewOf(cluster.state(), made.id)
@@ -104,7 +105,8 @@ export async function resolveSpec(
   const { cluster } = deps
   await checkTeam(cluster, actor, asked)
   await authorizeVolumes(cluster, actor, asked)
-  const withImages = await pinned(cluster, await withEnvironments(cluster, actor, asked))
+  const located = await withCluster(cluster, actor, asked)
+  const withImages = await pinned(cluster, await withEnvironments(cluster, actor, located))
   const withFiles = await withModels(cluster, actor, await withInputs(deps, actor, withImages))
   return withSecrets(
     cluster,

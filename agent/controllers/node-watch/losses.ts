@@ -41,7 +41,7 @@ function lossOf(
   unrenewed: (node: string) => number,
 ): Lost | undefined {
   const workload = workloadOf(state, task.workload)
-  if (!workload || silent_ms === null) return undefined
+  if (!workload || workload.cluster || silent_ms === null) return undefined
   const name = state.nodes.get(task.node ?? '')?.name ?? task.node ?? ''
   const lost = (how: 'unstarted' | 'replaced' | 'lease', unstarted = false): Lost => {
     const reason: StoredReason = { code: 'node_lost', text: message(`lost.${how}`, { node: name }) }

@@ -3,6 +3,7 @@ import { localClusterNames } from '../../../contract/kinds/compute.ts'
 import { activeOn, computeName, type ComputeRow, computesOf } from '../../state/computes.ts'
 import type { ResourceRow, State } from '../../state/state.ts'
 import type { KindTable } from '../table.ts'
+import { allEndpoints, mainRevision } from '../../state/endpoints.ts'
 
 /** After a change of one of these settings, a submitter would no longer find its jobs. */
 const locationKeys = ['context', 'namespace', 'url', 'webhdfs', 'user', 'principal']
@@ -21,7 +22,32 @@ export const computeTable: KindTable<'compute'> = {
     const key = locationKeys.find((one) => settings[one] !== (before as ComputeRow).spec.settings[one])
     if (key) checkIdle(state, before, `change the ${key} of`)
   },
-  checkDelete: ({ state }, row) => checkIdle(state, row, 'delete'),
+  checkDelete({ state }, row) {
+    checkIdle(state, row, 'delete')
+    checkUnbound(state, computeName(row))
+  },
+}
+
+/** An endpoint without replicas still needs its cluster when it wakes. */
+function checkUnbound(state: State, name: string): void {
+  const queues = [...state.queues.values()].filter(({ cluster }) => cluster === name)
+  const endpoints = allEndpoints(state).filter((row) =>
+    row.status.revisions.some(
+      ({ revision, template }) => revision === mainRevision(row) && template.spec.cluster === name,
+    ),
+  )
+  const users = [
+    ...queues.map((one) => `queue ${one.name}`),
+    ...endpoints.map(({ id }) => `endpoint ${id}`),
+  ].sort()
+  if (users.length)
+    throw new ProblemError(
+      'conflict',
+      `Cannot delete the compute cluster ${name}. It is in use by: ${users.slice(0, 5).join(', ')}.`,
+      {
+        hint: 'Run `submarine queue set NAME --no-cluster` for a queue. Move or delete an endpoint.',
+      },
+    )
 }
 
 function checkIdle(state: State, row: ResourceRow, verb: string): void {

@@ -24,15 +24,16 @@ interface Need {
 /**
  * Returns the role with the memory and GPU memory that the model is estimated to need, unless the deployment sets them.
  * Throws ProblemError `never_fits` if an estimate fits no node, and `invalid_spec` if a set value is below the weights.
+ * `local` is undefined for a compute cluster, whose nodes are unknown.
  */
 export function sizedFor(
-  { nodes }: Pick<State, 'nodes'>,
+  local: Pick<State, 'nodes'> | undefined,
   role: RoleSpec,
   { resources }: Deployment,
   runtime: ServingRuntime,
   model: ResolvedModel,
 ): RoleSpec {
-  const rows = [...nodes.values()]
+  const rows = [...(local?.nodes.values() ?? [])]
   const gpus = role.resources.gpu
   const loaded = model.bytes * runtime.memory_factor
   const keys = typeof resources === 'string' ? resources.split(/[,=]/) : Object.keys(resources ?? {})
@@ -41,7 +42,7 @@ export function sizedFor(
   )
   const given = role.gpu?.share ?? role.gpu?.memory
   // A MIG profile has a fixed size, and a GPU that uses the host's memory reports none.
-  const isSized = gpus > 0 && !role.gpu?.mig && devices.every(({ bytes }) => bytes > 0)
+  const isSized = !!local && gpus > 0 && !role.gpu?.mig && devices.every(({ bytes }) => bytes > 0)
   const perGpu =
     isSized &&
     settle(runtime, model, {

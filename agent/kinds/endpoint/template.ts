@@ -10,7 +10,7 @@ import type { ServingRuntime } from '../../../contract/serving/runtimes.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { present } from '../../api/present.ts'
 import { checkCode, checkTeam, pinned, withSecrets } from '../../api/workloads/submit.ts'
-import { endpointOf } from '../../state/endpoints.ts'
+import { endpointOf, mainRevision } from '../../state/endpoints.ts'
 import type { ResolvedModel } from '../../state/models.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
@@ -23,6 +23,7 @@ import { withKernels } from '../environment/kernels.ts'
 import { chooseRuntime, refusal } from './choose-runtime.ts'
 import { sizedFor } from './fit.ts'
 import { withDownloads } from '../../api/data/downloads.ts'
+import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
 
 export interface DeployRequest {
   readonly name: string
@@ -36,12 +37,12 @@ export interface DeployRequest {
 
 /** Resolves a deployment to what its replicas run. Throws ProblemError `invalid_spec` or `never_fits`. */
 export async function templateOf(deps: ServiceDeps, actor: Actor, request: DeployRequest): Promise<Template> {
-  const { cluster, submitter } = deps
+  const { cluster } = deps
   const { name, owner, source, model } = request
   await cluster.barrier()
   const state = cluster.state()
   const runtime = chooseRuntime(state, source, model)
-  const asked = specOf(state, request, runtime)
+  const asked = specOf(state, request, runtime, clusterOf(state, actor, request))
   // A user who may edit the endpoint may keep its code.
   const revisions = endpointOf(state, `${owner}/${name}`)?.status.revisions ?? []
   if (!revisions.some(({ template }) => template.spec.code?.upload === asked.code?.upload))
@@ -55,13 +56,13 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
   const resolved = await withSecrets(cluster, actor, withImage, owner)
   const role = resolved.roles['server'] as RoleSpec
   const spec = model
-    ? { ...resolved, roles: { server: sizedFor(state, role, source, runtime, model) } }
+    ? { ...resolved, roles: { server: sizedFor(resolved.cluster ? undefined : state, role, source, runtime, model) } }
     : resolved
   checkSecrets(state, spec.secrets, owner)
   checkQueue(state, spec)
   for (const user of [owner, actor.kind === 'user' ? actor.name : owner]) checkContainer(state, spec, user)
   try {
-    submitter.validate(spec, owner)
+    checkRunnable(cluster.state(), spec, owner, 'server')
   } catch (error) {
     if (!(error instanceof ProblemError) || error.errors?.[0]?.pointer !== '/roles/server/environment')
       throw error
@@ -83,13 +84,21 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
   }
 }
 
+/** An update does not follow a change of the user's default. Both the actor and the owner need access. */
+function clusterOf(state: State, actor: Actor, { owner, name, source }: DeployRequest): string | undefined {
+  const endpoint = endpointOf(state, `${owner}/${name}`)
+  const current = endpoint?.status.revisions.find(({ revision }) => revision === mainRevision(endpoint))
+  const cluster = chooseCluster(state, actor, source, current && (current.template.spec.cluster ?? 'local'))
+  return cluster && chooseCluster(state, userActorOf(state, owner) ?? actor, { cluster })
+}
+
 /** Parses the deployment as an experiment without roles, so that errors point to the same fields. */
-function specOf(state: State, { name, team, source }: DeployRequest, runtime: ServingRuntime): WorkloadSpec {
+function specOf(state: State, { name, team, source }: DeployRequest, runtime: ServingRuntime, cluster: string | undefined): WorkloadSpec {
   const environment = source.environment ?? runtime.environment
   const { kernel, code, secrets, mounts, resources, queue, priority, constraints } = source
   const parsed = parseSpec(
     present({
-      ...{ name, kernel, code, secrets, mounts, resources, queue, priority, constraints },
+      ...{ name, cluster, kernel, code, secrets, mounts, resources, queue, priority, constraints },
       team: team ?? undefined,
       // Only an image that is named may supply the command.
       environment: environment ?? (runtime.image === null ? undefined : { image: runtime.image }),
@@ -109,7 +118,7 @@ function specOf(state: State, { name, team, source }: DeployRequest, runtime: Se
   const own = (role.resources.gpu > 0 && runtime.gpu_image) || image
   const server = {
     ...role,
-    ...present({ image: environment ? image : hasOnlyProcesses(state) ? undefined : own }),
+    ...present({ image: environment ? image : !cluster && hasOnlyProcesses(state) ? undefined : own }),
   }
   const limit = queueOf(state, queue ?? defaultQueue).max_runtime_seconds
   return { ...parsed.spec, ...present({ timeout_seconds: limit ?? undefined }), roles: { server } }

@@ -13,6 +13,7 @@ import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/
 import { findResource, findVersion } from '../../api/resources.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { type State, theCluster } from '../../state/state.ts'
+import { computeOf } from '../../state/computes.ts'
 
 export interface EnvironmentDefaultService {
   get(actor: Actor, query: { consistency: Consistency }): Promise<EnvironmentDefaults>
@@ -59,12 +60,16 @@ export async function withEnvironments(
   await cluster.barrier()
   const state = cluster.state()
   const defaults = defaultsOf(state, actor)
+  const compute = spec.cluster ? computeOf(state, spec.cluster)?.spec : undefined
+  const image = compute?.settings['default_image']
+  // Many YARN clusters cannot run images, so a task there has one only if its spec says so.
+  const usual = compute?.submitter === 'yarn' ? null : (defaults.user ?? (image ? null : defaults.cluster))
   const constraints = new Map(spec.constraints?.map((one) => [formatConstraint(one), one]))
   const roles = Object.entries(spec.roles).map(([name, role]) => {
-    const ref = role.environment ?? defaults.user ?? defaults.cluster
-    if (role.image !== undefined || ref === null) return [name, role] as const
+    const ref = role.environment ?? usual
+    if (role.image !== undefined || ref === null) return [name, { ...(image && { image }), ...role }] as const
     const { id, version, spec: found } = resolve(actor, state, ref, role.environment === undefined)
-    for (const need of role.resources.gpu ? gpuNeedsOf(found) : [])
+    for (const need of role.resources.gpu && !compute ? gpuNeedsOf(found) : [])
       constraints.set(formatConstraint(need), need)
     return [name, { ...role, environment: `${id}@${version}`, image: found['docker-image'] }] as const
   })

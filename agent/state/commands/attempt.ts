@@ -20,6 +20,8 @@ export type AttemptCommand =
     }
   /** Marks an attempt as lost. With `unstarted`, this applies only if the node never announced the start. */
   | { type: 'task.lost'; task: string; attempt: number; reason: StoredReason; unstarted?: boolean }
+  /** Moves the supervision of a workload's remote tasks from one node to another. */
+  | { type: 'task.adopt'; workload: string; from: string; node: string }
   /** Reports how long a task, or its GPUs if it has any, has been idle. 0 means that it is busy again. */
   | { type: 'task.idle'; task: string; attempt: number; idle_seconds: number }
   /** Reports whether the server of an attempt passes its health check. */

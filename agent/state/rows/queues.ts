@@ -8,6 +8,8 @@ export interface QueueRow extends Versioned {
   readonly max_runtime_seconds: number | null
   readonly default_runtime_seconds: number | null
   readonly constraints: readonly Constraint[]
+  /** The compute cluster for work that names none. */
+  readonly cluster?: string | null
   readonly open: boolean
 }
 

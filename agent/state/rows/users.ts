@@ -23,6 +23,8 @@ export interface UserRow extends Versioned {
   readonly external_id?: string
   /** ID of the environment for the user's experiments that name no image. It may no longer exist. */
   readonly default_environment?: string | null
+  /** The name of the user's default compute cluster. */
+  readonly default_compute?: string
 }
 
 export interface TeamRow extends Versioned {

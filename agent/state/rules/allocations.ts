@@ -21,12 +21,14 @@ export interface Use {
  * each rate times its start time.
  */
 export interface Held extends Use {
+  /** The part of `gpu` that is on compute clusters. */
+  readonly remoteGpu: number
   readonly billed: number
   readonly billedSince: number
 }
 
 export const nothingUsed: Use = { gpu: 0, cpu: 0, memory: 0, disk: 0, running: 0 }
-const nothingHeld: Held = { ...nothingUsed, billed: 0, billedSince: 0 }
+const nothingHeld: Held = { ...nothingUsed, remoteGpu: 0, billed: 0, billedSince: 0 }
 
 /**
  * Start times are counted from this Unix time. The products are then small integers, whose sum does not depend on
@@ -81,7 +83,10 @@ export const heldBy = (state: Tables, subject: string): Held =>
   allocationsOf(state).bySubject.get(subject) ?? nothingHeld
 
 /** The tasks that hold resources of a node. */
-export const occupantsOf = (state: Tables, node: string): TaskRow[] => [
+export const occupantsOf = (state: Tables, node: string): TaskRow[] => tasksOn(state, node).filter(({ runtime }) => runtime !== 'remote')
+
+/** The tasks that a node runs or supervises. */
+export const tasksOn = (state: Tables, node: string): TaskRow[] => [
   ...(allocationsOf(state).byNode.get(node)?.values() ?? []),
 ]
 
@@ -105,13 +110,15 @@ const isSameHold = (a: TaskRow, b: TaskRow) =>
   a.resources === b.resources &&
   a.started_at === b.started_at
 
+const isLeaving = ({ evict, runtime }: TaskRow) => !!evict && runtime !== 'remote'
+
 function withUpdated(allocations: Allocations, task: TaskRow): Allocations {
   const { byNode, leaving } = allocations
   return {
     ...allocations,
     byNode:
       task.node === null ? byNode : byNode.update(task.node, ImmutableMap(), (on) => on.set(task.id, task)),
-    leaving: task.evict ? leaving.set(task.id, task) : leaving.delete(task.id),
+    leaving: isLeaving(task) ? leaving.set(task.id, task) : leaving.delete(task.id),
   }
 }
 
@@ -127,7 +134,7 @@ function withAdded(allocations: Allocations, state: Tables, task: TaskRow): Allo
       task.node === null ? byNode : byNode.update(task.node, ImmutableMap(), (on) => on.set(task.id, task)),
     bySubject: counted(allocations.bySubject, subjects, task, 1, owner ? 0 : 1),
     byWorkload: byWorkload.set(task.workload, { tasks: (owner?.tasks ?? 0) + 1, subjects }),
-    leaving: task.evict ? leaving.set(task.id, task) : leaving,
+    leaving: isLeaving(task) ? leaving.set(task.id, task) : leaving,
   }
 }
 
@@ -166,6 +173,7 @@ function counted(
       memory: one.memory + sign * memory,
       disk: one.disk + sign * disk,
       running: one.running + running,
+      remoteGpu: one.remoteGpu + (task.runtime === 'remote' ? sign * gpu : 0),
       billed: one.billed + bill,
       billedSince: one.billedSince + bill * since,
     })

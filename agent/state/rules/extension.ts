@@ -34,7 +34,7 @@ export function extend(
       'Submit it again with a longer time limit.',
     )
   for (const node of new Set(open.map((task) => task.node)))
-    if (node)
+    if (node && !workload.cluster)
       checkReservations(
         tx,
         workload,

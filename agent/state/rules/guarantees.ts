@@ -1,35 +1,40 @@
 import type { QuotaRow, State, TaskRow } from '../state.ts'
 import { type Workload, workloadOf } from '../workloads.ts'
-import { allocationsOf, type Use, usageOf } from './allocations.ts'
+import { allocationsOf, heldBy, type Use, usageOf } from './allocations.ts'
 import { askOf } from './quota.ts'
 import { quotaOf } from './fair-share.ts'
 import { gpusOf, subjectsOf } from './billing.ts'
+
+type Tables = Pick<State, 'quotas' | 'tasks' | 'workloads'>
+
+/** A guarantee is for the GPUs of our own nodes. */
+const localGpus = (state: Tables, subject: string, { gpu }: Use) => gpu - heldBy(state, subject).remoteGpu
 
 const guaranteedOf = (quota: QuotaRow | undefined) => quota?.guaranteed_gpu ?? 0
 
 /** Returns whether the workload's user or team would stay within its guarantee with `gpus` more. */
 export function isGuaranteed(
-  state: Pick<State, 'quotas'>,
+  state: Tables,
   workload: Pick<Workload, 'owner' | 'team'>,
   gpus: number,
   useOf: (subject: string) => Use,
 ): boolean {
   return subjectsOf(workload).some((subject) => {
     const guaranteed = guaranteedOf(quotaOf(state, subject))
-    return guaranteed > 0 && useOf(subject).gpu + gpus <= guaranteed
+    return guaranteed > 0 && localGpus(state, subject, useOf(subject)) + gpus <= guaranteed
   })
 }
 
 /** Returns whether the workload's user and team still have their guarantees after losing the GPUs in `lost`. */
 export function isBorrowed(
-  state: Pick<State, 'quotas'>,
+  state: Tables,
   workload: Pick<Workload, 'owner' | 'team'>,
   lost: (subject: string) => number,
   useOf: (subject: string) => Use,
 ): boolean {
   return subjectsOf(workload).every((subject) => {
     const guaranteed = guaranteedOf(quotaOf(state, subject))
-    return guaranteed === 0 || useOf(subject).gpu - lost(subject) >= guaranteed
+    return guaranteed === 0 || localGpus(state, subject, useOf(subject)) - lost(subject) >= guaranteed
   })
 }
 

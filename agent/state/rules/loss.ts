@@ -71,6 +71,6 @@ export function loseAllOn(tx: Transaction, node: string, reason: StoredReason): 
 function* heldOn(tx: Transaction, node: string): Generator<TaskRow> {
   for (const { id, node: at } of tx.rows('tasks')) {
     const task = at === node ? tx.get('tasks', id) : undefined
-    if (task && task.node === node && holdsResources(task.state)) yield task
+    if (task && task.node === node && task.runtime !== 'remote' && holdsResources(task.state)) yield task
   }
 }

@@ -7,13 +7,14 @@ import { gangsOf, type Workload, workloadOf } from '../workloads.ts'
 import { asked, devicesFor, type Free, freeOf, lacking, without } from './capacity.ts'
 import { tasksFor, waits } from './gangs.ts'
 import { meets, usableGpu } from './constraints.ts'
-import { occupantsOf } from './allocations.ts'
+import { occupantsOf, tasksOn } from './allocations.ts'
 import { leftBesideNominations } from './nominations.ts'
 import { checkQuota, reservedOn } from './admission.ts'
 import { leasePort } from './ports.ts'
 import { wholeGpus } from './prices.ts'
 import { failGang } from './status.ts'
 import { attachVolumes } from './volume-use.ts'
+import { checkRemotePlacement } from './remote.ts'
 
 /** Places whole gangs, or nothing. Throws ProblemError if any task does not fit or breaks a rule. */
 export function place(
@@ -30,6 +31,7 @@ export function place(
     throw new ProblemError('conflict', `A placement must name pending tasks of ${id}, each once.`)
   checkArrayLimit(tx, workload, tasks.length)
   checkQuota(tx, workload, tasks)
+  if (workload.cluster) checkRemotePlacement(tx, workload, placements)
   const reserved = reservedOn(tx, workload)
   // As they are before any of it: the tasks of one placement are counted beside them.
   const { state } = tx
@@ -39,11 +41,14 @@ export function place(
   for (const task of tasks) {
     const placement = placed.get(task.id)
     if (!placement) continue
-    const node = checkNode(tx, placement)
+    const node = tx.getOrThrow('nodes', placement.node, 'node')
+ if (!workload.cluster) {
+ checkNode(node, placement)
     checkConstraints(workload, task, node, placement.gpus)
     reserved(node, occupants(node.id), placement.gpus)
     free.set(node, take(task, node, placement, free.get(node)))
-    const taken = () => new Set([...leased, ...occupants(node.id).map(({ port }) => port)])
+}
+    const taken = () => new Set([...leased, ...tasksOn(state, node.id).map(({ port }) => port)])
     const port = task.rank === undefined ? undefined : leasePort(task, taken())
     if (port) leased.push(port)
     start(tx, port ? { ...task, port } : task, placement, node.name)
@@ -88,12 +93,10 @@ function checkArrayLimit(tx: Transaction, workload: Workload, more: number): voi
     )
 }
 
-function checkNode(tx: Transaction, { node: id, runtime }: Placement): NodeRow {
-  const node = tx.getOrThrow('nodes', id, 'node')
+function checkNode(node: NodeRow, { runtime }: Placement): void {
   if (node.cordon) throw new ProblemError('conflict', `Node ${node.name} is cordoned.`)
   if (!node.inventory?.runtimes.includes(runtime))
     throw new ProblemError('conflict', `Node ${node.name} has no ${runtime} runtime.`)
-  return node
 }
 
 /** What its spec and its queue ask of a node, and of the GPUs on it. */
@@ -182,9 +185,11 @@ function start(
     ...(task.server ? { server: null } : {}),
     ...(task.oom_killed ? { oom_killed: false } : {}),
   })
+  const { cluster } = tx.getOrThrow('workloads', task.workload, 'workload').spec
+  const args = { id: task.id, node: nodeName, attempt }
   tx.event(
     'task.placed',
     { kind: 'task', id: task.id },
-    message('task.placed', { id: task.id, node: nodeName, attempt }),
+    cluster ? message('task.placed_remotely', { ...args, cluster }) : message('task.placed', args),
   )
 }

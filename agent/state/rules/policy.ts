@@ -49,7 +49,7 @@ export function checkContainer(state: Readable, spec: WorkloadSpec, owner: strin
   for (const { image } of Object.values(spec.roles))
     if (image && spec.type !== 'sql') checkApproved(state, image, owner)
   const who = { name: owner, teams: teamsOf(state, owner) }
-  if (hasPeers(spec)) checkGangNetwork(state, who)
+  if (hasPeers(spec) && !spec.cluster) checkGangNetwork(state, who)
   const errors = policyFaults(hasPeers(spec) ? { ...spec, network: undefined } : spec, policyOf(state), who)
   if (errors[0])
     throw new ProblemError('invalid_spec', errors[0].message, {

@@ -15,7 +15,7 @@ export const free: Omit<PricesRow, 'resource_version'> = {
   memory_gib: 0,
 }
 
-type Holding = Pick<TaskRow, 'resources' | 'gpus' | 'gpu' | 'node'>
+type Holding = Pick<TaskRow, 'resources' | 'gpus' | 'gpu' | 'node'> & Partial<Pick<TaskRow, 'runtime'>>
 
 /**
  * Returns how many GPUs a task holds, for quotas, fair share and billing. A share or slice counts by its memory. A
@@ -69,6 +69,7 @@ function priceOf({ gpu, gpu_models }: Pick<PricesRow, 'gpu' | 'gpu_models'>, mod
 }
 
 function devicesOf({ nodes }: Pick<State, 'nodes'>, task: Holding): { model: string; part: number }[] {
+  if (task.runtime === 'remote') return [{ model: '', part: task.resources.gpu }]
   const known = devicesBy(nodes.get(task.node ?? ''))
   return task.gpus.map((uuid) => {
     const device = known.get(uuid)

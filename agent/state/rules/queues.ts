@@ -8,6 +8,7 @@ import type { Transaction } from '../transaction.ts'
 import { defaultQueue, queueOf } from '../workloads.ts'
 import { free, thePrices } from './prices.ts'
 import { checkVersion } from './versions.ts'
+import { computeOf, isLocal } from '../computes.ts'
 
 type Of<T extends QueueCommand['type']> = Extract<QueueCommand, { type: T }>
 type Without<T> = Omit<T, 'resource_version'>
@@ -22,6 +23,8 @@ export function putQueue(tx: Transaction, { name, change, if_version }: Of<'queu
   const { max_runtime_seconds: most, default_runtime_seconds: usual } = next
   if (most !== null && usual !== null && usual > most)
     throw refusal('/default_runtime', invalid('queueRuntime', { most: formatDuration(most) }))
+  if (next.cluster && !isLocal(next.cluster) && !computeOf(tx.state, next.cluster))
+    throw refusal('/cluster', invalid('notFound', { kind: 'compute', name: next.cluster }))
   tx.put('queues', name, next)
   const isNew = !before && name !== defaultQueue
   tx.event(

@@ -12,7 +12,7 @@ import { tasksFor, workloadFor } from './gangs.ts'
 export function withRank(tx: Transaction, task: TaskRow, reason: StoredReason): StoredReason {
   const { rank } = task
   if (rank === undefined || reason.code === 'timeout' || workloadFor(tx, task).tasks.length < 2) return reason
-  const node = tx.get('nodes', task.node ?? '')?.name ?? task.node ?? ''
+  const node = workloadFor(tx, task).cluster ?? tx.get('nodes', task.node ?? '')?.name ?? task.node ?? ''
   return {
     ...reason,
     text: message('gang.failed_first', { rank, task: taskName(task), node, cause: reason.text }),

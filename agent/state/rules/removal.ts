@@ -23,7 +23,7 @@ export function removeNode(
       hint: 'Add another node first. To delete the cluster, stop the agent and delete its data directory.',
     })
   const running = [...tx.state.tasks.values()].filter(
-    (task) => task.node === id && holdsResources(task.state),
+    (task) => task.node === id && task.runtime !== 'remote' && holdsResources(task.state),
   )
   if (!force) checkDispensable(tx, node, running)
   const reason: StoredReason = {

@@ -29,7 +29,7 @@ export function createSession(
       hint: `Open it with \`submarine notebook open ${name}\`, stop it, or choose another name.`,
     })
   create(tx, { type: 'workload.create', kind: 'session', id, spec, owner })
-  const workspace = shared ? `shared:${name}` : spec.code ? `code:${name}` : 'home'
+  const workspace = shared ? `shared:${name}` : (spec.code ?? spec.cluster) ? `code:${name}` : 'home'
   // Every user of a shared session can serve pages from it, so it must not have the origin of the owner's other sessions.
   // The same holds for TensorBoard, which shows the files of other users.
   const session = tensorboard

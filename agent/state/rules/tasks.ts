@@ -20,18 +20,7 @@ import { beginWriting } from './volume-use.ts'
 /** Applies a node's report about an attempt. States only move forward, so duplicate and late reports have no effect. */
 export function report(tx: Transaction, command: TaskReport): void {
   const task = tx.getOrThrow('tasks', command.task, 'task')
-  if (command.attempt < task.attempt)
-    throw new ProblemError(
-      'stale_attempt',
-      `${task.id} is at attempt ${task.attempt}, but the report is for attempt ${command.attempt}.`,
-    )
-  if (command.attempt === task.attempt && task.node === null && task.attempt > 0)
-    throw new ProblemError('stale_attempt', `Attempt ${task.attempt} of ${task.id} has already ended.`)
-  if (command.attempt > task.attempt || command.node !== task.node)
-    throw new ProblemError(
-      'conflict',
-      `Attempt ${command.attempt} of ${task.id} was not placed on ${command.node}.`,
-    )
+  checkCurrent(task, command)
   if (isFinal(task.state)) return
   if (command.early) return lossOf(tx, command) ? undefined : rankExited(tx, task, command)
   const forward = command.state === task.state || isLegal(task.state, command.state)
@@ -61,6 +50,23 @@ export function report(tx: Transaction, command: TaskReport): void {
     troubled(tx, task, { code: 'oom_killed', text: message('task.oom', { bytes: task.resources.memory }) })
   tx.put('tasks', task.id, { ...seen, state, reason })
   failGang(tx, task.workload)
+}
+
+function checkCurrent(task: TaskRow, command: TaskReport): void {
+  if (command.attempt < task.attempt)
+    throw new ProblemError(
+      'stale_attempt',
+      `${task.id} is at attempt ${task.attempt}, but the report is for attempt ${command.attempt}.`,
+    )
+  if (command.attempt === task.attempt && task.node === null && task.attempt > 0)
+    throw new ProblemError('stale_attempt', `Attempt ${task.attempt} of ${task.id} has already ended.`)
+  if (task.runtime === 'remote' && command.node !== task.node)
+ throw new ProblemError('stale_attempt', `${command.node} no longer supervises ${task.id}.`)
+  if (command.attempt > task.attempt || command.node !== task.node)
+    throw new ProblemError(
+      'conflict',
+      `Attempt ${command.attempt} of ${task.id} was not placed on ${command.node}.`,
+    )
 }
 
 /** The last sync stays until the final outputs have a second replica. */

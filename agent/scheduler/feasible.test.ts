@@ -1,15 +1,12 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { parseSpec, ProblemError } from '../../contract/index.ts'
 import { admin, GiB, World } from '../api/testing/world.ts'
-import { createDockerSubmitter } from './docker.ts'
-import type { Submitter } from './submitter.ts'
+import { checkFeasible } from './feasible.ts'
 
 let world: World
-let submitter: Submitter
 beforeEach(async () => {
   world = await World.create(3)
   world.report('node-3', { allocatable: { memory: 64 * GiB }, gpuIds: ['GPU-a', 'GPU-b'] })
-  submitter = createDockerSubmitter(world.cluster)
 })
 afterEach(() => world.close())
 
@@ -17,7 +14,7 @@ function validate(input: object, owner = 'ana'): ProblemError | undefined {
   const parsed = parseSpec({ name: 'x', command: 'true', ...input })
   if ('errors' in parsed) throw new Error(JSON.stringify(parsed.errors))
   try {
-    submitter.validate(parsed.spec, owner)
+    checkFeasible(world.log.state, parsed.spec, owner, Date.now())
     return undefined
   } catch (error) {
     if (error instanceof ProblemError) return error
@@ -77,11 +74,11 @@ describe('the built-in cluster', () => {
     if ('errors' in parsed) throw new Error('a bad spec')
     const { spec } = parsed
     for (const role of Object.values(spec.roles)) role.image_arch = ['arm64']
-    expect(() => submitter.validate(spec, 'ana')).toThrow(
+    expect(() => checkFeasible(world.log.state, spec, 'ana', Date.now())).toThrow(
       'On host-1, the node is x64, but jetson is built for arm64',
     )
     world.report('node-2', { arch: 'arm64' })
-    expect(() => submitter.validate(spec, 'ana')).not.toThrow()
+    expect(() => checkFeasible(world.log.state, spec, 'ana', Date.now())).not.toThrow()
   })
 
   it('refuses a gang that all nodes together could not hold', () => {
@@ -129,23 +126,5 @@ describe('the built-in cluster', () => {
   it('does not judge while a node has yet to say what it has', () => {
     world.join('host-4', '10.0.0.4:7460')
     expect(validate({ resources: 'cpu=4000' })).toBeUndefined()
-  })
-
-  it('puts what is submitted and stopped into the log', async () => {
-    const parsed = parseSpec({ name: 'x', command: 'true' })
-    if ('errors' in parsed) throw new Error('a bad spec')
-    const submission = {
-      id: 'exp-1',
-      spec: parsed.spec,
-      owner: 'admin',
-      idempotency: { key: 'admin:k', request_sha256: 'a' },
-    }
-    expect(await submitter.submit(submission, admin)).toEqual({ id: 'exp-1', made: true })
-    expect(await submitter.submit({ ...submission, id: 'exp-2' }, admin)).toEqual({
-      id: 'exp-1',
-      made: false,
-    })
-    await submitter.stop('exp-1', admin)
-    expect(world.log.state.workloads.get('exp-1')?.state).toBe('Stopped')
   })
 })
