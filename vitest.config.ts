@@ -9,7 +9,7 @@ const extended = [
   'test/{cluster,e2e}/schedules.test.ts',
   'test/docker/models.test.ts',
   'test/e2e/retention.test.ts',
-  'test/e2e/{accessibility,data,flows,images,members,serving}.test.ts',
+  'test/e2e/{accessibility,computes,data,flows,images,members,serving}.test.ts',
   'test/e2e/desktop/{accessibility,around,double,first-minutes}.test.ts',
   'test/packaging/upgrade.test.ts',
 ]

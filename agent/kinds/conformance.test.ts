@@ -26,9 +26,6 @@ let served: Served
 let tokens: Record<User, string>
 beforeEach(async () => {
   served = await serve({ nodes: 1 })
-  const { world } = served
-  for (const name of ['ana', 'ben']) world.addUser(name)
-  tokens = { ana: world.apiToken('ana', { id: 'a' }), ben: world.apiToken('ben', { id: 'b' }) }
 })
 afterEach(async () => {
   vi.restoreAllMocks()
@@ -48,6 +45,15 @@ const sharedWithBen = (level: Sharing['shares'][number]['level']): Sharing => ({
 })
 
 describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, examples: [first, second] }) => {
+  // Members cannot own or change compute clusters. compute/compute.test.ts covers their access rules.
+  const isAdminOnly = kind === 'compute'
+  const refused = isAdminOnly ? 403 : 404
+  beforeEach(() => {
+    const { world } = served
+    world.addUser('ana', isAdminOnly ? 'admin' : 'member')
+    world.addUser('ben')
+    tokens = { ana: world.apiToken('ana', { id: 'a' }), ben: world.apiToken('ben', { id: 'b' }) }
+  })
   type Reply = ResourceOf<KindName> & { items: ResourceOf<KindName>[]; next_page_token: string | null }
   async function send(user: User, method: string, url: string, body?: object, more: object = {}) {
     const json = body ? { 'content-type': 'application/json' } : {}
@@ -107,13 +113,13 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   test('gives a stranger 404, the same as for a missing one, and no list entry or event', async () => {
     const missing = await send('ben', 'GET', '/ana%2Fx')
     await put()
-    expect(await asBen()).toEqual([404, 404, 404, 404])
+    expect(await asBen()).toEqual([404, refused, 404, 404])
     expect({ ...(await send('ben', 'GET', '/ana%2Fx')).body, request_id: '' }).toEqual({
       ...missing.body,
       request_id: '',
     })
     expect(JSON.stringify(await send('ben', 'GET', '/x'))).not.toContain('ana')
-    expect((await send('ben', 'PUT', '/ana%2Fnew', first)).status).toBe(404)
+    expect((await send('ben', 'PUT', '/ana%2Fnew', first)).status).toBe(refused)
     expect((await send('ben', 'GET', '')).body.items).toEqual([])
     const seen = async (user: User) =>
       (await clientOf(user).call('events.list', {})).items.filter(({ subject }) => subject.kind === kind)
@@ -131,7 +137,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   ] as const)('shared at the level %s allows exactly that', async ([level, statuses]) => {
     await put()
     await send('ana', 'PUT', '/x/sharing', sharedWithBen(level))
-    expect(await asBen()).toEqual(statuses)
+    expect(await asBen()).toEqual(isAdminOnly ? [200, 403, 403, 403] : statuses)
   })
 
   test('refuses a write that was authorized just before the share was revoked', async () => {
@@ -141,18 +147,19 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect(() => served.world.log.propose(late, ben)).toThrow('Permission denied')
   })
 
-  test("of a team is closed to a creator who left, and returns to one who stayed until the team's end", async () => {
-    const { world } = served
-    world.addTeam('vision', { ana: 'member', ben: 'member' })
-    for (const user of ['ana', 'ben'] as const) await send(user, 'PUT', '/x', { ...first, team: 'vision' })
-    world.log.propose({ type: 'team.member', team: 'vision', user: 'ben', role: null }, admin)
-    expect((await send('ben', 'PUT', '/x', second)).status).toBe(404)
-    world.log.propose({ type: 'team.delete', name: 'vision' }, admin)
-    expect([(await send('ana', 'GET', '/x')).body.team, (await send('ben', 'GET', '/x')).status]).toEqual([
-      null,
-      404,
-    ])
-  })
+  if (!isAdminOnly)
+    test("of a team is closed to a creator who left, and returns to one who stayed until the team's end", async () => {
+      const { world } = served
+      world.addTeam('vision', { ana: 'member', ben: 'member' })
+      for (const user of ['ana', 'ben'] as const) await send(user, 'PUT', '/x', { ...first, team: 'vision' })
+      world.log.propose({ type: 'team.member', team: 'vision', user: 'ben', role: null }, admin)
+      expect((await send('ben', 'PUT', '/x', second)).status).toBe(404)
+      world.log.propose({ type: 'team.delete', name: 'vision' }, admin)
+      expect([(await send('ana', 'GET', '/x')).body.team, (await send('ben', 'GET', '/x')).status]).toEqual([
+        null,
+        404,
+      ])
+    })
 
   test('honors If-Match', async () => {
     const stale = { 'if-match': `"${(await put()).body.resource_version}"` }
@@ -178,7 +185,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect(await put('x', first, key)).toMatchObject({ status: 200, body: { version: 2 } })
     expect((await put('x', second, key)).body).toMatchObject({ code: 'idempotency_mismatch' })
     expect((await put('y', first, key)).body).toMatchObject({ code: 'idempotency_mismatch' })
-    expect((await send('ben', 'PUT', '/x', first, key)).body).toMatchObject({ id: 'ben/x' })
+    if (!isAdminOnly) expect((await send('ben', 'PUT', '/x', first, key)).body).toMatchObject({ id: 'ben/x' })
   })
 
   test('is listed in pages, up to the limit per user', async () => {
@@ -272,7 +279,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     const unused = () => unusedUploads(log.state, '2100-01-01T00:00:00.000Z')
     expect(unused()).toEqual([sha256])
     referringTo(`blob:${sha256}`)
-    expect((await send('ben', 'PUT', '/x', first)).status).toBe(404)
+    expect((await send('ben', 'PUT', '/x', first)).status).toBe(refused)
     await put()
     expect(unused()).toEqual([])
     await send('ana', 'DELETE', '/x')
@@ -282,7 +289,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   test('cannot be deleted while another resource refers to it', async () => {
     await put()
     referringTo(`${kind}:ana/x`)
-    expect((await send('ben', 'PUT', '/y', first)).status).toBe(404)
+    expect((await send('ben', 'PUT', '/y', first)).status).toBe(refused)
     await put('y')
     expect(await send('ana', 'DELETE', '/x')).toMatchObject({
       status: 409,
@@ -292,14 +299,15 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect((await send('ana', 'DELETE', '/x')).status).toBe(204)
   })
 
-  test("is deleted with its owner, unless it is a team's", async () => {
-    served.world.addTeam('vision', { ana: 'member', ben: 'member' })
-    await put('personal')
-    await put('common', { ...first, team: 'vision' })
-    served.world.log.propose({ type: 'user.delete', name: 'ana' }, admin)
-    expect([...rows().keys()]).toEqual([`${kind}:ana/common`])
-    expect((await send('ben', 'GET', '/ana%2Fcommon')).status).toBe(200)
-  })
+  if (!isAdminOnly)
+    test("is deleted with its owner, unless it is a team's", async () => {
+      served.world.addTeam('vision', { ana: 'member', ben: 'member' })
+      await put('personal')
+      await put('common', { ...first, team: 'vision' })
+      served.world.log.propose({ type: 'user.delete', name: 'ana' }, admin)
+      expect([...rows().keys()]).toEqual([`${kind}:ana/common`])
+      expect((await send('ben', 'GET', '/ana%2Fcommon')).status).toBe(200)
+    })
 
   test('retains earlier versions only if the kind is versioned', async () => {
     // Notebooks retain more versions, and always the first one.

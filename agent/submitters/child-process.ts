@@ -2,8 +2,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { readFile, writeFile } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { z } from 'zod'
-import { ComputeFinding } from '../../contract/kinds/compute.ts'
 import { shippedFiles } from '../shipped-files.ts'
+import type { Submitter } from './interface.ts'
 
 export const submitterLimits = {
   callMs: 120_000,
@@ -22,30 +22,7 @@ const Reply = z.object({
   permanent: z.boolean().optional(),
 })
 
-const ReplicaStatus = z.looseObject({
-  job: z.string(),
-  role: z.string(),
-  index: z.int(),
-  state: z.enum(['pending', 'running', 'ended']),
-  exitCode: z.int().optional(),
-  cause: z.enum(['unschedulable', 'quota', 'image_pull', 'oom', 'evicted', 'failed']).optional(),
-  detail: z
-    .string()
-    .transform((text) => text.slice(0, 2000))
-    .optional(),
-  address: z.string().max(253).optional(),
-})
-
-const results = {
-  open: z.unknown(),
-  check: z.array(ComputeFinding).max(100),
-  submit: z.unknown(),
-  observe: z.array(z.looseObject({ name: z.string(), replicas: z.array(ReplicaStatus) })),
-  logs: z.string(),
-  usage: z.object({ cpuSeconds: z.number().min(0), memory: z.number().min(0) }).nullable(),
-  stop: z.unknown(),
-}
-export type Method = keyof typeof results
+export type Method = 'open' | keyof Submitter
 
 /** The agent's handle on one run of child.ts. Node's IPC channel is not used, because it buffers without a limit. */
 export class SubmitterProcess {
@@ -99,12 +76,7 @@ export class SubmitterProcess {
     this.#calls.delete(id)
     this.#usedAt = performance.now()
     if (error !== undefined) throw Object.assign(new Error(error), { permanent })
-    const parsed = results[method].safeParse(result)
-    if (parsed.success) return parsed.data as Result
-    const [issue] = parsed.error.issues
-    throw new Error(
-      `The submitter ${this.#name} returned an invalid result at ${[method, ...(issue?.path ?? [])].join('.')}: ${issue?.message}.`,
-    )
+    return result as Result
   }
 
   /** Ends the process and its children, and fails the calls in progress. */

@@ -49,7 +49,7 @@ export const computeKind = defineKind({
       .describe('Never returned. If omitted, the credentials stay as they are.'),
   },
   versioned: false,
-  shareLevels: ['run'],
+  shareLevels: ['read'],
   examples: [
     { submitter: 'yarn', settings: { url: 'http://rm:8088', webhdfs: 'http://nn:9870', user: 'ml' } },
     { submitter: 'yarn', settings: { url: 'http://rm:8088', webhdfs: 'http://nn:9870', user: 'lab' } },

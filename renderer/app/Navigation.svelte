@@ -22,14 +22,14 @@
 
   type Icon = Component<{ size?: number; strokeWidth?: number }>
   const kindIcons = import.meta.glob<Icon>('../kinds/*/icon.ts', { eager: true, import: 'icon' })
-  const kinds = Object.fromEntries(
+  const { computes, ...kinds } = Object.fromEntries(
     kindPageNames.map((page) => [page, kindIcons[`../kinds/${kindPages[page]}/icon.ts`]]),
   )
   const groups = $derived([
     { title: sections.work, icons: { overview: Gauge, experiments: FlaskConical, ...kinds } },
     {
       title: sections.cluster,
-      icons: { nodes: Server, queue: Hourglass, images: Package, events: Activity },
+      icons: { nodes: Server, computes, queue: Hourglass, images: Package, events: Activity },
     },
     // Members find their tokens, teams and preferences on these pages.
     {

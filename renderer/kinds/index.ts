@@ -15,6 +15,7 @@ export const kindPages = {
   storages: 'storage',
   schedules: 'schedule',
   notifications: 'notification',
+  computes: 'compute',
 } as const satisfies { [K in KindName as Kind<K>['plural']]: K }
 
 export const kindTitles: Readonly<Record<KindPage, string>> = texts({
@@ -30,6 +31,7 @@ export const kindTitles: Readonly<Record<KindPage, string>> = texts({
   storages: ['Storages', '外部存储'],
   schedules: ['Schedules', '定时计划'],
   notifications: ['Notifications', '通知'],
+  computes: ['Compute clusters', '计算集群'],
 })
 
 export type KindPage = keyof typeof kindPages

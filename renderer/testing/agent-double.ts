@@ -266,6 +266,7 @@ const handlers: Record<string, Handler> = {
   'GET datasets': () => page([]),
   'GET schedules': () => page([]),
   'GET notifications': () => page([]),
+  'GET computes': () => page([]),
   'GET storages': () => page([]),
   'GET registries': () => page([]),
   'GET nodes load': ({ query }) => load(query.get('span') ?? '1h'),

@@ -46,6 +46,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/datasets', 'Datasets', 'No datasets'],
   ['/schedules', 'Schedules', 'No schedules'],
   ['/notifications', 'Notifications', 'No notifications'],
+  ['/computes', 'Compute clusters', 'No compute clusters'],
   ['/storages', 'Storages', 'No storages'],
   ['/secrets', 'Secrets', 'No secrets'],
   ['/users', 'Users', 'New user'],

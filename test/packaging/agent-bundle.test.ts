@@ -112,6 +112,10 @@ describe('the agent as a bundle', () => {
     const url = `http://127.0.0.1:${http}`
     const login = ['login', url, '--password-stdin']
     await eventually('signed in', async () => (await run(submarine, login, {}, `${password}\n`)).code === 0)
+    const compute = (line: string) => run(submarine, ['compute', ...line.split(' ')])
+    const nowhere = 'http://127.0.0.1:2'
+    expect(await compute(`add a --yarn ${nowhere} --webhdfs ${nowhere} --user ml`)).toMatchObject({ code: 0 })
+    expect((await compute('add b --submitter k8s --namespace ml')).out).toContain('kubeconfig')
     const code = path.join(folder, 'code')
     await mkdir(code)
     await writeFile(

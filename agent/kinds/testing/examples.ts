@@ -4,8 +4,11 @@ import type { Services } from '../../api/index.ts'
 
 /** Creates a resource with this name of every kind, from the kinds' examples. */
 export async function putExamples(services: Services, actor: Actor, name: string): Promise<void> {
+  const asAdmin = { ...actor, role: 'admin' } as Actor
   for (const { kind, input, examples } of Object.values(kinds))
-    await services.resources<KindName>(kind).put(actor, name, input.parse(examples[0]))
+    await services
+      .resources<KindName>(kind)
+      .put(kind === 'compute' ? asAdmin : actor, name, input.parse(examples[0]))
 }
 
 /** Valid bodies for the `put` and `share` routes of every kind, by route ID. */

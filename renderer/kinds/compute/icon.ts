@@ -1,0 +1,1 @@
+export { default as icon } from '@lucide/svelte/icons/cloud'
