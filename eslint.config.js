@@ -120,7 +120,7 @@ export default ts.config(
   },
   { files: ['renderer/**'], languageOptions: { globals: globals.browser } },
   {
-    files: ['**/*.config.{ts,js}', '**/*.d.ts'],
+    files: ['**/*.config.{ts,js}', '**/*.d.ts', 'agent/submitters/**/index.ts'],
     rules: { 'import-x/no-default-export': 'off' },
   },
   {

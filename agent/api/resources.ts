@@ -101,7 +101,8 @@ export class ResourceService<K extends KindName> {
       seal === undefined ? undefined : await this.#seal(seal, resourceContext({ kind, id, version }))
     const key = options.idempotencyKey
     // The digest is stored unencrypted, so it covers only 8 bits of a confidential text.
-    const body = seal === undefined ? fields : [seal.length, hash('sha256', `${key} ${seal}`).slice(0, 2)]
+    const body =
+      seal === undefined ? fields : [spec, seal.length, hash('sha256', `${key} ${seal}`).slice(0, 2)]
     const request_sha256 = hash('sha256', JSON.stringify([kind, id, team, description, body]))
     const idempotency =
       key === undefined ? undefined : { key: idempotencyKeyOf(userOf(actor), key), request_sha256 }

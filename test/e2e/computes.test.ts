@@ -75,7 +75,7 @@ describe('compute clusters in the console', needs.chromium, () => {
     await dialog.getByLabel('Start deadline').fill('1h')
     await save()
     await click('Share admin/big')
-    await dialog.getByLabel(/Everyone/).check()
+    await dialog.getByRole('combobox').first().selectOption('everyone')
     await save()
     expect(await lab.client().call('computes.get', { params: { compute: 'big' } })).toMatchObject({
       settings: { namespace: 'ml' },

@@ -53,7 +53,12 @@ async function submit() {
       authorization: `Bearer ${served.world.apiToken('ben', { id: 'e' })}`,
       'content-type': 'application/json',
     },
-    body: JSON.stringify({ name: 'job', cluster: 'big', image: 'python:3', command: 'true' }),
+    body: JSON.stringify({
+      name: 'job',
+      cluster: 'big',
+      environment: { image: 'python:3' },
+      command: 'true',
+    }),
   })
   expect(response.ok, await response.text()).toBe(true)
 }
